@@ -19,7 +19,8 @@ std::string WipedCondition(NodeId id) {
 
 View Replica::Impl::view() const {
   View view;
-  view.role = !MayPromise()              ? v1::MEMBER_ROLE_BLANK
+  view.member = MayPromise();
+  view.role = !view.member               ? v1::MEMBER_ROLE_BLANK
               : Serving()                ? v1::MEMBER_ROLE_LEADER
               : candidacy() || Leading() ? v1::MEMBER_ROLE_CANDIDATE
                                          : v1::MEMBER_ROLE_FOLLOWER;
@@ -41,7 +42,6 @@ View Replica::Impl::view() const {
   view.serving = Serving();
   view.mail_kept = links_.mail_kept();
   view.handed_over = handover_ && handover_->sent;
-  view.member = MayPromise();
   view.lamport = lamport_.time();
   view.clock = clock_;
   view.cluster_id = metadata_.cluster_id;

@@ -7,6 +7,6 @@ if(TARGET fila_replica AND TARGET fila_journal AND TARGET fila_queue)
 
   add_executable(simulation_tests main.cc history_test.cc protocol_checks_test.cc queue_oracle_test.cc
                  simulation_test.cc)
-  target_link_libraries(simulation_tests PRIVATE fila_simulator GTest::gmock GTest::gtest)
+  target_link_libraries(simulation_tests PRIVATE fila_simulator fila_allocator GTest::gmock GTest::gtest)
   add_test(NAME simulation COMMAND simulation_tests)
 endif()

@@ -48,8 +48,9 @@ struct Story {
   bool may_be_removed = false;  // by an operator
 };
 
-void Require(bool holds, const char* check, const std::string& task, const std::string& what) {
-  if (!holds) throw Violation(check, absl::StrCat("task ", task, " ", what));
+template <typename... Words>
+void Require(bool holds, const char* check, const std::string& task, const Words&... what) {
+  if (!holds) throw Violation(check, absl::StrCat("task ", task, " ", what...));
 }
 
 using Fate = EnqueueSeen::Fate;
@@ -189,8 +190,8 @@ void CheckNothingInvented(const std::string& task, const Story& story, Micros de
     }
     Require(!only_failed, "checker 9 a call that certainly failed had no effect", task,
             "was delivered, although its enqueue certainly failed");
-    Require(enqueued, "checker 2 only enqueued tasks are delivered", task,
-            absl::StrCat("was delivered with payload '", delivery.task.payload(), "', which was never enqueued"));
+    Require(enqueued, "checker 2 only enqueued tasks are delivered", task, "was delivered with payload '",
+            delivery.task.payload(), "', which was never enqueued");
   }
 }
 
@@ -211,8 +212,8 @@ void CheckReceipts(const std::string& task, const Story& story, Micros dedup_win
     Require(fresh <= 1, kCheck, task, "was enqueued twice");
   }
   if (accepted.empty() || dedup_window < kDedupWindowMax) return;
-  Require(accepted.size() == 1, kCheck, task,
-          absl::StrCat("has ", accepted.size(), " receipts, the first with index ", accepted.begin()->first.index));
+  Require(accepted.size() == 1, kCheck, task, "has ", accepted.size(), " receipts, the first with index ",
+          accepted.begin()->first.index);
   const bool explained = std::any_of(story.enqueues.begin(), story.enqueues.end(), [](const EnqueueSeen& seen) {
     return seen.fate == Fate::kFresh || seen.fate == Fate::kUnknown;
   });
@@ -225,7 +226,7 @@ void CheckWindow(const std::string& task, const std::vector<Story>& tasks, Micro
     const int64_t one_us = tasks[i].deliveries.front().task.enqueued_us();
     const int64_t next_us = tasks[i + 1].deliveries.front().task.enqueued_us();
     Require(next_us - one_us >= dedup_window, "checker 6 an id is free only after its dedup window", task,
-            absl::StrCat("was enqueued at ", one_us, " and again at ", next_us));
+            "was enqueued at ", one_us, " and again at ", next_us);
   }
 }
 
@@ -238,14 +239,13 @@ void CheckAttempts(const std::string& task, const Story& story) {
     if (one.task.token() == next.task.token()) {
       Require(!one.call->request_id.empty() && one.call->request_id == next.call->request_id &&
                   one.call->worker_id == next.call->worker_id && one.task.attempt() == next.task.attempt(),
-              "checker 3 leases of a task are disjoint", task,
-              absl::StrCat("was delivered twice with token ", one.task.token()));
+              "checker 3 leases of a task are disjoint", task, "was delivered twice with token ", one.task.token());
       continue;
     }
     // Attempts that don't count are not in the history, because no client got the task.
-    Require(one.task.attempt() < next.task.attempt(), kAttempts, task,
-            absl::StrCat("has attempt ", one.task.attempt(), " with token ", one.task.token(), " and attempt ",
-                         next.task.attempt(), " with the later token ", next.task.token()));
+    Require(one.task.attempt() < next.task.attempt(), kAttempts, task, "has attempt ", one.task.attempt(),
+            " with token ", one.task.token(), " and attempt ", next.task.attempt(), " with the later token ",
+            next.task.token());
     Require(ReturnedAt(*next.call) >= one.call->invoked, kAttempts, task, "has tokens that fall with time");
   }
 }
@@ -256,8 +256,8 @@ void CheckStaleTokens(const std::string& task, const Story& story) {
     if (!IsOk(update)) continue;
     for (const Delivery& delivery : story.deliveries) {
       Require(delivery.task.token() <= update.token || ReturnedAt(*delivery.call) >= update.call->invoked,
-              "checker 3 no stale token is accepted", task,
-              absl::StrCat("accepted token ", update.token, " after it was leased with token ", delivery.task.token()));
+              "checker 3 no stale token is accepted", task, "accepted token ", update.token,
+              " after it was leased with token ", delivery.task.token());
     }
   }
 }
@@ -272,9 +272,8 @@ void CheckNoDeliveryAfterAck(const std::string& task, const Story& story, Micros
   for (const Update& ack : story.updates) {
     if (!IsAck(ack) || !certain(ack)) continue;
     for (const Delivery& delivery : story.deliveries) {
-      Require(delivery.task.token() <= ack.token, kCheck, task,
-              absl::StrCat("was acknowledged with token ", ack.token, " and delivered again with token ",
-                           delivery.task.token()));
+      Require(delivery.task.token() <= ack.token, kCheck, task, "was acknowledged with token ", ack.token,
+              " and delivered again with token ", delivery.task.token());
       Require(delivery.call->invoked <= ReturnedAt(*ack.call), kCheck, task,
               "was delivered to a dequeue that began after the ack had returned");
     }

@@ -38,7 +38,7 @@ bool IsBulk(const peer::v1::Envelope& envelope) {
 Network::Network(World* world, size_t nodes)
     : world_(world), nodes_(nodes), directions_(nodes * nodes), ends_(nodes * nodes), pairs_(nodes * nodes) {}
 
-void Network::Send(peer::v1::Envelope envelope) {
+void Network::Send(peer::v1::Envelope&& envelope) {
   const NodeId from{envelope.source()};
   const NodeId to{envelope.target()};
   const uint64_t generation = EndOf(from, to);
@@ -57,7 +57,7 @@ Micros Network::DrawDelay() {
   return profile.delay.Draw(&random);
 }
 
-void Network::Carry(peer::v1::Envelope envelope, uint64_t generation) {
+void Network::Carry(peer::v1::Envelope&& envelope, uint64_t generation) {
   const NetworkProfile& profile = world_->profile().network;
   Random& random = world_->random();
   const NodeId from{envelope.source()};

@@ -21,7 +21,7 @@ class Network {
   Network(World* world, size_t nodes);
 
   // Uses the stream from envelope.source() to envelope.target(). Drops the message if there is none.
-  void Send(peer::v1::Envelope envelope);
+  void Send(peer::v1::Envelope&& envelope);
 
   // The process runs, so streams to it can open.
   void ProcessUp(NodeId node);
@@ -63,7 +63,7 @@ class Network {
   Pair& PairOf(NodeId a, NodeId b) { return pairs_[Index(std::min(a, b), std::max(a, b))]; }
   size_t Index(NodeId a, NodeId b) const { return (ToInt(a) - 1) * nodes_ + (ToInt(b) - 1); }
 
-  void Carry(peer::v1::Envelope envelope, uint64_t generation);
+  void Carry(peer::v1::Envelope&& envelope, uint64_t generation);
   Micros DrawDelay();
   void AttemptSoon(NodeId a, NodeId b);
   void Attempt(NodeId a, NodeId b);

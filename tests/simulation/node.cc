@@ -135,7 +135,7 @@ void Node::BeginProcess() {
   options.apply_version = apply_version_;
   options.advertised_address = absl::StrCat("n", ToInt(id()), ":1");
   options.seed = random.Next();
-  options.new_cluster_id = absl::StrCat("cluster-", options.seed);
+  options.new_cluster_id = absl::StrCat(absl::Hex(options.seed >> 16));  // short, because each view copies it
   replica_ = std::make_unique<replica::Replica>(std::move(options), std::move(recovered));
   state_ = State::kRunning;
   Step(replica::Drained{});
@@ -213,7 +213,7 @@ void Node::FalsifyReceived(peer::v1::Envelope* envelope) const {
   }
 }
 
-void Node::Deliver(replica::Event event) {
+void Node::Deliver(replica::Event&& event) {
   if (!running()) return;
   if (const auto* space = std::get_if<replica::DiskSpace>(&event)) disk_low_ = space->low;
   const bool may_drop =
@@ -240,7 +240,9 @@ void Node::DrainSoon() {
 }
 
 absl::Time Node::Monotonic() const {
-  return monotonic_base_ + absl::Microseconds(static_cast<double>(world_->now() - monotonic_from_) * clock_rate_);
+  const Micros passed = world_->now() - monotonic_from_;
+  if (clock_rate_ == 1) return monotonic_base_ + absl::Microseconds(passed);  // much faster without a fraction
+  return monotonic_base_ + absl::Microseconds(static_cast<double>(passed) * clock_rate_);
 }
 
 Micros Node::AtMonotonic(absl::Time monotonic) const {
@@ -297,7 +299,7 @@ void Node::Tick() {
                                  Monotonic() + absl::Milliseconds(300), 0});
 }
 
-void Node::Step(replica::Event event) {
+void Node::Step(replica::Event&& event) {
   const replica::Now now{Monotonic(), Wall()};
   if (!std::holds_alternative<replica::Drained>(event)) {
     world_->Note(id(), [&] { return absl::StrCat("> ", Describe(event)); });
@@ -360,7 +362,7 @@ bool Node::CrashedByEffect() {
   return true;
 }
 
-void Node::Perform(replica::Effects effects) {
+void Node::Perform(replica::Effects&& effects) {
   if (!effects.append.empty()) {
     StartSync();
     const bool metadata = std::holds_alternative<WriteMetadata>(effects.append.back().record);

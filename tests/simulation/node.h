@@ -81,7 +81,7 @@ class Node {
   absl::Time SteadyWall() const;
 
   // Passes an event to the Replica. A paused process gets it when it resumes; without a process it is lost.
-  void Deliver(replica::Event event);
+  void Deliver(replica::Event&& event);
 
   // The process's monotonic clock.
   absl::Time Monotonic() const;
@@ -121,12 +121,12 @@ class Node {
   void FalsifySent(peer::v1::Envelope* envelope) const;
   void FalsifyReceived(peer::v1::Envelope* envelope) const;
   void BeginProcess();
-  void Step(replica::Event event);
+  void Step(replica::Event&& event);
   void DrainSoon();
   void WakeAt(std::optional<absl::Time> when);
   void CheckWake();
   // Carries out the effects in the order of their fields, until the process crashes.
-  void Perform(replica::Effects effects);
+  void Perform(replica::Effects&& effects);
   void Append(const std::vector<PositionedRecord>& records);
   // Counts an effect towards CrashWithinEffects. Returns true if the process has crashed.
   bool CrashedByEffect();

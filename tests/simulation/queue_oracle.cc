@@ -68,10 +68,6 @@ Ticket MarkerOf(const Command& command) {
   return body == nullptr ? 0 : MarkerIn(*body);
 }
 
-void QueueOracle::Require(bool holds, const char* check, const std::string& what) const {
-  if (!holds) throw Violation(check, absl::StrCat("entry ", now_.index, ": ", what));
-}
-
 void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>& results) {
   now_ = entry.header;
   last_index_ = now_.index;
@@ -86,8 +82,8 @@ void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>
   storage::v1::Batch batch;
   Require(batch.ParseFromString(*entry.body), kResults, "an unreadable batch");
   apply_version_ = batch.apply_version();
-  Require(static_cast<size_t>(batch.commands_size()) == results.size(), kResults,
-          absl::StrCat(results.size(), " results for ", batch.commands_size(), " commands"));
+  Require(static_cast<size_t>(batch.commands_size()) == results.size(), kResults, results.size(), " results for ",
+          batch.commands_size(), " commands");
   for (int i = 0; i < batch.commands_size(); ++i) {
     Command command;
     Require(command.ParseFromString(batch.commands(i)), kResults, "an unreadable command");
@@ -163,11 +159,10 @@ void QueueOracle::HandleDue(int64_t now_us) {
     if (over && known.second.purged) fading_.insert(known.first);
     return over;
   });
-  for (auto& [id, task] : tasks_) ExpireIfLate(&task);
-  if (now_us < lease_floor_us_) return;
   for (auto& [id, task] : tasks_) {
-    if (task.state != Task::State::kLeased || task.deadline_us > now_us) continue;
-    EndAttempt(&task, 0);
+    ExpireIfLate(&task);
+    if (task.state == Task::State::kLeased && std::max(task.deadline_us, lease_floor_us_) <= now_us)
+      EndAttempt(&task, 0);
   }
 }
 
@@ -222,7 +217,7 @@ void QueueOracle::ExpectRestore(uint64_t parts) {
 void QueueOracle::OnRestore(const storage::v1::RestoreCommand& command, const storage::v1::RestoreOutcome& outcome) {
   if (command.part() == parts_restored_) ++parts_restored_;
   Require(outcome.next_part() == parts_restored_ && outcome.complete() != IsRestoring() && !outcome.refused(),
-          kRestored, absl::StrCat("part ", command.part(), " gets another answer"));
+          kRestored, "part ", command.part(), " gets another answer");
 }
 
 void QueueOracle::CheckCounts(const queue::Table& table) const {
@@ -230,14 +225,14 @@ void QueueOracle::CheckCounts(const queue::Table& table) const {
   size_t queues = 0;
   queue::VisitQueues(table, "", [&](std::string_view name, const queue::QueueCounts& counts) {
     const auto known = queues_.find(std::string(name));
-    Require(known != queues_.end(), kInvented, absl::StrCat("queue ", std::string(name), " was never created"));
+    Require(known != queues_.end(), kInvented, "queue ", std::string(name), " was never created");
     const Queue& queue = known->second;
     ++queues;
-    Require(counts.dead == queue.dead.size(), kDead,
-            absl::StrCat("queue ", known->first, " has ", counts.dead, " dead tasks instead of ", queue.dead.size()));
-    Require(counts.leased == queue.leased && counts.ready + counts.delayed == queue.waiting, kResults,
-            absl::StrCat("queue ", known->first, " counts ", counts.leased, " leased and ", counts.ready, "+",
-                         counts.delayed, " waiting instead of ", queue.leased, " and ", queue.waiting));
+    Require(counts.dead == queue.dead.size(), kDead, "queue ", known->first, " has ", counts.dead,
+            " dead tasks instead of ", queue.dead.size());
+    Require(counts.leased == queue.leased && counts.ready + counts.delayed == queue.waiting, kResults, "queue ",
+            known->first, " counts ", counts.leased, " leased and ", counts.ready, "+", counts.delayed,
+            " waiting instead of ", queue.leased, " and ", queue.waiting);
     return true;
   });
   Require(queues == queues_.size(), kResults, "a queue is missing");
@@ -277,14 +272,13 @@ void QueueOracle::OnEnqueue(const storage::v1::EnqueueCommand& command, const st
     if (exception != nullptr && known == tasks_.end() && fading_.contains(name)) continue;
     if (exception == nullptr) {
       fading_.erase(name);
-      Require(known == tasks_.end(), kOneTask, absl::StrCat("task ", added.task_id(), " is added again"));
+      Require(known == tasks_.end(), kOneTask, "task ", added.task_id(), " is added again");
       const auto refusal = refused_.find({added.task_id(), call});
       const bool was_refused =
           call != 0 && refusal != refused_.end() && refusal->second.remembered && RemembersRefusals();
-      Require(!queues_.at(command.queue()).enqueues_paused && !was_refused, kPaused,
-              absl::StrCat("task ", added.task_id(), " is added"));
-      Require(!IsFull(command.queue(), added.payload().size()), kFull,
-              absl::StrCat("task ", added.task_id(), " is added"));
+      Require(!queues_.at(command.queue()).enqueues_paused && !was_refused, kPaused, "task ", added.task_id(),
+              " is added");
+      Require(!IsFull(command.queue(), added.payload().size()), kFull, "task ", added.task_id(), " is added");
       Task& task = tasks_[name];
       task.queue = command.queue();
       task.payload = added.payload();
@@ -308,25 +302,25 @@ void QueueOracle::OnEnqueue(const storage::v1::EnqueueCommand& command, const st
       Require(known != tasks_.end() && known->second.payload == added.payload() &&
                   known->second.index == exception->index() && known->second.epoch.round == exception->round() &&
                   ToInt(known->second.epoch.node) == exception->node(),
-              kOneTask, absl::StrCat("task ", added.task_id(), " is reported as a duplicate with another receipt"));
+              kOneTask, "task ", added.task_id(), " is reported as a duplicate with another receipt");
       const bool repeated = call != 0 && known->second.call == call && known->second.position == i;
-      Require(repeated == (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED), kFirst,
-              absl::StrCat("task ", added.task_id(), " was added by call #", known->second.call, ", but call #", call,
-                           repeated ? " hears that another call did it" : " hears that it did so itself"));
+      Require(repeated == (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED), kFirst, "task ",
+              added.task_id(), " was added by call #", known->second.call, ", but call #", call,
+              repeated ? " hears that another call did it" : " hears that it did so itself");
     } else if (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED) {
       const bool again = NoteRefusal(added.task_id(), call, command.queue()) && call != 0;
-      Require(known == tasks_.end() && (again || queues_.at(command.queue()).enqueues_paused), kPaused,
-              absl::StrCat("task ", added.task_id(), " is refused"));
+      Require(known == tasks_.end() && (again || queues_.at(command.queue()).enqueues_paused), kPaused, "task ",
+              added.task_id(), " is refused");
     } else if (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL) {
       const bool again = NoteRefusal(added.task_id(), call, command.queue()) && call != 0;
       // An atomic command may have more tasks than there is room for.
       Require(known == tasks_.end() && (again || command.atomic() || IsFull(command.queue(), added.payload().size())),
-              kFull, absl::StrCat("task ", added.task_id(), " is refused"));
+              kFull, "task ", added.task_id(), " is refused");
     } else if (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_CONFLICT) {
-      Require(known == tasks_.end() || known->second.payload != added.payload(), kOneTask,
-              absl::StrCat("task ", added.task_id(), " is reported as a conflict, but is none"));
+      Require(known == tasks_.end() || known->second.payload != added.payload(), kOneTask, "task ", added.task_id(),
+              " is reported as a conflict, but is none");
     } else {
-      Require(command.atomic(), kOneTask, absl::StrCat("task ", added.task_id(), " is aborted for no reason"));
+      Require(command.atomic(), kOneTask, "task ", added.task_id(), " is aborted for no reason");
     }
   }
 }
@@ -336,8 +330,8 @@ bool QueueOracle::NoteRefusal(const std::string& task, Ticket call, const std::s
 }
 
 void QueueOracle::OnLease(const storage::v1::LeaseCommand& command, const storage::v1::LeaseOutcome& outcome) {
-  Require(static_cast<uint32_t>(outcome.tasks_size()) <= command.max_tasks(), kDisjoint,
-          absl::StrCat("a dequeue of at most ", command.max_tasks(), " tasks gets ", outcome.tasks_size()));
+  Require(static_cast<uint32_t>(outcome.tasks_size()) <= command.max_tasks(), kDisjoint, "a dequeue of at most ",
+          command.max_tasks(), " tasks gets ", outcome.tasks_size());
   std::vector<const Task*> fresh;
   for (const storage::v1::LeasedTaskOutcome& leased : outcome.tasks()) {
     OnLeased(command, leased, outcome.delivery());
@@ -365,15 +359,14 @@ void QueueOracle::CheckOrder(const std::string& queue, const std::vector<const T
   for (const Task* task : leased) lowest = std::min(lowest, task->priority);
   for (const Task* task : leased) {
     Require(!ordered || task->group.empty() || !IsGroupBusy(*task), "an ordered group does one task at a time",
-            absl::StrCat("a second task of group ", task->group, " is delivered"));
+            "a second task of group ", task->group, " is delivered");
   }
   for (const auto& [id, task] : tasks_) {
     const bool ready =
         task.queue == queue && task.state == Task::State::kReady && task.ready_from_us <= now_.cluster_time_us;
     if (!ready || task.priority <= lowest || (was_ordered && !task.group.empty() && IsGroupBusy(task))) continue;
-    Require(false, "higher priorities are delivered first",
-            absl::StrCat("task ", id, " with priority ", task.priority, " is passed over for ", leased.size(),
-                         " tasks, the lowest with priority ", lowest));
+    Require(false, "higher priorities are delivered first", "task ", id, " with priority ", task.priority,
+            " is passed over for ", leased.size(), " tasks, the lowest with priority ", lowest);
   }
 }
 
@@ -381,33 +374,30 @@ void QueueOracle::OnLeased(const storage::v1::LeaseCommand& command, const stora
                            uint64_t delivery) {
   const std::string name = absl::StrCat("task ", leased.task_id());
   const auto found = tasks_.find(NameOf(command.queue(), leased.task_id()));
-  Require(found != tasks_.end(), kInvented, absl::StrCat(name, " was never enqueued"));
+  Require(found != tasks_.end(), kInvented, name, " was never enqueued");
   Task& task = found->second;
-  Require(leased.payload() == task.payload, kInvented, absl::StrCat(name, " has another payload"));
-  Require(task.state != Task::State::kEnded, kAfterAck, absl::StrCat(name, " is leased after its ack"));
-  Require(task.state != Task::State::kDead, kDead, absl::StrCat(name, " is leased, but it is a dead letter"));
+  Require(leased.payload() == task.payload, kInvented, name, " has another payload");
+  Require(task.state != Task::State::kEnded, kAfterAck, name, " is leased after its ack");
+  Require(task.state != Task::State::kDead, kDead, name, " is leased, but it is a dead letter");
   if (task.state == Task::State::kLeased) {
     Require(!command.request_id().empty() && command.request_id() == task.request_id &&
                 command.worker_id() == task.worker_id && leased.token() == task.token &&
                 leased.attempt() == task.attempt,
-            kDisjoint,
-            absl::StrCat(name, " is leased with token ", task.token, " until ", task.deadline_us,
-                         " and again with token ", leased.token(), " at ", now_.cluster_time_us));
-    Require(delivery == ++task.delivery, kDisjoint, absl::StrCat(name, " is delivered again as delivery ", delivery));
+            kDisjoint, name, " is leased with token ", task.token, " until ", task.deadline_us,
+            " and again with token ", leased.token(), " at ", now_.cluster_time_us);
+    Require(delivery == ++task.delivery, kDisjoint, name, " is delivered again as delivery ", delivery);
     return;
   }
-  Require(delivery == 0, kDisjoint, absl::StrCat(name, " is delivered first as delivery ", delivery));
+  Require(delivery == 0, kDisjoint, name, " is delivered first as delivery ", delivery);
   Require(task.expires_us == 0 || task.expires_us > now_.cluster_time_us, "no task is delivered after its ttl", name);
-  Require(!queues_.at(task.queue).deliveries_paused, kPaused, absl::StrCat(name, " is delivered"));
+  Require(!queues_.at(task.queue).deliveries_paused, kPaused, name, " is delivered");
   task.delivery = task.undelivered = 0;
-  Require(task.ready_from_us <= now_.cluster_time_us, kDisjoint,
-          absl::StrCat(name, " is leased before its delay ends"));
-  Require(leased.token() > task.token, kTokens,
-          absl::StrCat(name, " gets token ", leased.token(), " after ", task.token));
-  Require(leased.attempt() == task.attempt + 1, kAttempts,
-          absl::StrCat(name, " gets attempt ", leased.attempt(), " after ", task.attempt));
-  Require(leased.deadline_us() == now_.cluster_time_us + command.lease_duration_us(), kDisjoint,
-          absl::StrCat(name, " is leased until ", leased.deadline_us()));
+  Require(task.ready_from_us <= now_.cluster_time_us, kDisjoint, name, " is leased before its delay ends");
+  Require(leased.token() > task.token, kTokens, name, " gets token ", leased.token(), " after ", task.token);
+  Require(leased.attempt() == task.attempt + 1, kAttempts, name, " gets attempt ", leased.attempt(), " after ",
+          task.attempt);
+  Require(leased.deadline_us() == now_.cluster_time_us + command.lease_duration_us(), kDisjoint, name,
+          " is leased until ", leased.deadline_us());
   SetState(&task, Task::State::kLeased);
   CheckDelivery(&queues_.at(task.queue));
   task.token = leased.token();
@@ -447,7 +437,7 @@ bool QueueOracle::CheckUpdate(Update update, const std::string& queue, const sto
     const bool done = update == Update::kAck ? acked : update == Update::kNack && task.nacked.contains(lease.token());
     expected = done ? storage::v1::LEASE_STATUS_ALREADY_DONE : storage::v1::LEASE_STATUS_STALE;
   }
-  Require(status == expected, kTruth, absl::StrCat(what, " instead of ", expected));
+  Require(status == expected, kTruth, what, " instead of ", expected);
   return false;
 }
 
@@ -470,13 +460,13 @@ void QueueOracle::OnComplete(const storage::v1::CompleteCommand& command, const 
   const storage::v1::Lease& lease = command.ack().leases(0);
   const bool current = FindLeased(command.ack().queue(), lease) != nullptr;
   if (outcome.refused()) {
-    Require(current, kAllOrNothing, absl::StrCat("the lease of task ", lease.task_id(), " is over"));
+    Require(current, kAllOrNothing, "the lease of task ", lease.task_id(), " is over");
     const storage::v1::EnqueueCommand& next = command.follow_ups(outcome.added_size() - 1);
     NoteRefusal(next.tasks(0).task_id(), MarkerIn(next), next.queue());
     return;
   }
-  Require(outcome.added_size() == (current ? command.follow_ups_size() : 0), kAllOrNothing,
-          absl::StrCat("task ", lease.task_id(), " adds ", outcome.added_size(), " tasks"));
+  Require(outcome.added_size() == (current ? command.follow_ups_size() : 0), kAllOrNothing, "task ", lease.task_id(),
+          " adds ", outcome.added_size(), " tasks");
   storage::v1::LeaseUpdateOutcome acked;
   acked.add_updates()->set_status(outcome.status());
   OnAck(command.ack(), acked);
@@ -514,8 +504,8 @@ void QueueOracle::OnRelease(const storage::v1::ReleaseCommand& command,
     // The lease only ends once none of its deliveries has reached a client.
     const bool current =
         task != nullptr && (command.by_holder() || task->undelivered == (uint64_t{1} << (task->delivery + 1)) - 1);
-    Require((outcome.updates(i).status() == storage::v1::LEASE_STATUS_OK) == current, kStale,
-            absl::StrCat("task ", command.leases(i).task_id(), " is released with token ", command.leases(i).token()));
+    Require((outcome.updates(i).status() == storage::v1::LEASE_STATUS_OK) == current, kStale, "task ",
+            command.leases(i).task_id(), " is released with token ", command.leases(i).token());
     if (!current) continue;
     SetState(task, Task::State::kReady);
     task->ready_from_us = 0;
@@ -551,9 +541,8 @@ void QueueOracle::OnRedrive(const storage::v1::RedriveCommand& command, const st
   const uint64_t remembered = outcome.not_dead() - not_dead;
   Require(outcome.redriven() == redriven && remembered <= fading && outcome.not_found() + remembered == not_found &&
               outcome.dead() == queue.dead.size(),
-          kDead,
-          absl::StrCat("a redrive says '", outcome.ShortDebugString(), "' instead of ", redriven, ", ", not_dead, ", ",
-                       not_found, ", ", queue.dead.size()));
+          kDead, "a redrive says '", outcome.ShortDebugString(), "' instead of ", redriven, ", ", not_dead, ", ",
+          not_found, ", ", queue.dead.size());
 }
 
 LogIndex QueueOracle::CheckAnswer(const Call& call) const {

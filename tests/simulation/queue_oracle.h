@@ -11,11 +11,13 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "common/log_entry.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/apply_version.h"
 #include "server/queue/table.h"
 #include "tests/simulation/history.h"
+#include "tests/simulation/violation.h"
 
 namespace fila::sim {
 
@@ -182,7 +184,10 @@ class QueueOracle {
                    const storage::v1::LeaseUpdateOutcome& outcome, int position);
   // The task that `lease` names, if that lease is live; otherwise null.
   Task* FindLeased(const std::string& queue, const storage::v1::Lease& lease);
-  void Require(bool holds, const char* check, const std::string& what) const;
+  template <typename... Words>
+  void Require(bool holds, const char* check, const Words&... what) const {
+    if (!holds) throw Violation(check, absl::StrCat("entry ", now_.index, ": ", what...));
+  }
 
   std::map<std::string, Task> tasks_;
   // Calls whose task a queue has refused. In a batch of an older version, the queue remembers only the newest call.

@@ -53,7 +53,7 @@ bool QueueOracle::IsFull(const std::string& queue, uint64_t bytes) const {
 void QueueOracle::CheckDelivery(Queue* queue) const {
   const storage::v1::QueueSettings& limits = queue->limits;
   Require(limits.max_leased() == 0 || queue->leased <= limits.max_leased(), "no more tasks are leased than allowed",
-          absl::StrCat(queue->leased, " tasks are leased"));
+          queue->leased, " tasks are leased");
   if (limits.deliveries_per_1000s() == 0) return;
   const int64_t now_us = now_.cluster_time_us;
   queue->deliveries_us.push_back(now_us);
@@ -62,7 +62,7 @@ void QueueOracle::CheckDelivery(Queue* queue) const {
     const double allowed =
         limits.burst() + static_cast<double>(now_us - all[from]) * limits.deliveries_per_1000s() / 1e9;
     Require(static_cast<double>(all.size() - from) <= allowed + 1e-6, "no queue delivers faster than its rate",
-            absl::StrCat(all.size() - from, " tasks in ", now_us - all[from], " us"));
+            all.size() - from, " tasks in ", now_us - all[from], " us");
   }
 }
 
@@ -70,8 +70,8 @@ bool QueueOracle::IsRepeat(KeptOutcomes* kept, const std::string& request_id, co
   if (request_id.empty()) return false;
   const int64_t until_us = now_.cluster_time_us + queue::kOutcomeKeptUs;
   const auto [first, added] = kept->emplace(request_id, KeptOutcome{outcome, until_us});
-  Require(added || first->second.outcome == outcome, "checker 9 an answer says what really happened",
-          absl::StrCat("request ", request_id, " is repeated, but gets another answer"));
+  Require(added || first->second.outcome == outcome, "checker 9 an answer says what really happened", "request ",
+          request_id, " is repeated, but gets another answer");
   return !added;
 }
 
@@ -96,7 +96,7 @@ void QueueOracle::OnCancel(const storage::v1::CancelCommand& command, const stor
     Remove(&found->second);
     ++changed;
   }
-  Require(outcome.changed() == changed, kCancelled, absl::StrCat(outcome.changed(), " instead of ", changed));
+  Require(outcome.changed() == changed, kCancelled, outcome.changed(), " instead of ", changed);
 }
 
 void QueueOracle::OnRun(const storage::v1::RunCommand& command, const storage::v1::TasksOutcome& outcome) {
@@ -111,8 +111,8 @@ void QueueOracle::OnRun(const storage::v1::RunCommand& command, const storage::v
     task.ready_from_us = 0;
     ++changed;
   }
-  Require(outcome.changed() == changed, "exactly the chosen tasks become ready",
-          absl::StrCat(outcome.changed(), " instead of ", changed));
+  Require(outcome.changed() == changed, "exactly the chosen tasks become ready", outcome.changed(), " instead of ",
+          changed);
 }
 
 void QueueOracle::OnConfigure(const storage::v1::ConfigureQueueCommand& command,
@@ -142,7 +142,7 @@ void QueueOracle::OnConfigure(const storage::v1::ConfigureQueueCommand& command,
   const storage::v1::QueueSettings& now = outcome.settings();
   Require(now.deliveries_paused() == queue.deliveries_paused && now.enqueues_paused() == queue.enqueues_paused &&
               now.max_attempts() == queue.max_attempts,
-          kSettings, absl::StrCat("queue ", command.queue(), " has the settings '", now.ShortDebugString(), "'"));
+          kSettings, "queue ", command.queue(), " has the settings '", now.ShortDebugString(), "'");
 }
 
 void QueueOracle::OnPurge(const storage::v1::PurgeQueueCommand& command, const storage::v1::QueueOutcome& outcome) {
@@ -159,7 +159,7 @@ void QueueOracle::OnPurge(const storage::v1::PurgeQueueCommand& command, const s
     ++removed;
   }
   found->second.has_lanes = false;
-  Require(outcome.removed() == removed, kCancelled, absl::StrCat(outcome.removed(), " instead of ", removed));
+  Require(outcome.removed() == removed, kCancelled, outcome.removed(), " instead of ", removed);
 }
 
 void QueueOracle::OnDelete(const storage::v1::DeleteQueueCommand& command, const storage::v1::QueueOutcome& outcome) {
@@ -168,8 +168,8 @@ void QueueOracle::OnDelete(const storage::v1::DeleteQueueCommand& command, const
   const Queue& queue = found->second;
   const uint64_t tasks = queue.tasks();
   const bool deleted = tasks == 0 || command.force();
-  Require((outcome.status() == storage::v1::QUEUE_STATUS_OK) == deleted, kCancelled,
-          absl::StrCat("queue ", command.queue(), " with ", tasks, " tasks is deleted, or not"));
+  Require((outcome.status() == storage::v1::QUEUE_STATUS_OK) == deleted, kCancelled, "queue ", command.queue(),
+          " with ", tasks, " tasks is deleted, or not");
   if (!deleted) return;
   open_tasks_ -= tasks;
   std::erase_if(tasks_, [&](const auto& known) { return known.second.queue == command.queue(); });

@@ -30,13 +30,13 @@ void QueueOracle::OnChangeSchedule(const storage::v1::ChangeScheduleCommand& com
   if (IsRepeat(&schedule_outcomes_, command.request_id(), outcome.SerializeAsString())) return;
   const auto known = schedules_.find(command.name());
   const auto status = StatusFor(command, known == schedules_.end() ? nullptr : &known->second);
-  Require(outcome.status() == status, kChanges,
-          absl::StrCat("schedule ", command.name(), " answers ", outcome.status(), " instead of ", status));
+  Require(outcome.status() == status, kChanges, "schedule ", command.name(), " answers ", outcome.status(),
+          " instead of ", status);
   if (status != storage::v1::SCHEDULE_STATUS_OK) return;
   if (command.remove()) {
     schedules_.erase(known);
   } else if (command.has_create() && known == schedules_.end()) {
-    Require(outcome.number() > last_schedule_, kChanges, absl::StrCat("number ", outcome.number(), " is not new"));
+    Require(outcome.number() > last_schedule_, kChanges, "number ", outcome.number(), " is not new");
     last_schedule_ = outcome.number();
     schedules_[command.name()] = {
         .number = outcome.number(), .definition = command.create(), .next_us = command.next_us()};
@@ -59,16 +59,16 @@ void QueueOracle::OnChangeSchedule(const storage::v1::ChangeScheduleCommand& com
 void QueueOracle::CheckNext(const Schedule& schedule, int64_t to_us, int64_t clock_us) const {
   const storage::v1::Schedule& definition = schedule.definition;
   if (to_us == schedule.next_us) return;
-  Require(to_us > schedule.next_us && (to_us - definition.start_us()) % definition.every_us() == 0, kTicks,
-          absl::StrCat(to_us, " is no tick after ", schedule.next_us));
+  Require(to_us > schedule.next_us && (to_us - definition.start_us()) % definition.every_us() == 0, kTicks, to_us,
+          " is no tick after ", schedule.next_us);
   const int64_t last_skipped_us = to_us - definition.every_us();
   const bool late = clock_us - schedule.next_us > definition.late_us();
   const bool newest = to_us <= clock_us && to_us + definition.every_us() > clock_us;
   const bool begins = last_skipped_us == definition.start_us();  // a change of its times came before a late resume
   const bool none = definition.missed() == storage::v1::MISSED_TICKS_SKIP &&
                     (begins || (last_skipped_us <= clock_us && clock_us - last_skipped_us > definition.late_us()));
-  Require(late && definition.missed() != storage::v1::MISSED_TICKS_ALL && (newest || none), kTicks,
-          absl::StrCat("the ticks from ", schedule.next_us, " to ", last_skipped_us, " are skipped"));
+  Require(late && definition.missed() != storage::v1::MISSED_TICKS_ALL && (newest || none), kTicks, "the ticks from ",
+          schedule.next_us, " to ", last_skipped_us, " are skipped");
 }
 
 void QueueOracle::OnTick(const storage::v1::TickCommand& command, const storage::v1::TickOutcome& outcome) {
@@ -90,7 +90,7 @@ void QueueOracle::OnTick(const storage::v1::TickCommand& command, const storage:
         schedule.next_us = after_us;
         continue;  // a node whose clock is behind went back to it
       }
-      Require(added < outcome.added_size(), kTicks, absl::StrCat("task ", task.task_id(), " has no outcome"));
+      Require(added < outcome.added_size(), kTicks, "task ", task.task_id(), " has no outcome");
       enqueue.mutable_tasks(0)->set_task_id(task.task_id());
       const storage::v1::EnqueueOutcome& one = outcome.added(added++);
       OnEnqueue(enqueue, one);
@@ -105,7 +105,7 @@ void QueueOracle::OnTick(const storage::v1::TickCommand& command, const storage:
     CheckNext(schedule, tick.next_us(), tick.now_us());
     schedule.next_us = tick.next_us();
   }
-  Require(added == outcome.added_size(), kTicks, absl::StrCat(outcome.added_size(), " tasks instead of ", added));
+  Require(added == outcome.added_size(), kTicks, outcome.added_size(), " tasks instead of ", added);
 }
 
 }  // namespace fila::sim
