@@ -17,7 +17,7 @@ namespace fila::queue {
 // 4: a queue's lanes together have a queue's number, as those of lanes are used again; a slow redrive holds up no
 //    ordered group; groups go on sooner after ordered_groups is switched off; a repeated redrive gets the place of its
 //    next page; old queues are swept in larger steps, and empty ones at once; the clock of a restored cluster does not
-//    hold up new leases.
+//    hold up new leases; a task remembers which leases were released.
 inline constexpr uint32_t kApplyVersion = 4;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
@@ -27,6 +27,7 @@ inline constexpr uint32_t kApplyVersionOfFreedGroups = 4;
 inline constexpr uint32_t kApplyVersionOfRedrivePages = 4;
 inline constexpr uint32_t kApplyVersionOfLargeSweeps = 4;
 inline constexpr uint32_t kApplyVersionOfOwnLeaseFloor = 4;
+inline constexpr uint32_t kApplyVersionOfKeptReleases = 4;
 // The oldest version that another member may still have.
 inline constexpr uint32_t kApplyVersionOldest = 1;
 

@@ -13,6 +13,22 @@ std::string_view StartKey(RowKind kind, std::string* key) {
   return *key;
 }
 
+// Tokens rise, so each is stored as its distance from the one before. A zero or the end of the row ends the list.
+void WriteTokens(const std::vector<uint64_t>& tokens, RowWriter* writer) {
+  uint64_t before = 0;
+  for (const uint64_t token : tokens) writer->Varint(token - std::exchange(before, token));
+}
+
+std::vector<uint64_t> ReadTokens(RowReader* reader) {
+  std::vector<uint64_t> tokens;
+  for (uint64_t before = 0; !reader->empty(); before = tokens.back()) {
+    const uint64_t distance = reader->Varint();
+    if (distance == 0) break;
+    tokens.push_back(before + distance);
+  }
+  return tokens;
+}
+
 }  // namespace
 
 std::string_view KindKey(RowKind kind, std::string* key) { return StartKey(kind, key); }
@@ -287,10 +303,12 @@ void Encode(const TaskRow& row, std::string* out) {
     writer.Varint(row.extended.size());
     for (const uint32_t call : row.extended) writer.BigEndian32(call);
   }
-  if (row.attempts_forgiven == 0 && row.nacked.empty()) return;
+  if (row.attempts_forgiven == 0 && row.nacked.empty() && row.released.empty()) return;
   writer.Varint(row.attempts_forgiven);
-  uint64_t before = 0;
-  for (const uint64_t token : row.nacked) writer.Varint(token - std::exchange(before, token));
+  WriteTokens(row.nacked, &writer);
+  if (row.released.empty()) return;
+  writer.Varint(0);
+  WriteTokens(row.released, &writer);
 }
 
 TaskRow DecodeTask(std::string_view bytes) {
@@ -328,9 +346,8 @@ TaskRow DecodeTask(std::string_view bytes) {
   }
   if (reader.empty()) return row;
   row.attempts_forgiven = static_cast<uint32_t>(reader.Varint());
-  for (uint64_t before = 0; !reader.empty(); before = row.nacked.back()) {
-    row.nacked.push_back(before + reader.Varint());
-  }
+  row.nacked = ReadTokens(&reader);
+  row.released = ReadTokens(&reader);
   return row;
 }
 

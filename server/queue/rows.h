@@ -261,6 +261,7 @@ struct TaskRow {
   uint32_t attempts_forgiven = 0;  // before the last redrive: these don't count towards the limit
   uint64_t token = 0;              // of the last lease; 0: never leased
   std::vector<uint64_t> nacked;    // tokens of the leases that ended with a nack, ascending
+  std::vector<uint64_t> released;  // the same for leases that a worker or an operator released
   int64_t due_us = 0;              // leased: the deadline; delayed: when it will be ready
   int64_t leased_us = 0;           // leased: since then
   std::vector<uint32_t> extended;  // leased: ids of the calls that extended the lease

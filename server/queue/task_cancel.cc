@@ -33,11 +33,15 @@ void TaskMachine::RunDelayed(const storage::v1::RunCommand& command, storage::v1
   if (queue == nullptr) return;
   for (const storage::v1::SeenTask& seen : command.tasks()) {
     TaskRow row;
-    if (!FindTask(*queue, seen.task_id(), &row) || row.state != TaskState::kDelayed) continue;
-    if (row.sequence != seen.place() || row.due_us != seen.due_us()) continue;
-    LeaveState(queue, &row);
-    MakeReady(queue, seen.task_id(), &row);
-    outcome->set_changed(outcome->changed() + 1);
+    if (!FindTask(*queue, seen.task_id(), &row) || row.sequence != seen.place()) continue;
+    if (row.state == TaskState::kDead || row.last_end == LeaseEnd::kCancelled) continue;
+    const bool waits = row.state == TaskState::kDelayed && row.due_us == seen.due_us();
+    if (waits) {
+      LeaveState(queue, &row);
+      MakeReady(queue, seen.task_id(), &row);
+    }
+    // A delay that has ended early counts too. Usually the same command ended it, and its answer was lost.
+    if (waits || seen.due_us() > now_us_) outcome->set_changed(outcome->changed() + 1);
   }
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/invariant.h"
+#include "server/queue/apply_version.h"
 #include "server/queue/cluster_span.h"
 #include "server/queue/task_machine.h"
 
@@ -21,7 +22,8 @@ bool Matches(const storage::v1::Lease& lease, const TaskRow& row) {
 
 // Whether an earlier command ended this lease in the same way. The task may have been leased again since.
 bool EndedBefore(const storage::v1::Lease& lease, const TaskRow& row, LeaseEnd end) {
-  if (end == LeaseEnd::kNacked) return std::binary_search(row.nacked.begin(), row.nacked.end(), lease.token());
+  if (end == LeaseEnd::kNacked) return std::ranges::binary_search(row.nacked, lease.token());
+  if (end == LeaseEnd::kReleased && std::ranges::binary_search(row.released, lease.token())) return true;
   return end != LeaseEnd::kNone && row.last_end == end && Matches(lease, row);
 }
 
@@ -45,7 +47,10 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
     case Command::kRelease:
       return UpdateEach(
           command.release(), LeaseEnd::kReleased,
-          [this](CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row) {
+          [&](CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row) {
+            if (command.release().by_holder() && apply_version_ >= kApplyVersionOfKeptReleases) {
+              KeepNewest(row->token, kNacksKeptMax, &row->released);
+            }
             DropLease(queue, row);
             row->last_end = LeaseEnd::kReleased;
             --row->attempt;

@@ -74,6 +74,22 @@ TEST(Repeats, ANackThatWasDoneIsNotStale) {
             "");
 }
 
+TEST(Repeats, AReleaseThatWasDoneIsNotStale) {
+  EXPECT_EQ(PlayThree(R"(
+    enqueue a t1 at 3
+    dequeue b at 3 wait 100 lease 5000
+    b got t1 attempt 1
+    cut 3 > 1
+    release c t1 of b at 1
+    dequeue d at 3 wait 100 lease 5000
+    d got t1 attempt 1
+    c is open
+    kill 3
+    c says already done
+  )"),
+            "");
+}
+
 TEST(Repeats, ADequeueInTwoLogsTakesOneTask) {
   EXPECT_EQ(PlayThree(R"(
     dequeue a at 2 wait 4000

@@ -222,7 +222,8 @@ class Stage {
     } else if (words[0] == "dequeue") {
       wish.kind = CallKind::kDequeue;
       wish.worker_id = "worker";
-    } else if (words[0] == "ack" || words[0] == "nack") {
+    } else if (words[0] == "ack" || words[0] == "nack" || words[0] == "release") {
+      wish.not_begun = words[0] == "release";
       wish.kind = words[0] == "ack" ? CallKind::kAck : CallKind::kNack;
       wish.tasks = {{.task_id = words[2], .token = TokenOf(words[4])}};
     } else if (words[0] == "rate") {

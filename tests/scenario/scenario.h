@@ -36,6 +36,7 @@
 //   dequeue b at 2 [wait 500] [lease 300] [request r]  call `b` takes a task; with the same r, it gets the same
 //   dequeues 3000 at 1 wait 500    the same 3,000 times, in calls without a name
 //   ack c t1 of b at 3             call `c` acknowledges t1 with the token that call `b` got; or: nack
+//   release c t1 of b at 3         a nack for a task that was not begun
 //   rate g 10 at 3                 call `g` lets the queue deliver ten tasks per second
 //   read d at 2
 //   transfer e to 1 at 2           call `e` asks node 2 for node 1 as leader

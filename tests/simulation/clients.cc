@@ -65,6 +65,11 @@ std::string SerializedUpdate(const Call& call, const Wish& wish) {
       FillUpdate(call, command.mutable_ack());
       break;
     case CallKind::kNack:
+      if (call.not_begun) {
+        FillUpdate(call, command.mutable_release());
+        command.mutable_release()->set_by_holder(true);
+        break;
+      }
       FillUpdate(call, command.mutable_nack());
       command.mutable_nack()->set_delay_us(wish.delay);
       command.mutable_nack()->set_reject(call.marker % kNacksPerReject == 0);
@@ -113,6 +118,7 @@ Ticket Clients::Make(int client, const Wish& wish) {
   call.worker_id = wish.worker_id;
   call.request_id = wish.request_id;
   call.removes = wish.removes;
+  call.not_begun = wish.not_begun;
   call.invoked = world_->now();
   calls_.push_back(call);
   known_before_.push_back(known_);

@@ -33,6 +33,7 @@ struct Wish {
   uint64_t lamport = 0;          // read: the client's Lamport time
   storage::v1::Command command;  // operate
   Call::Removes removes = Call::Removes::kNothing;
+  bool not_begun = false;
 };
 
 // The client number of the operator.

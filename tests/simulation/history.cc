@@ -230,7 +230,7 @@ void CheckWindow(const std::string& task, const std::vector<Story>& tasks, Micro
   }
 }
 
-// 3 and 5: each later lease has a higher token and a higher attempt.
+// 3 and 5: each later lease has a higher token and a higher attempt. An attempt that was not begun does not count.
 void CheckAttempts(const std::string& task, const Story& story) {
   constexpr char kAttempts[] = "checker 5 attempts rise with each lease";
   for (size_t i = 0; i + 1 < story.deliveries.size(); ++i) {
@@ -242,10 +242,12 @@ void CheckAttempts(const std::string& task, const Story& story) {
               "checker 3 leases of a task are disjoint", task, "was delivered twice with token ", one.task.token());
       continue;
     }
-    // Attempts that don't count are not in the history, because no client got the task.
-    Require(one.task.attempt() < next.task.attempt(), kAttempts, task, "has attempt ", one.task.attempt(),
-            " with token ", one.task.token(), " and attempt ", next.task.attempt(), " with the later token ",
-            next.task.token());
+    const bool released = std::ranges::any_of(story.updates, [&](const Update& update) {
+      return update.call->not_begun && update.token == one.task.token();
+    });
+    Require(one.task.attempt() + (released ? 0 : 1) <= next.task.attempt(), kAttempts, task, "has attempt ",
+            one.task.attempt(), " with token ", one.task.token(), " and attempt ", next.task.attempt(),
+            " with the later token ", next.task.token());
     Require(ReturnedAt(*next.call) >= one.call->invoked, kAttempts, task, "has tokens that fall with time");
   }
 }

@@ -53,6 +53,7 @@ struct Call {
   std::vector<TaskRef> tasks;
   std::string worker_id;   // dequeue, and an ack without a token
   std::string request_id;  // dequeue, redrive
+  bool not_begun = false;  // nack: the attempt does not count
   // Operate: which tasks it removes, if any.
   enum class Removes : uint8_t { kNothing, kNamed, kAll, kAllAndTheirIds } removes = Removes::kNothing;
   Micros invoked = 0;

@@ -499,14 +499,21 @@ void QueueOracle::OnRelease(const storage::v1::ReleaseCommand& command,
                             const storage::v1::LeaseUpdateOutcome& outcome) {
   Require(outcome.updates_size() == command.leases_size(), kResults, "a release without a status");
   for (int i = 0; i < command.leases_size(); ++i) {
-    Task* task = FindLeased(command.queue(), command.leases(i));
+    const storage::v1::Lease& lease = command.leases(i);
+    Task* task = FindLeased(command.queue(), lease);
     if (task != nullptr) task->undelivered |= uint64_t{1} << command.delivery();
     // The lease only ends once none of its deliveries has reached a client.
     const bool current =
         task != nullptr && (command.by_holder() || task->undelivered == (uint64_t{1} << (task->delivery + 1)) - 1);
-    Require((outcome.updates(i).status() == storage::v1::LEASE_STATUS_OK) == current, kStale, "task ",
-            command.leases(i).task_id(), " is released with token ", command.leases(i).token());
+    const LeaseStatus status = outcome.updates(i).status();
+    Require((status == storage::v1::LEASE_STATUS_OK) == current, kStale, "task ", lease.task_id(),
+            " is released with token ", lease.token());
+    const auto known = tasks_.find(NameOf(command.queue(), lease.task_id()));
+    const bool repeat = known != tasks_.end() && known->second.released.contains(lease.token());
+    Require(!repeat || status == storage::v1::LEASE_STATUS_ALREADY_DONE, kTruth, "the repeated release of task ",
+            lease.task_id(), " gets status ", status);
     if (!current) continue;
+    if (command.by_holder() && apply_version_ >= queue::kApplyVersionOfKeptReleases) task->released.insert(task->token);
     SetState(task, Task::State::kReady);
     task->ready_from_us = 0;
     --task->attempt;

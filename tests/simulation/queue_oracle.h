@@ -98,6 +98,7 @@ class QueueOracle {
     std::string request_id;
     std::vector<Ticket> extended;  // the newest calls that extended the newest lease
     std::set<uint64_t> nacked;     // tokens of the leases that ended with a nack
+    std::set<uint64_t> released;   // tokens of the leases that their workers released
     int64_t known_until_us = 0;    // ended: when the dedup window ends
     bool purged = false;
     uint64_t acked_token = 0;

@@ -106,10 +106,10 @@ void QueueOracle::OnRun(const storage::v1::RunCommand& command, const storage::v
     if (found == tasks_.end() || found->second.queue != command.queue() || found->second.place != seen.place())
       continue;
     Task& task = found->second;
-    const bool delayed = task.state == Task::State::kReady && task.ready_from_us > now_.cluster_time_us;
-    if (!delayed || task.ready_from_us != seen.due_us()) continue;
-    task.ready_from_us = 0;
-    ++changed;
+    const bool cancelled = task.state == Task::State::kEnded && task.acked_token == 0;
+    if (cancelled || task.state == Task::State::kDead || seen.due_us() <= now_.cluster_time_us) continue;
+    if (task.state == Task::State::kReady && task.ready_from_us == seen.due_us()) task.ready_from_us = 0;
+    ++changed;  // also by a repeat
   }
   Require(outcome.changed() == changed, "exactly the chosen tasks become ready", outcome.changed(), " instead of ",
           changed);

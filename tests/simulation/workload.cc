@@ -147,6 +147,7 @@ Wish Workload::ChooseUpdate(int client) {
   wish.tasks.push_back({lease.task_id, "", lease.token});
   const uint64_t what = random().Below(100);
   wish.kind = what < 65 ? CallKind::kAck : what < 85 ? CallKind::kNack : CallKind::kExtend;
+  wish.not_begun = wish.kind == CallKind::kNack && what < 70;
   wish.lease = profile().lease.Draw(&random());
   if (wish.kind == CallKind::kAck && random().Chance(profile().by_worker)) AckByWorker(client, &wish);
   if (random().Chance(0.4)) wish.delay = random().Between(0, 100 * kMillisecond);

@@ -89,8 +89,8 @@ TEST_F(TaskCancelTest, ADelayedTaskIsReadyAtOnceAndNotTwice) {
   *run.mutable_run()->add_tasks() = See("a");
   EXPECT_EQ(RunOne(run).tasks().changed(), 1U);
   EXPECT_THAT(Ids(Take(10)), ElementsAre("a", "b")) << "it keeps its place";
-  Run({Nack("a", See("a").place(), 0)});
-  EXPECT_EQ(RunOne(run).tasks().changed(), 0U) << "a late copy of the command does nothing";
+  EXPECT_EQ(RunOne(run).tasks().changed(), 1U) << "a late copy of the command gets the same answer";
+  EXPECT_EQ(Counts().leased, 2U) << "but does nothing";
   Pass(60 * kSecondUs);
   Tick();
   EXPECT_EQ(Counts().ready, 2U) << "the leases have expired, and the old delay is forgotten";

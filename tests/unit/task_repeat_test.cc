@@ -103,6 +103,22 @@ TEST_F(TaskRepeatTest, ANackThatWasTooLateStaysStale) {
   EXPECT_EQ(Status(Nack("a", released.token())), LEASE_STATUS_STALE);
 }
 
+TEST_F(TaskRepeatTest, ReleasesAndNacksAreRememberedSeparately) {
+  Run({Enqueue({"a"})});
+  const LeasedTaskOutcome released = TakeOne();
+  Command release = Release("a", released.token());
+  release.mutable_release()->set_by_holder(true);
+  EXPECT_EQ(Status(release), LEASE_STATUS_OK);
+  const LeasedTaskOutcome nacked = TakeOne();
+  EXPECT_EQ(Status(release), LEASE_STATUS_ALREADY_DONE);
+  EXPECT_EQ(Status(Nack("a", nacked.token())), LEASE_STATUS_OK) << "the repeat did not end the new lease";
+  Run({Ack("a", TakeOne().token())});
+  EXPECT_EQ(Status(release), LEASE_STATUS_ALREADY_DONE);
+  EXPECT_EQ(Status(Nack("a", nacked.token())), LEASE_STATUS_ALREADY_DONE);
+  EXPECT_EQ(Status(Nack("a", released.token())), LEASE_STATUS_STALE);
+  EXPECT_EQ(Status(Release("a", nacked.token())), LEASE_STATUS_STALE);
+}
+
 TEST_F(TaskRepeatTest, TheNewestNacksOfATaskAreRemembered) {
   Run({Enqueue({"a"})});
   std::vector<uint64_t> tokens;
