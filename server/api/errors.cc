@@ -82,12 +82,11 @@ Error FromCallEnd(CallEnd end) {
                   "all nodes with --restore and the same file again.",
               .retry_after = absl::Seconds(1)};
     case CallEnd::kUnknown:
-      return {
-          .code = StatusCode::DEADLINE_EXCEEDED,
-          .reason = "OUTCOME_UNKNOWN",
-          .message =
-              "No majority confirmed the call before its deadline, so it may or may not have taken effect. Repeat it "
-              "with the same task_id, request_id or lease_token."};
+      return {.code = StatusCode::DEADLINE_EXCEEDED,
+              .reason = "OUTCOME_UNKNOWN",
+              .message =
+                  "No majority confirmed the call in time, so it may or may not have taken effect. Repeat it "
+                  "with the same task_id, request_id or lease_token."};
     case CallEnd::kDone:
       break;
   }
