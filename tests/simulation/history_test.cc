@@ -88,7 +88,7 @@ TEST(HistoryChecks, AGoodHistoryPasses) {
 TEST(HistoryChecks, ATaskThatIsNeverDeliveredIsLost) {
   Story story;
   story.Enqueue("a", 1);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 1 "));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 1 "));
   EXPECT_EQ(story.Failing(Drain::kNotDone), "");
 }
 
@@ -96,7 +96,7 @@ TEST(HistoryChecks, ATaskThatVanishesAfterItsLeaseIsLost) {
   Story story;
   story.Enqueue("a", 1);
   story.Dequeue("a", 7, 1);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 1 "));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 1 "));
 }
 
 TEST(HistoryChecks, AnEnqueueOfUnknownOutcomeMayBeLost) {
@@ -108,21 +108,21 @@ TEST(HistoryChecks, AnEnqueueOfUnknownOutcomeMayBeLost) {
 TEST(HistoryChecks, ATaskThatNobodyEnqueuedIsInvented) {
   Story story;
   story.Dequeue("a", 7, 1);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 2 "));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 2 "));
 }
 
 TEST(HistoryChecks, AnotherPayloadIsInvented) {
   Story story;
   story.Enqueue("a", 1);
   story.Dequeue("a", 7, 1, "q");
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 2 "));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 2 "));
 }
 
 TEST(HistoryChecks, AFailedEnqueueMustHaveNoEffect) {
   Story story;
   story.Enqueue("a", 1).ending = Ending::kNothingDone;
   story.Dequeue("a", 7, 1);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 9 "));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 9 "));
 }
 
 TEST(HistoryChecks, TheSameTokenTwiceIsTwoLiveLeases) {
@@ -130,7 +130,7 @@ TEST(HistoryChecks, TheSameTokenTwiceIsTwoLiveLeases) {
   story.Enqueue("a", 1);
   story.Dequeue("a", 7, 1);
   story.Dequeue("a", 7, 1);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 3 "));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 3 "));
 }
 
 TEST(HistoryChecks, TheSameTokenForTheSameRequestIsARepeat) {
@@ -148,7 +148,7 @@ TEST(HistoryChecks, AnOldTokenMustNotBeAccepted) {
   story.Dequeue("a", 7, 1);
   story.Dequeue("a", 9, 2);
   story.Update(CallKind::kExtend, "a", 7);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 3 no stale token"));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 3 no stale token"));
 }
 
 TEST(HistoryChecks, ADeliveryAfterTheAckIsWrong) {
@@ -157,7 +157,7 @@ TEST(HistoryChecks, ADeliveryAfterTheAckIsWrong) {
   story.Dequeue("a", 7, 1);
   story.Ack("a", 7);
   story.Dequeue("a", 9, 2);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 4 "));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 4 "));
 }
 
 TEST(HistoryChecks, TwoAcksOfOneTaskAreWrong) {
@@ -166,7 +166,7 @@ TEST(HistoryChecks, TwoAcksOfOneTaskAreWrong) {
   story.Dequeue("a", 7, 1);
   story.Ack("a", 7);
   story.Ack("a", 7);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 4 "));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 4 "));
 }
 
 TEST(HistoryChecks, AttemptsMustRiseWithTokens) {
@@ -174,7 +174,7 @@ TEST(HistoryChecks, AttemptsMustRiseWithTokens) {
   story.Enqueue("a", 1);
   story.Dequeue("a", 7, 2);
   story.Dequeue("a", 9, 2);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 5 "));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 5 "));
 }
 
 TEST(HistoryChecks, TokensMustRiseWithTime) {
@@ -182,14 +182,14 @@ TEST(HistoryChecks, TokensMustRiseWithTime) {
   story.Enqueue("a", 1);
   story.Dequeue("a", 9, 2);
   story.Dequeue("a", 7, 1);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 5 "));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 5 "));
 }
 
 TEST(HistoryChecks, OneTaskHasOneReceipt) {
   Story story;
   story.Enqueue("a", 1);
   story.Duplicate("a", 3, 2);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 6 "));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 6 "));
 }
 
 TEST(HistoryChecks, AnIdNamesAnotherTaskAfterTheWindow) {
@@ -201,19 +201,19 @@ TEST(HistoryChecks, AnIdNamesAnotherTaskAfterTheWindow) {
   story.SetEnqueueTime(1000);
   story.Enqueue("a", 5);
   story.Dequeue("a", 9, 1);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 1 ")) << "the second task needs its own ack";
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 1 ")) << "the second task needs its own ack";
   story.Ack("a", 9);
   EXPECT_EQ(story.Failing(), "");
   story.set_window(1001);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 6 an id is free"));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 6 an id is free"));
   story.set_window(kDedupWindowMax);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 6 one task id"));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 6 one task id"));
 }
 
 TEST(HistoryChecks, ADuplicateNeedsACallThatAddedIt) {
   Story story;
   story.Duplicate("a", 2, 1);
-  EXPECT_THAT(story.Failing(Drain::kNotDone), testing::StartsWith("checker 6 "));
+  EXPECT_THAT(story.Failing(Drain::kNotDone), ::testing::StartsWith("checker 6 "));
   story.Enqueue("a", 1).ending = Ending::kUnknown;
   EXPECT_EQ(story.Failing(Drain::kNotDone), "");
 }
@@ -222,7 +222,7 @@ TEST(HistoryChecks, ATaskIsAddedOnce) {
   Story story;
   story.Enqueue("a", 1);
   story.Enqueue("a", 1);
-  EXPECT_THAT(story.Failing(), testing::StartsWith("checker 6 "));
+  EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 6 "));
 }
 
 }  // namespace

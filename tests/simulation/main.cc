@@ -1,55 +1,52 @@
-// simulation_tests takes the flags of GoogleTest, and these:
-//
-//   --seeds=N --first_seed=S   run N seeds, starting with S
-//   --nodes=N                  1, 3 or 5 nodes; 0: a mix
-//   --jobs=N                   number of threads
-//   --keep_going               print each seed that fails instead of stopping at the first
-//   --seed=S [--trace]         run only this seed; --trace prints everything that happens
-//   --planted_bug=NAME         with --seed: plant this bug
+// simulation_tests: GoogleTest, and the flags that choose the seeds.
 #include <gtest/gtest.h>
 
+#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <cstdlib>
+#include <optional>
 #include <string>
-#include <string_view>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "tests/simulation/seeds.h"
+#include "tests/support/command_line.h"
 
 namespace fila::sim {
 namespace {
 
-bool TakeNumber(std::string_view argument, std::string_view name, uint64_t* value) {
-  const std::string prefix = "--" + std::string(name) + "=";
-  absl::string_view rest(argument.data(), argument.size());
-  return absl::ConsumePrefix(&rest, prefix) && absl::SimpleAtoi(rest, value);
+constexpr int kJobsMax = 1024;
+
+std::string BugList() {
+  std::string list = "Planted bugs:\n";
+  for (const NamedBug& bug : AllBugs()) absl::StrAppend(&list, "  ", std::string(bug.name), "\n");
+  return list;
 }
 
-bool Take(std::string_view argument) {
+std::string CheckBug(const std::string& name) {
+  return FindBug(name) != nullptr ? "" : absl::StrCat("unknown bug '", name, "'");
+}
+
+void DescribeFlags(CLI::App* app) {
   Flags& flags = *mutable_flags();
-  uint64_t number = 0;
-  if (TakeNumber(argument, "seeds", &flags.seeds)) return true;
-  if (TakeNumber(argument, "first_seed", &flags.first_seed)) return true;
-  if (TakeNumber(argument, "nodes", &number)) {
-    flags.nodes = number;
-    return number <= 1 || number == 3 || number == 5;
-  }
-  if (TakeNumber(argument, "jobs", &number)) {
-    flags.jobs = number;
-    return number > 0;
-  }
-  if (TakeNumber(argument, "seed", &number)) {
-    flags.seed = number;
-    return true;
-  }
-  if (argument == "--trace") return flags.trace = true;
-  if (argument == "--keep_going") return flags.keep_going = true;
-  absl::string_view rest(argument.data(), argument.size());
-  if (!absl::ConsumePrefix(&rest, "--planted_bug=")) return false;
-  flags.planted_bug = std::string(rest);
-  return FindBug(flags.planted_bug) != nullptr;
+  const CLI::Validator positive = CLI::Range(int64_t{1}, INT64_MAX).description("");
+  app->description(
+      "Runs simulated clusters under random faults, and checks every invariant after each step.\n"
+      "GoogleTest's flags work too: --gtest_filter='-*PlantedBugs*' skips the search for the planted bugs.");
+  app->footer(BugList());
+  CLI::Option* seed = app->add_option("--seed", flags.seed, "run only this seed, and no tests")->check(positive);
+  app->add_flag("--trace", flags.trace, "print everything that happens")->needs(seed);
+  app->add_option("--planted_bug", flags.planted_bug, "plant one of the bugs below")->check(CheckBug)->needs(seed);
+  app->add_option("--seeds", flags.seeds, "how many seeds to run")
+      ->check(positive)
+      ->excludes(seed)
+      ->capture_default_str();
+  app->add_option("--first_seed", flags.first_seed, "the first of them")
+      ->check(positive)
+      ->excludes(seed)
+      ->capture_default_str();
+  app->add_option("--nodes", flags.nodes, "nodes in each cluster; default: a mix")->check(CLI::IsMember({1, 3, 5}));
+  app->add_option("--jobs", flags.jobs, "number of threads")->check(CLI::Range(1, kJobsMax))->capture_default_str();
+  app->add_flag("--keep_going", flags.keep_going, "print each seed that fails instead of stopping at the first");
 }
 
 Profile ProfileOf(uint64_t seed) {
@@ -75,13 +72,9 @@ int RunOne(uint64_t seed) {
 }  // namespace fila::sim
 
 int main(int argc, char** argv) {
-  testing::InitGoogleTest(&argc, argv);
-  for (int i = 1; i < argc; ++i) {
-    if (!fila::sim::Take(argv[i])) {
-      std::fprintf(stderr, "%s: see the top of tests/simulation/main.cc for the flags\n", argv[i]);
-      return 2;
-    }
-  }
+  CLI::App app;
+  fila::sim::DescribeFlags(&app);
+  if (const std::optional<int> code = fila::testing::ParseCommandLine(argc, argv, &app)) return *code;
   if (fila::sim::flags().seed.has_value()) return fila::sim::RunOne(*fila::sim::flags().seed);
   return RUN_ALL_TESTS();
 }

@@ -12,7 +12,7 @@
 namespace fila::sim {
 namespace {
 
-using testing::StartsWith;
+using ::testing::StartsWith;
 
 constexpr Epoch kFirstEpoch{1, NodeId{3}};
 constexpr Epoch kSecondEpoch{2, NodeId{2}};

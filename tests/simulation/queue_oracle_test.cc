@@ -149,7 +149,7 @@ TEST(QueueOracle, ATaskWithALiveLeaseIsNotLeasedAgain) {
   log.Enqueue("a");
   log.Lease("a", 1, 1);
   log.Pass(99);
-  EXPECT_THAT(log.Lease("a", 2, 2), testing::StartsWith("10 at most one live lease"));
+  EXPECT_THAT(log.Lease("a", 2, 2), ::testing::StartsWith("10 at most one live lease"));
 }
 
 TEST(QueueOracle, TokensRise) {
@@ -157,7 +157,7 @@ TEST(QueueOracle, TokensRise) {
   log.Enqueue("a");
   log.Lease("a", 5, 1);
   log.Pass(100);
-  EXPECT_THAT(log.Lease("a", 5, 2), testing::StartsWith("10 tokens strictly rise"));
+  EXPECT_THAT(log.Lease("a", 5, 2), ::testing::StartsWith("10 tokens strictly rise"));
 }
 
 TEST(QueueOracle, AttemptsRiseByOne) {
@@ -165,7 +165,7 @@ TEST(QueueOracle, AttemptsRiseByOne) {
   log.Enqueue("a");
   log.Lease("a", 5, 1);
   log.Pass(100);
-  EXPECT_THAT(log.Lease("a", 6, 3), testing::StartsWith("checker 5 "));
+  EXPECT_THAT(log.Lease("a", 6, 3), ::testing::StartsWith("checker 5 "));
 }
 
 TEST(QueueOracle, ATaskAtItsLimitIsNotLeasedAgainUntilItIsRedriven) {
@@ -175,7 +175,7 @@ TEST(QueueOracle, ATaskAtItsLimitIsNotLeasedAgainUntilItIsRedriven) {
   log.Pass(100);
   log.Lease("a", 2, 2);
   log.Pass(100);
-  EXPECT_THAT(log.Lease("a", 3, 3), testing::StartsWith("checker 5 at the limit"));
+  EXPECT_THAT(log.Lease("a", 3, 3), ::testing::StartsWith("checker 5 at the limit"));
   EXPECT_EQ(log.oracle().dead_tasks(), 1U);
   EXPECT_EQ(log.oracle().open_tasks(), 1U);
   EXPECT_EQ(log.Redrive(1, 0), "");
@@ -186,11 +186,11 @@ TEST(QueueOracle, ATaskAtItsLimitIsNotLeasedAgainUntilItIsRedriven) {
 TEST(QueueOracle, ARedriveOnlyReturnsDeadLetters) {
   Log log;
   log.EnqueueLimited("a", 1);
-  EXPECT_THAT(log.Redrive(1, 0), testing::StartsWith("checker 5 at the limit"));
+  EXPECT_THAT(log.Redrive(1, 0), ::testing::StartsWith("checker 5 at the limit"));
   EXPECT_EQ(log.Redrive(0, 0), "");
   log.Lease("a", 1, 1);
   log.Pass(100);
-  EXPECT_THAT(log.Redrive(0, 0), testing::StartsWith("checker 5 at the limit"));
+  EXPECT_THAT(log.Redrive(0, 0), ::testing::StartsWith("checker 5 at the limit"));
 }
 
 TEST(QueueOracle, ARedriveIsDoneOnceWithinTheWindow) {
@@ -201,7 +201,7 @@ TEST(QueueOracle, ARedriveIsDoneOnceWithinTheWindow) {
   log.Lease("b", 2, 1);
   log.Pass(100);
   EXPECT_EQ(log.Redrive(1, 1, "r"), "");
-  EXPECT_THAT(log.Redrive(1, 0, "r"), testing::StartsWith("checker 9 "));
+  EXPECT_THAT(log.Redrive(1, 0, "r"), ::testing::StartsWith("checker 9 "));
   EXPECT_EQ(log.Redrive(1, 1, "r"), "");
   EXPECT_EQ(log.oracle().dead_tasks(), 1U);
   log.Pass(queue::kOutcomeKeptUs);
@@ -230,7 +230,7 @@ TEST(QueueOracle, QueueCountsMatchTheLog) {
   log.Pass(100);
   EXPECT_EQ(log.Redrive(1, 0), "");
   put({.number = 1, .delayed = 1, .dead = 1});
-  EXPECT_THAT(check(), testing::StartsWith("checker 5 at the limit"));
+  EXPECT_THAT(check(), ::testing::StartsWith("checker 5 at the limit"));
 }
 
 TEST(QueueOracle, AStaleTokenIsNotAccepted) {
@@ -239,17 +239,17 @@ TEST(QueueOracle, AStaleTokenIsNotAccepted) {
   log.Lease("a", 1, 1);
   log.Pass(100);
   log.Lease("a", 2, 2);
-  EXPECT_THAT(log.Ack("a", 1, storage::v1::LEASE_STATUS_OK), testing::StartsWith("checker 3 "));
+  EXPECT_THAT(log.Ack("a", 1, storage::v1::LEASE_STATUS_OK), ::testing::StartsWith("checker 3 "));
 }
 
 TEST(QueueOracle, AnAckWithoutATokenOnlyEndsTheWorkersOwnLease) {
   Log log;
   log.Enqueue("a");
   log.Lease("a", 1, 1);
-  EXPECT_THAT(log.Ack("a", 0, storage::v1::LEASE_STATUS_OK, "other"), testing::StartsWith("checker 3 "));
+  EXPECT_THAT(log.Ack("a", 0, storage::v1::LEASE_STATUS_OK, "other"), ::testing::StartsWith("checker 3 "));
   EXPECT_EQ(log.Ack("a", 0, storage::v1::LEASE_STATUS_STALE, "other"), "");
   EXPECT_EQ(log.Ack("a", 0, storage::v1::LEASE_STATUS_OK, "w"), "");
-  EXPECT_THAT(log.Ack("a", 0, storage::v1::LEASE_STATUS_OK, "w"), testing::StartsWith("checker 3 "));
+  EXPECT_THAT(log.Ack("a", 0, storage::v1::LEASE_STATUS_OK, "w"), ::testing::StartsWith("checker 3 "));
 }
 
 TEST(QueueOracle, ARepeatedUpdateIsNotReportedAsStale) {
@@ -258,13 +258,13 @@ TEST(QueueOracle, ARepeatedUpdateIsNotReportedAsStale) {
   log.Lease("a", 1, 1);
   log.Nack("a", 1, storage::v1::LEASE_STATUS_OK);
   log.Lease("a", 2, 2);
-  EXPECT_THAT(log.Nack("a", 1, storage::v1::LEASE_STATUS_STALE), testing::StartsWith("checker 9 "));
+  EXPECT_THAT(log.Nack("a", 1, storage::v1::LEASE_STATUS_STALE), ::testing::StartsWith("checker 9 "));
   EXPECT_EQ(log.Nack("a", 1, storage::v1::LEASE_STATUS_ALREADY_DONE), "");
   log.Ack("a", 0, storage::v1::LEASE_STATUS_OK, "w");
   EXPECT_EQ(log.Nack("a", 1, storage::v1::LEASE_STATUS_ALREADY_DONE), "");
-  EXPECT_THAT(log.Ack("a", 0, storage::v1::LEASE_STATUS_STALE, "w"), testing::StartsWith("checker 9 "));
+  EXPECT_THAT(log.Ack("a", 0, storage::v1::LEASE_STATUS_STALE, "w"), ::testing::StartsWith("checker 9 "));
   EXPECT_EQ(log.Ack("a", 0, storage::v1::LEASE_STATUS_ALREADY_DONE, "w"), "");
-  EXPECT_THAT(log.Ack("a", 1, storage::v1::LEASE_STATUS_ALREADY_DONE), testing::StartsWith("checker 9 "));
+  EXPECT_THAT(log.Ack("a", 1, storage::v1::LEASE_STATUS_ALREADY_DONE), ::testing::StartsWith("checker 9 "));
 }
 
 TEST(QueueOracle, AnExtensionCountsOnce) {
@@ -275,7 +275,7 @@ TEST(QueueOracle, AnExtensionCountsOnce) {
   EXPECT_EQ(log.Extend(7, 1, 10, start_us + 10), "");
   EXPECT_EQ(log.Extend(8, 1, 1000, start_us + 1000), "");
   EXPECT_EQ(log.Extend(7, 1, 10, start_us + 1000), "");
-  EXPECT_THAT(log.Extend(7, 1, 10, start_us + 10), testing::StartsWith("10 at most one live lease"));
+  EXPECT_THAT(log.Extend(7, 1, 10, start_us + 10), ::testing::StartsWith("10 at most one live lease"));
 }
 
 TEST(QueueOracle, AFinishedTaskIsNotLeasedAgain) {
@@ -283,7 +283,7 @@ TEST(QueueOracle, AFinishedTaskIsNotLeasedAgain) {
   log.Enqueue("a");
   log.Lease("a", 1, 1);
   log.Ack("a", 1, storage::v1::LEASE_STATUS_OK);
-  EXPECT_THAT(log.Lease("a", 2, 2), testing::StartsWith("checker 4 "));
+  EXPECT_THAT(log.Lease("a", 2, 2), ::testing::StartsWith("checker 4 "));
 }
 
 TEST(QueueOracle, AFinishedTaskIsRememberedUntilTheDedupWindowEnds) {
@@ -293,9 +293,9 @@ TEST(QueueOracle, AFinishedTaskIsRememberedUntilTheDedupWindowEnds) {
   log.Ack("a", 1, storage::v1::LEASE_STATUS_OK);
   log.Pass(kWindowUs - 1);
   EXPECT_EQ(log.Ack("a", 1, storage::v1::LEASE_STATUS_ALREADY_DONE), "");
-  EXPECT_THAT(log.Enqueue("a"), testing::StartsWith("checker 6 "));
+  EXPECT_THAT(log.Enqueue("a"), ::testing::StartsWith("checker 6 "));
   log.Pass(1);
-  EXPECT_THAT(log.Ack("a", 1, storage::v1::LEASE_STATUS_ALREADY_DONE), testing::StartsWith("checker 9 "));
+  EXPECT_THAT(log.Ack("a", 1, storage::v1::LEASE_STATUS_ALREADY_DONE), ::testing::StartsWith("checker 9 "));
   EXPECT_EQ(log.Ack("a", 1, storage::v1::LEASE_STATUS_NOT_FOUND), "");
   EXPECT_EQ(log.Enqueue("a"), "");
   EXPECT_EQ(log.Lease("a", 2, 1), "");
@@ -304,23 +304,23 @@ TEST(QueueOracle, AFinishedTaskIsRememberedUntilTheDedupWindowEnds) {
 TEST(QueueOracle, ATaskIdIsAddedOnce) {
   Log log;
   log.Enqueue("a");
-  EXPECT_THAT(log.Enqueue("a"), testing::StartsWith("checker 6 "));
+  EXPECT_THAT(log.Enqueue("a"), ::testing::StartsWith("checker 6 "));
 }
 
 TEST(QueueOracle, AScheduleThatMovesMayAddATaskToEachQueue) {
   Log log;
   EXPECT_EQ(log.Enqueue("nightly@2026-12-23T00:00:00Z", "mail"), "");
   EXPECT_EQ(log.Enqueue("nightly@2026-12-23T00:00:00Z", "print"), "");
-  EXPECT_THAT(log.Enqueue("nightly@2026-12-23T00:00:00Z", "mail"), testing::StartsWith("checker 6 "));
+  EXPECT_THAT(log.Enqueue("nightly@2026-12-23T00:00:00Z", "mail"), ::testing::StartsWith("checker 6 "));
 }
 
 TEST(QueueOracle, AScheduleIsChangedOnceWithinTheWindow) {
   Log log;
   log.Enqueue("a");
   EXPECT_EQ(log.RemoveSchedule("r", storage::v1::SCHEDULE_STATUS_NOT_FOUND), "");
-  EXPECT_THAT(log.RemoveSchedule("r", storage::v1::SCHEDULE_STATUS_OK), testing::StartsWith("checker 9 "));
+  EXPECT_THAT(log.RemoveSchedule("r", storage::v1::SCHEDULE_STATUS_OK), ::testing::StartsWith("checker 9 "));
   log.Pass(queue::kOutcomeKeptUs);
-  EXPECT_THAT(log.RemoveSchedule("r", storage::v1::SCHEDULE_STATUS_OK), testing::StartsWith("a schedule changes "));
+  EXPECT_THAT(log.RemoveSchedule("r", storage::v1::SCHEDULE_STATUS_OK), ::testing::StartsWith("a schedule changes "));
 }
 
 TEST(QueueOracle, ADuplicateWasAddedByAnotherCall) {
@@ -343,17 +343,17 @@ TEST(QueueOracle, ADuplicateWasAddedByAnotherCall) {
     result.mutable_enqueue()->set_index(log.index() + 1);
     return log.Commit(command, result);
   };
-  EXPECT_THAT(commit_as(storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE), testing::StartsWith("checker 6 a duplicate"));
+  EXPECT_THAT(commit_as(storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE), ::testing::StartsWith("checker 6 a duplicate"));
   EXPECT_EQ(commit_as(storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED), "");
   command.mutable_enqueue()->GetReflection()->MutableUnknownFields(command.mutable_enqueue())->Clear();
   Mark(2, command.mutable_enqueue());
-  EXPECT_THAT(commit_as(storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED), testing::StartsWith("checker 6 a duplicate"));
+  EXPECT_THAT(commit_as(storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED), ::testing::StartsWith("checker 6 a duplicate"));
   EXPECT_EQ(commit_as(storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE), "");
 }
 
 TEST(QueueOracle, NothingIsInvented) {
   Log log;
-  EXPECT_THAT(log.Lease("a", 1, 1), testing::StartsWith("checker 2 "));
+  EXPECT_THAT(log.Lease("a", 1, 1), ::testing::StartsWith("checker 2 "));
 }
 
 TEST(QueueOracle, AnAnswerNeedsACommittedCommand) {
@@ -362,7 +362,7 @@ TEST(QueueOracle, AnAnswerNeedsACommittedCommand) {
   call.marker = 3;
   call.kind = CallKind::kAck;
   call.result.mutable_update()->add_updates()->set_status(storage::v1::LEASE_STATUS_STALE);
-  EXPECT_THAT(Log::Failing([&] { log.oracle().CheckAnswer(call); }), testing::StartsWith("checker 10 "));
+  EXPECT_THAT(Log::Failing([&] { log.oracle().CheckAnswer(call); }), ::testing::StartsWith("checker 10 "));
 
   Command command;
   command.mutable_ack()->add_leases()->set_task_id("a");
@@ -370,10 +370,10 @@ TEST(QueueOracle, AnAnswerNeedsACommittedCommand) {
   CommandResult result;
   result.mutable_update()->add_updates()->set_status(storage::v1::LEASE_STATUS_NOT_FOUND);
   EXPECT_EQ(log.Commit(command, result), "");
-  EXPECT_THAT(Log::Failing([&] { log.oracle().CheckAnswer(call); }), testing::StartsWith("checker 10 "));
+  EXPECT_THAT(Log::Failing([&] { log.oracle().CheckAnswer(call); }), ::testing::StartsWith("checker 10 "));
   call.result = result;
   EXPECT_EQ(log.oracle().CheckAnswer(call), log.index());
-  EXPECT_THAT(Log::Failing([&] { log.oracle().CheckNothingDone(call); }), testing::StartsWith("checker 9 "));
+  EXPECT_THAT(Log::Failing([&] { log.oracle().CheckNothingDone(call); }), ::testing::StartsWith("checker 9 "));
 }
 
 }  // namespace

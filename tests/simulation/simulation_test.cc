@@ -1,5 +1,6 @@
 // Runs the protocol under random faults: no seed may break an invariant, and every planted bug must be caught.
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <cstdio>
 #include <string>
@@ -46,7 +47,15 @@ TEST(Simulation, SeedsDiffer) {
             RunWorld(MixFor(12), 12, Trace::Mode::kKeep).trace_hash);
 }
 
-class PlantedBugs : public testing::TestWithParam<NamedBug> {};
+void RunAgainWith(const char* flag) { execl("/proc/self/exe", "simulation_tests", "--gtest_filter=-*", flag, nullptr); }
+
+// Otherwise a run could pass without testing what was asked for.
+TEST(Simulation, FlagsWithoutEffectAreRefused) {
+  EXPECT_EXIT(RunAgainWith("--planted_bug=stale_reads"), ::testing::ExitedWithCode(2), "requires --seed");
+  EXPECT_EXIT(RunAgainWith("--seeds=0"), ::testing::ExitedWithCode(2), "not in range");
+}
+
+class PlantedBugs : public ::testing::TestWithParam<NamedBug> {};
 
 TEST_P(PlantedBugs, IsCaught) {
   const NamedBug& bug = GetParam();
@@ -57,7 +66,7 @@ TEST_P(PlantedBugs, IsCaught) {
   std::printf("seed %llu: %s\n", static_cast<unsigned long long>(failure->seed), failure->outcome.failure.c_str());
 }
 
-INSTANTIATE_TEST_SUITE_P(Each, PlantedBugs, testing::ValuesIn(AllBugs()),
+INSTANTIATE_TEST_SUITE_P(Each, PlantedBugs, ::testing::ValuesIn(AllBugs()),
                          [](const auto& bug) { return std::string(bug.param.name); });
 
 }  // namespace
