@@ -134,7 +134,7 @@ class ChaosRun {
   sim::Random random_{options().seed};
   Deck deck_{options().faults};
   Ledger ledger_;
-  Outages outages_;
+  Outages outages_{options().faults};
   std::unique_ptr<Clients> clients_;
   std::unique_ptr<Probe> probe_;
 };
@@ -149,6 +149,7 @@ TEST(Chaos, TheApiKeepsItsPromisesDuringFaults) {
     if (!run.Break()) break;
   }
   run.End();
+  if (Interrupted()) GTEST_SKIP() << "interrupted: the queues were not drained, so lost tasks would go unnoticed";
 }
 
 // Otherwise a supervisor would kill the node after a while, and report a failure.

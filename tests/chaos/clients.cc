@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <deque>
-#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -129,23 +128,13 @@ class Worker {
   std::deque<Late> late_;
 };
 
-void CheckOrder(const Leases& leases, Ledger* ledger, std::optional<TaskNumber>* last) {
-  for (const v1::LeaseRef& lease : leases) {
-    const std::optional<TaskNumber> task = NumberOf(lease.task_id());
-    if (task.has_value() && last->has_value() && *task <= **last) {
-      ledger->Report({"tasks are delivered in the order of their enqueues",
-                      absl::StrCat(TaskId(*task), " came after ", TaskId(**last))});
-    }
-    *last = task;
-  }
-}
-
 bool DrainQueue(const std::string& queue, testing::Api* api, Caller* caller) {
-  std::optional<TaskNumber> last;
   for (absl::Time progress = Now(); Now() - progress < kDrainPatience;) {
     const Leases leases = caller->Dequeue(queue, kDrainedAtOnce, kRetryPause);
     if (!leases.empty()) {
-      if (queue == kKeptQueue) CheckOrder(leases, &caller->ledger(), &last);
+      if (queue == kKeptQueue) {
+        for (const v1::LeaseRef& lease : leases) caller->ledger().AddInOrder(lease.task_id());
+      }
       caller->Ack(queue, leases);
       progress = Now();
       continue;

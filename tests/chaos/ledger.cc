@@ -52,6 +52,15 @@ void Ledger::Add(const std::string& task_id, const Call& call) {
   Report({{"only enqueued tasks are delivered", "no client ever enqueued " + task_id}}, {call});
 }
 
+void Ledger::AddInOrder(const std::string& task_id) {
+  const std::lock_guard lock(mutex_);
+  const std::optional<TaskNumber> task = NumberOf(task_id);
+  const std::optional<TaskNumber> last = std::exchange(last_in_order_, task);
+  if (!task.has_value() || !last.has_value() || *task > *last) return;
+  Report({{"tasks are delivered in the order of their enqueues", absl::StrCat(task_id, " came after ", TaskId(*last))}},
+         {});
+}
+
 void Ledger::AddRestart(absl::Time time) {
   const std::lock_guard lock(mutex_);
   restarts_.push_back(time);

@@ -38,6 +38,9 @@ class Ledger {
   // The same for a task id that came from a node.
   void Add(const std::string& task_id, const Call& call);
 
+  // Records the next delivery from a queue whose tasks must come in the order of their numbers.
+  void AddInOrder(const std::string& task_id);
+
   // All nodes are about to go down together.
   void AddRestart(absl::Time time);
 
@@ -63,6 +66,7 @@ class Ledger {
   std::unordered_map<TaskNumber, std::vector<Call>> stories_;
   std::deque<std::pair<absl::Time, TaskNumber>> finished_;  // by the time of their acks
   std::vector<bool> forgotten_;                             // by task number
+  std::optional<TaskNumber> last_in_order_;
   std::vector<absl::Time> restarts_;
   std::map<std::string, uint64_t> broken_;
   std::map<std::string, uint64_t> answers_;

@@ -3,21 +3,20 @@
 #include <signal.h>
 
 #include <CLI/CLI.hpp>
-#include <algorithm>
 #include <atomic>
-#include <map>
+#include <optional>
 #include <random>
 #include <string>
-#include <string_view>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "tests/chaos/links.h"
 #include "tests/chaos/options.h"
+#include "tests/support/command_line.h"
 
 namespace fila::chaos {
 namespace {
 
-constexpr int kExitWrongUse = 2;
 constexpr int kExitInterrupted = 130;
 
 std::atomic<bool> interrupted = false;
@@ -50,6 +49,12 @@ void TakeFaults(const std::vector<std::string>& names) {
   }
 }
 
+void TakeLinks(const std::string& name) {
+  mutable_options().links = name == "proxies" ? LinkKind::kProxies : LinkKind::kNamespaces;
+  if (options().links == LinkKind::kProxies || NamespaceLinks::Available()) return;
+  throw CLI::ValidationError("--links", "namespaces need root, iproute2 and nftables; use --links=proxies");
+}
+
 // Selects all faults that fit the number of nodes, unless some were named.
 void CheckFaults() {
   Options& options = mutable_options();
@@ -74,10 +79,9 @@ void Describe(CLI::App* app) {
   app->add_option("--nodes", mutable_options().nodes, "3 or 5")->check(CLI::IsMember({3, 5}))->capture_default_str();
   app->add_option_function<std::vector<std::string>>("--faults", TakeFaults, "comma-separated names; default: all")
       ->delimiter(',');
-  app->add_option("--links", mutable_options().links,
-                  "how to cut links: namespaces (needs root) or proxies; default: namespaces if possible")
-      ->transform(CLI::Transformer(
-          std::map<std::string, LinkKind>{{"namespaces", LinkKind::kNamespaces}, {"proxies", LinkKind::kProxies}}));
+  app->add_option_function<std::string>("--links", TakeLinks,
+                                        "how to cut links; default: namespaces if possible (needs root)")
+      ->check(CLI::IsMember({"namespaces", "proxies"}));
 }
 
 }  // namespace
@@ -88,22 +92,16 @@ bool Interrupted() { return interrupted; }
 
 int Main(int argc, char** argv) {
   mutable_options().seed = std::random_device()();
-  // GoogleTest would print its own help.
-  const bool help = std::any_of(argv, argv + argc, [](std::string_view a) { return a == "--help" || a == "-h"; });
-  if (!help) ::testing::InitGoogleTest(&argc, argv);
   CLI::App app;
   Describe(&app);
-  try {
-    app.parse(argc, argv);
-    CheckFaults();
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? 0 : kExitWrongUse;
-  }
+  app.callback(CheckFaults);
+  if (const std::optional<int> code = testing::ParseCommandLine(argc, argv, &app)) return *code;
   struct sigaction action = {};
   action.sa_handler = [](int) { interrupted = true; };
   action.sa_flags = static_cast<int>(SA_RESETHAND);  // the second one ends the process at once
   sigaction(SIGINT, &action, nullptr);
   sigaction(SIGTERM, &action, nullptr);
+  if (signal(SIGHUP, SIG_IGN) != SIG_IGN) signal(SIGHUP, action.sa_handler);  // unless started with nohup
   const int result = RUN_ALL_TESTS();
   return interrupted ? kExitInterrupted : result;
 }

@@ -20,7 +20,7 @@ struct Options {
 };
 const Options& options();
 
-// True after SIGINT or SIGTERM: the run must stop and clean up.
+// True after SIGINT, SIGTERM or SIGHUP: the run must stop and clean up.
 bool Interrupted();
 
 }  // namespace fila::chaos

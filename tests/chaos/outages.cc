@@ -18,6 +18,10 @@ std::string Outages::Table() const {
   constexpr char kRow[] = "%-22s %5s %9s %9s %9s%s\n";
   std::string table = absl::StrFormat(kRow, "fault", "times", "longest", "median", "target", "");
   for (auto [fault, times] : outages_) {
+    if (times.empty()) {
+      absl::StrAppendFormat(&table, kRow, fault->name, "0", "-", "-", Seconds(fault->target), "");
+      continue;
+    }
     std::sort(times.begin(), times.end());
     const absl::Duration longest = times.back();
     absl::StrAppendFormat(&table, kRow, fault->name, absl::StrCat(times.size()), Seconds(longest),

@@ -13,6 +13,11 @@ namespace fila::chaos {
 
 class Outages {
  public:
+  // Each of these faults gets a row, even if the run ends before its turn.
+  explicit Outages(const std::vector<const Fault*>& faults) {
+    for (const Fault* fault : faults) outages_[fault];
+  }
+
   void Add(const Fault& fault, absl::Duration outage) { outages_[&fault].push_back(outage); }
   std::string Table() const;
 

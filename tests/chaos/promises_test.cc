@@ -4,16 +4,21 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <iostream>
 #include <string>
 #include <vector>
 
+#include "tests/chaos/ledger.h"
+#include "tests/chaos/outages.h"
 #include "tests/chaos/probe.h"
 
 namespace fila::chaos {
 namespace {
 
+using ::testing::ContainsRegex;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
+using ::testing::Key;
 
 constexpr absl::Duration kLeaseTime = absl::Seconds(3);
 
@@ -316,6 +321,52 @@ TEST(Promises, ARepeatedAckIsNotStale) {
   story.Update(Kind::kAck, 7);
   story.Update(Kind::kAck, 7, Answer::kStaleLease);
   EXPECT_THAT(story.Broken(), ElementsAre("a repeated ack is answered ALREADY_DONE"));
+}
+
+// Keeps the ledger's reports out of the log, where they would look like real violations.
+class LedgerTest : public ::testing::Test {
+ protected:
+  void SetUp() override { ::testing::internal::CaptureStdout(); }
+  void TearDown() override {
+    const std::string output = ::testing::internal::GetCapturedStdout();
+    if (HasFailure()) std::cout << output;
+  }
+};
+
+TEST_F(LedgerTest, AnUnknownIdIsInvented) {
+  Ledger ledger;
+  ledger.Add(TaskId(ledger.NewTask() + 1), {.kind = Kind::kDequeue, .answer = Answer::kDone});
+  EXPECT_THAT(ledger.broken(), ElementsAre(Key("only enqueued tasks are delivered")));
+}
+
+TEST_F(LedgerTest, ATaskStaysFinishedAfterItsCallsAreForgotten) {
+  Ledger ledger;
+  const TaskNumber task = ledger.NewTask();
+  Story story;
+  ledger.Add(task, story.Enqueue(1));
+  ledger.Add(task, story.Lease(7, 1));
+  ledger.Add(task, story.Update(Kind::kAck, 7));
+  story.Wait(2 * kRemembered);
+  ledger.Add(ledger.NewTask(), story.Enqueue(8));
+  EXPECT_THAT(ledger.broken(), IsEmpty());
+  ledger.Add(task, story.Lease(9, 2));
+  EXPECT_THAT(ledger.broken(), ElementsAre(Key("a finished task stays finished")));
+}
+
+TEST_F(LedgerTest, TasksKeepTheirOrder) {
+  Ledger ledger;
+  ledger.AddInOrder(TaskId(1));
+  ledger.AddInOrder(TaskId(3));
+  EXPECT_THAT(ledger.broken(), IsEmpty());
+  ledger.AddInOrder(TaskId(2));
+  EXPECT_THAT(ledger.broken(), ElementsAre(Key("tasks are delivered in the order of their enqueues")));
+}
+
+TEST(Outages, AFaultThatNeverRanHasARowToo) {
+  Outages outages({FindFault("kill-leader"), FindFault("cut-link")});
+  outages.Add(*FindFault("kill-leader"), absl::Seconds(1));
+  EXPECT_THAT(outages.Table(),
+              ContainsRegex("kill-leader +1 +1.00 s +1.00 s +0.20 s +OVER\ncut-link +0 +- +- +1.00 s\n"));
 }
 
 TEST(Silence, IsTheLongestTimeWithoutASuccessSinceTheFault) {
