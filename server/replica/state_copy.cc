@@ -43,7 +43,7 @@ void Replica::Impl::OnStateOffer(NodeId from, const peer::v1::StateOffer& offer)
 NodeId Replica::Impl::SourceOfCopy(NodeId leader) {
   std::vector<NodeId> sources;
   for (const auto& [id, peer] : peers_) {
-    if (links_.connected(id) && (id == leader || peer.known_commit > to_apply_.last_given())) sources.push_back(id);
+    if (links_.IsNeighbour(id) && (id == leader || peer.known_commit > to_apply_.last_given())) sources.push_back(id);
   }
   if (sources.empty()) return leader;
   std::stable_sort(sources.begin(), sources.end(), [this, leader](NodeId a, NodeId b) {

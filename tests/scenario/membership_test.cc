@@ -320,6 +320,26 @@ TEST(StateCopy, AnotherNodeGivesItWhereTheLeaderIsOutOfReach) {
             "");
 }
 
+TEST(StateCopy, IsNotTriedOverALinkThatHasFailedSilently) {
+  EXPECT_EQ(PlayThree(R"(
+    kill 1
+    enqueue a t1 at 3
+    a is done
+    committed 2
+    flush 2 3
+    kill 2 3
+    start 2 3
+    leader 3
+    stall 3 300        # so it finds out late that its journal lacks the entries
+    start 1
+    run 50
+    cut 1 3            # the stream stays open
+    event state_installed
+    never state_copy_dropped
+  )"),
+            "");
+}
+
 TEST(StateCopy, TheStateStepsOverDamageThatNobodyCanMend) {
   EXPECT_EQ(PlayThree(R"(
     enqueue a t1 at 3

@@ -70,6 +70,8 @@ class Links {
   bool HasAnyPath(NodeId peer) const { return connected(peer) || links_.at(peer).relay != kNoNode; }
   // Whether the stream is open. Messages may get lost on it all the same.
   bool connected(NodeId peer) const { return links_.at(peer).connected; }
+  // Whether the stream is open, and messages on it arrive.
+  bool IsNeighbour(NodeId peer) const { return connected(peer) && monitor_.DirectProven(peer, now_.monotonic); }
   // The disk that its last message came from; 0 if it was never heard.
   Incarnation disk(NodeId peer) const { return links_.at(peer).disk; }
   const std::string& advertised_address(NodeId peer) const { return links_.at(peer).advertised_address; }

@@ -16,7 +16,7 @@ Links::Path Links::PathTo(NodeId peer) const {
 bool Links::ChooseRoutes() {
   std::set<NodeId> neighbours;
   for (const auto& [id, link] : links_) {
-    if (link.connected && monitor_.DirectProven(id, now_.monotonic)) neighbours.insert(id);
+    if (IsNeighbour(id)) neighbours.insert(id);
   }
   const std::vector<NodeId> changed = routes_.Choose(neighbours);
   for (const NodeId id : changed) {
