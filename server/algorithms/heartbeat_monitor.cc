@@ -90,9 +90,15 @@ absl::Time HeartbeatMonitor::LinkUpUntil(NodeId id) const {
   return std::min(SuspectedFrom(id), peers_.at(id).link.newest() + options_.timeout);
 }
 
+// When two heartbeats cross, one brings no new echo. So echoes can be over two intervals apart on a healthy link. But a
+// relay needs an interval before the timeout to prove itself.
+absl::Duration HeartbeatMonitor::DirectTimeout(const Options& options) {
+  return std::max(options.timeout / 2, std::min(options.interval * 5 / 2, options.timeout - options.interval));
+}
+
 bool HeartbeatMonitor::DirectProven(NodeId id, absl::Time now) const {
   const Peer& peer = peers_.at(id);
-  return now - std::max(peer.direct.newest(), peer.connected_at) <= options_.timeout / 2;
+  return now - std::max(peer.direct.newest(), peer.connected_at) <= direct_timeout_;
 }
 
 }  // namespace fila

@@ -27,6 +27,7 @@ enum class Came : uint8_t { kDirectly, kByRelay };
 class HeartbeatMonitor {
  public:
   struct Options {
+    absl::Duration interval;         // between heartbeats
     absl::Duration timeout;          // a peer is suspected, and a link is down, after this time without proof
     absl::Duration reconnect_grace;  // how long a broken stream may take to come back
     uint64_t life = 0;               // of this process: a random number
@@ -78,7 +79,7 @@ class HeartbeatMonitor {
   // When the link will count as down if no more echoes come.
   absl::Time LinkUpUntil(NodeId peer) const;
   // Whether messages on the direct stream arrive, as far as this node knows: one was echoed lately, or the stream is
-  // new. Allows only half a timeout, so that a relay takes over before the silence leads to a suspicion. Ignores
+  // new. Allows about half a timeout, so that a relay takes over before the silence leads to a suspicion. Ignores
   // whether the stream is open.
   bool DirectProven(NodeId peer, absl::Time now) const;
 
@@ -108,7 +109,10 @@ class HeartbeatMonitor {
     bool refused = false;
   };
 
+  static absl::Duration DirectTimeout(const Options& options);
+
   Options options_;
+  absl::Duration direct_timeout_ = DirectTimeout(options_);
   std::map<NodeId, Peer> peers_;
 };
 

@@ -22,6 +22,17 @@ TEST(Routing, NothingIsRelayedWhileAllLinksAreUp) {
             "");
 }
 
+TEST(Routing, HeartbeatsThatCrossOnTheirWayChangeNoRoute) {
+  EXPECT_EQ(Play(R"(
+    nodes 5 heartbeat 25 jitter 10   # four heartbeats per timeout, as with the default settings
+    start 1 2 3 4 5
+    leader 5
+    run 200
+    relays nothing 10000
+  )"),
+            "");
+}
+
 TEST(Routing, AnAnswerThatTheCutTookWithItIsAskedForAgain) {
   EXPECT_EQ(PlayThree(R"(
     cut 2 > 3

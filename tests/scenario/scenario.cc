@@ -44,7 +44,10 @@ Profile QuietProfile(const Words& words) {
   profile.nodes = std::stoul(words[1]);
   profile.network.delay = {100, 100};
   profile.disk = {.sync = {200, 200}, .apply = {50, 50}, .read = {50, 50}, .flush_chance = 0};
+  profile.options.heartbeat_interval = absl::Milliseconds(20);
   for (size_t i = 2; i < words.size(); ++i) {
+    if (words[i] == "heartbeat") profile.options.heartbeat_interval = absl::Milliseconds(std::stol(words[i + 1]));
+    if (words[i] == "jitter") profile.network.delay.high += std::stol(words[i + 1]) * kMillisecond;
     if (words[i] == "without") profile.options.preempt = false;
     if (words[i] == "classic") profile.options.mutex_mode = replica::MutexMode::kClassic;
     if (words[i] == "sync") profile.disk.sync.low = profile.disk.sync.high = std::stol(words[i + 1]) * kMillisecond;
@@ -60,7 +63,6 @@ Profile QuietProfile(const Words& words) {
     }
   }
   profile.wall_skew = 0;
-  profile.options.heartbeat_interval = absl::Milliseconds(20);
   profile.options.heartbeat_timeout = absl::Milliseconds(100);
   profile.options.election_timeout = absl::Milliseconds(40);
   profile.options.prepare_timeout = absl::Milliseconds(80);

@@ -8,6 +8,8 @@
 //     with slow reads              of the journal
 //     sync 120                     how long a disk takes to sync
 //     delay 30                     how long a message takes
+//     jitter 4                     and how much longer it may take
+//     heartbeat 25                 the interval instead of 20; the timeout is 100
 //     window 1000                  the queues' dedup window
 //     lag 0                        how many entries a node may lack and still take over
 //     singly                       a node gets an entry once it has synced the one before

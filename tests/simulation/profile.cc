@@ -18,6 +18,8 @@ void ScaleTimeouts(Profile* profile, int64_t scale) {
 
 void SetTimeouts(Profile* profile, Random* random) {
   ScaleTimeouts(profile, random->Between(1, 3));
+  // As with the default settings.
+  if (random->Chance(0.5)) profile->options.heartbeat_interval = profile->options.heartbeat_timeout / 4;
   profile->options.reconnect_grace = absl::Milliseconds(random->Between(2, 30));
   profile->options.disk_patience = 2 * profile->options.heartbeat_timeout;
   profile->options.apply_patience = 5 * profile->options.heartbeat_timeout;

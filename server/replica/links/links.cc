@@ -10,9 +10,11 @@ Links::Links(StepContext* step, LinkObserver* observer, Incarnation disk)
       now_(step->now),
       observer_(*observer),
       disk_(disk),
-      monitor_(
-          {.timeout = options_.heartbeat_timeout, .reconnect_grace = options_.reconnect_grace, .life = options_.seed},
-          options_.OtherMembers()),
+      monitor_({.interval = options_.heartbeat_interval,
+                .timeout = options_.heartbeat_timeout,
+                .reconnect_grace = options_.reconnect_grace,
+                .life = options_.seed},
+               options_.OtherMembers()),
       routes_(options_.OtherMembers()) {
   for (const NodeId peer : options_.OtherMembers()) links_[peer];
 }
