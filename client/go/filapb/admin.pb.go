@@ -1678,8 +1678,8 @@ type Task struct {
 	TaskId string `protobuf:"bytes,2,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
 	// What is happening to it.
 	State TaskState `protobuf:"varint,3,opt,name=state,proto3,enum=fila.v1.TaskState" json:"state,omitempty"`
-	// The number of attempts, including the current one. It goes down only when a task is returned unstarted (Nack with
-	// not_begun).
+	// The number of attempts, including the current one. It goes down only when a task is returned without an attempt
+	// (Nack with not_begun, ReleaseTasks), so only the lease_token names a delivery.
 	Attempt uint32 `protobuf:"varint,4,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	// When it was added. A redrive does not change this.
 	EnqueueTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=enqueue_time,json=enqueueTime,proto3" json:"enqueue_time,omitempty"`

@@ -886,7 +886,8 @@ type DequeueRequest struct {
 	MaxTasks uint32 `protobuf:"varint,2,opt,name=max_tasks,json=maxTasks,proto3" json:"max_tasks,omitempty"`
 	// 0-60 s, but no longer than the call's deadline minus 100 ms. 0 means don't wait.
 	Wait *durationpb.Duration `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
-	// 1 s-12 h; 0 or absent means the node's lease_default (30 s).
+	// 1 s-12 h; 0 or absent means the queue's lease_duration or, if it has
+	// none, the node's lease_default (30 s).
 	LeaseDuration *durationpb.Duration `protobuf:"bytes,4,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	// The name of the worker, up to 128 bytes without control characters. Shown in GetTask, and used with request_id to
 	// recognise a repeated call.
@@ -1808,7 +1809,8 @@ type ExtendLeaseRequest struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// 1-1,000 leases.
 	Leases []*LeaseRef `protobuf:"bytes,2,rep,name=leases,proto3" json:"leases,omitempty"`
-	// 1 s-12 h from now; 0 or absent means the node's lease_default (30 s).
+	// 1 s-12 h from now; 0 or absent means the queue's lease_duration or, if it has
+	// none, the node's lease_default (30 s).
 	LeaseDuration *durationpb.Duration `protobuf:"bytes,3,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1982,7 +1984,8 @@ type ConsumeStart struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The name of the worker, up to 128 bytes without control characters. Shown in GetTask.
 	WorkerId string `protobuf:"bytes,2,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
-	// 1 s-12 h; 0 or absent means the node's lease_default (30 s).
+	// 1 s-12 h; 0 or absent means the queue's lease_duration or, if it has
+	// none, the node's lease_default (30 s).
 	LeaseDuration *durationpb.Duration `protobuf:"bytes,3,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	// For workers that take many tasks in advance: when the stream ends, even because the worker was killed, the tasks
 	// that it has not begun return to the queue at once, and the attempts don't count. Use `begun` before you begin one.
