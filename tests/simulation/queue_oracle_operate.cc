@@ -83,7 +83,9 @@ void QueueOracle::Remove(Task* task) {
 
 void QueueOracle::OnCancel(const storage::v1::CancelCommand& command, const storage::v1::TasksOutcome& outcome) {
   uint64_t changed = 0;
+  uint64_t fading = 0;  // these may still count as cancelled
   for (const storage::v1::SeenTask& seen : command.tasks()) {
+    if (fading_.contains(seen.task_id())) ++fading;
     const auto found = tasks_.find(seen.task_id());
     if (found == tasks_.end() || found->second.queue != command.queue() || found->second.place != seen.place())
       continue;
@@ -96,7 +98,8 @@ void QueueOracle::OnCancel(const storage::v1::CancelCommand& command, const stor
     Remove(&found->second);
     ++changed;
   }
-  Require(outcome.changed() == changed, kCancelled, outcome.changed(), " instead of ", changed);
+  Require(outcome.changed() >= changed && outcome.changed() <= changed + fading, kCancelled, outcome.changed(),
+          " instead of ", changed);
 }
 
 void QueueOracle::OnRun(const storage::v1::RunCommand& command, const storage::v1::TasksOutcome& outcome) {
