@@ -37,7 +37,7 @@ inside() {
 
 status_of() { inside "$1" 'fila status --server "127.0.0.1:$FILA_PORT"'; }
 
-# True if node $1 sees every node, but for that of id $2, in step and counted in the majority. It shows "-" for the
+# True if node $1 sees every node except node $2 in step and counted in the majority. It shows "-" for the
 # address of a node that it has never met.
 sees_in_step() {
   status_of "$1" 2>/dev/null | awk -v except="$2" -v most="$lag_entries_max" '
