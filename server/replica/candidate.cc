@@ -43,7 +43,7 @@ void Replica::Impl::RunCandidacy() {
   if (!PromisesSuffice()) return;
   if (!candidacy()->configuration.Has({options_.id, metadata_.incarnation})) {  // a replaced disk was put back
     if (candidacy()->configuration_committed) others_say_ = {candidacy()->configuration.index, false};
-    return StepDown("disk_replaced");
+    return Yield("disk_replaced");  // its next epoch would interrupt the election of the others
   }
   ChooseLog();
   if (FirstMissing() != 0) return FetchMissing();

@@ -230,6 +230,27 @@ TEST(Membership, AReplacedDiskThatComesBackDoesNotLead) {
             "");
 }
 
+TEST(Membership, AReplacedDiskLetsOthersLeadBeforeTheyKnowOfTheCommit) {
+  EXPECT_EQ(Play(R"(
+    nodes 3 sync 60
+    start 1 2 3
+    leader 3
+    kill 3
+    wipe 3
+    start 3
+    leader 2
+    committed 3
+    run 500
+    replace 3 at 2
+    run 10
+    kill 1 2 3         # the admission is in their logs, but nobody has seen it committed
+    swap 3
+    start 1 2 3
+    leader 2 within 2000
+  )"),
+            "");
+}
+
 TEST(StateCopy, AFollowerWhoseEntriesAreGoneGetsTheState) {
   EXPECT_EQ(PlayThree(R"(
     kill 1
