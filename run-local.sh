@@ -82,7 +82,10 @@ refuse_strangers() {
   local pid
   pid=$(cat "$data_dir/$1.pid" 2>/dev/null) || return 0
   [[ $(cat "/proc/$pid/comm" 2>/dev/null) == filad ]] || return 0
-  readlink "/proc/$pid/exe" >/dev/null 2>&1 || wrong "node $1 (process $pid) belongs to another user; try sudo"
+  readlink "/proc/$pid/exe" >/dev/null 2>&1 && return 0
+  # A process that has just died shows no program either, but its command line is empty.
+  grep -qs . "/proc/$pid/cmdline" || return 0
+  wrong "node $1 (process $pid) belongs to another user; try sudo"
 }
 
 # Prints the ids that have a pid file.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests what users get besides the programs: shell completion, and the reports to systemd. Prints gtest's words.
+"""Tests what users get besides the programs: shell completion, run-local.sh, and the reports to systemd. Prints gtest's words.
 
 usage: install_test.py     needs filad and fila in build/release/bin; skips shells that are not installed
 """
@@ -143,6 +143,18 @@ def a_shell_never_waits_for_the_cluster(_):
     check(seconds < 5, f"Tab took {seconds:.1f} s")
 
 
+def run_local_cleans_up_after_a_killed_node(_):
+    """A killed node stays in /proc until its parent has waited for it, which in a container may be never."""
+    with tempfile.TemporaryDirectory(prefix="fila-install-") as work, Node(work).process as killed:
+        killed.kill()
+        os.waitid(os.P_PID, killed.pid, os.WEXITED | os.WNOWAIT)
+        pid_file = pathlib.Path(work, "1.pid")
+        pid_file.write_text(f"{killed.pid}\n")
+        done = subprocess.run([TOP / "run-local.sh", "--data-dir", work, "--stop"], capture_output=True, text=True,
+                              timeout=PATIENCE_SECONDS, check=False)
+        check(done.returncode == 0 and not pid_file.exists(), f"--stop must forget the node: {done}")
+
+
 def systemd_hears_how_the_node_is(node):
     """Last, because it stops the node."""
     node.process.terminate()
@@ -175,7 +187,7 @@ def main():
             node.wait_for_report("STATUS=node 1 leads; 1 of 1 nodes reachable")
             node.fila("enqueue", "--queue", "invoices", "hello")
             tests = (bash_completes_on_tab, zsh_completes_on_tab, fish_completes, a_shell_never_waits_for_the_cluster,
-                     systemd_hears_how_the_node_is)
+                     run_local_cleans_up_after_a_killed_node, systemd_hears_how_the_node_is)
             results = [run(test.__name__, test, node) for test in tests]
         finally:
             node.process.kill()
