@@ -36,7 +36,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not hear node {{ $labels.peer }}"
+          summary: "{{ $labels.instance }} has no direct link to node {{ $labels.peer }}"
       - alert: FilaNodeBlank
         expr: fila_role{role="blank"} == 1
         for: 5m

@@ -96,6 +96,17 @@ class Painter {
   const bool colored_;
 };
 
+std::string ReachOf(const v1::Member& member) {
+  if (!member.reachable()) return "no";
+  return member.relay_id() == 0 ? "yes" : absl::StrCat("via ", member.relay_id());
+}
+
+Ink InkOf(const v1::Member& member) {
+  if (!member.reachable()) return Ink::kRed;
+  if (!member.condition().empty() || member.relay_id() != 0) return Ink::kYellow;
+  return member.role() == v1::MEMBER_ROLE_LEADER ? Ink::kGreen : Ink::kPlain;
+}
+
 // Fits in 80 columns. A node's condition is a sentence, so it gets its own line.
 std::string NodesOf(const Seen& seen, const Console& console) {
   const Painter painter(console);
@@ -106,13 +117,9 @@ std::string NodesOf(const Seen& seen, const Console& console) {
   for (const v1::Member& member : seen.status.members()) {
     // Nothing is known about a silent node: it has no role, and its zeros mean nothing.
     const bool heard = member.role() != v1::MEMBER_ROLE_UNSPECIFIED;
-    rows.push_back({absl::StrCat(member.node_id()), ForOut(console, member.address()), RoleOf(member),
-                    member.reachable() ? "yes" : "no", heard ? absl::StrCat(newest - member.committed_index()) : "-",
-                    ClockOf(member)});
-    inks.push_back(!member.reachable()                       ? Ink::kRed
-                   : !member.condition().empty()             ? Ink::kYellow
-                   : member.role() == v1::MEMBER_ROLE_LEADER ? Ink::kGreen
-                                                             : Ink::kPlain);
+    rows.push_back({absl::StrCat(member.node_id()), ForOut(console, member.address()), RoleOf(member), ReachOf(member),
+                    heard ? absl::StrCat(newest - member.committed_index()) : "-", ClockOf(member)});
+    inks.push_back(InkOf(member));
     if (member.condition().empty()) continue;
     const std::string condition = absl::StrCat("node ", member.node_id(), ": ", ForOut(console, member.condition()));
     absl::StrAppend(&conditions, painter.Line(condition, Ink::kYellow), "\n");

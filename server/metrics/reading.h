@@ -25,7 +25,7 @@ enum class Role : uint8_t { kBlank, kFollower, kCandidate, kLeader };
 
 struct PeerReading {
   NodeId id = kNoNode;
-  bool reachable = false;
+  bool reachable = false;  // directly
   // Entries of this node's log that the peer's disk lacked at its last heartbeat. Only if this node leads and hears the
   // peer.
   std::optional<uint64_t> lag;

@@ -44,7 +44,7 @@ void ReadMembers(const v1::GetClusterStatusResponse& status, metrics::Reading* r
       }
       continue;
     }
-    metrics::PeerReading peer{.id = id, .reachable = member.reachable(), .lag = {}};
+    metrics::PeerReading peer{.id = id, .reachable = member.reachable() && member.relay_id() == 0, .lag = {}};
     if (reading->leader == reading->self && Heard(member))
       peer.lag = Behind(reading->prepared, member.prepared_index());
     if (reading->leader == id && Heard(member)) {

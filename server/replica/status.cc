@@ -83,6 +83,7 @@ v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const 
     const Peer& peer = peers_.at(id);
     member.set_address(links_.advertised_address(id));
     member.set_reachable(links_.monitor().LinkUp(id, now.monotonic));
+    if (member.reachable()) member.set_relay_id(ToInt(links_.RelayTo(id)));
     // The last heartbeat of a node that is gone no longer says what it is doing.
     if (!peer.heartbeat || !Reachable(id)) continue;
     const bool wiped = Formed() && !IsMember(id, links_.disk(id));

@@ -88,6 +88,22 @@ TEST(Metrics, ShowTheLossOfTheLeaderAndOfTheMajority) {
   EXPECT_EQ(HttpGet(cluster.http_port(1), "/healthz").status, 200) << "a restart would not help";
 }
 
+TEST(Metrics, ShowACutLinkEvenIfARelayReplacesIt) {
+  Cluster cluster(3, ClusterLinks::kProxied);
+  cluster.StartAll();
+  ASSERT_EQ(cluster.WaitForLeader(), 3);
+  const auto status_shows_relay = [&] {
+    const RunResult status = RunProgram({BinaryDirectory() + "/fila", "--server", cluster.address(1), "status"});
+    return status.out.find("via 2") != std::string::npos;
+  };
+  cluster.CutLink(1, 3);
+  ASSERT_TRUE(WaitUntil(kPatience, status_shows_relay));
+  EXPECT_EQ(Value(cluster, 1, "fila_peer_reachable{peer=\"3\"}"), 0);
+  cluster.HealLink(1, 3);
+  EXPECT_TRUE(Reaches(cluster, 1, "fila_peer_reachable{peer=\"3\"}", 1));
+  EXPECT_TRUE(WaitUntil(kPatience, [&] { return !status_shows_relay(); }));
+}
+
 TEST(Metrics, AnIsolatedLeaderReportsThatItNoLongerLeads) {
   Cluster cluster(3, ClusterLinks::kProxied);
   cluster.StartAll();

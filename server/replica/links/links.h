@@ -68,6 +68,8 @@ class Links {
 
   bool Reachable(NodeId peer) const { return PathTo(peer) != Path::kNone; }
   bool HasAnyPath(NodeId peer) const { return connected(peer) || links_.at(peer).relay != kNoNode; }
+  // The next hop if messages to the peer go through a relay, else kNoNode.
+  NodeId RelayTo(NodeId peer) const { return PathTo(peer) == Path::kRelay ? links_.at(peer).relay : kNoNode; }
   // Whether the stream is open. Messages may get lost on it all the same.
   bool connected(NodeId peer) const { return links_.at(peer).connected; }
   // Whether the stream is open, and messages on it arrive.

@@ -70,7 +70,7 @@ class GetClusterStatusResponse(_message.Message):
     def __init__(self, cluster_id: _Optional[str] = ..., leader_id: _Optional[int] = ..., epoch: _Optional[str] = ..., commit_index: _Optional[int] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ..., rates: _Optional[_Union[TaskRates, _Mapping]] = ...) -> None: ...
 
 class Member(_message.Message):
-    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "node_id", "prepared_index", "reachable", "role"]
+    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "node_id", "prepared_index", "reachable", "relay_id", "role"]
     ADDRESS_FIELD_NUMBER: _ClassVar[int]
     CLOCK_ERROR_FIELD_NUMBER: _ClassVar[int]
     CLOCK_OFFSET_FIELD_NUMBER: _ClassVar[int]
@@ -79,6 +79,7 @@ class Member(_message.Message):
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
     PREPARED_INDEX_FIELD_NUMBER: _ClassVar[int]
     REACHABLE_FIELD_NUMBER: _ClassVar[int]
+    RELAY_ID_FIELD_NUMBER: _ClassVar[int]
     ROLE_FIELD_NUMBER: _ClassVar[int]
     address: str
     clock_error: _duration_pb2.Duration
@@ -88,8 +89,9 @@ class Member(_message.Message):
     node_id: int
     prepared_index: int
     reachable: bool
+    relay_id: int
     role: MemberRole
-    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., relay_id: _Optional[int] = ...) -> None: ...
 
 class ReplaceMemberRequest(_message.Message):
     __slots__ = ["node_id"]
