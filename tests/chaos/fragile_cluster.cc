@@ -118,6 +118,8 @@ std::string FragileCluster::WhyNotHealthy() {
     oldest = std::min(oldest, status.commit_index());
     for (const v1::Member& member : status.members()) {
       if (!member.reachable()) return absl::StrCat("node ", id, " does not reach node ", member.node_id());
+      // TCP takes a while to notice a repaired link. Until then, the next fault would be a second one.
+      if (member.relay_id() != 0) return absl::StrCat("node ", id, " has no direct link to node ", member.node_id());
       if (!member.condition().empty()) return absl::StrCat("node ", member.node_id(), ": ", member.condition());
     }
   }

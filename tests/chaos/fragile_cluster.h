@@ -31,7 +31,7 @@ class FragileCluster {
   // that crashed without reason or did not stop; empty if there is none.
   std::string Heal();
 
-  // Empty if all nodes are up, connected, in step and follow one leader; otherwise the first thing that is wrong.
+  // Empty if all nodes are up, directly connected, in step and follow one leader; otherwise what is wrong.
   std::string WhyNotHealthy();
 
  private:
