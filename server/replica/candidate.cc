@@ -201,8 +201,8 @@ void Replica::Impl::Establish() {
     peer.other_history = false;
   }
   SendBarrier(InitialClusterTime(won.promisers));
-  SendHeartbeats(false);
   for (const auto& [id, base] : bases) ServeSync(id, base, base, log_.HashAt(base).value_or(0));
+  SendHeartbeats(false);  // after SYNC, or the others would ask for it and get it twice
   Trace(absl::StrCat("epoch_adopted epoch=", ToString(epoch), " last_index=", leadership()->adopted_last_index));
 }
 

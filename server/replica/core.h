@@ -107,6 +107,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   DiskState StateOnceSynced() const;
   absl::Duration SyncDelay() const { return disk_.Delay(now_.monotonic); }
   bool DiskHangs() const { return SyncDelay() >= options_.disk_patience; }
+  bool ReadHangs() const { return reads_.Delay(now_.monotonic) >= options_.disk_patience; }
   bool ApplyHangs() const { return to_apply_.StoodStillFor(options_.apply_patience, now_.monotonic); }
   // This node is still applying a backlog, for example after a restart.
   bool ApplyLags() const { return applied_.index + options_.limits.handover_lag < commit_; }
@@ -153,6 +154,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void OnHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbeat, Came came);
   void OnLeaderHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbeat);
   bool StepDownIfOthersWork();
+  void Resign(const char* why);
   void CheckOwnLeadership();
   void AskWhetherLeading() override;
   bool StillLeads() const override;

@@ -102,7 +102,7 @@ void Replica::Impl::RunElection() {
   if (nomination()) return RunPrevote();
   if (!Following() || leader() || !Formed() || !MayPromise() || departure_) return;
   if (now_.monotonic < std::max(election_not_before_, yield_until_) || installing_) return;
-  if (DiskHangs() || ApplyHangs()) return;
+  if (DiskHangs() || ReadHangs() || ApplyHangs()) return;
   if (bully_.phase() == BullyElection::Phase::kIdle) {
     std::vector<NodeId> higher;
     for (const auto& [id, peer] : peers_) {
@@ -140,7 +140,7 @@ void Replica::Impl::RunPrevote() {
 
 // Rule 2: whether this node could lead, for a lower one that asks.
 bool Replica::Impl::Electable(const peer::v1::Election& election) const {
-  if (!MayPromise() || !QuorumConnected() || Returning() || departure_ || disk_low_) return false;
+  if (!MayPromise() || !QuorumConnected() || Returning() || departure_ || disk_low_ || ReadHangs()) return false;
   if (SyncDelay() >= options_.election_timeout) return false;  // it could not even promise in time
   // It could not answer anybody before its task state has caught up.
   if (now_.monotonic < yield_until_ || installing_ || ApplyHangs() || (leader() && ApplyLags())) return false;

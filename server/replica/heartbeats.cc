@@ -133,14 +133,14 @@ void Replica::Impl::OnHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbea
 
 // Handles what a heartbeat says about its sender as a leader.
 void Replica::Impl::OnLeaderHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbeat) {
-  const Epoch epoch = FromWire(heartbeat.accepted());
+  // A new leader sends heartbeats before its own ADOPT record is synced, so `accepted` may still be an older epoch.
+  const Epoch epoch = FromWire(heartbeat.promised());
+  const Epoch accepted = FromWire(heartbeat.accepted());
   const bool leads = heartbeat.role() == peer::v1::ROLE_LEADER || heartbeat.role() == peer::v1::ROLE_NEW_LEADER;
   // A leader that has stepped down never leads the same epoch again. Ignore its late messages from that epoch (rule 1).
-  if (!leads && epoch.node == from) peers_.at(from).last_led = epoch;
-  if (!leads || epoch.node != from || epoch != FromWire(heartbeat.promised())) {
-    // A new leader sends heartbeats before its own ADOPT record is synced, so `accepted` may still be an older epoch.
-    const bool adopting = leads && leader() && leader()->epoch == FromWire(heartbeat.promised());
-    if (leader() && leader()->epoch.node == from && !adopting) LoseLeader("leader_stepped_down");
+  if (!leads && accepted.node == from) peers_.at(from).last_led = accepted;
+  if (!leads || epoch.node != from) {
+    if (leader() && leader()->epoch.node == from) LoseLeader("leader_stepped_down");
     return;
   }
   if (epoch < metadata_.promised) return SendReject(from);
@@ -177,10 +177,13 @@ bool Replica::Impl::StepDownIfOthersWork() {
   const bool work = std::any_of(peers_.begin(), peers_.end(), [this](const auto& peer) {
     return leadership()->commit.PreparedBy(peer.first) > SyncedLast();
   });
-  if (!work) return false;
-  StepDown("disk_hangs");
+  if (work) Resign("disk_hangs");
+  return work;
+}
+
+void Replica::Impl::Resign(const char* why) {
+  StepDown(why);
   SendHeartbeats(false);  // so that the others need not wait
-  return true;
 }
 
 void Replica::Impl::CheckOwnLeadership() {
@@ -195,10 +198,11 @@ void Replica::Impl::CheckOwnLeadership() {
     return;
   }
   if (DiskHangs() && StepDownIfOthersWork()) return;
-  if (ApplyHangs() && !peers_.empty()) {
-    StepDown("apply_hangs");
-    SendHeartbeats(false);  // so that the others need not wait
-  }
+  if (peers_.empty()) return;
+  if (ApplyHangs()) return Resign("apply_hangs");
+  // Rule 7: the others can't get any further, because they wait for entries from this disk.
+  const bool awaited = !Serving() && reads_.IsPending(PendingRead::Purpose::kSync);
+  if (awaited && (DiskHangs() || ReadHangs())) Resign("disk_hangs");
 }
 
 }  // namespace fila::replica

@@ -13,7 +13,7 @@ uint64_t Replica::Impl::RequestRead(PendingRead pending, LogIndex to, uint64_t b
 }
 
 void Replica::Impl::IssueReads() {
-  for (ReadLog& read : reads_.TakeReady(disk_.synced_position())) out_.read.push_back(read);
+  for (ReadLog& read : reads_.TakeReady(disk_.synced_position(), now_.monotonic)) out_.read.push_back(read);
 }
 
 // Whether a damaged entry may be readable nowhere: the peer asks for it a second time, so no other node has repaired it
@@ -24,7 +24,7 @@ bool Replica::Impl::IsLost(const PendingRead& read, const LogRead& event) {
 }
 
 void Replica::Impl::On(LogRead& event) {
-  const PendingRead read = reads_.Take(event.request);
+  const PendingRead read = reads_.Take(event.request, now_.monotonic);
   const bool gone = read.from < event.first_index;
   if (event.entries.empty() && !gone) NoteDamage(read.from);
   switch (read.purpose) {

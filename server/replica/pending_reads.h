@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "common/ids.h"
 #include "common/invariant.h"
 #include "server/replica/effects.h"
@@ -40,17 +41,22 @@ class PendingReads {
   }
   // The record at `position` adopts another log.
   void HoldUntilSynced(uint64_t position) { allowed_from_ = position; }
-  std::vector<ReadLog> TakeReady(uint64_t synced_position) {
+  std::vector<ReadLog> TakeReady(uint64_t synced_position, absl::Time now) {
+    if (!AnyIssued()) awaited_since_ = now;
     return synced_position < allowed_from_ ? std::vector<ReadLog>() : std::exchange(held_, {});
   }
 
-  PendingRead Take(uint64_t request) {
+  PendingRead Take(uint64_t request, absl::Time now) {
     const auto found = reads_.find(request);
     FILA_INVARIANT(found != reads_.end(), "a read is answered once, and only if it was asked for");
     const PendingRead read = found->second;
     reads_.erase(found);
+    awaited_since_ = now;
     return read;
   }
+
+  // How long the journal has had reads to do without finishing one.
+  absl::Duration Delay(absl::Time now) const { return AnyIssued() ? now - awaited_since_ : absl::ZeroDuration(); }
 
   bool IsPending(PendingRead::Purpose purpose) const {
     return std::any_of(reads_.begin(), reads_.end(), [&](const auto& read) { return read.second.purpose == purpose; });
@@ -64,10 +70,13 @@ class PendingReads {
   }
 
  private:
+  bool AnyIssued() const { return reads_.size() > held_.size(); }
+
   std::map<uint64_t, PendingRead> reads_;
   std::vector<ReadLog> held_;
   uint64_t allowed_from_ = 0;
   uint64_t last_request_ = 0;
+  absl::Time awaited_since_ = absl::InfinitePast();
 };
 
 }  // namespace fila::replica

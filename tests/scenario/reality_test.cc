@@ -192,6 +192,54 @@ TEST(Disk, SlowSyncsDoNotKeepANextLeaderFromBeingElected) {
             "");
 }
 
+// Seed 496430. The new leader can read nothing for the others until its own ADOPT record is synced.
+TEST(Disk, FollowersWaitWhileTheNewLeaderSyncsItsLog) {
+  EXPECT_EQ(Play(R"(
+    nodes 3 sync 150
+    start 1 2 3
+    run 3000
+    leader 3
+    enqueue a t1 at 3
+    a is done
+    kill 1 2 3
+    start 1 2 3        # what they had in memory is gone
+    leader 3 within 1000
+  )"),
+            "");
+}
+
+TEST(Disk, ANewLeaderGivesUpIfItsDiskHangsBeforeItHasSyncedItsLog) {
+  EXPECT_EQ(PlayThree(R"(
+    enqueue a t1 at 3
+    a is done
+    event epoch_adopted
+    kill 1 2 3
+    start 1 2 3        # what they had in memory is gone
+    event epoch_adopted
+    stall 3 60000
+    leader 2 within 1500
+  )"),
+            "");
+}
+
+TEST(Disk, ANewLeaderGivesUpIfItsDiskHangsWhileItReadsForTheOthers) {
+  EXPECT_EQ(Play(R"(
+    nodes 3 with slow reads
+    start 1 2 3
+    leader 3
+    enqueue a t1 at 3
+    a is done
+    event epoch_adopted
+    kill 1 2 3
+    start 1 2 3
+    event epoch_adopted
+    run 5
+    stall 3 60000
+    leader 2 within 2500
+  )"),
+            "");
+}
+
 TEST(Disk, SlowReadsDoNotKeepAFollowerFromCatchingUp) {
   EXPECT_EQ(Play(R"(
     nodes 3 with slow reads
