@@ -129,7 +129,9 @@ void Replica::Impl::Replicate() {
   Pump();
   // Staged entries will replace the log from their base on, even if this node has applied some more of it by then.
   const LogIndex settled = staging_ ? std::min(applied_.index, staging_->base) : applied_.index;
-  log_.Trim(settled, disk_.state().accepted == accepted_ ? disk_.state().last_index : applied_.index, options_.limits);
+  const LogIndex synced = disk_.state().accepted == accepted_ ? disk_.state().last_index : applied_.index;
+  // Rule 10: a leader keeps its few batches in flight, so that no commit waits for a read.
+  log_.Trim(settled, Serving() ? std::min(synced, commit_) : synced, options_.limits);
 }
 
 void Replica::Impl::On(PeerMessage& event) {

@@ -240,6 +240,21 @@ TEST(Disk, ANewLeaderGivesUpIfItsDiskHangsWhileItReadsForTheOthers) {
             "");
 }
 
+// Seed 575253. Otherwise each commit waits for reads, and under load the cluster never gets quick again.
+TEST(Disk, ALeaderKeepsUncommittedEntriesInMemory) {
+  EXPECT_EQ(Play(R"(
+    nodes 3 with slow reads
+    start 1 2 3
+    leader 3
+    run 500
+    stall 1 40
+    stall 2 40
+    enqueue a t1 at 3 mib 25   # more than a node keeps of its log
+    a is done within 90        # a read takes 100
+  )"),
+            "");
+}
+
 TEST(Disk, SlowReadsDoNotKeepAFollowerFromCatchingUp) {
   EXPECT_EQ(Play(R"(
     nodes 3 with slow reads
