@@ -60,11 +60,11 @@ void Progress::CheckLater() {
 void Progress::Check() {
   const bool committed = world_->oracle().last_index() > committed_;
   committed_ = world_->oracle().last_index();
+  NoteCalls();  // first, because a call can be made and committed between two checks
   for (Majority& majority : majorities_) {
     majority.works = Works(majority);
     if (committed || !majority.works) majority.asked_at.reset();
   }
-  NoteCalls();
   const NetworkProfile& network = world_->profile().network;
   const Micros bound = kProgressWithin * absl::ToInt64Microseconds(world_->profile().options.heartbeat_timeout) +
                        (network.slow_chance > 0 ? 2 * network.slow.high : 0);
