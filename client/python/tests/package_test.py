@@ -110,6 +110,9 @@ class Package(unittest.TestCase):
             self.assertIn(wanted, files)
         self.assertTrue([name for name in files if name.endswith("LICENSE")], files)
         self.assertFalse([name for name in files if "test" in name and name != "fila/testing.py"], files)
+        metadata = zipfile.ZipFile(wheel).read(next(name for name in files if name.endswith("/METADATA"))).decode()
+        self.assertIn("Classifier: Private :: Do Not Upload\n", metadata)
+        self.assertNotRegex(metadata, r"(?i)Requires-Dist: fila", "on PyPI, that name belongs to another project")
         run(sys.executable, "-m", "venv", "--system-site-packages", "--without-pip", self.folder / "venv")
         python = self.folder / "venv/bin/python"
         run(*pip, "--python", python, "install", "--no-index", "--no-deps", wheel)
