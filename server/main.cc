@@ -17,6 +17,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/bundled_zones.h"
 #include "common/listen.h"
 #include "common/quoted.h"
 #include "common/uuid.h"
@@ -410,6 +411,7 @@ int Run(const NodeConfig& config) {
 }  // namespace fila
 
 int main(int argc, char** argv) {
+  fila::FallBackOnBundledZones();
   fila::NodeConfig config;
   if (const std::optional<int> exit_code = fila::ReadFlags(argc, argv, &config); exit_code.has_value()) {
     return *exit_code;

@@ -11,6 +11,7 @@
 #include "client/cli/command.h"
 #include "client/cli/interruptible_input.h"
 #include "client/cli/output.h"
+#include "common/bundled_zones.h"
 #include "google/protobuf/stubs/logging.h"
 
 namespace {
@@ -34,6 +35,7 @@ bool HasData(int stream) {
 
 int main(int argc, char** argv) {
   OccupyClosedStreams();
+  fila::FallBackOnBundledZones();
   std::ios::sync_with_stdio(false);
   // The log messages of protobuf and gRPC are for their developers. What users need to know is in the status of a call.
   google::protobuf::SetLogHandler(nullptr);
