@@ -13,6 +13,7 @@ import threading
 import time
 from typing import Any, Callable, Optional, Set, Tuple
 
+from fila._threads import new_queue
 from fila._worker import Worker
 from fila.tasks import Task
 
@@ -56,7 +57,7 @@ class Handlers:
         self._worker = worker
         self._is_async = _is_async(worker.handler)
         self._loop = asyncio.get_running_loop()
-        self._waiting: "queue.SimpleQueue[Optional[Attempt]]" = queue.SimpleQueue()
+        self._waiting: "queue.Queue[Optional[Attempt]]" = new_queue()
         self._threads = 0
         self._busy_threads = 0
         self._left_behind: Set[Attempt] = set()

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import _socket
-import _thread
 import contextlib
-import inspect
 import os
 import socket
 import sys
@@ -16,6 +14,7 @@ from fila import _connection
 from fila._relay import Helper
 from fila._settings import Settings
 from fila._steps import Cancel, Outcome, Report, Try
+from fila._threads import threads_are_real
 from fila._wire import GrpcWire, Wire
 
 _forked_after_use = False
@@ -39,7 +38,7 @@ class ProcessWire(Wire):
 
     def call(self, step: Try) -> Outcome:
         monkey = sys.modules.get("gevent.monkey")
-        if monkey and _threads_are_real() and monkey.is_module_patched("socket"):
+        if monkey and threads_are_real() and monkey.is_module_patched("socket"):
             return self._call_in_greenlet(step, sys.modules["gevent"].get_hub())
         return self._own.call(step) if _grpc_works() else super().call(step)
 
@@ -74,12 +73,8 @@ def expect_forks() -> None:
     _forking_process = os.getpid()
 
 
-def _threads_are_real() -> bool:
-    return inspect.isbuiltin(_thread.get_ident)  # gevent and eventlet replace it
-
-
 def _grpc_works() -> bool:
-    return _threads_are_real() and not _forked_after_use and _forking_process != os.getpid()
+    return threads_are_real() and not _forked_after_use and _forking_process != os.getpid()
 
 
 def _live_helper() -> Helper:
@@ -87,7 +82,7 @@ def _live_helper() -> Helper:
     with _helper_locks.setdefault(os.getpid(), threading.Lock()):
         if _helper is None or not _helper.alive:
             # Real threads can't share the sockets of gevent.
-            _helper = Helper(_socket.socketpair if _threads_are_real() else socket.socketpair)
+            _helper = Helper(_socket.socketpair if threads_are_real() else socket.socketpair)
         return _helper
 
 

@@ -22,6 +22,7 @@ from typing import Any, Callable, Dict, Iterator, Optional, Tuple
 
 from fila import _settings
 from fila._steps import Cancel, Outcome, Report, Try
+from fila._threads import new_queue
 from fila._wire import GrpcWire, Wire
 from fila.errors import no_answer
 
@@ -33,7 +34,7 @@ class _Link:
 
     def __init__(self, end: socket.socket) -> None:
         self.socket = end
-        self._outbox: "queue.Queue[Optional[bytes]]" = queue.Queue()
+        self._outbox: "queue.Queue[Optional[bytes]]" = new_queue()
         _start_thread(self._write)
 
     def send(self, *message: object) -> None:

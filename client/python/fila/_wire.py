@@ -20,6 +20,7 @@ from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
 from fila._connection import CLIENT_CLOSED, Connection
 from fila._settings import Settings
 from fila._steps import Answer, Cancel, Knock, Outcome, Report, Try
+from fila._threads import new_queue
 from fila.errors import Failure, no_answer, wrong_cluster
 from fila.v1 import admin_pb2, cluster_pb2
 
@@ -50,7 +51,7 @@ class Wire(abc.ABC):
 
     def call(self, step: Try) -> Outcome:
         """Blocks."""
-        outcomes: "queue.Queue[Outcome]" = queue.Queue()
+        outcomes: "queue.Queue[Outcome]" = new_queue()
         cancel = self.start(step, outcomes.put)
         try:
             return outcomes.get()

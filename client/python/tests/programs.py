@@ -199,7 +199,9 @@ def greenlets():
 def greenlets_and_real_threads():
     """No thread of the library may use gevent: greenlet 2.0 crashes if such a thread ends while Python exits."""
     greenlets()
-    assert [each for each in gc.get_objects() if isinstance(each, gevent.hub.Hub)] == [gevent.get_hub()]
+    # Not isinstance, which raises an error for a dead weak proxy.
+    hubs = [each for each in gc.get_objects() if issubclass(type(each), gevent.hub.Hub)]
+    assert hubs == [gevent.get_hub()]
 
 
 def rivals():
