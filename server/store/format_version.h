@@ -8,7 +8,7 @@
 
 namespace fila::store {
 
-// The newest.
+// The newest. If you raise it, the suite `releases` fails until a step leads to it (tests/releases/formats.py).
 inline constexpr uint64_t kFormatVersion = 6;
 static_assert(kFormatVersion == queue::kFormatOfKeptVersion);
 // New and migrated task states have this one, until the state machine writes rows that only the newest has. Every state

@@ -17,6 +17,7 @@ import time
 import releases
 from contents import FLAGS, Contents
 from nodes import IDS, Nodes
+from workflow_contents import WorkflowContents
 
 
 def check_journal_is_ahead(folder):
@@ -38,7 +39,7 @@ def archive(folder, target):
 
 def make(release, programs, folder):
     with Nodes(programs, folder, FLAGS) as nodes:
-        contents = Contents(nodes, release)
+        contents = (WorkflowContents if releases.has_workflows(release) else Contents)(nodes, release)
         contents.fill_first_half()
         assert nodes.end(signal.SIGTERM) == [0, 0, 0]
         nodes.start()

@@ -13,13 +13,13 @@ TOP = HERE.parent.parent
 sys.path[:0] = [str(TOP / "client/python"), str(TOP / "client/python/tests")]
 
 from cluster import SECONDS_MAX, _free_port, wait_until  # noqa: E402
-from fila.v1 import admin_pb2, cluster_pb2, queue_pb2, schedule_pb2  # noqa: E402
+from fila.v1 import admin_pb2, cluster_pb2, queue_pb2, schedule_pb2, set_pb2  # noqa: E402
 from google.protobuf import json_format, symbol_database  # noqa: E402
 
 IDS = (1, 2, 3)
 # The two messages of grpc.health.v1 as bytes, because Debian has no stubs for it.
 HEALTH_REQUEST, HEALTH_SERVING = b"\n\x14fila.v1.QueueService", b"\x08\x01"
-METHODS = {method.name: method for module in (admin_pb2, cluster_pb2, queue_pb2, schedule_pb2)
+METHODS = {method.name: method for module in (admin_pb2, cluster_pb2, queue_pb2, schedule_pb2, set_pb2)
            for service in module.DESCRIPTOR.services_by_name.values() for method in service.methods}
 
 
@@ -107,6 +107,9 @@ class Nodes:
         del found["index"]
         found["task"].pop("age", None)
         return found
+
+    def schedule(self, name):
+        return next(found for found in self.call("ListSchedules")["schedules"] if found["schedule"]["name"] == name)
 
     def drain(self, queue):
         """Acknowledges all ready tasks. Returns their ids in the order of delivery."""

@@ -18,6 +18,11 @@ def stored(release, name):
     return HERE / "data" / release["name"] / name
 
 
+def has_workflows(release):
+    """Whether it can store sets, limits per group, time limits, progress and suspects."""
+    return release["formats"]["store"] >= 6
+
+
 def find_buf():
     """None if it is not installed."""
     return shutil.which("buf") or shutil.which("buf", path=TOP / ".cache/bin")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""This build opens what each release stored, and keeps its protos and formats readable.
+"""This build opens what each release stored, and keeps its protos, headers and formats.
 
 usage: tests/releases/releases_test.py [TEST]     FILA_BIN names the folder with the programs [build/release/bin]
 """
@@ -13,28 +13,22 @@ import re
 import subprocess
 import tempfile
 import time
+import tomllib
 import unittest
 
 import grpc
 
 import releases
 from contents import LAST_QUEUE
+from formats import Formats, Guard  # noqa: F401
 from nodes import IDS, Nodes, shifted_clock, wait_until
 from releases import RELEASES, TOP
+from workflow_checks import WorkflowChecks
 
 PROGRAMS = pathlib.Path(os.environ.get("FILA_BIN", TOP / "build/release/bin")).resolve()
 YEAR = 366 * 86400
 OPEN_STATES = ("ready", "leased", "delayed", "dead")
-# Where the code has each number of releases.json.
-FORMATS = {"journal": ("server/journal/format.h", "kFormatVersion"),
-           "store": ("server/store/format_version.h", "kFirstFormatVersion"),
-           "backup": ("server/store/format_version.h", "kFirstFormatVersion"),
-           "peer": ("server/transport/handshake.h", "kPeerFormatVersion"),
-           "apply": ("server/queue/apply_version.h", "kApplyVersion")}
-
-
-def constant(path, name):
-    return int(re.search(rf"constexpr \w+ {name} = (\d+);", (TOP / path).read_text())[1])
+BACKUP_FORMAT_AT = 18  # after the magic, the head of a frame, and the tag of SnapshotHeader.format
 
 
 def known_part(found, expected):
@@ -75,17 +69,21 @@ class StoredData:
     def test_its_leases_and_delays_end_in_time(self):
         self.unpack()
         self.start(seconds_later=2 * YEAR)
+        self.check_time_has_passed()
+        self.nodes.fila("cluster", "verify")
+
+    def check_time_has_passed(self):
         for queue in ("stored", "journal"):
             waiting = {found["task"]["task_id"] for found in self.tasks_of(queue)
                        if state_of(found) in ("ready", "leased", "delayed")}
             wait_until(lambda: int(self.nodes.call("GetQueueStats", queue=queue)["ready"]) == len(waiting),
                        f"all leases and delays of {queue} have ended")
             self.assertCountEqual(self.nodes.drain(queue), waiting)
-        self.nodes.fila("cluster", "verify")
 
     def check_backup(self):
-        (self.folder / "backup").write_bytes(
-            lzma.decompress(releases.stored(self.release, releases.BACKUP).read_bytes()))
+        backup = lzma.decompress(releases.stored(self.release, releases.BACKUP).read_bytes())
+        self.assertEqual(backup[BACKUP_FORMAT_AT], self.release["formats"]["backup"])
+        (self.folder / "backup").write_bytes(backup)
         del self.expected["queues"][LAST_QUEUE]
         for name, part in (("tasks", "task"), ("enqueues", "request")):
             self.expected[name] = [one for one in self.expected[name] if one[part]["queue"] != LAST_QUEUE]
@@ -157,7 +155,8 @@ def add_tests_of(release):
     if release["formats"]["backup"]:
         members["test_its_backup_restores_whole"] = StoredData.check_backup
     name = f"Release_{release['name']}"
-    globals()[name] = type(name, (StoredData, unittest.TestCase), members)
+    more = [WorkflowChecks] if releases.has_workflows(release) else []
+    globals()[name] = type(name, (*more, StoredData, unittest.TestCase), members)
 
 
 for listed in RELEASES:
@@ -171,27 +170,6 @@ class Releases(unittest.TestCase):
                   if name != releases.BACKUP or release["formats"]["backup"]]
         self.assertCountEqual(releases.HERE.glob("data/*/*"), wanted, "run tests/releases/make-data.py NAME")
 
-    def test_no_format_number_falls(self):
-        for kind, place in FORMATS.items():
-            numbers = [release["formats"][kind] or 0 for release in RELEASES] + [constant(*place)]
-            self.assertEqual(numbers, sorted(numbers), kind)
-
-    def test_migration_steps_lead_from_each_format_to_todays(self):
-        source = (TOP / "server/migration/steps.cc").read_text()
-        for kind, step in (("journal", "JournalStep"), ("store", "StoreStep"), ("backup", "StoreStep")):
-            steps = {int(old): int(new) for old, new in re.findall(step + r"\{\.from = (\d+), \.to = (\d+)", source)}
-            for release in (release for release in RELEASES if release["formats"][kind]):
-                reached = release["formats"][kind]
-                while steps.get(reached, 0) > reached:
-                    reached = steps[reached]
-                self.assertEqual(reached, constant(*FORMATS[kind]),
-                                 f"no {step} reads format {reached}, so the {kind} of {release['name']} can't open")
-
-    def test_the_newest_can_be_a_peer(self):
-        formats = RELEASES[-1]["formats"]
-        self.assertEqual(constant(*FORMATS["peer"]), formats["peer"], "a release refuses a higher peer format")
-        self.assertLessEqual(constant("server/transport/handshake.h", "kPeerApplyVersionMin"), formats["apply"])
-
     def test_the_protos_of_the_newest_are_not_broken(self):
         buf = releases.find_buf() or self.skipTest("buf is missing; ./run-tests.sh installs it if Go is there")
         # buf compares an image only with an image, because we have two modules.
@@ -201,8 +179,27 @@ class Releases(unittest.TestCase):
                               cwd=TOP, capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
+    def test_every_header_that_one_installed_is_still_installed(self):
+        wanted = {name for path in releases.HERE.glob("programs/*/headers.txt") for name in path.read_text().split()}
+        self.assertIn("fila/client/client.h", wanted)
+        prefix = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        subprocess.check_output(["cmake", "--install", PROGRAMS.parent, "--prefix", prefix])
+        self.assertEqual({name for name in wanted if not (prefix / "include" / name).is_file()}, set())
+
 
 class Version(unittest.TestCase):
+    def setUp(self):
+        self.version = re.search(r"project\(fila VERSION ([\d.]+)", (TOP / "CMakeLists.txt").read_text())[1]
+
+    def test_the_python_package_has_that_of_the_project(self):
+        package = tomllib.loads((TOP / "client/python/pyproject.toml").read_text())
+        self.assertEqual(package["project"]["version"], self.version)
+
+    def test_is_higher_than_that_of_every_release(self):
+        for release in RELEASES:
+            self.assertGreater(*([int(part) for part in one.split(".")] for one in (self.version, release["version"])),
+                               f"{release['name']} is {release['version']}: raise the version in CMakeLists.txt")
+
     def test_filad_fila_and_the_status_agree(self):
         said = {program: subprocess.check_output([PROGRAMS / program, "--version"], text=True).split()[-1]
                 for program in ("filad", "fila")}
