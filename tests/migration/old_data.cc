@@ -37,6 +37,11 @@ class OneChunk final : public store::StateReader {
   store::StateTotals totals_;
 };
 
+// `archive` is a path in tests/.
+RunResult Untar(const std::string& archive, const TempFolder& to) {
+  return RunProgram({"/bin/tar", "-C", to / "", "-xf", FILA_TESTS_DIR "/" + archive}, absl::Minutes(2));
+}
+
 }  // namespace
 
 TempFolder::TempFolder() : path_(MakeTempDirectory()) {}
@@ -48,7 +53,7 @@ TempFolder::~TempFolder() {
 
 std::string OldData(const std::string& name) {
   static const TempFolder kUnpacked;
-  static const RunResult kTar = RunProgram({"/bin/tar", "-C", kUnpacked / "", "-xf", FILA_OLD_DATA}, absl::Minutes(2));
+  static const RunResult kTar = Untar("migration/format1.tar.xz", kUnpacked);
   EXPECT_EQ(kTar.exit_code, 0) << kTar.error;
   return kUnpacked / name;
 }
@@ -57,6 +62,11 @@ void CopyOldData(const std::string& name, const std::string& to) {
   fs::remove_all(to);
   fs::create_directories(to);
   fs::copy(OldData(name), to, fs::copy_options::recursive);
+}
+
+void UnpackRelease(const std::string& release, const TempFolder& to) {
+  const RunResult tar = Untar(absl::StrCat("releases/data/", release, "/nodes.tar.xz"), to);
+  ASSERT_EQ(tar.exit_code, 0) << tar.error;
 }
 
 Rows RowsOf(const std::string& store) {

@@ -30,6 +30,8 @@ class TempFolder {
 std::string OldData(const std::string& name);
 // Replaces `to` with a copy of such a folder.
 void CopyOldData(const std::string& name, const std::string& to);
+// Unpacks the nodes of a release in tests/releases/data to the folders 1, 2 and 3.
+void UnpackRelease(const std::string& release, const TempFolder& to);
 
 // All rows of a store, in any format.
 Rows RowsOf(const std::string& store);

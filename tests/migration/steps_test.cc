@@ -47,13 +47,11 @@ TEST(MigrationSteps, OtherFormatsAreRefusedByName) {
   EXPECT_THAT(migration::JournalSteps(99, "it").status().ToString(), HasSubstr("it has format 99"));
 }
 
-// The log of a node of the archive.
-std::vector<Entry> LogOf(const std::string& name, uint32_t id) {
-  const TempFolder folder;
-  CopyOldData(name, folder / "node");
-  EXPECT_EQ(OpenAsNode(folder / "node", id), absl::OkStatus());
+// The log of a node. Migrates its directory first.
+std::vector<Entry> LogOf(const std::string& data_dir, uint32_t id) {
+  EXPECT_EQ(OpenAsNode(data_dir, id), absl::OkStatus());
   journal::JournalOptions options;
-  options.directory = folder / "node";
+  options.directory = data_dir;
   options.read_only = true;
   RecoveredLog log;
   const auto journal = journal::Journal::Open(options, &log);
@@ -92,7 +90,8 @@ std::string FirstDifference(const Rows& a, const Rows& b) {
 // The old program wrote each of these stores. Today's code applies the same log, from the start and from each of them.
 TEST(MigrationSteps, TheRowsAreTheSameAtWhicheverIndexAStoreIsMigrated) {
   const TempFolder folder;
-  const std::vector<Entry> log = LogOf("busy/1", 1);
+  CopyOldData("busy/1", folder / "node");
+  const std::vector<Entry> log = LogOf(folder / "node", 1);
   std::map<LogIndex, std::string> migrated;
   for (int number = 1; number <= kFlushedStores; ++number) {
     const std::string directory = folder / absl::StrCat(number);
@@ -110,6 +109,35 @@ TEST(MigrationSteps, TheRowsAreTheSameAtWhicheverIndexAStoreIsMigrated) {
   for (const auto& [index, directory] : migrated) {
     ApplyUpTo(log, log.size(), directory);
     EXPECT_EQ(FirstDifference(RowsOf(directory), RowsOf(folder / "applied")), "") << "from index " << index;
+  }
+}
+
+TEST(MigrationSteps, TheStoresOfAae15b6HaveFormat6AndItsNewRows) {
+  const TempFolder folder;
+  ASSERT_NO_FATAL_FAILURE(UnpackRelease("aae15b6", folder));
+  for (const char* store : {"1/store", "2/store", "3/store"}) {
+    Rows rows = RowsOf(folder / store);
+    EXPECT_EQ(rows["V"], "\6") << store;
+    std::set<char> kinds;
+    for (const auto& [key, row] : rows) kinds.insert(key.front());
+    // Lanes, schedules, sets and suspects: see server/queue/rows.h.
+    EXPECT_THAT(kinds, ::testing::IsSupersetOf({'G', 'I', 'J', 'K', 'c', 'n', 's', 'u'})) << store;
+  }
+}
+
+// Node 1 flushed halfway through the log, and node 3 near its end, for a backup. So the nodes of a mixed cluster agree.
+TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAsAae15b6) {
+  const TempFolder folder;
+  ASSERT_NO_FATAL_FAILURE(UnpackRelease("aae15b6", folder));
+  LogIndex reached = 0;
+  for (const uint32_t id : {1U, 3U}) {
+    const std::string node = folder / absl::StrCat(id);
+    const std::vector<Entry> log = LogOf(node, id);
+    const LogIndex index =
+        store::Store::Open({.directory = node + "/store", .read_only = true}).value()->applied().index;
+    ASSERT_GT(index, std::exchange(reached, index));
+    ApplyUpTo(log, index, folder / "applied");
+    EXPECT_EQ(FirstDifference(RowsOf(node + "/store"), RowsOf(folder / "applied")), "") << "at index " << index;
   }
 }
 
