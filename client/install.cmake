@@ -11,6 +11,8 @@ foreach(part client common services messages flags)
   install(TARGETS fila_${part} EXPORT fila-targets
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/fila INCLUDES DESTINATION ${HEADERS})
 endforeach()
+# The public interface is client.h, worker.h, security.h, event_reader.h and snapshot.h of client/, and the generated
+# fila/v1/*.h. The others are internal, but 0.2.0 installed them, so they stay (tests/releases/programs/*/headers.txt).
 foreach(folder client common)
   file(GLOB headers ${PROJECT_SOURCE_DIR}/${folder}/*.h)
   install(FILES ${headers} DESTINATION ${HEADERS}/${folder})
