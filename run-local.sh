@@ -1,10 +1,16 @@
 #!/usr/bin/env bash
 # A cluster on this machine: builds, starts the nodes, waits for a leader. `./run-local.sh --help` has the options.
+# The release archive has this script too, beside programs that need no build.
 set -u
 # Real paths all through: /proc names a process's program and a node's data by them.
 top=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 filad=$top/build/release/bin/filad
 fila=$top/build/release/bin/fila
+data_dir=$top/data build=yes
+if [[ ! -e $top/CMakeLists.txt && -e $top/bin/filad ]]; then
+  filad=$top/bin/filad fila=$top/bin/fila build=no
+  [[ -w $top || -w $data_dir ]] || data_dir=${XDG_STATE_HOME:-${HOME:-}/.local/state}/fila
+fi
 readonly nodes_max=9 stop_seconds_max=10 leader_seconds_max=60
 
 usage() {
@@ -13,13 +19,14 @@ usage: ./run-local.sh [--nodes 3] [--base-port 50051] [--data-dir data] [--detac
                       [-- NODE FLAGS]
 
 Installs missing packages with apt, builds filad and fila, starts the nodes, waits for a leader, and prints the addresses.
-ENTER or Ctrl-C stops the nodes.
+ENTER or Ctrl-C stops the nodes. In the release archive, it installs and builds nothing.
 
   --nodes N        number of nodes: 1, 3, 5, 7 or 9 (default 3)
   --base-port P    node 1 listens on port P of 127.0.0.1 (default 50051), node 2 on the next, and so on. Legacy JSON
                    clients use ports from 8000, and HTTP from 8080; another P shifts them by the same amount, or turns
                    them off if that is no valid port
-  --data-dir DIR   node i keeps its data in DIR/i, its log in DIR/i.log, its process id in DIR/i.pid (default data)
+  --data-dir DIR   node i keeps its data in DIR/i, its log in DIR/i.log, its process id in DIR/i.pid (default data;
+                   in an archive that you can't write to, ~/.local/state/fila)
   --detach         leave the nodes running; if some run already, start only the others
   --no-build       use the programs in build/release as they are
   --stop           stop the nodes of DIR
@@ -30,7 +37,7 @@ HELP
 
 wrong() { echo "run-local.sh: $1 (see ./run-local.sh --help)" >&2; exit 2; }
 
-nodes=3 base_port=50051 data_dir=$top/data detach=no build=yes stop=no clean=no
+nodes=3 base_port=50051 detach=no stop=no clean=no
 node_flags=()
 
 number() { [[ $2 =~ ^[0-9]{1,5}$ ]] || wrong "$1 takes a number, not '$2'"; }
@@ -67,14 +74,22 @@ parse() {
   [[ ! -e $data_dir || -d $data_dir ]] || wrong "--data-dir $data_dir is no directory"
 }
 
+# True if process $1 has the file $2 open. This finds a node whose folder was moved while it ran.
+has_open() {
+  local file
+  for file in "/proc/$1/fd"/*; do [[ ! $file -ef $2 ]] || return 0; done
+  return 1
+}
+
 # Prints the process id of node $1, if the process that the pid file names really is that node.
 running_pid() {
   local pid exe
   pid=$(cat "$data_dir/$1.pid" 2>/dev/null) || return 1
   [[ $pid =~ ^[0-9]+$ ]] || return 1
   exe=$(readlink "/proc/$pid/exe" 2>/dev/null) || return 1
-  [[ ${exe%' (deleted)'} == "$filad" ]] || return 1
-  tr '\0' '\n' 2>/dev/null <"/proc/$pid/cmdline" | grep -qxF -- "$data_dir/$1" || return 1
+  # Any filad, because archives of two versions can share a data directory.
+  [[ ${exe%' (deleted)'} == */filad ]] || return 1
+  tr '\0' '\n' 2>/dev/null <"/proc/$pid/cmdline" | grep -qxF -- "$data_dir/$1" || has_open "$pid" "$data_dir/$1/LOCK" || return 1
   echo "$pid"
 }
 
@@ -146,6 +161,7 @@ build() {
   # shellcheck source=scripts/configure.sh
   source "$top/scripts/configure.sh"
   cd "$top" && fila_build_programs || exit 1
+  fila_install "${fila_example_packages[@]}" || echo "the nodes run without them, but the README's examples need them" >&2
 }
 
 port_of() { echo $((base_port + $1 - 1)); }
@@ -289,7 +305,7 @@ report() {
     if ((http != 0)); then http=", HTTP on $http"; else http=; fi
     echo "node $id listens on 127.0.0.1:$(port_of "$id")$json$http  pid $(running_pid "$id")  data $data_dir/$id$role"
   done
-  echo "node $leader leads. Try: $fila --server 127.0.0.1:$base_port enqueue hello"
+  echo "node $leader leads. Try: $(printf %q "$fila") --server 127.0.0.1:$base_port enqueue hello"
 }
 
 # Returns at ENTER, or at end of file on a terminal; a signal ends it through the trap.

@@ -1,6 +1,9 @@
 # How a tree is configured. Sourced by run-local.sh, run-tests.sh and demo.sh after packages.sh; the current directory is the
 # top of the tree.
 
+# Prints the project's version, such as 1.2.3.
+fila_version() { sed -n 's/^project(fila VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt; }
+
 # True if build/PRESET is configured, and for this place: a tree may have been moved, or copied with what was built in it.
 fila_configured() {
   [[ -f build/$1/build.ninja ]] && grep -qsxF "CMAKE_HOME_DIRECTORY:INTERNAL=$PWD" "build/$1/CMakeCache.txt"

@@ -1,17 +1,21 @@
 #!/usr/bin/env bash
 # Builds the Debian package of Fila: filad as a systemd service, fila, man pages, and shell completion.
 #
-# usage: scripts/make-deb.sh [--programs DIRECTORY] [VERSION]
+# usage: scripts/make-deb.sh [--programs DIRECTORY] [--output DIRECTORY] [VERSION]
 #
 # The package is build/fila_VERSION_ARCHITECTURE.deb; `apt install ./build/fila_*.deb` installs it. Without VERSION, the
 # version has the time of the last commit, so that apt takes a package of newer code as an upgrade. --programs takes filad
-# and fila from that directory. Without it, the script compiles them, which takes some minutes the first time.
+# and fila from that directory. Without it, the script compiles them, which takes some minutes the first time. --output
+# puts the package and its working folder, deb, there instead of in build.
+#
+# The package depends on the libraries of the system that builds it, so it installs only on the same release of Debian.
 set -euo pipefail
-programs='' version=''
+programs='' version='' output=build
 while (($#)); do
   case $1 in
     -h | --help) sed -n '2,/^set /{s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 0 ;;
     --programs) programs=$(realpath -- "${2:?--programs needs a directory}"); shift ;;
+    --output) output=$(realpath -m -- "${2:?--output needs a directory}"); shift ;;
     -*) echo "make-deb.sh: there is no option $1 (scripts/make-deb.sh --help)" >&2; exit 2 ;;
     *) version=$1 ;;
   esac
@@ -22,12 +26,12 @@ cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/.."
 source scripts/packages.sh
 # shellcheck source=scripts/configure.sh
 source scripts/configure.sh
-readonly tree=build/deb
+readonly tree=$output/deb
 readonly staged=$tree/staged
 
 version_of_tree() {
   local project commit
-  project=$(sed -n 's/^project(fila VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
+  project=$(fila_version)
   commit=$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=%cd 2>/dev/null) || commit=
   echo "$project${commit:++git$commit}"
 }
@@ -53,9 +57,11 @@ TOML
 
 stage() {
   local completions=$staged/usr/share
-  rm -rf "$tree" build/fila_*.deb
+  [[ $output != build ]] || rm -rf "$tree" build/fila_*.deb
+  [[ ! -e $tree ]] || { echo "make-deb.sh: $tree exists already; remove it, or choose another --output" >&2; exit 2; }
   mkdir -p "$tree" "$staged/etc/fila" "$completions"/{bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d}
   cp -r packaging/debian "$tree/debian"
+  printf ' .\n It was built for %s, and needs its libraries.\n' "$(fila_system PRETTY_NAME)" >>"$tree/debian/control"
   install -D -t "$staged/usr/bin" "$programs"/{filad,fila}
   strip --strip-debug "$staged"/usr/bin/*
   settings >"$staged/etc/fila/fila.toml"
@@ -80,4 +86,4 @@ fila_install "${fila_deb_packages[@]}"
 [[ -n $programs ]] || build
 stage
 (cd "$tree" && debian/rules binary >log 2>&1) || { tail -n 20 "$tree/log" >&2; exit 1; }
-echo "build/fila_${version}_$(dpkg --print-architecture).deb"
+echo "$output/fila_${version}_$(dpkg --print-architecture).deb"

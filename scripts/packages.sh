@@ -9,8 +9,12 @@ fila_build_packages=(
   'libboost-dev (>= 1.81) | libboost1.81-dev' prometheus-cpp-dev libssl-dev libsystemd-dev
   tzdata  # for schedules, when a node runs
 )
+# For the README's examples.
+fila_example_packages=(curl python3 python3-grpcio)
 # To make the Debian package.
 fila_deb_packages=(debhelper pandoc python3)
+# To make the other files of a release.
+fila_release_packages=(patchelf python3-pip python3-setuptools python3-wheel)
 # To build the tests, and to run those of --quick.
 fila_quick_packages=(
   ca-certificates curl git libgtest-dev libgmock-dev openssl procps python3 python3-grpcio wamerican
@@ -26,6 +30,7 @@ fila_test_packages=(
   xz-utils  # stored data of the releases
   libnss-wrapper  # a name that gets a new address
   clang-tidy eslint flake8 shellcheck
+  "${fila_deb_packages[@]}" "${fila_release_packages[@]}"  # the download
   # The examples on generated stubs.
   ruby-grpc 'default-jdk-headless | openjdk-17-jdk-headless' protobuf-compiler-grpc-java-plugin libgrpc-java libprotobuf-java
   libnetty-java libguava-java libperfmark-java libgoogle-gson-java libgeronimo-annotation-1.3-spec-java
@@ -37,6 +42,9 @@ fila_browser_packages=(chromium chromium-driver)
 fila_full_packages=(clang libclang-rt-dev)  # for the fuzzers
 
 fila_has_apt() { command -v dpkg-query >/dev/null && command -v apt-get >/dev/null; }
+
+# Prints a field of os-release, such as PRETTY_NAME.
+fila_system() { (source /etc/os-release && echo "${!1:-}"); }
 
 # True if the entry, or one of its alternatives, is installed.
 fila_is_installed() {

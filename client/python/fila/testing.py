@@ -19,7 +19,7 @@ import socket
 import subprocess
 import tempfile
 import time
-from typing import Dict, List, Sequence, Union
+from typing import Dict, List, Optional, Sequence, Union
 
 from fila.client import Client
 from fila.errors import Unavailable
@@ -34,7 +34,7 @@ class Cluster:
     """Starts the nodes, numbered from 1, and returns when one leads. close() ends them and deletes their data; so does
     the end of a `with` block or of the program. The attribute `client` is a fila.Client for them.
 
-    filad: the program; by default $FILAD, or `filad` in $PATH
+    filad: the program; by default $FILAD, that of the release archive that this package is in, or `filad` in $PATH
     flags: for every node, such as ["--max_attempts", "3"]
     """
 
@@ -150,12 +150,20 @@ def _plain_client(servers: str, timeout: float) -> Client:
     return Client(servers, timeout=timeout, tls_ca="", tls_cert="", tls_key="", token_file="")
 
 
+def _filad_of_archive() -> Optional[str]:
+    """The release archive has this file as python/fila/testing.py."""
+    top = os.path.realpath(os.path.join(__file__, "../../.."))
+    is_archive = os.path.isfile(os.path.join(top, "run-local.sh"))
+    return shutil.which(os.path.join(top, "bin/filad")) if is_archive else None
+
+
 def _find(filad: Union[str, "os.PathLike[str]", None]) -> str:
-    wanted = os.fspath(filad or os.environ.get("FILAD") or "filad")
+    wanted = os.fspath(filad or os.environ.get("FILAD") or _filad_of_archive() or "filad")
     found = shutil.which(wanted)
     if found is None:
         raise FileNotFoundError(f"fila.testing can't find the program {wanted}. Install Fila's server, or set FILAD to "
-                                "the path of filad; ./run-local.sh builds it as build/release/bin/filad")
+                                "the path of filad: bin/filad in the release archive, or build/release/bin/filad, "
+                                "which ./run-local.sh builds in a clone")
     return os.path.abspath(found)
 
 

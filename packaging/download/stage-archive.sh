@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# Lays out the archive's files: those of the Debian package and the wheel, and what the package would get from apt.
+# scripts/make-release.sh runs this at the top of the tree.
+#
+# usage: stage-archive.sh DEB WHEEL NEW_DIRECTORY
+set -euo pipefail
+readonly deb=$1 wheel=$2 root=$3
+
+unpack_package() {
+  local package=$root/package
+  mkdir "$root"
+  dpkg-deb --extract "$deb" "$package"
+  mv "$package"/usr/{bin,share} "$root"
+  rm -r "$root/share/lintian"
+  install -D -m 644 -t "$root/share/fila" "$package/etc/fila/fila.toml" packaging/debian/fila.sysusers
+  sed 's|/usr/|/opt/fila/|g' packaging/debian/fila.service >"$root/share/fila/fila.service"
+  rm -r "$package"
+}
+
+# Prints the libraries that the programs load, except glibc's: those must match the system's loader and name services.
+libraries() {
+  env -u LD_LIBRARY_PATH -u LD_PRELOAD ldd "$root"/bin/* | sed -n 's/^\t.* => \(\/.*\) (0x.*/\1/p' | sort -u |
+    awk -F / 'NR == FNR { glibc[$NF]; next } !($NF in glibc)' <(dpkg-query --listfiles "libc6:$(dpkg --print-architecture)") -
+}
+
+bundle_libraries() {
+  local outside
+  install -D -m 644 -t "$root/lib" "$@"
+  # Unlike RUNPATH, RPATH also applies to what the libraries load, so they stay unchanged, and it beats LD_LIBRARY_PATH.
+  # shellcheck disable=SC2016  # the loader expands it
+  patchelf --force-rpath --set-rpath '$ORIGIN/../lib' "$root"/bin/*
+  outside=$(libraries | grep -vF "$(realpath "$root")/") || return 0
+  echo "stage-archive.sh: the programs still load these from the system: $outside" >&2
+  return 1
+}
+
+unpack_package
+mapfile -t bundled < <(libraries)
+bundle_libraries "${bundled[@]}"
+# common/bundled_zones.h looks here.
+tar -C /usr/share -c --exclude=zoneinfo/{localtime,posix,right} zoneinfo | tar -C "$root/share/fila" -x
+/usr/bin/python3 -m zipfile --extract "$wheel" "$root/python"
+cp run-local.sh LICENSE "$root"
+packaging/download/collect-licenses.sh "$root/licenses" "${bundled[@]}" /usr/share/zoneinfo/tzdata.zi

@@ -1,0 +1,238 @@
+#!/usr/bin/python3
+"""Makes the files of a release from the programs in build/release, and uses them as somebody who downloaded them would.
+
+The archive runs in bare containers of Debian 12, 13 and unstable, without root or a network. That needs Docker;
+docker/make-base.sh makes the images. Arguments name tests, such as Folder or Debian13. Prints gtest's words.
+"""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+TOP = pathlib.Path(__file__).resolve().parent.parent.parent
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(TOP / "client/python/tests"))
+
+import words  # noqa: E402
+
+VERSION = re.search(r"project\(fila VERSION (\S+)", (TOP / "CMakeLists.txt").read_text())[1]
+PROGRAMS = TOP / "build/release/bin"
+MAKE_RELEASE = TOP / "scripts/make-release.sh"
+SECONDS_MAX = 900
+WORK = tempfile.TemporaryDirectory(prefix="fila-download-")
+DOWNLOAD = pathlib.Path(WORK.name, "the download")
+UNPACKED = pathlib.Path(WORK.name, "unpacked")
+PKI = pathlib.Path(WORK.name, "pki")
+
+
+def attempt(*command, **options):
+    return subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True, timeout=SECONDS_MAX, check=False, **options)
+
+
+def run(*command, **options):
+    """Returns what it printed. If it fails, that is the error."""
+    done = attempt(*command, **options)
+    if done.returncode != 0:
+        raise AssertionError(f"{command} ended with {done.returncode}:\n{done.stdout}")
+    return done.stdout
+
+
+def downloaded(pattern):
+    found, = DOWNLOAD.glob(pattern)
+    return found
+
+
+def setUpModule():
+    unittest.addModuleCleanup(WORK.cleanup)
+    if not shutil.which("dpkg-query"):
+        raise unittest.SkipTest("a release is made on Debian")
+    # Others must be able to read the files, whatever the umask of their maker.
+    run(MAKE_RELEASE, "--programs", PROGRAMS, "--output", DOWNLOAD, umask=0o077)
+    UNPACKED.mkdir()
+    run("tar", "-C", UNPACKED, "--strip-components=1", "-xpzf", downloaded("*.tar.gz"))
+    for arguments in ("ca", PKI), ("node", PKI, "1", "127.0.0.1"):
+        run(TOP / "scripts/make-certificates.sh", *arguments)
+    run("chmod", "-R", "a+rX", PKI, UNPACKED.parent)
+
+
+class Folder(unittest.TestCase):
+    def test_has_a_checksum_for_each_file(self):
+        checked = re.findall(r"(.*): ", run("sha256sum", "-c", "SHA256SUMS", cwd=DOWNLOAD))
+        self.assertCountEqual([*checked, "SHA256SUMS"], os.listdir(DOWNLOAD))
+
+    def test_has_one_version(self):
+        for pattern in f"fila-{VERSION}-linux-*.tar.gz", f"fila_{VERSION}_*.deb", f"fila-{VERSION}-*.whl":
+            self.assertIn(f"`{downloaded(pattern).name}`", (DOWNLOAD / "README.md").read_text())
+        self.assertEqual(run("dpkg-deb", "--field", downloaded("*.deb"), "Version"), f"{VERSION}\n")
+        for program in "filad", "fila":
+            self.assertEqual(run(UNPACKED / "bin" / program, "--version"), f"{program} {VERSION}\n")
+
+    def test_says_which_system_the_package_is_for(self):
+        system = run("sh", "-c", '. /etc/os-release && printf %s "$PRETTY_NAME"')
+        self.assertIn(system, run("dpkg-deb", "--field", downloaded("*.deb"), "Description"))
+        self.assertIn(f"{system} only", (DOWNLOAD / "README.md").read_text())
+
+    def test_is_not_made_of_wrong_input(self):
+        old = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (old / "filad").write_text("#!/bin/sh\necho filad 0.0.1\n")
+        (old / "filad").chmod(0o755)
+        for programs, output, error in ((old, old / "new", f"has filad 0.0.1, but this tree is {VERSION}"),
+                                        (old / "absent", old / "new", "has no filad"),
+                                        (PROGRAMS, old, "is not an empty directory")):
+            done = attempt(MAKE_RELEASE, "--programs", programs, "--output", output)
+            self.assertIn(error, done.stdout)
+            self.assertEqual((done.returncode, os.listdir(old)), (2, ["filad"]))
+
+
+class Licenses(unittest.TestCase):
+    def setUp(self):
+        self.folder = UNPACKED / "licenses"
+        rows = re.findall(r"^\| (\S+) \| \S+ \| (\S+)=\S+ \|$", (self.folder / "README.md").read_text(), re.M)
+        self.source_of = dict(rows)
+
+    def test_cover_each_bundled_file(self):
+        listed = {os.path.basename(path) for path in run("dpkg-query", "--listfiles", *self.source_of).splitlines()}
+        libraries = set(os.listdir(UNPACKED / "lib"))
+        self.assertIn("libssl.so.3", libraries)
+        self.assertEqual((libraries | {"tzdata.zi"}) - listed, set())
+
+    def test_cover_each_library_that_the_programs_include(self):
+        code = "".join(path.read_text() for folder in ("client", "common", "server")
+                       for path in (TOP / folder).rglob("*") if path.suffix in (".h", ".cc"))
+        headers = {pathlib.Path("/usr/include", name) for name in re.findall(r'^#include [<"](.+)[">]', code, re.M)}
+        packages = set(re.findall(r"^([^:]+):", run("dpkg-query", "--search", *filter(os.path.isfile, headers)), re.M))
+        sources = set(run("dpkg-query", "--show", "--showformat=${source:Package}\n", *packages).split())
+        self.assertIn("cli11", sources)
+        self.assertEqual(sources - {"glibc", "linux"} - set(self.source_of.values()), set())
+
+    def test_have_their_full_texts(self):
+        texts = "".join((self.folder / package / "copyright").read_text() for package in self.source_of)
+        referred = set(re.findall(r"/usr/share/common-licenses/([\w.-]*\w)", texts))
+        self.assertIn("LGPL-2.1", referred)
+        for name in referred:
+            self.assertGreater(len((self.folder / "common-licenses" / name).read_text()), 1000, name)
+        self.assertIn("Copyright 2017 Google", (self.folder / "protos/google/rpc/status.proto").read_text())
+        self.assertEqual((UNPACKED / "LICENSE").read_text(), (TOP / "LICENSE").read_text())
+
+
+class PythonTesting(unittest.TestCase):
+    """On this system, because a bare one has no Python."""
+
+    def filad_of_a_cluster(self, **environment):
+        program = """if True:
+            import fila.testing, os
+            with fila.testing.Cluster() as cluster:
+                assert cluster.client.enqueue("mail", "x", id="one").task_id == "one"
+                print(os.readlink(f"/proc/{cluster._processes[1].pid}/exe"), end="")"""
+        return pathlib.Path(run(sys.executable, "-B", "-c", program, cwd=WORK.name, env=environment))
+
+    def test_takes_the_filad_of_its_archive_before_that_on_the_path(self):
+        found = self.filad_of_a_cluster(PYTHONPATH=UNPACKED / "python", PATH=PROGRAMS)
+        self.assertEqual(found, (UNPACKED / "bin/filad").resolve())
+
+    def test_takes_the_filad_that_the_user_names(self):
+        found = self.filad_of_a_cluster(PYTHONPATH=UNPACKED / "python", FILAD=PROGRAMS / "filad")
+        self.assertEqual(found, (PROGRAMS / "filad").resolve())
+
+    def test_of_the_wheel_finds_the_archive_on_the_path(self):
+        installed = pathlib.Path(WORK.name, "installed")
+        wheel = downloaded("*.whl")
+        run(sys.executable, "-m", "pip", "install", "--no-index", "--no-deps", "--target", installed, wheel)
+        found = self.filad_of_a_cluster(PYTHONPATH=installed, PATH=UNPACKED / "bin")
+        self.assertEqual(found, (UNPACKED / "bin/filad").resolve())
+
+
+class BareSystem:
+    """The tests of each release. Each has a new container, in which an empty folder hides the system's time zones."""
+
+    @classmethod
+    def setUpClass(cls):
+        if not shutil.which("docker") or attempt("docker", "version").returncode != 0:
+            raise unittest.SkipTest("no Docker engine answers")
+        if cls.release == "bookworm" and "does not run on Debian 12" in (UNPACKED / "README.md").read_text():
+            raise unittest.SkipTest("an archive for Debian 12 must be made on Debian 12")
+        run(TOP / "docker/make-base.sh", cls.release)
+
+    def shell(self, script):
+        """Returns what the script printed. It starts in the archive's folder, which is read-only."""
+        name = f"fila-download-{os.getpid()}"
+        self.addCleanup(attempt, "docker", "rm", "--force", name)
+        return run("docker", "run", "--name", name, "--init", "--network=none", "--user=4711:4711", "--cap-drop=ALL",
+                   "--env=HOME=/tmp", "--tmpfs=/usr/share/zoneinfo", f"--volume={PKI}:/pki:ro",
+                   f"--volume={downloaded('*.tar.gz')}:/fila.tar.gz:ro", f"--volume={UNPACKED}:/read only:ro",
+                   "--workdir=/read only",
+                   f"debian:{self.release}-slim", "timeout", "120", "bash", "-euo", "pipefail", "-c", script)
+
+    def test_follows_the_readme_in_a_folder_with_spaces(self):
+        commands, = re.findall(r"^```sh\n(.*?)^```", (UNPACKED / "README.md").read_text(), re.M | re.S)
+        printed = self.shell(f"""
+            for tool in cc python3 sudo; do if command -v $tool; then exit 1; fi; done
+            mkdir ~/'my things'; cd ~/'my things'; tar -xzf /fila.tar.gz; cd fila-{VERSION}-*
+            {commands}
+            test ! -e data""")
+        self.assertRegex(printed, r"(?s)node 3 listens .*my things/fila-[^/]*/data/3.*\nhello\n.*stopped 3 nodes")
+
+    def test_runs_from_a_read_only_folder_through_links(self):
+        printed = self.shell("""
+            mkdir ~/links; ln -s "$PWD"/{bin/fila,run-local.sh} ~/links; cd /; PATH=~/links:$PATH
+            run-local.sh --detach
+            fila enqueue hello
+            fila work --count 1 --exec 'env; cat /proc/self/maps' >~/command
+            grep -q libc.so ~/command
+            grep -F 'read only' ~/command | grep -v ^OLDPWD= | sed 's/^/inherited: /'
+            run-local.sh --clean""")
+        self.assertIn("data /tmp/.local/state/fila/3", printed)
+        self.assertEqual(re.findall("inherited: (.*)", printed), ["TZDIR=/read only/share/fila/zoneinfo"])
+        self.assertIn("stopped 3 nodes", printed)
+
+    def test_keeps_its_tasks_when_it_is_moved(self):
+        printed = self.shell("""
+            cp -r . ~/before; cd ~/before; ./run-local.sh --nodes 1 --detach; bin/fila enqueue kept
+            mv ~/before ~/after; cd ~/after; ./run-local.sh --stop
+            ./run-local.sh --nodes 1 --detach; bin/fila work --count 1""")
+        self.assertRegex(printed, r"(?s)stopped 1 node.*data /tmp/after/data/1.*\nkept\n")
+
+    def test_has_time_zones(self):
+        printed = self.shell("""
+            ./run-local.sh --nodes 1 --detach
+            bin/fila schedule create noon --cron '0 12 * * *' --time-zone Asia/Kolkata x
+            bin/fila schedule list --json
+            bin/fila enqueue --task-id later --at "$(date -d tomorrow +%F) 23:00 Asia/Kathmandu" x
+            bin/fila task get later --json""")
+        self.assertIn("T06:30:00", printed)
+        self.assertRegex(printed, "T17:1(5:00|4:59)")
+
+    def test_speaks_tls_with_its_own_libraries(self):
+        printed = self.shell("""
+            bin/filad --data_dir ~/data --tls_cert /pki/node-1.pem --tls_key /pki/node-1.key \\
+                --tls_ca /pki/ca.pem --tls_client_auth require &
+            export FILA_CLIENT_TLS_CA=/pki/ca.pem FILA_CLIENT_TLS_CERT=/pki/node-1.pem
+            export FILA_CLIENT_TLS_KEY=/pki/node-1.key
+            bin/fila enqueue secret; bin/fila work --count 1
+            cat /proc/$!/maps""")
+        self.assertIn("\nsecret\n", printed)
+        self.assertIn("/read only/lib/libssl.so.3", printed)
+        of_the_system = set(re.findall(r" /usr/\S*/([\w+]+)\S*\.so", printed))
+        self.assertEqual(of_the_system - {"ld", "libm", "libmvec", "libpthread", "libresolv"}, {"libc"})
+
+
+class Debian12(BareSystem, unittest.TestCase):
+    release = "bookworm"
+
+
+class Debian13(BareSystem, unittest.TestCase):
+    release = "trixie"
+
+
+class DebianUnstable(BareSystem, unittest.TestCase):
+    release = "sid"
+
+
+if __name__ == "__main__":
+    words.main()
