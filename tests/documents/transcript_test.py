@@ -8,6 +8,9 @@ A ```python block runs with the package in client/python; "# prints X" says what
 
 Blocks of one document share a shell, in a folder that stands for the clone. The README starts its cluster and sets its paths itself;
 for the others that is done. Commands whose tool is missing are left out, and the document is then reported as skipped. Needs a build.
+Nothing is left out of the README: its first command installs all that it uses.
+
+usage: transcript_test.py [DOCUMENT…]     such as README.md; without one, all
 """
 
 import os
@@ -23,7 +26,7 @@ import tempfile
 import time
 
 TOP = pathlib.Path(__file__).resolve().parent.parent.parent
-DOCUMENTS = {"README.md": ("Transcript.Readme", ("grpcurl",)), "docs/QUEUES.md": ("Transcript.Queues", ()),
+DOCUMENTS = {"README.md": ("Transcript.Readme", ()), "docs/QUEUES.md": ("Transcript.Queues", ()),
              "docs/PYTHON.md": ("Transcript.Python", ()),
              "docs/API.md": ("Transcript.EveryCallWithGrpcurl", ("grpcurl", "ghz")),
              "docs/HTTP.md": ("Transcript.HttpWithCurl", ("curl",))}
@@ -118,7 +121,11 @@ def play_in_a_clone(document, found):
 
 def main():
     failed = False
-    for document, (name, tools) in DOCUMENTS.items():
+    if unknown := [document for document in sys.argv[1:] if document not in DOCUMENTS]:
+        print(f"transcript_test.py: {unknown[0]} is none of {', '.join(DOCUMENTS)}", file=sys.stderr)
+        return 2
+    for document in sys.argv[1:] or DOCUMENTS:
+        name, tools = DOCUMENTS[document]
         print(f"[ RUN      ] {name}", flush=True)
         missing = [tool for tool in tools if shutil.which(tool) is None]
         start = time.monotonic()

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tries the README's two commands in bare containers, on a copy of this tree without git's history. Prints gtest's words.
+# Tries the README's commands and examples in bare containers, on a copy of this tree without git's history. Prints gtest's words.
 #
 # usage: tests/packaging/bare_test.sh [--keep] [bookworm] [trixie] [-- ARGUMENTS OF run-tests.sh]
 #
@@ -49,6 +49,9 @@ AClusterStartsAndDeliversATask() {
     inside ./run-local.sh --stop
 }
 
+# Before the tests, which install more packages than the README's first command.
+TheExamplesOfTheReadmeWork() { inside tests/documents/transcript_test.py README.md; }
+
 TheTestsPass() { inside ./run-tests.sh "${test_arguments[@]}"; }
 
 # run TEST: indents its output, so that the tests in the container don't count as ours.
@@ -68,7 +71,7 @@ trap remove_container EXIT
 trap 'exit 130' INT TERM
 for release in "${releases[@]}"; do
   container=fila-bare-$release-$$
-  run ItIsBare && run AClusterStartsAndDeliversATask && run TheTestsPass
+  run ItIsBare && run AClusterStartsAndDeliversATask && run TheExamplesOfTheReadmeWork && run TheTestsPass
   remove_container
 done
 ((failures == 0))
