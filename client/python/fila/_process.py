@@ -93,13 +93,18 @@ def _before_fork() -> None:
 
 
 def _reserve_closed_descriptors() -> None:
-    """In a child, gRPC closes its sockets, but can still write to their numbers. So nothing else may get those."""
+    """In a child, gRPC closes its sockets, but can still write to their numbers. So nothing else may get those.
+
+    Newer versions also restart their threads there, which can open descriptors while this runs. Unlike dup2, F_DUPFD
+    never replaces one.
+    """
+    import fcntl
     nothing = os.open(os.devnull, os.O_RDWR)  # stays open, because it may have such a number itself
     for number in _open_before_fork:
         try:
             os.fstat(number)
         except OSError:
-            os.dup2(nothing, number, inheritable=False)
+            fcntl.fcntl(nothing, fcntl.F_DUPFD_CLOEXEC, number)
 
 
 def _after_fork() -> None:

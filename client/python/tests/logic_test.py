@@ -6,6 +6,7 @@ import dataclasses
 import decimal
 import enum
 import json
+import os
 import pathlib
 import pickle
 import signal
@@ -23,7 +24,7 @@ import words
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
 import fila  # noqa: E402
-from fila import _calls, _route, _run, _settings, _signals, _steps, _worker as workers, errors, tasks  # noqa: E402
+from fila import _calls, _process, _route, _run, _settings, _signals, _steps, _worker as workers, errors, tasks  # noqa: E402
 from fila.rpc import error_details_pb2, status_pb2  # noqa: E402
 from fila.v1 import cluster_pb2, queue_pb2, schedule_pb2  # noqa: E402
 
@@ -516,6 +517,16 @@ class Signals(unittest.TestCase):
         self.assertEqual(heard(), [1, 2])
         _signals.stop_listening(runs[1].on_signal)
         self.assertEqual(signal.getsignal(signal.SIGTERM), before)
+
+
+class Forks(unittest.TestCase):
+    def test_leave_a_descriptor_alone_that_grpc_has_just_reopened(self):
+        with tempfile.TemporaryFile() as file:
+            before = os.fstat(file.fileno())
+            with mock.patch.object(_process, "_open_before_fork", [file.fileno()]), \
+                    mock.patch("os.fstat", side_effect=OSError("closed a moment ago")):
+                _process._reserve_closed_descriptors()
+            self.assertTrue(os.path.samestat(os.fstat(file.fileno()), before))
 
 
 class Runs(unittest.IsolatedAsyncioTestCase):
