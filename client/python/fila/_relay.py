@@ -13,20 +13,16 @@ import itertools
 import os
 import pickle
 import queue
-import signal
 import socket
-import subprocess
-import sys
 import threading
 from typing import Any, Callable, Dict, Iterator, Optional, Tuple
 
 from fila import _settings
+from fila._child import Child
 from fila._steps import Cancel, Outcome, Report, Try
 from fila._threads import new_queue
 from fila._wire import GrpcWire, Wire
 from fila.errors import no_answer
-
-_PROGRAM = "import sys; sys.path[:] = sys.argv[1:]; from fila._relay import serve; serve()"
 
 
 class _Link:
@@ -74,9 +70,8 @@ class Helper:
         self._reports: Dict[int, Report] = {}
         ours, theirs = socket_pair()
         ours.settimeout(None)
-        with contextlib.closing(theirs):  # in a session of its own, Ctrl-C does not reach it
-            self._process = subprocess.Popen([_python(), "-c", _PROGRAM, *map(str, sys.path)], stdin=theirs.fileno(),
-                                             stdout=subprocess.DEVNULL, start_new_session=True)
+        with contextlib.closing(theirs):
+            self._process = Child("fila._relay", theirs.fileno())
         self._link = _Link(ours)
         self._link.send(_settings.files)
         _start_thread(self._read)
@@ -116,17 +111,8 @@ def _start_thread(function: Callable[[], None]) -> None:
     _thread.start_new_thread(function, ())
 
 
-def _python() -> str:
-    """In a server that embeds Python, such as uWSGI, sys.executable is that server."""
-    if os.path.basename(sys.executable or "").lower().startswith(("python", "pypy")):
-        return sys.executable
-    return os.path.join(sys.exec_prefix, "bin", "python{}.{}".format(*sys.version_info))
-
-
 def serve() -> None:
     """The helper's main function."""
-    for ignored in signal.SIGTERM, signal.SIGINT:  # systemd signals all processes, and a worker that stops makes calls
-        signal.signal(ignored, signal.SIG_IGN)
     end = socket.socket(fileno=0)
     end.settimeout(None)
     link = _Link(end)

@@ -181,6 +181,18 @@ def pool_in_handler():
     assert len(client.wait(receipt, 0).text) == 36
 
 
+def fresh_pools_in_handler():
+    """The worker has room for a second task, so a dequeue is in progress."""
+    @fila.worker(QUEUE, concurrency=2)
+    def handle(task):
+        with multiprocessing.get_context(task.text).Pool(1) as pool:
+            return pool.apply(result_of, [task.text, "inner"])
+
+    with running(handle, fila.worker("inner")(echo.handler)):
+        for method in "spawn", "forkserver":
+            assert result_of(method) == method
+
+
 def greenlets():
     """All waits are in progress before any task can end, so none may block the others."""
     waits = [gevent.spawn(client.wait, receipt, SECONDS_MAX) for receipt in client.enqueue_many(QUEUE, range(50))]
@@ -202,6 +214,32 @@ def greenlets_and_real_threads():
     # Not isinstance, which raises an error for a dead weak proxy.
     hubs = [each for each in gc.get_objects() if issubclass(type(each), gevent.hub.Hub)]
     assert hubs == [gevent.get_hub()]
+
+
+def greenlets_and_helpers():
+    """gevent's Popen always forks. That runs gRPC's hooks, which can abort the new process or hang the old one."""
+    def on_thread(function):
+        thread = threading.Thread(target=function)
+        thread.start()
+        thread.join()
+
+    def start_helper(where):
+        forks, added = [], []
+        os.register_at_fork(before=lambda: forks.append("fork"))
+        reading, writing = os.pipe()
+        os.set_inheritable(writing, True)  # like the listening socket of a web server
+        where(lambda: added.append(client.enqueue(QUEUE, "")))
+        assert added and not forks, (added, forks)
+        gevent.monkey.get_original("os", "close")(writing)  # gevent's own closes it later
+        os.set_blocking(reading, False)
+        assert os.read(reading, 1) == b""  # raises an error if the helper has kept the other end
+
+    client.enqueue(QUEUE, "")
+    for where in lambda function: function(), on_thread:
+        child = FORK.Process(target=start_helper, args=(where,))
+        child.start()
+        child.join()
+        assert child.exitcode == 0, (where, child.exitcode)
 
 
 def rivals():
@@ -263,16 +301,21 @@ def fast_then_slow():
         if task.text == "slow":
             slow.set()
             over.wait()
-        attempts.add(task.attempt)
+        attempts.append(task.attempt)
 
-    attempts = set()
+    def leased_and_ready():
+        now = stats()
+        return now.leased, now.ready
+
+    attempts = []
     client.enqueue_many(QUEUE, ["fast"] * 300 + ["slow"] + ["fast"] * 300)
     with running(handle):
         slow.wait()
-        wait_until(lambda: (stats().leased, stats().ready) == (1, 300), "others can get all tasks but the slow one")
+        left = 600 - len(attempts)  # on a busy machine, earlier reserves go back too, and that reorders the tasks
+        wait_until(lambda: leased_and_ready() == (1, left), "others can get all tasks but the slow one")
         over.set()
-        wait_until(lambda: stats().ready + stats().leased == 0, "all are done")
-    assert attempts == {1}
+        wait_until(lambda: leased_and_ready() == (0, 0), "all are done")
+    assert attempts == [1] * 601, attempts
 
 
 def reserve_with_time_limits():

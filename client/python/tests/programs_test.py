@@ -63,6 +63,12 @@ class Programs(unittest.TestCase):
     def test_can_fork_pools_in_handlers(self):
         self.run_program("pool_in_handler")
 
+    def test_can_use_pools_of_fresh_processes_in_handlers(self):
+        self.assertNotIn("Traceback", self.run_program("fresh_pools_in_handler"))
+
+    def test_start_their_helper_without_a_fork_and_without_their_descriptors(self):
+        self.run_program("greenlets_and_helpers")
+
     def test_can_use_gevent(self):
         self.assertNotIn("Traceback", self.run_program("greenlets"))
         self.assertNotIn("Traceback", self.run_program("greenlets_and_real_threads"))

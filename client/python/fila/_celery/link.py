@@ -12,28 +12,19 @@ from __future__ import annotations
 import contextlib
 import logging
 import os
-import pathlib
 import pickle
 import socket
-import subprocess
-import sys
 import threading
 import weakref
 from typing import Any, Tuple
 
 from fila import _settings
 from fila._celery.broker import Broker
-from fila._relay import _python
+from fila._child import EXIT_SECONDS, Child
 
 CONSUME, CANCEL, PREFETCH, HOLD, SETTLE, CLOSE, TASK, LOG, WAKE = range(9)
 ACK, REJECT, REQUEUE, UNBEGUN = "ack", "reject", "requeue", "unbegun"  # verdicts
 LENGTH_BYTES = 4
-EXIT_SECONDS = 5.0  # beyond the time in which the keeper settles its last tasks
-
-# A worker that stops still needs its leases. But Ctrl-C reaches a whole process group, and systemd signals all
-# processes of a service.
-_PROGRAM = ("import os, signal, sys; os.setpgid(0, 0); signal.signal(signal.SIGTERM, signal.SIG_IGN); "
-            "sys.path[:] = sys.argv[1:]; from fila._celery.keeper import serve; serve()")
 
 log = logging.getLogger("fila.celery")
 _links: "weakref.WeakSet[Link]" = weakref.WeakSet()
@@ -55,14 +46,12 @@ class Link:
     def __init__(self, broker: Broker) -> None:
         self.inherited = False  # this is a forked child, and the keeper belongs to its parent
         self._in_frame = False  # Celery 5.2 stops a worker with an exception from a signal handler, at any point
-        self._close_seconds = broker.settings.timeout + EXIT_SECONDS
+        self._close_seconds = broker.settings.timeout + EXIT_SECONDS  # the keeper first settles its last tasks
         self._sending = threading.RLock()  # Celery's signal handlers send too
         self._socket, theirs = socket.socketpair()
         self._socket.settimeout(None)
-        path = [*map(str, sys.path), str(pathlib.Path(__file__).parents[2])]  # sys.path may have lost this package
         with theirs:
-            self._process = subprocess.Popen([_python(), "-c", _PROGRAM, *path], stdin=theirs.fileno(),
-                                             stdout=subprocess.DEVNULL)
+            self._process = Child("fila._celery.keeper", theirs.fileno())
         _links.add(self)
         self.send(broker, _settings.files, f"celery-{os.getpid()}@{socket.gethostname()}"[:128])
 
@@ -94,8 +83,7 @@ class Link:
                 self.receive()
             while self._socket.recv(1 << 16):
                 pass
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            self._process.wait(EXIT_SECONDS)
+        self._process.wait()
 
     def _read(self, size: int) -> bytearray:
         data = bytearray()
