@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <csignal>
+#include <iostream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -14,6 +15,7 @@ namespace {
 
 constexpr char kQueue[] = "cpp";
 constexpr absl::Duration kBetweenEnqueues = absl::Milliseconds(5);
+constexpr size_t kStoriesAtOnce = 4;
 
 // The first word of each complete line.
 std::set<std::string> FirstWords(const std::string& path) {
@@ -95,6 +97,25 @@ void ExampleLoad::StopWorker() {
   worker_.Signal(SIGTERM);
   EXPECT_EQ(worker_.Wait(kPatience), 0) << path_;
   EXPECT_EQ(ReadFile(path_ + "-worker.log"), "") << path_;
+}
+
+WorkflowLoad::WorkflowLoad(const Cluster& cluster, const std::string& program)
+    : path_(cluster.directory() + "/workflows") {
+  process_.Start({program, cluster.addresses(), absl::StrCat(kStoriesAtOnce)}, path_ + ".out", path_ + ".log");
+}
+
+bool WorkflowLoad::WaitForStory() const {
+  const size_t begun = FirstWords(path_ + ".out").size() + kStoriesAtOnce;
+  const bool ended = WaitUntil(2 * kPatience, [&] { return FirstWords(path_ + ".out").size() > begun; });
+  EXPECT_EQ(ReadFile(path_ + ".log"), "");
+  return ended;
+}
+
+void WorkflowLoad::Finish() {
+  process_.Signal(SIGTERM);
+  EXPECT_EQ(process_.Wait(2 * kPatience), 0);
+  EXPECT_EQ(ReadFile(path_ + ".log"), "");
+  std::cout << FirstWords(path_ + ".out").size() << " stories with sets, limits, progress and suspects\n";
 }
 
 }  // namespace fila::testing

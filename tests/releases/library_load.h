@@ -61,6 +61,21 @@ class ExampleLoad {
   Process worker_;
 };
 
+// workflow_load.py as a process. It uses what release aae15b6 added, and ends at the first wrong answer.
+class WorkflowLoad {
+ public:
+  WorkflowLoad(const Cluster& cluster, const std::string& program);
+
+  // Waits until a story has run from its beginning to its end.
+  bool WaitForStory() const;
+  // Lets it finish the story that has been open since its start. Fails the test if it has complained.
+  void Finish();
+
+ private:
+  const std::string path_;  // the start of the names of its output files
+  Process process_;
+};
+
 }  // namespace fila::testing
 
 #endif  // FILA_TESTS_RELEASES_LIBRARY_LOAD_H_

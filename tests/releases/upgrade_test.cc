@@ -1,11 +1,12 @@
 // Clusters in which some nodes run a release and some this build. upgrade_test.sh builds what these tests need, and
-// passes its folders in the environment.
+// passes its folders in the environment. It finds the tests of a release by the name of their suite.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <cstdlib>
 #include <iostream>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -145,15 +146,20 @@ class Loads {
                       .producer = {Setting("GO_EXAMPLES") + "/producer"},
                       .worker = {Setting("GO_EXAMPLES") + "/worker", "go"}}) {}
 
+  // Only if no node is older than aae15b6.
+  void AddWorkflows() { workflows_.emplace(cluster_, Setting("WORKFLOW_LOAD")); }
+
   // Waits until every producer and worker has got further.
   bool WaitForProgress() const {
     const std::vector<size_t> before = Counts();
+    if (workflows_ && !workflows_->WaitForStory()) return false;
     return WaitUntil(2 * kPatience, [&] {
       return std::ranges::equal(before, Counts(), [](size_t then, size_t now) { return now >= then + kTasksPerStep; });
     });
   }
 
   void Finish() {
+    if (workflows_) workflows_->Finish();
     clients_.Stop();
     python_.StopProducer();
     go_.StopProducer();
@@ -191,6 +197,7 @@ class Loads {
   CppLoad cpp_;
   ExampleLoad python_;
   ExampleLoad go_;
+  std::optional<WorkflowLoad> workflows_;
 };
 
 // Each replaced node also leads for a while, so that both builds lead followers of both builds.
@@ -209,8 +216,36 @@ void Roll(MixedCluster* cluster, const Loads& loads, const Build& build, const s
   }
 }
 
-TEST(RollingUpgrade, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
-  const Build previous = Release("PREVIOUS_RELEASE");
+void ExpectVersionsThroughARelay(const Build& release) {
+  MixedCluster cluster(release, ClusterLinks::kProxied);
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  cluster.CutLink(1, 3);
+  for (const int id : {1, 3}) {
+    cluster.Replace(id, ThisBuild());
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    EXPECT_THAT(cluster.Ask(1, {"status"}).out, HasSubstr("via 2"));
+    cluster.ExpectVersions();
+  }
+}
+
+TEST(FromAae15b6, NoCallFailsOnTheWayUpOrBackEvenAfterTheLastNode) {
+  const Build previous = Release("RELEASE_aae15b6");
+  ASSERT_NE(previous.version, ThisBuild().version);
+  MixedCluster cluster(previous);
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  Loads loads(cluster);
+  loads.AddWorkflows();
+  ASSERT_TRUE(loads.WaitForProgress());
+  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 2, 3}));
+  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, previous, {3, 1, 2}));
+  loads.Finish();
+  cluster.ExpectSameStates();
+}
+
+TEST(FromAae15b6, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("RELEASE_aae15b6")); }
+
+TEST(From1c5c0f4, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
+  const Build previous = Release("RELEASE_1c5c0f4");
   MixedCluster cluster(previous);
   ASSERT_TRUE(cluster.WaitUntilWhole());
   Loads loads(cluster);
@@ -222,7 +257,7 @@ TEST(RollingUpgrade, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
   cluster.ExpectSameStates();
 }
 
-TEST(RollingUpgrade, AfterTheLastNodeTheReleaseRefusesTheData) {
+TEST(From1c5c0f4, AfterTheLastNodeTheReleaseRefusesTheData) {
   const Build previous = Release("RELEASE_1c5c0f4");
   MixedCluster cluster(previous);
   ASSERT_TRUE(cluster.WaitUntilWhole());
@@ -253,19 +288,9 @@ TEST(RollingUpgrade, AfterTheLastNodeTheReleaseRefusesTheData) {
   cluster.ExpectSameStates();
 }
 
-TEST(RollingUpgrade, StatusShowsVersionsThroughARelay) {
-  MixedCluster cluster(Release("PREVIOUS_RELEASE"), ClusterLinks::kProxied);
-  ASSERT_TRUE(cluster.WaitUntilWhole());
-  cluster.CutLink(1, 3);
-  for (const int id : {1, 3}) {
-    cluster.Replace(id, ThisBuild());
-    ASSERT_TRUE(cluster.WaitUntilWhole());
-    EXPECT_THAT(cluster.Ask(1, {"status"}).out, HasSubstr("via 2"));
-    cluster.ExpectVersions();
-  }
-}
+TEST(From1c5c0f4, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("RELEASE_1c5c0f4")); }
 
-TEST(RollingUpgrade, NewFeaturesWaitForTheLastNode) {
+TEST(From1c5c0f4, NewFeaturesWaitForTheLastNode) {
   MixedCluster cluster(Release("RELEASE_1c5c0f4"));
   ASSERT_TRUE(cluster.WaitUntilWhole());
   const std::vector<Words> calls = {{"enqueue", "--priority", "5", "urgent"},
@@ -295,9 +320,9 @@ TEST(RollingUpgrade, NewFeaturesWaitForTheLastNode) {
 }
 
 // The parameter is the order of the upgrades. It decides which build dials, because the lower id does.
-class FirstRelease : public ::testing::TestWithParam<std::vector<int>> {};
+class FromFfd9fe8 : public ::testing::TestWithParam<std::vector<int>> {};
 
-TEST_P(FirstRelease, AMixedClusterIsRefusedAndLosesNothing) {
+TEST_P(FromFfd9fe8, AMixedClusterIsRefusedAndLosesNothing) {
   const int first = GetParam()[0];
   const int last = GetParam()[2];
   MixedCluster cluster(Release("RELEASE_ffd9fe8"));
@@ -332,7 +357,7 @@ TEST_P(FirstRelease, AMixedClusterIsRefusedAndLosesNothing) {
   ExpectNothingLostOrInvented(load, Drain(cluster.api(first), "load"));
 }
 
-INSTANTIATE_TEST_SUITE_P(BothDirections, FirstRelease, ::testing::Values(std::vector{1, 2, 3}, std::vector{3, 2, 1}));
+INSTANTIATE_TEST_SUITE_P(BothDirections, FromFfd9fe8, ::testing::Values(std::vector{1, 2, 3}, std::vector{3, 2, 1}));
 
 }  // namespace
 }  // namespace fila::testing

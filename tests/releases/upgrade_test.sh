@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Upgrades clusters from the releases to this build, and back. Builds the releases and the Go examples first.
 #
-# usage: tests/releases/upgrade_test.sh [GOOGLETEST FLAGS]     needs Go and the target upgrade_tests of build/release
+# usage: tests/releases/upgrade_test.sh [NAME…] [GOOGLETEST FLAGS]     names from releases.json; default: all
+# Needs Go and the target upgrade_tests of build/release.
 set -euo pipefail
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.."
 
@@ -12,14 +13,23 @@ skip() {
 command -v go >/dev/null || skip "Go is missing"
 [[ -n ${FILA_RELEASES:-} ]] || git cat-file -e ffd9fe8 2>/dev/null || skip "the releases are not in this git history"
 
-previous=$(python3 -c 'import json, sys; print(json.load(sys.stdin)[-1]["name"])' <tests/releases/releases.json)
-PREVIOUS_RELEASE=$(tests/releases/build-release.sh "$previous")
-RELEASE_1c5c0f4=$(tests/releases/build-release.sh 1c5c0f4)
-RELEASE_ffd9fe8=$(tests/releases/build-release.sh ffd9fe8)
+names=()
+while [[ ${1:--} != -* ]]; do names+=("$1") && shift; done
+((${#names[@]})) || mapfile -t names < <(sed -n 's/^ *"name": "\(.*\)",$/\1/p' tests/releases/releases.json)
+
+tests=$(build/release/bin/upgrade_tests --gtest_list_tests)
+GTEST_FILTER=''
+for name in "${names[@]}"; do
+  suite=From${name^}
+  [[ $tests == *"$suite."* ]] || { echo "upgrade_test.sh: upgrade_test.cc has no suite $suite" >&2; exit 1; }
+  programs=$(tests/releases/build-release.sh "$name")
+  export "RELEASE_$name=$programs"
+  GTEST_FILTER+="*$suite.*:"
+done
 GO_EXAMPLES=$PWD/build/release/go-examples
 (cd examples/go && go build -o "$GO_EXAMPLES/" ./producer ./worker)
 
-export PREVIOUS_RELEASE RELEASE_1c5c0f4 RELEASE_ffd9fe8 GO_EXAMPLES
+export GTEST_FILTER GO_EXAMPLES WORKFLOW_LOAD=$PWD/tests/releases/workflow_load.py
 export PYTHON_EXAMPLES=$PWD/examples/python PYTHONPATH=$PWD/client/python
 unset FILA_RELEASES # the nodes would take it for a setting
 exec build/release/bin/upgrade_tests "$@"

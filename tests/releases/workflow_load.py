@@ -1,0 +1,134 @@
+#!/usr/bin/python3
+"""A load for upgrade_test.cc with what release aae15b6 added: sets, limits, progress, suspects and skipped ticks.
+
+usage: workflow_load.py SERVERS THREADS
+
+Each thread runs one story after the other, and prints its name at the end. One more story stays half done until
+SIGTERM. A wrong answer or a failed call ends the program. No check depends on how fast the cluster answers.
+"""
+
+import concurrent.futures
+import itertools
+import logging
+import signal
+import sys
+import threading
+import time
+
+import fila
+from fila.v1 import admin_pb2, queue_pb2, schedule_pb2
+
+HOUR = 3600
+PATIENCE_SECONDS = 30
+POLL_SECONDS = 0.1
+
+
+def expect(found, expected):
+    assert found == expected, f"expected {expected}, found {found}"
+
+
+def wait_until(condition, what):
+    until = time.monotonic() + PATIENCE_SECONDS
+    while not condition():
+        assert time.monotonic() < until, f"waited in vain until {what}"
+        time.sleep(POLL_SECONDS)
+
+
+class Story:
+    """One set, whose members are in queues of its own."""
+
+    def __init__(self, client, name):
+        self._client, self._name = client, name
+        self._slow, self._lost, self._fair, self._end = (f"{name}-{part}" for part in ("slow", "lost", "fair", "end"))
+        self._held = []
+
+    def begin(self):
+        """Leaves a closed set, a group at its limit, a task with progress, and two suspects."""
+        client, name = self._client, self._name
+        client.open_set(name, self._end, name)
+        client.enqueue(self._slow, "", id="slow", time_limit=1, set=name)
+        self._take(self._slow)
+        client.enqueue_many(self._lost, ["", ""], set=name)
+        self._take(self._lost, seconds=1)
+
+        client.call(admin_pb2.CreateQueueRequest(queue=self._fair, settings={"max_leased_per_group": 1}))
+        for task_id, priority in (("a-1", 0), ("a-2", 0), ("b-1", 9)):
+            client.enqueue(self._fair, "", id=task_id, group=task_id[0], priority=priority, set=name)
+        self._held = self._take(self._fair)
+        expect([task.task_id for task in self._held], ["b-1", "a-1"])
+        report = {"task_id": "b-1", "lease_token": self._held[0].lease_token, "progress": {"done": 3, "note": name}}
+        client.call(queue_pb2.ExtendLeaseRequest(queue=self._fair, leases=[report], lease_duration={"seconds": HOUR}))
+        expect(client.close_set(name).pending, 6)
+        wait_until(lambda: (self._stats(self._slow).ready, self._stats(self._lost).ready) == (1, 2),
+                   f"the time limit and the short leases of {name} have ended")
+
+    def finish(self):
+        client, name = self._client, self._name
+        expect(self._task(self._slow, "slow").last_attempt.end, admin_pb2.ATTEMPT_END_TIMED_OUT)
+        client.call(admin_pb2.CancelTasksRequest(queue=self._slow, selection={"task_ids": ["slow"]}))
+
+        suspects = [self._take(self._lost, worker) for worker in ("first", "first", "second")]
+        expect([len(taken) for taken in suspects], [1, 0, 1])
+        self._ack(suspects[0] + suspects[2])
+
+        expect(self._task(self._fair, "b-1").progress, admin_pb2.TaskProgress(done=3, note=name))
+        expect(self._take(self._fair), [])
+        self._ack(self._held)
+        expect(client.get_set(name).state, "closed")
+        self._ack(self._take(self._fair))
+
+        [follow_up] = self._take(self._end)
+        expect((follow_up.payload.decode(), dict(follow_up.headers)),
+               (name, {"fila-set": name, "fila-set-done": "5", "fila-set-failed": "1"}))
+        self._ack([follow_up])
+        expect(self._stats(self._end).added, 1)
+
+    def _take(self, queue, worker="worker", seconds=HOUR):
+        request = queue_pb2.DequeueRequest(queue=queue, max_tasks=10, worker_id=worker,
+                                           lease_duration={"seconds": seconds})
+        return list(self._client.call(request).tasks)
+
+    def _ack(self, tasks):
+        for task in tasks:
+            lease = {"task_id": task.task_id, "lease_token": task.lease_token}
+            [result] = self._client.call(queue_pb2.AckRequest(queue=task.queue, leases=[lease])).results
+            assert result.status in (queue_pb2.ACK_STATUS_OK, queue_pb2.ACK_STATUS_ALREADY_DONE), (task, result)
+
+    def _task(self, queue, task_id):
+        return self._client.call(admin_pb2.GetTaskRequest(queue=queue, task_id=task_id)).task
+
+    def _stats(self, queue):
+        return self._client.call(admin_pb2.GetQueueStatsRequest(queue=queue))
+
+
+def run_stories(client, thread, stop):
+    try:
+        for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
+            name = f"story-{thread}-{number}"
+            story = Story(client, name)
+            story.begin()
+            story.finish()
+            sys.stdout.write(f"{name}\n")
+            sys.stdout.flush()
+    finally:
+        stop.set()
+
+
+def main():
+    logging.getLogger("fila").setLevel(logging.ERROR)  # it warns of a node that is down
+    client, threads, stop = fila.Client(sys.argv[1]), int(sys.argv[2]), threading.Event()
+    signal.signal(signal.SIGTERM, lambda *_: stop.set())
+    # Nobody takes its first task, so every leader must skip its ticks.
+    client.call(schedule_pb2.CreateScheduleRequest(schedule={
+        "name": "careful", "every": {"seconds": 1}, "queue": "careful", "overlap": schedule_pb2.OVERLAP_SKIP}))
+    longest = Story(client, "longest")
+    longest.begin()
+    with concurrent.futures.ThreadPoolExecutor(threads) as pool:
+        list(pool.map(lambda thread: run_stories(client, thread, stop), range(threads)))
+    longest.finish()
+    [careful] = client.call(schedule_pb2.ListSchedulesRequest()).schedules
+    assert careful.tasks == 1 and careful.skipped > 0, careful
+
+
+if __name__ == "__main__":
+    main()
