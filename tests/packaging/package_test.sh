@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests the Debian package as its users see it: builds it, then installs, upgrades, breaks, removes and purges it in a container
-# that runs systemd. Prints gtest's words.
+# that runs systemd. Then it installs the release archive there, as the manual says. Prints gtest's words.
 #
 # usage: package_test.sh     needs a Docker engine and the image debian:bookworm-slim (docker/make-base.sh makes it)
 set -u
@@ -94,6 +94,16 @@ PurgingLeavesNothing() {
   inside test ! -e /etc/fila
 }
 
+TheArchiveInstallsAsTheManualSays() {
+  local commands
+  commands=$(awk '/^## / { here = /from the archive/ } /^```/ { code = !code; next } here && code' "$top/docs/OPERATING.md")
+  inside bash -ec "cp -r /packages/download /tmp; cd /tmp/download; ${commands//sudo /}"
+  is ActiveState active
+  [[ $(service ExecStart) == */opt/fila/bin/filad* ]]
+  fila enqueue hello
+  inside test -e /var/lib/fila/LOCK
+}
+
 docker image inspect debian:bookworm-slim >/dev/null 2>&1 || skip "no Docker engine with the image debian:bookworm-slim"
 architecture=$(dpkg --print-architecture) || skip "this is not Debian"
 trap 'docker rm -f "$container" >/dev/null 2>&1; rm -rf "$packages"' EXIT
@@ -101,6 +111,7 @@ packages=$(mktemp -d "${TMPDIR:-/tmp}/fila-package-XXXXXX")
 for version in "$older" "$newer"; do
   "$top/scripts/make-deb.sh" --programs "$top/build/release/bin" "$version" && mv "$top/build/fila_${version}_$architecture.deb" "$packages" || exit 1
 done
+"$top/scripts/make-release.sh" --programs "$top/build/release/bin" --output "$packages/download" || exit 1
 docker build -q -t "$image" - <<'DOCKERFILE' || exit 1
 FROM debian:bookworm-slim
 RUN apt-get -qq update && DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends systemd systemd-sysv dbus lintian man-db >/dev/null
@@ -109,7 +120,7 @@ DOCKERFILE
 docker run -d --name "$container" "${rights[@]}" -v "$packages:/packages:ro" "$image" >/dev/null || exit 1
 wait_until inside systemctl is-system-running 2>/dev/null
 for test in LintianFindsNoErrors ItServesOnceInstalled AnUpgradeKeepsSettingsAndTasks AKilledNodeComesBack WrongSettingsStopItForGood \
-  RemovingKeepsTheData PurgingLeavesNothing; do
+  RemovingKeepsTheData PurgingLeavesNothing TheArchiveInstallsAsTheManualSays; do
   run "$test"
 done
 ((failures == 0))
