@@ -76,7 +76,9 @@ struct Connection {
 
 class EpollAcceptor final : public Acceptor {
  public:
-  explicit EpollAcceptor(AcceptorOptions options) : options_(std::move(options)), ledger_(options_.caps) {
+  explicit EpollAcceptor(AcceptorOptions options)
+      : options_(std::move(options)), to_clients_(options_.to_clients), ledger_(options_.caps) {
+    if (options_.to_peers != nullptr) to_peers_.emplace(options_.to_peers);
     if (options_.streams != nullptr) watch_.emplace(std::move(options_.streams));
   }
   ~EpollAcceptor() override { Stop(); }
@@ -111,6 +113,9 @@ class EpollAcceptor final : public Acceptor {
 
   void Stop() override {
     if (!thread_.joinable()) return;
+    // These first: a hand-over may end only when the acceptor's thread cuts its connection.
+    to_clients_.Stop();
+    if (to_peers_.has_value()) to_peers_->Stop();
     const uint64_t one = 1;
     [[maybe_unused]] const ssize_t written = write(stop_.get(), &one, sizeof(one));
     thread_.join();
@@ -231,7 +236,7 @@ class EpollAcceptor final : public Acceptor {
     if (count <= 0) return count < 0 && (errno == EAGAIN || errno == EINTR);
     const FirstBytes first = ReadFirstBytes({first_bytes_.data(), static_cast<size_t>(count)});
     if (first.kind == FirstBytes::Kind::kMore) return true;
-    const bool peer = options_.to_peers != nullptr && first.server_name == kPeerServerName;
+    const bool peer = to_peers_.has_value() && first.server_name == kPeerServerName;
     return HandTo(peer ? Route::kPeer : Route::kClient, id, connection);
   }
 
@@ -241,16 +246,15 @@ class EpollAcceptor final : public Acceptor {
       return false;
     }
     const int ours = connection->socket.get();
-    const int theirs = fcntl(ours, F_DUPFD_CLOEXEC, 0);
+    Descriptor theirs(fcntl(ours, F_DUPFD_CLOEXEC, 0));
     epoll_event end_only{.events = 0, .data = {.u64 = id}};
-    if (theirs < 0 || epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, ours, &end_only) != 0) {
-      if (theirs >= 0) close(theirs);
+    if (!theirs.valid() || epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, ours, &end_only) != 0) {
       Note(Refusal::kNoDescriptors, connection->from);
       return false;
     }
     // Publish before handing over: gRPC may answer a call at once, and the counts must include this connection by then.
     Publish();
-    route == Route::kPeer ? options_.to_peers(theirs) : options_.to_clients(theirs);
+    (route == Route::kPeer ? *to_peers_ : to_clients_).Add(id, std::move(theirs));
     if (route == Route::kClient && watch_.has_value()) watch_->Add(id, connection->from, ours);
     return true;
   }
@@ -294,6 +298,8 @@ class EpollAcceptor final : public Acceptor {
     epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
     shutdown(fd, SHUT_RDWR);
     connections_.erase(found);
+    to_clients_.Withdraw(id);
+    if (to_peers_.has_value()) to_peers_->Withdraw(id);
     if (watch_.has_value()) watch_->Remove(id);
     ledger_.Close(id, now_);
   }
@@ -312,6 +318,8 @@ class EpollAcceptor final : public Acceptor {
   }
 
   AcceptorOptions options_;
+  HandOverThread to_clients_;
+  std::optional<HandOverThread> to_peers_;  // of their own, so that they never wait behind a client
   Descriptor epoll_;
   Descriptor stop_;
   Descriptor spare_;

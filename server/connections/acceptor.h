@@ -1,28 +1,25 @@
 // Accepts a node's connections instead of gRPC. gRPC accepts everything, keeps connections however slow they are, and
 // stops listening for good when descriptors run out.
 //
-// One thread accepts connections, holds each until its first bytes arrive, and then hands it to the server that these
-// bytes ask for. It keeps a second descriptor of each, to notice the end of the connection and to close it if
-// necessary. The ledger (connection_ledger.h) decides which connections to accept and which to close.
+// One thread accepts connections, holds each until its first bytes arrive, and then has it handed to the server that
+// these bytes ask for (hand_over_thread.h). It keeps a second descriptor of each, to notice the end of the connection
+// and to close it if necessary. The ledger (connection_ledger.h) decides which connections to accept and to close.
 #ifndef FILA_SERVER_CONNECTIONS_ACCEPTOR_H_
 #define FILA_SERVER_CONNECTIONS_ACCEPTOR_H_
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "common/listen.h"
 #include "server/connections/connection_ledger.h"
+#include "server/connections/hand_over_thread.h"
 #include "server/connections/stream_meter.h"
 
 namespace fila::connections {
-
-// Takes ownership of a connected, nonblocking socket. Called on the acceptor's thread.
-using HandOver = std::function<void(int fd)>;
 
 struct AcceptorOptions {
   std::vector<ListeningSocket> sockets;

@@ -93,12 +93,13 @@ absl::flat_hash_map<Endpoint, int64_t> StreamMeter::Sockets() const {
   return sockets;
 }
 
-StreamCounts StreamMeter::Of(int64_t socket) {
+std::optional<StreamCounts> StreamMeter::Of(int64_t socket) {
   const json read = Read(grpc_channelz_get_socket(socket));
+  if (!read.contains("socket")) return std::nullopt;
   const json& data = In(In(read, "socket"), "data");
-  return {.started = static_cast<uint64_t>(NumberIn(data, "streamsStarted")),
-          .answered = static_cast<uint64_t>(NumberIn(data, "streamsSucceeded")),
-          .abandoned = static_cast<uint64_t>(NumberIn(data, "streamsFailed"))};
+  return StreamCounts{.started = static_cast<uint64_t>(NumberIn(data, "streamsStarted")),
+                      .answered = static_cast<uint64_t>(NumberIn(data, "streamsSucceeded")),
+                      .abandoned = static_cast<uint64_t>(NumberIn(data, "streamsFailed"))};
 }
 
 }  // namespace fila::connections

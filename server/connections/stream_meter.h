@@ -4,6 +4,7 @@
 #define FILA_SERVER_CONNECTIONS_STREAM_METER_H_
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -46,8 +47,8 @@ class StreamMeter {
   uint64_t Unanswered() const;
   // Channelz's numbers of the open connections.
   absl::flat_hash_map<Endpoint, int64_t> Sockets() const;
-  // All zeros if the connection is gone.
-  static StreamCounts Of(int64_t socket);
+  // Empty if the connection is gone.
+  static std::optional<StreamCounts> Of(int64_t socket);
 
  private:
   const int64_t server_;

@@ -44,7 +44,13 @@ std::vector<std::pair<ConnectionId, StreamUse>> StreamWatch::Sweep(absl::Time no
   std::vector<std::pair<ConnectionId, StreamUse>> uses;
   for (const auto& [id, watched] : all) {
     if (!watched->socket.has_value()) continue;
-    const StreamCounts counts = StreamMeter::Of(*watched->socket);
+    const std::optional<StreamCounts> found = StreamMeter::Of(*watched->socket);
+    if (!found.has_value()) {
+      // It may have been an earlier connection from the same port, found before gRPC knew this one.
+      watched->socket.reset();
+      watched->given_up = 0;
+    }
+    const StreamCounts counts = found.value_or(StreamCounts());
     const uint64_t over = counts.answered + counts.abandoned;
     watched->open = counts.started > over ? counts.started - over : 0;
     const uint64_t more = counts.abandoned - std::min(counts.abandoned, watched->given_up);

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/time/clock.h"
 #include "common/names.h"
 #include "server/connections/client_hello.h"
@@ -46,11 +47,15 @@ class Taker {
  public:
   HandOver hand_over() {
     return [this](int fd) {
-      const std::lock_guard lock(mutex_);
+      std::unique_lock lock(mutex_);
       taken_.emplace_back(fd);
       came_.notify_all();
+      came_.wait_for(lock, 4 * absl::ToChronoNanoseconds(kBound), [this] { return !holding_; });
     };
   }
+  // While it holds, a hand-over does not return, as when gRPC reads a flood.
+  void Hold() { SetHolding(true); }
+  void LetGo() { SetHolding(false); }
   // Waits for connection number `index`, from 0. Returns -1 if it does not come.
   int Await(size_t index) {
     std::unique_lock lock(mutex_);
@@ -68,6 +73,13 @@ class Taker {
   }
 
  private:
+  void SetHolding(bool holding) {
+    const std::lock_guard lock(mutex_);
+    holding_ = holding;
+    came_.notify_all();
+  }
+
+  bool holding_ = false;
   std::mutex mutex_;
   std::condition_variable came_;
   std::vector<Descriptor> taken_;
@@ -206,6 +218,30 @@ TEST_F(AcceptorTest, WithoutDescriptorsAConnectionIsClosedAndLaterOnesAreAccepte
   EXPECT_EQ(Refused(Refusal::kNoDescriptors), 1U);
   const Descriptor next = Say(kGreeting);
   EXPECT_GE(clients_.Await(0), 0);
+}
+
+TEST_F(AcceptorTest, AHandOverThatDoesNotReturnStopsNeitherTheWatchNorPeers) {
+  Start({.connections_max = 2, .per_address_max = 10});
+  clients_.Hold();
+  const absl::Cleanup let_go = [this] { clients_.LetGo(); };
+  const Descriptor flooding = Say(kGreeting);
+  ASSERT_GE(clients_.Await(0), 0);
+  const Descriptor peer = Say(HelloTo(std::string(kPeerServerName)));
+  ASSERT_GE(peers_.Await(0), 0);
+  {
+    const Descriptor impatient = Say(kGreeting);
+    ASSERT_TRUE(Becomes([](const auto& read) { return read.clients == 2; }));
+    EXPECT_TRUE(Ends(Say(kGreeting))) << "above the limit";
+    const linger reset{.l_onoff = 1, .l_linger = 0};
+    ASSERT_EQ(setsockopt(impatient.get(), SOL_SOCKET, SO_LINGER, &reset, sizeof(reset)), 0);
+  }
+  ASSERT_TRUE(Becomes([](const auto& read) { return read.clients == 1; }));
+
+  const Descriptor patient = Say(HelloTo("queue.example.org"));
+  clients_.LetGo();
+  char first = 0;
+  ASSERT_EQ(recv(clients_.Await(1), &first, 1, MSG_PEEK), 1);
+  EXPECT_EQ(first, '\x16') << "the connection that ended while it waited is not handed over";
 }
 
 TEST_F(AcceptorTest, AfterAStopNothingIsHandedOver) {
