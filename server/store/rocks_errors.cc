@@ -11,6 +11,11 @@
 
 namespace fila::store {
 
+void EndForManifest(const rocksdb::Status& error) {
+  LOG(ERROR) << "node_failed part=store reason=" << Quoted(error.ToString());
+  _exit(1);
+}
+
 void RocksErrors::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) {
   const absl::Status status = ToStatus(*error, "compact");
   const std::string text = error->ToString();
@@ -22,10 +27,7 @@ void RocksErrors::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocks
                                   absl::StrContains(text, "While open a file for appending"));
   const bool in_manifest = reason == rocksdb::BackgroundErrorReason::kManifestWrite ||
                            reason == rocksdb::BackgroundErrorReason::kManifestWriteNoWAL;
-  if (in_manifest && !unwritten) {
-    LOG(ERROR) << "node_failed part=store reason=" << Quoted(text);
-    _exit(1);
-  }
+  if (in_manifest && !unwritten) EndForManifest(*error);
   if (absl::IsDataLoss(status) && reason == rocksdb::BackgroundErrorReason::kCompaction) {
     compaction_blocked_ = true;
     alarm_.Note(status).IgnoreError();

@@ -9,6 +9,9 @@
 
 namespace fila::store {
 
+// Logs a failed write to the MANIFEST, and ends the process before RocksDB can delete anything.
+[[noreturn]] void EndForManifest(const rocksdb::Status& error);
+
 // Thread-safe.
 class RocksErrors final : public rocksdb::EventListener {
  public:

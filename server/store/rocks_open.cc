@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "server/store/rocks_options.h"
 #include "server/store/rocks_status.h"
+#include "server/store/rocks_version.h"
 
 namespace fila::store {
 namespace {
@@ -40,10 +41,10 @@ absl::Status CheckExists(const std::string& directory) {
 
 absl::StatusOr<std::unique_ptr<rocksdb::DB>> OpenToRead(const std::string& directory) {
   if (absl::Status exists = CheckExists(directory); !exists.ok()) return exists;
-  rocksdb::DB* db = nullptr;
-  const rocksdb::Status opened = rocksdb::DB::OpenForReadOnly(MakeRocksOptions(), directory, &db);
+  std::unique_ptr<rocksdb::DB> db;
+  const rocksdb::Status opened = OpenRocks(RocksAccess::kRead, MakeRocksOptions(), directory, &db);
   if (!opened.ok()) return ToStatus(opened, absl::StrCat("open ", directory));
-  return std::unique_ptr<rocksdb::DB>(db);
+  return db;
 }
 
 absl::StatusOr<std::unique_ptr<rocksdb::DB>> OpenToWrite(const std::string& directory,
@@ -53,11 +54,11 @@ absl::StatusOr<std::unique_ptr<rocksdb::DB>> OpenToWrite(const std::string& dire
   std::filesystem::create_directories(directory, error);
   if (error) return absl::ErrnoToStatus(error.value(), absl::StrCat("task state: create ", directory));
   if (absl::Status space = CheckSpace(directory); !space.ok()) return space;
-  rocksdb::DB* db = nullptr;
-  const rocksdb::Status opened = rocksdb::DB::Open(options, directory, &db);
+  std::unique_ptr<rocksdb::DB> db;
+  const rocksdb::Status opened = OpenRocks(RocksAccess::kWrite, options, directory, &db);
   if (!opened.ok()) return ToStatus(opened, "open");
-  FitCache(db);
-  return std::unique_ptr<rocksdb::DB>(db);
+  FitCache(db.get());
+  return db;
 }
 
 }  // namespace fila::store

@@ -17,6 +17,11 @@
 #include "server/queue/rows.h"
 #include "server/store/table_guard.h"
 
+// From RocksDB 8 on, cache.h only declares the class.
+#if __has_include("rocksdb/advanced_cache.h")
+#include "rocksdb/advanced_cache.h"
+#endif
+
 namespace fila::store {
 namespace {
 

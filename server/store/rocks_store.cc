@@ -103,7 +103,9 @@ class RocksStore final : public Store {
     storage::v1::StoredRestore restore;
     // The row was read when the store was opened.
     View("restore", "", [&] {
-      if (table_.Get(queue::KindKey(queue::RowKind::kRestore, &key), &value)) restore.ParseFromString(value);
+      if (table_.Get(queue::KindKey(queue::RowKind::kRestore, &key), &value)) {
+        std::ignore = restore.ParseFromString(value);
+      }
     }).IgnoreError();
     return restore.snapshot_id();
   }

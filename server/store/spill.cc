@@ -100,8 +100,7 @@ void DropForgotten(const RowBuffer& rows, rocksdb::DB* db) {
   const rocksdb::Slice first = ToSlice(DueKey(queue::RowKind::kForgetDue, 0, 0, &from));
   const int64_t until_us = queue::DecodeMeta(meta->value()).forgotten_until_us();
   const rocksdb::Slice end = ToSlice(DueKey(queue::RowKind::kForgetDue, until_us, 0, &to));
-  const rocksdb::RangePtr forgotten(&first, &end);
-  rocksdb::DeleteFilesInRanges(db, db->DefaultColumnFamily(), &forgotten, 1, /*include_end=*/false)
+  rocksdb::DeleteFilesInRange(db, db->DefaultColumnFamily(), &first, &end, /*include_end=*/false)
       .PermitUncheckedError();
 }
 

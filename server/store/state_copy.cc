@@ -19,6 +19,7 @@
 #include "server/store/rocks_options.h"
 #include "server/store/rocks_slice.h"
 #include "server/store/rocks_status.h"
+#include "server/store/rocks_version.h"
 #include "server/store/snapshot_table.h"
 #include "server/store/spill.h"
 #include "server/store/state_reader.h"
@@ -147,11 +148,10 @@ class RocksStateWriter final : public StateWriter {
     if (absl::Status ended = EndFile(); !ended.ok()) return ended;
     rocksdb::Options options = MakeRocksOptions();
     options.error_if_exists = true;
-    rocksdb::DB* opened = nullptr;
-    if (rocksdb::Status status = rocksdb::DB::Open(options, directory_, &opened); !status.ok()) {
+    std::unique_ptr<rocksdb::DB> db;
+    if (rocksdb::Status status = OpenRocks(RocksAccess::kWrite, options, directory_, &db); !status.ok()) {
       return ToStatus(status, "open");
     }
-    const std::unique_ptr<rocksdb::DB> db(opened);
     if (!files_.empty()) {
       if (absl::Status added = AddFiles(files_, db.get()); !added.ok()) return added;
     }

@@ -7,6 +7,8 @@
 
 #include "google/protobuf/io/coded_stream.h"
 #include "rocksdb/file_system.h"
+#include "server/store/manifest_guard.h"
+#include "server/store/rocks_version.h"
 
 namespace fila::store {
 namespace {
@@ -38,7 +40,9 @@ bool AnnouncesHashIndex(const rocksdb::FSRandomAccessFile& file, uint64_t size) 
 
 class TableGuard final : public rocksdb::FileSystemWrapper {
  public:
-  TableGuard() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  TableGuard()
+      : FileSystemWrapper(LosesManifestOnFullDisk(kRocksVersion) ? GuardManifests(rocksdb::FileSystem::Default())
+                                                                 : rocksdb::FileSystem::Default()) {}
 
   const char* Name() const override { return "fila.TableGuard"; }
   rocksdb::IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,

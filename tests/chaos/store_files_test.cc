@@ -13,6 +13,7 @@
 #include "rocksdb/db.h"
 #include "server/queue/views.h"
 #include "server/store/rocks_options.h"
+#include "server/store/rocks_version.h"
 #include "server/store/store.h"
 #include "tests/chaos/disk_cluster.h"
 #include "tests/unit/machine_helper.h"
@@ -187,9 +188,8 @@ TEST_F(StoreFiles, RowsThatAreReadDuringAFlushAreOfOneMoment) {
 
 TEST_F(StoreFiles, TheManifestStaysSmall) {
   store_.reset();
-  rocksdb::DB* opened = nullptr;
-  ASSERT_TRUE(rocksdb::DB::Open(store::MakeRocksOptions(), path_, &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  std::unique_ptr<rocksdb::DB> db;
+  ASSERT_TRUE(store::OpenRocks(store::RocksAccess::kWrite, store::MakeRocksOptions(), path_, &db).ok());
   // The record of a new file has its first and its last key.
   for (int i = 0; i < 60; ++i) {
     ASSERT_TRUE(db->Put({}, std::string(256 << 10, 'k'), "").ok());

@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "rocksdb/db.h"
 #include "server/store/rocks_options.h"
+#include "server/store/rocks_version.h"
 #include "tests/integration/cluster.h"
 #include "tests/support/http_get.h"
 
@@ -48,9 +49,10 @@ class FailedView : public ::testing::Test {
   void RestartWithGarbageAt(const std::string& key) {
     ASSERT_NO_FATAL_FAILURE(Stop());
     {
-      rocksdb::DB* opened = nullptr;
-      ASSERT_TRUE(rocksdb::DB::Open(store::MakeRocksOptions(), cluster_.data_dir(1) + "/store", &opened).ok());
-      const std::unique_ptr<rocksdb::DB> db(opened);
+      std::unique_ptr<rocksdb::DB> db;
+      ASSERT_TRUE(
+          store::OpenRocks(store::RocksAccess::kWrite, store::MakeRocksOptions(), cluster_.data_dir(1) + "/store", &db)
+              .ok());
       const std::unique_ptr<rocksdb::Iterator> row(db->NewIterator({}));
       row->Seek(key);
       ASSERT_TRUE(row->Valid() && row->key().starts_with(key));

@@ -11,6 +11,7 @@
 #include "rocksdb/db.h"
 #include "server/store/layered_table.h"
 #include "server/store/rocks_options.h"
+#include "server/store/rocks_version.h"
 #include "server/store/snapshot_table.h"
 #include "server/store/spill.h"
 
@@ -20,11 +21,9 @@ struct DiskTable::State {
   void Open() {
     rocksdb::Options options = store::MakeRocksOptions();
     options.allow_fallocate = false;  // it would reserve megabytes at each start
-    rocksdb::DB* opened = nullptr;
-    const rocksdb::Status status = rocksdb::DB::Open(options, directory, &opened);
+    const rocksdb::Status status = store::OpenRocks(store::RocksAccess::kWrite, options, directory, &db);
     if (!status.ok()) throw std::runtime_error(status.ToString());
-    db.reset(opened);
-    table = std::make_unique<store::LayeredTable>(opened);
+    table = std::make_unique<store::LayeredTable>(db.get());
   }
   void Close() {
     table.reset();

@@ -11,6 +11,7 @@
 
 #include "rocksdb/db.h"
 #include "server/queue/rows.h"
+#include "server/store/rocks_version.h"
 #include "server/store/store.h"
 #include "tests/unit/machine_helper.h"
 
@@ -143,9 +144,8 @@ TEST_F(StateCopyTest, ForgottenRowsThatCameBackDoNotCount) {
   reader_.reset();
   ASSERT_TRUE(store_->Flush().ok());
   store_.reset();
-  rocksdb::DB* opened = nullptr;
-  ASSERT_TRUE(rocksdb::DB::Open(rocksdb::Options(), directory_ / "state", &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  std::unique_ptr<rocksdb::DB> db;
+  ASSERT_TRUE(OpenRocks(RocksAccess::kWrite, rocksdb::Options(), directory_ / "state", &db).ok());
   std::string key;
   queue::DueKey(queue::RowKind::kForgetDue, kStartUs / 2, 0, &key);
   ASSERT_TRUE(db->Put(rocksdb::WriteOptions(), key, "forgotten").ok());

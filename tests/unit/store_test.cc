@@ -21,7 +21,9 @@
 
 #include "rocksdb/db.h"
 #include "server/queue/map_table.h"
+#include "server/store/manifest_guard.h"
 #include "server/store/rocks_options.h"
+#include "server/store/rocks_version.h"
 #include "tests/unit/machine_helper.h"
 
 namespace fila::store {
@@ -72,20 +74,18 @@ class StoreTest : public ::testing::Test {
   }
   void SetFormat(char version) {
     store_.reset();
-    rocksdb::DB* db = nullptr;
-    ASSERT_TRUE(rocksdb::DB::Open(MakeRocksOptions(), directory_ / "state", &db).ok());
+    std::unique_ptr<rocksdb::DB> db;
+    ASSERT_TRUE(OpenRocks(RocksAccess::kWrite, MakeRocksOptions(), directory_ / "state", &db).ok());
     rocksdb::WriteOptions options;
     ASSERT_TRUE(db->Put(options, "V", std::string(1, version)).ok());
-    delete db;
   }
 
   std::vector<rocksdb::LiveFileMetaData> CloseAndListFiles() {
     store_.reset();
-    rocksdb::DB* db = nullptr;
-    EXPECT_TRUE(rocksdb::DB::OpenForReadOnly(MakeRocksOptions(), directory_ / "state", &db).ok());
+    std::unique_ptr<rocksdb::DB> db;
+    EXPECT_TRUE(OpenRocks(RocksAccess::kRead, MakeRocksOptions(), directory_ / "state", &db).ok());
     std::vector<rocksdb::LiveFileMetaData> files;
     if (db != nullptr) db->GetLiveFilesMetaData(&files);
-    delete db;
     return files;
   }
 
@@ -558,6 +558,44 @@ TEST_F(StoreTest, FlushesAndCompactionsGoOnWhenLargeFilesCannotGrow) {
   EXPECT_TRUE(flushed.ok()) << flushed;
   Reopen();
   EXPECT_EQ(store_->task_count(), kFlushes);
+}
+
+TEST(ManifestGuard, EndsTheProcessOnlyIfAManifestFindsNoRoom) {
+  // Every file of this file system is on a full disk.
+  struct FullDisk final : rocksdb::FileSystemWrapper {
+    FullDisk() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+    const char* Name() const override { return "FullDisk"; }
+    rocksdb::IOStatus NewWritableFile(const std::string& /*path*/, const rocksdb::FileOptions& options,
+                                      std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                      rocksdb::IODebugContext* debug) override {
+      return target()->NewWritableFile("/dev/full", options, file, debug);
+    }
+  };
+  const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(GuardManifests(std::make_shared<FullDisk>()));
+  const auto write = [&](const std::string& path) {
+    std::unique_ptr<rocksdb::WritableFile> file;
+    const rocksdb::Status opened = env->NewWritableFile(path, &file, {});
+    return opened.ok() ? file->Append("record") : opened;
+  };
+  EXPECT_TRUE(write("/MANIFEST-folder/000007.sst").IsNoSpace());
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(write("/store/MANIFEST-000007"), ::testing::ExitedWithCode(1), "node_failed part=store.*No space");
+}
+
+TEST(RocksVersions, ThoseThatLoseTheirManifestAreKnown) {
+  EXPECT_FALSE(LosesManifestOnFullDisk({7, 8, 3}));
+  EXPECT_TRUE(LosesManifestOnFullDisk({8, 9, 1}));
+  EXPECT_TRUE(LosesManifestOnFullDisk({9, 4, 1}));
+  EXPECT_FALSE(LosesManifestOnFullDisk({9, 10, 0}));
+}
+
+TEST(RocksVersions, ThoseWhoseReadersDeleteFilesAreKnown) {
+  for (const RocksVersion& bad : {RocksVersion(11, 1, 0), {11, 1, 1}, {11, 2, 0}, {11, 5, 3}}) {
+    EXPECT_TRUE(ReaderDeletesFiles(bad)) << ::testing::PrintToString(bad);
+  }
+  for (const RocksVersion& good : {RocksVersion(9, 10, 0), {11, 0, 4}, {11, 1, 2}, {11, 6, 0}, {12, 1, 0}}) {
+    EXPECT_FALSE(ReaderDeletesFiles(good)) << ::testing::PrintToString(good);
+  }
 }
 
 }  // namespace
