@@ -1,6 +1,5 @@
 #include "server/api/entry.h"
 
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "common/ip_address.h"
 #include "server/requests/bounds.h"
@@ -73,20 +72,11 @@ std::string CallerAddress(const grpc::CallbackServerContext& context) {
   return address ? address->ToString() : text;
 }
 
-void EntryService::Add(const char* method, Kind kind, grpc::internal::MethodHandler* handler) {
-  const std::string& path = paths_.emplace_back(absl::StrCat("/", name_, "/", method));
-  AddMethod(new grpc::internal::RpcServiceMethod(path.c_str(), kind, nullptr));
-  MarkMethodCallback(static_cast<int>(paths_.size()) - 1, handler);
-}
-
-grpc::internal::MethodHandler* EntryService::LargeInTurns(const Door& door, grpc::internal::MethodHandler* handler) {
-  auto refusal = std::make_unique<grpc::internal::CallbackUnaryHandler<grpc::ByteBuffer, grpc::ByteBuffer>>(
-      [door](Context* context, const grpc::ByteBuffer*, grpc::ByteBuffer*) {
-        Arrival arrival;
-        return Refuse(arrival, Arrive(door, context, &arrival).value_or(FromCallEnd(CallEnd::kOverloaded)));
-      });
-  return InTurns(&door.env->large_enqueues, std::unique_ptr<grpc::internal::MethodHandler>(handler), std::move(refusal))
-      .release();
+EntryService::BytesHandler EntryService::RefusalOfLarge(const Door& door) {
+  return [door](Context* context, const grpc::ByteBuffer*, grpc::ByteBuffer*) {
+    Arrival arrival;
+    return Refuse(arrival, Arrive(door, context, &arrival).value_or(FromCallEnd(CallEnd::kOverloaded)));
+  };
 }
 
 Refusal EntryService::Arrive(const Door& door, Context* context, Arrival* arrival) {

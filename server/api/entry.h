@@ -3,7 +3,6 @@
 #ifndef FILA_SERVER_API_ENTRY_H_
 #define FILA_SERVER_API_ENTRY_H_
 
-#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,10 +10,8 @@
 #include <utility>
 #include <variant>
 
-#include "grpcpp/impl/codegen/proto_utils.h"
-#include "grpcpp/impl/codegen/server_callback_handlers.h"
-#include "grpcpp/impl/service_type.h"
 #include "server/api/call.h"
+#include "server/api/method_table.h"
 #include "server/requests/audit_text.h"
 #include "server/requests/enqueue_plan.h"
 
@@ -35,9 +32,9 @@ using Planner = std::type_identity_t<Refusal (*)(const Request&, const ApiSettin
 
 // A gRPC service that has only the methods which are added to it, before the server starts. Handlers never block, and
 // their request lives until the call ends. `env` outlives the service.
-class EntryService final : public grpc::Service {
+class EntryService final : public MethodTable {
  public:
-  EntryService(ApiEnv* env, std::string name) : env_(env), name_(std::move(name)) {}
+  EntryService(ApiEnv* env, std::string name) : MethodTable(std::move(name)), env_(env) {}
 
   // `planner` can be null.
   template <typename Request, typename Plan, typename Response>
@@ -45,44 +42,41 @@ class EntryService final : public grpc::Service {
              grpc::ServerUnaryReactor* (*handler)(const Arrival&, const Request&, Plan&&, Response*),
              Deadline deadline = Deadline::kChecked) {
     const Door door = DoorOf(method, deadline);
-    grpc::internal::MethodHandler* unary = new grpc::internal::CallbackUnaryHandler<Request, Response>(
-        [=](Context* context, const Request* request, Response* response) {
-          Arrival arrival;
-          Plan plan{};
-          if (const Refusal refusal = Enter(door, context, *request, planner, &plan, &arrival)) {
-            return Refuse(arrival, *refusal);
-          }
-          return handler(arrival, *request, std::move(plan), response);
-        });
-    Add(method, Kind::NORMAL_RPC, std::is_same_v<Plan, EnqueuePlan> ? LargeInTurns(door, unary) : unary);
+    const auto enter = [=](Context* context, const Request* request, Response* response) {
+      Arrival arrival;
+      Plan plan{};
+      if (const Refusal refusal = Enter(door, context, *request, planner, &plan, &arrival)) {
+        return Refuse(arrival, *refusal);
+      }
+      return handler(arrival, *request, std::move(plan), response);
+    };
+    if constexpr (std::is_same_v<Plan, EnqueuePlan>) {
+      AddUnaryInTurns<Request, Response>(method, enter, &env_->large_enqueues, RefusalOfLarge(door));
+    } else {
+      AddUnary<Request, Response>(method, enter);
+    }
   }
 
   // A stream of responses to one request. `Call::Start` is the handler.
   template <typename Call, typename Request, typename Response>
   void ServerStream(const char* method, Deadline deadline) {
     using Reactor = grpc::ServerWriteReactor<Response>;
-    Add(method, Kind::SERVER_STREAMING,
-        new grpc::internal::CallbackServerStreamingHandler<Request, Response>(
-            [door = DoorOf(method, deadline)](Context* context, const Request* request) {
-              return Open<Reactor, Call>(door, context, *request);
-            }));
+    AddServerStream<Request, Response>(method,
+                                       [door = DoorOf(method, deadline)](Context* context, const Request* request) {
+                                         return Open<Reactor, Call>(door, context, *request);
+                                       });
   }
 
   // Streams in both directions. The call checks its permit for each queue that a message names.
   template <typename Call, typename Request, typename Response>
   void BidiStream(const char* method) {
     using Reactor = grpc::ServerBidiReactor<Request, Response>;
-    Add(method, Kind::BIDI_STREAMING,
-        new grpc::internal::CallbackBidiHandler<Request, Response>(
-            [door = DoorOf(method, Deadline::kIgnored)](Context* context) {
-              return Open<Reactor, Call>(door, context, NoPlan());
-            }));
+    AddBidiStream<Request, Response>(method, [door = DoorOf(method, Deadline::kIgnored)](Context* context) {
+      return Open<Reactor, Call>(door, context, NoPlan());
+    });
   }
 
  private:
-  using Context = grpc::CallbackServerContext;
-  using Kind = grpc::internal::RpcMethod::RpcType;
-
   // What the calls of one method share.
   struct Door {
     ApiEnv* env;
@@ -96,10 +90,9 @@ class EntryService final : public grpc::Service {
     void OnDone() override { delete this; }
   };
 
-  Door DoorOf(const char* method, Deadline deadline) const { return {env_, RuleOf(name_ + "." + method), deadline}; }
-  void Add(const char* method, Kind kind, grpc::internal::MethodHandler* handler);
-  // Wraps the handler of an enqueue; see large_enqueues.h.
-  static grpc::internal::MethodHandler* LargeInTurns(const Door& door, grpc::internal::MethodHandler* handler);
+  Door DoorOf(const char* method, Deadline deadline) const { return {env_, RuleOf(name() + "." + method), deadline}; }
+  // Answers the large enqueues that find no room; see large_enqueues.h.
+  static BytesHandler RefusalOfLarge(const Door& door);
   // Reads the call's metadata. Refuses unknown callers, and calls whose deadline is too near.
   static Refusal Arrive(const Door& door, Context* context, Arrival* arrival);
 
@@ -171,8 +164,6 @@ class EntryService final : public grpc::Service {
   }
 
   ApiEnv* const env_;
-  const std::string name_;
-  std::deque<std::string> paths_;  // of the methods; gRPC points to them
 };
 
 // Each is in the file of its service. Those that change a queue as a whole belong to AdminService.

@@ -16,7 +16,6 @@
 #include <thread>
 
 #include "absl/time/time.h"
-#include "grpcpp/impl/rpc_service_method.h"
 
 namespace fila::api {
 
@@ -68,12 +67,6 @@ class LargeEnqueues {
   bool stopping_ = false;
   std::thread thread_;
 };
-
-// Wraps gRPC's handler of a unary method, so that its large requests take turns. `refusal` gets the calls that find no
-// room.
-std::unique_ptr<grpc::internal::MethodHandler> InTurns(LargeEnqueues* turns,
-                                                       std::unique_ptr<grpc::internal::MethodHandler> handler,
-                                                       std::unique_ptr<grpc::internal::MethodHandler> refusal);
 
 }  // namespace fila::api
 

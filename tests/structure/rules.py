@@ -43,7 +43,7 @@ INTERFACES = {
 PURE = ("server/algorithms/", "server/replica/", "server/queue/")
 # Where a library's headers can be included. These libraries are slow to compile or belong to one layer.
 LIBRARIES = {
-    r"grpcpp/|grpc/|.*\.grpc\.pb\.h": ("server/api/", "server/requests/errors.", "server/transport/", "server/security/credentials.", "server/connections/stream_meter.cc", "server/rest/call.", "server/rest/rest_api.cc", "server/main", "client/"),
+    r"grpcpp/|grpc/|.*\.grpc\.pb\.h": ("server/api/", "server/requests/errors.", "server/transport/", "server/security/credentials.", "server/connections/stream_meter.cc", "server/rest/call.", "server/rest/rest_api.cc", "common/library_log.cc", "client/"),
     r"rocksdb/": ("server/store/",),
     r"isa-l": ("common/",),
     r"CLI/": ("server/settings/flags.cc", "client/"),
@@ -119,6 +119,13 @@ def libraries_in_their_place(tree):
             for pattern, places in LIBRARIES.items():
                 if match and re.match(pattern, match.group(1)) and not path.startswith(places):
                     yield f"{path}:{number}: {match.group(1)} belongs in {', '.join(places)}"
+
+
+def grpc_internals_in_one_place(tree):
+    for path, lines in sources(tree, "common/", "server/", "client/"):
+        for number, line in enumerate(lines, 1):
+            if "grpc::internal" in without_comment(line) and not path.startswith("server/api/method_table."):
+                yield f"{path}:{number}: grpc::internal belongs in server/api/method_table (ADR 24)"
 
 
 def client_sees_public_protos_only(tree):
@@ -277,6 +284,6 @@ def translation_shows_the_same(tree):
     yield from (f"docs/pt-BR/ROTEIRO.md: {b}, where docs/DEMO.md has {a}" for a, b in zip(one, other) if a != b)
 
 
-ALL = (arrows, purity, libraries_in_their_place, client_sees_public_protos_only, no_sleeps_in_tests,
+ALL = (arrows, purity, libraries_in_their_place, grpc_internals_in_one_place, client_sees_public_protos_only, no_sleeps_in_tests,
        nothing_left_unfinished, proto_is_commented, headers_are_the_manual, files_hold_one_idea,
        comments_are_whole, documents_link_to_what_exists, algorithms_name_what_exists, metrics_are_documented, translation_shows_the_same)

@@ -31,6 +31,7 @@ PLANTED = [
     (rules.libraries_in_their_place, "server/node/x.h", '#include "fila/v1/queue.grpc.pb.h"', '#include "fila/v1/queue.pb.h"'),
     (rules.libraries_in_their_place, "server/journal/x.cc", '#include "rocksdb/db.h"', "#include <string>"),
     (rules.libraries_in_their_place, "server/gateway/reply_address.cc", "#include <boost/asio.hpp>", "#include <string>"),
+    (rules.grpc_internals_in_one_place, "server/api/x.cc", "grpc::internal::Call call;", "grpc::Status status;"),
     (rules.client_sees_public_protos_only, "client/x.cc", '#include "fila/peer/v1/peer.pb.h"', '#include "fila/v1/queue.pb.h"'),
     (rules.no_sleeps_in_tests, "tests/unit/x_test.cc", "std::this_thread::sleep_for(x);", "WaitUntil(x);"),
     (rules.nothing_left_unfinished, "common/x.cc", "// TO" "DO later", "// done"),

@@ -1,0 +1,76 @@
+// A gRPC service whose methods are added one by one, instead of being generated.
+//
+// This is the only code that uses grpc::internal (ADR 24). It does what gRPC's generated services do, so compare it
+// with those when a new version of gRPC breaks it.
+#ifndef FILA_SERVER_API_METHOD_TABLE_H_
+#define FILA_SERVER_API_METHOD_TABLE_H_
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "grpcpp/impl/codegen/proto_utils.h"
+#include "grpcpp/impl/codegen/server_callback_handlers.h"
+#include "grpcpp/impl/service_type.h"
+#include "server/api/large_enqueues.h"
+
+namespace fila::api {
+
+// Add all methods before the server starts.
+class MethodTable : public grpc::Service {
+ protected:
+  using Context = grpc::CallbackServerContext;
+  template <typename Request, typename Response>
+  using UnaryHandler = std::function<grpc::ServerUnaryReactor*(Context*, const Request*, Response*)>;
+  using BytesHandler = UnaryHandler<grpc::ByteBuffer, grpc::ByteBuffer>;
+
+  // `name` is the service's full name.
+  explicit MethodTable(std::string name) : name_(std::move(name)) {}
+
+  const std::string& name() const { return name_; }
+
+  template <typename Request, typename Response>
+  void AddUnary(const char* method, UnaryHandler<Request, Response> handler) {
+    Add(method, Kind::NORMAL_RPC, UnaryOf(std::move(handler)));
+  }
+
+  // Large requests wait for their turn before they are parsed. `refusal` gets the calls that find no room.
+  template <typename Request, typename Response>
+  void AddUnaryInTurns(const char* method, UnaryHandler<Request, Response> handler, LargeEnqueues* turns,
+                       BytesHandler refusal) {
+    Add(method, Kind::NORMAL_RPC, InTurns(turns, UnaryOf(std::move(handler)), UnaryOf(std::move(refusal))));
+  }
+
+  template <typename Request, typename Response>
+  void AddServerStream(const char* method,
+                       std::function<grpc::ServerWriteReactor<Response>*(Context*, const Request*)> handler) {
+    Add(method, Kind::SERVER_STREAMING,
+        std::make_unique<grpc::internal::CallbackServerStreamingHandler<Request, Response>>(std::move(handler)));
+  }
+
+  template <typename Request, typename Response>
+  void AddBidiStream(const char* method, std::function<grpc::ServerBidiReactor<Request, Response>*(Context*)> handler) {
+    Add(method, Kind::BIDI_STREAMING,
+        std::make_unique<grpc::internal::CallbackBidiHandler<Request, Response>>(std::move(handler)));
+  }
+
+ private:
+  using Kind = grpc::internal::RpcMethod::RpcType;
+  using Handler = std::unique_ptr<grpc::internal::MethodHandler>;
+
+  template <typename Request, typename Response>
+  static Handler UnaryOf(UnaryHandler<Request, Response> handler) {
+    return std::make_unique<grpc::internal::CallbackUnaryHandler<Request, Response>>(std::move(handler));
+  }
+  static Handler InTurns(LargeEnqueues* turns, Handler handler, Handler refusal);
+  void Add(const char* method, Kind kind, Handler handler);
+
+  const std::string name_;
+  std::deque<std::string> paths_;  // of the methods; gRPC points to them
+};
+
+}  // namespace fila::api
+
+#endif  // FILA_SERVER_API_METHOD_TABLE_H_
