@@ -90,6 +90,9 @@ bool IsFromAnotherSite(const Head& head) {
 
 std::optional<Response> RefuseForm(const Head& head) {
   if (head.count(Name::host) > 1) return Response{.status = 400, .body = "the request has more than one Host\n"};
+  if (head.count(Name::host) == 0 && head.version() >= 11) {
+    return Response{.status = 400, .body = "HTTP/1.1 needs a Host header\n"};
+  }
   if (std::optional<Response> refusal = RefuseTransferCoding(head)) return refusal;
   return RefuseCompression(head);
 }

@@ -12,6 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "common/quoted.h"
 #include "grpcpp/channel.h"
 #include "server/requests/authorization.h"
@@ -103,7 +104,7 @@ class GrpcRestApi final : public RestApi {
     if (match.verbs.empty())
       return Invalid(grpc::StatusCode::NOT_FOUND,
                      absl::StrCat("There is nothing at ", Quoted(from.path), "; /v1/openapi.json has all paths."));
-    const std::string verbs = absl::StrJoin(match.verbs, ", ");
+    const std::string verbs = absl::StrReplaceAll(absl::StrJoin(match.verbs, ", "), {{"GET", "GET, HEAD"}});
     http::Response response =
         Invalid(grpc::StatusCode::UNIMPLEMENTED, absl::StrCat(Quoted(from.path), " takes ", verbs, "."));
     response.status = 405;

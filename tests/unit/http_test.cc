@@ -58,21 +58,29 @@ TEST_F(HttpServerTest, AnswersWithLengthAndType) {
   EXPECT_THAT(old.head, AllOf(StartsWith("HTTP/1.0 200"), HasSubstr("Connection: keep-alive\r\n")));
 }
 
+TEST_F(HttpServerTest, OnlyHttp10CanDoWithoutHost) {
+  Serve();
+  const HttpResult refused = Ask("GET /page HTTP/1.1\r\n\r\n");
+  EXPECT_EQ(refused.status, 400);
+  EXPECT_THAT(refused.body, HasSubstr("needs a Host"));
+  EXPECT_EQ(Ask("GET /page HTTP/1.0\r\n\r\n").status, 200);
+}
+
 TEST_F(HttpServerTest, HeadIsAPageWithoutItsBody) {
   Serve();
-  const HttpResult result = Ask("HEAD /page HTTP/1.1\r\nConnection: close\r\n\r\n");
+  const HttpResult result = Ask("HEAD /page HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n");
   EXPECT_THAT(result.head, AllOf(StartsWith("HTTP/1.1 200 OK\r\n"), HasSubstr("Content-Length: 6\r\n")));
   EXPECT_EQ(result.body, "");
 }
 
 TEST_F(HttpServerTest, OtherPathsAndMethodsAreRefusedWithAnExplanation) {
   Serve();
-  EXPECT_THAT(Ask("GET / HTTP/1.1\r\n\r\n").body, HasSubstr("/page"));
+  EXPECT_THAT(Ask("GET / HTTP/1.1\r\nHost: a\r\n\r\n").body, HasSubstr("/page"));
   for (const char* path : {"/", "/../page", "/page/", "/pages"}) {
     EXPECT_EQ(HttpGet(server_->port(), path).status, 404) << path;
   }
   for (const std::string method : {"POST", "PUT", "DELETE", "OPTIONS", "PATCH"}) {
-    const HttpResult result = Ask(method + " /page HTTP/1.1\r\nContent-Length: 0\r\n\r\n");
+    const HttpResult result = Ask(method + " /page HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n");
     EXPECT_EQ(result.status, 405) << method;
     EXPECT_THAT(result.head, HasSubstr("Allow: GET, HEAD\r\n"));
   }
@@ -80,9 +88,9 @@ TEST_F(HttpServerTest, OtherPathsAndMethodsAreRefusedWithAnExplanation) {
 
 TEST_F(HttpServerTest, InvalidHttpIsABadRequest) {
   Serve();
-  for (const char* request :
-       {"hello\r\n\r\n", "GET /page\r\n\r\n", "GET /page HTTP/9.9\r\n\r\n", "GET /page HTTP/1.1\r\nno colon\r\n\r\n",
-        "\1\2\r\n\r\n", "POST /page HTTP/1.1\r\nContent-Length: -1\r\n\r\n"}) {
+  for (const char* request : {"hello\r\n\r\n", "GET /page\r\n\r\n", "GET /page HTTP/9.9\r\n\r\n",
+                              "GET /page HTTP/1.1\r\nHost: a\r\nno colon\r\n\r\n", "\1\2\r\n\r\n",
+                              "POST /page HTTP/1.1\r\nHost: a\r\nContent-Length: -1\r\n\r\n"}) {
     EXPECT_EQ(Ask(request).status, 400) << request;
   }
 }
@@ -91,14 +99,16 @@ TEST_F(HttpServerTest, AConnectionServesOneRequestAfterTheOther) {
   Serve();
   LineSocket socket = Connect();
   for (int i = 0; i < 3; ++i) {
-    ASSERT_TRUE(socket.Send("GET /page HTTP/1.1\r\n\r\n"));
+    ASSERT_TRUE(socket.Send("GET /page HTTP/1.1\r\nHost: a\r\n\r\n"));
     EXPECT_EQ(ReadResponse(&socket).body, "hello\n");
   }
-  ASSERT_TRUE(socket.Send("GET /page HTTP/1.1\r\n\r\nGET /none HTTP/1.1\r\n\r\nGET /page HTTP/1.1\r\n\r\n"));
+  ASSERT_TRUE(
+      socket.Send("GET /page HTTP/1.1\r\nHost: a\r\n\r\nGET /none HTTP/1.1\r\nHost: a\r\n\r\nGET /page "
+                  "HTTP/1.1\r\nHost: a\r\n\r\n"));
   EXPECT_EQ(ReadResponse(&socket).status, 200);
   EXPECT_EQ(ReadResponse(&socket).status, 404);
   EXPECT_EQ(ReadResponse(&socket).status, 200);
-  ASSERT_TRUE(socket.Send("GET /page HTTP/1.1\r\nConnection: close\r\n\r\n"));
+  ASSERT_TRUE(socket.Send("GET /page HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"));
   EXPECT_EQ(ReadResponse(&socket).status, 200);
   EXPECT_TRUE(socket.EndsWithin(kHttpBound));
 }
@@ -106,7 +116,7 @@ TEST_F(HttpServerTest, AConnectionServesOneRequestAfterTheOther) {
 TEST_F(HttpServerTest, ANewClientGetsThePlaceOfAnIdleOne) {
   Serve({.connections_max = 2});
   LineSocket idle = Connect();
-  ASSERT_TRUE(idle.Send("GET /page HTTP/1.1\r\n\r\n"));
+  ASSERT_TRUE(idle.Send("GET /page HTTP/1.1\r\nHost: a\r\n\r\n"));
   EXPECT_EQ(ReadResponse(&idle).status, 200);
   LineSocket silent = Connect();
   EXPECT_EQ(HttpGet(server_->port(), "/page").status, 200);
@@ -116,7 +126,7 @@ TEST_F(HttpServerTest, ANewClientGetsThePlaceOfAnIdleOne) {
 TEST_F(HttpServerTest, ANewClientGetsThePlaceOfOneWhoseRequestIsUnfinished) {
   Serve({.connections_max = 1});
   LineSocket unfinished = Connect();
-  ASSERT_TRUE(unfinished.Send("POST /page HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n"));
+  ASSERT_TRUE(unfinished.Send("POST /page HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n"));
   EXPECT_EQ(unfinished.ReadLine(kHttpBound), "HTTP/1.1 100 Continue\r");
   EXPECT_EQ(HttpGet(server_->port(), "/page").status, 200);
 }
@@ -131,9 +141,9 @@ Handlers Echo() {
 
 TEST_F(HttpServerTest, AHandlerGetsTheWholeRequest) {
   Serve({}, Echo());
-  EXPECT_EQ(Ask("POST /e/b?c=d HTTP/1.1\r\nContent-Length: 3\r\n\r\nabc").body, "POST /e/b c=d 3\n");
+  EXPECT_EQ(Ask("POST /e/b?c=d HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\nabc").body, "POST /e/b c=d 3\n");
   LineSocket socket = Connect();
-  ASSERT_TRUE(socket.Send("POST /e/ HTTP/1.1\r\nContent-Length: 100000\r\nExpect: 100-continue\r\n\r\n"));
+  ASSERT_TRUE(socket.Send("POST /e/ HTTP/1.1\r\nHost: a\r\nContent-Length: 100000\r\nExpect: 100-continue\r\n\r\n"));
   EXPECT_EQ(socket.ReadLine(kHttpBound), "HTTP/1.1 100 Continue\r");
   EXPECT_EQ(socket.ReadLine(kHttpBound), "\r");
   ASSERT_TRUE(socket.Send(std::string(100'000, 'x')));
@@ -142,26 +152,27 @@ TEST_F(HttpServerTest, AHandlerGetsTheWholeRequest) {
 
 TEST_F(HttpServerTest, LargeBodiesAreRefusedBeforeTheyArrive) {
   Serve({}, Echo());
-  EXPECT_EQ(Ask("POST /e/ HTTP/1.1\r\nContent-Length: 1000000000000\r\n\r\n").status, 413);
+  EXPECT_EQ(Ask("POST /e/ HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000000000\r\n\r\n").status, 413);
   std::vector<LineSocket> large;
-  const std::string head =
-      absl::StrCat("POST /e/ HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: ", kBodyBytesMax, "\r\n\r\n");
+  const std::string head = absl::StrCat(
+      "POST /e/ HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: ", kBodyBytesMax, "\r\n\r\n");
   for (size_t bytes = kBodyBytesMax; bytes < kBodiesBytesMax; bytes += kBodyBytesMax) {
     large.push_back(Connect());
     ASSERT_TRUE(large.back().Send(head));
     EXPECT_EQ(large.back().ReadLine(kHttpBound), "HTTP/1.1 100 Continue\r");
   }
   EXPECT_EQ(Ask(head).status, 503);
-  const std::string chunked = "POST /e/ HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
+  const std::string chunked = "POST /e/ HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n";
   EXPECT_EQ(Ask(chunked + "500000\r\n" + std::string(5 << 20, 'x') + "\r\n0\r\n\r\n").status, 503)
       << "chunks count too";
-  EXPECT_EQ(Ask("GET /e/ HTTP/1.1\r\n\r\n").status, 200);
+  EXPECT_EQ(Ask("GET /e/ HTTP/1.1\r\nHost: a\r\n\r\n").status, 200);
   large.push_back(Connect());
   const size_t rest = kBodiesBytesMax - kBodiesBytesMax / kBodyBytesMax * kBodyBytesMax;
-  ASSERT_TRUE(large.back().Send(absl::StrCat("POST /e/ HTTP/1.1\r\nContent-Length: ", rest, "\r\n\r\n")));
-  EXPECT_EQ(Ask("POST /e/ HTTP/1.1\r\nContent-Length: 3\r\n\r\nack").status, 200) << "a short one always finds room";
+  ASSERT_TRUE(large.back().Send(absl::StrCat("POST /e/ HTTP/1.1\r\nHost: a\r\nContent-Length: ", rest, "\r\n\r\n")));
+  EXPECT_EQ(Ask("POST /e/ HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\nack").status, 200)
+      << "a short one always finds room";
   large.clear();
-  while (Ask("POST /e/ HTTP/1.1\r\nContent-Length: 30000000\r\n\r\n").status == 503) {
+  while (Ask("POST /e/ HTTP/1.1\r\nHost: a\r\nContent-Length: 30000000\r\n\r\n").status == 503) {
   }
 }
 
@@ -192,7 +203,7 @@ TEST_F(HttpServerTest, AResponseInPartsEndsWithTheConnection) {
   Serve({}, {{"/", [](const Request&, std::shared_ptr<Reply> reply) {
                 reply->Begin({.body = "one\n"}, [reply] { reply->Write("two\n", [reply] {}); });
               }}});
-  const HttpResult result = Ask("GET / HTTP/1.1\r\n\r\n");
+  const HttpResult result = Ask("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
   EXPECT_EQ(result.body, "one\ntwo\n");
   EXPECT_THAT(result.head, AllOf(HasSubstr("Connection: close\r\n"), Not(HasSubstr("Content-Length"))));
 }
@@ -205,7 +216,7 @@ TEST_F(HttpServerTest, AHandlerLearnsThatItsClientHasLeft) {
                 waiting.set_value(std::move(reply));
               }}});
   LineSocket client = Connect();
-  ASSERT_TRUE(client.Send("GET / HTTP/1.1\r\n\r\n"));
+  ASSERT_TRUE(client.Send("GET / HTTP/1.1\r\nHost: a\r\n\r\n"));
   const std::shared_ptr<Reply> reply = waiting.get_future().get();
   client.Close();
   gone.get_future().get();
@@ -219,16 +230,16 @@ TEST_F(HttpServerTest, AHandlerLearnsItAlsoFromAClientThatHadSentMore) {
                 waiting.set_value(std::move(reply));
               }}});
   LineSocket client = Connect();
-  ASSERT_TRUE(client.Send("GET / HTTP/1.1\r\n\r\n\r\n"));
+  ASSERT_TRUE(client.Send("GET / HTTP/1.1\r\nHost: a\r\n\r\n\r\n"));
   const std::shared_ptr<Reply> reply = waiting.get_future().get();
-  ASSERT_TRUE(client.Send("GET / HTTP/1.1\r\n\r\n"));
+  ASSERT_TRUE(client.Send("GET / HTTP/1.1\r\nHost: a\r\n\r\n"));
   client.Close();
   EXPECT_EQ(gone.get_future().wait_for(std::chrono::seconds(20)), std::future_status::ready);
 }
 
 TEST_F(HttpServerTest, AHandlerThatForgetsToAnswerEndsTheConnection) {
   Serve({}, {{"/", [](const Request&, const std::shared_ptr<Reply>&) {}}});
-  EXPECT_EQ(Ask("GET / HTTP/1.1\r\n\r\n").status, 0);
+  EXPECT_EQ(Ask("GET / HTTP/1.1\r\nHost: a\r\n\r\n").status, 0);
 }
 
 TEST_F(HttpServerTest, ServesManyClientsAtOnce) {
@@ -247,14 +258,14 @@ TEST_F(HttpServerTest, ServesManyClientsAtOnce) {
 TEST_F(HttpServerTest, ARequestInSmallPiecesIsAnswered) {
   Serve();
   LineSocket socket = Connect();
-  for (const char byte : std::string("GET /page HTTP/1.1\r\n\r\n")) ASSERT_TRUE(socket.Send({&byte, 1}));
+  for (const char byte : std::string("GET /page HTTP/1.1\r\nHost: a\r\n\r\n")) ASSERT_TRUE(socket.Send({&byte, 1}));
   EXPECT_EQ(ReadResponse(&socket).body, "hello\n");
 }
 
 TEST_F(HttpServerTest, AnUnreadBodyDoesNotPreventTheAnswer) {
   Serve();
   LineSocket socket = Connect();
-  ASSERT_TRUE(socket.Send("POST /page HTTP/1.1\r\nContent-Length: 100000\r\n\r\n"));
+  ASSERT_TRUE(socket.Send("POST /page HTTP/1.1\r\nHost: a\r\nContent-Length: 100000\r\n\r\n"));
   ASSERT_TRUE(socket.Send(std::string(100'000, 'x')));
   EXPECT_EQ(ReadResponse(&socket).status, 405);
 }
@@ -264,7 +275,7 @@ TEST_F(HttpServerTest, ASlowClientIsCutAndDelaysNobody) {
   std::vector<LineSocket> slow;
   for (int i = 0; i < 100; ++i) {
     slow.push_back(Connect());
-    ASSERT_TRUE(slow.back().Send("GET /page HTTP/1.1\r\nX: "));
+    ASSERT_TRUE(slow.back().Send("GET /page HTTP/1.1\r\nHost: a\r\nX: "));
   }
   EXPECT_EQ(HttpGet(server_->port(), "/page").status, 200);
   for (LineSocket& socket : slow) EXPECT_EQ(ReadResponse(&socket).status, 408);
@@ -279,7 +290,7 @@ TEST_F(HttpServerTest, AClientThatSaysNothingIsCut) {
 TEST_F(HttpServerTest, HeadersAreBounded) {
   Serve();
   LineSocket socket = Connect();
-  ASSERT_TRUE(socket.Send("GET /page HTTP/1.1\r\n"));
+  ASSERT_TRUE(socket.Send("GET /page HTTP/1.1\r\nHost: a\r\n"));
   const std::string header = "X: " + std::string(1000, 'x') + "\r\n";
   for (size_t sent = 0; sent < 4 * kHeadBytesMax && socket.Send(header); sent += header.size()) {
   }
@@ -305,7 +316,7 @@ TEST_F(HttpServerTest, AConnectionAboveTheLimitGetsAnError) {
   std::vector<LineSocket> busy;
   for (int i = 0; i < 3; ++i) {
     busy.push_back(Connect());
-    ASSERT_TRUE(busy.back().Send("GET /busy HTTP/1.1\r\n\r\n"));
+    ASSERT_TRUE(busy.back().Send("GET /busy HTTP/1.1\r\nHost: a\r\n\r\n"));
     begun.acquire();
   }
   EXPECT_EQ(HttpGet(server_->port(), "/other").status, 503);
@@ -329,7 +340,7 @@ TEST_F(HttpServerTest, APageThatHangsDoesNotBlockOthers) {
   std::vector<LineSocket> waiting;
   for (size_t i = 0; i + 1 < kHandlerThreads; ++i) {
     waiting.push_back(Connect());
-    ASSERT_TRUE(waiting.back().Send("GET /hangs HTTP/1.1\r\n\r\n"));
+    ASSERT_TRUE(waiting.back().Send("GET /hangs HTTP/1.1\r\nHost: a\r\n\r\n"));
   }
   EXPECT_EQ(HttpGet(server_->port(), "/page").status, 200);
   let_go.set_value();

@@ -82,7 +82,7 @@ class HttpTls : public ::testing::Test {
       X509_NAME_get_text_by_NID(X509_get_subject_name(shown), NID_commonName, name, sizeof(name));
       X509_free(shown);
       if (server_name != nullptr) *server_name = name;
-      BIO_puts(connection, "GET /page HTTP/1.1\r\nAuthorization: Bearer x\r\nConnection: close\r\n\r\n");
+      BIO_puts(connection, "GET /page HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer x\r\nConnection: close\r\n\r\n");
       char some[1024];
       for (int got = 0; (got = BIO_read(connection, some, sizeof(some))) > 0;)
         text.append(some, static_cast<size_t>(got));
@@ -130,7 +130,7 @@ TEST_F(HttpTls, PlainTextAndSilentConnectionsAreClosedWithoutDelayingOthers) {
   for (int i = 0; i < 50; ++i) {
     others.push_back(LineSocket::ConnectTo(server_->port()));
     if (i % 2 == 0) {
-      ASSERT_TRUE(others.back().Send("GET /page HTTP/1.1\r\n\r\n"));
+      ASSERT_TRUE(others.back().Send("GET /page HTTP/1.1\r\nHost: a\r\n\r\n"));
     }
   }
   EXPECT_THAT(Get(), StartsWith("HTTP/1.1 200"));

@@ -54,7 +54,7 @@ TEST(RestRoutes, EveryCallHasOneRouteButStreamsOfRequests) {
     for (int i = 0; i < protos->service(0)->method_count(); ++i) {
       const auto* method = protos->service(0)->method(i);
       // A snapshot is a file, and not JSON.
-      if (!method->client_streaming() && method->name() != "CreateSnapshot") expected.insert(method->full_name());
+      if (!method->client_streaming() && method->name() != "CreateSnapshot") expected.emplace(method->full_name());
     }
   }
   EXPECT_EQ(routed, expected);
@@ -176,14 +176,14 @@ TEST_F(RestTest, RequestsThatFitNothingAreExplained) {
   EXPECT_EQ(Ask("GET", "/v1/nothing").status, 404);
   const HttpResult wrong = Ask("PUT", "/v1/queues/mail");
   EXPECT_EQ(wrong.status, 405);
-  EXPECT_THAT(wrong.head, HasSubstr("Allow: GET, PATCH, DELETE\r\n"));
+  EXPECT_THAT(wrong.head, HasSubstr("Allow: GET, HEAD, PATCH, DELETE\r\n"));
   EXPECT_EQ(backend_.submitted(), 0u);
 }
 
 TEST_F(RestTest, ADequeueEndsWhenItsClientLeaves) {
   LineSocket client = LineSocket::ConnectTo(http_->port());
-  ASSERT_TRUE(
-      client.Send("POST /v1/queues/mail/tasks:dequeue HTTP/1.1\r\nContent-Length: 14\r\n\r\n{\"wait\":\"30s\"}"));
+  ASSERT_TRUE(client.Send(
+      "POST /v1/queues/mail/tasks:dequeue HTTP/1.1\r\nHost: a\r\nContent-Length: 14\r\n\r\n{\"wait\":\"30s\"}"));
   ASSERT_TRUE(backend_.WaitForAsked(1));
   client.Close();
   EXPECT_TRUE(backend_.WaitForCancels(1));
@@ -192,7 +192,7 @@ TEST_F(RestTest, ADequeueEndsWhenItsClientLeaves) {
 TEST_F(RestTest, ThoseWhoWaitForTasksLeaveRoomForOthers) {
   std::vector<LineSocket> waiting;
   const std::string dequeue =
-      "POST /v1/queues/mail/tasks:dequeue HTTP/1.1\r\nContent-Length: 14\r\n\r\n{\"wait\":\"30s\"}";
+      "POST /v1/queues/mail/tasks:dequeue HTTP/1.1\r\nHost: a\r\nContent-Length: 14\r\n\r\n{\"wait\":\"30s\"}";
   for (int i = 0; i < 3; ++i) {
     waiting.push_back(LineSocket::ConnectTo(http_->port()));
     ASSERT_TRUE(waiting.back().Send(dequeue));
@@ -206,8 +206,8 @@ TEST_F(RestTest, ThoseWhoWaitForTasksLeaveRoomForOthers) {
 
 TEST_F(RestTest, TheTasksOfALostAnswerReturnToTheQueue) {
   LineSocket client = LineSocket::ConnectTo(http_->port());
-  ASSERT_TRUE(
-      client.Send("POST /v1/queues/mail/tasks:dequeue HTTP/1.1\r\nContent-Length: 14\r\n\r\n{\"wait\":\"30s\"}"));
+  ASSERT_TRUE(client.Send(
+      "POST /v1/queues/mail/tasks:dequeue HTTP/1.1\r\nHost: a\r\nContent-Length: 14\r\n\r\n{\"wait\":\"30s\"}"));
   ASSERT_TRUE(backend_.WaitForAsked(1));
   CallOutcome large = api::LeasedOne("one", 9);
   // More than the system keeps for a client that does not read.
@@ -222,7 +222,7 @@ TEST_F(RestTest, TheTasksOfALostAnswerReturnToTheQueue) {
 
 TEST_F(RestTest, AClientThatClosesOnlyItsSideGetsTheAnswer) {
   LineSocket client = LineSocket::ConnectTo(http_->port());
-  ASSERT_TRUE(client.Send("POST /v1/queues/mail/tasks HTTP/1.1\r\nContent-Length: 2\r\n\r\n{}"));
+  ASSERT_TRUE(client.Send("POST /v1/queues/mail/tasks HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}"));
   client.EndSending();
   ASSERT_TRUE(backend_.WaitForAsked(1));
   backend_.Answer(0, Enqueued(7));
@@ -232,7 +232,7 @@ TEST_F(RestTest, AClientThatClosesOnlyItsSideGetsTheAnswer) {
 TEST_F(RestTest, EventsArriveAsServerSentEvents) {
   backend_.events.Publish({{.text = "election_win", .lamport = 1, .scope = api::EventScope::kLogged}});
   LineSocket client = LineSocket::ConnectTo(http_->port());
-  ASSERT_TRUE(client.Send("GET /v1/cluster/events?recent=1 HTTP/1.1\r\n\r\n"));
+  ASSERT_TRUE(client.Send("GET /v1/cluster/events?recent=1 HTTP/1.1\r\nHost: a\r\n\r\n"));
   std::string head;
   for (std::optional<std::string> line; (line = client.ReadLine(testing::kHttpBound)) && *line != "\r";) head += *line;
   EXPECT_THAT(head, HasSubstr("Content-Type: text/event-stream"));
@@ -257,7 +257,7 @@ TEST_F(RestTest, AStreamEndsWithAClientThatDoesNotRead) {
   const std::string large = "event detail=" + std::string(1 << 20, 'x');
   for (uint64_t i = 1; i <= 12; ++i)
     backend_.events.Publish({{.text = large, .lamport = i, .scope = api::EventScope::kLogged}});
-  ASSERT_TRUE(client.Send("GET /v1/cluster/events?recent=12 HTTP/1.1\r\n\r\n"));
+  ASSERT_TRUE(client.Send("GET /v1/cluster/events?recent=12 HTTP/1.1\r\nHost: a\r\n\r\n"));
   ASSERT_TRUE(client.ReadLine(testing::kHttpBound).has_value()) << "the answer has begun";
   client.Reset();
   // The end of the test waits until all calls have ended.
