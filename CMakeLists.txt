@@ -1,9 +1,10 @@
 cmake_minimum_required(VERSION 3.25)
-project(fila VERSION 0.2.0 DESCRIPTION "A replicated task queue" LANGUAGES C CXX)
+project(fila VERSION 0.3.0 DESCRIPTION "A replicated task queue" LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and looking for them would read every file twice
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 # As part of another project (add_subdirectory), only the client library is built.
@@ -19,8 +20,11 @@ endif()
 
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
-find_package(Protobuf REQUIRED)
 find_package(gRPC CONFIG REQUIRED)
+# gRPC finds the Protocol Buffers that it was built with, in the way that fits their version.
+if(NOT TARGET protobuf::libprotobuf)
+  message(FATAL_ERROR "gRPC did not find Protocol Buffers; install them with their headers")
+endif()
 find_package(OpenSSL REQUIRED)
 if(FILA_PROGRAMS)
   find_package(glog CONFIG REQUIRED)

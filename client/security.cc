@@ -15,6 +15,9 @@
 #include "absl/strings/str_cat.h"
 #include "common/text_file.h"
 
+// New versions of gRPC deprecate the only way to watch certificate files that version 1.51 has.
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+
 namespace fila::client {
 namespace {
 

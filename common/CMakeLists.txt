@@ -4,3 +4,9 @@ fila_layer(NAME fila_common
   LINK fila_messages absl::cleanup absl::cord absl::random_random absl::status absl::statusor absl::strings absl::time ${ISAL_LIBRARY})
 set_source_files_properties(version.cc PROPERTIES
   COMPILE_DEFINITIONS FILA_VERSION="$<IF:$<BOOL:${FILA_VERSION}>,${FILA_VERSION},${PROJECT_VERSION}>")
+# For the programs only: the client library leaves the logs to its user.
+if(FILA_PROGRAMS)
+  fila_layer(NAME fila_library_log SOURCES library_log.cc
+    LINK gRPC::grpc++ protobuf::libprotobuf absl::strings $<TARGET_NAME_IF_EXISTS:absl::log_initialize>
+         $<TARGET_NAME_IF_EXISTS:absl::log_globals> $<TARGET_NAME_IF_EXISTS:absl::log_sink_registry>)
+endif()

@@ -10,4 +10,4 @@ endforeach()
 
 add_executable(filad main.cc dashboard.cc logging.cc monitoring.cc service_reporter.cc)
 target_link_libraries(filad PRIVATE fila_node fila_api fila_gateway fila_http fila_rest fila_web fila_metrics fila_transport fila_security
-                      fila_settings fila_allocator glog::glog ${SYSTEMD_LIBRARY})
+                      fila_settings fila_allocator fila_library_log glog::glog ${SYSTEMD_LIBRARY})

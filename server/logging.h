@@ -4,7 +4,7 @@
 
 namespace fila {
 
-// Sets up glog. Call it once, before starting any thread.
+// Sets up glog, and sends the errors of gRPC and protobuf to it. Call it once, before starting any thread.
 void StartLogging(const char* program);
 
 }  // namespace fila

@@ -1,7 +1,6 @@
 // filad: one node of a Fila cluster. Reads the flags, builds the node's parts, waits for a signal, and stops the parts
 // again.
 #include <glog/logging.h>
-#include <grpc/support/log.h>
 #include <pthread.h>
 #include <sys/resource.h>
 
@@ -15,14 +14,12 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/bundled_zones.h"
 #include "common/listen.h"
 #include "common/quoted.h"
 #include "common/uuid.h"
 #include "common/version.h"
-#include "google/protobuf/stubs/logging.h"
 #include "server/api/server.h"
 #include "server/connections/budget.h"
 #include "server/dashboard.h"
@@ -62,18 +59,6 @@ constexpr absl::Duration kTakeDownLimit = absl::Seconds(2);
 // The HTTP server also accepts connections beyond its limit, to reject them with an answer. So it needs two descriptors
 // for each connection that it serves.
 constexpr size_t kDescriptorsPerHttp = 2;
-
-// Logs gRPC's errors, at most one a second: anyone who connects can cause them.
-void LogGrpcError(gpr_log_func_args* args) {
-  // Expected, because nodes call each other by a fixed name that is in no certificate.
-  if (absl::StrContains(args->message, "No match found for server name")) return;
-  LOG_EVERY_T(WARNING, 1) << "grpc_error reason=" << Quoted(args->message);
-}
-
-// The same for protobuf, which reports every client string that is not UTF-8.
-void LogProtobufError(google::protobuf::LogLevel, const char*, int, const std::string& message) {
-  LOG_EVERY_T(WARNING, 1) << "protobuf_error reason=" << Quoted(message);
-}
 
 // Reports a failed start in one line. If the user can fix it, the line looks like the one for a wrong flag. Returns the
 // exit code.
@@ -417,8 +402,5 @@ int main(int argc, char** argv) {
     return *exit_code;
   }
   fila::StartLogging(argv[0]);
-  gpr_set_log_function(fila::LogGrpcError);
-  google::protobuf::SetLogHandler(fila::LogProtobufError);
-  gpr_set_log_verbosity(GPR_LOG_SEVERITY_ERROR);
   return fila::Run(config);
 }

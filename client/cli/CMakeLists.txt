@@ -7,4 +7,4 @@ fila_layer(NAME fila_cli
   LINK fila_client fila_journal fila_store CLI11::CLI11 nlohmann_json::nlohmann_json absl::str_format)
 
 add_executable(fila main.cc)
-target_link_libraries(fila PRIVATE fila_cli fila_allocator)
+target_link_libraries(fila PRIVATE fila_cli fila_allocator fila_library_log)

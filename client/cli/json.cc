@@ -23,7 +23,7 @@ std::string Base64(std::string_view bytes) { return absl::Base64Escape(absl::str
 
 // Converts a message field. Durations and timestamps become strings.
 Json Inner(const Message& message) {
-  const std::string& type = message.GetDescriptor()->full_name();
+  const auto& type = message.GetDescriptor()->full_name();
   if (type == "google.protobuf.Duration") {
     return TimeUtil::ToString(static_cast<const google::protobuf::Duration&>(message));
   }
@@ -101,7 +101,7 @@ Json ToJson(const Message& message) {
     } else if (field.has_presence() && !message.GetReflection()->HasField(message, &field)) {
       continue;  // an absent value is not the same as a default value
     } else if (field.type() == FieldDescriptor::TYPE_BYTES) {
-      PutBytes(field.name(), message.GetReflection()->GetString(message, &field), json);
+      PutBytes(std::string(field.name()), message.GetReflection()->GetString(message, &field), json);
     } else {
       json[field.name()] = Value(message, field, -1);
     }

@@ -1,7 +1,6 @@
 // The `fila` program.
 #include <errno.h>
 #include <fcntl.h>
-#include <grpc/support/log.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,7 +11,7 @@
 #include "client/cli/interruptible_input.h"
 #include "client/cli/output.h"
 #include "common/bundled_zones.h"
-#include "google/protobuf/stubs/logging.h"
+#include "common/library_log.h"
 
 namespace {
 
@@ -38,8 +37,7 @@ int main(int argc, char** argv) {
   fila::FallBackOnBundledZones();
   std::ios::sync_with_stdio(false);
   // The log messages of protobuf and gRPC are for their developers. What users need to know is in the status of a call.
-  google::protobuf::SetLogHandler(nullptr);
-  gpr_set_log_function([](gpr_log_func_args*) {});
+  fila::DivertLibraryLogs([](fila::Library, std::string_view) {});
   // Debian's Abseil, which gRPC uses, checks every lock for deadlocks. That is slow.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   fila::cli::InterruptibleInput input(STDIN_FILENO);

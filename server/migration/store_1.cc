@@ -11,6 +11,7 @@
 #include <array>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -128,7 +129,7 @@ std::string SettingsRow(uint64_t dedup_window_us, uint64_t max_attempts) {
     zeros.push_back('\0');
   }
   storage::v1::StoredQueueSettings stored;
-  stored.mutable_settings()->ParseFromString(zeros);
+  std::ignore = stored.mutable_settings()->ParseFromString(zeros);
   stored.mutable_settings()->set_dedup_window_us(static_cast<int64_t>(dedup_window_us));
   stored.mutable_settings()->set_max_attempts(static_cast<uint32_t>(max_attempts));
   return stored.SerializeAsString();

@@ -16,7 +16,7 @@ using peer::v1::Envelope;
 std::string KindOf(const Envelope& envelope) {
   const auto name = [](const Envelope& of) -> std::string {
     const auto* field = Envelope::descriptor()->FindFieldByNumber(of.body_case());
-    return field == nullptr ? "none" : field->name();
+    return field == nullptr ? "none" : std::string(field->name());
   };
   const Envelope* inner = envelope.has_route()             ? &envelope.route().inner()
                           : envelope.has_mailbox_push()    ? &envelope.mailbox_push().inner()

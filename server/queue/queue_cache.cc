@@ -1,5 +1,6 @@
 #include "server/queue/queue_cache.h"
 
+#include <tuple>
 #include <utility>
 
 #include "common/invariant.h"
@@ -44,7 +45,9 @@ CachedQueue* QueueCache::Add(std::string_view name, const QueueRow& row) {
 
 storage::v1::StoredQueueSettings QueueCache::ReadSettings(const CachedQueue& queue) {
   storage::v1::StoredQueueSettings settings;
-  if (ledger_->Get(NumberKey(RowKind::kSettings, queue.row.number, &key_), &value_)) settings.ParseFromString(value_);
+  if (ledger_->Get(NumberKey(RowKind::kSettings, queue.row.number, &key_), &value_)) {
+    std::ignore = settings.ParseFromString(value_);
+  }
   return settings;
 }
 

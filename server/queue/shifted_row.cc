@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <tuple>
 #include <vector>
 
 #include "fila/storage/v1/set.pb.h"
@@ -58,13 +59,13 @@ void ShiftAttempts(std::string_view value, int64_t shift_us, std::string* out) {
 
 void ShiftSet(std::string_view value, int64_t shift_us, std::string* out) {
   storage::v1::SetState set;
-  set.ParseFromArray(value.data(), static_cast<int>(value.size()));
+  std::ignore = set.ParseFromArray(value.data(), static_cast<int>(value.size()));
   int64_t forget_us = set.forget_us();
   int64_t look_us = set.look_us();
   ShiftTimes(shift_us, {&forget_us, &look_us});
   set.set_forget_us(forget_us);
   set.set_look_us(look_us);
-  set.SerializeToString(out);
+  std::ignore = set.SerializeToString(out);
 }
 
 void ShiftDueKey(std::string_view key, int64_t shift_us, std::string* out) {

@@ -1,6 +1,7 @@
 // Restores a snapshot, part by part (docs/PROTOCOL.md, Tasks). Its rows are those of a task state, so they go straight
 // into the table. The counters come last: until then, nothing else looks at the rows.
 #include <algorithm>
+#include <tuple>
 
 #include "server/queue/lookup.h"
 #include "server/queue/shifted_row.h"
@@ -10,7 +11,9 @@
 namespace fila::queue {
 
 void TaskMachine::ReadRestore() {
-  if (ledger_.Get(KindKey(RowKind::kRestore, &key_), &value_)) restore_.ParseFromString(value_);
+  if (ledger_.Get(KindKey(RowKind::kRestore, &key_), &value_)) {
+    std::ignore = restore_.ParseFromString(value_);
+  }
 }
 
 bool TaskMachine::IsEmpty() const {

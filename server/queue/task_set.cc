@@ -7,6 +7,7 @@
 // and the task refers to that row.
 #include <algorithm>
 #include <array>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -233,7 +234,7 @@ bool TaskMachine::FindSet(std::string_view name, SetState* set) {
 }
 
 void TaskMachine::PutSet(const SetState& set) {
-  set.SerializeToString(&value_);
+  std::ignore = set.SerializeToString(&value_);
   ledger_.Put(SetKey(set.name(), &key_), value_);
 }
 

@@ -20,7 +20,7 @@ constexpr int kAuditItemsMax = 20;
 constexpr size_t kAuditItemBytesMax = 256;
 
 bool IsLeftOutOfAudit(const FieldDescriptor& field) {
-  const std::string& name = field.name();
+  const std::string name(field.name());
   return name == "queue" || name == "page_token" || name == "request_id" || name == "task" ||
          field.type() == FieldDescriptor::TYPE_BYTES;
 }
@@ -57,7 +57,7 @@ void AppendAuditFields(const google::protobuf::Message& message, const std::stri
   message.GetReflection()->ListFields(message, &fields);
   for (const FieldDescriptor* field : fields) {
     if (IsLeftOutOfAudit(*field)) continue;
-    const std::string name = prefix + field->name();
+    const std::string name = absl::StrCat(prefix, field->name());
     if (field->is_repeated() || field->message_type() == nullptr) {
       absl::StrAppend(text, " ", name, "=", AuditValue(message, *field));
       continue;

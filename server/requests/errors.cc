@@ -1,6 +1,7 @@
 #include "server/requests/errors.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "common/invariant.h"
@@ -325,11 +326,11 @@ google::rpc::Status ToRpcStatus(const Error& error) {
     const auto& [name, value] = error.metadata[i];
     (*info.mutable_metadata())[std::string(name)] = Cut(value, kErrorValueBytesMax);
   }
-  status.add_details()->PackFrom(info);
+  std::ignore = status.add_details()->PackFrom(info);
   if (error.retry_after > absl::ZeroDuration()) {
     google::rpc::RetryInfo retry;
     *retry.mutable_retry_delay() = ToProto(error.retry_after);
-    status.add_details()->PackFrom(retry);
+    std::ignore = status.add_details()->PackFrom(retry);
   }
   return status;
 }

@@ -96,7 +96,7 @@ class FieldChecker {
     for (JsonValue& member : object->children) {
       const FieldDescriptor* const field = Resolve(type, prefix, &member);
       if (field == nullptr) return false;
-      const std::string place = prefix + field->name();
+      const std::string place = absl::StrCat(prefix, field->name());
       NoteCriterion(*field, place, member);
       if (alone && type.name() == "TaskFilter") NoteOnlyFilter(place, member);
       if (member.kind == Shape::kNull) continue;

@@ -66,7 +66,7 @@ std::string FirstSentence(const std::string& text) { return text.substr(0, text.
 class Schemas {
  public:
   Json Reference(const Descriptor& type) {
-    if (named_.insert(type.full_name()).second) {
+    if (named_.emplace(type.full_name()).second) {
       // The name is taken first, because types can contain themselves.
       Json schema = {{"type", "object"}, {"description", Comment(type)}};
       for (int i = 0; i < type.field_count(); ++i) AddProperties(*type.field(i), &schema["properties"]);
@@ -93,7 +93,7 @@ class Schemas {
 
  private:
   void AddProperties(const FieldDescriptor& field, Json* properties) {
-    const std::string& name = field.name();
+    const std::string name(field.name());
     (*properties)[name] = Field(field);
     if (field.type() != FieldDescriptor::TYPE_BYTES) return;
     (*properties)[name + "_text"] = {{"type", "string"},
@@ -102,7 +102,7 @@ class Schemas {
   }
 
   Json Reference(const EnumDescriptor& type) {
-    if (named_.insert(type.full_name()).second) {
+    if (named_.emplace(type.full_name()).second) {
       Json values = Json::array();
       std::string description = Comment(type);
       for (int i = 0; i < type.value_count(); ++i) {
@@ -142,7 +142,7 @@ class Schemas {
 
   // JSON has its own forms for Google's types.
   Json Message(const Descriptor& type) {
-    const std::string& name = type.full_name();
+    const std::string name(type.full_name());
     if (name == "google.protobuf.Duration") return {{"type", "string"}, {"example", "1.5s"}};
     if (name == "google.protobuf.Timestamp") return {{"type", "string"}, {"format", "date-time"}};
     if (name == "google.protobuf.FieldMask") return {{"type", "string"}, {"example", "maxAttempts,retryDelay"}};

@@ -58,7 +58,7 @@ absl::Status AddParameter(const Descriptor* type, const std::string& name, absl:
     if (field->is_map()) {
       if (is_last) return refuse("needs a name: ", name + ".NAME=VALUE");
       // The rest is a key, which can contain dots.
-      MemberOf(fields, field->name(), Kind::kObject)
+      MemberOf(fields, std::string(field->name()), Kind::kObject)
           .children.push_back({.kind = Kind::kString, .key = name.substr(from), .text = DecodeText(encoded)});
       return absl::OkStatus();
     }
@@ -66,16 +66,16 @@ absl::Status AddParameter(const Descriptor* type, const std::string& name, absl:
       if (!is_last) return refuse("is no field of the request: one value goes into ", field->name());
       // Only text can have spaces. Times, numbers and base64 can have plus signs.
       const bool is_text = field->type() == FieldDescriptor::TYPE_STRING;
-      if (field->is_repeated()) fields = &MemberOf(fields, field->name(), Kind::kList);
+      if (field->is_repeated()) fields = &MemberOf(fields, std::string(field->name()), Kind::kList);
       fields->children.push_back({.kind = Kind::kString,
-                                  .key = field->name(),
+                                  .key = std::string(field->name()),
                                   .text = is_text ? DecodeText(encoded) : Decode({encoded.data(), encoded.size()})});
       return absl::OkStatus();
     }
     if (field->is_repeated()) return refuse("only the body can have");
     type = field->message_type();
     if (is_last) return refuse("needs a dot and one of these fields: ", FieldNames(*type));
-    fields = &MemberOf(fields, field->name(), Kind::kObject);
+    fields = &MemberOf(fields, std::string(field->name()), Kind::kObject);
   }
 }
 
@@ -180,7 +180,11 @@ absl::StatusOr<MessagePtr> ReadRequest(const Match& match, std::string_view quer
 
 std::string ToJson(const Message& message, PayloadForm form) {
   google::protobuf::util::JsonPrintOptions options;
+#if GOOGLE_PROTOBUF_VERSION >= 5026000
+  options.always_print_fields_with_no_presence = true;
+#else
   options.always_print_primitive_fields = true;
+#endif
   options.preserve_proto_field_names = true;
   std::string text;
   const auto status = google::protobuf::util::MessageToJsonString(message, &text, options);

@@ -94,7 +94,7 @@ std::string SampleOf(const Descriptor& type, std::string_view path = "") {
   for (int i = 0; i < type.field_count(); ++i) {
     const FieldDescriptor& field = *type.field(i);
     const bool second_choice = field.containing_oneof() != nullptr && field.index_in_oneof() > 0;
-    if (second_choice || path.find("{" + field.name() + "}") != std::string_view::npos) continue;
+    if (second_choice || path.find(absl::StrCat("{", field.name(), "}")) != std::string_view::npos) continue;
     absl::StrAppend(&fields, fields.empty() ? "" : ",", "\"", field.name(), "\":", SampleOf(field));
   }
   return "{" + fields + "}";
@@ -105,7 +105,7 @@ std::string SampleOf(const FieldDescriptor& field) {
   std::string value = "1";
   if (field.cpp_type() == FieldDescriptor::CPPTYPE_STRING) value = R"("text")";
   if (field.cpp_type() == FieldDescriptor::CPPTYPE_BOOL) value = "true";
-  if (field.enum_type() != nullptr) value = "\"" + field.enum_type()->value(1)->name() + "\"";
+  if (field.enum_type() != nullptr) value = absl::StrCat("\"", field.enum_type()->value(1)->name(), "\"");
   if (field.message_type() != nullptr) value = SampleOf(*field.message_type());
   return field.is_repeated() ? "[" + value + "]" : value;
 }
@@ -130,7 +130,7 @@ Target HttpTarget() {
   for (const rest::Route& route : rest::Routes()) {
     target.seeds.push_back(SeedOf(route));
     const Descriptor& type = *rest::MethodOf(route).input_type();
-    for (int i = 0; i < type.field_count(); ++i) words.insert("&" + type.field(i)->name() + "=");
+    for (int i = 0; i < type.field_count(); ++i) words.insert(absl::StrCat("&", type.field(i)->name(), "="));
   }
   target.words.assign(words.begin(), words.end());
   return target;

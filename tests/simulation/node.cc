@@ -1,6 +1,7 @@
 #include "tests/simulation/node.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -562,7 +563,7 @@ void Node::FinishApply() {
 void Node::Apply(const replica::ApplyEntry& entry, std::vector<queue::EntryResult>* results) {
   if (world_->profile().upgrade && entry.entry.header.kind == EntryKind::kBatch) {
     storage::v1::Batch batch;
-    batch.ParseFromString(*entry.entry.body);
+    std::ignore = batch.ParseFromString(*entry.entry.body);
     if (batch.apply_version() > apply_version_) {
       throw Violation("17 every member can apply a batch", absl::StrCat("node ", ToInt(id()), " is too old for it"));
     }

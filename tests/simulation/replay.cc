@@ -1,5 +1,7 @@
 #include "tests/simulation/replay.h"
 
+#include <tuple>
+
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/task_machine.h"
 
@@ -13,7 +15,7 @@ queue::MapTable Replay::After(int commands) {
     unapplied_.erase(unapplied_.begin(), newest);
   }
   storage::v1::Batch batch;
-  batch.ParseFromString(*unapplied_.back().body);
+  std::ignore = batch.ParseFromString(*unapplied_.back().body);
   batch.mutable_commands()->DeleteSubrange(commands, batch.commands_size() - commands);
   queue::MapTable table = table_;
   queue::TaskMachine(&table).Apply(MakeEntry(unapplied_.back().header, batch.SerializeAsString()),

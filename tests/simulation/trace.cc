@@ -1,6 +1,7 @@
 #include "tests/simulation/trace.h"
 
 #include <cstdio>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -22,11 +23,11 @@ std::string Commands(const Entry& entry) {
   if (entry.header.kind == EntryKind::kBarrier) return "barrier";
   if (entry.header.kind == EntryKind::kConfig) return "config";
   storage::v1::Batch batch;
-  batch.ParseFromString(*entry.body);
+  std::ignore = batch.ParseFromString(*entry.body);
   std::string text;
   for (const std::string& bytes : batch.commands()) {
     storage::v1::Command command;
-    command.ParseFromString(bytes);
+    std::ignore = command.ParseFromString(bytes);
     absl::StrAppend(&text, "{", Short(command), "}");
   }
   return text;

@@ -59,7 +59,7 @@ inline void SetEveryField(google::protobuf::Message* message, int* last) {
       if (field->cpp_type() == FieldDescriptor::CPPTYPE_STRING) value.insert(0, "'").append("'");
       if (field->cpp_type() == FieldDescriptor::CPPTYPE_BOOL) value = "true";
       const bool set = google::protobuf::TextFormat::ParseFieldValueFromString(value, field, message);
-      FILA_INVARIANT(set, "the value fits " + field->full_name());
+      FILA_INVARIANT(set, "the value fits " + std::string(field->full_name()));
     }
   }
 }

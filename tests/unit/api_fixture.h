@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "absl/time/clock.h"
@@ -57,7 +58,7 @@ inline google::rpc::ErrorInfo InfoOf(const google::rpc::Status& status) {
 
 inline google::rpc::Status RpcStatusOf(const grpc::Status& status) {
   google::rpc::Status details;
-  details.ParseFromString(status.error_details());
+  std::ignore = details.ParseFromString(status.error_details());
   return details;
 }
 

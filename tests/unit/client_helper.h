@@ -14,6 +14,7 @@
 #include <mutex>
 #include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -34,11 +35,11 @@ inline google::rpc::Status FilaError(int code, const std::string& reason, int re
   google::rpc::ErrorInfo info;
   info.set_domain("fila");
   info.set_reason(reason);
-  status.add_details()->PackFrom(info);
+  std::ignore = status.add_details()->PackFrom(info);
   if (retry_ms >= 0) {
     google::rpc::RetryInfo retry;
     retry.mutable_retry_delay()->set_nanos(retry_ms * 1'000'000);
-    status.add_details()->PackFrom(retry);
+    std::ignore = status.add_details()->PackFrom(retry);
   }
   return status;
 }

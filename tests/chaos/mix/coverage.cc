@@ -63,7 +63,7 @@ void AddParts(Transport transport, const MethodDescriptor& method, std::set<std:
       parts->insert(part);
       if (HasOwnFields(field)) open.emplace_back(part, field.message_type());
       for (int value = 1; field.enum_type() != nullptr && value < field.enum_type()->value_count(); ++value) {
-        parts->insert(field.enum_type()->value(value)->full_name());
+        parts->emplace(field.enum_type()->value(value)->full_name());
       }
     }
   }

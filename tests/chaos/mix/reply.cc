@@ -27,7 +27,7 @@ struct Value {
   int index;
 
   const Message& message() const {
-    if (field->message_type() == nullptr) throw WrongAnswer(field->full_name() + " is no message");
+    if (field->message_type() == nullptr) throw WrongAnswer(absl::StrCat(field->full_name(), " is no message"));
     const auto* reflection = owner->GetReflection();
     return index < 0 ? reflection->GetMessage(*owner, field) : reflection->GetRepeatedMessage(*owner, field, index);
   }

@@ -81,7 +81,7 @@ HttpRequest ToHttp(const Endpoint& node, const rest::Route& route, const Message
   const protobuf::Reflection& reflection = *request.GetReflection();
   for (int i = 0; i < request.GetDescriptor()->field_count(); ++i) {
     const protobuf::FieldDescriptor* field = request.GetDescriptor()->field(i);
-    const std::string slot = "{" + field->name() + "}";
+    const std::string slot = absl::StrCat("{", field->name(), "}");
     if (field->name() == route.body) {
       http.body = ToJson(reflection.GetMessage(request, field));
     } else if (absl::StrContains(http.target, slot)) {
