@@ -24,6 +24,7 @@ class ListeningSocket {
   ~ListeningSocket();
 
   int family() const { return family_; }  // AF_INET or AF_INET6
+  int fd() const { return fd_; }
   uint16_t port() const;
   // Gives up the descriptor. The caller must close it.
   int Release();

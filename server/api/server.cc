@@ -163,10 +163,12 @@ class GrpcApiServer final : public ApiServer {
     builder->SetMaxSendMessageSize(kMessageBytesMax);
   }
 
-  static connections::HandOver PassTo(HandOver* acceptor) {
+  // Newer versions of gRPC insist on a `listener`, but any of ours will do.
+  static connections::HandOver PassTo(HandOver* acceptor, int listener) {
     if (acceptor == nullptr) return nullptr;
-    return [acceptor](int fd) {
+    return [acceptor, listener](int fd) {
       HandOver::NewConnectionParameters connection;
+      connection.listener_fd = listener;
       connection.fd = fd;
       acceptor->HandleNewConnection(&connection);
     };
@@ -174,6 +176,7 @@ class GrpcApiServer final : public ApiServer {
 
   absl::Status Accept(ApiServerOptions options, const std::vector<int64_t>& others) {
     port_ = options.sockets.front().port();
+    const int listener = options.sockets.front().fd();
     std::unique_ptr<connections::StreamMeter> meter;
     for (const int64_t server : connections::StreamMeter::Servers()) {
       if (std::find(others.begin(), others.end(), server) != others.end()) continue;
@@ -182,8 +185,8 @@ class GrpcApiServer final : public ApiServer {
     absl::StatusOr<std::unique_ptr<connections::Acceptor>> acceptor =
         connections::Acceptor::Start({.sockets = std::move(options.sockets),
                                       .caps = options.caps,
-                                      .to_clients = PassTo(clients_.get()),
-                                      .to_peers = PassTo(peers_.get()),
+                                      .to_clients = PassTo(clients_.get(), listener),
+                                      .to_peers = PassTo(peers_.get(), listener),
                                       .streams = std::move(meter)});
     if (!acceptor.ok()) return acceptor.status();
     acceptor_ = *std::move(acceptor);

@@ -1,10 +1,21 @@
 #include "server/connections/hand_over_thread.h"
 
 #include <pthread.h>
+#include <sys/socket.h>
 
 #include <utility>
 
 namespace fila::connections {
+namespace {
+
+// Newer versions of gRPC never close the descriptor of a connection that was reset before they got it.
+bool IsConnected(const Descriptor& socket) {
+  sockaddr_storage address{};
+  socklen_t size = sizeof(address);
+  return getpeername(socket.get(), reinterpret_cast<sockaddr*>(&address), &size) == 0;
+}
+
+}  // namespace
 
 HandOverThread::HandOverThread(HandOver hand_over) : hand_over_(std::move(hand_over)), thread_([this] { Run(); }) {}
 
@@ -37,9 +48,9 @@ void HandOverThread::Run() {
   for (;;) {
     changed_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
     if (stopping_) return;
-    const int fd = waiting_.extract(waiting_.begin()).mapped().Release();
+    Descriptor socket = std::move(waiting_.extract(waiting_.begin()).mapped());
     lock.unlock();
-    hand_over_(fd);
+    if (IsConnected(socket)) hand_over_(socket.Release());
     lock.lock();
   }
 }
