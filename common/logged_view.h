@@ -2,8 +2,6 @@
 #ifndef FILA_COMMON_LOGGED_VIEW_H_
 #define FILA_COMMON_LOGGED_VIEW_H_
 
-#include <glog/logging.h>
-
 #include <chrono>
 #include <cstddef>
 #include <functional>
@@ -12,6 +10,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "common/log.h"
 #include "common/quoted.h"
 #include "common/view_guard.h"
 

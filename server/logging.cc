@@ -1,12 +1,11 @@
 #include "server/logging.h"
 
-#include <glog/logging.h>
-
 #include <iomanip>
 #include <ostream>
 #include <string_view>
 
 #include "common/library_log.h"
+#include "common/log.h"
 #include "common/quoted.h"
 
 namespace fila {

@@ -1,6 +1,5 @@
 // filad: one node of a Fila cluster. Reads the flags, builds the node's parts, waits for a signal, and stops the parts
 // again.
-#include <glog/logging.h>
 #include <pthread.h>
 #include <sys/resource.h>
 
@@ -17,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/bundled_zones.h"
 #include "common/listen.h"
+#include "common/log.h"
 #include "common/quoted.h"
 #include "common/uuid.h"
 #include "common/version.h"

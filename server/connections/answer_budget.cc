@@ -1,9 +1,10 @@
 #include "server/connections/answer_budget.h"
 
-#include <glog/logging.h>
 #include <pthread.h>
 
 #include <utility>
+
+#include "common/log.h"
 
 namespace fila::connections {
 

@@ -1,6 +1,5 @@
 #include "server/gateway/gateway.h"
 
-#include <glog/logging.h>
 #include <netinet/in.h>
 #include <pthread.h>
 
@@ -16,6 +15,7 @@
 
 #include "absl/time/clock.h"
 #include "common/listen.h"
+#include "common/log.h"
 #include "server/gateway/session.h"
 
 namespace fila::gateway {

@@ -1,6 +1,5 @@
 #include "server/gateway/session.h"
 
-#include <glog/logging.h>
 #include <linux/sockios.h>
 #include <poll.h>
 #include <sys/ioctl.h>
@@ -12,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "common/log.h"
 #include "common/quoted.h"
 #include "server/gateway/reply_address.h"
 #include "server/requests/bounds.h"

@@ -1,6 +1,5 @@
 #include "server/http/http_server.h"
 
-#include <glog/logging.h>
 #include <netinet/in.h>
 #include <pthread.h>
 
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "common/listen.h"
+#include "common/log.h"
 #include "server/http/connection.h"
 #include "server/http/tls_context.h"
 

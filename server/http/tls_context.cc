@@ -1,9 +1,8 @@
 #include "server/http/tls_context.h"
 
-#include <glog/logging.h>
-
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "common/log.h"
 #include "server/security/certificate.h"
 
 namespace fila::http {

@@ -1,13 +1,13 @@
 #include "server/migration/backup.h"
 
 #include <fcntl.h>
-#include <glog/logging.h>
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/log.h"
 #include "server/migration/files.h"
 #include "server/migration/task_state.h"
 #include "server/queue/row_bytes.h"

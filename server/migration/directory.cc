@@ -1,7 +1,5 @@
 #include "server/migration/directory.h"
 
-#include <glog/logging.h>
-
 #include <filesystem>
 #include <optional>
 #include <utility>
@@ -9,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "common/log.h"
 #include "common/other_format.h"
 #include "server/journal/data_directory.h"
 #include "server/journal/journal.h"

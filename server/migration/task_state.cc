@@ -1,13 +1,12 @@
 #include "server/migration/task_state.h"
 
-#include <glog/logging.h>
-
 #include <chrono>
 #include <filesystem>
 #include <memory>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/log.h"
 #include "server/migration/files.h"
 #include "server/queue/row_bytes.h"
 #include "server/store/format_version.h"

@@ -1,12 +1,11 @@
 #include "server/node/event_log.h"
 
-#include <glog/logging.h>
-
 #include <cmath>
 #include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "common/log.h"
 
 namespace fila::node {
 namespace {

@@ -1,6 +1,5 @@
 #include "server/node/fault.h"
 
-#include <glog/logging.h>
 #include <unistd.h>
 
 #include <chrono>
@@ -9,6 +8,7 @@
 #include <future>
 #include <mutex>
 
+#include "common/log.h"
 #include "common/quoted.h"
 
 namespace fila::node {

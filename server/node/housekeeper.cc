@@ -1,6 +1,5 @@
 #include "server/node/housekeeper.h"
 
-#include <glog/logging.h>
 #include <sys/statvfs.h>
 
 #include <algorithm>
@@ -8,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/log.h"
 #include "common/quoted.h"
 #include "server/node/clock.h"
 #include "server/node/fault.h"

@@ -1,12 +1,11 @@
 #include "server/node/loop.h"
 
-#include <glog/logging.h>
-
 #include <algorithm>
 #include <iterator>
 #include <utility>
 #include <variant>
 
+#include "common/log.h"
 #include "server/node/clock.h"
 #include "server/node/housekeeper.h"
 #include "server/node/thread_name.h"

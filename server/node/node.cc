@@ -1,13 +1,12 @@
 #include "server/node/node.h"
 
-#include <glog/logging.h>
-
 #include <algorithm>
 #include <future>
 #include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/log.h"
 #include "common/quoted.h"
 #include "server/node/clock.h"
 #include "server/node/fault.h"

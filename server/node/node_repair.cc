@@ -1,8 +1,8 @@
 // How a node reports a damaged store, and replaces a store with a copy.
-#include <glog/logging.h>
 
 #include <utility>
 
+#include "common/log.h"
 #include "common/quoted.h"
 #include "server/node/fault.h"
 #include "server/node/node.h"

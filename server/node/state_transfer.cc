@@ -1,12 +1,11 @@
 #include "server/node/state_transfer.h"
 
-#include <glog/logging.h>
-
 #include <filesystem>
 #include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/log.h"
 #include "common/quoted.h"
 #include "server/migration/task_state.h"
 #include "server/node/housekeeper.h"

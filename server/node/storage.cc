@@ -1,7 +1,5 @@
 #include "server/node/storage.h"
 
-#include <glog/logging.h>
-
 #include <algorithm>
 #include <limits>
 #include <optional>
@@ -9,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/log.h"
 #include "common/uuid.h"
 #include "server/migration/directory.h"
 #include "server/replica/damaged_state.h"

@@ -1,9 +1,8 @@
 #include "server/node/store_care.h"
 
-#include <glog/logging.h>
-
 #include <algorithm>
 
+#include "common/log.h"
 #include "common/quoted.h"
 #include "server/node/clock.h"
 

@@ -1,8 +1,7 @@
 #include "server/requests/permit.h"
 
-#include <glog/logging.h>
-
 #include "absl/strings/str_cat.h"
+#include "common/log.h"
 #include "common/quoted.h"
 #include "server/requests/bounds.h"
 #include "server/security/refusal_log.h"

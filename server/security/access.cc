@@ -1,6 +1,5 @@
 #include "server/security/access.h"
 
-#include <glog/logging.h>
 #include <openssl/sha.h>
 
 #include <array>
@@ -11,6 +10,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/log.h"
 #include "common/quoted.h"
 
 namespace fila::security {

@@ -1,12 +1,12 @@
 #include "server/security/expiry.h"
 
-#include <glog/logging.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
 #include <algorithm>
 #include <ctime>
 
+#include "common/log.h"
 #include "common/quoted.h"
 #include "server/security/certificate.h"
 #include "server/security/openssl_types.h"

@@ -1,13 +1,12 @@
 #include "server/security/refusal_log.h"
 
-#include <glog/logging.h>
-
 #include <chrono>
 #include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/ip_address.h"
+#include "common/log.h"
 #include "common/quoted.h"
 
 namespace fila::security {

@@ -1,6 +1,5 @@
 #include "server/security/trust.h"
 
-#include <glog/logging.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/sha.h>
@@ -9,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/log.h"
 #include "common/quoted.h"
 #include "server/security/names_of.h"
 #include "server/security/openssl_types.h"

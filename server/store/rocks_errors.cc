@@ -1,11 +1,11 @@
 #include "server/store/rocks_errors.h"
 
-#include <glog/logging.h>
 #include <unistd.h>
 
 #include <string>
 
 #include "absl/strings/match.h"
+#include "common/log.h"
 #include "common/quoted.h"
 #include "server/store/rocks_status.h"
 

@@ -1,7 +1,5 @@
 #include "server/store/rocks_options.h"
 
-#include <glog/logging.h>
-
 #include <algorithm>
 #include <cstdarg>
 #include <cstdio>
@@ -19,6 +17,7 @@
 
 // From RocksDB 8 on, cache.h only declares the class.
 #if __has_include("rocksdb/advanced_cache.h")
+#include "common/log.h"
 #include "rocksdb/advanced_cache.h"
 #endif
 

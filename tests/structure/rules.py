@@ -45,6 +45,7 @@ PURE = ("server/algorithms/", "server/replica/", "server/queue/")
 LIBRARIES = {
     r"grpcpp/|grpc/|.*\.grpc\.pb\.h": ("server/api/", "server/requests/errors.", "server/transport/", "server/security/credentials.", "server/connections/stream_meter.cc", "server/rest/call.", "server/rest/rest_api.cc", "common/library_log.cc", "client/"),
     r"rocksdb/": ("server/store/",),
+    r"glog/": ("common/log.h",),
     r"isa-l": ("common/",),
     r"CLI/": ("server/settings/flags.cc", "client/"),
     r"toml\+\+/": ("server/settings/config_file.cc", "server/security/auth_file.cc"),
@@ -57,7 +58,7 @@ LIBRARIES = {
 IMPURE = re.compile(
     r"#include <(thread|mutex|shared_mutex|condition_variable|future|semaphore|random|fstream|iostream|filesystem|ctime"
     r"|time\.h|unistd\.h|fcntl\.h|sys/\w+\.h|glog/.*|grpcpp/.*|rocksdb/.*)>"
-    r'|#include "(absl/synchronization/.*|glog/.*|grpcpp/.*|rocksdb/.*)"'
+    r'|#include "(absl/synchronization/.*|common/log\.h|glog/.*|grpcpp/.*|rocksdb/.*)"'
     r"|absl::Now\(|GetCurrentTimeNanos\(|\w+_clock::now\(|\bgettimeofday\(|\btime\(nullptr\)|\bgetenv\(|\bLOG\(|\bVLOG\("
     r"|\bstd::(thread|jthread|mutex|random_device|mt19937|cout|cerr)\b|\brand\(|absl::(Mutex|BitGen|SleepFor)\b")
 SLEEP = re.compile(r"\b(sleep_for|sleep_until|SleepFor|usleep|nanosleep)\b|\bsleep\(")

@@ -1,5 +1,4 @@
 // Certificates and callers: whom a node trusts, and until when.
-#include <glog/logging.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -8,6 +7,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "common/log.h"
 #include "server/security/access.h"
 #include "server/security/certificate.h"
 #include "server/security/credentials.h"
