@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Provides the image debian:bookworm-slim, on which docker/Dockerfile is based, or that of another release.
 #
-# usage: docker/make-base.sh [RELEASE]     RELEASE: bookworm (Debian 12, the default) or trixie (Debian 13)
+# usage: docker/make-base.sh [RELEASE]     RELEASE: bookworm (Debian 12, the default), trixie (Debian 13) or sid (unstable)
 #
 # If the image does not exist, the script pulls it. If it can't reach a registry, it builds the image with debootstrap from
 # apt's mirror (set FILA_MIRROR to use another). This needs root, takes half a minute, and installs debootstrap if necessary.
@@ -12,9 +12,9 @@ readonly release=${1:-bookworm}
 readonly image=debian:$release-slim pull_seconds_max=300 make_seconds_max=900
 
 case $* in
-  '' | bookworm | trixie) ;;
+  '' | bookworm | trixie | sid) ;;
   -h | --help) sed -n '2,/^set /{s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 0 ;;
-  *) echo "make-base.sh: the release is bookworm or trixie (docker/make-base.sh --help)" >&2; exit 2 ;;
+  *) echo "make-base.sh: the release is bookworm, trixie or sid (docker/make-base.sh --help)" >&2; exit 2 ;;
 esac
 
 failed() { echo "make-base.sh: $1" >&2; exit 1; }
@@ -48,11 +48,13 @@ trap 'exit 130' INT TERM
 root=$work/root
 timeout "$make_seconds_max" debootstrap --variant=minbase "$release" "$root" "$mirror" >"$work/log" 2>&1 ||
   failed "debootstrap from $mirror failed: $(tail -n 1 "$work/log")"
-cat >"$root/etc/apt/sources.list" <<SOURCES
-deb $mirror $release main
+echo "deb $mirror $release main" >"$root/etc/apt/sources.list"
+[[ $release == sid ]] || cat >>"$root/etc/apt/sources.list" <<SOURCES
 deb $mirror $release-updates main
 ${security:+deb $security $release-security main}
 SOURCES
+# A mirror that is a snapshot has lists with old dates. If this system's apt accepts them, so does the image's.
+apt-config dump Acquire::Check-Valid-Until Acquire::Check-Date >"$root/etc/apt/apt.conf.d/99dates"
 # As in Debian's slim image: without what nobody reads in a container, and nothing of it with later packages either.
 # Nor does dpkg sync each file.
 cat >"$root/etc/dpkg/dpkg.cfg.d/docker" <<'DPKG'

@@ -1,0 +1,50 @@
+# A copy of this tree, without git's history, in a bare Debian container. Sourced by the tests that build there, at the top of
+# the tree.
+#
+# They need a Docker engine; docker/make-base.sh makes the images. Compiled files stay in CCACHE_DIR (default:
+# .cache/bare-ccache), so only the first run is slow. DOCKER_RUN_OPTIONS has more options for `docker run`, such as --cpus=1.
+read -ra docker_options <<<"${DOCKER_RUN_OPTIONS:-}"
+readonly cache=${CCACHE_DIR:-$PWD/.cache/bare-ccache}
+container='' keep=no failures=0
+
+inside() { docker exec "$container" nice "$@"; }
+
+# with_scripts COMMAND: runs it inside, with the functions and lists of the project's scripts.
+with_scripts() { inside bash -uo pipefail -c "source scripts/packages.sh && source scripts/configure.sh && $1"; }
+
+remove_container() {
+  [[ -z $container || $keep == yes ]] || docker rm --force --volumes "$container" >/dev/null 2>&1
+  container=
+}
+
+# begin_suite SUITE RELEASE: the next tests are SUITE.TEST/RELEASE, in a new container. Without Docker, ends with a skip.
+begin_suite() {
+  if ! docker version >/dev/null 2>&1; then
+    printf '%s\n' 'no Docker engine answers' "[  SKIPPED ] $1 (0 ms)"
+    exit 0
+  fi
+  remove_container
+  suite=$1 release=$2 container=fila-${1,,}-$2-$$
+  trap remove_container EXIT
+  trap 'exit 130' INT TERM
+}
+
+# Most folders are volumes, because installing and compiling are much slower on some of Docker's storage drivers.
+ItIsBare() {
+  docker/make-base.sh "$release" && mkdir -p "$cache" || return
+  docker run --detach --init --name "$container" --volume={/usr/{bin,include,lib,libexec,share},/var,/src} --workdir /src/fila \
+    --volume "$cache:/ccache" --env CCACHE_DIR=/ccache --env CCACHE_BASEDIR=/src --env CCACHE_NOHASHDIR=1 \
+    "${docker_options[@]}" "debian:$release-slim" sleep infinity || return
+  tar -c --anchored --exclude={./.git,./.cache,./build,./data} . | docker exec -i "$container" tar -x --no-same-owner || return
+  # shellcheck disable=SC2016  # the container's shell expands it
+  inside sh -c 'for tool in cc curl git go python3 sudo; do ! command -v "$tool" || exit 1; done'
+}
+
+# run TEST: indents its output, so that the tests in the container don't count as ours.
+run() {
+  local start=$SECONDS word='       OK '
+  echo "[ RUN      ] $suite.$1/$release"
+  "$1" 2>&1 | sed -u 's/^/  /' || word='  FAILED  ' failures=$((failures + 1))
+  echo "[$word] $suite.$1/$release ($(((SECONDS - start) * 1000)) ms)"
+  [[ $word != *FAILED* ]]
+}
