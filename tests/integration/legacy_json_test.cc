@@ -271,7 +271,6 @@ TEST_F(LegacyJson, IfAClientNoLongerListensTheNextOneGetsItsTask) {
   dead.listener().Close();
   LegacyClient next(kWorker + 1);
   next.Ask(json(leader_), "enqueue", {{"task_id", "a"}});
-  v1::LeasedTask task;
   std::vector<v1::LeasedTask> tasks;
   ASSERT_TRUE(WaitUntil(absl::Seconds(15), [&] {
     return cluster_->api(leader_).Dequeue(Ask("default", 1, absl::Seconds(1)), &tasks).ok() && tasks.size() == 1;

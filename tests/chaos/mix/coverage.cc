@@ -116,9 +116,9 @@ void Coverage::Add(Transport transport, const MethodDescriptor& method, const Me
           open.emplace_back(part, repeated ? &reflection.GetRepeatedMessage(*message, field, i)
                                            : &reflection.GetMessage(*message, field));
         } else if (field->enum_type() != nullptr) {
-          const auto* value =
-              repeated ? reflection.GetRepeatedEnum(*message, field, i) : reflection.GetEnum(*message, field);
-          used_.insert(value->full_name());
+          const int number =
+              repeated ? reflection.GetRepeatedEnumValue(*message, field, i) : reflection.GetEnumValue(*message, field);
+          if (const auto* value = field->enum_type()->FindValueByNumber(number)) used_.emplace(value->full_name());
         }
       }
     }

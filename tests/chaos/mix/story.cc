@@ -83,7 +83,8 @@ void Story::Retry(absl::Time began, const std::string& problem) {
 }
 
 const Endpoint& Story::Node() {
-  const MethodDescriptor& probe = FindMethod("ListSchedules");
+  const std::string name = "ListSchedules";
+  const MethodDescriptor& probe = FindMethod(name);
   for (const absl::Time began = absl::Now(); node_ == 0;) {
     const size_t index = random_.Below(stage_->nodes.size());
     const Reply reply = Exchange(stage_->nodes[index], Transport::kGrpc, probe, *Request(probe, "page_size: 1"),
