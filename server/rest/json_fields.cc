@@ -1,7 +1,9 @@
 #include "server/rest/json_fields.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -25,7 +27,7 @@ using Shape = JsonValue::Kind;
 
 constexpr size_t kNameBytesShown = 80;
 
-// What a value must be, by the type as protobuf's errors name it.
+// What a value must be, by the name of its type in protobuf.
 std::string FormOfType(absl::string_view type) {
   if (type == "TYPE_BYTES") return "text in base64; for other text or JSON, add _text or _json to the field's name";
   if (type == "TYPE_STRING") return "text";
@@ -48,13 +50,42 @@ std::string FormOf(const FieldDescriptor& field) {
   return names;
 }
 
-// Protobuf's errors, such as `(task.payload): invalid value "…" for type TYPE_BYTES`, without the value.
-std::string Explain(absl::string_view error) {
-  const size_t place = error.find("): invalid value ");
-  const absl::string_view before_type = " for type ";
-  const size_t type = error.rfind(before_type);
-  if (place == absl::string_view::npos || type == absl::string_view::npos) return "a value has the wrong form";
-  return absl::StrCat(error.substr(1, place - 1), " must be ", FormOfType(error.substr(type + before_type.size())));
+// Whether protobuf accepts a message of `type` that has only this member.
+bool Parses(const Descriptor& type, const JsonValue& member) {
+  const std::unique_ptr<google::protobuf::Message> message(
+      google::protobuf::MessageFactory::generated_factory()->GetPrototype(&type)->New());
+  const std::string json = absl::StrCat("{\"", member.key, "\":", WriteJson(member), "}");
+  return google::protobuf::util::JsonStringToMessage(json, message.get()).ok();
+}
+
+// Halves a list that protobuf refuses until only its first wrong value is left. Returns that value's index.
+size_t KeepFirstWrong(const Descriptor& type, JsonValue* list) {
+  size_t index = 0;
+  while (list->children.size() > 1) {
+    const auto middle = list->children.begin() + std::ssize(list->children) / 2;
+    std::vector<JsonValue> second(std::make_move_iterator(middle), std::make_move_iterator(list->children.end()));
+    list->children.erase(middle, list->children.end());
+    if (!Parses(type, *list)) continue;
+    index += list->children.size();
+    list->children = std::move(second);
+  }
+  return index;
+}
+
+// Names the value that protobuf has refused in a checked object. Its own errors quote the value, and their form changes
+// from version to version.
+// NOLINTNEXTLINE(misc-no-recursion): ParseJson bounds the depth
+std::string Explain(const Descriptor& type, const std::string& prefix, JsonValue object) {
+  for (JsonValue& member : object.children) {
+    const FieldDescriptor& field = *type.FindFieldByName(member.key);
+    if (field.is_map() || Parses(type, member)) continue;
+    std::string place = prefix + member.key;
+    if (field.is_repeated()) absl::StrAppend(&place, "[", KeepFirstWrong(type, &member), "]");
+    JsonValue& value = field.is_repeated() ? member.children.front() : member;
+    if (IsValue(field)) return absl::StrCat(place, " must be ", FormOf(field));
+    return Explain(*field.message_type(), place + ".", std::move(value));
+  }
+  return "a value has the wrong form";
 }
 
 bool IsIn(const EnumDescriptor& type, const std::string& text) {
@@ -222,7 +253,7 @@ absl::Status ReadFields(JsonValue fields, absl::string_view inside, google::prot
   if (checker.Request(*message->GetDescriptor(), &fields)) {
     const auto status = google::protobuf::util::JsonStringToMessage(WriteJson(fields), message);
     if (status.ok()) return absl::OkStatus();
-    problem = Explain({status.message().data(), status.message().size()});
+    problem = Explain(*message->GetDescriptor(), "", std::move(fields));
   } else {
     problem = checker.problem();
   }

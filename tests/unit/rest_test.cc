@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "fila/v1/admin.pb.h"
 #include "fila/v1/queue.grpc.pb.h"
@@ -161,6 +162,12 @@ TEST_F(RestTest, RequestsThatFitNothingAreExplained) {
   EXPECT_THAT(problem(R"({"tasks":[{"payload":"se\ncret"}]})"), HasSubstr("tasks[0].payload must be text in base64"));
   EXPECT_THAT(problem(R"({"tasks":[{"payload":"se\ncret"}]})"), Not(HasSubstr("cret")));
   EXPECT_THAT(problem(R"({"tasks":[{"delay":"5"}]})"), HasSubstr("tasks[0].delay must be a duration"));
+  for (int wrong = 0; wrong < 5; ++wrong) {
+    std::vector<std::string> tasks(6, R"({"delay":"5s"})");
+    tasks[wrong] = tasks.back() = R"({"delay":"5s","priority":"high"})";
+    EXPECT_THAT(problem(absl::StrCat(R"({"tasks":[)", absl::StrJoin(tasks, ","), "]}")),
+                HasSubstr(absl::StrCat("tasks[", wrong, "].priority must be a")));
+  }
   EXPECT_THAT(problem(std::string(20, '[') + std::string(20, ']')), HasSubstr("nested more than 16 levels"));
   std::string many = "{}";
   for (int i = 0; i < 200'000; ++i) many += ",{}";
