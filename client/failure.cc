@@ -89,7 +89,7 @@ Failure Classify(const google::rpc::Status& status) { return Classify(status.cod
 
 std::string WhyUnreached(const std::string& address, const std::string& message) {
   constexpr absl::string_view kFailed = "Failed to connect to remote host: ";
-  if (absl::StartsWith(message, "DNS resolution failed")) {
+  if (absl::StartsWith(message, "DNS resolution failed") || absl::StartsWith(message, "errors resolving")) {
     return absl::StrCat(kNobodyAnswers, address, " (unknown host name): is it spelled correctly?");
   }
   if (absl::StrContains(message, "certificate verify failed") || absl::StrContains(message, "verification check") ||
