@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "common/log.h"
 #include "common/quoted.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/env.h"
@@ -17,7 +18,6 @@
 
 // From RocksDB 8 on, cache.h only declares the class.
 #if __has_include("rocksdb/advanced_cache.h")
-#include "common/log.h"
 #include "rocksdb/advanced_cache.h"
 #endif
 
