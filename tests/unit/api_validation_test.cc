@@ -401,9 +401,9 @@ TEST(ApiValidation, ListedTasksAreFiltered) {
   EXPECT_EQ(query.states(0), storage::v1::TASK_STATE_DEAD);
   EXPECT_EQ(query.headers(0).value(), "b");
   EXPECT_EQ(query.min_age_us(), 1'000'000);
-  for (const char* bad : {"x", "-1", "4 ", "99999999999999999999"}) {
+  for (const char* bad : {"x", "-1", "4 2", "99999999999999999999"}) {
     request.set_page_token(bad);
-    EXPECT_EQ(PlanListTasks(request, &query)->reason, "PAGE_TOKEN_INVALID") << bad;
+    EXPECT_EQ(PlanListTasks(request, &query).value().reason, "PAGE_TOKEN_INVALID") << bad;
   }
   request.set_page_size(1001);
   EXPECT_EQ(PlanListTasks(request, &query)->reason, "PAGE_SIZE_OUT_OF_RANGE");

@@ -561,14 +561,21 @@ TEST_F(StoreTest, FlushesAndCompactionsGoOnWhenLargeFilesCannotGrow) {
 }
 
 TEST(ManifestGuard, EndsTheProcessOnlyIfAManifestFindsNoRoom) {
-  // Every file of this file system is on a full disk.
+  struct FullFile final : rocksdb::FSWritableFileWrapper {
+    FullFile() : FSWritableFileWrapper(nullptr) {}
+    using FSWritableFileWrapper::Append;
+    rocksdb::IOStatus Append(const rocksdb::Slice&, const rocksdb::IOOptions&, rocksdb::IODebugContext*) override {
+      return rocksdb::IOStatus::NoSpace();
+    }
+  };
   struct FullDisk final : rocksdb::FileSystemWrapper {
     FullDisk() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
     const char* Name() const override { return "FullDisk"; }
-    rocksdb::IOStatus NewWritableFile(const std::string& /*path*/, const rocksdb::FileOptions& options,
+    rocksdb::IOStatus NewWritableFile(const std::string&, const rocksdb::FileOptions&,
                                       std::unique_ptr<rocksdb::FSWritableFile>* file,
-                                      rocksdb::IODebugContext* debug) override {
-      return target()->NewWritableFile("/dev/full", options, file, debug);
+                                      rocksdb::IODebugContext*) override {
+      *file = std::make_unique<FullFile>();
+      return rocksdb::IOStatus::OK();
     }
   };
   const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(GuardManifests(std::make_shared<FullDisk>()));

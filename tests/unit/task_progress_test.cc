@@ -30,7 +30,9 @@ TEST_F(TaskProgressTest, TheNewestReportStaysUntilTheAttemptEnds) {
   const Command first = Report(token, 1);
   Run({first, Report(token, 2, "resizing"), first, Report(token + 1, 3), Extend("a", token, kSecondUs)});
   Restart();
-  EXPECT_EQ(Read().progress().ShortDebugString(), R"(done: 2 total: 10 note: "resizing")");
+  EXPECT_EQ(Read().progress().done(), 2U);
+  EXPECT_EQ(Read().progress().total(), 10U);
+  EXPECT_EQ(Read().progress().note(), "resizing");
   Run({Nack("a", token)});
   TakeOne();
   EXPECT_FALSE(Read().has_progress());
