@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "tests/support/short_text.h"
 
 namespace fila::sim {
 namespace {
@@ -219,7 +220,7 @@ void Clients::OnReply(const Node& node, const replica::Reply& reply) {
   Call& call = calls_[reply.ticket - 1];
   world_->Note(node.id(), [&] {
     return absl::StrCat("  = #", reply.ticket, " end ", static_cast<int>(reply.outcome.end), " ",
-                        reply.outcome.result.ShortDebugString());
+                        ShortText(reply.outcome.result));
   });
   if (call.node != node.id() || lives_[reply.ticket - 1] != node.life()) {
     throw Violation("a call is answered once", absl::StrCat(Describe(call), " is answered by another process"));

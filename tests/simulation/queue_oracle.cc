@@ -8,6 +8,7 @@
 #include "server/queue/apply_version.h"
 #include "server/queue/rows.h"
 #include "server/queue/views.h"
+#include "tests/support/short_text.h"
 
 namespace fila::sim {
 namespace {
@@ -498,7 +499,7 @@ void QueueOracle::OnExtend(const storage::v1::ExtendCommand& command, const stor
       SetDeadline(&task, command.lease_duration_us(), outcome.updates(i).deadline_us());
       queue::KeepNewest(marker, queue::kExtensionsKeptMax, &task.extended);
       if (command.leases(i).has_progress() && apply_version_ >= queue::kApplyVersionOfProgress) {
-        task.progress = command.leases(i).progress().ShortDebugString();
+        task.progress = ShortText(command.leases(i).progress());
       }
     }
     reports_to_check_.push_back(KeyOf(task.queue, task.id));
@@ -511,7 +512,7 @@ void QueueOracle::CheckReports(const queue::Table& table) const {
     const auto known = tasks_.find(key);
     if (known == tasks_.end() || known->second.state != Task::State::kLeased) continue;
     const auto page = queue::ReadTask(table, known->second.queue, known->second.id);
-    const std::string shown = page && !page->tasks().empty() ? page->tasks(0).progress().ShortDebugString() : "no task";
+    const std::string shown = page && !page->tasks().empty() ? ShortText(page->tasks(0).progress()) : "no task";
     Require(shown == known->second.progress, "a lease shows its newest progress", "task ", key, " shows '", shown,
             "' instead of '", known->second.progress, "'");
   }

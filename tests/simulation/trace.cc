@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "tests/simulation/overloaded.h"
+#include "tests/support/short_text.h"
 
 namespace fila::sim {
 namespace {
@@ -14,7 +15,7 @@ constexpr size_t kLinesKept = 80;
 constexpr size_t kMessageCharactersMax = 400;
 
 std::string Short(const google::protobuf::Message& message) {
-  std::string text = message.ShortDebugString();
+  std::string text = ShortText(message);
   if (text.size() > kMessageCharactersMax) text = absl::StrCat(text.substr(0, kMessageCharactersMax), " …");
   return text;
 }

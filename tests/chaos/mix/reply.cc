@@ -9,6 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "google/protobuf/text_format.h"
 #include "google/rpc/error_details.pb.h"
+#include "tests/support/short_text.h"
 
 namespace fila::chaos {
 namespace {
@@ -33,7 +34,7 @@ struct Value {
   }
 
   std::string text() const {
-    if (field->message_type() != nullptr) return message().ShortDebugString();
+    if (field->message_type() != nullptr) return ShortText(message());
     if (field->cpp_type() == FieldDescriptor::CPPTYPE_STRING) {
       const auto* reflection = owner->GetReflection();
       return index < 0 ? reflection->GetString(*owner, field) : reflection->GetRepeatedString(*owner, field, index);
@@ -133,7 +134,7 @@ const Reply& Reply::Has(const std::string& path, const std::string& fields) cons
     const std::unique_ptr<Message> merged = NewMessage(value.field->message_type());
     merged->CopyFrom(value.message());
     merged->MergeFrom(*ParseText(merged->GetDescriptor(), fields));
-    Expect(merged->ShortDebugString() == value.text(), absl::StrCat(path, " has ", Shown(fields)));
+    Expect(ShortText(*merged) == value.text(), absl::StrCat(path, " has ", Shown(fields)));
   }
   return *this;
 }
