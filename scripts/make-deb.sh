@@ -71,7 +71,7 @@ stage() {
   scripts/make-man.py "$programs" "$tree/man"
   # In their folders, so that the links between them work.
   install -D -m 644 -t "$tree/docs" README.md docker/alerts.yml
-  cp -r --parents docs docker/README.md docker/kubernetes/README.md examples/README.md "$tree/docs"
+  tar -c --exclude=__pycache__ docs docker examples protos/fila/v1 protos/third_party | tar -x -C "$tree/docs"
   cat >"$tree/debian/changelog" <<CHANGELOG
 fila ($version) unstable; urgency=medium
 

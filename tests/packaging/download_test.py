@@ -78,6 +78,14 @@ class Folder(unittest.TestCase):
         self.assertIn(system, run("dpkg-deb", "--field", downloaded("*.deb"), "Description"))
         self.assertIn(f"{system} only", (DOWNLOAD / "README.md").read_text())
 
+    def test_has_the_protos_and_examples_that_its_manual_links_to(self):
+        manual = UNPACKED / "share/doc/fila"
+        links = {os.path.relpath(page.parent / link, manual) for page in manual.rglob("*.md")
+                 for link in re.findall(r"\]\(([\w./-]+)[#)]", page.read_text())}
+        wanted = {link for link in links if link.startswith(("docker/", "docs/", "examples/", "protos/fila/v1"))}
+        self.assertIn("protos/fila/v1/queue.proto", wanted)
+        self.assertEqual([link for link in wanted if not (manual / link).exists()], [])
+
     def test_is_not_made_of_wrong_input(self):
         old = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (old / "filad").write_text("#!/bin/sh\necho filad 0.0.1\n")
