@@ -3,6 +3,7 @@
 #
 # They need a Docker engine; docker/make-base.sh makes the images. Compiled files stay in CCACHE_DIR (default:
 # .cache/bare-ccache), so only the first run is slow. DOCKER_RUN_OPTIONS has more options for `docker run`, such as --cpus=1.
+# shellcheck shell=bash
 read -ra docker_options <<<"${DOCKER_RUN_OPTIONS:-}"
 readonly cache=${CCACHE_DIR:-$PWD/.cache/bare-ccache}
 container='' keep=no failures=0
