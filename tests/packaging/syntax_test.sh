@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Compiles filad and fila with the compiler and the libraries of Debian 13, in a bare container. It makes no code, which would
-# take four times as long; bare_test.sh does that. Prints gtest's words.
+# take twice as long; bare_test.sh does that. Prints gtest's words.
 set -uo pipefail
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.." || exit 1
 # shellcheck source=tests/packaging/containers.sh
