@@ -35,8 +35,15 @@ TheExamplesOfTheReadmeWork() { inside tests/documents/transcript_test.py README.
 
 TheTestsPass() { inside ./run-tests.sh "${test_arguments[@]}"; }
 
+# Debian builds its grpcio differently in each release.
+PythonAndCeleryPass() {
+  with_scripts 'fila_install python3-celery python3-gevent python3-mypy python3-pip python3-setuptools python3-venv python3-wheel' &&
+    inside ./run-tests.sh --built build/release python-{package,cluster,programs,sets} celery
+}
+
 for release in "${releases[@]}"; do
   begin_suite Bare "$release"
-  run ItIsBare && run AClusterStartsAndDeliversATask && run TheExamplesOfTheReadmeWork && run TheTestsPass
+  run ItIsBare && run AClusterStartsAndDeliversATask && run TheExamplesOfTheReadmeWork && run TheTestsPass &&
+    run PythonAndCeleryPass
 done
 ((failures == 0))

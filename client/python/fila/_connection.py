@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import threading
 import weakref
 from typing import Any, Dict, Optional
@@ -15,6 +16,11 @@ from fila.errors import Failure, no_answer
 CLIENT_CLOSED = "the client was closed"
 CHANNELS: "weakref.WeakSet[Any]" = weakref.WeakSet()  # of this process
 used = False  # gRPC has started in this process, or in the one that forked it
+
+# Debian 13 builds grpcio 1.51 with this experiment on, and then every fork hangs. gRPC reads the list when it starts.
+_NO_POLLING = ",-posix_event_engine_enable_polling"
+if grpc.__version__.startswith("1.51."):
+    os.environ["GRPC_EXPERIMENTS"] = os.environ.get("GRPC_EXPERIMENTS", "").removesuffix(_NO_POLLING) + _NO_POLLING
 
 
 class Connection:

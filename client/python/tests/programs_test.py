@@ -12,6 +12,7 @@ import signal
 import subprocess
 import sys
 import unittest
+import unittest.mock
 
 import words
 from cluster import SECONDS_MAX, Cluster, wait_until
@@ -62,6 +63,10 @@ class Programs(unittest.TestCase):
 
     def test_can_fork_pools_in_handlers(self):
         self.run_program("pool_in_handler")
+
+    def test_can_fork_with_grpcio_as_debian_13_builds_it(self):
+        with unittest.mock.patch.dict(os.environ, GRPC_EXPERIMENTS="posix_event_engine_enable_polling"):
+            self.run_program("pool_in_handler")
 
     def test_can_use_pools_of_fresh_processes_in_handlers(self):
         self.assertNotIn("Traceback", self.run_program("fresh_pools_in_handler"))
