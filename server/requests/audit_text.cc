@@ -20,7 +20,7 @@ constexpr int kAuditItemsMax = 20;
 constexpr size_t kAuditItemBytesMax = 256;
 
 bool IsLeftOutOfAudit(const FieldDescriptor& field) {
-  const std::string name(field.name());
+  const auto& name = field.name();
   return name == "queue" || name == "page_token" || name == "request_id" || name == "task" ||
          field.type() == FieldDescriptor::TYPE_BYTES;
 }
