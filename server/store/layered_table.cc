@@ -1,8 +1,13 @@
 #include "server/store/layered_table.h"
 
+#include <array>
+#include <iterator>
 #include <utility>
 
 #include "common/invariant.h"
+#include "rocksdb/perf_context.h"
+#include "server/queue/hash.h"
+#include "server/queue/rows.h"
 #include "server/queue/table_rules.h"
 #include "server/store/rocks_slice.h"
 #include "server/store/rocks_status.h"
@@ -10,22 +15,111 @@
 namespace fila::store {
 namespace {
 
-// Walks a range of one layer. A layer's row hides the same row in lower layers.
-struct BufferCursor {
-  RowBuffer::Ordered::const_iterator at;
-  RowBuffer::Ordered::const_iterator end;
+// One deletion in this many looks for the gap around it. So gaps grow while rows are deleted, and a scan passes about
+// this many deleted rows at each end of one.
+constexpr uint64_t kDeletionsPerSample = 128;
+// That search gives up after this many deleted rows. There can be millions from before the process started.
+constexpr uint64_t kSearchedRowsMax = 4096;
+// A scan notes the gaps that it meets, if they have this many deleted rows. Passing fewer is as fast as a jump.
+constexpr uint64_t kGapRowsMin = 32;
 
-  bool Valid() const { return at != end; }
-  std::string_view key() const { return RowBuffer::FromOrdered(at->first); }
-};
+using Position = RowBuffer::Ordered::const_iterator;
 
-BufferCursor CursorOf(const RowBuffer* buffer, std::string_view from, std::string_view to) {
-  static const RowBuffer::Ordered kNothing;
-  const RowBuffer::Ordered& rows = buffer == nullptr ? kNothing : buffer->ordered();
+std::pair<Position, Position> RowsBetween(const RowBuffer::Ordered& rows, std::string_view from, std::string_view to) {
   return {rows.lower_bound(RowBuffer::ToOrdered(from)), rows.lower_bound(RowBuffer::ToOrdered(to))};
 }
 
+const RowBuffer& OrEmpty(const RowBuffer* buffer) {
+  static const auto* const kEmpty = new RowBuffer(0);
+  return buffer == nullptr ? *kEmpty : *buffer;
+}
+
+struct Forward {
+  using Rows = std::pair<Position, Position>;
+  static Rows Of(Rows rows) { return rows; }
+  static void Start(rocksdb::Iterator* rows, const rocksdb::Slice& from) { rows->Seek(from); }
+  static void Step(rocksdb::Iterator* rows) { rows->Next(); }
+  static bool IsBefore(std::string_view a, std::string_view b) { return a < b; }
+};
+
+struct Backward {
+  using Rows = std::pair<std::reverse_iterator<Position>, std::reverse_iterator<Position>>;
+  static Rows Of(Forward::Rows rows) { return {std::reverse_iterator(rows.second), std::reverse_iterator(rows.first)}; }
+  static void Start(rocksdb::Iterator* rows, const rocksdb::Slice&) { rows->SeekToLast(); }
+  static void Step(rocksdb::Iterator* rows) { rows->Prev(); }
+  static bool IsBefore(std::string_view a, std::string_view b) { return a > b; }
+};
+
 }  // namespace
+
+// Walks a range of the older layers. It also stops at the rows that a buffer has deleted; RocksDB passes its own.
+template <typename Way>
+class LayeredTable::OlderRows {
+ public:
+  // `passed_max`: fail if RocksDB has to pass more deleted rows in one step; 0: never. The keys outlive this.
+  OlderRows(const LayeredTable& table, std::string_view from, std::string_view to, uint64_t passed_max)
+      : table_(table),
+        from_(ToSlice(from)),
+        to_(ToSlice(to)),
+        frozen_(Way::Of(RowsBetween(OrEmpty(table.frozen_.get()).ordered(), from, to))),
+        deletions_{Way::Of(RowsBetween(table.active_->deleted(), from, to)),
+                   Way::Of(RowsBetween(OrEmpty(table.frozen_.get()).deleted(), from, to))} {
+    rocksdb::ReadOptions options;
+    options.iterate_lower_bound = &from_;
+    options.iterate_upper_bound = &to_;
+    options.total_order_seek = true;
+    options.max_skippable_internal_keys = passed_max;
+    stored_.reset(table.db_->NewIterator(options));
+    Move([this] { Way::Start(stored_.get(), from_); });
+  }
+
+  // False at the end, and after a failure.
+  bool Valid() const { return stored_->Valid() || (in_frozen_ && status().ok()); }
+  rocksdb::Status status() const { return stored_->status(); }
+  std::string_view key() const { return in_frozen_ ? frozen_key() : ToView(stored_->key()); }
+  std::string_view value() const { return in_frozen_ ? frozen_.first->second.value() : ToView(stored_->value()); }
+  bool deleted() const { return deleted_; }
+
+  void Next() {
+    Move([this] {
+      if (!in_frozen_ || (stored_->Valid() && ToView(stored_->key()) == frozen_key())) Way::Step(stored_.get());
+      if (in_frozen_) ++frozen_.first;
+    });
+  }
+
+ private:
+  std::string_view frozen_key() const { return RowBuffer::FromOrdered(frozen_.first->first); }
+
+  bool IsDeleted(std::string_view row) {
+    for (auto& [at, end] : deletions_) {
+      for (; at != end && Way::IsBefore(RowBuffer::FromOrdered(at->first), row); ++at) ++table_.passed_;
+      if (at == end || RowBuffer::FromOrdered(at->first) != row) continue;
+      ++at;
+      return true;
+    }
+    return false;
+  }
+
+  template <typename Step>
+  void Move(const Step& step) {
+    const uint64_t before = counts_.internal_delete_skipped_count;
+    step();
+    in_frozen_ =
+        frozen_.first != frozen_.second && !(stored_->Valid() && Way::IsBefore(ToView(stored_->key()), frozen_key()));
+    deleted_ = Valid() && IsDeleted(key());
+    table_.passed_ += counts_.internal_delete_skipped_count - before + (deleted_ ? 1 : 0);
+  }
+
+  const LayeredTable& table_;
+  const rocksdb::PerfContext& counts_ = *rocksdb::get_perf_context();
+  const rocksdb::Slice from_;
+  const rocksdb::Slice to_;
+  typename Way::Rows frozen_;                    // those that are left
+  std::array<typename Way::Rows, 2> deletions_;  // of both buffers; the same
+  std::unique_ptr<rocksdb::Iterator> stored_;
+  bool in_frozen_ = false;
+  bool deleted_ = false;
+};
 
 bool LayeredTable::Get(std::string_view key, std::string* value) const {
   const BufferedRow* row = active_->Find(key);
@@ -42,40 +136,88 @@ bool LayeredTable::Get(std::string_view key, std::string* value) const {
   return true;
 }
 
+void LayeredTable::Delete(std::string_view key) {
+  if (!active_->Delete(key) || !queue::IsScanned(key.front())) return;
+  if (queue::Hash64(key, 0) % kDeletionsPerSample != 0) return;
+  gaps_.AddSample(key);
+  if (gaps_.Skip(key) == key) FindGapAround(key);
+}
+
+// A failed read only ends the search. The scans that need these rows will report it.
+void LayeredTable::FindGapAround(std::string_view key) {
+  // Returns false if the walk ends early. It has then got as far as *last.
+  const auto all_deleted = [this](auto* rows, std::string* last) {
+    for (const uint64_t until = passed_ + kSearchedRowsMax; rows->Valid() && passed_ < until; rows->Next()) {
+      *last = rows->key();
+      if (!rows->deleted()) break;
+    }
+    return !rows->Valid() && rows->status().ok();
+  };
+  const std::string kind(1, key.front());
+  const std::string next_kind(1, static_cast<char>(key.front() + 1));
+  const std::string after = KeyAfter(key);
+  const std::string lowest(gaps_.PreviousEnd(key, kind));
+  const std::string highest(gaps_.NextStart(key, next_kind));
+  std::string from(key);
+  OlderRows<Backward> below(*this, lowest, key, 2 * kSearchedRowsMax);
+  from = all_deleted(&below, &from) ? lowest : std::min(KeyAfter(from), std::string(key));
+  std::string to = after;
+  OlderRows<Forward> above(*this, after, highest, 2 * kSearchedRowsMax);
+  if (all_deleted(&above, &to)) to = highest;
+  gaps_.Add(std::move(from), std::move(to), kDeletionsPerSample);
+}
+
 void LayeredTable::Scan(std::string_view from, std::string_view to, const Visitor& visit) const {
   queue::CheckScan(from, to);
-  const rocksdb::Slice upper = ToSlice(to);
-  rocksdb::ReadOptions options;
-  options.iterate_upper_bound = &upper;
-  options.total_order_seek = true;
-  const std::unique_ptr<rocksdb::Iterator> stored(db_->NewIterator(options));
-  stored->Seek(ToSlice(from));
-  BufferCursor cursors[] = {CursorOf(active_.get(), from, to), CursorOf(frozen_.get(), from, to)};
-  while (true) {
-    if (!stored->Valid()) RequireRead(stored->status());
-    const BufferCursor* top = nullptr;  // at the smallest key; for equal keys, in the upper layer
-    for (const BufferCursor& cursor : cursors) {
-      if (cursor.Valid() && (top == nullptr || cursor.key() < top->key())) top = &cursor;
+  Forward::Rows rows = RowsBetween(active_->ordered(), from, to);
+  bool wanted = true;
+  const auto visit_newer_before = [&](std::string_view key) {
+    for (; wanted && rows.first != rows.second && RowBuffer::FromOrdered(rows.first->first) < key; ++rows.first) {
+      wanted = visit(RowBuffer::FromOrdered(rows.first->first), rows.first->second.value());
     }
-    if (stored->Valid() && (top == nullptr || ToView(stored->key()) < top->key())) {
-      if (!visit(ToView(stored->key()), ToView(stored->value()))) break;
-      stored->Next();
-      continue;
+  };
+  ScanOlder(from, to, [&](std::string_view key, std::string_view value) {
+    visit_newer_before(key);
+    const bool replaced = rows.first != rows.second && RowBuffer::FromOrdered(rows.first->first) == key;
+    if (wanted) wanted = visit(key, replaced ? (rows.first++)->second.value() : value);
+    return wanted;
+  });
+  visit_newer_before(to);
+}
+
+void LayeredTable::ScanOlder(std::string_view from, std::string_view to, const Visitor& visit) const {
+  // Since the last row that was not deleted:
+  std::string empty_from(from);
+  uint64_t passed_before = passed_;
+  uint64_t jumps = 0;
+  const auto note_gap = [&](std::string_view end) {
+    const uint64_t rows = passed_ - passed_before;
+    if (rows >= kGapRowsMin || jumps > 1) gaps_.Add(empty_from, std::string(end), rows);
+  };
+  std::string start(gaps_.Skip(from));
+  jumps = start == from ? 0 : 1;
+  while (start < to) {
+    const std::string end(gaps_.NextStart(start, to));
+    OlderRows<Forward> rows(*this, start, end, 0);
+    for (; rows.Valid(); rows.Next()) {
+      if (rows.deleted()) continue;
+      note_gap(rows.key());
+      empty_from.assign(rows.key()).push_back('\0');
+      if (!visit(rows.key(), rows.value())) return;
+      passed_before = passed_;
+      jumps = 0;
     }
-    if (top == nullptr) break;
-    const std::string_view key = top->key();
-    const BufferedRow& row = top->at->second;
-    if (!row.deleted && !visit(key, row.value())) break;
-    if (stored->Valid() && ToView(stored->key()) == key) stored->Next();
-    for (BufferCursor& cursor : cursors) {
-      if (cursor.Valid() && cursor.key() == key) ++cursor.at;
-    }
+    RequireRead(rows.status());
+    start = gaps_.Skip(end);
+    jumps += end < to ? 1 : 0;
   }
+  note_gap(to);
 }
 
 void LayeredTable::Freeze() {
   FILA_INVARIANT(frozen_ == nullptr, "only one buffer can be written to disk at a time");
   auto next = std::make_unique<RowBuffer>(active_->looked_up_rows());
+  gaps_.Split(active_->ordered());
   frozen_ = std::move(active_);
   active_ = std::move(next);
 }

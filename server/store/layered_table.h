@@ -1,13 +1,16 @@
 // The current task state in three layers: new rows in memory, rows that are being written to disk, and rows on disk.
+// The last two are the older layers. Scans jump over the ranges in which all their rows are deleted (gaps.h).
 #ifndef FILA_SERVER_STORE_LAYERED_TABLE_H_
 #define FILA_SERVER_STORE_LAYERED_TABLE_H_
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
 
 #include "rocksdb/db.h"
 #include "server/queue/table.h"
+#include "server/store/gaps.h"
 #include "server/store/row_buffer.h"
 
 namespace fila::store {
@@ -19,10 +22,12 @@ class LayeredTable final : public queue::Table {
 
   bool Get(std::string_view key, std::string* value) const override;
   void Put(std::string_view key, std::string_view value) override { active_->Put(key, value); }
-  void Delete(std::string_view key) override { active_->Delete(key); }
+  void Delete(std::string_view key) override;
   // Only for ranges that queue::CheckScan allows.
   void Scan(std::string_view from, std::string_view to, const Visitor& visit) const override;
 
+  // How many deleted rows this table has had to pass so far.
+  uint64_t passed() const { return passed_; }
   // Rows written since the last Freeze.
   const RowBuffer& active() const { return *active_; }
   // Not null between Freeze and Thaw. It does not change.
@@ -33,10 +38,20 @@ class LayeredTable final : public queue::Table {
   std::shared_ptr<const RowBuffer> Thaw();
 
  private:
+  template <typename Way>
+  class OlderRows;
+
+  // Visits the rows of the older layers that are not deleted, and notes the gaps between them.
+  void ScanOlder(std::string_view from, std::string_view to, const Visitor& visit) const;
+  // Notes the gap around a row that was just deleted.
+  void FindGapAround(std::string_view key);
+
   rocksdb::DB* db_;
   std::unique_ptr<RowBuffer> active_;
   std::shared_ptr<const RowBuffer> frozen_;
   mutable rocksdb::PinnableSlice pinned_;
+  mutable Gaps gaps_;
+  mutable uint64_t passed_ = 0;
 };
 
 }  // namespace fila::store

@@ -31,8 +31,10 @@ char* ByteArena::Allocate(size_t bytes) {
 
 const BufferedRow* RowBuffer::Find(std::string_view key) const {
   if (queue::IsScanned(key.front())) {
-    const auto found = ordered_.find(ToOrdered(key));
-    return found == ordered_.end() ? nullptr : &found->second;
+    for (const Ordered* rows : {&ordered_, &deleted_}) {
+      if (const auto found = rows->find(ToOrdered(key)); found != rows->end()) return &found->second;
+    }
+    return nullptr;
   }
   const auto found = looked_up_.find(key);
   return found == looked_up_.end() ? nullptr : &found->second;
@@ -49,6 +51,9 @@ BufferedRow* RowBuffer::FindOrAdd(std::string_view key, bool* added) {
     const auto at = ordered_.lower_bound(ToOrdered(key));
     *added = at == ordered_.end() || at->first != ToOrdered(key);
     if (!*added) return &at->second;
+    const auto deletion = deleted_.extract(ToOrdered(key));
+    *added = deletion.empty();
+    if (!*added) return &ordered_.emplace_hint(at, deletion.key(), deletion.mapped())->second;
     return &ordered_.emplace_hint(at, ToOrdered(Keep(key)), BufferedRow())->second;
   }
   *added = false;
@@ -72,35 +77,43 @@ void RowBuffer::Put(std::string_view key, std::string_view value) {
   row->deleted = false;
 }
 
-void RowBuffer::Delete(std::string_view key) {
+bool RowBuffer::Delete(std::string_view key) {
   if (queue::IsScanned(key.front())) {
-    auto at = ordered_.lower_bound(ToOrdered(key));
-    if (at == ordered_.end() || at->first != ToOrdered(key)) {
-      at = ordered_.emplace_hint(at, ToOrdered(Keep(key)), BufferedRow());
+    auto row = ordered_.extract(ToOrdered(key));
+    if (row.empty()) {
+      deleted_.try_emplace(ToOrdered(Keep(key)), BufferedRow{.deleted = true});
+      return true;
     }
-    at->second.deleted = true;
-    if (at->second.fresh) ordered_.erase(at);
-    return;
+    if (row.mapped().fresh) return false;
+    row.mapped().deleted = true;
+    deleted_.insert(std::move(row));
+    return true;
   }
   const auto found = looked_up_.find(key);
-  if (found != looked_up_.end() && found->second.fresh) return looked_up_.erase(found);
+  if (found != looked_up_.end() && found->second.fresh) {
+    looked_up_.erase(found);
+    return false;
+  }
   bool added = false;
   FindOrAdd(key, &added)->deleted = true;
+  return true;
 }
 
 std::vector<std::pair<std::string_view, BufferedRow>> RowBuffer::Sorted() const {
+  const auto by_key = [](const auto& a, const auto& b) { return a.first < b.first; };
   std::vector<std::pair<std::string_view, BufferedRow>> rows(looked_up_.begin(), looked_up_.end());
-  std::sort(rows.begin(), rows.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
-  const auto middle = static_cast<ptrdiff_t>(rows.size());
-  rows.reserve(rows.size() + ordered_.size());
-  for (const auto& [key, row] : ordered_) rows.emplace_back(FromOrdered(key), row);
-  std::inplace_merge(rows.begin(), rows.begin() + middle, rows.end(),
-                     [](const auto& a, const auto& b) { return a.first < b.first; });
+  std::sort(rows.begin(), rows.end(), by_key);
+  rows.reserve(rows.size() + ordered_.size() + deleted_.size());
+  for (const Ordered* sorted : {&ordered_, &deleted_}) {
+    const auto middle = static_cast<ptrdiff_t>(rows.size());
+    for (const auto& [key, row] : *sorted) rows.emplace_back(FromOrdered(key), row);
+    std::inplace_merge(rows.begin(), rows.begin() + middle, rows.end(), by_key);
+  }
   return rows;
 }
 
 size_t RowBuffer::bytes() const {
-  return arena_.allocated() + (looked_up_.size() + ordered_.size()) * kRowOverheadBytes;
+  return arena_.allocated() + (looked_up_.size() + ordered_.size() + deleted_.size()) * kRowOverheadBytes;
 }
 
 }  // namespace fila::store

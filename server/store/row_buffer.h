@@ -40,8 +40,8 @@ struct BufferedRow {
   bool fresh = false;    // no lower layer has this row
 };
 
-// Keeps scanned kinds of rows (queue::IsScanned) in order, and the others in a hash table. Not thread-safe, but any
-// thread can read once nobody writes.
+// Keeps scanned kinds of rows (queue::IsScanned) in order, and the others in a hash table. Deletions of scanned kinds
+// are kept apart, so that a scan need not pass them. Not thread-safe, but any thread can read once nobody writes.
 class RowBuffer {
  public:
   // With assertions on, the tree repeats each comparison three times, unless its keys are Abseil's own views.
@@ -57,15 +57,17 @@ class RowBuffer {
   // Null if the buffer has neither the row nor its deletion. Valid until the next write.
   const BufferedRow* Find(std::string_view key) const;
   void Put(std::string_view key, std::string_view value);
-  void Delete(std::string_view key);
+  // Returns false if the row leaves no trace, because no lower layer has it.
+  bool Delete(std::string_view key);
 
-  // Rows of the scanned kinds.
+  // Rows of the scanned kinds: those that exist, and those that are deleted.
   const Ordered& ordered() const { return ordered_; }
+  const Ordered& deleted() const { return deleted_; }
   // All rows, sorted by key.
   std::vector<std::pair<std::string_view, BufferedRow>> Sorted() const;
 
   size_t looked_up_rows() const { return looked_up_.size(); }
-  bool empty() const { return looked_up_.empty() && ordered_.empty(); }
+  bool empty() const { return looked_up_.empty() && ordered_.empty() && deleted_.empty(); }
   // Approximate memory use.
   size_t bytes() const;
 
@@ -76,6 +78,7 @@ class RowBuffer {
   ByteArena arena_;
   absl::flat_hash_map<std::string_view, BufferedRow> looked_up_;
   Ordered ordered_;
+  Ordered deleted_;
 };
 
 }  // namespace fila::store

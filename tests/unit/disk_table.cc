@@ -52,6 +52,10 @@ DiskTable::~DiskTable() {
 
 Table& DiskTable::table() { return *state_->table; }
 
+void DiskTable::KeepDeletedRows() { EXPECT_TRUE(state_->db->SetOptions({{"disable_auto_compactions", "true"}}).ok()); }
+
+uint64_t DiskTable::passed() const { return state_->table->passed(); }
+
 void DiskTable::Freeze() {
   Spill();
   if (!state_->table->active().empty()) state_->table->Freeze();

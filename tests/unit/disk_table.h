@@ -2,6 +2,7 @@
 #ifndef FILA_TESTS_UNIT_DISK_TABLE_H_
 #define FILA_TESTS_UNIT_DISK_TABLE_H_
 
+#include <cstdint>
 #include <memory>
 
 #include "server/queue/table.h"
@@ -27,6 +28,10 @@ class DiskTable {
   // Does the next of these, or nothing, so that rows are in each combination of layers in turn. After every 20
   // moves it skips twice as many calls, because some tests make many thousands.
   void MoveRows();
+  // From now on, RocksDB does not compact.
+  void KeepDeletedRows();
+  // As LayeredTable::passed.
+  uint64_t passed() const;
   // Writes all rows to disk, and returns a SnapshotTable of them. It must be gone before the database is reopened.
   std::unique_ptr<Table> Snapshot();
 
