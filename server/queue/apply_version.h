@@ -4,7 +4,7 @@
 // If you add a rule that depends on the version:
 // - Batches that name an older version must keep the old behaviour.
 // - The version can fall again. A leader that was restarted names the oldest one until it has heard from every member.
-//   But once a batch has named kApplyVersionKept, all later ones are applied with at least that.
+//   But from kApplyVersionKept on, it never falls below one that a batch has named.
 #ifndef FILA_SERVER_QUEUE_APPLY_VERSION_H_
 #define FILA_SERVER_QUEUE_APPLY_VERSION_H_
 
@@ -23,7 +23,9 @@ namespace fila::queue {
 //    remembers a problem with its result; a lease can be limited to text; tasks can be in sets; schedules can skip
 //    ticks; leases have a progress; queues count the tasks that were added; groups can be limited; the row of a
 //    ready task in a lane has a copy of its first state; the payloads that an entry leases or moves are bounded.
-inline constexpr uint32_t kApplyVersion = 5;
+// 6: an entry has a budget, and puts off the commands beyond it; queues take turns to be swept; lanes that are blocked
+//    because their queue became ordered are parked; suspects behind many blocked ones are found.
+inline constexpr uint32_t kApplyVersion = 6;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
 inline constexpr uint32_t kApplyVersionOfReusedLanes = 4;
@@ -46,9 +48,13 @@ inline constexpr uint32_t kApplyVersionOfProgress = 5;
 inline constexpr uint32_t kApplyVersionOfAddedCounts = 5;
 inline constexpr uint32_t kApplyVersionOfGroupLimits = 5;
 inline constexpr uint32_t kApplyVersionOfCopiedStates = 5;
-// No older build can apply a batch of this version, or read the rows after it. So they get a new format.
+inline constexpr uint32_t kApplyVersionOfBudgets = 6;
+inline constexpr uint32_t kApplyVersionOfSweepTurns = 6;
+inline constexpr uint32_t kApplyVersionOfParkedOrder = 6;
+inline constexpr uint32_t kApplyVersionOfSuspectSearch = 6;
+// No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.
 inline constexpr uint32_t kApplyVersionKept = 5;
-inline constexpr uint8_t kFormatOfKeptVersion = 6;
+constexpr uint8_t FormatOfKeptVersion(uint32_t version) { return static_cast<uint8_t>(version + 1); }
 // The oldest version that another member may still have.
 inline constexpr uint32_t kApplyVersionOldest = 1;
 

@@ -42,7 +42,7 @@ std::optional<LaneHeads::Row> LaneHeads::Next(Cursor* cursor, size_t expected) {
     uint64_t left = std::min(std::max<uint64_t>(expected, kHeadRows), cursor->ready - head.count);
     SequenceKey(RowKind::kReturned, cursor->lane, head.count == 0 ? cursor->ready_from : head.last + 1, &key_);
     SequenceKey(RowKind::kReturned, cursor->lane, kNoSequence, &end_key_);
-    ledger_->Scan(key_, end_key_, [&](std::string_view key, std::string_view value) {
+    ledger_->uncounted().Scan(key_, end_key_, [&](std::string_view key, std::string_view value) {
       Append({.sequence = SequenceOf(key), .value = value}, &head);
       return --left > 0;
     });

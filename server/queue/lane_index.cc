@@ -16,7 +16,7 @@ uint32_t LaneIndex::Find(const LaneRow& lane) {
   LaneNameKey(lane.lanes, lane.priority, lane.group, &key_);
   const auto known = numbers_.find(key_);
   if (known != numbers_.end()) return known->second;
-  const uint32_t number = ledger_->Get(key_, &value_) ? RowReader(value_).BigEndian32() : 0;
+  const uint32_t number = ledger_->uncounted().Get(key_, &value_) ? RowReader(value_).BigEndian32() : 0;
   Remember(number);
   return number;
 }
@@ -59,7 +59,7 @@ LaneIndex::Priorities LaneIndex::PrioritiesOf(uint32_t lanes) {
   Priorities found;
   for (uint32_t priority = 0; priority <= kPriorityMax; ++priority) {
     LaneNameKey(lanes, priority, "", &key_);
-    ledger_->Scan(key_, LaneNameKey(lanes, priority + 1, "", &end_key_), [&](auto, auto) {
+    ledger_->uncounted().Scan(key_, LaneNameKey(lanes, priority + 1, "", &end_key_), [&](auto, auto) {
       found.set(priority);
       return false;
     });
@@ -103,7 +103,7 @@ std::vector<Turn> LaneIndex::Parked(uint32_t lanes, uint32_t priority, uint64_t 
 
 std::vector<Turn> LaneIndex::ReadTurns(size_t turns_max) {
   std::vector<Turn> turns;
-  ledger_->Scan(key_, end_key_, [&](std::string_view key, std::string_view value) {
+  ledger_->uncounted().Scan(key_, end_key_, [&](std::string_view key, std::string_view value) {
     turns.push_back({.turn = RowReader(key.substr(key.size() - sizeof(uint64_t))).BigEndian64(),
                      .lane = RowReader(value).BigEndian32()});
     return turns.size() < turns_max;

@@ -12,12 +12,12 @@ constexpr uint64_t kDeleted = 0x9e3779b97f4a7c15U;
 
 void Ledger::Put(std::string_view key, std::string_view value) {
   hash_ = Hash64(value, Hash64(key, hash_));
-  table_->Put(key, value);
+  meter_.Put(key, value);
 }
 
 void Ledger::Delete(std::string_view key) {
   hash_ = Hash64(key, hash_ ^ kDeleted);
-  table_->Delete(key);
+  meter_.Delete(key);
 }
 
 }  // namespace fila::queue

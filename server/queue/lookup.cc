@@ -59,11 +59,15 @@ std::vector<std::string> FindQueueNames(const Table& table, std::string_view fro
   std::vector<std::string> names;
   std::string first;
   const std::string last(1, static_cast<char>(RowKind::kQueue) + 1);
-  table.Scan(QueueKey(from, &first), last, [&](auto key, auto) {
+  const auto add = [&](std::string_view key, auto) {
     if (names.size() == names_max) return false;
-    if (!IsDeletedQueue(key.substr(1))) names.emplace_back(key.substr(1));
+    names.emplace_back(key.substr(1));
     return true;
-  });
+  };
+  // Any number of deleted queues can lie between these two ranges.
+  std::string deleted;
+  if (from.empty()) table.Scan(QueueKey("", &first), QueueKey(DeletedQueueName(kNoQueue), &deleted), add);
+  table.Scan(QueueKey(std::max<std::string_view>(from, "\1"), &first), last, add);
   return names;
 }
 

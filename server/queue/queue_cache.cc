@@ -10,14 +10,14 @@ namespace fila::queue {
 CachedQueue* QueueCache::Find(std::string_view name) {
   const auto cached = by_name_.find(std::string(name));
   if (cached != by_name_.end()) return cached->second.get();
-  if (!ledger_->Get(QueueKey(name, &key_), &value_)) return nullptr;
+  if (!ledger_->uncounted().Get(QueueKey(name, &key_), &value_)) return nullptr;
   return Add(name, DecodeQueue(value_));
 }
 
 CachedQueue* QueueCache::Find(uint32_t number) {
   const auto cached = by_number_.find(number);
   if (cached != by_number_.end()) return cached->second;
-  const bool known = ledger_->Get(NumberKey(RowKind::kQueueName, number, &key_), &value_);
+  const bool known = ledger_->uncounted().Get(NumberKey(RowKind::kQueueName, number, &key_), &value_);
   FILA_INVARIANT(known, "a row names a queue that does not exist");
   CachedQueue* queue = Find(std::string(value_));
   FILA_INVARIANT(queue != nullptr && queue->row.number == number, "a queue's number and name differ");
@@ -45,7 +45,7 @@ CachedQueue* QueueCache::Add(std::string_view name, const QueueRow& row) {
 
 storage::v1::StoredQueueSettings QueueCache::ReadSettings(const CachedQueue& queue) {
   storage::v1::StoredQueueSettings settings;
-  if (ledger_->Get(NumberKey(RowKind::kSettings, queue.row.number, &key_), &value_)) {
+  if (ledger_->uncounted().Get(NumberKey(RowKind::kSettings, queue.row.number, &key_), &value_)) {
     std::ignore = settings.ParseFromString(value_);
   }
   return settings;

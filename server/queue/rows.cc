@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "server/queue/apply_version.h"
+
 namespace fila::queue {
 namespace {
 
@@ -222,7 +224,12 @@ void Encode(const MetaRow& row, std::string* out) {
   writer.Varint(row.lanes_made);
   writer.Varint(row.task_count);
   for (const uint32_t queue : row.sweeping) writer.Varint(queue);
-  if (row.version_kept) writer.Varint(kNoQueue);
+  if (row.kept_version == 0) return;
+  writer.Varint(kNoQueue);
+  if (row.kept_version == kApplyVersionKept) return;
+  writer.Varint(row.kept_version);
+  writer.Varint(row.sweeps);
+  writer.Varint(row.sweep_from);
 }
 
 MetaRow DecodeMeta(std::string_view bytes) {
@@ -244,8 +251,18 @@ MetaRow DecodeMeta(std::string_view bytes) {
   row.next_queue = static_cast<uint32_t>(reader.Varint());
   row.lanes_made = reader.Varint();
   row.task_count = reader.Varint();
-  while (!reader.empty()) row.sweeping.push_back(static_cast<uint32_t>(reader.Varint()));
-  row.version_kept = std::erase(row.sweeping, kNoQueue) > 0;
+  while (!reader.empty() && row.kept_version == 0) {
+    const auto queue = static_cast<uint32_t>(reader.Varint());
+    if (queue == kNoQueue) {
+      row.kept_version = kApplyVersionKept;
+    } else {
+      row.sweeping.push_back(queue);
+    }
+  }
+  if (reader.empty()) return row;
+  row.kept_version = static_cast<uint32_t>(reader.Varint());
+  row.sweeps = reader.Varint();
+  row.sweep_from = static_cast<uint32_t>(reader.Varint());
   return row;
 }
 
@@ -304,8 +321,12 @@ void Encode(const QueueRow& row, std::string* out) {
   writer.Varint(static_cast<uint64_t>(row.silence_us));
   writer.Byte(static_cast<uint8_t>((row.others_next ? 1U : 0U) | (row.freed_worker.has_value() ? 2U : 0U)));
   if (row.freed_worker.has_value()) writer.String(*row.freed_worker);
-  if (row.added != 0 || row.wake_before != 0) writer.Varint(row.added);
-  if (row.wake_before != 0) writer.Varint(row.wake_before);
+  const bool searched = !row.suspect_search.from.empty();
+  if (row.added != 0 || row.wake_before != 0 || searched) writer.Varint(row.added);
+  if (row.wake_before != 0 || searched) writer.Varint(row.wake_before);
+  if (!searched) return;
+  writer.String(row.suspect_search.from);
+  writer.Varint(row.suspect_search.blocked);
 }
 
 QueueRow DecodeQueue(std::string_view bytes) {
@@ -342,6 +363,7 @@ QueueRow DecodeQueue(std::string_view bytes) {
   if ((flags & 2U) != 0) row.freed_worker = std::string(reader.String());
   if (!reader.empty()) row.added = reader.Varint();
   if (!reader.empty()) row.wake_before = reader.Varint();
+  if (!reader.empty()) row.suspect_search = {.from = std::string(reader.String()), .blocked = reader.Varint()};
   return row;
 }
 

@@ -34,6 +34,7 @@
 //   s name                   a set: its counts
 //   n number                 its name, and its follow-up task without the content. Members know only the number
 //   c number                 the content of its follow-up task. It belongs to that task once the set has finished
+//   w queue                  it has rows of removed tasks, which must be swept
 //   O                        how far a snapshot is restored
 //   B queue request          the outcome of a redrive or purge, for repeats; without a queue: of a schedule or set
 //   Y queue task-id          the call whose task was refused. Without a queue: a call and the set that refused it
@@ -90,6 +91,7 @@ enum class RowKind : char {
   kSet = 's',
   kSetNumber = 'n',
   kFollowUp = 'c',
+  kSweep = 'w',
 };
 
 // Whether the state machine or a view scans rows of this kind. Others are only looked up by key, except by VisitTasks.
@@ -110,6 +112,7 @@ constexpr bool IsScanned(char kind) {
     case RowKind::kSchedule:
     case RowKind::kTickDue:
     case RowKind::kSet:
+    case RowKind::kSweep:
       return true;
     default:
       return false;
@@ -134,6 +137,7 @@ constexpr bool IsPutOnce(char kind) {
     case RowKind::kRequest:
     case RowKind::kSetNumber:
     case RowKind::kFollowUp:
+    case RowKind::kSweep:
       return true;
     default:
       return false;
@@ -179,7 +183,7 @@ std::string_view SetNumberKey(RowKind kind, uint64_t set, std::string* key);
 // A deleted queue has such a name until its rows are gone.
 std::string DeletedQueueName(uint32_t queue);
 inline bool IsDeletedQueue(std::string_view name) { return !name.empty() && name.front() == '\0'; }
-// For kQueueName, kSettings and kLane.
+// For kQueueName, kSettings, kLane and kSweep.
 std::string_view NumberKey(RowKind kind, uint32_t queue, std::string* key);
 std::string_view LaneNameKey(uint32_t lanes, uint32_t priority, std::string_view group, std::string* key);
 // For kTask, kOutcome and kRefusal.
@@ -209,8 +213,10 @@ struct MetaRow {
   uint32_t next_queue = 1;
   uint64_t lanes_made = 0;         // after the first 2^31, their numbers are used again
   uint64_t task_count = 0;         // ended tasks excluded
-  std::vector<uint32_t> sweeping;  // queues with rows of removed tasks, in the order in which they are swept
-  bool version_kept = false;       // a batch has named kApplyVersionKept
+  std::vector<uint32_t> sweeping;  // queues to sweep, in order; before kApplyVersionOfSweepTurns
+  uint32_t kept_version = 0;       // the newest that a batch has named, if that is kApplyVersionKept or later
+  uint64_t sweeps = 0;             // rows of kind kSweep
+  uint32_t sweep_from = 0;         // the first of them from this queue on is next
 
   // Rows of kind kForgetDue before this are never read again. During a restore, they come before these counters.
   int64_t forgotten_until_us() const { return next_queue == 1 ? 0 : forget_due_us; }
@@ -220,6 +226,12 @@ MetaRow DecodeMeta(std::string_view bytes);
 
 void Encode(const Configuration& row, std::string* out);
 Configuration DecodeConfiguration(std::string_view bytes);
+
+// How far dequeues have got with the suspects that are behind many blocked ones (task_suspect.cc).
+struct SuspectSearch {
+  std::string from;      // the key at which it goes on
+  uint64_t blocked = 0;  // how many it has passed since anything happened that could free one
+};
 
 struct QueueRow {
   uint32_t number = 0;
@@ -248,6 +260,7 @@ struct QueueRow {
   std::optional<std::string> freed_worker;  // gets no new tasks while it has any, to be free for such a suspect
   uint64_t added = 0;                       // tasks, since kApplyVersionOfAddedCounts
   uint64_t wake_before = 0;                 // lanes parked before this turn waited for a lower limit; 0: none
+  SuspectSearch suspect_search;
 
   // Ready tasks without priority and group, except suspects.
   uint64_t plain_ready() const { return ready - laned - suspects; }

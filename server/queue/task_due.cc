@@ -24,7 +24,9 @@ DueRows CollectDue(const Ledger& ledger, RowKind kind, int64_t from_us, int64_t 
   DueRows due;
   std::string from;
   std::string to;
-  ledger.Scan(DueKey(kind, from_us, 0, &from), DueKey(kind, kNever, kNoSequence, &to), [&](auto key, auto value) {
+  DueKey(kind, from_us, 0, &from);
+  // Not counted, because nodes can differ in whether they look for expired leases when there are none.
+  ledger.uncounted().Scan(from, DueKey(kind, kNever, kNoSequence, &to), [&](auto key, auto value) {
     const int64_t due_us = DueTimeOf(key);
     if (due_us > until_us || !take(value)) {
       due.next_us = due_us;

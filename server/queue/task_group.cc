@@ -2,6 +2,7 @@
 //
 // A lane keeps its turn when its group reaches the limit. The first dequeue that meets it parks it, and the end of any
 // lease of the group brings it back. So lowering the limit needs no work, and raising it only concerns parked lanes.
+// The same goes for the lanes that are busy when their queue becomes ordered.
 #include <algorithm>
 
 #include "server/queue/task_machine.h"
@@ -63,7 +64,11 @@ void TaskMachine::ParkLane(CachedQueue* queue, uint32_t number) {
 void TaskMachine::NoteGroupLimit(CachedQueue* queue, uint32_t before) {
   const uint32_t limit = GroupLimit(*queue);
   const bool raised = before != 0 && (limit == 0 || limit > before);
-  if (raised && queue->row.laned > 0) queue->row.wake_before = queue->row.next_turn;
+  if (raised) PlanWaking(queue);
+}
+
+void TaskMachine::PlanWaking(CachedQueue* queue) {
+  if (queue->row.laned > 0) queue->row.wake_before = queue->row.next_turn;
 }
 
 bool TaskMachine::WakeLanes(CachedQueue* queue) {

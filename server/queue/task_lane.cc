@@ -40,7 +40,8 @@ void TaskMachine::WriteLane(CachedQueue* queue, uint32_t number, const LaneRow& 
   const bool ordered = IsOrdered(*queue, *lane);
   const bool blocked = ordered && IsGroupBusy(*lane);
   const bool less_busy = lane->busy < before.busy && !lane->group.empty();
-  const bool unparks = less_busy && GroupLimit(*queue) != 0;
+  const bool can_park = GroupLimit(*queue) != 0 || (ordered && apply_version_ >= kApplyVersionOfParkedOrder);
+  const bool unparks = less_busy && can_park;
   if (unparks && lane->turn > kParked) lane->turn = 0;
   GiveTurn(queue, number, before.turn, blocked, lane);
   if (lane->tasks > 0) {
@@ -68,7 +69,7 @@ void TaskMachine::WriteLane(CachedQueue* queue, uint32_t number, const LaneRow& 
 // A lane that can deliver a task has a turn. It gets the last one if its `turn` is 0, and a parked one if kParked.
 void TaskMachine::GiveTurn(CachedQueue* queue, uint32_t number, uint64_t turn_before, bool blocked, LaneRow* lane) {
   const bool removed = lane->lanes != queue->row.lanes;
-  const bool can_deliver = lane->ready > 0 && !blocked && !removed;
+  const bool can_deliver = lane->ready > 0 && (!blocked || lane->turn == kParked) && !removed;
   if (can_deliver && lane->turn != 0 && lane->turn != kParked) return;
   if (turn_before != 0) lane_index_.RemoveTurn(*lane, turn_before);
   lane->turn = can_deliver ? lane->turn + queue->row.next_turn++ : 0;

@@ -21,7 +21,7 @@ constexpr uint64_t kScannedPlacesMax = 4;
 
 // Fills in the contents of candidates from outside the line, if they were added close together. They often were.
 template <typename Candidate>
-void ReadContents(const Ledger& ledger, uint32_t queue, std::vector<Candidate>* candidates) {
+void ReadContents(const Table& table, uint32_t queue, std::vector<Candidate>* candidates) {
   std::vector<Candidate*> tasks;
   for (Candidate& task : *candidates) {
     if (!task.from_line) tasks.push_back(&task);
@@ -34,7 +34,7 @@ void ReadContents(const Ledger& ledger, uint32_t queue, std::vector<Candidate>* 
   SequenceKey(RowKind::kLater, queue, tasks.front()->sequence, &from);
   SequenceKey(RowKind::kLater, queue, tasks.back()->sequence + 1, &to);
   auto next = tasks.begin();
-  ledger.Scan(from, to, [&](std::string_view key, std::string_view value) {
+  table.Scan(from, to, [&](std::string_view key, std::string_view value) {
     const uint64_t sequence = SequenceOf(key);
     while ((*next)->sequence < sequence) ++next;
     if ((*next)->sequence == sequence) (*next)->content = ContentIn(value);
@@ -58,11 +58,14 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
   if (tasks_max == 0) return NoteReady(*queue);
 
   const uint64_t turn_before = queue->row.next_turn;
+  const uint64_t blocked_before = queue->row.suspect_search.blocked;
   const bool text_only = command.text_only() && apply_version_ >= kApplyVersionOfTextLeases;
   std::vector<Candidate> ready =
       text_only ? FindText(queue, command, outcome) : FindForWorker(queue, command.worker_id(), tasks_max);
-  // If it stopped at the limit for parking and waking lanes, the leader must try again.
-  if (queue->row.next_turn - turn_before >= kParkingsMax) outcome->set_queue(command.queue());
+  // If it stopped at the limit for parking and waking lanes, or for passing suspects, the leader must try again.
+  if (queue->row.next_turn - turn_before >= kParkingsMax || queue->row.suspect_search.blocked != blocked_before) {
+    outcome->set_queue(command.queue());
+  }
   if (ready.empty()) return;  // the groups that have ready tasks are busy, or this worker is
   const uint64_t bytes_max =
       command.max_bytes() == 0 ? kLeaseBytesMax : std::min<uint64_t>(command.max_bytes(), kLeaseBytesMax);
@@ -73,7 +76,7 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
     if (taken > 0 && bytes > bytes_max) break;
   }
   ready.resize(taken);
-  if (results_ == Results::kWanted) ReadContents(ledger_, queue->row.number, &ready);
+  if (results_ == Results::kWanted) ReadContents(ledger_.uncounted(), queue->row.number, &ready);
 
   std::vector<RequestLease> leases;
   leases.reserve(ready.size());
@@ -114,16 +117,18 @@ bool TaskMachine::RepeatLease(const CachedQueue& queue, const storage::v1::Lease
   ++state->deliveries;
   PutRequestState(queue, command.worker_id(), command.request_id(), *state);
   leased_bytes_ += ProbableBytes(queue.row, state->live);  // only the leader reads the tasks
-  if (results_ == Results::kNone) return true;
-  outcome->set_queue(command.queue());
-  outcome->set_delivery(state->deliveries);
   std::string bytes;
   ledger_.Get(RequestKey(RowKind::kRequest, queue.row.number, command.worker_id(), command.request_id(), &key_),
               &bytes);
-  for (const RequestLease& lease : DecodeRequest(bytes)) {
+  const std::vector<RequestLease> leases = DecodeRequest(bytes);
+  ledger_.CountRows(leases.size() + state->live);
+  if (results_ == Results::kNone) return true;
+  outcome->set_queue(command.queue());
+  outcome->set_delivery(state->deliveries);
+  for (const RequestLease& lease : leases) {
     TaskRow row;
-    const bool live =
-        FindTask(queue, lease.task_id, &row) && row.state == TaskState::kLeased && row.token == lease.token;
+    const bool live = FindTaskIn(ledger_.uncounted(), queue, lease.task_id, &row) && row.state == TaskState::kLeased &&
+                      row.token == lease.token;
     if (live) Answer(queue, lease.task_id, row, {}, outcome);
   }
   const bool swept = queue.row.oldest >= queue.row.removed_below;  // otherwise removed leases may still count
@@ -241,7 +246,7 @@ void TaskMachine::SetDeadline(const CachedQueue& queue, int64_t duration_us, Tas
 void TaskMachine::Answer(const CachedQueue& queue, std::string_view task_id, const TaskRow& row,
                          std::string_view content, storage::v1::LeaseOutcome* outcome) {
   std::string stored;
-  if (content.empty()) content = FindContent(ledger_.table(), queue.row.number, row, &key_, &stored);
+  if (content.empty()) content = FindContent(ledger_.uncounted(), queue.row.number, row, &key_, &stored);
   FILA_INVARIANT(!content.empty(), "a task has no content");
   storage::v1::LeasedTaskOutcome* task = outcome->add_tasks();
   task->set_task_id(task_id.data(), task_id.size());
@@ -250,7 +255,7 @@ void TaskMachine::Answer(const CachedQueue& queue, std::string_view task_id, con
   task->set_deadline_us(row.due_us);
   task->set_enqueued_us(row.enqueued_us);
   if (apply_version_ >= kApplyVersionOfTimeLimits) task->set_time_limit_us(TimeLimit(queue, row));
-  if (row.member_of != 0) task->set_set(FindSetName(ledger_.table(), row.member_of));
+  if (row.member_of != 0) task->set_set(FindSetName(ledger_.uncounted(), row.member_of));
   const std::string_view payload = ReadContent(content, [&](std::string_view name, std::string_view value) {
     storage::v1::Header* header = task->add_headers();
     header->set_name(name.data(), name.size());

@@ -25,6 +25,8 @@ EntryResult TaskMachine::Apply(const Entry& entry, Results results) {
   now_us_ = entry.header.cluster_time_us;
   results_ = results;
   leased_bytes_ = 0;
+  has_run_one_ = false;
+  ledger_.ResetWork();
   EntryResult result{.index = index_, .results = {}};
   switch (entry.header.kind) {
     case EntryKind::kBarrier:
@@ -75,8 +77,9 @@ void TaskMachine::ApplyBatch(const std::string& body, EntryResult* result) {
     commands_.assign(batch.commands().begin(), batch.commands().end());
   }
   FILA_INVARIANT(apply_version_ <= kApplyVersion, "a batch asks for rules that this build does not have");
-  if (apply_version_ >= kApplyVersionKept && !meta_.version_kept) KeepVersion();
-  if (meta_.version_kept) apply_version_ = std::max(apply_version_, kApplyVersionKept);
+  if (apply_version_ >= kApplyVersionKept && apply_version_ > meta_.kept_version) KeepVersion(apply_version_);
+  apply_version_ = std::max(apply_version_, meta_.kept_version);
+  budget_ = {.rows = batch.rows_max() == 0 ? kBudget.rows : batch.rows_max(), .bytes = kBudget.bytes};
   if (!IsRestoring()) HandleDue();
   FinishSets();
   Command command;
@@ -90,17 +93,23 @@ void TaskMachine::ApplyBatch(const std::string& body, EntryResult* result) {
     } else if (ReadEnqueue(bytes, &enqueue_)) {
       Enqueue(enqueue_, outcome->mutable_enqueue());
     } else if (command.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-      ApplyCommand(command, outcome);
+      if (!IsOverBudget(command, bytes.size())) {
+        ApplyCommand(command, outcome);
+      } else if (command.has_lease()) {
+        outcome->mutable_lease()->set_put_off(true);
+      } else {
+        outcome->set_put_off(true);
+      }
     }
     FinishSets();
   }
 }
 
-void TaskMachine::KeepVersion() {
-  meta_.version_kept = true;
-  apply_version_ = std::max(apply_version_, kApplyVersionKept);
-  if (!ledger_.Get(KindKey(RowKind::kRequestState, &key_), &value_)) return;
-  ledger_.PutUnhashed(key_, std::string(1, kFormatOfKeptVersion));
+void TaskMachine::KeepVersion(uint32_t version) {
+  meta_.kept_version = version;
+  apply_version_ = std::max(apply_version_, version);
+  if (!ledger_.uncounted().Get(KindKey(RowKind::kRequestState, &key_), &value_)) return;
+  ledger_.PutUnhashed(key_, std::string(1, static_cast<char>(FormatOfKeptVersion(version))));
 }
 
 void TaskMachine::ApplyCommand(const Command& command, CommandResult* result) {
@@ -173,11 +182,10 @@ void TaskMachine::FinishEntry(const EntryHeader& header) {
 Hints TaskMachine::TakeHints() {
   Hints hints;
   for (auto& [queue, ready] : ready_) hints.ready.push_back(std::move(ready));
-  int64_t due_us = std::min({meta_.delay_due_us, meta_.forget_due_us, meta_.expiry_due_us});
+  int64_t due_us = std::min({meta_.delay_due_us, meta_.forget_due_us, meta_.expiry_due_us, NextSweepUs()});
   if (deadlines_.earliest_us() != kNever) {
     due_us = std::min(due_us, std::max(deadlines_.earliest_us(), meta_.lease_floor_us));
   }
-  if (!meta_.sweeping.empty()) due_us = std::min(due_us, NextSweepUs());
   hints.next_due_us = due_us == kNever ? 0 : due_us;
   hints.requeued = std::move(requeued_);
   hints.dead = std::move(dead_);
@@ -189,8 +197,8 @@ Hints TaskMachine::TakeHints() {
   return hints;
 }
 
-bool TaskMachine::FindTask(const CachedQueue& queue, std::string_view task_id, TaskRow* row) {
-  if (!FindRows(ledger_.table(), queue.row.number, task_id, &key_, &row_bytes_, row)) return false;
+bool TaskMachine::FindTaskIn(const Table& table, const CachedQueue& queue, std::string_view task_id, TaskRow* row) {
+  if (!FindRows(table, queue.row.number, task_id, &key_, &row_bytes_, row)) return false;
   if (!IsRemoved(queue.row, *row) || Planted(PlantedBug::kPurgeSparesLeases)) return true;
   row->state = TaskState::kEnded;
   row->last_end = LeaseEnd::kCancelled;

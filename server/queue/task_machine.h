@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/log_entry.h"
@@ -101,6 +102,8 @@ class TaskMachine {
   const AppliedState& applied() const { return meta_.applied; }
   // The newest applied configuration; no members if none was applied.
   const Configuration& configuration() const { return configuration_; }
+  // What the last entry has counted towards its budget. The same on every node.
+  const Work& work() const { return ledger_.work(); }
   // Ended tasks excluded.
   uint64_t task_count() const { return meta_.task_count; }
 
@@ -129,12 +132,15 @@ class TaskMachine {
   void ApplyBarrier(const std::string& body);
   void ApplyConfig(const std::string& body, EntryResult* result);
   void ApplyBatch(const std::string& body, EntryResult* result);
-  // From now on, batches are applied with at least kApplyVersionKept, and older builds refuse the store.
-  void KeepVersion();
+  // From now on, batches are applied with at least this version, and older builds refuse the store.
+  void KeepVersion(uint32_t version);
   void ApplyCommand(const Command& command, CommandResult* result);
   void FinishEntry(const EntryHeader& header);
   // Returns false if there is no such task. The row's views are valid until the next call.
-  bool FindTask(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
+  bool FindTask(const CachedQueue& queue, std::string_view task_id, TaskRow* row) {
+    return FindTaskIn(ledger_.table(), queue, task_id, row);
+  }
+  bool FindTaskIn(const Table& table, const CachedQueue& queue, std::string_view task_id, TaskRow* row);
   void PutTask(const CachedQueue& queue, std::string_view task_id, const TaskRow& row);
   void PutDue(RowKind kind, int64_t due_us, uint64_t unique, const CachedQueue& queue, std::string_view task_id);
   // The outcome of an earlier command with this request id. Such a command must not be done again.
@@ -142,6 +148,11 @@ class TaskMachine {
   // `kept`: the requests whose outcomes are forgotten later.
   void KeepOutcome(uint32_t queue, const std::string& request_id, const CommandResult& result,
                    std::vector<std::string>* kept);
+
+  // task_budget.cc
+
+  // Whether the command must wait for a later entry. `bytes`: its size.
+  bool IsOverBudget(const Command& command, size_t bytes);
 
   // task_due.cc
   void HandleDue();
@@ -205,6 +216,10 @@ class TaskMachine {
   Allowed AllowedFor(const CachedQueue& queue, std::string_view worker_id) const;
   void NoteLimitedWorkers(const CachedQueue& queue, ReadyCount* hint) const;
   std::optional<Candidate> FindSuspect(CachedQueue* queue);
+  std::optional<Candidate> SearchSuspect(CachedQueue* queue);
+  // The first of these suspects whose group has room. Each is a key and a task id.
+  std::optional<Candidate> FirstWithRoom(const CachedQueue& queue,
+                                         const std::vector<std::pair<std::string, std::string>>& suspects);
   // The next tasks for this worker: those of FindReady, and one suspect at most.
   std::vector<Candidate> FindForWorker(CachedQueue* queue, const std::string& worker_id, size_t tasks_max);
   // Adds the suspect to the other tasks, replaces them with it, or leaves it for later.
@@ -277,6 +292,7 @@ class TaskMachine {
   void ParkLane(CachedQueue* queue, uint32_t number);
   // Call this when the queue's settings have changed. `before`: its GroupLimit until then.
   void NoteGroupLimit(CachedQueue* queue, uint32_t before);
+  void PlanWaking(CachedQueue* queue);
   // Gives turns to lanes that were parked under a lower limit. Returns false if some may be left.
   bool WakeLanes(CachedQueue* queue);
   // No dequeue can get more tasks than this, suspects aside.
@@ -343,9 +359,16 @@ class TaskMachine {
   void DeleteQueue(const storage::v1::DeleteQueueCommand& command, storage::v1::QueueOutcome* outcome);
   // From now on, the tasks of the queue are gone. Sweep deletes their rows later, because there can be millions.
   void RemoveAll(CachedQueue* queue);
-  void FreeRemovedIds(CachedQueue* queue, const EnqueueView& command);
-  void Sweep();
+
+  // task_sweep.cc
+  void PlanSweep(uint32_t queue);
+  // kNever if there is nothing to sweep.
   int64_t NextSweepUs() const;
+  void Sweep();
+  uint32_t NextToSweep();
+  // Deletes some of its rows. Returns true if none are left.
+  bool SweepQueue(uint32_t number);
+  void FreeRemovedIds(CachedQueue* queue, const EnqueueView& command);
   // Deletes the rows of a task that RemoveAll removed.
   void DeleteRemoved(CachedQueue* queue, std::string_view task_id);
 
@@ -407,6 +430,8 @@ class TaskMachine {
   Epoch epoch_;
   Results results_ = Results::kNone;
   uint32_t apply_version_ = 0;
+  Work budget_;
+  bool has_run_one_ = false;  // of the commands that can be put off
   uint64_t leased_bytes_ = 0;
   std::vector<std::string> outcomes_;      // of changes to schedules and sets, to forget later
   std::vector<std::string> set_refusals_;  // the same

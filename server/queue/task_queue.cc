@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "server/queue/first_release.h"
-#include "server/queue/lookup.h"
 #include "server/queue/task_machine.h"
 
 namespace fila::queue {
@@ -12,15 +11,6 @@ using storage::v1::QueueOutcome;
 using storage::v1::QueueSettings;
 
 constexpr size_t kCallsKeptMax = 8;
-// The rows of removed tasks are deleted in small steps, so that no call has to wait for them: this many tasks in each
-// interval of cluster time...
-constexpr int64_t kSweepEveryUs = 10'000;
-constexpr size_t kSweepTasks = 250;
-// ...and this many places, because a search over many deleted rows takes long. If there are far more, because the queue
-// was hardly used while others had billions of tasks, the steps begin larger.
-constexpr uint64_t kSweepPlacesMin = uint64_t{1} << 18;
-constexpr uint64_t kSweepPlacesMax = uint64_t{1} << 21;
-constexpr uint64_t kSweepPart = 16;
 
 void LeaveOutNoLimit(QueueSettings* settings) {
   if (settings->time_limit_us() == 0) settings->clear_time_limit_us();
@@ -98,8 +88,13 @@ void TaskMachine::ChangeSettings(CachedQueue* queue, const storage::v1::Configur
   if (static_cast<size_t>(calls.size()) >= kCallsKeptMax) calls.erase(calls.begin());
   calls.Add(command.call());
   const uint32_t group_limit = GroupLimit(*queue);
+  const bool was_ordered = queue->settings.ordered_groups();
   queues_.ChangeSettings(queue, stored);
   NoteGroupLimit(queue, group_limit);
+  if (was_ordered && !queue->settings.ordered_groups() && apply_version_ >= kApplyVersionOfParkedOrder) {
+    PlanWaking(queue);
+  }
+  queue->row.suspect_search.blocked = 0;
 }
 
 void TaskMachine::PurgeQueue(const storage::v1::PurgeQueueCommand& command, CommandResult* result) {
@@ -140,59 +135,13 @@ void TaskMachine::RemoveAll(CachedQueue* queue) {
   counts_.cancelled += row.tasks();
   row.ready = row.leased = row.delayed = row.dead = row.returned = row.laned = row.suspects = 0;
   row.freed_worker.reset();
+  row.suspect_search = {};
   row.lanes = 0;
   row.bytes = 0;
   row.returned_from = row.dead_from = kNoSequence;
   row.head = row.removed_below = meta_.next_sequence;
   row.removed_us = now_us_;
-  auto& sweeping = meta_.sweeping;
-  if (std::find(sweeping.begin(), sweeping.end(), row.number) == sweeping.end()) sweeping.push_back(row.number);
-}
-
-void TaskMachine::Sweep() {
-  if (meta_.sweeping.empty() || now_us_ < NextSweepUs()) return;
-  CachedQueue* queue = queues_.Find(meta_.sweeping.front());
-  QueueRow& row = queue->row;
-  queues_.Touch(queue);
-  const uint64_t part =
-      apply_version_ >= kApplyVersionOfLargeSweeps ? (row.removed_below - row.oldest) / kSweepPart : 0;
-  const uint64_t to = std::min(row.removed_below, row.oldest + std::clamp(part, kSweepPlacesMin, kSweepPlacesMax));
-  const PlacedTasks placed = FindPlaced(ledger_.table(), row.number, {.from = row.oldest, .to = to}, kSweepTasks);
-  for (const PlacedTask& task : placed.tasks) DeleteRemoved(queue, task.task_id);
-  row.oldest = placed.next;
-  if (row.oldest < row.removed_below) return;
-  meta_.sweeping.erase(meta_.sweeping.begin());
-  if (queue->deleted()) queues_.Forget(queue);
-}
-
-int64_t TaskMachine::NextSweepUs() const { return (meta_.applied.cluster_time_us / kSweepEveryUs + 1) * kSweepEveryUs; }
-
-void TaskMachine::DeleteRemoved(CachedQueue* queue, std::string_view task_id) {
-  TaskRow task;
-  std::string bytes;
-  if (!FindRows(ledger_.table(), queue->row.number, task_id, &key_, &bytes, &task)) return;
-  const QueueRow counts = queue->row;  // already without this task
-  LeaveState(queue, &task);
-  EndTask(queue, task_id, &task, LeaseEnd::kCancelled);
-  queue->row = counts;
-  if (queue->ended.empty() || queue->ended.back() != task_id) return;
-  queue->ended.pop_back();
-  if (now_us_ < queue->ids_taken_until_us(queue->row.removed_us)) {
-    queue->removed.emplace_back(task_id);
-  } else {
-    ledger_.Delete(TaskKey(queue->row.number, task_id, &key_));
-  }
-}
-
-// The ids of removed tasks are free when the dedup window ends, even if their rows are still there.
-void TaskMachine::FreeRemovedIds(CachedQueue* queue, const EnqueueView& command) {
-  const QueueRow& row = queue->row;
-  if (row.oldest >= row.removed_below || now_us_ < queue->ids_taken_until_us(row.removed_us)) return;
-  for (const TaskToAddView& task : command.tasks) {
-    TaskRow old;
-    const bool known = FindRows(ledger_.table(), row.number, task.task_id, &key_, &row_bytes_, &old);
-    if (known && IsRemoved(row, old)) DeleteRemoved(queue, task.task_id);
-  }
+  PlanSweep(row.number);
 }
 
 }  // namespace fila::queue

@@ -45,7 +45,7 @@ void TaskMachine::Restore(const storage::v1::RestoreCommand& command, storage::v
     if (command.last()) CompleteRestore();
     ledger_.Put(KindKey(RowKind::kRestore, &key_), restore_.SerializeAsString());
   }
-  if (meta_.version_kept) KeepVersion();  // the snapshot has its own format and counters
+  if (meta_.kept_version != 0) KeepVersion(meta_.kept_version);  // the snapshot has its own format and counters
   outcome->set_next_part(restore_.next_part());
   outcome->set_complete(restore_.complete());
 }
@@ -66,7 +66,7 @@ void TaskMachine::RestoreRow(std::string_view key, std::string_view value) {
 void TaskMachine::CompleteRestore() {
   MetaRow restored = DecodeMeta(restore_.counters());
   restored.applied = meta_.applied;
-  restored.version_kept = restored.version_kept || meta_.version_kept;
+  restored.kept_version = std::max(restored.kept_version, meta_.kept_version);
   const bool own_floor = apply_version_ >= kApplyVersionOfOwnLeaseFloor;  // the other cluster's clock may be ahead
   restored.lease_floor_us = own_floor ? meta_.lease_floor_us : std::max(restored.lease_floor_us, meta_.lease_floor_us);
   restored.next_token = std::max(restored.next_token, meta_.next_token);

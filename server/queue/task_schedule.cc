@@ -13,6 +13,8 @@ using storage::v1::ScheduleState;
 // After this time, the leader tries again what a queue refused, or its time-zone data did not have.
 constexpr int64_t kRetryUs = 1'000'000;
 constexpr int64_t kRetryTimeZoneUs = 60'000'000;
+// One command begins no further schedule after this. That is as much as a client can enqueue with one call.
+constexpr Work kTickBudget = {.rows = kBudget.rows, .bytes = uint64_t{4} << 20};
 
 // Whether two definitions mean the same.
 bool IsSame(storage::v1::Schedule a, storage::v1::Schedule b) {
@@ -99,7 +101,10 @@ void TaskMachine::Redefine(const storage::v1::ChangeScheduleCommand& command, Sc
 }
 
 void TaskMachine::Tick(const storage::v1::TickCommand& command, storage::v1::TickOutcome* outcome) {
+  const Work before = work();
   for (const storage::v1::Tick& tick : command.ticks()) {
+    // The other schedules stay due, so the leader's next command has them.
+    if (apply_version_ >= kApplyVersionOfBudgets && (work() - before).Reaches(kTickBudget)) return;
     ScheduleState state;
     const bool is_next = FindSchedule(tick.schedule(), &state) && state.number() == tick.number() && !state.paused() &&
                          (state.next_us() == tick.seen_us() || Planted(PlantedBug::kTickDoneAgain));

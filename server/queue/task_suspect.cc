@@ -21,6 +21,21 @@ constexpr size_t kTrialsMax = 256;
 // How many suspects a dequeue looks at, to find one whose group has room.
 constexpr size_t kSuspectsSeenMax = 1000;
 
+// Keys and task ids.
+using Suspects = std::vector<std::pair<std::string, std::string>>;
+
+Suspects ReadSuspects(const Table& table, const QueueRow& queue, const std::string& from, size_t suspects_max) {
+  std::string first;
+  std::string end;
+  SuspectRange(queue, &first, &end);
+  Suspects suspects;
+  table.Scan(std::max(first, from), end, [&](auto key, auto value) {
+    suspects.emplace_back(key, value);
+    return suspects.size() < suspects_max;
+  });
+  return suspects;
+}
+
 bool IsLastAttempt(const CachedQueue& queue, const TaskRow& row, uint32_t attempt) {
   const uint32_t attempts_max = queue.settings.max_attempts();
   return attempts_max != 0 && attempt - row.attempts_forgiven >= attempts_max;
@@ -59,6 +74,7 @@ void TaskMachine::AddSuspect(CachedQueue* queue, std::string_view task_id, TaskR
   ledger_.Put(SuspectKey(queue->row.number, priority, *row, &key_), task_id);
   if (key_ < queue->suspects_from) queue->suspects_from = key_;
   queue->passed_over.clear();
+  queue->row.suspect_search.blocked = 0;
   ++queue->row.suspects;
   ChangeLane(queue, row->lane, [](LaneRow* lane) {
     ++lane->busy;
@@ -72,7 +88,10 @@ void TaskMachine::RemoveSuspect(CachedQueue* queue, TaskRow* row) {
   ChangeLane(queue, row->lane, [](LaneRow* lane) { --lane->suspects; });
   row->era = 0;
   queue->passed_over.clear();
-  if (--queue->row.suspects == 0) queue->row.freed_worker.reset();
+  queue->row.suspect_search.blocked = 0;
+  if (--queue->row.suspects > 0) return;
+  queue->row.freed_worker.reset();
+  queue->row.suspect_search = {};
 }
 
 bool TaskMachine::NeedsWholeWorker(const CachedQueue& queue, const TaskRow& row) const {
@@ -117,26 +136,40 @@ void TaskMachine::NoteLimitedWorkers(const CachedQueue& queue, ReadyCount* hint)
 }
 
 std::optional<TaskMachine::Candidate> TaskMachine::FindSuspect(CachedQueue* queue) {
-  std::set<uint32_t> tried;  // lanes
   // Usually the first will do.
   for (const size_t seen_max : {size_t{1}, std::min<size_t>(queue->row.suspects, kSuspectsSeenMax)}) {
-    SuspectRange(queue->row, &key_, &end_key_);
-    const std::string from = std::max(key_, queue->suspects_from);
-    std::vector<std::pair<uint32_t, std::string>> seen;
-    ledger_.Scan(from, end_key_, [&](auto key, auto value) {
-      if (seen.empty()) queue->suspects_from = key;
-      seen.emplace_back(LaneOfSuspect(key), value);
-      return seen.size() < seen_max;
-    });
+    const Suspects seen = ReadSuspects(ledger_.table(), queue->row, queue->suspects_from, seen_max);
     FILA_INVARIANT(seen.size() == seen_max, "a queue has fewer suspects than it counts");
-    for (auto& [lane, task_id] : seen) {
-      if (!tried.insert(lane).second || !HasRoomForSuspect(*queue, lane)) continue;
-      Candidate task{.task_id = std::move(task_id)};
-      const bool known = ledger_.Get(TaskKey(queue->row.number, task.task_id, &key_), &task.task_bytes);
-      FILA_INVARIANT(known, "a suspect's row outlived its task");
-      task.sequence = DecodeTask(task.task_bytes).sequence;
-      return task;
-    }
+    queue->suspects_from = seen.front().first;
+    if (std::optional<Candidate> task = FirstWithRoom(*queue, seen)) return task;
+  }
+  const bool has_more = queue->row.suspects > kSuspectsSeenMax && apply_version_ >= kApplyVersionOfSuspectSearch;
+  return has_more ? SearchSuspect(queue) : std::nullopt;
+}
+
+// Each dequeue goes on where the last one stopped, in a circle, until all suspects are known to be blocked.
+std::optional<TaskMachine::Candidate> TaskMachine::SearchSuspect(CachedQueue* queue) {
+  SuspectSearch& search = queue->row.suspect_search;
+  if (search.blocked >= queue->row.suspects) return std::nullopt;
+  Suspects seen = ReadSuspects(ledger_.table(), queue->row, search.from, kSuspectsSeenMax);
+  if (seen.empty()) seen = ReadSuspects(ledger_.table(), queue->row, queue->suspects_from, kSuspectsSeenMax);
+  if (std::optional<Candidate> task = FirstWithRoom(*queue, seen)) return task;
+  queues_.Touch(queue);
+  search.from = seen.back().first + '\0';
+  search.blocked += seen.size();
+  return std::nullopt;
+}
+
+std::optional<TaskMachine::Candidate> TaskMachine::FirstWithRoom(const CachedQueue& queue, const Suspects& suspects) {
+  std::set<uint32_t> tried;  // lanes
+  for (const auto& [key, task_id] : suspects) {
+    const uint32_t lane = LaneOfSuspect(key);
+    if (!tried.insert(lane).second || !HasRoomForSuspect(queue, lane)) continue;
+    Candidate task{.task_id = task_id};
+    const bool known = ledger_.Get(TaskKey(queue.row.number, task.task_id, &key_), &task.task_bytes);
+    FILA_INVARIANT(known, "a suspect's row outlived its task");
+    task.sequence = DecodeTask(task.task_bytes).sequence;
+    return task;
   }
   return std::nullopt;
 }

@@ -188,6 +188,7 @@ void TaskMachine::ExtendLease(CachedQueue* queue, const storage::v1::Lease& leas
 void TaskMachine::DropLease(CachedQueue* queue, TaskRow* row) {
   queues_.Touch(queue);
   --queue->row.leased;
+  queue->row.suspect_search.blocked = 0;
   ChangeLane(queue, row->lane, [](LaneRow* lane) { --lane->busy; });
   ledger_.Delete(DueKey(RowKind::kLeaseDue, row->due_us, row->token, &key_));
   deadlines_.Remove(row->due_us);

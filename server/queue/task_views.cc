@@ -240,12 +240,17 @@ std::optional<storage::v1::TaskPage> ReadTasks(const Table& table, const storage
   const std::optional<QueueRow> queue = FindQueue(table, query.queue());
   if (!queue.has_value()) return std::nullopt;
   storage::v1::TaskPage page = StartPage(table);
-  PageFiller filler(table, *queue, query, &page);
+  const Meter meter(table);
+  PageFiller filler(meter, *queue, query, &page);
   std::string key;
   std::string bytes;
   TaskRow row;
   for (const std::string& task_id : query.task_ids()) {
-    if (FindTask(table, *queue, task_id, &key, &bytes, &row)) filler.Add(task_id, row);
+    if (meter.work().Reaches(kBudget)) {
+      page.set_ids_left(page.ids_left() + 1);
+    } else if (FindTask(meter, *queue, task_id, &key, &bytes, &row)) {
+      filler.Add(task_id, row);
+    }
   }
   if (!query.task_ids().empty()) return page;
   const PlacedTasks candidates = FindCandidates(table, *queue, query);

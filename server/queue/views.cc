@@ -91,8 +91,12 @@ std::optional<int64_t> OldestReady(const Table& table, const QueueRow& queue) {
     LaneNameKey(queue.lanes, kPriorityMax + 1, "", &to);
     add_lanes();
   }
+  std::ranges::sort(lanes);
+  lanes.erase(std::unique(lanes.begin(), lanes.end()), lanes.end());
+  std::string bytes;
   for (const uint32_t lane : lanes) {
-    oldest_us = std::min(oldest_us, OldestOf(table, queue.number, lane, 0, kNoSequence));
+    if (!table.Get(NumberKey(RowKind::kLane, lane, &from), &bytes)) continue;
+    oldest_us = std::min(oldest_us, OldestOf(table, queue.number, lane, DecodeLane(bytes).ready_from, kNoSequence));
   }
   if (oldest_us == kNever) return std::nullopt;
   return oldest_us;

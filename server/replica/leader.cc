@@ -96,6 +96,7 @@ std::string Replica::Impl::StartBatch() const {
   for (const auto& [id, peer] : peers_) version = std::min(version, peer.apply_version);
   storage::v1::Batch batch;
   batch.set_apply_version(version);
+  batch.set_rows_max(options_.limits.batch_rows);
   return batch.SerializeAsString();
 }
 

@@ -22,6 +22,7 @@ struct Limits {
   uint64_t window_entries = 4096;
   uint64_t batch_bytes = uint64_t{1} << 20;
   size_t batch_commands = 4096;
+  uint32_t batch_rows = 0;  // Batch.rows_max
   // Proposed and not yet committed. Enough to keep busy during a sync, and few enough that batches grow under load.
   uint64_t batches_in_flight = 4;
   // Unfinished enqueues that a node takes on, in the unit of CallTable::enqueue_work. Less if they take too long.

@@ -133,6 +133,8 @@ class RocksStore final : public Store {
   // Nothing is applied, read or written after this. The caller holds the lock.
   void Fail(absl::Status failure);
   absl::StatusOr<std::vector<queue::QueueRow>> ReadQueueRows();
+  // As much as fits the budget.
+  absl::StatusOr<storage::v1::TaskPage> ListSomeTasks(const storage::v1::TaskQuery& query);
   void Publish();
   // Hands the buffer to the spiller, unless that is busy. The caller holds the lock.
   void SpillIfFull();
@@ -419,7 +421,7 @@ absl::StatusOr<QueuePage> RocksStore::GetQueue(const std::string& queue) {
 
 // A page ends before a queue that can't be read. The page that starts there fails, and says where to go on.
 absl::StatusOr<QueuePage> RocksStore::ListQueues(const std::string& from, uint32_t queues_max) {
-  const std::unique_lock<std::mutex> lock = Lock();
+  std::unique_lock<std::mutex> lock = Lock();
   QueuePage page;
   std::vector<std::string> names;
   absl::Status status = View("queues", "", [&] {
@@ -427,18 +429,24 @@ absl::StatusOr<QueuePage> RocksStore::ListQueues(const std::string& from, uint32
     names = queue::FindQueueNames(table_, from, size_t{queues_max} + 1);
   });
   if (!status.ok()) return status;
-  for (const std::string& name : names) {
-    if (page.queues.size() == queues_max) break;
-    queue::QueueCounts counts;
-    status = View("queue", name, [&] { counts = queue::ReadQueue(table_, name).value(); });
+  queue::Meter meter(std::as_const(table_));
+  size_t next = 0;
+  for (; next < std::min<size_t>(names.size(), queues_max); ++next) {
+    if (meter.work().Reaches(queue::kBudget)) {  // entries are applied in between
+      lock.unlock();
+      lock = Lock();
+      meter.Reset();
+    }
+    std::optional<queue::QueueCounts> counts;
+    status = View("queue", names[next], [&] { counts = queue::ReadQueue(meter, names[next]); });
     if (!status.ok()) break;
-    page.queues.push_back({name, std::move(counts)});
+    if (counts.has_value()) page.queues.push_back({names[next], *std::move(counts)});
   }
-  if (!status.ok() && page.queues.empty()) {
+  if (!status.ok() && next == 0) {
     if (names.size() > 1) status.SetPayload(kQueueAfterUnreadable, absl::Cord(names[1]));
     return status;
   }
-  if (page.queues.size() < names.size()) page.next = names[page.queues.size()];
+  if (next < names.size()) page.next = names[next];
   return page;
 }
 
@@ -451,7 +459,21 @@ absl::StatusOr<storage::v1::TaskPage> RocksStore::GetTask(const std::string& que
   return *std::move(page);
 }
 
+// Entries are applied between the parts.
 absl::StatusOr<storage::v1::TaskPage> RocksStore::ListTasks(const storage::v1::TaskQuery& query) {
+  absl::StatusOr<storage::v1::TaskPage> page = ListSomeTasks(query);
+  while (page.ok() && page->ids_left() > 0) {
+    storage::v1::TaskQuery rest = query;
+    rest.mutable_task_ids()->DeleteSubrange(0, query.task_ids_size() - static_cast<int>(page->ids_left()));
+    absl::StatusOr<storage::v1::TaskPage> part = ListSomeTasks(rest);
+    if (!part.ok()) return part;
+    page->clear_ids_left();
+    page->MergeFrom(*part);
+  }
+  return page;
+}
+
+absl::StatusOr<storage::v1::TaskPage> RocksStore::ListSomeTasks(const storage::v1::TaskQuery& query) {
   const std::unique_lock<std::mutex> lock = Lock();
   std::optional<storage::v1::TaskPage> page;
   const absl::Status status = View("tasks", query.queue(), [&] { page = queue::ReadTasks(table_, query); });

@@ -45,7 +45,7 @@ struct QueueView {
   queue::QueueCounts counts;
 };
 
-// A consistent page of queues, and the log index of that state.
+// A page of queues, and the log index of their state.
 struct QueuePage {
   std::vector<QueueView> queues;  // sorted by name
   std::string next;               // the next page starts at this name; empty at the end
@@ -85,7 +85,8 @@ class Store {
   // Writes memory to disk, so that a restart replays fewer entries. Any thread.
   virtual absl::Status Flush() = 0;
 
-  // These read a consistent state, on any thread. NOT_FOUND: no such queue.
+  // These read a consistent state, on any thread. Only a list that passes the budget (queue/meter.h) is read in parts,
+  // and its later parts can be newer. NOT_FOUND: no such queue.
   virtual absl::StatusOr<QueuePage> GetQueue(const std::string& queue) = 0;
   virtual absl::StatusOr<QueuePage> ListQueues(const std::string& from, uint32_t queues_max) = 0;
   // A page with one task, or with none if the queue has no such task.

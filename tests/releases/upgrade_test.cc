@@ -228,7 +228,17 @@ void ExpectVersionsThroughARelay(const Build& release) {
   }
 }
 
-TEST(FromAae15b6, NoCallFailsOnTheWayUpOrBackEvenAfterTheLastNode) {
+void ExpectDataRefused(MixedCluster* cluster, const Build& release) {
+  cluster->Replace(1, release);
+  EXPECT_TRUE(WaitUntil(kPatience, [&] { return absl::StrContains(cluster->log(1), "has format 7"); }));
+  cluster->Kill(1);
+  cluster->set_program(1, ThisBuild().filad);
+  cluster->Start(1);
+  ASSERT_TRUE(cluster->WaitUntilWhole());
+  cluster->ExpectSameStates();
+}
+
+TEST(FromAae15b6, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
   const Build previous = Release("RELEASE_aae15b6");
   ASSERT_NE(previous.version, ThisBuild().version);
   MixedCluster cluster(previous);
@@ -236,10 +246,34 @@ TEST(FromAae15b6, NoCallFailsOnTheWayUpOrBackEvenAfterTheLastNode) {
   Loads loads(cluster);
   loads.AddWorkflows();
   ASSERT_TRUE(loads.WaitForProgress());
-  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 2, 3}));
-  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, previous, {3, 1, 2}));
+  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 2}));
+  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, previous, {1, 2}));
+  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {3, 1, 2}));
   loads.Finish();
   cluster.ExpectSameStates();
+}
+
+TEST(FromAae15b6, NewRulesWaitForTheLastNodeAndThenTheReleaseRefusesTheData) {
+  const Build previous = Release("RELEASE_aae15b6");
+  MixedCluster cluster(previous);
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  for (const int id : {3, 2, 1}) {
+    cluster.Replace(id, ThisBuild());
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    // The new rules write other rows for both: they park a busy group, and note a sweep.
+    const std::string queue = absl::StrCat("q", id);
+    for (const char* payload : {"a", "b"}) {
+      EXPECT_EQ(cluster.Ask(1, {"enqueue", "--queue", queue, "--group", "g", payload}).exit_code, 0);
+    }
+    std::vector<v1::LeasedTask> tasks;
+    EXPECT_TRUE(cluster.api(1).Dequeue(Ask(queue, 1, absl::Seconds(5)), &tasks).ok());
+    EXPECT_EQ(cluster.Ask(1, {"queue", "update", queue, "--ordered-groups", "yes"}).exit_code, 0);
+    EXPECT_TRUE(cluster.api(1).Dequeue(Ask(queue, 1, absl::Milliseconds(100)), &tasks).ok());
+    EXPECT_THAT(tasks, ::testing::IsEmpty());
+    EXPECT_EQ(cluster.Ask(1, {"queue", "purge", queue}).exit_code, 0);
+    cluster.ExpectSameStates();
+  }
+  ExpectDataRefused(&cluster, previous);
 }
 
 TEST(FromAae15b6, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("RELEASE_aae15b6")); }
@@ -279,13 +313,7 @@ TEST(From1c5c0f4, AfterTheLastNodeTheReleaseRefusesTheData) {
     cluster.ExpectVersions();
     EXPECT_EQ(let_two_expire(absl::StrCat("q", id)), id == 3 ? 1U : 2U);
   }
-  cluster.Replace(1, previous);
-  EXPECT_TRUE(WaitUntil(kPatience, [&] { return absl::StrContains(cluster.log(1), "has format 6"); }));
-  cluster.Kill(1);
-  cluster.set_program(1, ThisBuild().filad);
-  cluster.Start(1);
-  ASSERT_TRUE(cluster.WaitUntilWhole());
-  cluster.ExpectSameStates();
+  ExpectDataRefused(&cluster, previous);
 }
 
 TEST(From1c5c0f4, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("RELEASE_1c5c0f4")); }

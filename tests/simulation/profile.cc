@@ -52,6 +52,7 @@ void SetLimits(Profile* profile, Random* random) {
   sometimes(&limits.identities_per_page, 1, 5);
   sometimes(&limits.body_bytes_kept, 0, 2000);
   sometimes(&limits.identities_kept, 1, 30);
+  sometimes(&limits.batch_rows, 1, 30);
 }
 
 void SetNetwork(Profile* profile, Random* random) {

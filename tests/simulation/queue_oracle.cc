@@ -32,7 +32,7 @@ constexpr char kInvented[] = "checker 2 only enqueued tasks are delivered";
 constexpr char kAfterAck[] = "checker 4 no delivery after a committed ack";
 constexpr char kAnswer[] = "checker 10 an answer is the result of a committed command";
 constexpr char kRestored[] = "each part of a snapshot counts once, and nothing else until it is complete";
-constexpr char kPutOff[] = "a dequeue is put off only behind large tasks, and proposed again";
+constexpr char kPutOff[] = "a command is put off only behind other work, and proposed again";
 constexpr char kResults[] = "applying gives the right results";
 
 // The bytes of a result, without the field that the leader adds for the client.
@@ -100,7 +100,7 @@ void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>
   storage::v1::Batch batch;
   Require(batch.ParseFromString(*entry.body), kResults, "an unreadable batch");
   const bool kept = apply_version_ >= queue::kApplyVersionKept;
-  apply_version_ = std::max(batch.apply_version(), kept ? queue::kApplyVersionKept : 0);
+  apply_version_ = std::max(batch.apply_version(), kept ? apply_version_ : 0);
   if (!IsRestoring()) HandleDue(now_.cluster_time_us);
   Require(static_cast<size_t>(batch.commands_size()) == results.size(), kResults, results.size(), " results for ",
           batch.commands_size(), " commands");
@@ -111,6 +111,10 @@ void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>
     const bool refused = IsRestoring() && !command.has_restore();
     Require(result.being_restored() == refused, kRestored, "a command meets a snapshot");
     if (refused) continue;
+    if (result.put_off()) {  // it has no outcome, so no answer can come from it
+      Require(MayBeOverBudget() && !command.has_enqueue(), kPutOff, "command ", i, " is put off");
+      continue;
+    }
     if (const Ticket marker = MarkerOf(command); marker != 0) {
       outcomes_[marker].push_back({now_.index, Comparable(result)});
     }
@@ -118,6 +122,10 @@ void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>
     OnCommand(command, result);
     FinishSets();
   }
+}
+
+bool QueueOracle::MayBeOverBudget() const {
+  return commands_done_ > 0 && apply_version_ >= queue::kApplyVersionOfBudgets;
 }
 
 void QueueOracle::OnCommand(const Command& command, const CommandResult& result) {
@@ -351,8 +359,8 @@ void QueueOracle::OnLease(const storage::v1::LeaseCommand& command, const storag
   Require(static_cast<uint32_t>(outcome.tasks_size()) <= command.max_tasks(), kDisjoint, "a dequeue of at most ",
           command.max_tasks(), " tasks gets ", outcome.tasks_size());
   if (outcome.put_off()) {
-    Require(leased_bytes_ > 0 && outcome.tasks().empty(), kPutOff, "a dequeue is put off after ", leased_bytes_,
-            " bytes");
+    const bool behind_work = leased_bytes_ > 0 || (commands_done_ > 1 && MayBeOverBudget());
+    Require(behind_work && outcome.tasks().empty(), kPutOff, "a dequeue is put off after ", leased_bytes_, " bytes");
     put_off_[MarkerIn(command)] = now_.epoch;
     return;
   }

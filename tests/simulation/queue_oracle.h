@@ -175,6 +175,7 @@ class QueueOracle {
   };
 
   static std::string KeyOf(const std::string& queue, const std::string& id) { return absl::StrCat(id, " in ", queue); }
+  bool MayBeOverBudget() const;
   void OnCommand(const storage::v1::Command& command, const storage::v1::CommandResult& result);
   // Ends the leases and dedup windows that are due at `now_us`. That happens before the entry's commands (rule 18).
   void HandleDue(int64_t now_us);

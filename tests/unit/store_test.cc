@@ -95,6 +95,28 @@ class StoreTest : public ::testing::Test {
   Hints hints_;
 };
 
+TEST_F(StoreTest, ListsThatPassTheBudgetAreWhole) {
+  storage::v1::TaskQuery query;
+  query.set_queue("q");
+  query.set_with_content(true);
+  for (int i = 0; i < 40; ++i) {
+    query.add_task_ids(std::to_string(i));
+    Apply({log_.Batch(kStartUs, {EnqueueTasks({Task(query.task_ids(i), std::string(1 << 20, 'x'))})})});
+  }
+  EXPECT_EQ(store_->Flush(), absl::OkStatus());
+  EXPECT_GT(queue::ReadTasks(*store_->RowsOnDisk(), query).value().ids_left(), 20U);
+  const storage::v1::TaskPage tasks = store_->ListTasks(query).value();
+  ASSERT_EQ(tasks.tasks_size(), 40);
+  for (int i = 0; i < 40; ++i) EXPECT_EQ(tasks.tasks(i).task_id(), query.task_ids(i));
+
+  std::vector<storage::v1::TaskToAdd> grouped;
+  for (int i = 0; i < 100; ++i) grouped.emplace_back(Task(std::to_string(i))).set_group(std::to_string(i));
+  for (int i = 100; i < 200; ++i) Apply({log_.Batch(kStartUs, {EnqueueTasks(grouped, std::to_string(i))})});
+  const QueuePage queues = store_->ListQueues("", 100).value();
+  EXPECT_THAT(queues.queues, SizeIs(100));
+  EXPECT_EQ(queues.next, "q");
+}
+
 TEST_F(StoreTest, EntriesAreAppliedTogetherAndSeeEachOther) {
   const std::vector<EntryResult> results =
       Apply({log_.Batch(kStartUs, {Enqueue({"a", "b"})}), log_.Batch(kStartUs, {LeaseUpTo(1), Ack("a", 1)}),
@@ -202,7 +224,7 @@ TEST_F(StoreTest, ReadingAMissingStoreCreatesNothing) {
 }
 
 TEST_F(StoreTest, AnotherFormatIsRefused) {
-  for (const char version : {4, 7}) {
+  for (const char version : {4, 8}) {
     SetFormat(version);
     const absl::Status status = Open().status();
     EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);

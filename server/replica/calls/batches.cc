@@ -96,12 +96,18 @@ void ClientCalls::Finish(queue::EntryResult& result, const queue::Hints& hints) 
   const std::vector<CallNumber> numbers = std::move(proposal->second.calls);
   proposals_.erase(proposal);
   gathering_.OnAnswered(result.index, now_.monotonic);
+  bool put_off = false;
   for (size_t i = 0; i < numbers.size() && i < result.results.size(); ++i) {
     Call* call = calls_.Find(numbers[i]);
     if (call == nullptr) continue;
     storage::v1::CommandResult& command_result = result.results[i];
+    put_off = put_off || command_result.put_off() || command_result.lease().put_off();
     if (call->dequeue()) {
       FinishDequeue(*call, command_result, hints);
+      continue;
+    }
+    if (command_result.put_off()) {
+      AdmitAgain(*call);
       continue;
     }
     if (command_result.has_enqueue()) {
@@ -116,6 +122,16 @@ void ClientCalls::Finish(queue::EntryResult& result, const queue::Hints& hints) 
     outcome.result = std::move(command_result);
     Answer(*call, std::move(outcome));
   }
+  // The oldest come first in the next entry, so that none is put off for ever.
+  if (put_off) std::ranges::sort(admitted_);
+}
+
+// The entry had no budget left for this command.
+void ClientCalls::AdmitAgain(Call& call) {
+  if (call.state != Call::State::kProposed) return;  // it is on its way already
+  if (protocol_.standing().serves()) return Admit(call);
+  if (call.origin != kNoNode || call.cancelled) return calls_.Erase(call);  // its own node will send it again
+  calls_.Move(&call, Call::State::kWaiting);
 }
 
 void ClientCalls::ResubmitDropped(LogIndex skipped_through) {

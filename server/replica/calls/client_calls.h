@@ -172,6 +172,7 @@ class ClientCalls {
   LogIndex FormBatchesOf(std::deque<CallNumber>* admitted);
   void Await(const LogPosition& entry, std::vector<CallNumber> calls);
   void Finish(queue::EntryResult& result, const queue::Hints& hints);
+  void AdmitAgain(Call& call);
 
   // heavy_calls.cc
   bool IsLarge(const Call& call) const;
