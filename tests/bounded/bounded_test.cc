@@ -1,0 +1,194 @@
+// No entry and no view does work in proportion to the state (docs/PROTOCOL.md, rule 18). For each shape of state and
+// each setting, this changes the setting, runs every kind of command and every view, and counts.
+//
+// New commands and settings join by themselves. Add a new view to RunViews, and a new way to be large to states.cc.
+// The choices are the same in every run. For others, use --gtest_shuffle, which prints its seed.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <random>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "server/queue/lookup.h"
+#include "server/queue/views.h"
+#include "server/replica/options.h"
+#include "server/schedules/ticks.h"
+#include "server/store/overlay_table.h"
+#include "tests/bounded/command_maker.h"
+
+namespace fila::queue::testing {
+namespace {
+
+using google::protobuf::FieldDescriptor;
+
+// Large enough that every step that has a limit of its own reaches it.
+constexpr int kSmall = 3000;
+constexpr int kLarge = 10 * kSmall;
+// Ten times the state may cost twice as much, and this much more: it is chance where a scan meets deleted rows.
+constexpr Work kChance = {.rows = 3000, .bytes = 300'000};
+
+uint32_t Seed() {
+  return ::testing::GTEST_FLAG(shuffle) ? static_cast<uint32_t>(::testing::UnitTest::GetInstance()->random_seed()) : 0;
+}
+
+std::string NameOf(const FieldDescriptor* field) { return std::string(field->name()); }
+
+// In a random order, but those that leave no tasks for the others come last.
+std::vector<const FieldDescriptor*> KindsOfCommands(std::mt19937* random) {
+  std::vector<const FieldDescriptor*> kinds(Command::descriptor()->field_count());
+  std::ranges::generate(kinds, [i = 0]() mutable { return Command::descriptor()->field(i++); });
+  std::ranges::shuffle(kinds, *random);
+  std::stable_partition(kinds.begin(), kinds.end(), [](const FieldDescriptor* kind) {
+    return kind->number() != Command::kPurgeQueueFieldNumber && kind->number() != Command::kDeleteQueueFieldNumber;
+  });
+  return kinds;
+}
+
+Command ChangeOf(const FieldDescriptor* setting, uint32_t value) {
+  Command command;
+  command.mutable_configure_queue()->set_queue("q");
+  command.mutable_configure_queue()->set_call(value + 1);
+  storage::v1::QueueSettings* settings = command.mutable_configure_queue()->mutable_settings();
+  const google::protobuf::Reflection& fields = *settings->GetReflection();
+  switch (setting->cpp_type()) {
+    case FieldDescriptor::CPPTYPE_BOOL:
+      fields.SetBool(settings, setting, value != 0);
+      break;
+    case FieldDescriptor::CPPTYPE_UINT32:
+      fields.SetUInt32(settings, setting, value);
+      break;
+    case FieldDescriptor::CPPTYPE_UINT64:
+      fields.SetUInt64(settings, setting, value);
+      break;
+    case FieldDescriptor::CPPTYPE_INT64:
+      fields.SetInt64(settings, setting, value * kSecondUs);
+      break;
+    default:
+      ADD_FAILURE() << "no value for the setting " << NameOf(setting);
+  }
+  return command;
+}
+
+void RunViews(CountedMachine* machine) {
+  machine->View("view of the queue", [](const Table& table) { ReadQueue(table, "q"); });
+  machine->View("view of queues", [](const Table& table) { FindQueueNames(table, "", 100); });
+  machine->View("view of a task", [](const Table& table) { ReadTask(table, "q", Numbered(0)); });
+  machine->View("view of sets", [](const Table& table) { ReadSets(table, "", 100); });
+  machine->View("view of schedules", [](const Table& table) { ReadSchedules(table, Numbered(9), 100); });
+  machine->View("view of due schedules", [](const Table& table) { ReadDueSchedules(table, kNever, 10); });
+  for (const auto state :
+       {storage::v1::TASK_STATE_READY, storage::v1::TASK_STATE_LEASED, storage::v1::TASK_STATE_DEAD}) {
+    storage::v1::TaskQuery query;
+    query.set_queue("q");
+    query.set_max_tasks(100);
+    query.add_states(state);
+    machine->View("view of " + storage::v1::TaskState_Name(state),
+                  [&](const Table& table) { ReadTasks(table, query); });
+  }
+}
+
+// Leaves the state as it was.
+Costs CostsAfterChange(State* state, const FieldDescriptor* setting) {
+  store::OverlayTable table(&state->table());
+  CountedMachine machine(&table, state->machine());
+  const uint32_t seed = Seed() * 100 + setting->number();
+  std::mt19937 random(seed);
+  CommandMaker maker(&machine.table(), seed, schedules::kSchedulesPerCommandMax);
+  // These share a name, because a small state needs fewer of them to finish what a change has left to dequeues.
+  const auto lease = [&](const std::string& worker_id) {
+    maker.NoteLeases(machine.Run("lease", {LeaseUpTo(100, "", worker_id)}).at(0).lease());
+  };
+  machine.Run("the change", {ChangeOf(setting, 1 + random() % 2)});
+  RunViews(&machine);
+  lease("first");
+  for (const FieldDescriptor* kind : KindsOfCommands(&random)) {
+    if (kind->number() == Command::kPurgeQueueFieldNumber) {
+      machine.Run("the change back", {ChangeOf(setting, 0)});
+      lease("back");
+      RunViews(&machine);
+    }
+    machine.Run(NameOf(kind), {maker.Make(kind)});
+    lease(NameOf(kind));
+  }
+  machine.Pass(7200 * kSecondUs);
+  machine.Run("everything is due", {});
+  RunViews(&machine);
+  return machine.costs();
+}
+
+// Very many callers wait, so each entry is as full as the leader makes it, with the largest commands of one kind.
+void RunFullEntries(State* state) {
+  const replica::Limits limits;
+  store::OverlayTable table(&state->table());
+  CountedMachine machine(&table, state->machine());
+  std::mt19937 random(Seed());
+  CommandMaker maker(&machine.table(), Seed(), 1000);
+  for (int i = 0; i < 2; ++i) {
+    const std::vector<Command> leases(limits.batch_commands, LeaseUpTo(1000));
+    for (const auto& result : machine.Run("a full entry of leases", leases)) maker.NoteLeases(result.lease());
+  }
+  const CommandMaker with_leases = maker;
+  for (const FieldDescriptor* kind : KindsOfCommands(&random)) {
+    store::OverlayTable scratch(&table);
+    CountedMachine copy(&scratch, machine);
+    CommandMaker fresh = with_leases;
+    std::vector<Command> commands;
+    for (uint64_t bytes = 0; bytes < limits.batch_bytes && commands.size() < limits.batch_commands;) {
+      bytes += commands.emplace_back(fresh.Make(kind)).ByteSizeLong();
+    }
+    copy.Run("a full entry of " + NameOf(kind), commands);
+  }
+}
+
+// A command that is refused costs nothing, and would pass the tests below.
+TEST(CommandMaker, EachKindOfCommandChangesSomeState) {
+  // A restore needs an empty state, and a verify writes nothing.
+  std::set<std::string> effective = {"restore", "verify"};
+  std::set<std::string> all;
+  for (const char* shape : {"NearlyDrained", "ManySchedulesMostlyDeleted"}) {
+    State state(shape, kSmall);
+    for (uint32_t seed = 0; seed < 5; ++seed) {
+      store::OverlayTable table(&state.table());
+      CountedMachine machine(&table, state.machine());
+      std::mt19937 random(seed);
+      CommandMaker maker(&machine.table(), seed, 100);
+      maker.NoteLeases(machine.Run("lease", {LeaseUpTo(900)}).at(0).lease());
+      for (const FieldDescriptor* kind : KindsOfCommands(&random)) {
+        store::OverlayTable scratch(&table);
+        CountedMachine(&scratch, machine).Run(NameOf(kind), {CommandMaker(maker).Make(kind)});
+        all.insert(NameOf(kind));
+        if (scratch.TakeWritten().size() > 1) effective.insert(NameOf(kind));  // every entry writes the counters
+      }
+    }
+  }
+  EXPECT_EQ(effective, all) << "teach CommandMaker::Aim the fields of the missing kinds";
+}
+
+class WorkIsBounded : public ::testing::TestWithParam<std::string> {};
+
+TEST_P(WorkIsBounded, AndDoesNotGrowWithTheState) {
+  State small(GetParam(), kSmall);
+  State large(GetParam(), kLarge);
+  const google::protobuf::Descriptor* settings = storage::v1::QueueSettings::descriptor();
+  for (int i = 0; i < settings->field_count(); ++i) {
+    SCOPED_TRACE("after a change of " + NameOf(settings->field(i)));
+    const Costs before = CostsAfterChange(&small, settings->field(i));
+    for (const auto& [name, work] : CostsAfterChange(&large, settings->field(i))) {
+      EXPECT_LE(work.rows, 2 * before.at(name).rows + kChance.rows) << name;
+      EXPECT_LE(work.bytes, 2 * before.at(name).bytes + kChance.bytes) << name;
+    }
+  }
+}
+
+TEST_P(WorkIsBounded, InFullEntries) {
+  State large(GetParam(), kLarge);
+  RunFullEntries(&large);
+}
+
+INSTANTIATE_TEST_SUITE_P(, WorkIsBounded, ::testing::ValuesIn(State::Shapes()),
+                         [](const auto& shape) { return shape.param; });
+
+}  // namespace
+}  // namespace fila::queue::testing

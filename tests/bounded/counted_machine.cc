@@ -1,0 +1,57 @@
+#include "tests/bounded/counted_machine.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+namespace fila::queue::testing {
+namespace {
+
+// Twice the budget, and the command that was begun just below that.
+constexpr Work kEntryWorkMax = {.rows = 90'000, .bytes = uint64_t{40} << 20};
+// Enqueues are never put off, so each of their tasks adds to the bound.
+constexpr uint64_t kRowsPerNewTaskMax = 16;
+// Every entry writes that row, however little else it does.
+constexpr size_t kCountersBytesMax = 200;
+constexpr Work kViewWorkMax = {.rows = 40'000, .bytes = uint64_t{20} << 20};
+
+}  // namespace
+
+CountedMachine::CountedMachine(Table* table, const CountedMachine& other) : CountedMachine(table, other.disk_) {
+  log_ = other.log_;
+  now_us_ = other.now_us_;
+}
+
+std::vector<storage::v1::CommandResult> CountedMachine::Run(const std::string& name,
+                                                            const std::vector<Command>& commands) {
+  Pass(20'000);
+  Work bound = kEntryWorkMax;
+  for (const Command& command : commands) bound.rows += kRowsPerNewTaskMax * command.enqueue().tasks().size();
+  const Entry entry = log_.Batch(now_us_, commands);
+  EntryResult result;
+  Count(name, bound, [&] { result = machine_.Apply(entry, Results::kWanted); });
+  machine_.TakeHints();
+  std::string key;
+  std::string counters;
+  meter_.Get(KindKey(RowKind::kMeta, &key), &counters);
+  EXPECT_LE(counters.size(), kCountersBytesMax) << name;
+  return result.results;
+}
+
+void CountedMachine::View(const std::string& name, const std::function<void(const Table&)>& view) {
+  Count(name, kViewWorkMax, [&] { view(meter_); });
+}
+
+void CountedMachine::Count(const std::string& name, const Work& bound, const std::function<void()>& step) {
+  meter_.Reset();
+  const uint64_t passed_before = disk_->passed();
+  step();
+  meter_.CountRows(disk_->passed() - passed_before);
+  const Work& work = meter_.work();
+  EXPECT_LE(work.rows, bound.rows) << name;
+  EXPECT_LE(work.bytes, bound.bytes) << name;
+  Work& most = costs_[name];
+  most = {.rows = std::max(most.rows, work.rows), .bytes = std::max(most.bytes, work.bytes)};
+}
+
+}  // namespace fila::queue::testing
