@@ -72,6 +72,7 @@ void DeclareCluster(Command fila) {
       .Required();
   cluster.Add("transfer", "hand leadership to another node; no call fails", node, RunTransfer)
       .Number("--to", node, "id of the next leader [the highest that is ready]", 1, kNodeIdMax);
+  DeclareCanStop(cluster);
   DeclareSnapshot(cluster);
   cluster.Add("verify", "compare the tasks of all nodes; with much data, add --timeout 10m", repair, RunVerify)
       .Flag("--repair", repair, "replace what differs from the majority");

@@ -120,6 +120,7 @@ void DeclareSet(Command fila);
 void DeclareSchedule(Command fila);
 void DeclareDlq(Command fila);
 void DeclareCluster(Command fila);
+void DeclareCanStop(Command cluster);
 void DeclareSnapshot(Command cluster);
 void DeclareEvents(Command cluster);
 void DeclareBench(Command fila);

@@ -420,6 +420,7 @@ class FakeNode {
         member->set_address(address);
         if (id == cluster_.silent) continue;
         member->set_reachable(true);
+        member->set_prepared_index(CommittedAt(id));
         member->set_committed_index(CommittedAt(id));
         member->set_role(id == cluster_.leader ? v1::MEMBER_ROLE_LEADER : v1::MEMBER_ROLE_FOLLOWER);
       }
