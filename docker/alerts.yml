@@ -1,16 +1,21 @@
-# Alert rules for nodes that Prometheus scrapes in jobs whose names start with "fila". Several clusters must differ in the label
-# job, namespace or cluster. docs/METRICS.md tells what to do about each metric.
+# Alert rules for nodes that Prometheus scrapes in jobs whose names start with "fila", or with the label app="fila", as in
+# Kubernetes. Several clusters must differ in the label job, namespace or cluster. docs/METRICS.md tells what to do about each metric.
 groups:
   - name: fila
     rules:
+      # A pod that is pending or gone is no target, so it has no `up`. Then only the other nodes can tell.
       - alert: FilaNodeDown
-        expr: up{job=~"fila.*"} == 0
+        expr: >-
+          (up{job=~"fila.*"} or up{app="fila"}) == 0
+          or on (job, namespace, cluster) max by (job, namespace, cluster, peer) (fila_peer_reachable) == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer; one more, and a cluster of three stops"
+          summary: "{{ if $labels.peer }}node {{ $labels.peer }}{{ else }}{{ $labels.instance }}{{ end }} does not answer; one more, and a cluster of three stops"
       - alert: FilaNoLeader
-        expr: max by (job, namespace, cluster) (fila_has_leader or up{job=~"fila.*"} * 0) == 0 or absent(fila_has_leader or up{job=~"fila.*"})
+        expr: >-
+          max by (job, namespace, cluster) (fila_has_leader or (up{job=~"fila.*"} or up{app="fila"}) * 0) == 0
+          or absent(fila_has_leader or up{job=~"fila.*"} or up{app="fila"})
         for: 15s
         labels: {severity: critical}
         annotations:

@@ -132,6 +132,11 @@ def alerts_keep_clusters_apart(_):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+def alerts_find_the_pods_of_kubernetes(_):
+    done = subprocess.run(["promtool", "test", "rules", TOP / "tests/observe/kubernetes.yml"], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 def run(name, test, cluster):
     """Runs one test. Returns True if it passed."""
     print(f"[ RUN      ] Observe.{name}", flush=True)
@@ -154,7 +159,7 @@ def main():
         try:
             wait_until("Prometheus answers", cluster.has_started)
             tests = (every_panel_has_data, every_alert_rule_can_be_evaluated, alerts_tell_a_working_cluster_from_a_broken_one,
-                     alerts_keep_clusters_apart)
+                     alerts_keep_clusters_apart, alerts_find_the_pods_of_kubernetes)
             results = [run(test.__name__, test, cluster) for test in tests]
         finally:
             for process in cluster.processes:
