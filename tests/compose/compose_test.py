@@ -205,7 +205,9 @@ def lease_from_before_a_pause_is_stale(cluster):
         let_early_go()
         early.send_signal(signal.SIGCONT)
         first, error = outcome(early)
-        check(not first["acked"] and "its lease had ended" in error, f"the old lease is over: {first} {error}")
+        # The worker finds out when it acks or when it extends the lease, whichever it does first after the pause.
+        noticed = "its lease had ended" in error or "its lease has expired" in error
+        check(not first["acked"] and noticed, f"the old lease is over: {first} {error}")
         let_late_go()
         second, error = outcome(late)
         check(second["acked"] and second["attempt"] == 2, f"the new lease is valid: {second} {error}")
