@@ -66,8 +66,9 @@ spec:
   ordinals: {start: 1}
   # A node is ready when there is a leader, which takes two nodes. One at a time, the first would wait forever.
   podManagementPolicy: Parallel
-  # Upgrades replace one node at a time. A node is ready once it has caught up; this adds a margin.
-  minReadySeconds: 10
+  # roll-out.sh replaces the pods. A RollingUpdate would stop one while another is down, and lose the majority.
+  # The null lets `kubectl apply` change a set that has that strategy.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   selector:
     matchLabels: {app: fila}
   template:

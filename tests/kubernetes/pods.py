@@ -1,4 +1,4 @@
-"""Stands in for Kubernetes: runs a manifest's pods in Docker, and carries out the guide's `kubectl` commands.
+"""Runs the pods of control_plane.py in Docker.
 
 A container gets the manifest's variables, arguments, user, limits and security settings, and a new address each time.
 There is no scheduler and no network policy, and a service's name also leads to pods that are not ready.
@@ -7,13 +7,11 @@ There is no scheduler and no network policy, and a service's name also leads to 
 import ipaddress
 import json
 import re
+import subprocess
 import urllib.request
 
-import yaml
-from cluster import check, docker, wait_until
-
-NAMESPACE = "jobs"
-PATIENCE_SECONDS = 180
+from cluster import check, docker
+from control_plane import NAMESPACE, PATIENCE_SECONDS, ControlPlane
 
 
 def environment_of(container, ordinal):
@@ -36,14 +34,13 @@ def restrictions_of(pod):
             "--stop-timeout", str(pod["terminationGracePeriodSeconds"])]
 
 
-class Pods:
+class Pods(ControlPlane):
     """Everything that it makes in Docker has the label fila.test=`name`."""
 
     def __init__(self, name):
+        super().__init__()
         self.name, self.label = name, f"fila.test={name}"
-        self.set, self.services = None, {}
-        self.running, self.addresses = {}, {}  # by pod: the template that it was made from, and its address
-        self.deleted_claims = set()
+        self.addresses = {}  # by pod
         # Only a network whose subnet was given allows fixed addresses. Docker chooses a free one.
         docker("network", "create", "--internal", name)
         subnet = json.loads(docker("network", "inspect", name))[0]["IPAM"]["Config"][0]["Subnet"]
@@ -55,11 +52,6 @@ class Pods:
         for kind, listing, removal in (("container", ["-aq"], ["-f"]), ("volume", ["-q"], []), ("network", ["-q"], [])):
             if found := docker(kind, "ls", *listing, "--filter", f"label={self.label}").split():
                 docker(kind, "rm", *removal, *found)
-
-    @property
-    def names(self):
-        first = self.set["spec"]["ordinals"]["start"]
-        return [f"{self.set['metadata']['name']}-{first + number}" for number in range(self.set["spec"]["replicas"])]
 
     @property
     def template(self):
@@ -83,12 +75,12 @@ class Pods:
                    self.template["containers"][0]["image"], "-c", prepare)
         return volume
 
-    def create(self, pod):
+    def start(self, pod: str) -> None:
         container = self.template["containers"][0]
         check("command" not in container, "the manifest uses the image's entry point")
         mount, = container["volumeMounts"]
         volume = self.provide_volume(f"{mount['name']}-{pod}")
-        self.running[pod], self.addresses[pod] = self.template, str(next(self.free_addresses))
+        self.addresses[pod] = str(next(self.free_addresses))
         names = [f"{pod}.{self.set['spec']['serviceName']}.{NAMESPACE}.svc", *self.services]
         variables = environment_of(container, pod.rpartition("-")[2])
         docker("run", "-d", "--name", self.container(pod), "--hostname", pod, "--label", self.label,
@@ -97,17 +89,17 @@ class Pods:
                *(f"--env={name}={value}" for name, value in variables.items()),
                container["image"], *container.get("args", ()))
 
-    def replace(self, pod):
+    def stop(self, pod: str) -> None:
+        ran = self.runs(pod)
         docker("stop", self.container(pod))
-        check(self.state(pod)["ExitCode"] == 0, f"{pod} stops within its grace period")
+        check(not ran or self.state(pod)["ExitCode"] == 0, f"{pod} stops within its grace period")
         docker("rm", self.container(pod))
-        self.create(pod)
 
     def state(self, pod):
         return json.loads(docker("inspect", self.container(pod)))[0]["State"]
 
     def probe(self, pod, kind):
-        container = self.running[pod]["containers"][0]
+        container = self.pods[pod]["spec"]["containers"][0]
         probe = container[kind]
         port, = (port["containerPort"] for port in container["ports"] if port["name"] == probe["httpGet"]["port"])
         try:
@@ -118,50 +110,15 @@ class Pods:
         except OSError:
             return False
 
-    def wait_for(self, pod, *kinds):
-        for kind in kinds:
-            wait_until(f"{kind} of {pod}", lambda kind=kind: self.probe(pod, kind), PATIENCE_SECONDS)
+    def runs(self, pod: str) -> bool:
+        return self.state(pod)["Running"]
 
-    def wait_ready(self, *pods):
-        for pod in pods:
-            self.wait_for(pod, "startupProbe", "livenessProbe", "readinessProbe")
+    def is_ready(self, pod: str) -> bool:
+        return all(self.probe(pod, kind) for kind in ("startupProbe", "livenessProbe", "readinessProbe"))
 
-    def apply(self, manifest):
-        documents = list(yaml.safe_load_all(manifest))
-        self.set, = (document for document in documents if document["kind"] == "StatefulSet")
-        self.services = {document["metadata"]["name"]: document["spec"]
-                         for document in documents if document["kind"] == "Service"}
-        for pod in self.names:
-            if pod not in self.running:
-                self.create(pod)
-                if self.set["spec"].get("podManagementPolicy") != "Parallel":
-                    self.wait_ready(pod)
+    def execute(self, pod: str, command: list[str]) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(["docker", "exec", self.container(pod), *command], capture_output=True, text=True,
+                              timeout=PATIENCE_SECONDS, check=False)
 
-    def roll_out(self):
-        """Ignores minReadySeconds, as some versions of Kubernetes do."""
-        self.wait_ready(*self.names)
-        for pod in reversed(self.names):
-            if self.running[pod] != self.template:
-                self.replace(pod)
-                self.wait_ready(pod)
-
-    def kubectl(self, words, text=None):
-        """`text` is the command's input. Returns its output."""
-        match words:
-            case ["apply", "-f", "-"]:
-                self.apply(text)
-            case ["rollout", "status", name] if name == f"statefulset/{self.set['metadata']['name']}":
-                self.roll_out()
-            case ["exec", pod, "--", *command]:
-                return docker("exec", self.container(pod), *command, seconds=PATIENCE_SECONDS)
-            case ["delete", "pvc", claim, "--wait=false"]:
-                self.deleted_claims.add(claim)
-            case ["delete", "pod", pod]:
-                self.replace(pod)
-            case ["wait", "--for=jsonpath={.status.phase}=Running", pod, "--timeout", _]:
-                check(self.state(pod.removeprefix("pod/"))["Running"], f"{pod} runs")
-            case ["wait", "--for=condition=Ready", pod, "--timeout", _]:
-                self.wait_ready(pod.removeprefix("pod/"))
-            case _:
-                raise AssertionError(f"the stand-in does not know kubectl {' '.join(words)}")
-        return ""
+    def log(self, pod: str) -> str:
+        return subprocess.check_output(["docker", "logs", self.container(pod)], stderr=subprocess.STDOUT, text=True)

@@ -5,8 +5,6 @@ import json
 import os
 import pathlib
 import re
-import shlex
-import subprocess
 import sys
 import unittest
 
@@ -16,6 +14,7 @@ sys.path[:0] = [str(TOP / folder) for folder in ("tests/compose", "tests/operati
 import cluster  # noqa: E402
 import support  # noqa: E402
 from pods import Pods  # noqa: E402
+from stand_in import run_with  # noqa: E402
 
 GUIDE = (TOP / "docker/kubernetes/README.md").read_text()
 
@@ -34,18 +33,14 @@ class Kubernetes(unittest.TestCase):
         self.addCleanup(self.pods.remove)
 
     def follow(self, heading, image):
-        """Runs the kubectl commands of the first block below the heading, with `image` for the guide's."""
+        """Runs the first block below the heading, except for building the image: `image` replaces the guide's."""
         block = re.search(rf"^#+ {heading}\n.*?^```\n(.*?)^```", GUIDE, re.M | re.S)[1]
-        printed = ""
-        for line in block.splitlines():
-            if not line.startswith("docker "):
-                before, _, command = re.sub(r"registry\.example/fila(:\w+)?", image, line).partition("kubectl ")
-                text = subprocess.check_output(before.rstrip("| "), shell=True, cwd=TOP, text=True) if before else None
-                printed += self.pods.kubectl(shlex.split(command), text)
-        return printed
+        return self.shell(re.sub(r"registry\.example/fila(:\w+)?", image, re.sub(r"(?m)^docker .*", "", block)))
 
-    def fila(self, pod, command):
-        return self.pods.kubectl(["exec", pod, "--", "fila", *command.split()])
+    def shell(self, commands: str) -> str:
+        done = run_with("kubectl", self.pods.kubectl, f"set -e\n{commands}")
+        self.assertEqual(done.returncode, 0, done.stdout)
+        return done.stdout
 
     def test_start_upgrade_and_a_lost_volume_cost_no_task_and_no_call(self):
         status = self.follow("Fila in Kubernetes", self.images.now)
@@ -67,7 +62,7 @@ class Kubernetes(unittest.TestCase):
             cluster.docker("kill", self.pods.container("fila-3"))
             producer.wait_for_more()
         self.assertEqual(producer.errors, [])
-        listed = self.fila("fila-2", "task list --queue mail --limit 0 --json")
+        listed = self.shell("kubectl exec fila-2 -- fila task list --queue mail --limit 0 --json")
         self.assertEqual([json.loads(line)["task_id"] for line in listed.splitlines()], producer.confirmed)
 
 

@@ -1,0 +1,100 @@
+# shellcheck shell=bash
+# Replaces nodes one by one, and keeps the majority. Sourced by rolling-restart.sh and kubernetes/roll-out.sh, which set
+# `all` (the names of all nodes, each ending in its id) and `wait_seconds`, and define these functions:
+#
+#   inside NODE COMMAND   runs a shell command in the node's container
+#   replace NODE          replaces the container
+#   is_back NODE          true if the node serves and votes
+#   last_words NODE       prints the end of its log
+declare -a all
+declare wait_seconds
+readonly lag_entries_max=100
+# For `fila` inside a container, whose shell expands them.
+# shellcheck disable=SC2016
+readonly this_node='--timeout 5s --server "127.0.0.1:$FILA_PORT"' other_nodes='${FILA_SERVERS:+--server "$FILA_SERVERS"}'
+
+wrong() { echo "${0##*/}: $1 ($0 --help)" >&2; exit 2; }
+
+id_of() { echo "${1##*[!0-9]}"; }
+
+# Prints the ids of the nodes that node $1 sees as down, lagging, damaged or without a vote. Fails if it is not ready itself.
+# The address of a node that it has never met is "-".
+out_of_step() {
+  inside "$1" "fila health --ready $this_node >/dev/null && fila status $this_node" 2>/dev/null | awk -v most="$lag_entries_max" '
+    $1 ~ /^[0-9]+$/ && ($2 ~ /:[0-9]+$/ || $2 == "-") { nodes++; if ($3 == "blank" || $4 != "yes" || $5 + 0 > most) print $1 }
+    $1 == "node" && /wiped|damaged/ { print $2 + 0 }
+    END { exit !nodes }'
+}
+
+# For releases before 0.3.0, which lack `fila cluster can-stop`: true if every node besides $1 is ready and in step.
+others_are_in_step() {
+  local node id ids
+  for node in "${all[@]}"; do
+    [[ $node != "$1" ]] || ((${#all[@]} == 1)) || continue
+    ids=$(out_of_step "$node") || { why="$node is not ready"; return 1; }
+    for id in $ids; do
+      [[ $id == "$(id_of "$1")" ]] || { why="node $id is not in step"; return 1; }
+    done
+  done
+}
+
+# True if node $1 can stop; else sets `why`. Tries the check in each container, because some may be cut off or too old for it.
+can_stop() {
+  local node said
+  why=
+  for node in "${all[@]}"; do
+    said=$(inside "$node" "fila cluster can-stop --node $(id_of "$1") --wait 0s --json $this_node $other_nodes" 2>/dev/null) && return
+    [[ $said != *'"nodes":1,'* ]] || return 0 # waiting won't help a cluster of one
+    [[ ! $said =~ \"reason\":\"(.*)\" ]] || why=${why:-${BASH_REMATCH[1]}}
+  done
+  [[ -z $why ]] && others_are_in_step "$1"
+}
+
+give_up() { echo "${0##*/}: $1 after $wait_seconds s; nothing else was touched. $2" >&2; }
+
+wait_until_back() {
+  local deadline=$((SECONDS + wait_seconds))
+  until is_back "$1"; do
+    if ((SECONDS > deadline)); then
+      give_up "$1 is not ready and in step" "Its log ends with:"
+      last_words "$1" >&2
+      exit 1
+    fi
+    sleep 0.2
+  done
+}
+
+# Sets `next` to the first of these nodes that can stop. So a broken node gets its turn before those that it holds up.
+wait_for_next() {
+  local deadline=$((SECONDS + wait_seconds)) reasons
+  # The first gets two tries, so that a change of leader does not upset the order.
+  next=$1
+  can_stop "$next" && return
+  while true; do
+    reasons=
+    for next in "$@"; do
+      can_stop "$next" && return
+      reasons+=$'\n'"Without $next: $why"
+    done
+    if ((SECONDS > deadline)); then
+      give_up "no node can stop" "$reasons"
+      exit 1
+    fi
+    sleep 0.2
+  done
+}
+
+replace_one_by_one() {
+  local node left
+  while (($#)); do
+    wait_for_next "$@"
+    replace "$next" || exit 1
+    wait_until_back "$next"
+    echo "$next is back, and in step"
+    left=()
+    for node in "$@"; do
+      [[ $node == "$next" ]] || left+=("$node")
+    done
+    set -- "${left[@]}"
+  done
+}
