@@ -42,6 +42,56 @@ TEST(Calls, ADequeueWaitsOnlyAsLongAsItWants) {
             "");
 }
 
+TEST(Calls, ADequeueGetsATaskThatOnlyAFollowerHasApplied) {
+  EXPECT_EQ(PlayThree(R"(
+    dequeue a at 3
+    a got nothing      # so the leader knows the queue as empty
+    jam 3 50
+    enqueue b t1 at 3
+    run 10
+    committed 1        # node 1 shows t1 as ready
+    dequeue c at 3
+    c got t1 attempt 1
+  )"),
+            "");
+}
+
+TEST(Calls, AReplacedLeaderDoesNotSayThatNothingIsReady) {
+  EXPECT_EQ(PlayThree(R"(
+    dequeue a at 3
+    a got nothing
+    cut 1 > 3
+    cut 2 > 3
+    dequeue b at 3
+    run 50             # for all that node 3 knows, another node leads by now
+    b is open
+    leader 2
+    enqueue c t1 at 2
+    c is done
+    heal
+    b got t1 attempt 1
+  )"),
+            "");
+}
+
+TEST(Calls, PollingAnEmptyQueueNeedsNoDisk) {
+  EXPECT_EQ(PlayThree(R"(
+    dequeue a at 3
+    a got nothing
+    stall 1 500
+    stall 2 500
+    stall 3 500
+    dequeue b at 1
+    b got nothing within 2
+    dequeue c at 3 wait 60
+    run 50
+    cut 1 > 3
+    cut 2 > 3
+    c got nothing within 11   # a quorum has answered while it waited
+  )"),
+            "");
+}
+
 TEST(Calls, AWaitingDequeueGetsItsTaskWhenTheRateAllowsIt) {
   EXPECT_EQ(PlayThree(R"(
     enqueue a t1 at 3

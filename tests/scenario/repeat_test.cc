@@ -208,7 +208,7 @@ TEST(Repeats, ALateAnswerIsTakenWhileTheNextLogDecides) {
 TEST(Repeats, ALateAnswerEndsADequeueThatWaitsAtTheNextLeader) {
   EXPECT_EQ(PlayThree(R"(
     dequeue a at 2 wait 4000
-    run 20
+    run 60                 # a quorum confirms meanwhile that node 3 leads
     cut 3 > 2
     stop 3                 # it answers that nothing came
     cut 3 > 1

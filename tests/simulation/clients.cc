@@ -163,6 +163,8 @@ void Clients::Submit(const Call& call, const Wish& wish) {
       dequeue.lease.set_worker_id(call.worker_id);
       dequeue.lease.set_request_id(call.request_id);
       Mark(call.marker, &dequeue.lease);
+      if (node.view().leader == node.id())
+        visible_before_[call.marker] = {node.view().accepted, world_->oracle().last_index()};
       node.Deliver(std::move(dequeue));
       break;
     }
@@ -243,6 +245,7 @@ void Clients::OnReply(const Node& node, const replica::Reply& reply) {
     } else {
       known_ = std::max(known_, world_->oracle().CheckAnswer(call));
       if (!failures_expected_) world_->oracle().CheckNotPutOff(call);
+      if (call.result.lease().tasks().empty()) CheckNothingReady(node, call);
     }
   }
   End(&call, ending);
@@ -271,6 +274,17 @@ void Clients::CheckRead(const Node& node, const Call& call, const CallOutcome& o
                                  node.applied().index));
   }
   known_ = std::max(known_, outcome.read_index);
+}
+
+// Only for answers that a leader gives to its own client. A follower's answer may be from any leader.
+void Clients::CheckNothingReady(const Node& node, const Call& call) const {
+  const auto before = visible_before_.find(call.marker);
+  if (before == visible_before_.end()) return;
+  const auto [epoch, visible] = before->second;
+  if (node.view().accepted != epoch || node.view().leader != node.id() || node.view().applied >= visible) return;
+  throw Violation("18 an empty dequeue reflects what was visible before it",
+                  absl::StrCat(Describe(call), " got nothing at index ", node.view().applied, ", but entry ", visible,
+                               " was applied before it began"));
 }
 
 void Clients::OnProcessDown(NodeId node) {

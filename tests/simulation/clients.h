@@ -3,7 +3,9 @@
 #define FILA_TESTS_SIMULATION_CLIENTS_H_
 
 #include <cstdint>
+#include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tests/simulation/history.h"
@@ -78,6 +80,7 @@ class Clients : public ClientSide {
   void End(Call* call, Ending ending);
   void CheckTransfer(const Node& node, const Call& call) const;
   void CheckRead(const Node& node, const Call& call, const CallOutcome& outcome);
+  void CheckNothingReady(const Node& node, const Call& call) const;
   void ExpectAnswerBy(Ticket ticket, absl::Time deadline);
 
   World* world_;
@@ -87,6 +90,8 @@ class Clients : public ClientSide {
   std::vector<uint64_t> lives_;         // of the process that has the call
   std::vector<Ticket> live_calls_;      // open
   std::vector<NodeId> targets_;         // of transfers
+  // For each dequeue that began at a leader: its epoch, and the newest entry that any node had applied.
+  std::map<Ticket, std::pair<Epoch, LogIndex>> visible_before_;
   LogIndex known_ = 0;
   bool failures_expected_ = true;
   size_t open_ = 0;

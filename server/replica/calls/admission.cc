@@ -121,7 +121,11 @@ void ClientCalls::On(Stop&) {
     }
   });
   for (Call* call : unsent) {
-    Answer(*call, call->state == Call::State::kParked ? NothingReady() : Ended(CallEnd::kStopping));
+    if (call->state == Call::State::kParked) {
+      EndWait(*call);
+    } else {
+      Answer(*call, Ended(CallEnd::kStopping));
+    }
   }
   // The leader answers these at once, with the leases in progress if there are any.
   const std::optional<KnownLeader> leader = protocol_.standing().leader;
@@ -143,6 +147,7 @@ void ClientCalls::Route() {
 
 void ClientCalls::Propose() {
   AdmitDequeues();
+  EndOverdueParking();
   AdmitHeld();
   RunSection();
   FormBatches();
@@ -216,8 +221,12 @@ void ClientCalls::AdmitReplacement(Call& call) {
   Await(*entry, {call.number});
 }
 
-void ClientCalls::Admit(Call& call, const DequeueCall& dequeue) {
+void ClientCalls::Admit(Call& call, DequeueCall& dequeue) {
   calls_.WatchWait(call);
+  dequeue.commit = protocol_.standing().commit;
+  dequeue.read_rounds = ReadRoundsBegun() + 1;
+  // Most dequeues get tasks and never need their round. For the others, it is best over before their wait ends.
+  read_round_at_ = std::min(read_round_at_, now_.monotonic + options_.heartbeat_interval);
   // An earlier attempt may have leases. Only the log can tell, so ask it even if no task is ready.
   if (dequeue.may_repeat && !dequeue.tried) return ProposeLease(call);
   calls_.Move(&call, Call::State::kParked);
@@ -283,15 +292,31 @@ void ClientCalls::Expire() {
 
 // If there are as many dequeues in progress as ready tasks, these will take them all. If there are fewer, it is not
 // sure: the payloads can be too large for one answer. Then the log tells.
+//
+// To answer "nothing" without the log is a read of ready_, and must be linearizable like any other: a client may have
+// seen a task in an entry whose hints have not arrived here, or under a newer leader.
 void ClientCalls::EndParking(Call& call) {
   if (call.wait_until > now_.monotonic) return;
-  const std::string& queue = call.dequeue()->lease.queue();
+  const DequeueCall& dequeue = *call.dequeue();
+  const std::string& queue = dequeue.lease.queue();
   const auto ready = ready_.find(queue);
   const auto asked = asked_.find(queue);
   const uint64_t others = asked == asked_.end() ? 0 : asked->second.calls;
   const bool nothing_left = ready != ready_.end() && ready->second.tasks <= others;
-  if (nothing_left || call.deadline <= now_.monotonic) return Answer(call, NothingReady());
-  ProposeLease(call);
+  const bool in_time = call.deadline > now_.monotonic;
+  if (!nothing_left && in_time) return ProposeLease(call);
+  const bool current = read_rounds_ >= dequeue.read_rounds && protocol_.standing().applied >= dequeue.commit;
+  if (current) return Answer(call, NothingReady());
+  if (!in_time) return Answer(call, Ended(WhyNotDone(call)));
+  if (ReadRoundsBegun() < dequeue.read_rounds) read_round_at_ = now_.monotonic;
+  overdue_.insert(call.number);
+}
+
+void ClientCalls::EndOverdueParking() {
+  for (const CallNumber number : std::exchange(overdue_, {})) {
+    Call* call = calls_.Find(number);
+    if (call != nullptr && call->state == Call::State::kParked) EndParking(*call);
+  }
 }
 
 // Why a call timed out. Load can only be the reason if the leader commits anything at all: one that was just cut off

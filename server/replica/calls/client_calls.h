@@ -132,7 +132,7 @@ class ClientCalls {
   void BringToLeader(Call& call);
   void Admit(Call& call);
   void Admit(Call& call, const WriteCall& write);
-  void Admit(Call& call, const DequeueCall& dequeue);
+  void Admit(Call& call, DequeueCall& dequeue);
   void Admit(Call& call, ReadCall& read);
   void Admit(Call& call, TransferCall& transfer);
   void AdmitReplacement(Call& call);
@@ -140,6 +140,7 @@ class ClientCalls {
   void Cancel(Call& call);
   void Expire();
   void EndParking(Call& call);
+  void EndOverdueParking();
   CallEnd WhyNotDone(const Call& call) const;
   void NoteEnqueue(const Call& call, CallEnd end);
   void Answer(Call& call, CallOutcome outcome);
@@ -183,6 +184,7 @@ class ClientCalls {
   void AdmitHeld();
 
   // reads.cc
+  uint64_t ReadRoundsBegun() const { return read_rounds_ + (read_round_ ? 1 : 0); }
   void StartReadRound();
   void CheckReadRound();
   void FinishReads();
@@ -236,11 +238,14 @@ class ClientCalls {
   };
   std::map<std::string, Asked> asked_;  // by queue: what leases in progress ask for
   std::set<std::string> check_queues_;  // queues whose parked dequeues may now get tasks
+  std::set<CallNumber> overdue_;        // parked past their wait, because ready_ may be stale
   uint64_t last_release_ = 0;
 
   std::vector<CallNumber> reads_waiting_;  // for the next round
   std::optional<ReadRound> read_round_;
-  std::set<CallNumber> confirming_;  // reads that wait until their index is applied
+  uint64_t read_rounds_ = 0;                           // that a quorum has answered
+  absl::Time read_round_at_ = absl::InfiniteFuture();  // when dequeues want the next one
+  std::set<CallNumber> confirming_;                    // reads that wait until their index is applied
 
   // The write section.
   RicartAgrawala section_;

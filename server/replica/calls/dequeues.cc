@@ -20,8 +20,8 @@ std::string LeaseBytes(const storage::v1::LeaseCommand& lease) {
 
 // The caller no longer waits for tasks.
 void ClientCalls::EndWait(Call& call) {
-  if (call.state == Call::State::kParked) return Answer(call, NothingReady());
-  call.wait_until = std::min(call.wait_until, now_.monotonic);  // answered when the log entry is applied
+  call.wait_until = std::min(call.wait_until, now_.monotonic);
+  if (call.state == Call::State::kParked) EndParking(call);  // or else it is answered when its entry is applied
 }
 
 // Rule 18: proposes no more leases than there are ready tasks, for the oldest waiting dequeue first.

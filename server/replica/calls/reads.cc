@@ -1,6 +1,7 @@
 // Linearizable reads (Ongaro 2014, section 6.4). The leader notes its commit index and asks the others whether it still
 // leads. Once a quorum has confirmed that, the node with the read's client waits until it has applied that index
-// itself, and answers. Reads that wait together share a round.
+// itself, and answers. Reads that wait together share a round. Dequeues use the same rounds before they answer that
+// nothing is ready.
 #include <utility>
 
 #include "server/replica/calls/client_calls.h"
@@ -8,10 +9,11 @@
 namespace fila::replica {
 
 void ClientCalls::StartReadRound() {
-  if (read_round_ || reads_waiting_.empty()) return;
+  if (read_round_ || (reads_waiting_.empty() && now_.monotonic < read_round_at_)) return;
   const Standing standing = protocol_.standing();
   if (!standing.serves()) return;
   read_round_ = ReadRound{.read_index = standing.commit, .calls = std::exchange(reads_waiting_, {})};
+  read_round_at_ = absl::InfiniteFuture();
   protocol_.AskWhetherLeading();
 }
 
@@ -25,6 +27,7 @@ void ClientCalls::CheckReadRound() {
     confirming_.insert(number);
   }
   read_round_.reset();
+  ++read_rounds_;
   StartReadRound();
 }
 
