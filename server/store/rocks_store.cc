@@ -259,7 +259,7 @@ void RocksStore::KeepForDigest(std::unique_lock<std::mutex>* lock) {
   changed_.wait(*lock, [this] { return spilled_ == frozen_ || !failed_.ok() || !no_space_.ok(); });
   if (!failed_.ok() || !no_space_.ok()) return;
   digest_.reset();
-  table_.Freeze();
+  table_.Freeze();  // empty if a flush came first
   digest_after_ = ++frozen_;
   changed_.notify_all();
 }

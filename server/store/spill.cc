@@ -126,6 +126,7 @@ absl::Status Spill(const RowBuffer& rows, const std::string& directory, rocksdb:
 }
 
 absl::Status AddFiles(const std::vector<std::string>& paths, rocksdb::DB* db) {
+  if (paths.empty()) return absl::OkStatus();  // RocksDB takes that for an error
   rocksdb::IngestExternalFileOptions ingest;
   ingest.move_files = true;
   ingest.write_global_seqno = false;  // it would change the file, in a place that no checksum covers

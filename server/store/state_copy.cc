@@ -152,9 +152,7 @@ class RocksStateWriter final : public StateWriter {
     if (rocksdb::Status status = OpenRocks(RocksAccess::kWrite, options, directory_, &db); !status.ok()) {
       return ToStatus(status, "open");
     }
-    if (!files_.empty()) {
-      if (absl::Status added = AddFiles(files_, db.get()); !added.ok()) return added;
-    }
+    if (absl::Status added = AddFiles(files_, db.get()); !added.ok()) return added;
     const SnapshotTable view(db.get());
     uint64_t format = 0;
     if (absl::Status read = TryReading([&] { format = FormatOf(view); }); !read.ok()) return read;

@@ -328,6 +328,34 @@ TEST_F(StoreTest, ReadersSeeWholeBatchesWhileEntriesAreApplied) {
   EXPECT_GE(pages, 20);
 }
 
+storage::v1::Command BeginComparison() {
+  storage::v1::Command command;
+  command.mutable_verify()->set_begin(true);
+  return command;
+}
+
+// While the entry waits for one flush, another one can write the entry's rows, and leave it an empty buffer.
+TEST_F(StoreTest, DigestsAreMadeWhileOthersFlush) {
+  std::vector<std::jthread> flushers;
+  flushers.reserve(3);
+  for (int i = 0; i < 3; ++i) {
+    flushers.emplace_back([this](const std::stop_token& stop) {
+      while (!stop.stop_requested() && store_->Flush().ok()) std::this_thread::yield();
+    });
+  }
+  const std::atomic<bool> stopping = false;
+  for (int round = 0; round < 10; ++round) {
+    for (int i = 0; i < 3; ++i) {
+      Apply({log_.Batch(kStartUs, {})});
+      std::this_thread::yield();
+      Apply({log_.Batch(kStartUs, {BeginComparison()})});
+    }
+    const absl::StatusOr<storage::v1::StateDigest> digest = store_->Digest(stopping);
+    ASSERT_TRUE(digest.ok()) << digest.status();
+    ASSERT_EQ(digest->index(), store_->applied().index);
+  }
+}
+
 TEST_F(StoreTest, ManyTasksGoThroughBuffersAndFiles) {
   constexpr int kTasks = 3000;
   for (int i = 0; i < kTasks; i += 100) {
