@@ -115,11 +115,13 @@ void Verifier::OnRepaired(LogIndex index, std::string damage) {
 }
 
 void Verifier::SendDigest(LogIndex index) {
+  if (index <= digested_) return;
   // Without a digest, the node that asked will say that this one did not answer.
   absl::StatusOr<StateDigest> digest;
   if (!RunView("digest", [&] { digest = store_->Digest(stopping_); }) || stopping_) return;
   if (absl::IsDataLoss(digest.status())) return Report(DamageReport(index, std::string(digest.status().message())));
   if (!digest.ok()) return LogFailedView("digest", "", digest.status());
+  digested_ = digest->index();
   Report(*std::move(digest));
 }
 
@@ -137,9 +139,10 @@ Verifier::Digests Verifier::DamageSince(LogIndex index) {
   return damage;
 }
 
-Verifier::Digests Verifier::DigestsAt(LogIndex index) {
+Verifier::Digests Verifier::DigestsFrom(LogIndex index) {
   const std::lock_guard lock(mutex_);
-  const auto found = digests_.find(index);
+  const auto found = std::max_element(digests_.lower_bound(index), digests_.end(),
+                                      [](const auto& a, const auto& b) { return a.second.size() < b.second.size(); });
   return found == digests_.end() ? Digests() : found->second;
 }
 
@@ -171,7 +174,7 @@ absl::StatusOr<v1::VerifyReplicasResponse> Verifier::CompareOnce(absl::Time unti
   absl::Time awaited_at = MonotonicNow();  // when a reachable node last owed its answer
   for (bool complete = false; !complete && MonotonicNow() < until;) {
     if (!calls_.Pause(kCollectInterval)) return absl::UnavailableError("the node is stopping");
-    digests = DigestsAt(index);
+    digests = DigestsFrom(index);
     damaged = DamageSince(index);
     for (const auto& [node, report] : damaged) {
       if (report.index() == index) continue;
@@ -187,7 +190,7 @@ absl::StatusOr<v1::VerifyReplicasResponse> Verifier::CompareOnce(absl::Time unti
     }
   }
   v1::VerifyReplicasResponse response = Judge(cluster, digests, damaged);
-  response.set_index(index);
+  response.set_index(digests.empty() ? index : digests.begin()->second.index());
   return response;
 }
 
@@ -221,7 +224,7 @@ absl::StatusOr<v1::VerifyReplicasResponse> Verifier::Verify(bool repair, absl::D
   const std::unique_lock turn(turn_, std::try_to_lock);
   if (!turn) return absl::ResourceExhaustedError("another comparison is in progress");
   const absl::Time until = MonotonicNow() + limit;
-  const absl::StatusOr<v1::VerifyReplicasResponse> first = Compare(until);
+  absl::StatusOr<v1::VerifyReplicasResponse> first = Compare(until);
   if (!repair || !first.ok()) return first;
 
   const auto order_copy = [&](uint32_t node) {
@@ -275,7 +278,7 @@ absl::StatusOr<v1::VerifyReplicasResponse> Verifier::Verify(bool repair, absl::D
 }
 
 std::string Verifier::Describe(std::string_view prefix) {
-  const std::string what(store::MeaningOf(prefix));
+  std::string what(store::MeaningOf(prefix));
   const uint32_t number = store::QueueOf(prefix);
   if (number == 0) return what;
   std::string from;

@@ -1,6 +1,7 @@
 // Compares the task states of all nodes, and has wrong ones replaced.
 //
 // An entry of the log makes every node compute a digest of its state at that index, and send it back as another entry.
+// A node that is still busy with one digest skips to the newest of the comparisons that began meanwhile.
 #ifndef FILA_SERVER_NODE_VERIFIER_H_
 #define FILA_SERVER_NODE_VERIFIER_H_
 
@@ -54,7 +55,8 @@ class Verifier {
   absl::StatusOr<v1::VerifyReplicasResponse> CompareOnce(absl::Time until, std::map<uint32_t, std::string>* repaired);
   v1::VerifyReplicasResponse Judge(const v1::GetClusterStatusResponse& cluster, const Digests& digests,
                                    const Digests& damaged);
-  Digests DigestsAt(LogIndex index);
+  // Those of the most complete comparison that began at `index` or later.
+  Digests DigestsFrom(LogIndex index);
   Digests DamageSince(LogIndex index);
   // Turns the beginning of rows' keys into words.
   std::string Describe(std::string_view prefix);
@@ -71,7 +73,8 @@ class Verifier {
   Digests damage_;                       // each node's last report of damage
 
   std::atomic<bool> stopping_{false};
-  OwnCalls reports_;  // of digest_thread_
+  OwnCalls reports_;       // of digest_thread_
+  LogIndex digested_ = 0;  // of digest_thread_: the index of its newest digest
   JobThread digest_thread_{"fila:digest"};
 };
 
