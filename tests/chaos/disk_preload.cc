@@ -1,14 +1,17 @@
 // Preloaded into a node, this library makes its disk fail: writes and syncs below the data directory hang or return
-// errors. The chaos run chooses the fault through disk_fault.h. Works without root.
+// errors. The chaos run chooses the fault through disk_fault.h. It also holds background jobs (job_gate.h). Works
+// without root.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
@@ -16,12 +19,14 @@
 #include <string_view>
 
 #include "tests/chaos/disk_fault.h"
+#include "tests/chaos/job_gate.h"
 
 namespace {
 
 using fila::chaos::DiskFault;
 
 constexpr int kPollIntervalMs = 10;
+constexpr off_t kLargePayloadBytes = 1 << 20;
 
 // The function that this library replaces.
 template <typename Function>
@@ -96,6 +101,26 @@ bool CanSync(int file) {
   return false;
 }
 
+void PassGate(const char* gate) {
+  const int error = errno;
+  if (const int file = open((std::string(Root()) + gate).c_str(), O_WRONLY | O_APPEND | O_CLOEXEC); file >= 0) {
+    struct stat info;
+    if (write(file, "+", 1) != 1) abort();
+    while (fstat(file, &info) == 0 && info.st_nlink > 0) poll(nullptr, 0, kPollIntervalMs);
+    close(file);
+  }
+  errno = error;
+}
+
+const char* GateOfThisReader() {
+  char name[16] = "";
+  prctl(PR_GET_NAME, name);
+  const std::string_view thread = name;
+  if (thread == "fila:digest") return fila::chaos::kDigestGate;
+  if (thread == "fila:care") return fila::chaos::kFileCheckGate;
+  return thread.starts_with("rocksdb") ? fila::chaos::kCompactionGate : fila::chaos::kSendGate;
+}
+
 int Fail(int error) {
   errno = error;
   return -1;
@@ -137,6 +162,8 @@ int fdatasync(int file) {
 
 ssize_t pread(int file, void* bytes, size_t size, off_t offset) {
   REAL(pread);
+  const bool later_payload = std::min(offset, static_cast<off_t>(size)) >= kLargePayloadBytes;
+  if (later_payload && IsOnDisk(file, "/store/")) PassGate(GateOfThisReader());
   const bool fails = CurrentFault() == DiskFault::kFailsTableReads && IsOnDisk(file, "/store/");
   return fails ? Fail(EIO) : real(file, bytes, size, offset);
 }
@@ -144,6 +171,7 @@ ssize_t pread(int file, void* bytes, size_t size, off_t offset) {
 int link(const char* from, const char* to) noexcept {
   REAL(link);
   linked = true;
+  PassGate(fila::chaos::kSpillGate);
   return CurrentFault() == DiskFault::kNoHardLinks && IsBelowRoot(to) ? Fail(EPERM) : real(from, to);
 }
 
