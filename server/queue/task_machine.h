@@ -3,6 +3,7 @@
 #ifndef FILA_SERVER_QUEUE_TASK_MACHINE_H_
 #define FILA_SERVER_QUEUE_TASK_MACHINE_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -94,7 +95,8 @@ class TaskMachine {
   }
   // Whether the last entry asks for a digest of the state after it.
   bool DigestWanted() const {
-    return !verify_.empty() && verify_.back().index == index_ && verify_.back().command.begin();
+    return std::ranges::any_of(verify_,
+                               [this](const auto& step) { return step.index == index_ && step.command.begin(); });
   }
   // What happened since the last call.
   Hints TakeHints();

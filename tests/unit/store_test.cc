@@ -356,6 +356,15 @@ TEST_F(StoreTest, DigestsAreMadeWhileOthersFlush) {
   }
 }
 
+TEST_F(StoreTest, AComparisonCanBeginInTheEntryThatEndsAnother) {
+  storage::v1::Command report;
+  report.mutable_verify()->mutable_digest()->set_node_id(2);
+  Apply({log_.Batch(kStartUs, {BeginComparison(), report})});
+  const absl::StatusOr<storage::v1::StateDigest> digest = store_->Digest(std::atomic<bool>(false));
+  ASSERT_TRUE(digest.ok()) << digest.status();
+  EXPECT_EQ(digest->index(), 1U);
+}
+
 TEST_F(StoreTest, ManyTasksGoThroughBuffersAndFiles) {
   constexpr int kTasks = 3000;
   for (int i = 0; i < kTasks; i += 100) {
