@@ -10,11 +10,11 @@
 #include "common/call.h"
 #include "grpcpp/server_context.h"
 #include "grpcpp/support/server_callback.h"
-#include "server/api/blocking_reads.h"
 #include "server/api/large_enqueues.h"
 #include "server/api/replier.h"
 #include "server/api/retry_pacer.h"
 #include "server/api/stream_registry.h"
+#include "server/connections/quota.h"
 #include "server/requests/backend.h"
 #include "server/requests/errors.h"
 #include "server/requests/limits.h"
@@ -27,12 +27,13 @@ struct ApiEnv {
   Backend* backend;
   ApiSettings settings;
   Replier replier;
-  BlockingReads reads;
   StreamRegistry streams;
   StreamRegistry waiting = {};               // waiting dequeues, whose callers are checked again
   RetryPacer retries = {};                   // of enqueues that were refused for load; the replier's thread uses it
   const security::Access* access = nullptr;  // null: everybody has all permissions
-  LargeEnqueues large_enqueues{};
+  // Reads from the disk run here, so that gRPC's threads and the node's loop don't wait for them.
+  connections::Quota reads{"fila:views", {.waiters_max = kBlockingReadsMax}};
+  connections::Quota large_enqueues{"fila:large", {.bytes = kRunningEnqueueBytesMax}};
 };
 
 // The metadata, deadline and caller of a new call.

@@ -207,7 +207,7 @@ void ConsumeCall::Lease() {
   leasing_ = true;
   const WaitTimes times{.wait = wait,
                         .remaining = std::min(until_deadline - kReplyMargin, wait + env_->settings.request_timeout)};
-  const auto done = [self = shared_from_this()](CallOutcome&& outcome, connections::AnswerShare share) {
+  const auto done = [self = shared_from_this()](CallOutcome&& outcome, connections::Share share) {
     self->env_->replier.Post([self, outcome = std::move(outcome), share = std::move(share)]() mutable {
       self->OnLeased(std::move(outcome), std::move(share));
     });
@@ -215,7 +215,7 @@ void ConsumeCall::Lease() {
   dequeue_ = PacedDequeue::Start(env_, std::move(lease), times, observed_, done);
 }
 
-void ConsumeCall::OnLeased(CallOutcome&& outcome, connections::AnswerShare share) {
+void ConsumeCall::OnLeased(CallOutcome&& outcome, connections::Share share) {
   {
     std::lock_guard lock(mutex_);
     leasing_ = false;

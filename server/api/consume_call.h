@@ -51,7 +51,7 @@ class ConsumeCall final : public grpc::ServerBidiReactor<v1::ConsumeRequest, v1:
 
   bool WantsTasks() const;
   void Lease();
-  void OnLeased(CallOutcome&& outcome, connections::AnswerShare share);
+  void OnLeased(CallOutcome&& outcome, connections::Share share);
   void AddTasks(storage::v1::LeaseOutcome&& outcome);
 
   // Ends the call with `status` once the caller has the answers to its updates. The caller holds the mutex.
@@ -91,8 +91,8 @@ class ConsumeCall final : public grpc::ServerBidiReactor<v1::ConsumeRequest, v1:
   bool leasing_ = false;
   std::weak_ptr<PacedDequeue> dequeue_;     // while leasing_
   v1::ConsumeResponse tasks_;               // tasks to send next
-  connections::AnswerShare tasks_share_;    // of those
-  connections::AnswerShare out_share_;      // of the tasks in out_
+  connections::Share tasks_share_;          // of those
+  connections::Share out_share_;            // of the tasks in out_
   std::deque<storage::v1::Lease> unbegun_;  // leases to return when the call ends, in the order of delivery
   uint64_t begun_ = 0;                      // tasks delivered before those; only counted with return_unbegun
   uint64_t sent_ = 0;                       // all tasks sent

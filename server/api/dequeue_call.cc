@@ -23,7 +23,7 @@ void DequeueCall::Submit(DequeuePlan plan, const Arrival& arrival) {
   observed_ = arrival.lamport;
   const WaitTimes times = PlanWaitTimes(arrival, plan.wait);
   dequeue_ = PacedDequeue::Start(env_, std::move(plan.lease), times, arrival.lamport,
-                                 [self = shared_from_this()](CallOutcome&& outcome, connections::AnswerShare share) {
+                                 [self = shared_from_this()](CallOutcome&& outcome, connections::Share share) {
                                    self->until_outcome_ = self;
                                    self->share_ = std::move(share);
                                    self->env_->replier.Push(self.get(), 0, std::move(outcome));

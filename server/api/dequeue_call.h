@@ -48,7 +48,7 @@ class DequeueCall final : public grpc::ServerUnaryReactor,
   uint64_t delivery_ = 0;                       // from the node's outcome
   std::shared_ptr<DequeueCall> until_done_;     // gRPC's reference
   std::shared_ptr<DequeueCall> until_outcome_;  // the replier's reference, from Done to OnOutcome
-  connections::AnswerShare share_;              // of the response
+  connections::Share share_;                    // of the response
   std::weak_ptr<PacedDequeue> dequeue_;         // set before OnCancel, which comes after the handler returns
   std::atomic<bool> finished_{false};
 };

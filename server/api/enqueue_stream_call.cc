@@ -32,7 +32,7 @@ void EnqueueStreamCall::Begin(const Arrival& arrival) {
   env_->streams.Add(this);
 }
 
-// Reading and checking, on gRPC's threads or that of LargeEnqueues, one message at a time
+// Reading and checking, on gRPC's threads or that for large enqueues, one message at a time
 
 void EnqueueStreamCall::OnReadDone(bool ok) {
   bool ended = false;
@@ -48,15 +48,16 @@ void EnqueueStreamCall::OnReadDone(bool ok) {
   if (bytes_.Length() <= kLargeEnqueueBytes) return Take(remaining, std::nullopt, nullptr);
   refs_.fetch_add(1, std::memory_order_relaxed);
   const auto began = std::chrono::steady_clock::now();
-  const absl::Duration patience = env_->large_enqueues.Full() ? absl::ZeroDuration() : remaining;
-  env_->large_enqueues.Add(bytes_.Length(), patience, [this, remaining, began](LargeEnqueues::Turn turn) {
+  const bool full = env_->large_enqueues.waiting_bytes() >= kWaitingEnqueueBytesMax;
+  const auto go = [this, remaining, began](connections::Share turn) {
     const Refusal overloaded = turn ? Refusal() : FromCallEnd(CallEnd::kOverloaded);
     Take(remaining - absl::FromChrono(std::chrono::steady_clock::now() - began), overloaded, std::move(turn));
     Unref();
-  });
+  };
+  env_->large_enqueues.Await(bytes_.Length(), go, full ? absl::ZeroDuration() : std::min(remaining, kTurnPatience));
 }
 
-void EnqueueStreamCall::Take(absl::Duration remaining, const Refusal& overloaded, LargeEnqueues::Turn turn) {
+void EnqueueStreamCall::Take(absl::Duration remaining, const Refusal& overloaded, connections::Share turn) {
   if (!grpc::SerializationTraits<v1::EnqueueStreamRequest>::Deserialize(&bytes_, &in_).ok()) {
     return Refuse(BadField("request", "REQUEST_INVALID", "must be an EnqueueStreamRequest"));
   }
@@ -97,7 +98,7 @@ void EnqueueStreamCall::Refuse(const Error& error) {
 }
 
 void EnqueueStreamCall::Submit(EnqueuePlan plan, const Refusal& denied, absl::Duration remaining,
-                               LargeEnqueues::Turn turn) {
+                               connections::Share turn) {
   const size_t refused = denied ? static_cast<size_t>(in_.tasks_size()) : plan.refused.size();
   Slot slot{.sequence = in_.sequence(),
             .tasks = static_cast<uint32_t>(in_.tasks_size()),

@@ -22,7 +22,7 @@ namespace fila::api {
 // it stops reading. So a client that doesn't read its answers is not read from either.
 //
 // Threads: gRPC calls OnReadDone, OnWriteDone and OnCancel. The replier calls OnOutcome and OnFlush. A large message is
-// taken on the thread of LargeEnqueues. Any thread can call Drain. Each changes the state under the mutex, then calls
+// taken on the thread for large enqueues. Any thread can call Drain. Each changes the state under the mutex, then calls
 // Advance for the next steps. The object lives until gRPC has finished with it and all outcomes have arrived.
 class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1::EnqueueStreamResponse>,
                                 public OutcomeSink,
@@ -43,7 +43,7 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
     size_t bytes = 0;
     bool answered = false;
     std::unique_ptr<Detail> detail = nullptr;
-    LargeEnqueues::Turn turn = nullptr;  // until it is answered
+    connections::Share turn = nullptr;  // until it is answered
   };
 
   EnqueueStreamCall(ApiEnv* env, grpc::CallbackServerContext* context) : env_(env), context_(context) {}
@@ -54,8 +54,8 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   // Checks the caller's permission to enqueue to the message's queue.
   Refusal CheckPermission();
   // Parses the message, checks it, and submits it.
-  void Take(absl::Duration remaining, const Refusal& overloaded, LargeEnqueues::Turn turn);
-  void Submit(EnqueuePlan plan, const Refusal& denied, absl::Duration remaining, LargeEnqueues::Turn turn);
+  void Take(absl::Duration remaining, const Refusal& overloaded, connections::Share turn);
+  void Submit(EnqueuePlan plan, const Refusal& denied, absl::Duration remaining, connections::Share turn);
   absl::Duration Remaining() const;
   void Refuse(const Error& error);
   void Answer(Slot* slot, const CallOutcome& outcome) const;

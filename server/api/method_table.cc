@@ -12,7 +12,8 @@ using grpc::internal::MethodHandler;
 // gRPC calls Deserialize, then RunHandler. A large request goes from one to the other as bytes, without handler data.
 class HandlerInTurns final : public MethodHandler {
  public:
-  HandlerInTurns(LargeEnqueues* turns, std::unique_ptr<MethodHandler> handler, std::unique_ptr<MethodHandler> refusal)
+  HandlerInTurns(connections::Quota* turns, std::unique_ptr<MethodHandler> handler,
+                 std::unique_ptr<MethodHandler> refusal)
       : turns_(turns), handler_(std::move(handler)), refusal_(std::move(refusal)) {}
 
   void* Deserialize(grpc_call* call, grpc_byte_buffer* bytes, grpc::Status* status, void** handler_data) override {
@@ -26,16 +27,17 @@ class HandlerInTurns final : public MethodHandler {
   void RunHandler(const HandlerParameter& call) override {
     if (call.internal_data != nullptr) return handler_->RunHandler(call);
     auto* bytes = static_cast<grpc_byte_buffer*>(call.request);
-    if (turns_->Full()) grpc_byte_buffer_destroy(std::exchange(bytes, nullptr));
+    if (turns_->waiting_bytes() >= kWaitingEnqueueBytesMax) grpc_byte_buffer_destroy(std::exchange(bytes, nullptr));
     const size_t size = bytes == nullptr ? 0 : grpc_byte_buffer_length(bytes);
     const absl::Duration remaining = UntilDeadline(*call.server_context) - kWaitMargin;
-    turns_->Add(size, remaining, [this, call, bytes](LargeEnqueues::Turn turn) {
+    const auto go = [this, call, bytes](connections::Share turn) {
       if (bytes == nullptr || turn == nullptr) return Start(refusal_.get(), call, bytes, call.call_requester);
       Start(handler_.get(), call, bytes, [turn = std::move(turn), end = call.call_requester]() mutable {
         turn = nullptr;  // first, because the server may be gone afterwards
         end();
       });
-    });
+    };
+    turns_->Await(size, go, std::min(remaining, kTurnPatience));
   }
 
  private:
@@ -48,14 +50,14 @@ class HandlerInTurns final : public MethodHandler {
     handler->RunHandler({call.call, call.server_context, request, status, data, std::move(end)});
   }
 
-  LargeEnqueues* const turns_;
+  connections::Quota* const turns_;
   const std::unique_ptr<MethodHandler> handler_;
   const std::unique_ptr<MethodHandler> refusal_;
 };
 
 }  // namespace
 
-MethodTable::Handler MethodTable::InTurns(LargeEnqueues* turns, Handler handler, Handler refusal) {
+MethodTable::Handler MethodTable::InTurns(connections::Quota* turns, Handler handler, Handler refusal) {
   return std::make_unique<HandlerInTurns>(turns, std::move(handler), std::move(refusal));
 }
 

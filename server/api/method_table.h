@@ -14,7 +14,7 @@
 #include "grpcpp/impl/codegen/proto_utils.h"
 #include "grpcpp/impl/codegen/server_callback_handlers.h"
 #include "grpcpp/impl/service_type.h"
-#include "server/api/large_enqueues.h"
+#include "server/connections/quota.h"
 
 namespace fila::api {
 
@@ -38,7 +38,7 @@ class MethodTable : public grpc::Service {
 
   // Large requests wait for their turn before they are parsed. `refusal` gets the calls that find no room.
   template <typename Request, typename Response>
-  void AddUnaryInTurns(const char* method, UnaryHandler<Request, Response> handler, LargeEnqueues* turns,
+  void AddUnaryInTurns(const char* method, UnaryHandler<Request, Response> handler, connections::Quota* turns,
                        BytesHandler refusal) {
     Add(method, Kind::NORMAL_RPC, InTurns(turns, UnaryOf(std::move(handler)), UnaryOf(std::move(refusal))));
   }
@@ -64,7 +64,7 @@ class MethodTable : public grpc::Service {
   static Handler UnaryOf(UnaryHandler<Request, Response> handler) {
     return std::make_unique<grpc::internal::CallbackUnaryHandler<Request, Response>>(std::move(handler));
   }
-  static Handler InTurns(LargeEnqueues* turns, Handler handler, Handler refusal);
+  static Handler InTurns(connections::Quota* turns, Handler handler, Handler refusal);
   void Add(const char* method, Kind kind, Handler handler);
 
   const std::string name_;

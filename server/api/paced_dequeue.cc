@@ -6,7 +6,8 @@
 namespace fila::api {
 
 using connections::AnswerBudget;
-using connections::AnswerShare;
+using connections::Quota;
+using connections::Share;
 
 PacedDequeue::PacedDequeue(ApiEnv* env, storage::v1::LeaseCommand lease, const WaitTimes& times, uint64_t lamport,
                            Done done)
@@ -27,7 +28,7 @@ void PacedDequeue::Cancel(const std::weak_ptr<PacedDequeue>& dequeue) {
   open->env_->backend->Cancel(open->ticket_);
 }
 
-void PacedDequeue::Submit(const WaitTimes& times, const AnswerShare& turn) {
+void PacedDequeue::Submit(const WaitTimes& times, const Share& turn) {
   const std::lock_guard lock(mutex_);
   if (cancelled_) return;
   if (turn != nullptr && times.remaining <= absl::ZeroDuration()) return done_({.end = CallEnd::kOverloaded}, nullptr);
@@ -37,27 +38,27 @@ void PacedDequeue::Submit(const WaitTimes& times, const AnswerShare& turn) {
   ticket_ = std::max(ticket_, ticket);
 }
 
-void PacedDequeue::SubmitAgain(const AnswerShare& turn) {
+void PacedDequeue::SubmitAgain(const Share& turn) {
   const absl::Duration elapsed = Elapsed();
   Submit({.wait = std::max(times_.wait - elapsed, absl::ZeroDuration()), .remaining = times_.remaining - elapsed},
          turn);
 }
 
-void PacedDequeue::OnOutcome(CallOutcome&& outcome, const AnswerShare& turn) {
+void PacedDequeue::OnOutcome(CallOutcome&& outcome, const Share& turn) {
   const storage::v1::LeaseOutcome& leases = outcome.result.lease();
   const bool others_were_faster = turn != nullptr && outcome.end == CallEnd::kDone && leases.tasks().empty();
   if (others_were_faster && Elapsed() < times_.wait) return SubmitAgain(nullptr);
   const size_t bytes = leases.ByteSizeLong();
   if (bytes <= connections::kUncountedAnswerBytes) return done_(std::move(outcome), nullptr);
-  AnswerBudget& budget = AnswerBudget::OfProcess();
-  if (AnswerShare share = turn != nullptr ? budget.Take(bytes) : budget.TryTake(bytes)) {
+  Quota& budget = AnswerBudget();
+  if (Share share = turn != nullptr ? budget.Take(bytes) : budget.TryTake(bytes)) {
     return done_(std::move(outcome), std::move(share));
   }
   // If this fails, the leases expire by themselves.
   env_->backend->SubmitCommand(CommandClass::kFollowUp, ReleaseOf(lease_.queue(), leases).SerializeAsString(),
                                env_->settings.request_timeout, 0, [self = shared_from_this()](CallOutcome&&) {
-                                 AnswerBudget::OfProcess().Await(
-                                     kAnswerBytesMax, [self](const AnswerShare& its) { self->SubmitAgain(its); });
+                                 AnswerBudget().Await(kAnswerBytesMax,
+                                                      [self](const Share& its) { self->SubmitAgain(its); });
                                });
 }
 

@@ -18,7 +18,7 @@ namespace fila::api {
 class PacedDequeue : public std::enable_shared_from_this<PacedDequeue> {
  public:
   // As Backend's, but on any thread. The share is null for an answer that is too small to count.
-  using Done = std::function<void(CallOutcome&&, connections::AnswerShare)>;
+  using Done = std::function<void(CallOutcome&&, connections::Share)>;
 
   static std::weak_ptr<PacedDequeue> Start(ApiEnv* env, storage::v1::LeaseCommand lease, const WaitTimes& times,
                                            uint64_t lamport, Done done);
@@ -30,9 +30,9 @@ class PacedDequeue : public std::enable_shared_from_this<PacedDequeue> {
  private:
   absl::Duration Elapsed() const { return absl::FromChrono(std::chrono::steady_clock::now() - began_); }
   // With a `turn`, it does not wait for tasks: that would keep room from others.
-  void Submit(const WaitTimes& times, const connections::AnswerShare& turn);
-  void SubmitAgain(const connections::AnswerShare& turn);
-  void OnOutcome(CallOutcome&& outcome, const connections::AnswerShare& turn);
+  void Submit(const WaitTimes& times, const connections::Share& turn);
+  void SubmitAgain(const connections::Share& turn);
+  void OnOutcome(CallOutcome&& outcome, const connections::Share& turn);
 
   ApiEnv* const env_;
   const storage::v1::LeaseCommand lease_;

@@ -57,14 +57,14 @@ void ReadCall::ReadNow(uint64_t lamport) {
 void ReadCall::EndView(uint64_t lamport) {
   const size_t bytes = size_();
   if (bytes <= connections::kUncountedAnswerBytes) return End(grpc::Status::OK, lamport);
-  connections::AnswerBudget& budget = connections::AnswerBudget::OfProcess();
+  connections::Quota& budget = connections::AnswerBudget();
   share_ = share_ != nullptr ? budget.Take(bytes) : budget.TryTake(bytes);
   if (share_ != nullptr) {
     share_->WhenTooSlow([this] { context_->TryCancel(); });
     return End(grpc::Status::OK, lamport);
   }
   drop_();
-  budget.Await(bytes, [this, lamport](connections::AnswerShare turn) {
+  budget.Await(bytes, [this, lamport](connections::Share turn) {
     share_ = std::move(turn);
     PostRead(lamport);
   });
@@ -81,8 +81,8 @@ void ReadCall::OnChanged(CallOutcome&& outcome) {
 
 // Two never fit into the budget together, so other calls wait behind one part per node at most.
 void ReadCall::SubmitInTurn(uint64_t lamport) {
-  constexpr size_t kPartBytes = connections::AnswerLimits().bytes / 2 + 1;
-  connections::AnswerBudget::OfProcess().Await(kPartBytes, [this, lamport](connections::AnswerShare turn) {
+  constexpr size_t kPartBytes = connections::kAnswerLimits.bytes / 2 + 1;
+  connections::AnswerBudget().Await(kPartBytes, [this, lamport](connections::Share turn) {
     share_ = std::move(turn);
     Submit(lamport);
   });

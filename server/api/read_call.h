@@ -74,7 +74,7 @@ class ReadCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
   Next next_;
   std::string command_;
   bool partly_done_ = false;
-  connections::AnswerShare share_;
+  connections::Share share_;
 };
 
 // The error for a failed read: the queue does not exist, or the disk failed.

@@ -57,7 +57,6 @@ class GrpcApiServer final : public ApiServer {
       : env_{.backend = backend,
              .settings = options.settings,
              .replier = {},
-             .reads = {},
              .streams = {},
              .waiting = {},
              .retries = {},

@@ -346,7 +346,7 @@ void Connection::Send(Response response) {
   if (!in_parts_) response_.prepare_payload();
   if (is_head_) response_.body().clear();
   if (!closed_ && response_.body().size() > connections::kUncountedAnswerBytes) {
-    share_ = connections::AnswerBudget::OfProcess().Take(response_.body().size());
+    share_ = connections::AnswerBudget().Take(response_.body().size());
     share_->WhenTooSlow([io = &env_->io, slow = weak_from_this()] {
       asio::post(*io, [slow] {
         if (const auto self = slow.lock()) self->Close();

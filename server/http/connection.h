@@ -136,7 +136,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Request request_;      // as its head says: fields after the last chunk don't count
   size_t reserved_ = 0;  // its part of the env's body_bytes
   beast::http::response<beast::http::string_body> response_;
-  connections::AnswerShare share_;  // of its body, while that is sent
+  connections::Share share_;  // of its body, while that is sent
   std::optional<beast::http::response_serializer<beast::http::string_body>> writer_;
   std::string part_;             // being written
   std::string next_part_;        // waits for that
