@@ -18,6 +18,7 @@
 #include "server/requests/backend.h"
 #include "server/requests/errors.h"
 #include "server/requests/limits.h"
+#include "server/requests/paced_dequeue.h"
 #include "server/requests/permit.h"
 
 namespace fila::api {
@@ -50,10 +51,6 @@ struct Arrival {
 // core round timeouts above 1 s up by that much when they send them, but give up after the exact timeout.
 absl::Duration UntilDeadline(const grpc::ServerContextBase& context);
 
-struct WaitTimes {
-  absl::Duration wait;
-  absl::Duration remaining;  // as in Arrival
-};
 // For a call that asks to wait so long. Only the caller's own deadline shortens the wait.
 WaitTimes PlanWaitTimes(const Arrival& arrival, absl::Duration asked);
 

@@ -212,7 +212,8 @@ void ConsumeCall::Lease() {
       self->OnLeased(std::move(outcome), std::move(share));
     });
   };
-  dequeue_ = PacedDequeue::Start(env_, std::move(lease), times, observed_, done);
+  dequeue_ =
+      PacedDequeue::Start(env_->backend, env_->settings.request_timeout, std::move(lease), times, observed_, done);
 }
 
 void ConsumeCall::OnLeased(CallOutcome&& outcome, connections::Share share) {

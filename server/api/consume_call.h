@@ -13,7 +13,7 @@
 
 #include "fila/v1/queue.pb.h"
 #include "server/api/call.h"
-#include "server/api/paced_dequeue.h"
+#include "server/requests/paced_dequeue.h"
 
 namespace fila::api {
 

@@ -22,12 +22,13 @@ void DequeueCall::Submit(DequeuePlan plan, const Arrival& arrival) {
   queue_ = plan.lease.queue();
   observed_ = arrival.lamport;
   const WaitTimes times = PlanWaitTimes(arrival, plan.wait);
-  dequeue_ = PacedDequeue::Start(env_, std::move(plan.lease), times, arrival.lamport,
-                                 [self = shared_from_this()](CallOutcome&& outcome, connections::Share share) {
-                                   self->until_outcome_ = self;
-                                   self->share_ = std::move(share);
-                                   self->env_->replier.Push(self.get(), 0, std::move(outcome));
-                                 });
+  dequeue_ =
+      PacedDequeue::Start(env_->backend, env_->settings.request_timeout, std::move(plan.lease), times, arrival.lamport,
+                          [self = shared_from_this()](CallOutcome&& outcome, connections::Share share) {
+                            self->until_outcome_ = self;
+                            self->share_ = std::move(share);
+                            self->env_->replier.Push(self.get(), 0, std::move(outcome));
+                          });
 }
 
 void DequeueCall::OnCancel() { GiveUp(grpc::Status::CANCELLED); }

@@ -142,13 +142,19 @@ void Session::Account() {
 }
 
 void Session::DropInput() {
-  buffer_ = {};
+  std::string().swap(buffer_);
   Account();
   ahead_.clear();
   env_->ahead_bytes -= std::exchange(ahead_bytes_, 0);
 }
 
+void Session::DropOutput() {
+  std::string().swap(out_);
+  out_share_.reset();
+}
+
 void Session::NextLine() {
+  DropOutput();
   undo_.clear();
   if (env_->draining || rest_refused_) return Close();
   AwaitLine(buffer_.empty() ? kIdleLimit : kLineLimit);
@@ -225,7 +231,11 @@ void Session::Ask(NodeCall call) {
     case RequestType::kDequeue:
       dequeue_ = std::make_shared<TextDequeue>(
           TextDequeue::Env{env_->io, env_->reader, env_->backend, env_->settings.request_timeout},
-          std::move(call_.lease), observed_, PostOutcome());
+          std::move(call_.lease), observed_, [this](CallOutcome&& outcome, connections::Share share) {
+            const std::shared_ptr<Session> keep = shared_from_this();
+            out_share_ = std::move(share);
+            OnOutcome(std::move(outcome));
+          });
       return dequeue_->Start();
     case RequestType::kTaskAck:
       ticket_ = env_->backend->SubmitCommand(CommandClass::kFollowUp, std::move(command), call_.limit, observed_,
@@ -251,6 +261,8 @@ void Session::OnOutcome(CallOutcome&& outcome) {
   Answer answer = AnswerOf(call_, outcome, ToClient(lamport));
   if (const auto* error = std::get_if<api::Error>(&answer)) return Refuse(*error);
   if (auto* line = std::get_if<std::string>(&answer)) {
+    // Escapes can make the line six times as long as its payload.
+    if (out_share_ != nullptr) out_share_ = connections::AnswerBudget().Take(line->size());
     return reply_there_ ? ReplyThere(std::move(*line)) : Write(std::move(*line), &Session::NextLine);
   }
   NextLine();
@@ -391,6 +403,7 @@ void Session::Close() {
   Error ignored;
   socket_.close(ignored);
   reply_socket_.close(ignored);
+  DropOutput();
   env_->closed(this);
 }
 

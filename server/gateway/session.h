@@ -120,6 +120,7 @@ class Session : public std::enable_shared_from_this<Session> {
   void StopReplying();
   void ReplyThere(std::string line);
   void OnConnected(const Error& error);
+  void DropOutput();
   void NextLine();
 
   // These send the reason on the client's connection and close it.
@@ -159,6 +160,7 @@ class Session : public std::enable_shared_from_this<Session> {
   asio::ip::tcp::endpoint reply_endpoint_;
   asio::ip::tcp::socket reply_socket_;
   std::string out_;
+  connections::Share out_share_;  // of the budget for answers
 };
 
 }  // namespace fila::gateway

@@ -20,7 +20,7 @@ constexpr size_t kHeldTasksMax = 100;
 
 }  // namespace
 
-TextDequeue::TextDequeue(Env env, storage::v1::LeaseCommand lease, uint64_t lamport, api::Done done)
+TextDequeue::TextDequeue(Env env, storage::v1::LeaseCommand lease, uint64_t lamport, api::PacedDequeue::Done done)
     : env_(std::move(env)), lease_(std::move(lease)), lamport_(lamport), done_(std::move(done)), pause_(*env_.io) {
   lease_.set_text_only(true);
 }
@@ -29,32 +29,34 @@ void TextDequeue::Start() { Lease(kDequeueWait); }
 
 void TextDequeue::Cancel() {
   done_ = nullptr;
-  if (std::exchange(leasing_, false)) env_.backend->Cancel(ticket_);
+  api::PacedDequeue::Cancel(std::exchange(leasing_, {}));
   ReleaseHeld();
 }
 
 // The node can keep the callback longer than the gateway lives, so it must not own the dequeue.
 void TextDequeue::Lease(absl::Duration wait) {
-  leasing_ = true;
-  ticket_ = env_.backend->SubmitDequeue(lease_, wait, kDequeueLimit - Elapsed(), lamport_,
-                                        [io = env_.io, weak = weak_from_this()](CallOutcome&& outcome) {
-                                          boost::asio::post(*io, [weak, outcome = std::move(outcome)]() mutable {
-                                            if (const auto self = weak.lock(); self != nullptr && self->done_)
-                                              self->OnOutcome(std::move(outcome));
-                                          });
-                                        });
+  const auto done = [io = env_.io, weak = weak_from_this()](CallOutcome&& outcome, connections::Share share) {
+    boost::asio::post(*io, [weak, outcome = std::move(outcome), share = std::move(share)]() mutable {
+      if (const auto self = weak.lock(); self != nullptr && self->done_)
+        self->OnOutcome(std::move(outcome), std::move(share));
+    });
+  };
+  leasing_ = api::PacedDequeue::Start(env_.backend, env_.release_limit, lease_,
+                                      {.wait = wait, .remaining = kDequeueLimit - Elapsed()}, lamport_, done);
 }
 
-void TextDequeue::OnOutcome(CallOutcome&& outcome) {
-  leasing_ = false;
+void TextDequeue::OnOutcome(CallOutcome&& outcome, connections::Share share) {
+  leasing_.reset();
   lamport_ = std::max(lamport_, outcome.lamport);
+  // The turn for a large task did not come in time. Without a reply, the worker simply asks again.
+  if (outcome.end == CallEnd::kOverloaded && Elapsed() >= kDequeueWait) return Search();
   if (outcome.end != CallEnd::kDone) return Finish(std::move(outcome));
   const storage::v1::LeaseOutcome& leased = outcome.result.lease();
   if (leased.tasks().empty()) {
     if (!lease_.task_ids().empty()) return NextPage();
     return leased.passed_over() ? Search() : Finish(std::move(outcome));
   }
-  if (IsUtf8(leased.tasks(0).payload())) return Finish(std::move(outcome));
+  if (IsUtf8(leased.tasks(0).payload())) return Finish(std::move(outcome), std::move(share));
   releases_.push_back(ReleaseCommand(leased));
   lease_.clear_task_ids();
   if (releases_.size() < kHeldTasksMax && Elapsed() < kDequeueWait) return Lease(absl::ZeroDuration());
@@ -115,9 +117,9 @@ void TextDequeue::NextPage() {
   });
 }
 
-void TextDequeue::Finish(CallOutcome&& outcome) {
+void TextDequeue::Finish(CallOutcome&& outcome, connections::Share share) {
   ReleaseHeld();
-  std::exchange(done_, nullptr)(std::move(outcome));
+  std::exchange(done_, nullptr)(std::move(outcome), std::move(share));
 }
 
 // If a release fails, the lease expires by itself.

@@ -21,6 +21,7 @@
 #include "common/call.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/requests/backend.h"
+#include "server/requests/paced_dequeue.h"
 
 namespace fila::gateway {
 
@@ -34,7 +35,7 @@ class TextDequeue : public std::enable_shared_from_this<TextDequeue> {
   };
 
   // `done` runs on the gateway's thread. Its outcome has one text task, no task, or a failure.
-  TextDequeue(Env env, storage::v1::LeaseCommand lease, uint64_t lamport, api::Done done);
+  TextDequeue(Env env, storage::v1::LeaseCommand lease, uint64_t lamport, api::PacedDequeue::Done done);
 
   void Start();
   // Drops `done` without calling it.
@@ -53,20 +54,19 @@ class TextDequeue : public std::enable_shared_from_this<TextDequeue> {
 
   absl::Duration Elapsed() const { return absl::FromChrono(Clock::now() - started_); }
   void Lease(absl::Duration wait);
-  void OnOutcome(CallOutcome&& outcome);
+  void OnOutcome(CallOutcome&& outcome, connections::Share share);
   void Search();
   void OnPage(const Page& page);
   void NextPage();
-  void Finish(CallOutcome&& outcome);
+  void Finish(CallOutcome&& outcome, connections::Share share = nullptr);
   void ReleaseHeld();
 
   const Env env_;
   const Clock::time_point started_ = Clock::now();
   storage::v1::LeaseCommand lease_;
   uint64_t lamport_;
-  api::Done done_;  // empty once the dequeue has ended
-  Ticket ticket_ = 0;
-  bool leasing_ = false;  // the node has the call with ticket_
+  api::PacedDequeue::Done done_;  // empty once the dequeue has ended
+  std::weak_ptr<api::PacedDequeue> leasing_;
   boost::asio::steady_timer pause_;
   uint64_t from_ = 0;  // where the next page begins
   Clock::time_point pass_started_;

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/connections/quota.h"
 #include "server/security/access.h"
 
 namespace fila::http {
@@ -32,6 +33,7 @@ struct Response {
   std::string content_type = "text/plain; charset=utf-8";
   std::string body;
   std::vector<std::pair<std::string_view, std::string>> headers = {};
+  connections::Share share = nullptr;  // of the budget for answers; kept until the connection has counted the body
 };
 
 // Whether the pages at `origin`, such as "http://127.0.0.1:8081", can use this server from a browser.

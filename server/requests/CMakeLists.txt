@@ -1,4 +1,4 @@
 fila_layer(NAME fila_requests
   SOURCES admin_validation.cc authorization.cc bounds.cc enqueue_plan.cc errors.cc queue_changes.cc replies.cc schedule_plan.cc validation.cc
-    methods.cc permit.cc audit_text.cc set_plan.cc
-  LINK fila_common fila_schedules fila_security fila_services glog::glog absl::status absl::statusor absl::strings absl::time)
+    methods.cc permit.cc audit_text.cc set_plan.cc paced_dequeue.cc
+  LINK fila_common fila_connections fila_schedules fila_security fila_services glog::glog absl::status absl::statusor absl::strings absl::time)

@@ -10,6 +10,7 @@
 #include "fila/v1/queue.pb.h"
 #include "google/protobuf/descriptor.h"
 #include "grpcpp/impl/codegen/proto_utils.h"
+#include "server/connections/answer_budget.h"
 #include "server/requests/authorization.h"
 #include "server/requests/limits.h"
 #include "server/requests/methods.h"
@@ -57,6 +58,7 @@ void Call::Start(MessagePtr request, PayloadForm form) {
   context_.AddMetadata(api::kForwardedAddress, from_.address);
   bool own = false;
   grpc::GenericSerialize<grpc::ProtoBufferWriter, google::protobuf::Message>(*request_, &bytes_, &own);
+  if (!Waits(method_)) request_.reset();
   stream_ = env_.stub.PrepareCall(&context_, absl::StrCat("/", method_.service()->full_name(), "/", method_.name()),
                                   &env_.queue);
   stream_->StartCall(this);
@@ -79,16 +81,21 @@ void Call::Proceed(bool ok) {
       step_ = Step::kWrite;
       return stream_->Write(bytes_, grpc::WriteOptions().set_last_message(), this);
     case Step::kWrite:
+      bytes_.Clear();
       return ok ? Read() : Finish();
     case Step::kRead:
       return ok ? OnResponse() : Finish();
     case Step::kFinish:
-      CallEnv& env = env_;
-      const bool waited = Waits(method_);
-      OnFinished();
-      self_.reset();
-      env.ended(waited);
+      if (converter_ == nullptr || !converter_->Post([this] { End(); })) End();
   }
+}
+
+void Call::End() {
+  CallEnv& env = env_;
+  const bool waited = Waits(method_);
+  OnFinished();
+  self_.reset();
+  env.ended(waited);
 }
 
 // A closed connection does not say that it has sent a response. So this reads on, and finds the call cancelled.
@@ -113,6 +120,11 @@ void Call::Finish() {
 }
 
 void Call::OnResponse() {
+  const size_t bytes = bytes_.Length();
+  if (bytes > connections::kUncountedAnswerBytes && !method_.server_streaming()) {
+    share_ = connections::AnswerBudget().Take(bytes);
+    converter_ = bytes > connections::kAnswerLimits.small_bytes ? &env_.large_answers : &env_.medium_answers;
+  }
   response_ = NewMessage(method_.output_type());
   const grpc::Status parsed =
       grpc::GenericDeserialize<grpc::ProtoBufferReader, google::protobuf::Message>(&bytes_, response_.get());
@@ -149,7 +161,8 @@ void Call::OnFinished() {
   if (Waits(method_)) reply_->WaitFor(GiveBack());
   reply_->Send({.content_type = "application/json",
                 .body = ToJson(*response_, form_) + "\n",
-                .headers = {{"Cache-Control", "no-store"}}});
+                .headers = {{"Cache-Control", "no-store"}},
+                .share = std::move(share_)});
 }
 
 std::function<void()> Call::GiveBack() const {

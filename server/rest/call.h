@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "grpcpp/client_context.h"
 #include "grpcpp/generic/generic_stub.h"
+#include "server/connections/quota.h"
 #include "server/http/message.h"
 #include "server/rest/translation.h"
 
@@ -22,6 +23,10 @@ struct CallEnv {
   absl::Duration request_timeout;          // what the services allow a call without a deadline
   std::function<void()> begun;             // called first for each call...
   std::function<void(bool waited)> ended;  // ...and last; see Waits
+  // Responses that count in the budget for answers become JSON here. So no call waits behind a much larger one, and
+  // the threads of `queue` are free to count a response as soon as the service lets go of it.
+  connections::Quota medium_answers{"http_medium"};
+  connections::Quota large_answers{"http_large"};
 };
 
 // Who the caller is.
@@ -57,6 +62,7 @@ class Call : public std::enable_shared_from_this<Call> {
   void Read();
   void Finish();
   void OnResponse();
+  void End();
   void OnFinished();
   // Returns a function that returns the leased tasks of a dequeue to their queue, because its answer was lost.
   std::function<void()> GiveBack() const;
@@ -69,8 +75,10 @@ class Call : public std::enable_shared_from_this<Call> {
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
   std::shared_ptr<Call> self_;
   Step step_ = Step::kStart;
-  MessagePtr request_;
+  MessagePtr request_;  // null once it is sent, unless the call waits
   grpc::ByteBuffer bytes_;
+  connections::Share share_;                 // of the response
+  connections::Quota* converter_ = nullptr;  // null: the response is small
   MessagePtr response_;
   grpc::Status status_;
   PayloadForm form_ = PayloadForm::kBase64;

@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -18,6 +19,7 @@
 #include "fila/v1/admin.pb.h"
 #include "fila/v1/queue.grpc.pb.h"
 #include "google/protobuf/descriptor.h"
+#include "server/connections/answer_budget.h"
 #include "server/http/http_server.h"
 #include "server/requests/authorization.h"
 #include "server/rest/openapi.h"
@@ -225,6 +227,25 @@ TEST_F(RestTest, TheTasksOfALostAnswerReturnToTheQueue) {
   ASSERT_TRUE(backend_.WaitForAsked(2));
   EXPECT_EQ(backend_.asked(1).command.release().leases(0).task_id(), "one");
   backend_.Answer(1, api::Ended(CallEnd::kStopping));
+}
+
+TEST_F(RestTest, ALargeAnswerCountsInTheBudgetUntilItsConnectionHasIt) {
+  struct KeptReply final : http::Reply {
+    void Send(http::Response response) override { kept.set_value(std::move(response)); }
+    void Begin(http::Response, Sent) override {}
+    void Write(std::string, Sent) override {}
+    void WaitFor(std::function<void()>) override {}
+    std::promise<http::Response> kept;
+  };
+  const auto reply = std::make_shared<KeptReply>();
+  http::Dispatch(rest_->handlers(), {.method = "POST", .path = "/v1/queues/mail/tasks:dequeue"}, reply);
+  ASSERT_TRUE(backend_.WaitForAsked(1));
+  CallOutcome large = api::LeasedOne("one", 9);
+  large.result.mutable_lease()->mutable_tasks(0)->set_payload(std::string(1 << 20, 'x'));
+  backend_.Answer(0, std::move(large));
+  http::Response response = reply->kept.get_future().get();
+  EXPECT_NE(response.share, nullptr);
+  EXPECT_EQ(connections::AnswerBudget().TryTake(connections::kAnswerLimits.bytes), nullptr);
 }
 
 TEST_F(RestTest, AClientThatClosesOnlyItsSideGetsTheAnswer) {

@@ -1,7 +1,9 @@
-#include "server/api/paced_dequeue.h"
+#include "server/requests/paced_dequeue.h"
 
 #include <algorithm>
 #include <utility>
+
+#include "server/requests/limits.h"
 
 namespace fila::api {
 
@@ -9,13 +11,23 @@ using connections::AnswerBudget;
 using connections::Quota;
 using connections::Share;
 
-PacedDequeue::PacedDequeue(ApiEnv* env, storage::v1::LeaseCommand lease, const WaitTimes& times, uint64_t lamport,
-                           Done done)
-    : env_(env), lease_(std::move(lease)), times_(times), lamport_(lamport), done_(std::move(done)) {}
+// A turn is of no use with less time left than this: the caller would not learn what became of its lease.
+constexpr absl::Duration kTimeToLease = absl::Milliseconds(500);
 
-std::weak_ptr<PacedDequeue> PacedDequeue::Start(ApiEnv* env, storage::v1::LeaseCommand lease, const WaitTimes& times,
+PacedDequeue::PacedDequeue(Backend* backend, absl::Duration release_limit, storage::v1::LeaseCommand lease,
+                           const WaitTimes& times, uint64_t lamport, Done done)
+    : backend_(backend),
+      release_limit_(release_limit),
+      lease_(std::move(lease)),
+      times_(times),
+      lamport_(lamport),
+      done_(std::move(done)) {}
+
+std::weak_ptr<PacedDequeue> PacedDequeue::Start(Backend* backend, absl::Duration release_limit,
+                                                storage::v1::LeaseCommand lease, const WaitTimes& times,
                                                 uint64_t lamport, Done done) {
-  const auto dequeue = std::make_shared<PacedDequeue>(env, std::move(lease), times, lamport, std::move(done));
+  const auto dequeue =
+      std::make_shared<PacedDequeue>(backend, release_limit, std::move(lease), times, lamport, std::move(done));
   dequeue->Submit(times, nullptr);
   return dequeue;
 }
@@ -25,14 +37,14 @@ void PacedDequeue::Cancel(const std::weak_ptr<PacedDequeue>& dequeue) {
   if (open == nullptr) return;
   const std::lock_guard lock(open->mutex_);
   open->cancelled_ = true;
-  open->env_->backend->Cancel(open->ticket_);
+  open->backend_->Cancel(open->ticket_);
 }
 
 void PacedDequeue::Submit(const WaitTimes& times, const Share& turn) {
   const std::lock_guard lock(mutex_);
   if (cancelled_) return;
-  if (turn != nullptr && times.remaining <= absl::ZeroDuration()) return done_({.end = CallEnd::kOverloaded}, nullptr);
-  const Ticket ticket = env_->backend->SubmitDequeue(
+  if (ticket_ != 0 && times.remaining <= absl::ZeroDuration()) return done_({.end = CallEnd::kOverloaded}, nullptr);
+  const Ticket ticket = backend_->SubmitDequeue(
       lease_, turn != nullptr ? absl::ZeroDuration() : times.wait, times.remaining, lamport_,
       [self = shared_from_this(), turn](CallOutcome&& outcome) { self->OnOutcome(std::move(outcome), turn); });
   ticket_ = std::max(ticket_, ticket);
@@ -55,11 +67,16 @@ void PacedDequeue::OnOutcome(CallOutcome&& outcome, const Share& turn) {
     return done_(std::move(outcome), std::move(share));
   }
   // If this fails, the leases expire by themselves.
-  env_->backend->SubmitCommand(CommandClass::kFollowUp, ReleaseOf(lease_.queue(), leases).SerializeAsString(),
-                               env_->settings.request_timeout, 0, [self = shared_from_this()](CallOutcome&&) {
-                                 AnswerBudget().Await(kAnswerBytesMax,
-                                                      [self](const Share& its) { self->SubmitAgain(its); });
-                               });
+  backend_->SubmitCommand(CommandClass::kFollowUp, ReleaseOf(lease_.queue(), leases).SerializeAsString(),
+                          release_limit_, 0, [self = shared_from_this()](CallOutcome&&) { self->AwaitTurn(); });
+}
+
+void PacedDequeue::AwaitTurn() {
+  const auto go = [self = shared_from_this()](const Share& turn) {
+    turn != nullptr ? self->SubmitAgain(turn) : self->Submit({.remaining = absl::ZeroDuration()}, nullptr);
+  };
+  AnswerBudget().Await(kAnswerBytesMax, go,
+                       times_.remaining - Elapsed() - std::min(kTimeToLease, times_.remaining / 2));
 }
 
 storage::v1::Command ReleaseOf(const std::string& queue, const storage::v1::LeaseOutcome& outcome) {
