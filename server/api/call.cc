@@ -18,6 +18,13 @@ absl::Duration UntilDeadline(const grpc::ServerContextBase& context) {
   return remaining < absl::Seconds(1) ? remaining : remaining - remaining / 100;
 }
 
+// The other end of an in-process channel is "unknown" in gRPC 1.51, and empty in 1.83. A socket always has an address.
+std::string PeerOf(const grpc::ServerContextBase& context) {
+  std::string peer = context.peer();
+  if (peer == "unknown") peer.clear();
+  return peer;
+}
+
 WaitTimes PlanWaitTimes(const Arrival& arrival, absl::Duration asked) {
   absl::Duration until_deadline = arrival.until_deadline;
   if (asked > absl::ZeroDuration() && UntilDeadline(*arrival.context) == absl::InfiniteDuration()) {

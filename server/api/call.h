@@ -34,7 +34,7 @@ struct ApiEnv {
   const security::Access* access = nullptr;  // null: everybody has all permissions
   // Reads from the disk run here, so that gRPC's threads and the node's loop don't wait for them.
   connections::Quota reads{"fila:views", {.waiters_max = kBlockingReadsMax}};
-  connections::Quota large_enqueues{"fila:large", {.bytes = kRunningEnqueueBytesMax}};
+  LargeEnqueues large_enqueues{};
 };
 
 // The metadata, deadline and caller of a new call.
@@ -50,6 +50,9 @@ struct Arrival {
 // Returns the time until the call's deadline; infinite if it has none. Subtracts 1 %, because clients based on gRPC's C
 // core round timeouts above 1 s up by that much when they send them, but give up after the exact timeout.
 absl::Duration UntilDeadline(const grpc::ServerContextBase& context);
+
+// Names the connection of a call. Empty for a call from this process.
+std::string PeerOf(const grpc::ServerContextBase& context);
 
 // For a call that asks to wait so long. Only the caller's own deadline shortens the wait.
 WaitTimes PlanWaitTimes(const Arrival& arrival, absl::Duration asked);

@@ -28,13 +28,37 @@ void EnqueueStreamCall::Begin(const Arrival& arrival) {
   permit_ = arrival.permit;
   StartSendInitialMetadata();
   reading_ = true;
-  StartRead(&bytes_);
+  refs_.fetch_add(1, std::memory_order_relaxed);
+  ReadInTurn();
   env_->streams.Add(this);
 }
 
-// Reading and checking, on gRPC's threads or that for large enqueues, one message at a time
+// Reading and checking, on gRPC's threads or those of LargeEnqueues, one message at a time
+
+// The caller has taken a reference for it.
+void EnqueueStreamCall::ReadInTurn() {
+  env_->large_enqueues.Admit(peer_, LargeEnqueues::Kind::kStream, env_->settings.request_timeout,
+                             [this](LargeEnqueues::Upload upload) {
+                               {
+                                 std::lock_guard lock(mutex_);
+                                 if (!finished_) {
+                                   upload_ = std::move(upload);
+                                   StartRead(&bytes_);
+                                 }
+                               }
+                               Unref();
+                             });
+}
 
 void EnqueueStreamCall::OnReadDone(bool ok) {
+  const size_t size = ok ? bytes_.Length() : 0;
+  was_large_ = size > kLargeEnqueueBytes;
+  connections::Share room;
+  if (upload_.has_value()) {
+    room = env_->large_enqueues.Arrived(*std::exchange(upload_, std::nullopt), size);
+  } else if (was_large_) {
+    room = env_->large_enqueues.Arrived(env_->large_enqueues.Unasked(peer_), size);
+  }
   bool ended = false;
   {
     std::lock_guard lock(mutex_);
@@ -45,16 +69,15 @@ void EnqueueStreamCall::OnReadDone(bool ok) {
   if (ended) return Advance();
   // Drain can end the call while a message waits, and then the context is gone.
   const absl::Duration remaining = Remaining();
-  if (bytes_.Length() <= kLargeEnqueueBytes) return Take(remaining, std::nullopt, nullptr);
+  if (!was_large_) return Take(remaining, std::nullopt, nullptr);
   refs_.fetch_add(1, std::memory_order_relaxed);
   const auto began = std::chrono::steady_clock::now();
-  const bool full = env_->large_enqueues.waiting_bytes() >= kWaitingEnqueueBytesMax;
-  const auto go = [this, remaining, began](connections::Share turn) {
+  const auto go = [this, remaining, began, room](connections::Share turn) {
     const Refusal overloaded = turn ? Refusal() : FromCallEnd(CallEnd::kOverloaded);
     Take(remaining - absl::FromChrono(std::chrono::steady_clock::now() - began), overloaded, std::move(turn));
     Unref();
   };
-  env_->large_enqueues.Await(bytes_.Length(), go, full ? absl::ZeroDuration() : std::min(remaining, kTurnPatience));
+  env_->large_enqueues.AwaitTurn(size, room == nullptr ? absl::ZeroDuration() : remaining, go);
 }
 
 void EnqueueStreamCall::Take(absl::Duration remaining, const Refusal& overloaded, connections::Share turn) {
@@ -228,6 +251,7 @@ void EnqueueStreamCall::AddResult(Slot* slot, uint32_t position, v1::EnqueueResu
 void EnqueueStreamCall::Advance() {
   bool write = false;
   bool read = false;
+  bool ask = false;
   bool finish = false;
   {
     std::lock_guard lock(mutex_);
@@ -239,10 +263,13 @@ void EnqueueStreamCall::Advance() {
     const bool idle = !writing_ && (!reading_ || draining_);
     if (idle && (broken_ || (read_ended_ && slots_.empty()))) finished_ = finish = true;
     // Keep the lock. Outside gRPC's callbacks, nothing else stops Drain from finishing the call in the meantime.
-    if (read) StartRead(&bytes_);
+    ask = read && was_large_;
+    if (read && !ask) StartRead(&bytes_);
+    if (ask) refs_.fetch_add(1, std::memory_order_relaxed);
   }
   if (write) StartWrite(&out_);
   if (finish) Finish(broken_ ? grpc::Status::CANCELLED : end_);
+  if (ask) ReadInTurn();
 }
 
 bool EnqueueStreamCall::TakeAnswered() {

@@ -50,6 +50,8 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   ~EnqueueStreamCall() = default;
 
   void Begin(const Arrival& arrival);
+  // Reads the first message, or one after a large one, when LargeEnqueues allows it.
+  void ReadInTurn();
   Refusal CheckSequence();
   // Checks the caller's permission to enqueue to the message's queue.
   Refusal CheckPermission();
@@ -80,10 +82,13 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
 
   ApiEnv* const env_;
   grpc::CallbackServerContext* const context_;
+  const std::string peer_ = PeerOf(*context_);
   uint64_t observed_ = 0;          // the caller's Lamport time
   std::atomic<uint64_t> refs_{1};  // one for gRPC, one per expected outcome, one each for an expected flush or turn
 
   // Used by one read at a time, until the next StartRead.
+  std::optional<LargeEnqueues::Upload> upload_;  // empty: the read did not ask
+  bool was_large_ = false;
   grpc::ByteBuffer bytes_;
   v1::EnqueueStreamRequest in_;
   std::optional<uint64_t> last_sequence_;

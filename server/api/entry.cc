@@ -9,9 +9,6 @@
 namespace fila::api {
 namespace {
 
-// The other end of an in-process channel is "unknown" in gRPC 1.51, and empty in 1.83. A socket always has an address.
-bool IsThisProcess(const std::string& peer) { return peer == "unknown" || peer.empty(); }
-
 Refusal CheckCluster(const grpc::CallbackServerContext& context, const Backend& backend) {
   const auto found = context.client_metadata().find("fila-cluster");
   if (found == context.client_metadata().end() || found->second.empty()) return std::nullopt;
@@ -43,13 +40,13 @@ Refusal FindCaller(const grpc::CallbackServerContext& context, const security::A
     proof.authorization = {authorization->second.data(), authorization->second.size()};
   if (connection != nullptr) proof.certificate = security::CertificateOf(*connection);
   const auto forwarded = metadata.find(kForwardedCertificate);
-  if (forwarded != metadata.end() && IsThisProcess(context.peer())) {
+  if (forwarded != metadata.end() && PeerOf(context).empty()) {
     const absl::string_view certificate(forwarded->second.data(), forwarded->second.size());
     proof.certificate = {.leaf = certificate, .chain = certificate};
   }
   absl::StatusOr<security::Caller> found = access->Authenticate(proof);
   if (!found.ok()) {
-    security::LogRefusedLogin(IsThisProcess(context.peer()) ? "http" : "grpc", CallerAddress(context),
+    security::LogRefusedLogin(PeerOf(context).empty() ? "http" : "grpc", CallerAddress(context),
                               found.status().message());
     return Unauthenticated(found.status());
   }
@@ -60,8 +57,8 @@ Refusal FindCaller(const grpc::CallbackServerContext& context, const security::A
 }  // namespace
 
 std::string CallerAddress(const grpc::CallbackServerContext& context) {
-  const std::string peer = context.peer();  // "ipv4:192.0.2.1:40000", "ipv6:%5B::1%5D:40000"
-  if (IsThisProcess(peer)) {
+  const std::string peer = PeerOf(context);  // "ipv4:192.0.2.1:40000", "ipv6:%5B::1%5D:40000"
+  if (peer.empty()) {
     const auto forwarded = context.client_metadata().find(kForwardedAddress);
     if (forwarded == context.client_metadata().end()) return "";
     return {forwarded->second.data(), forwarded->second.size()};

@@ -50,7 +50,7 @@ class EntryService final : public MethodTable {
       }
       return handler(arrival, *request, std::move(plan), response);
     };
-    if constexpr (std::is_same_v<Plan, EnqueuePlan>) {
+    if constexpr (std::is_same_v<Plan, EnqueuePlan> || requires(Request request) { request.follow_ups(); }) {
       AddUnaryInTurns<Request, Response>(method, enter, &env_->large_enqueues, RefusalOfLarge(door));
     } else {
       AddUnary<Request, Response>(method, enter);

@@ -14,7 +14,7 @@
 #include "grpcpp/impl/codegen/proto_utils.h"
 #include "grpcpp/impl/codegen/server_callback_handlers.h"
 #include "grpcpp/impl/service_type.h"
-#include "server/connections/quota.h"
+#include "server/api/large_enqueues.h"
 
 namespace fila::api {
 
@@ -36,11 +36,12 @@ class MethodTable : public grpc::Service {
     Add(method, Kind::NORMAL_RPC, UnaryOf(std::move(handler)));
   }
 
-  // Large requests wait for their turn before they are parsed. `refusal` gets the calls that find no room.
+  // Large requests wait before they are read, and again before they are parsed. `refusal` gets the calls that find no
+  // room. gRPC takes the method for a stream, which is the same on the wire, and so leaves the reading to us.
   template <typename Request, typename Response>
-  void AddUnaryInTurns(const char* method, UnaryHandler<Request, Response> handler, connections::Quota* turns,
+  void AddUnaryInTurns(const char* method, UnaryHandler<Request, Response> handler, LargeEnqueues* turns,
                        BytesHandler refusal) {
-    Add(method, Kind::NORMAL_RPC, InTurns(turns, UnaryOf(std::move(handler)), UnaryOf(std::move(refusal))));
+    Add(method, Kind::BIDI_STREAMING, InTurns(turns, UnaryOf(std::move(handler)), UnaryOf(std::move(refusal))));
   }
 
   template <typename Request, typename Response>
@@ -64,7 +65,7 @@ class MethodTable : public grpc::Service {
   static Handler UnaryOf(UnaryHandler<Request, Response> handler) {
     return std::make_unique<grpc::internal::CallbackUnaryHandler<Request, Response>>(std::move(handler));
   }
-  static Handler InTurns(connections::Quota* turns, Handler handler, Handler refusal);
+  static Handler InTurns(LargeEnqueues* turns, Handler handler, Handler refusal);
   void Add(const char* method, Kind kind, Handler handler);
 
   const std::string name_;

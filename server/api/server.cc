@@ -128,6 +128,7 @@ class GrpcApiServer final : public ApiServer {
       health_.Shutdown();
       EndStreams();
       if (acceptor_ != nullptr) acceptor_->Stop();
+      env_.large_enqueues.Stop();
       server_->Shutdown(absl::ToChronoTime(deadline));
       server_.reset();
     }

@@ -27,6 +27,7 @@ struct Quota::State : std::enable_shared_from_this<State> {
     size_t bytes = 0;
     absl::Duration since;
     std::function<void()> cut = nullptr;
+    bool lapses = false;
   };
   struct Waiter {
     size_t bytes = 0;
@@ -46,7 +47,6 @@ struct Quota::State : std::enable_shared_from_this<State> {
   std::list<Holder> holders;  // oldest first
   std::list<Waiter> waiters;  // oldest first
   size_t held_bytes = 0;
-  size_t waiting_bytes = 0;
   bool stopping = false;
 };
 
@@ -65,6 +65,14 @@ class Quota::Held final : public Room {
     const std::lock_guard lock(state_->mutex);
     holder_->cut = std::move(cut);
   }
+  void LapseWhenTooSlow() override {
+    const std::lock_guard lock(state_->mutex);
+    holder_->lapses = true;
+  }
+  bool lapsed() const override {
+    const std::lock_guard lock(state_->mutex);
+    return holder_->lapses && holder_->bytes == 0;
+  }
 
  private:
   const std::shared_ptr<State> state_;
@@ -81,6 +89,7 @@ size_t Quota::State::CutSlowHolders(absl::Duration now) {
   size_t count = 0;
   for (Holder& holder : holders) {
     if (now - holder.since < limits.slow_after) break;
+    if (holder.lapses) held_bytes -= std::exchange(holder.bytes, 0);
     if (!holder.cut) continue;
     std::exchange(holder.cut, nullptr)();
     ++count;
@@ -100,7 +109,6 @@ void Quota::State::Run() {
     if (next != waiters.end()) {
       std::function<void(Share)> go = std::move(next->go);
       Share share = fits ? Add(next->bytes) : nullptr;
-      waiting_bytes -= next->bytes;
       waiters.erase(next);
       lock.unlock();
       std::exchange(go, nullptr)(std::move(share));
@@ -138,7 +146,6 @@ Share Quota::Take(size_t bytes) {
 bool Quota::Await(size_t bytes, std::function<void(Share)> go, absl::Duration patience) {
   const std::lock_guard lock(state_->mutex);
   if (state_->stopping || state_->waiters.size() >= state_->limits.waiters_max) return false;
-  state_->waiting_bytes += bytes;
   state_->waiters.push_back({.bytes = bytes, .until = SteadyTime() + patience, .go = std::move(go)});
   state_->changed.notify_one();
   return true;
@@ -146,11 +153,6 @@ bool Quota::Await(size_t bytes, std::function<void(Share)> go, absl::Duration pa
 
 bool Quota::Post(std::function<void()> work) {
   return Await(0, [work = std::move(work)](const Share&) { work(); });
-}
-
-size_t Quota::waiting_bytes() const {
-  const std::lock_guard lock(state_->mutex);
-  return state_->waiting_bytes;
 }
 
 void Quota::Stop() {

@@ -31,6 +31,9 @@ class Room {
   // `cut` ends the holder's call. It runs at most once, and never after this room is gone. It must not block or use the
   // quota.
   virtual void WhenTooSlow(std::function<void()> cut) = 0;
+  // Instead of that, the room stops counting, and its holder goes on.
+  virtual void LapseWhenTooSlow() = 0;
+  virtual bool lapsed() const = 0;
 };
 using Share = std::shared_ptr<Room>;
 
@@ -52,7 +55,6 @@ class Quota {
   bool Await(size_t bytes, std::function<void(Share)> go, absl::Duration patience = absl::InfiniteDuration());
   // The same for work that needs no room.
   bool Post(std::function<void()> work);
-  size_t waiting_bytes() const;
   // Calls those that wait with a null share, and ends the thread. Can be repeated.
   void Stop();
 

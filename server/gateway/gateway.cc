@@ -97,6 +97,8 @@ class AsioGateway final : public Gateway {
       env_.io->stop();
     });
     thread_.join();
+    env_.long_lines.Stop();
+    env_.turns.Stop();
     reader_.reset();  // waits for the current read, which uses the backend
   }
 

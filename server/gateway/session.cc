@@ -23,7 +23,7 @@ namespace {
 
 constexpr std::string_view kInvalid = "INVALID_ARGUMENT";
 constexpr size_t kLoggedHostBytesMax = 64;
-// Lines up to this size don't need a share of kBufferedBytesMax, so a few long ones can't block everybody else. Larger
+// Lines up to this size don't need a share of kLongLinesBytesMax, so a few long ones can't block everybody else. Larger
 // buffers are freed after use.
 constexpr size_t kShortLineBytesMax = size_t{64} << 10;
 
@@ -74,11 +74,14 @@ void Session::AwaitLine(absl::Duration limit) {
 
 void Session::Read() {
   if (const size_t end = buffer_.find('\n', searched_); end != std::string::npos && end <= kLineBytesMax) {
+    if (end > api::kLargeEnqueueBytes && turn_ == nullptr) return AwaitShare(&env_->turns, end, &turn_);
     const std::string line = TakeLine(end);
     return Handle(line);
   }
   searched_ = buffer_.size();
   if (buffer_.size() > kLineBytesMax) return RefuseRest(kInvalid, "the line has more than 1 MiB");
+  if (buffer_.size() > kShortLineBytesMax && room_ == nullptr)
+    return AwaitShare(&env_->long_lines, kLineBytesMax, &room_);
   if (!ahead_.empty()) {
     const std::string piece = std::move(ahead_.front());
     ahead_.pop_front();
@@ -99,10 +102,6 @@ void Session::OnRead(const Error& error, size_t bytes) {
 void Session::OnBytes(std::string_view bytes) {
   const bool line_begins = buffer_.empty() && !first_line_;
   buffer_.append(bytes);
-  Account();
-  if (env_->buffered_bytes > kBufferedBytesMax && buffer_.size() > kShortLineBytesMax) {
-    return RefuseRest("RESOURCE_EXHAUSTED", "too many long lines at a time; nothing was done; retry a little later");
-  }
   if (line_begins) return AwaitLine(kLineLimit);
   Read();
 }
@@ -131,19 +130,27 @@ std::string Session::TakeLine(size_t end) {
   if (buffer_.capacity() > kShortLineBytesMax) buffer_.shrink_to_fit();
   searched_ = 0;
   first_line_ = false;
-  Account();
   return line;
 }
 
-void Session::Account() {
-  env_->buffered_bytes += buffer_.size();
-  env_->buffered_bytes -= accounted_;
-  accounted_ = buffer_.size();
+void Session::AwaitShare(connections::Quota* quota, size_t bytes, connections::Share* share) {
+  Enter(Stage::kLine);
+  const auto post = [io = env_->io, weak = weak_from_this(), step = step_, share](connections::Share given) {
+    asio::post(*io, [weak, step, share, given = std::move(given)]() mutable {
+      const std::shared_ptr<Session> self = weak.lock();
+      if (self == nullptr || self->step_ != step) return;
+      *share = std::move(given);
+      if (*share != nullptr) return self->AwaitLine(kLineLimit);
+      self->RefuseRest("RESOURCE_EXHAUSTED", "too many long lines at a time; nothing was done; retry a little later");
+    });
+  };
+  quota->Await(bytes, post, env_->settings.request_timeout);
 }
 
 void Session::DropInput() {
   std::string().swap(buffer_);
-  Account();
+  room_.reset();
+  turn_.reset();
   ahead_.clear();
   env_->ahead_bytes -= std::exchange(ahead_bytes_, 0);
 }
@@ -154,6 +161,8 @@ void Session::DropOutput() {
 }
 
 void Session::NextLine() {
+  room_.reset();
+  turn_.reset();
   DropOutput();
   undo_.clear();
   if (env_->draining || rest_refused_) return Close();
@@ -256,6 +265,8 @@ api::Done Session::PostOutcome() {
 void Session::OnOutcome(CallOutcome&& outcome) {
   if (stage_ != Stage::kCall) return;
   dequeue_.reset();
+  room_.reset();
+  turn_.reset();
   if (outcome.result.lease().tasks_size() > 0) undo_ = ReleaseCommand(outcome.result.lease());
   const uint64_t lamport = outcome.lamport > observed_ ? outcome.lamport : env_->backend->Lamport(observed_);
   Answer answer = AnswerOf(call_, outcome, ToClient(lamport));

@@ -37,8 +37,9 @@ namespace asio = boost::asio;
 
 // Without the newline.
 inline constexpr size_t kLineBytesMax = size_t{1} << 20;
-// Bytes of incomplete lines on all connections together. Beyond this, the next line that grows long is refused.
-inline constexpr size_t kBufferedBytesMax = size_t{64} << 20;
+// Long lines on all connections, from their arrival to their answer. Each counts as kLineBytesMax, and the rest of a
+// further one is read when there is room.
+inline constexpr size_t kLongLinesBytesMax = size_t{24} << 20;
 // Bytes that are read before their turn: on one connection, and on all together.
 inline constexpr size_t kAheadBytesMax = size_t{16} << 20;
 inline constexpr size_t kAllAheadBytesMax = size_t{64} << 20;
@@ -65,10 +66,11 @@ struct SessionEnv {
   api::ApiSettings settings;
   std::vector<IpRange> reply_hosts;
   const security::Access* access = nullptr;  // null: everybody has all permissions
-  size_t buffered_bytes = 0;                 // of incomplete lines
   size_t ahead_bytes = 0;                    // read before their turn
   bool draining = false;                     // read no more lines
   std::function<void(Session*)> closed;      // called once per session
+  connections::Quota long_lines{"gateway_lines", {.bytes = kLongLinesBytesMax}};
+  connections::Quota turns{"gateway_turns", {.bytes = api::kRunningEnqueueBytesMax}};
 };
 
 class Session : public std::enable_shared_from_this<Session> {
@@ -103,7 +105,8 @@ class Session : public std::enable_shared_from_this<Session> {
   void ReadAhead();
   void OnLineLate();
   std::string TakeLine(size_t end);
-  void Account();
+  // Reads on when `*share` has its part of the quota. Refuses the line if that takes too long.
+  void AwaitShare(connections::Quota* quota, size_t bytes, connections::Share* share);
   void DropInput();
 
   void Handle(std::string_view line);
@@ -140,9 +143,10 @@ class Session : public std::enable_shared_from_this<Session> {
   uint64_t step_ = 0;
 
   std::array<char, 16 << 10> chunk_;
-  std::string buffer_;    // received bytes that are not handled yet
-  size_t searched_ = 0;   // leading bytes of buffer_ that have no newline
-  size_t accounted_ = 0;  // bytes of buffer_ counted in env_->buffered_bytes
+  std::string buffer_;       // received bytes that are not handled yet
+  size_t searched_ = 0;      // leading bytes of buffer_ that have no newline
+  connections::Share room_;  // of a long line
+  connections::Share turn_;  // of a large one
   bool first_line_ = true;
   std::deque<std::string> ahead_;  // received after buffer_, in pieces
   size_t ahead_bytes_ = 0;

@@ -19,6 +19,7 @@ using HeadField = beast::http::field;
 using Problem = beast::http::error;
 
 constexpr char kBodyTooLarge[] = "the body has more than 12 MiB";
+constexpr char kBodyLate[] = "the body did not arrive in time";
 
 // The answer to a browser that asks what a page of another site can send.
 const Response kPreflight = {.status = 204,
@@ -176,11 +177,16 @@ void Connection::OnHead(const Error& error) {
   if (!refusal) refusal = RefuseForm(head);
   if (refusal) return Refuse(*std::move(refusal));
   if (parser_->is_done()) return Handle();
-  if (!Reserve(parser_->content_length().value_or(0))) return;
+  const size_t bytes = parser_->content_length().value_or(0);
+  if (bytes > kShortBodyBytesMax) return Reserve(bytes, &Connection::BeginBody);
+  Within(kBodyLimit, [this] { Refuse(408, kBodyLate); });
+  BeginBody();
+}
+
+void Connection::BeginBody() {
   parser_->eager(true);
-  Within(kBodyLimit, [this] { Refuse(408, "the body did not arrive in time"); });
   // HTTP/1.0 has no interim responses (RFC 9110, 10.1.1).
-  if (version_ < 11 || !beast::iequals(head[HeadField::expect], "100-continue")) return ReadBody();
+  if (version_ < 11 || !beast::iequals(parser_->get()[HeadField::expect], "100-continue")) return ReadBody();
   part_ = "HTTP/1.1 100 Continue\r\n\r\n";
   WithStream([this](auto& stream) {
     asio::async_write(stream, asio::buffer(part_), [self = shared_from_this()](const Error& broken, size_t) {
@@ -211,16 +217,22 @@ std::optional<Response> Connection::RefusePage() {
       .body = "requests from pages of other sites are not accepted; a proxy must pass on Host with its port\n"};
 }
 
-bool Connection::Reserve(size_t bytes) {
-  if (bytes <= reserved_) return true;
-  if (bytes > kShortBodyBytesMax && env_->body_bytes - reserved_ + bytes > kBodiesBytesMax) {
-    Refuse(503, "too many large requests; try again later");
-    return false;
-  }
-  env_->body_bytes += bytes - std::exchange(reserved_, bytes);
-  // The parser reads as much at a time as the buffer has room for.
-  if (bytes > kShortBodyBytesMax) read_.reserve(kUnparsedBytesMax);
-  return true;
+void Connection::Reserve(size_t bytes, void (Connection::*then)()) {
+  const auto go_on = [then](Connection& self, connections::Share room) {
+    if (room == nullptr) return self.Refuse(503, "too many large requests; try again later");
+    self.room_ = std::move(room);
+    self.read_.reserve(kUnparsedBytesMax);  // the parser reads as much at a time as the buffer has room for
+    self.Within(kBodyLimit, [&self] { self.Refuse(408, kBodyLate); });
+    (self.*then)();
+  };
+  if (connections::Share room = env_->bodies.TryTake(bytes)) return go_on(*this, std::move(room));
+  ++timers_;  // the quota keeps the time
+  const auto post = [io = &env_->io, weak = weak_from_this(), go_on](connections::Share room) {
+    asio::post(*io, [weak, go_on, room = std::move(room)]() mutable {
+      if (const auto self = weak.lock(); self != nullptr && !self->closed_) go_on(*self, std::move(room));
+    });
+  };
+  if (!env_->bodies.Await(bytes, post, env_->room_limit)) go_on(*this, nullptr);
 }
 
 void Connection::ReadBody() {
@@ -238,8 +250,14 @@ void Connection::OnBody(const Error& error) {
   if (error && parser_->chunked())
     return Refuse(400, absl::StrCat("the chunks of the body are not valid HTTP: ", error.message()));
   if (error) return Refuse(400, "the body is shorter than Content-Length says");
-  if (!Reserve(parser_->get().body().size())) return;
-  parser_->is_done() ? Handle() : ReadBody();
+  const size_t bytes = parser_->get().body().size();
+  if (parser_->is_done()) {
+    if (parser_->chunked() && room_ != nullptr) room_ = env_->bodies.Take(bytes);
+    return Handle();
+  }
+  // Chunks don't say how many follow. Bodies that wait for more room while they hold some could block each other.
+  if (room_ == nullptr && bytes > kShortBodyBytesMax) return Reserve(kBodyBytesMax, &Connection::ReadBody);
+  ReadBody();
 }
 
 std::string Connection::Certificate() {
@@ -272,8 +290,9 @@ void Connection::Handle() {
   request_.certificate = Certificate();
   request_.body = std::move(message.body());
   if (read_.size() == 0) Watch();
-  asio::post(*env_->workers, [env = env_, request = std::move(request_),
-                              reply = std::make_shared<PendingReply>(shared_from_this())]() mutable {
+  asio::thread_pool& pool = request_.body.size() > kBodyLimits.small_bytes ? *env_->large_worker : *env_->workers;
+  asio::post(pool, [env = env_, request = std::move(request_),
+                    reply = std::make_shared<PendingReply>(shared_from_this())]() mutable {
     Dispatch(env->handlers, std::move(request), std::move(reply));
   });
 }
@@ -403,7 +422,7 @@ void Connection::OnSent(const Error& error) {
   }
   gone_ = nullptr;
   if (!keep_alive_) return EndSending();
-  env_->body_bytes -= std::exchange(reserved_, 0);
+  room_.reset();
   handling_ = false;
   waits_since_ = std::chrono::steady_clock::now();
   if (!reading_) return ReadHead();
@@ -448,7 +467,7 @@ void Connection::Close() {
   socket().close(ignored);
   timer_.cancel();
   share_.reset();
-  env_->body_bytes -= std::exchange(reserved_, 0);
+  room_.reset();
   env_->closed(this);
   // It can own the reply, which owns this connection.
   sent_ = nullptr;

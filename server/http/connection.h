@@ -23,6 +23,7 @@
 
 #include "absl/time/time.h"
 #include "server/connections/answer_budget.h"
+#include "server/http/http_server.h"
 #include "server/http/message.h"
 
 namespace fila::http {
@@ -35,13 +36,15 @@ class Connection;
 // Shared by all connections. Outlives them. Only `handlers` is used on other threads than the server's.
 struct ConnectionEnv {
   asio::io_context io{1};
-  std::unique_ptr<asio::thread_pool> workers;  // the threads that run the handlers
+  std::unique_ptr<asio::thread_pool> workers;       // the threads that run the handlers
+  std::unique_ptr<asio::thread_pool> large_worker;  // the one for large bodies
   Handlers handlers;
   Trusts trusts;  // can be empty
   absl::Duration request_limit;
+  absl::Duration room_limit;
   std::optional<std::vector<std::string>> browser_hosts;  // see HttpOptions
-  size_t body_bytes = 0;                                  // of the requests in progress
-  std::function<void(Connection*)> closed;                // called once per connection
+  connections::Quota bodies{"http_bodies", kBodyLimits};
+  std::function<void(Connection*)> closed;  // called once per connection
 };
 
 class Connection : public std::enable_shared_from_this<Connection> {
@@ -78,8 +81,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void OnBadHead(const Error& error);
   // The error for a request that a page elsewhere may have made the browser send. Sets `origin_`.
   std::optional<Response> RefusePage();
-  // Counts the body as `bytes` long. Refuses the request and returns false if there is no room for it.
-  bool Reserve(size_t bytes);
+  // Goes on with `then` when there is room for a body of this size. Refuses the request if none comes in time.
+  void Reserve(size_t bytes, void (Connection::*then)());
+  void BeginBody();
   void ReadBody();
   void OnBody(const Error& error);
   void Handle();
@@ -133,8 +137,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   beast::flat_buffer read_;  // what was received and not parsed yet
   std::optional<Parser> parser_;
-  Request request_;      // as its head says: fields after the last chunk don't count
-  size_t reserved_ = 0;  // its part of the env's body_bytes
+  Request request_;          // as its head says: fields after the last chunk don't count
+  connections::Share room_;  // for its body, unless that is short
   beast::http::response<beast::http::string_body> response_;
   connections::Share share_;  // of its body, while that is sent
   std::optional<beast::http::response_serializer<beast::http::string_body>> writer_;

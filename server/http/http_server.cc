@@ -24,6 +24,7 @@ class AsioHttpServer final : public HttpServer {
  public:
   explicit AsioHttpServer(HttpOptions options) : options_(std::move(options)), tls_(options_.tls) {
     env_.request_limit = options_.request_limit;
+    env_.room_limit = options_.room_limit;
     env_.browser_hosts = options_.browser_hosts;
     env_.closed = [this](Connection* connection) {
       connections_.erase(connection);
@@ -52,6 +53,7 @@ class AsioHttpServer final : public HttpServer {
     env_.handlers = std::move(handlers);
     env_.trusts = std::move(trusts);
     env_.workers = std::make_unique<asio::thread_pool>(kHandlerThreads);
+    env_.large_worker = std::make_unique<asio::thread_pool>(1);
     for (Listener& listener : listeners_) Accept(&listener);
     thread_ = std::thread([this] {
       pthread_setname_np(pthread_self(), "http");
@@ -78,7 +80,9 @@ class AsioHttpServer final : public HttpServer {
       });
     });
     thread_.join();
+    env_.bodies.Stop();
     env_.workers->join();
+    env_.large_worker->join();
     // Handlers that ended last still learn that their clients are gone.
     env_.io.restart();
     env_.io.poll();

@@ -22,7 +22,7 @@ namespace fila::http {
 
 // A further connection gets the place of one that waits for a request. If there is none, it gets an error.
 inline constexpr size_t kConnectionsMax = 1'024;
-// Handlers that can run at the same time.
+// Handlers that can run at the same time. One more thread runs those with a large body.
 inline constexpr size_t kHandlerThreads = 4;
 // Request line and headers together.
 inline constexpr size_t kHeadBytesMax = size_t{16} << 10;
@@ -30,8 +30,12 @@ inline constexpr size_t kHeadBytesMax = size_t{16} << 10;
 inline constexpr size_t kUnparsedBytesMax = size_t{32} << 10;
 // The largest request that a node can allow, 8 MiB, with its payloads in base64.
 inline constexpr size_t kBodyBytesMax = size_t{12} << 20;
-// The bodies of all requests in progress.
-inline constexpr size_t kBodiesBytesMax = size_t{64} << 20;
+// The bodies of all requests in progress. Further ones are read when there is room. Those that are too small for a
+// large enqueue pass the others.
+inline constexpr connections::QuotaLimits kBodyLimits{
+    .bytes = size_t{32} << 20, .small_bytes = size_t{384} << 10, .extra_bytes = size_t{8} << 20};
+// To wait for that room.
+inline constexpr absl::Duration kRoomLimit = absl::Seconds(30);
 // Shorter ones are always read, so that large ones keep nobody from acknowledging a task.
 inline constexpr size_t kShortBodyBytesMax = size_t{64} << 10;
 // From the start of the connection, or the first byte of a later request, to the empty line after the headers.
@@ -57,6 +61,7 @@ struct HttpOptions {
   uint16_t port = 0;  // 0: any free port
   size_t connections_max = kConnectionsMax;
   absl::Duration request_limit = kRequestLimit;
+  absl::Duration room_limit = kRoomLimit;
   security::TlsFiles tls = {};  // without a certificate: plain text. Clients need no certificate; a bad one is refused
   // The names that browsers can use, besides those of IsOwnHost and of the certificate. Absent: any name.
   std::optional<std::vector<std::string>> browser_hosts = std::nullopt;

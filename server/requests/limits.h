@@ -48,6 +48,11 @@ inline constexpr absl::Duration kWaitMargin = absl::Milliseconds(100);
 // A call without a deadline gets at least this much more time than it asks to wait.
 inline constexpr absl::Duration kAfterWait = absl::Seconds(3);
 
+// An enqueue above this size is large: a request, a message of a stream, or a line. Large ones take turns, and a port
+// runs only so many bytes of them at a time.
+inline constexpr size_t kLargeEnqueueBytes = size_t{256} << 10;
+inline constexpr size_t kRunningEnqueueBytesMax = size_t{4} << 20;
+
 // For one EnqueueStream: messages that were read but not confirmed yet. The server stops reading at this limit.
 inline constexpr size_t kStreamMessagesMax = 1024;
 inline constexpr size_t kStreamBytesMax = size_t{8} << 20;

@@ -1,5 +1,7 @@
 // Unary calls over a real connection.
+#include <deque>
 #include <functional>
+#include <future>
 #include <string>
 #include <thread>
 
@@ -36,6 +38,33 @@ v1::EnqueueRequest OneTask(const std::string& task_id) {
   request.mutable_task()->set_task_id(task_id);
   request.mutable_task()->set_payload("hello");
   return request;
+}
+
+TEST_F(ApiQueue, MoreLargeEnqueuesThanFitIntoMemoryAreAllTaken) {
+  struct Call {
+    grpc::ClientContext context;
+    v1::EnqueueResponse response;
+    std::promise<grpc::Status> end;
+  };
+  v1::EnqueueRequest request = OneTask("a");
+  request.mutable_task()->set_payload(std::string(1 << 20, 'x'));
+  std::deque<Call> calls(100);
+  for (Call& call : calls) {
+    stub_->async()->Enqueue(&call.context, &request, &call.response,
+                            [&call](grpc::Status status) { call.end.set_value(std::move(status)); });
+  }
+  // The node confirms nothing until later calls have passed, so the enqueues have had every chance to arrive.
+  const auto admin = v1::AdminService::NewStub(channel_);
+  v1::GetTaskRequest filler;
+  filler.set_task_id(request.task().payload());
+  for (size_t i = 0; i < 20; ++i) {
+    grpc::ClientContext context;
+    v1::GetTaskResponse response;
+    EXPECT_EQ(admin->GetTask(&context, filler, &response).error_code(), grpc::StatusCode::INVALID_ARGUMENT);
+  }
+  EXPECT_LE(backend_.asked_count(), 3U);
+  for (size_t n = 0; n < calls.size() && backend_.WaitForAsked(n + 1); ++n) backend_.Answer(n, Enqueued(n + 1));
+  for (Call& call : calls) EXPECT_EQ(call.end.get_future().get().error_message(), "");
 }
 
 TEST_F(ApiQueue, AnEnqueueReturnsAReceipt) {

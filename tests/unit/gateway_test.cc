@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "server/connections/answer_budget.h"
 #include "server/gateway/legacy_call.h"
 #include "server/security/access.h"
 #include "tests/support/bad_lines.h"
@@ -139,6 +140,48 @@ TEST_F(GatewayTest, ADequeueLeasesOneTaskToItsSource) {
 }
 
 // The auth file has one caller, who has the token "t" and can enqueue. It has no anonymous caller.
+TEST_F(GatewayTest, ALargeTaskGoesBackUntilThereIsRoomForItsReply) {
+  Start();
+  connections::Share all = connections::AnswerBudget().Take(connections::kAnswerLimits.bytes);
+  CallOutcome large = api::LeasedOne("a", 7);
+  large.result.mutable_lease()->mutable_tasks(0)->set_payload(std::string(1 << 20, 'x'));
+  LineSocket worker = Connect();
+  worker.SendLine(RequestLine("dequeue", Json::object()));
+  ASSERT_TRUE(backend_.WaitForAsked(1));
+  backend_.Answer(0, large);
+  ASSERT_TRUE(backend_.WaitForAsked(2));
+  EXPECT_EQ(backend_.asked(1).command.release().leases(0).token(), 7U);
+  backend_.Answer(1, {});
+  all.reset();
+  ASSERT_TRUE(backend_.WaitForAsked(3));
+  backend_.Answer(2, large);
+  EXPECT_GT(worker.ReadLine(kPatience).value_or("").size(), size_t{1} << 20);
+  worker.SendLine(Enqueue());
+  ASSERT_TRUE(backend_.WaitForAsked(4));
+  EXPECT_NE(connections::AnswerBudget().TryTake(connections::kAnswerLimits.bytes), nullptr) << "the room is back";
+}
+
+TEST_F(GatewayTest, LargeLinesTakeTurnsAndShortOnesPass) {
+  Start();
+  constexpr size_t kAtOnce = 4;
+  const std::string line = Enqueue({{"payload", std::string(api::kRunningEnqueueBytesMax / kAtOnce - 1000, 'x')}});
+  std::vector<LineSocket> producers;
+  for (size_t i = 0; i <= kAtOnce; ++i) {
+    producers.push_back(Connect());
+    ASSERT_TRUE(producers.back().SendLine(line));
+    ASSERT_TRUE(backend_.WaitForAsked(std::min(i + 1, kAtOnce)));
+  }
+  // The gateway reads one piece of each connection in turn, so the last line is complete after these.
+  for (int i = 0; i < 70; ++i) PassOneRequest();
+  Connect().SendLine(Enqueue());
+  ASSERT_TRUE(backend_.WaitForAsked(kAtOnce + 1));
+  EXPECT_EQ(backend_.asked(kAtOnce).command.enqueue().tasks(0).payload(), "x");
+  backend_.Answer(0, api::Enqueued(1));
+  ASSERT_TRUE(backend_.WaitForAsked(kAtOnce + 2));
+  backend_.Answer(kAtOnce + 1, api::Enqueued(2));
+  EXPECT_THAT(producers.back().ReadLine(kPatience).value_or(""), HasSubstr("enqueue_ack"));
+}
+
 TEST_F(GatewayTest, ALineIsServedOnlyIfItsTokenAllowsIt) {
   const std::string path = absl::StrCat("/tmp/fila_gateway_auth_", getpid(), ".toml");
   // printf %s t | sha256sum

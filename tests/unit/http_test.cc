@@ -150,30 +150,44 @@ TEST_F(HttpServerTest, AHandlerGetsTheWholeRequest) {
   EXPECT_EQ(ReadResponse(&socket).body, "POST /e/  100000\n");
 }
 
-TEST_F(HttpServerTest, LargeBodiesAreRefusedBeforeTheyArrive) {
+std::string HeadOfBody(size_t bytes, const char* more = "") {
+  return absl::StrCat("POST /e/ HTTP/1.1\r\nHost: a\r\n", more, "Content-Length: ", bytes, "\r\n\r\n");
+}
+
+// Uploads that take all the room for bodies, and send nothing.
+std::vector<LineSocket> StalledUploads(int port) {
+  std::vector<LineSocket> stalled;
+  for (int i = 0; i < 4; ++i) {
+    stalled.push_back(LineSocket::ConnectTo(port));
+    EXPECT_TRUE(stalled.back().Send(HeadOfBody(kBodyLimits.bytes / 4, "Expect: 100-continue\r\n")));
+    EXPECT_EQ(stalled.back().ReadLine(kHttpBound), "HTTP/1.1 100 Continue\r");
+  }
+  return stalled;
+}
+
+TEST_F(HttpServerTest, ALargeBodyWaitsForRoomAndSmallerOnesPass) {
   Serve({}, Echo());
-  EXPECT_EQ(Ask("POST /e/ HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000000000\r\n\r\n").status, 413);
-  std::vector<LineSocket> large;
-  const std::string head = absl::StrCat(
-      "POST /e/ HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: ", kBodyBytesMax, "\r\n\r\n");
-  for (size_t bytes = kBodyBytesMax; bytes < kBodiesBytesMax; bytes += kBodyBytesMax) {
-    large.push_back(Connect());
-    ASSERT_TRUE(large.back().Send(head));
-    EXPECT_EQ(large.back().ReadLine(kHttpBound), "HTTP/1.1 100 Continue\r");
-  }
-  EXPECT_EQ(Ask(head).status, 503);
-  const std::string chunked = "POST /e/ HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n";
-  EXPECT_EQ(Ask(chunked + "500000\r\n" + std::string(5 << 20, 'x') + "\r\n0\r\n\r\n").status, 503)
-      << "chunks count too";
-  EXPECT_EQ(Ask("GET /e/ HTTP/1.1\r\nHost: a\r\n\r\n").status, 200);
-  large.push_back(Connect());
-  const size_t rest = kBodiesBytesMax - kBodiesBytesMax / kBodyBytesMax * kBodyBytesMax;
-  ASSERT_TRUE(large.back().Send(absl::StrCat("POST /e/ HTTP/1.1\r\nHost: a\r\nContent-Length: ", rest, "\r\n\r\n")));
-  EXPECT_EQ(Ask("POST /e/ HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\nack").status, 200)
-      << "a short one always finds room";
-  large.clear();
-  while (Ask("POST /e/ HTTP/1.1\r\nHost: a\r\nContent-Length: 30000000\r\n\r\n").status == 503) {
-  }
+  std::vector<LineSocket> stalled = StalledUploads(server_->port());
+  LineSocket waiting = Connect();
+  ASSERT_TRUE(waiting.Send(HeadOfBody(1 << 20, "Expect: 100-continue\r\n")));
+  EXPECT_EQ(Ask(HeadOfBody(3) + "ack").status, 200);
+  EXPECT_EQ(Ask(HeadOfBody(200'000) + std::string(200'000, 'x')).status, 200);
+  EXPECT_EQ(waiting.ReadLine(absl::Milliseconds(1)), std::nullopt);
+  stalled.clear();
+  EXPECT_EQ(waiting.ReadLine(kHttpBound), "HTTP/1.1 100 Continue\r");
+  EXPECT_EQ(waiting.ReadLine(kHttpBound), "\r");
+  ASSERT_TRUE(waiting.Send(std::string(1 << 20, 'x')));
+  EXPECT_EQ(ReadResponse(&waiting).body, "POST /e/  1048576\n");
+}
+
+TEST_F(HttpServerTest, LargeBodiesWithoutRoomAreRefusedBeforeTheyArrive) {
+  Serve({.room_limit = absl::Milliseconds(1)}, Echo());
+  EXPECT_EQ(Ask(HeadOfBody(1'000'000'000'000)).status, 413);
+  const std::string chunked = "POST /e/ HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n100000\r\n" +
+                              std::string(1 << 20, 'x') + "\r\n0\r\n\r\n";
+  const std::vector<LineSocket> stalled = StalledUploads(server_->port());
+  EXPECT_EQ(Ask(HeadOfBody(1 << 20)).status, 503);
+  EXPECT_EQ(Ask(chunked).status, 503) << "chunks count too";
 }
 
 TEST_F(HttpServerTest, PagesOfOtherSitesCanNotSendRequests) {
