@@ -149,6 +149,7 @@ absl::Status Node::Stop() {
   if (states_ != nullptr) states_->Stop();
   applier_.Stop();
   store_->WatchDamage(nullptr);
+  store_->WatchLag(nullptr);
   journal_->Stop();
   return housekeeper_.StopAndFlush();
 }

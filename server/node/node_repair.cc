@@ -10,6 +10,7 @@
 namespace fila::node {
 
 void Node::WatchStore() {
+  store_->WatchLag([this](bool behind) { inbox_.PushOwn(replica::StoreLag{.behind = behind}); });
   store_->WatchDamage([this](const store::Damage& damage) {
     if (alone_ && damage.unusable()) {
       EndByFault("store",

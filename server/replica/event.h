@@ -133,6 +133,11 @@ struct DiskSpace {
   bool low = false;
 };
 
+// The store can't write as fast as entries are applied, or has caught up again.
+struct StoreLag {
+  bool behind = false;
+};
+
 // All events in the inbox are handled, or the time Effects::wake_at has come. The waiting commands now form a batch.
 struct Drained {};
 
@@ -147,9 +152,10 @@ struct Leave {
 // The process is stopping. Take no more calls.
 struct Stop {};
 
-using Event = std::variant<PeerMessage, PeerConnected, PeerDisconnected, PeerRefusedConnection, SubmitCommand,
-                           SubmitDequeue, SubmitRead, SubmitTransfer, CancelCall, JournalSynced, LogRead, Applied,
-                           StateCopied, StateInstalled, ReplaceState, DiskSpace, Drained, Leave, Stop, StateDamaged>;
+using Event =
+    std::variant<PeerMessage, PeerConnected, PeerDisconnected, PeerRefusedConnection, SubmitCommand, SubmitDequeue,
+                 SubmitRead, SubmitTransfer, CancelCall, JournalSynced, LogRead, Applied, StateCopied, StateInstalled,
+                 ReplaceState, DiskSpace, Drained, Leave, Stop, StateDamaged, StoreLag>;
 
 }  // namespace fila::replica
 

@@ -83,6 +83,7 @@ class LiveStore final : public Store {
   Damage damage() const override { return Use(this)->damage(); }
   // Only for the current store: call it again after TakeCopy.
   void WatchDamage(DamageWatcher watcher) override { Use(this)->WatchDamage(std::move(watcher)); }
+  void WatchLag(std::function<void(bool)> watcher) override { Use(this)->WatchLag(std::move(watcher)); }
   CheckedFile CheckNextFile() override { return Use(this)->CheckNextFile(); }
   absl::Status FreeSpace(Effort effort) override { return Use(this)->FreeSpace(effort); }
   void StopFreeingSpace() override { Use(this)->StopFreeingSpace(); }

@@ -115,6 +115,11 @@ class RocksStore final : public Store {
   }
   Damage damage() const override { return alarm_.damage(); }
   void WatchDamage(DamageWatcher watcher) override { alarm_.Watch(std::move(watcher)); }
+  void WatchLag(std::function<void(bool)> watcher) override {
+    const std::unique_lock<std::mutex> lock = Lock();
+    lag_watcher_ = std::move(watcher);
+    if (lag_watcher_) lag_watcher_(behind_);
+  }
   CheckedFile CheckNextFile() override;
   absl::Status FreeSpace(Effort effort) override;
   void StopFreeingSpace() override { db_->DisableManualCompaction(); }
@@ -138,6 +143,8 @@ class RocksStore final : public Store {
   void Publish();
   // Hands the buffer to the spiller, unless that is busy. The caller holds the lock.
   void SpillIfFull();
+  // The caller holds the lock.
+  void ReportLag();
   void SpillLoop();
   // Lets the spiller keep the state as it is now, for Digest.
   void KeepForDigest(std::unique_lock<std::mutex>* lock);
@@ -171,6 +178,8 @@ class RocksStore final : public Store {
   uint64_t spilled_ = 0;       // buffers written to disk since the start
   uint64_t digest_after_ = 0;  // buffers after which `digest_` is read; 0: nobody wants a digest
   std::unique_ptr<StateReader> digest_;
+  bool behind_ = false;
+  std::function<void(bool)> lag_watcher_;
   std::condition_variable changed_;  // signals changes of stopping_, frozen_, spilled_, failed_ and no_space_
 
   mutable std::mutex published_mutex_;
@@ -217,7 +226,13 @@ absl::Status RocksStore::Apply(const std::vector<ToApply>& entries, std::vector<
   if (!failed_.ok()) return failed_;
   Publish();
   SpillIfFull();
+  ReportLag();
   return absl::OkStatus();
+}
+
+void RocksStore::ReportLag() {
+  const bool behind = failed_.ok() && spilled_ != frozen_ && table_.active().bytes() > kBufferBytesMax;
+  if (std::exchange(behind_, behind) != behind && lag_watcher_) lag_watcher_(behind);
 }
 
 void RocksStore::SpillIfFull() {
@@ -374,6 +389,7 @@ void RocksStore::SpillLoop() {
     } else {
       Fail(std::move(status));
     }
+    ReportLag();
     changed_.notify_all();
     lock.unlock();
     rows.reset();

@@ -137,6 +137,11 @@ class Store {
   virtual Damage damage() const { return {}; }
   virtual void WatchDamage(DamageWatcher /*watcher*/) {}
 
+  // Tells `watcher` whether the store is behind, now and at each change: its buffer is full, and the one before is not
+  // on disk yet, for example because it waits for compaction. Apply goes on for as many bytes again, and then blocks.
+  // The watcher must not block or use the store. Null ends the watch. Any thread.
+  virtual void WatchLag(std::function<void(bool behind)> /*watcher*/) {}
+
   // These two block on the disk. One thread.
   // Reads the next file in turn, to find damage.
   virtual CheckedFile CheckNextFile() { return {}; }

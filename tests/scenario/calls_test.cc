@@ -238,6 +238,22 @@ TEST(Calls, UnderLoadNewTasksAreRefusedEarlyButAcksAreNot) {
             "");
 }
 
+TEST(Calls, LargeEnqueuesWaitWhileTheLeadersStoreIsBehind) {
+  EXPECT_EQ(PlayThree(R"(
+    store 3 behind
+    enqueue a t1 at 1
+    a is done
+    enqueue b t2 at 1 mib 1
+    dequeue c at 2
+    c got t1 attempt 1
+    run 200
+    b is open
+    store 3 ahead
+    b is done
+  )"),
+            "");
+}
+
 TEST(Calls, UnderLoadACallThatMayBeLoggedIsNotRefused) {
   EXPECT_EQ(PlayThree(R"(
     stall 1 200

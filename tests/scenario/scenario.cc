@@ -106,6 +106,7 @@ class Stage {
     if (verb == "stall") return NodeOf(words[1]).StallDisk(world_.now() + Milliseconds(words[2]));
     if (verb == "jam") return NodeOf(words[1]).StallStore(world_.now() + Milliseconds(words[2]));
     if (verb == "fill") return ForEach(words, 1, [](Node& node) { node.Deliver(replica::DiskSpace{.low = true}); });
+    if (verb == "store") return NodeOf(words[1]).Deliver(replica::StoreLag{.behind = words[2] == "behind"});
     if (verb == "stop") return NodeOf(words[1]).Deliver(replica::Stop{});
     if (verb == "cancel") return clients_.Cancel(calls_.at(words[1]));
     if (verb == "jump") return NodeOf(words[1]).JumpWallClock(Milliseconds(words[2]));

@@ -32,6 +32,7 @@
 //   stall 2 400                    node 2 syncs nothing for so long
 //   hang 2 400                     node 2 reads nothing from its journal for so long
 //   jam 2 400                      node 2 applies nothing for so long
+//   store 3 behind · store 3 ahead node 3's store reports that it can't keep up · that it has caught up
 //   fill 1 2                       their disks have little room left
 //   flush 2 3                      their task states are on disk, and what those hold leaves their journals
 //   jump 2 3600000                 node 2's wall clock jumps

@@ -127,6 +127,7 @@ std::string Describe(const replica::Event& event) {
           [](const StateInstalled& e) { return absl::StrCat("installed a state at ", e.state.index); },
           [](const ReplaceState&) { return std::string("this state is wrong"); },
           [](const StateDamaged& e) { return std::string(e.unusable ? "this state is unusable" : "state damaged"); },
+          [](const StoreLag& e) { return std::string(e.behind ? "store behind" : "store caught up"); },
           [](const DiskSpace& e) { return std::string(e.low ? "disk low" : "disk enough"); },
           [](const Drained&) { return std::string("drained"); },
           [](const Leave& e) { return absl::StrCat("leave #", e.ticket); },

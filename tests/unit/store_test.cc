@@ -169,6 +169,22 @@ TEST_F(StoreTest, EntriesThatWriteMuchGoToDiskBeforeAllAreApplied) {
   EXPECT_EQ(store_->task_count(), store_->applied().index);
 }
 
+TEST_F(StoreTest, AStoreReportsThatItIsBehindBeforeApplyingBlocks) {
+  std::vector<bool> reports;
+  store_->WatchLag([&](bool behind) { reports.push_back(behind); });
+  // No buffer counts as written during one call. So 65 MiB are still on their way when 35 more have come.
+  std::vector<Entry> entries;
+  for (int i = 0; i < 100; ++i) {
+    storage::v1::Command command = Enqueue({std::to_string(i)});
+    command.mutable_enqueue()->mutable_tasks(0)->set_payload(std::string(1 << 20, 'x'));
+    entries.push_back(log_.Batch(kStartUs, {command}));
+  }
+  Apply(entries);
+  ASSERT_TRUE(store_->Flush().ok());
+  store_->WatchLag(nullptr);
+  EXPECT_THAT(reports, ElementsAre(false, true, false));
+}
+
 TEST_F(StoreTest, ANewStoreIsEmpty) {
   EXPECT_EQ(store_->applied(), queue::AppliedState());
   EXPECT_EQ(store_->GetQueue("q").status().code(), absl::StatusCode::kNotFound);

@@ -343,7 +343,8 @@ void ClientCalls::AnswerAndReleaseTheRest(Call& call, CallOutcome outcome) {
 }
 
 void ClientCalls::NoteEnqueue(const Call& call, CallEnd end) {
-  const bool late = now_.monotonic - call.arrived_at > kEnqueueTimeMax;
+  // Large ones are held on purpose, and the ports let only a few in.
+  const bool late = !call.large && now_.monotonic - call.arrived_at > kEnqueueTimeMax;
   if (end == CallEnd::kOverloaded || end == CallEnd::kUnknown || late) {
     enqueue_limit_.OnOverload(now_.monotonic);
   } else if (end == CallEnd::kDone) {

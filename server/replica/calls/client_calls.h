@@ -84,6 +84,7 @@ class ClientCalls {
     ready_.clear();
     ResubmitDropped(index);
   }
+  void On(StoreLag& event) { store_behind_ = event.behind; }
   void OnTransferFailed(CallNumber call);
 
   // The two parts of a step: answer, forward or admit calls; then propose batches.
@@ -228,6 +229,7 @@ class ClientCalls {
   std::deque<CallNumber> held_leases_;
   std::deque<CallNumber> held_enqueues_;
   std::set<std::string, std::less<>> held_queues_;
+  bool store_behind_ = false;
   std::map<LogIndex, Proposal> proposals_;
   Gathering gathering_{options_.gather_interval};
   std::map<std::string, Deliverable> ready_;              // by queue, as last applied; missing: unknown

@@ -38,6 +38,7 @@ bool ClientCalls::HasRoomForLeases() const {
 }
 
 bool ClientCalls::HasRoomForLarge() const {
+  if (store_behind_) return false;  // the rest of its buffer is for the small calls
   uint64_t bytes = 0;
   return std::none_of(proposals_.begin(), proposals_.end(), [&](const auto& one) {
     return (bytes += one.second.large_bytes) >= kLargeBatchesMax * options_.limits.batch_bytes;
