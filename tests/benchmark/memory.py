@@ -7,8 +7,10 @@ dequeue of a small task took in another queue.
 
 import argparse
 import asyncio
+import base64
 import collections
 import contextlib
+import json
 import multiprocessing
 import multiprocessing.connection
 import os
@@ -16,7 +18,7 @@ import pathlib
 import re
 import sys
 import time
-from typing import Any, Awaitable, Callable
+from typing import Any, AsyncIterator, Awaitable, Callable
 
 import grpc
 
@@ -27,18 +29,65 @@ import nodes  # noqa: E402
 from fila.v1 import admin_pb2, admin_pb2_grpc, queue_pb2, queue_pb2_grpc  # noqa: E402
 
 PAYLOAD = os.urandom(1 << 20)
-CONNECTIONS_PER_NODE = 4
+# Requests are encoded once, to leave the processors to the nodes.
+SERVICE = "/fila.v1.QueueService/"
+TASK = queue_pb2.NewTask(payload=PAYLOAD)
+ENQUEUE = queue_pb2.EnqueueRequest(queue="new", task=TASK).SerializeToString()
+BATCH = queue_pb2.EnqueueBatchRequest(queue="new", tasks=[TASK] * 3).SerializeToString()
+MESSAGE = queue_pb2.EnqueueStreamRequest(queue="new", tasks=[TASK]).SerializeToString()
+TEXT = base64.b64encode(PAYLOAD)[:1_040_000]  # leaves room in a line of the gateway
+HTTP_TASK = b'{"payload":"%s"}' % base64.b64encode(PAYLOAD)
+LEGACY_TASKS_MAX = 300
 OPTIONS = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)]
+
+
+def legacy_line(kind: str, **payload: str) -> bytes:
+    message = {"type": kind, "source": 9000, "target": None, "lamport_ts": 1, "payload": payload}
+    return json.dumps(message).encode() + b"\n"
+
+
+LEGACY_TASK = legacy_line("enqueue", payload=TEXT.decode())
+
+
+class Refused(Exception):
+    """Its text names the answer."""
+
+
+class Cluster(nodes.Cluster):  # type: ignore[misc]
+    """With the legacy gateway."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.json_ports = {node: nodes.free_ports(1) for node in self.ids}
+
+    def start(self, node: int) -> None:
+        super().start(node, json_port=self.json_ports[node])
+
+
+@contextlib.asynccontextmanager
+async def sent(ports: list[int], number: int, *parts: bytes,
+               limit: int = 1 << 16) -> AsyncIterator[asyncio.StreamReader]:
+    """Sends the parts on a new connection. `limit` is the longest line of the answer."""
+    reader, writer = await asyncio.open_connection("127.0.0.1", ports[number % len(ports)], limit=limit)
+    try:
+        for part in parts:
+            writer.write(part)
+        yield reader
+    finally:
+        writer.transport.abort()
 
 
 class Callers:
     """The loads. Each method is one call of caller `number`."""
 
-    def __init__(self, addresses: list[str], pages: list[str]) -> None:
-        channels = [grpc.aio.insecure_channel(address, OPTIONS) for address in addresses * CONNECTIONS_PER_NODE]
+    def __init__(self, cluster: Cluster, ids: list[int], connections: int) -> None:
+        addresses = [cluster.address(node) for node in ids]
+        channels = [grpc.aio.insecure_channel(address, OPTIONS) for address in addresses * connections]
         self.queues: list[Any] = [queue_pb2_grpc.QueueServiceStub(channel) for channel in channels]
         self.admins: list[Any] = [admin_pb2_grpc.AdminServiceStub(channel) for channel in channels]
-        self.addresses, self.pages = addresses, pages
+        self.channels, self.addresses = channels, addresses
+        self.http_ports = [cluster.http_port(node) for node in ids]
+        self.json_ports = [cluster.json_ports[node] for node in ids]
         self.ids: list[str] = []
 
     def queue(self, number: int) -> Any:
@@ -48,12 +97,14 @@ class Callers:
         return self.admins[number % len(self.admins)]
 
     async def fill(self, tasks: int) -> None:
-        """Adds waiting tasks to `large`, and as many dead letters to `dead`."""
+        """Adds waiting tasks to `large`, as many dead letters to `dead`, and some with text to `default`."""
         for number in range(tasks):
             task = queue_pb2.NewTask(task_id=str(number), payload=PAYLOAD, headers={"kind": "large"})
             await asyncio.gather(*(self.queue(2).Enqueue(queue_pb2.EnqueueRequest(queue=name, task=task))
                                    for name in ("large", "dead")))
             await self.take(2, "dead", reject=True)
+        for _ in range(min(tasks, LEGACY_TASKS_MAX)):
+            await self.queue(2).Enqueue(queue_pb2.EnqueueRequest(task=queue_pb2.NewTask(payload=TEXT)))
         self.ids = [str(number) for number in range(tasks)]
 
     async def take(self, number: int, queue: str, **how: bool) -> None:
@@ -62,21 +113,24 @@ class Callers:
         if leases:
             await self.queue(number).Nack(queue_pb2.NackRequest(queue=queue, leases=leases, **how))
 
+    def channel(self, number: int) -> Any:
+        return self.channels[number % len(self.channels)]
+
     async def enqueue(self, number: int) -> None:
-        await self.queue(number).Enqueue(queue_pb2.EnqueueRequest(queue="new", task=queue_pb2.NewTask(payload=PAYLOAD)))
+        await self.channel(number).unary_unary(SERVICE + "Enqueue")(ENQUEUE)
 
     async def batch(self, number: int) -> None:
-        tasks = [queue_pb2.NewTask(payload=PAYLOAD)] * 3
-        await self.queue(number).EnqueueBatch(queue_pb2.EnqueueBatchRequest(queue="new", tasks=tasks))
+        await self.channel(number).unary_unary(SERVICE + "EnqueueBatch")(BATCH)
 
     async def stream(self, number: int) -> None:
-        message = queue_pb2.EnqueueStreamRequest(queue="new", tasks=[queue_pb2.NewTask(payload=PAYLOAD)])
+        method = self.channel(number).stream_stream(SERVICE + "EnqueueStream",
+                                                    response_deserializer=queue_pb2.EnqueueStreamResponse.FromString)
         try:
-            answers = [answer async for answer in self.queue(number).EnqueueStream(iter([message] * 3))]
+            answers = [answer async for answer in method(iter([MESSAGE] * 3))]
         except UnboundLocalError:  # how grpcio 1.51 can end a read that is cancelled
             raise asyncio.CancelledError from None
         if any(answer.results for answer in answers):
-            raise grpc.aio.AioRpcError(grpc.StatusCode.RESOURCE_EXHAUSTED, grpc.aio.Metadata(), grpc.aio.Metadata())
+            raise Refused("RESOURCE_EXHAUSTED")
 
     async def dequeue(self, number: int) -> None:
         await self.take(number, "large", not_begun=True)
@@ -101,14 +155,44 @@ class Callers:
 
     async def http(self, number: int) -> None:
         """Asks for a page of tasks, and reads nothing."""
-        host, port = self.pages[number % len(self.pages)].split(":")
-        _, writer = await asyncio.open_connection(host, int(port))
-        with contextlib.closing(writer):
-            writer.write(f"GET /v1/queues/large/tasks?with_payload=true HTTP/1.1\r\nHost: {host}\r\n\r\n".encode())
+        request = b"GET /v1/queues/large/tasks?with_payload=true HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"
+        async with sent(self.http_ports, number, request):
             await asyncio.Event().wait()
 
+    async def post(self, number: int, path: str, body: bytes) -> None:
+        head = f"POST /v1/queues/{path} HTTP/1.0\r\nContent-Length: {len(body)}\r\n\r\n".encode()
+        async with sent(self.http_ports, number, head, body) as reader:
+            status = (await reader.readline())[9:12].decode()
+            while await reader.read(1 << 20):
+                pass
+        if status != "200":
+            raise Refused(f"HTTP {status}")
 
-LOADS = ["dequeue", "view", "deaf", "http", "redrive", "enqueue", "batch", "stream"]
+    async def http_enqueue(self, number: int) -> None:
+        await self.post(number, "new/tasks", HTTP_TASK)
+
+    async def http_dequeue(self, number: int) -> None:
+        await self.post(number, "large/tasks:dequeue", b'{"max_tasks":3,"wait":"5s","lease_duration":"1s"}')
+
+    async def legacy(self, number: int, line: bytes, seconds: float) -> None:
+        async with sent(self.json_ports, number, line, limit=2 << 20) as reader:
+            try:
+                async with asyncio.timeout(seconds):
+                    answer = await reader.readline()
+            except TimeoutError:
+                raise Refused("no reply") from None
+        if len(answer) < 1000 and b'"enqueue_ack"' not in answer:
+            raise Refused("legacy " + (json.loads(answer)["payload"]["code"] if answer else "closed"))
+
+    async def legacy_enqueue(self, number: int) -> None:
+        await self.legacy(number, LEGACY_TASK, 60)
+
+    async def legacy_dequeue(self, number: int) -> None:
+        await self.legacy(number, legacy_line("dequeue"), 5)
+
+
+LOADS = ["dequeue", "view", "deaf", "http", "http_dequeue", "legacy_dequeue", "redrive",
+         "enqueue", "batch", "stream", "http_enqueue", "legacy_enqueue"]
 
 
 async def repeat(call: Callable[[int], Awaitable[None]], number: int, ends: collections.Counter[str]) -> None:
@@ -116,8 +200,8 @@ async def repeat(call: Callable[[int], Awaitable[None]], number: int, ends: coll
         try:
             await call(number)
             ends["OK"] += 1
-        except grpc.aio.AioRpcError as error:
-            ends[error.code().name] += 1
+        except (grpc.aio.AioRpcError, Refused, ConnectionError) as error:
+            ends[error.code().name if isinstance(error, grpc.aio.AioRpcError) else str(error)] += 1
             await asyncio.sleep(1)
 
 
@@ -152,15 +236,14 @@ async def measure(cluster: Any, pipe: multiprocessing.connection.Connection, opt
         elections = sum(log.read_text().count("election_win") for log in pathlib.Path(cluster.folder).glob("*.log"))
         return max(take_peak_mib(process.pid) for process in cluster.processes.values()), pipe.recv(), elections
 
-    callers = Callers([cluster.address(node) for node in cluster.ids],
-                      [cluster.url(node).removeprefix("http://") for node in cluster.ids])
+    callers = Callers(cluster, [options.node] if options.node else cluster.ids, options.connections)
     await callers.fill(options.tasks)
     print("| load | memory | new leaders | other queue | calls |\n|---|---|---|---|---|")
     for load in options.loads or [*LOADS, "mix"]:
         kinds = LOADS if load == "mix" else [load]
         ends: collections.Counter[str] = collections.Counter()
         *_, elections_before = take_reading()
-        running = [asyncio.create_task(repeat(getattr(callers, kinds[number % len(kinds)]), number, ends))
+        running = [asyncio.create_task(repeat(getattr(callers, kinds[number % len(kinds)]), number // len(kinds), ends))
                    for number in range(options.callers)]
         await asyncio.wait(running, timeout=options.seconds)
         peak, longest, elections = take_reading()
@@ -178,6 +261,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("loads", nargs="*", help=f"{', '.join(LOADS)} or mix; by default all")
     parser.add_argument("--callers", type=int, default=200)
+    parser.add_argument("--node", type=int, choices=(1, 2, 3), help="the one that gets all calls; node 3 leads")
+    parser.add_argument("--connections", type=int, default=4, help="to each node, which the gRPC callers share")
     parser.add_argument("--tasks", type=int, default=1000, help="that wait, and as many dead letters")
     parser.add_argument("--seconds", type=float, default=8, help="of each load")
     parser.add_argument("--programs", type=pathlib.Path, default=nodes.PROGRAMS, help="the folder of filad and fila")
@@ -185,7 +270,7 @@ def main() -> None:
     if not set(options.loads) <= {*LOADS, "mix"}:
         parser.error(f"the loads are {', '.join(LOADS)} and mix")
     nodes.PROGRAMS = options.programs.resolve()
-    with nodes.Cluster() as cluster:
+    with Cluster() as cluster:
         nodes.wait_until("node 3 leads", lambda: cluster.leader() == 3)
         ours, theirs = multiprocessing.Pipe()
         prober = multiprocessing.get_context("spawn").Process(target=probe, args=(cluster.address(1), theirs))

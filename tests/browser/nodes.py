@@ -85,13 +85,14 @@ class Cluster:
     def http_port(self, node):
         return self.ports + len(self.ids) + node - 1
 
-    def start(self, node):
+    def start(self, node, json_port=0):
         peers = ",".join(f"{self.address(other)}:{other}" for other in self.ids if other != node)
         with open(f"{self.folder}/{node}.log", "a", encoding="utf-8") as log:
             self.processes[node] = subprocess.Popen(
                 [PROGRAMS / "filad", "--id", str(node), "--host", "127.0.0.1", "--port", str(self.ports + node - 1),
-                 "--http_port", str(self.http_port(node)), "--json_port", "0", "--data_dir", f"{self.folder}/{node}",
-                 "--peers", peers, "--handover_interval", "1s", *self.flags], stdout=log, stderr=log)
+                 "--http_port", str(self.http_port(node)), "--json_port", str(json_port),
+                 "--data_dir", f"{self.folder}/{node}", "--peers", peers, "--handover_interval", "1s", *self.flags],
+                stdout=log, stderr=log)
 
     def kill(self, node):
         self.processes[node].send_signal(signal.SIGKILL)
