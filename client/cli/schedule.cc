@@ -72,7 +72,7 @@ int RunScheduleCreate(const Common& common, const ScheduleSettings& settings, Co
   if (!payload.ok()) return FailToRead(console, "-", payload.status());
   *schedule->mutable_task() = ToTask(settings.task, *payload);
   v1::MissedTicks missed = v1::MISSED_TICKS_UNSPECIFIED;
-  v1::MissedTicks_Parse("MISSED_TICKS_" + absl::AsciiStrToUpper(settings.missed), &missed);
+  std::ignore = v1::MissedTicks_Parse("MISSED_TICKS_" + absl::AsciiStrToUpper(settings.missed), &missed);
   schedule->set_missed(missed);
   if (settings.overlap == "skip") schedule->set_overlap(v1::OVERLAP_SKIP);
   request.set_replace(settings.replace);

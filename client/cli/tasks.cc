@@ -3,6 +3,7 @@
 #include <limits>
 #include <ostream>
 #include <set>
+#include <tuple>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -143,7 +144,7 @@ v1::TaskFilter FilterOf(const TasksSettings& settings) {
   v1::TaskFilter filter;
   for (const std::string& name : settings.states) {
     v1::TaskState state = v1::TASK_STATE_UNSPECIFIED;
-    v1::TaskState_Parse("TASK_STATE_" + absl::AsciiStrToUpper(name), &state);
+    std::ignore = v1::TaskState_Parse("TASK_STATE_" + absl::AsciiStrToUpper(name), &state);
     filter.add_states(state);
   }
   for (const auto& [name, value] : settings.headers) (*filter.mutable_headers())[name] = value;
