@@ -13,7 +13,6 @@ namespace {
 const char* const kQueues[] = {"default", "mail"};
 constexpr size_t kOldLeasesMax = 16;
 constexpr Micros kDrainDeadline = 400 * kMillisecond;
-constexpr Micros kTimeLimitMin = 100 * kMillisecond;  // enough for an attempt while the queues are drained
 
 std::string WorkerOf(int client) { return absl::StrCat("w", client); }
 
@@ -23,6 +22,11 @@ Wish NextPart(Wish wish, const storage::v1::RedriveOutcome& outcome) {
   redrive->set_redriven_before(redrive->redriven_before() + static_cast<uint32_t>(outcome.redriven()));
   wish.tasks.erase(wish.tasks.begin(), wish.tasks.end() - outcome.left());
   return wish;
+}
+
+// Enough for an attempt while the queues are drained. In classic mode, its ack can wait for every node's sync.
+Micros TimeLimitMin(const Profile& profile) {
+  return std::max(100 * kMillisecond, static_cast<Micros>(profile.nodes) * profile.disk.sync.high);
 }
 
 }  // namespace
@@ -135,7 +139,8 @@ Wish Workload::ChooseEnqueue(int client) {
   if (random().Chance(0.6)) wish.priority = static_cast<uint32_t>(random().Below(3)) * 4;
   if (random().Chance(0.6)) wish.group = std::string(1, random().Chance(0.5) ? 'g' : 'h');
   if (random().Chance(0.2)) wish.ttl = random().Between(20 * kMillisecond, 500 * kMillisecond);
-  if (random().Chance(0.3)) wish.time_limit = random().Between(kTimeLimitMin, 3 * kTimeLimitMin);
+  const Micros limit_min = TimeLimitMin(world_->profile());
+  if (random().Chance(0.3)) wish.time_limit = random().Between(limit_min, 3 * limit_min);
   return wish;
 }
 
@@ -344,7 +349,7 @@ Wish Workload::ChooseOperation(int client) {
       wish.command.mutable_configure_queue()->mutable_settings()->set_ordered_groups(random().Chance(0.7));
     } else {
       wish.command.mutable_configure_queue()->mutable_settings()->set_time_limit_us(random().Between(0, 2) *
-                                                                                    kTimeLimitMin);
+                                                                                    TimeLimitMin(world_->profile()));
     }
   } else if (what < 58) {
     wish.removes = Call::Removes::kAll;
