@@ -1321,7 +1321,8 @@ type LeaseRef struct {
 	Result []byte `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
 	// Only for tasks that are done: why the result is missing or incomplete. The first 256 bytes are kept.
 	ResultProblem string `protobuf:"bytes,4,opt,name=result_problem,json=resultProblem,proto3" json:"result_problem,omitempty"`
-	// Only in ExtendLease: AdminService.GetTask shows it until the attempt ends. Absent: the last report stays.
+	// Only in ExtendLease and Nack: AdminService.GetTask shows it, and keeps it with an attempt that fails. Absent: the
+	// last report stays.
 	Progress      *Progress `protobuf:"bytes,5,opt,name=progress,proto3" json:"progress,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1759,7 +1760,7 @@ type WaitTaskResponse struct {
 	End TaskEnd `protobuf:"varint,1,opt,name=end,proto3,enum=fila.v1.TaskEnd" json:"end,omitempty"`
 	// What the worker produced, if the task is done.
 	Result []byte `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
-	// Why its last attempt failed, if it is a dead letter.
+	// If it is a dead letter: why its last attempt failed, or that its ttl ended. If it was dropped: that its ttl ended.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Why the result is missing or incomplete, although the task is done. Usually empty.
 	ResultProblem string `protobuf:"bytes,4,opt,name=result_problem,json=resultProblem,proto3" json:"result_problem,omitempty"`

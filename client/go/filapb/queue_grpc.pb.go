@@ -93,8 +93,8 @@ type QueueServiceClient interface {
 	Ack(ctx context.Context, in *AckRequest, opts ...grpc.CallOption) (*AckResponse, error)
 	// Finishes a task and adds the next ones, in any queues: all of it, or nothing. So a pipeline neither loses nor
 	// repeats a step. If a follow-up task is refused, the call fails, and the task stays leased. After INVALID_ARGUMENT,
-	// ALREADY_EXISTS and PERMISSION_DENIED, it can never be added. After RESOURCE_EXHAUSTED (its queue is full or paused),
-	// try again later.
+	// ALREADY_EXISTS, FAILED_PRECONDITION (SET_NOT_OPEN) and PERMISSION_DENIED, it can never be added. After
+	// RESOURCE_EXHAUSTED (its queue is full or paused), try again later.
 	CompleteAndEnqueue(ctx context.Context, in *CompleteAndEnqueueRequest, opts ...grpc.CallOption) (*CompleteAndEnqueueResponse, error)
 	// Waits until a task has ended, and returns its result. The caller needs the right to add tasks to the queue. NOT_FOUND:
 	// the queue does not have the task, or has forgotten it after its dedup window.
@@ -266,8 +266,8 @@ type QueueServiceServer interface {
 	Ack(context.Context, *AckRequest) (*AckResponse, error)
 	// Finishes a task and adds the next ones, in any queues: all of it, or nothing. So a pipeline neither loses nor
 	// repeats a step. If a follow-up task is refused, the call fails, and the task stays leased. After INVALID_ARGUMENT,
-	// ALREADY_EXISTS and PERMISSION_DENIED, it can never be added. After RESOURCE_EXHAUSTED (its queue is full or paused),
-	// try again later.
+	// ALREADY_EXISTS, FAILED_PRECONDITION (SET_NOT_OPEN) and PERMISSION_DENIED, it can never be added. After
+	// RESOURCE_EXHAUSTED (its queue is full or paused), try again later.
 	CompleteAndEnqueue(context.Context, *CompleteAndEnqueueRequest) (*CompleteAndEnqueueResponse, error)
 	// Waits until a task has ended, and returns its result. The caller needs the right to add tasks to the queue. NOT_FOUND:
 	// the queue does not have the task, or has forgotten it after its dedup window.

@@ -82,7 +82,7 @@ func (MissedTicks) EnumDescriptor() ([]byte, []int) {
 	return file_fila_v1_schedule_proto_rawDescGZIP(), []int{0}
 }
 
-// What happens to a tick while the task of the previous one has not ended.
+// What happens to a tick while the task of the previous one, or one from RunSchedule, has not ended.
 type Overlap int32
 
 const (

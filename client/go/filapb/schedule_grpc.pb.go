@@ -46,7 +46,8 @@ type ScheduleServiceClient interface {
 	PauseSchedule(ctx context.Context, in *PauseScheduleRequest, opts ...grpc.CallOption) (*PauseScheduleResponse, error)
 	// Ends a pause.
 	ResumeSchedule(ctx context.Context, in *ResumeScheduleRequest, opts ...grpc.CallOption) (*ResumeScheduleResponse, error)
-	// Adds the task of a schedule now, in addition to its ticks. Works during a pause, too.
+	// Adds the task of a schedule now, in addition to its ticks. Works during a pause, too. With OVERLAP_SKIP, it is
+	// always added, and ticks are skipped until it has ended.
 	RunSchedule(ctx context.Context, in *RunScheduleRequest, opts ...grpc.CallOption) (*RunScheduleResponse, error)
 	// Deletes a schedule. Tasks that it has added stay in their queue.
 	DeleteSchedule(ctx context.Context, in *DeleteScheduleRequest, opts ...grpc.CallOption) (*DeleteScheduleResponse, error)
@@ -137,7 +138,8 @@ type ScheduleServiceServer interface {
 	PauseSchedule(context.Context, *PauseScheduleRequest) (*PauseScheduleResponse, error)
 	// Ends a pause.
 	ResumeSchedule(context.Context, *ResumeScheduleRequest) (*ResumeScheduleResponse, error)
-	// Adds the task of a schedule now, in addition to its ticks. Works during a pause, too.
+	// Adds the task of a schedule now, in addition to its ticks. Works during a pause, too. With OVERLAP_SKIP, it is
+	// always added, and ticks are skipped until it has ended.
 	RunSchedule(context.Context, *RunScheduleRequest) (*RunScheduleResponse, error)
 	// Deletes a schedule. Tasks that it has added stay in their queue.
 	DeleteSchedule(context.Context, *DeleteScheduleRequest) (*DeleteScheduleResponse, error)

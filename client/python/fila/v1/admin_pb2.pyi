@@ -28,20 +28,22 @@ TASK_STATE_READY: TaskState
 TASK_STATE_UNSPECIFIED: TaskState
 
 class Attempt(_message.Message):
-    __slots__ = ["attempt", "end", "end_time", "lease_time", "reason", "worker_id"]
+    __slots__ = ["attempt", "end", "end_time", "lease_time", "progress", "reason", "worker_id"]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     END_FIELD_NUMBER: _ClassVar[int]
     END_TIME_FIELD_NUMBER: _ClassVar[int]
     LEASE_TIME_FIELD_NUMBER: _ClassVar[int]
+    PROGRESS_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     attempt: int
     end: AttemptEnd
     end_time: _timestamp_pb2.Timestamp
     lease_time: _timestamp_pb2.Timestamp
+    progress: TaskProgress
     reason: str
     worker_id: str
-    def __init__(self, attempt: _Optional[int] = ..., worker_id: _Optional[str] = ..., lease_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end: _Optional[_Union[AttemptEnd, str]] = ..., reason: _Optional[str] = ...) -> None: ...
+    def __init__(self, attempt: _Optional[int] = ..., worker_id: _Optional[str] = ..., lease_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end: _Optional[_Union[AttemptEnd, str]] = ..., reason: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ...) -> None: ...
 
 class CancelTasksRequest(_message.Message):
     __slots__ = ["queue", "selection"]

@@ -141,8 +141,8 @@ class QueueServiceServicer(object):
     def CompleteAndEnqueue(self, request, context):
         """Finishes a task and adds the next ones, in any queues: all of it, or nothing. So a pipeline neither loses nor
         repeats a step. If a follow-up task is refused, the call fails, and the task stays leased. After INVALID_ARGUMENT,
-        ALREADY_EXISTS and PERMISSION_DENIED, it can never be added. After RESOURCE_EXHAUSTED (its queue is full or paused),
-        try again later.
+        ALREADY_EXISTS, FAILED_PRECONDITION (SET_NOT_OPEN) and PERMISSION_DENIED, it can never be added. After
+        RESOURCE_EXHAUSTED (its queue is full or paused), try again later.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

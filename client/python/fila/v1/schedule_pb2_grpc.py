@@ -85,7 +85,8 @@ class ScheduleServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def RunSchedule(self, request, context):
-        """Adds the task of a schedule now, in addition to its ticks. Works during a pause, too.
+        """Adds the task of a schedule now, in addition to its ticks. Works during a pause, too. With OVERLAP_SKIP, it is
+        always added, and ticks are skipped until it has ended.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
