@@ -5,6 +5,7 @@ The first argument is "blocking" (fila.Client, handlers on threads) or "asyncio"
 
 import asyncio
 import concurrent.futures
+import contextlib
 import functools
 import itertools
 import sys
@@ -45,10 +46,16 @@ def report(task):
         time.sleep(0.01)
 
 
+def payload_of(task):
+    return task.text.removeprefix("progress ")
+
+
 def begin(task):
     """Returns how long the task takes."""
     log(f"begins {task.id} {task.attempt}")
-    verb, _, number = task.text.partition(" ")
+    if task.text.startswith("progress "):
+        task.progress(3, 10, "last words")
+    verb, _, number = payload_of(task).partition(" ")
     if verb == "report":
         THREADS.submit(report, task)
         return 3600
@@ -56,9 +63,11 @@ def begin(task):
 
 
 def outcome(task):
-    verb, first, second, third, *_ = task.text.split() + [""] * 3
+    verb, first, second, third, *_ = payload_of(task).split() + [""] * 3
     if verb == "fail":
         raise RuntimeError("failed")
+    if verb == "crash":
+        sys.exit("crashed")
     if verb == "retry":
         raise fila.Retry("later", delay=int(first))
     if verb == "then":
@@ -74,6 +83,8 @@ def outcome(task):
 
 def handle_on_thread(task):
     end = time.monotonic() + begin(task)
+    while payload_of(task) == "stuck":
+        time.sleep(3600)
     while time.monotonic() < end:
         if task.lease_lost:
             log(f"stops {task.id}")
@@ -83,16 +94,27 @@ def handle_on_thread(task):
 
 
 async def handle_in_loop(task):
+    seconds = begin(task)
+    while payload_of(task) == "stuck":
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.sleep(3600)
     try:
-        await asyncio.sleep(begin(task))
+        await asyncio.sleep(seconds)
     except asyncio.CancelledError:
         log(f"stops {task.id}")
         raise
     return outcome(task)
 
 
-async def work(client, **options):
-    await call(client.run, fila.worker(QUEUE, **options)(handle_in_loop if STYLE == "asyncio" else handle_on_thread))
+def given(kind, **words):
+    """The options that the scenario has asked for."""
+    return {name: kind(word) for name, word in words.items() if word}
+
+
+def work(client, concurrency="", prefetch="", lease="", _next_queue="", grace="", stuck=""):
+    worker = fila.worker(QUEUE, **given(int, concurrency=concurrency, prefetch=prefetch), **given(float, lease=lease))
+    handler = handle_in_loop if STYLE == "asyncio" else handle_on_thread
+    return client.run(worker(handler), **given(float, grace=grace))
 
 
 async def enqueue_lines(client, **options):
@@ -124,9 +146,9 @@ async def on_set(client, name, verb, payload):
 
 
 async def main():
-    client = (fila.aio.Client if STYLE == "asyncio" else fila.Client)(timeout=15 if COMMAND == "crowd" else 30)
+    client = (fila.aio.Client if STYLE == "asyncio" else fila.Client)()
     if COMMAND == "enqueue":
-        await enqueue_lines(client, id=MORE[0], **({"time_limit": int(MORE[1])} if int(MORE[1]) else {}))
+        await enqueue_lines(client, id=MORE[0], **given(float, time_limit=MORE[1]))
     elif COMMAND == "batch":
         for receipt in await call(client.enqueue_many, QUEUE, sys.stdin.read().splitlines()):
             show_receipt(receipt)
@@ -135,7 +157,7 @@ async def main():
         show(result.text)
         log(result.problem)
     elif COMMAND == "work":
-        await work(client, concurrency=int(MORE[0]), prefetch=int(MORE[1]), lease=int(MORE[2]))
+        await work(client, *MORE)
     elif COMMAND == "set":
         for line in sys.stdin.read().splitlines():
             try:
@@ -143,9 +165,12 @@ async def main():
             except fila.Error as error:
                 show(error.reason)
     elif COMMAND == "crowd":
-        await asyncio.gather(wait_for_all(client, int(MORE[0])), enqueue_lines(client), work(client, lease=6))
+        await asyncio.gather(wait_for_all(client, int(MORE[0])), enqueue_lines(client), call(work, client))
     if STYLE == "asyncio":
         await client.close()
 
 
-asyncio.run(main())
+if (STYLE, COMMAND) == ("blocking", "work"):
+    work(fila.Client(), *MORE)  # on the main thread, which gets the signals
+else:
+    asyncio.run(main())
