@@ -1,10 +1,3 @@
-# Built on demand: ninja bench_apply bench_api bench_floor.
-find_package(benchmark QUIET)
-if(benchmark_FOUND)
-  add_executable(bench_apply EXCLUDE_FROM_ALL bench_apply.cc)
-  target_link_libraries(bench_apply PRIVATE fila_flags fila_store benchmark::benchmark)
-endif()
-add_executable(bench_api EXCLUDE_FROM_ALL bench_api.cc)
-target_link_libraries(bench_api PRIVATE fila_flags fila_api)
+# Built on demand: ninja bench_floor.
 add_executable(bench_floor EXCLUDE_FROM_ALL bench_floor.cc)
 target_link_libraries(bench_floor PRIVATE fila_flags fila_common fila_services)
