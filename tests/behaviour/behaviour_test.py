@@ -7,6 +7,7 @@ A test is named Behaviour/CLIENT.Scenario. The clients are fila, cpp, go, python
 import argparse
 import concurrent.futures
 import fnmatch
+import importlib
 import pathlib
 import shutil
 import sys
@@ -15,13 +16,12 @@ import time
 import traceback
 
 import clients
-import connecting  # noqa: F401
-import commands  # noqa: F401
-import working  # noqa: F401
-import producing  # noqa: F401
-import fan_in  # noqa: F401
 import scenarios
 from stage import Stage
+
+for module in sorted(pathlib.Path(__file__).parent.glob("*.py")):
+    if module.stem != "behaviour_test":
+        importlib.import_module(module.stem)
 
 PASSED, FAILED, SKIPPED = "       OK ", "  FAILED  ", "  SKIPPED "
 

@@ -48,17 +48,7 @@ class Cluster:
         self._nodes = range(1, nodes + 1)
         self._owner = os.getpid()
         self._processes: Dict[int, "subprocess.Popen[bytes]"] = {}
-        for starts_left in reversed(range(STARTS_MOST)):
-            self._prepare()
-            try:
-                for node in self._nodes:
-                    self.restart(node)
-                self.leader()
-                return
-            except BaseException as error:
-                self.close()
-                if not (starts_left and "in use" in str(error)):
-                    raise
+        self._begin()
 
     @property
     def servers(self) -> str:
@@ -91,15 +81,10 @@ class Cluster:
         """Starts a node that was killed."""
         if node not in self._nodes or node in self._processes:
             raise ValueError(f"node {node!r} was not killed")
-        peers = ",".join(f"{self._address(other)}:{other}" for other in self._nodes if other != node)
         # As variables, so that flags can override them. Those of the caller are meant for another cluster.
         environment = {name: value for name, value in os.environ.items() if not name.startswith("FILA_")}
         environment.update(FILA_JSON_PORT="0", FILA_MIN_FREE_DISK="0B")
-        command = [*self._command, "--id", str(node), "--port", str(self._ports[node]), "--peers", peers,
-                   "--http_port", str(self._http_ports[node]), "--data_dir", os.path.join(self._folder, str(node))]
-        with open(self._log(node), "ab") as log:
-            self._processes[node] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                                     env=environment)
+        self._start(node, [*self._command, *self._place(node)], environment)
 
     def close(self) -> None:
         """Can be repeated."""
@@ -117,13 +102,38 @@ class Cluster:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def _prepare(self) -> None:
-        ports = _free_ports(2 * len(self._nodes))
+    def _begin(self) -> None:
+        for starts_left in reversed(range(STARTS_MOST)):
+            ports = _free_ports(2 * len(self._nodes))
+            self._prepare(ports, ports[::-1])
+            try:
+                for node in self._nodes:
+                    self.restart(node)
+                self.leader()
+                return
+            except BaseException as error:
+                self.close()
+                if not (starts_left and "in use" in str(error)):
+                    raise
+
+    def _prepare(self, ports: Sequence[int], http_ports: Sequence[int], folder: Optional[str] = None) -> None:
         self._ports = dict(zip(self._nodes, ports))
-        self._http_ports = dict(zip(self._nodes, reversed(ports)))
+        self._http_ports = dict(zip(self._nodes, http_ports))
         self.client = _plain_client(self.servers, PATIENCE_SECONDS)
-        self._folder = tempfile.mkdtemp(prefix="fila-testing-")
+        self._folder = folder or tempfile.mkdtemp(prefix="fila-testing-")
         atexit.register(self.close)
+
+    def _place(self, node: int) -> List[str]:
+        """The flags that make a node a member of this cluster."""
+        peers = ",".join(f"{self._address(other)}:{other}" for other in self._nodes if other != node)
+        return ["--id", str(node), "--port", str(self._ports[node]), "--peers", peers,
+                "--http_port", str(self._http_ports[node]), "--data_dir", os.path.join(self._folder, str(node))]
+
+    def _start(self, node: int, command: List[str], environment: Dict[str, str]) -> "subprocess.Popen[bytes]":
+        with open(self._log(node), "ab") as log:
+            self._processes[node] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                                     env=environment)
+        return self._processes[node]
 
     def _address(self, node: int) -> str:
         return f"127.0.0.1:{self._ports[node]}"

@@ -1,0 +1,29 @@
+"""What all Python tests share. A suite on real nodes looks like this, and needs a row in tests/suites.txt:
+
+    #!/usr/bin/python3
+    import sys
+    import unittest
+
+    sys.path.append(f"{sys.path[0]}/..")  # the folder tests/
+
+    from harness import main, wait_until
+    from harness.cluster import Cluster  # this also puts the clone's package `fila` on the path
+
+    class Mail(unittest.TestCase):
+        def test_is_counted(self):
+            cluster = self.enterContext(Cluster())
+            cluster.fila("enqueue", "--queue", "mail", "hello")
+            wait_until("it is counted", lambda: cluster.call("queues/mail")["ready"] == "1")
+
+    if __name__ == "__main__":
+        main(jobs=4)  # side by side, for tests that share nothing and mostly wait
+
+Tests that are plain functions go to `run` instead. Only harness.cluster needs more than Python's own library.
+"""
+
+from .basics import (FILA, FILAD, PATIENCE_SECONDS, PROGRAMS, TOP, free_address, free_ports, http, is_free, output_of,
+                     wait_until)
+from .runner import Skipped, main, named, need, run
+
+__all__ = ["FILA", "FILAD", "PATIENCE_SECONDS", "PROGRAMS", "TOP", "Skipped", "free_address", "free_ports", "http",
+           "is_free", "main", "named", "need", "output_of", "run", "wait_until"]
