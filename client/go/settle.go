@@ -16,10 +16,11 @@ import (
 )
 
 const (
-	settleTimeout   = 10 * time.Second // for one call that settles a task; also how long a stopped worker tries it
-	reasonBytesMax  = 1024             // queue.proto
-	resultBytesMax  = 64 << 10         // queue.proto
-	requestBytesMax = 8 << 20          // no node accepts more, whatever its settings
+	settleTimeout   = 10 * time.Second     // for one call that settles a task; also how long a stopped worker tries it
+	reasonBytesMax  = 1024                 // queue.proto
+	resultBytesMax  = 64 << 10             // queue.proto
+	requestBytesMax = 8 << 20              // no node accepts more, whatever its settings
+	chosenDelayMax  = 366 * 24 * time.Hour // queue.proto
 	retryDelayMin   = 100 * time.Millisecond
 	retryDelayMax   = 7 * time.Minute  // 20 attempts span about an hour
 	retryDoublesMax = 13               // enough to reach retryDelayMax
@@ -28,18 +29,18 @@ const (
 
 var settling = tryFor{Duration: settleTimeout}
 
-// fail returns a task whose handler has failed.
-func (r *run) fail(ctx context.Context, task *filapb.LeasedTask, err error) {
+// nackFor returns the request for a task that has failed, without its lease.
+func nackFor(task attempt, err error) *filapb.NackRequest {
 	request := &filapb.NackRequest{Reason: reasonOf(err), Reject: errors.As(err, new(*rejection))}
 	if !request.Reject {
 		request.Delay = durationpb.New(retryDelay(err, int(task.Attempt)))
 	}
-	r.nack(ctx, task, request)
+	return request
 }
 
 // succeed settles a task whose handler has done its work.
-func (r *run) succeed(ctx context.Context, task *filapb.LeasedTask, result []byte, followUps []*filapb.EnqueueRequest) {
-	lease := leaseOf(task)
+func (r *run) succeed(ctx context.Context, task attempt, result []byte, followUps []*filapb.EnqueueRequest) {
+	lease := leaseOf(task.LeasedTask)
 	if len(result) <= resultBytesMax {
 		lease.Result = result
 	} else {
@@ -55,9 +56,9 @@ func (r *run) succeed(ctx context.Context, task *filapb.LeasedTask, result []byt
 		r.logger.Warn("fila: a task has to be done again", "task", task.TaskId, "error", err)
 		r.nack(ctx, task, &filapb.NackRequest{NotBegun: true})
 	case len(followUps) > 0 && isHopeless(err):
-		r.fail(ctx, task, Reject(fmt.Errorf("a follow-up task can't be added: %s", status.Convert(err).Message())))
+		r.nack(ctx, task, nackFor(task, Reject(fmt.Errorf("a follow-up task can't be added: %s", status.Convert(err).Message()))))
 	default:
-		r.fail(ctx, task, RetryAfter(max(retryDelay(err, int(task.Attempt)), lengthen(refusedDelayMin)), err))
+		r.nack(ctx, task, nackFor(task, RetryAfter(max(retryDelay(err, int(task.Attempt)), lengthen(refusedDelayMin)), err)))
 	}
 }
 
@@ -73,7 +74,7 @@ func isHopeless(err error) bool {
 }
 
 // finish acknowledges a task that is done, and adds the tasks that follow it.
-func (r *run) finish(ctx context.Context, task *filapb.LeasedTask, lease *filapb.LeaseRef, followUps []*filapb.EnqueueRequest) error {
+func (r *run) finish(ctx context.Context, task attempt, lease *filapb.LeaseRef, followUps []*filapb.EnqueueRequest) error {
 	call := func(context.Context) (filapb.AckStatus, error) { return r.acker.ack(lease) }
 	if len(followUps) > 0 {
 		request := &filapb.CompleteAndEnqueueRequest{Queue: r.Queue, Lease: lease, FollowUps: followUps}
@@ -93,8 +94,9 @@ func (r *run) finish(ctx context.Context, task *filapb.LeasedTask, lease *filapb
 }
 
 // nack returns a task to its queue. The request says how.
-func (r *run) nack(ctx context.Context, task *filapb.LeasedTask, request *filapb.NackRequest) {
-	request.Queue, request.Leases = r.Queue, []*filapb.LeaseRef{leaseOf(task)}
+func (r *run) nack(ctx context.Context, task attempt, request *filapb.NackRequest) {
+	request.Queue, request.Leases = r.Queue, []*filapb.LeaseRef{leaseOf(task.LeasedTask)}
+	request.Leases[0].Progress = task.reports.last.Load()
 	response, err := settle(ctx, r.stop, func(ctx context.Context) (*filapb.NackResponse, error) {
 		return r.api.Nack(ctx, request, settling)
 	})
@@ -123,7 +125,7 @@ func settle[Response any](lease, stop context.Context, call func(context.Context
 }
 
 // checkLease warns if a task could not be settled, because its lease was over.
-func (r *run) checkLease(task *filapb.LeasedTask, outcome filapb.AckStatus) {
+func (r *run) checkLease(task attempt, outcome filapb.AckStatus) {
 	if outcome != filapb.AckStatus_ACK_STATUS_OK && outcome != filapb.AckStatus_ACK_STATUS_ALREADY_DONE {
 		r.logger.Warn("fila: the lease of a task was lost, so it may be delivered again", "task", task.TaskId)
 	}
@@ -136,7 +138,7 @@ func leaseOf(task *filapb.LeasedTask) *filapb.LeaseRef {
 func retryDelay(err error, attempt int) time.Duration {
 	var chosen *retryError
 	if errors.As(err, &chosen) {
-		return max(chosen.delay, 0)
+		return min(max(chosen.delay, 0), chosenDelayMax)
 	}
 	return lengthen(min(retryDelayMin<<min(max(attempt, 1)-1, retryDoublesMax), retryDelayMax))
 }
@@ -144,8 +146,11 @@ func retryDelay(err error, attempt int) time.Duration {
 // lengthen adds up to a quarter, so that tasks that fail together don't return together.
 func lengthen(delay time.Duration) time.Duration { return delay + random.N(delay/4) }
 
-// reasonOf returns the text of an error as the nodes accept it.
+// reasonOf returns the text of an error as the nodes accept it. It is never empty.
 func reasonOf(err error) string {
 	text := err.Error()
+	if strings.TrimSpace(text) == "" {
+		text = fmt.Sprintf("an error without a text, of type %T", err)
+	}
 	return strings.ToValidUTF8(text[:min(len(text), reasonBytesMax)], "?")
 }

@@ -28,8 +28,8 @@ var (
 var ErrResultIncomplete = errors.New("the task is done, but its result is missing or incomplete")
 
 // Wait waits until a task has ended, and returns the result that its worker produced. If the task is not done, the error
-// is ErrDead or ErrCancelled. With ErrResultIncomplete, it returns what was kept of the result. Wait has no time limit but
-// that of ctx. It works until 10 minutes after the task has ended.
+// is ErrDead or ErrCancelled, and its text says why. With ErrResultIncomplete, it returns what was kept of the result. Wait
+// has no time limit but that of ctx. It works until 10 minutes after the task has ended.
 func (c *Client) Wait(ctx context.Context, queue, taskID string) ([]byte, error) {
 	for {
 		response, err := c.waitOnce(ctx, queue, taskID)
@@ -48,6 +48,9 @@ func (c *Client) Wait(ctx context.Context, queue, taskID string) ([]byte, error)
 		case filapb.TaskEnd_TASK_END_DEAD:
 			return nil, fmt.Errorf("fila: task %s: %w: %s", taskID, ErrDead, response.Reason)
 		case filapb.TaskEnd_TASK_END_CANCELLED:
+			if response.Reason != "" {
+				return nil, fmt.Errorf("fila: task %s: %w: %s", taskID, ErrCancelled, response.Reason)
+			}
 			return nil, fmt.Errorf("fila: task %s: %w", taskID, ErrCancelled)
 		}
 	}

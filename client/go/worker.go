@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"runtime/debug"
-	"sync"
 	"time"
 
 	"fila.example/fila/filapb"
@@ -18,70 +16,9 @@ import (
 
 const (
 	dequeueWaitMax = 20 * time.Second
-	unsettledMax   = 5000            // tasks whose handlers have ended; more handlers have to wait
-	overtimeMax    = 5 * time.Second // a handler that runs this long after its context has ended is worth a warning
+	unsettledMax   = 5000        // tasks whose handlers have ended; more handlers have to wait
+	cleanUpMax     = time.Second // for handlers to return after the grace period, before other workers get their tasks
 )
-
-// Handler does the work of a task, and returns its result, which can be nil. It must be safe to repeat: if a worker dies
-// or loses its lease, the task is delivered again. A result over 64 KiB is dropped: the task is done all the same, and
-// Wait returns ErrResultIncomplete.
-//
-// If it returns an error or panics, the task is delivered again after a delay: 0.1 s after the first attempt, and twice as
-// long after each further one, up to 7 minutes. Each delay is up to a quarter longer, at random. RetryAfter sets an exact
-// one. After the last attempt that the queue allows, 20 by default, the task becomes a dead letter. Reject makes it one at
-// once.
-//
-// The context ends when the lease is lost or the time limit is over, because then another worker may have the task:
-// context.Cause returns ErrLeaseLost or ErrTimedOut. Return then; until you do, the handler counts against Concurrency. The
-// context does not end when the worker is stopped.
-type Handler func(ctx context.Context, task *Delivery) ([]byte, error)
-
-// ErrLeaseLost is why the context of a handler has ended. The lease expired while no node could be reached, or somebody
-// cancelled or released the task.
-var ErrLeaseLost = errors.New("fila: the lease of the task was lost")
-
-// ErrTimedOut is why the context of a handler has ended at the time limit of its task. It wraps ErrLeaseLost.
-var ErrTimedOut = fmt.Errorf("%w: the attempt timed out", ErrLeaseLost)
-
-// RetryAfter returns an error with which a Handler sets the delay before the next attempt.
-func RetryAfter(delay time.Duration, err error) error { return &retryError{orUnnamed(err), delay} }
-
-// Reject returns an error with which a Handler says that the task can never succeed, whatever attempts are left.
-func Reject(err error) error { return &rejection{orUnnamed(err)} }
-
-func orUnnamed(err error) error { return cmp.Or(err, errors.New("no reason given")) }
-
-type rejection struct{ error }
-
-func (r *rejection) Unwrap() error { return r.error }
-
-type retryError struct {
-	error
-	delay time.Duration
-}
-
-func (e *retryError) Unwrap() error { return e.error }
-
-// Delivery is a task that a worker has leased.
-type Delivery struct {
-	Queue      string
-	ID         string
-	Payload    []byte
-	Headers    map[string]string
-	Attempt    int // 1 for the first delivery
-	EnqueuedAt time.Time
-	Set        string // of which it is a member
-
-	followUps []*filapb.EnqueueRequest
-	reports   *reports
-}
-
-// Then adds a task to a queue if and only if this one gets done: both happen, or neither. So a pipeline neither loses nor
-// repeats a step. Up to 1,000 tasks can follow, with 4 MiB in total. If one of them can never be added, this task
-// becomes a dead letter at once.
-func (d *Delivery) Then(queue string, task Task) {
-	d.followUps = append(d.followUps, &filapb.EnqueueRequest{Queue: queue, Task: task.message()})
-}
 
 // Worker runs a handler for each task of a queue. While a handler runs, the worker extends the lease of its task.
 type Worker struct {
@@ -94,57 +31,110 @@ type Worker struct {
 	Lease time.Duration
 	// Shown to people. Default: the name of the host and the process id.
 	Name string
+	// How long running handlers have to finish once the worker is stopped. Then their contexts end with ErrStopped, and
+	// within a second their tasks are returned, which counts as an attempt. Default: no limit. Negative: no time at all.
+	Grace time.Duration
+	// A handler is stuck if it still runs this long after its context has ended. When stuck handlers leave no room for
+	// another one, Run returns ErrStuck. A stopped worker does not wait for them. Default: 30 s. Negative: never.
+	StuckAfter time.Duration
 }
 
+// ErrStuck is why Run has ended: no task could start, because all handlers ignored the end of their contexts. Go can't end
+// their goroutines, so exit, and let a supervisor restart the program.
+var ErrStuck = errors.New("fila: the worker is stuck")
+
 // Run handles tasks until ctx ends. Then it takes no more tasks, returns those that it has not begun, waits for the running
-// handlers, and returns nil. While no node can be reached, it waits. It returns an error only if a call fails for a reason
-// that does not pass, such as a missing permission.
+// handlers, and returns nil. Grace and StuckAfter limit that wait. While no node can be reached, it waits. It stops by
+// itself, and returns an error, only if it can't work: with ErrStuck, or because a call fails for a reason that does not
+// pass, such as a missing permission.
 func (w *Worker) Run(ctx context.Context) error {
-	r := run{Worker: *w, stop: ctx, api: w.Client.api, logger: w.Client.conn.logger.With("queue", cmp.Or(w.Queue, "default"))}
-	r.Concurrency = max(r.Concurrency, 1)
-	r.Lease = cmp.Or(r.Lease, 30*time.Second)
-	if r.Name == "" {
-		host, _ := os.Hostname()
-		r.Name = fmt.Sprintf("%s-%d", host, os.Getpid())
+	if w.Handler == nil { // or else each task would fail until it is a dead letter
+		return errors.New("fila: the worker has no Handler")
 	}
-	r.running = make(chan struct{}, r.Concurrency)
-	r.unsettled = make(chan struct{}, unsettledMax)
-	r.acker = newAcker(r.api, r.Queue)
+	r := newRun(*w)
 	defer r.acker.close()
-	var tasks sync.WaitGroup
-	defer tasks.Wait()
-	for {
-		select {
-		case r.running <- struct{}{}: // waits until a handler can start
-		case <-ctx.Done():
-			return nil
-		}
-		idle := cap(r.running) - len(r.running) + 1
-		<-r.running
-		leased, expiry, err := r.dequeue(min(idle, tasksOfCallMax))
-		if err != nil && ctx.Err() == nil {
-			return err
-		}
-		for _, task := range leased {
-			r.running <- struct{}{}
-			tasks.Add(1)
-			go func() {
-				defer tasks.Done()
-				r.handle(task, expiry)
-			}()
-		}
+	var stop, abandon context.CancelFunc
+	var endGrace context.CancelCauseFunc
+	r.stop, stop = context.WithCancel(ctx)
+	r.graceOver, endGrace = context.WithCancelCause(context.WithoutCancel(ctx))
+	r.abandoned, abandon = context.WithCancel(context.Background())
+	defer endGrace(nil)
+	if r.Grace != 0 {
+		context.AfterFunc(r.stop, func() {
+			if r.waitUnlessAbandoned(r.Grace) {
+				endGrace(ErrStopped)
+				r.waitUnlessAbandoned(cleanUpMax)
+				abandon()
+			}
+		})
 	}
+	err := r.takeTasks()
+	stop()
+	r.places.await(context.Background(), func(now usage) bool { return now.tasks == now.stuck })
+	abandon()
+	r.places.await(context.Background(), func(now usage) bool { return now.tasks == 0 })
+	return err
 }
 
 // run is a running Worker. Its settings have no defaults left.
 type run struct {
 	Worker
-	stop      context.Context // ends when the worker is stopped
+	stop      context.Context // ends when the worker takes no more tasks
+	graceOver context.Context // ends when the handlers have to stop; the parent of their contexts
+	abandoned context.Context // ends when the worker no longer waits for handlers that were told to stop
 	api       filapb.QueueServiceClient
 	logger    *slog.Logger
 	acker     *acker
-	running   chan struct{} // one element per running handler
+	places    *places
 	unsettled chan struct{} // one element per task whose handler has ended
+}
+
+func newRun(w Worker) *run {
+	w.Concurrency = max(w.Concurrency, 1)
+	w.Lease = cmp.Or(w.Lease, 30*time.Second)
+	w.StuckAfter = cmp.Or(w.StuckAfter, 30*time.Second)
+	if w.Name == "" {
+		host, _ := os.Hostname()
+		w.Name = fmt.Sprintf("%s-%d", host, os.Getpid())
+	}
+	return &run{
+		Worker: w, api: w.Client.api, logger: w.Client.conn.logger.With("queue", cmp.Or(w.Queue, "default")),
+		acker: newAcker(w.Client.api, w.Queue), places: newPlaces(), unsettled: make(chan struct{}, unsettledMax),
+	}
+}
+
+// waitUnlessAbandoned reports whether the whole time has passed.
+func (r *run) waitUnlessAbandoned(duration time.Duration) bool {
+	select {
+	case <-time.After(duration):
+		return true
+	case <-r.abandoned.Done():
+		return false
+	}
+}
+
+// takeTasks starts a handler for each task, until the worker is stopped or can't work.
+func (r *run) takeTasks() error {
+	for {
+		now := r.places.await(r.stop, func(now usage) bool { return now.held < r.Concurrency || now.stuck == r.Concurrency })
+		if r.stop.Err() != nil {
+			return nil
+		}
+		if now.stuck == r.Concurrency {
+			return fmt.Errorf("%w: all %d handlers still run, %v after their contexts ended", ErrStuck, now.stuck, r.StuckAfter)
+		}
+		leased, expiry, err := r.dequeue(min(r.Concurrency-now.held, tasksOfCallMax))
+		if err != nil && r.stop.Err() == nil {
+			return err
+		}
+		r.places.add(usage{tasks: len(leased), held: len(leased)})
+		for _, task := range leased {
+			go func() {
+				defer r.places.add(usage{tasks: -1})
+				r.handle(task, expiry)
+			}()
+		}
+	}
 }
 
 // dequeue waits for tasks, and returns them with the earliest time at which their leases can expire. If it fails or the
@@ -210,105 +200,5 @@ func (r *run) giveBack(tasks []*filapb.LeasedTask) {
 	defer cancel()
 	if _, err := r.api.Nack(ctx, request); err != nil {
 		r.logger.Warn("fila: tasks stay leased until their leases expire", "tasks", len(tasks), "error", err)
-	}
-}
-
-// handle runs the handler for a task, keeps its lease meanwhile, and settles the task.
-func (r *run) handle(task *filapb.LeasedTask, expiry time.Time) {
-	ctx, end := context.WithCancelCause(context.WithoutCancel(r.stop)) // lasts as long as the lease
-	defer end(nil)
-	if limit := task.TimeLimit.AsDuration(); limit > 0 { // the cluster began to count a little earlier
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, limit, ErrTimedOut)
-		defer cancel()
-	}
-	reports := newReports()
-	go func() {
-		if r.keepLease(ctx, task, expiry, reports) != nil {
-			end(ErrLeaseLost)
-		}
-	}()
-	d := &Delivery{
-		Queue: task.Queue, ID: task.TaskId, Payload: task.Payload, Headers: task.Headers, Attempt: int(task.Attempt),
-		EnqueuedAt: task.EnqueueTime.AsTime(), Set: task.Set, reports: reports,
-	}
-	defer func() { <-r.unsettled }()
-	result, err := r.call(ctx, d)
-	switch {
-	case err == nil:
-		r.succeed(ctx, task, result, d.followUps)
-	case context.Cause(ctx) == ErrTimedOut: // the cluster records it
-		r.logger.Warn("fila: a task timed out", "task", task.TaskId, "attempt", task.Attempt, "limit", task.TimeLimit.AsDuration())
-	default:
-		r.fail(ctx, task, err)
-	}
-}
-
-// call runs the handler, and turns a panic into an error. Then the next handler can start, while this task is settled.
-func (r *run) call(ctx context.Context, d *Delivery) (result []byte, err error) {
-	defer func() {
-		r.unsettled <- struct{}{}
-		<-r.running
-	}()
-	defer func() {
-		if reason := recover(); reason != nil {
-			r.logger.Error("fila: a handler panicked", "task", d.ID, "panic", reason, "stack", string(debug.Stack()))
-			err = fmt.Errorf("panic: %v", reason)
-		}
-	}()
-	returned := make(chan struct{})
-	defer close(returned)
-	id := d.ID
-	defer context.AfterFunc(ctx, func() {
-		select {
-		case <-returned:
-		case <-time.After(overtimeMax):
-			r.logger.Warn("fila: a handler ignores the end of its context, and holds up other tasks", "task", id, "cause", context.Cause(ctx))
-		}
-	})()
-	if result, err = r.Handler(ctx, d); err != nil {
-		_ = err.Error() // panics here, not later, if it is a nil pointer in an interface
-	}
-	return result, err
-}
-
-// keepLease extends a lease whenever a third of it is over, and earlier to report progress. It returns nil when ctx ends,
-// and an error when the lease is lost.
-func (r *run) keepLease(ctx context.Context, task *filapb.LeasedTask, expiry time.Time, reports *reports) error {
-	request := &filapb.ExtendLeaseRequest{
-		Queue: r.Queue, Leases: []*filapb.LeaseRef{leaseOf(task)}, LeaseDuration: durationpb.New(r.Lease),
-	}
-	next := expiry.Add(-r.Lease * 2 / 3)
-	fresh, nextReport := reports.fresh, time.Now().Add(firstReportAfter)
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-fresh:
-			fresh = nil // later reports travel with the same extension
-			if nextReport.Before(next) {
-				next = nextReport
-			}
-			continue
-		case <-time.After(time.Until(next)):
-		}
-		began := time.Now()
-		request.Leases[0].Progress = reports.take()
-		fresh, nextReport = reports.fresh, began.Add(reportsApart)
-		if !began.Before(expiry) {
-			return ErrLeaseLost
-		}
-		call, cancel := context.WithDeadline(ctx, expiry)
-		response, err := r.api.ExtendLease(call, request)
-		cancel()
-		switch {
-		case err != nil:
-			next = time.Now().Add(min(r.Lease/10, time.Until(expiry)))
-		case response.Results[0].Status != filapb.AckStatus_ACK_STATUS_OK:
-			return ErrLeaseLost
-		default:
-			expiry = began.Add(r.Lease)
-			next = began.Add(r.Lease / 3)
-		}
 	}
 }

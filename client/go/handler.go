@@ -1,0 +1,76 @@
+package fila
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"fila.example/fila/filapb"
+)
+
+// Handler does the work of a task, and returns its result, which can be nil. It must be safe to repeat: if a worker dies
+// or loses its lease, the task is delivered again. A result over 64 KiB is dropped: the task is done all the same, and
+// Wait returns ErrResultIncomplete.
+//
+// If it returns an error or panics, the task is delivered again after a delay: 0.1 s after the first attempt, and twice as
+// long after each further one, up to 7 minutes. Each delay is up to a quarter longer, at random. RetryAfter sets an exact
+// one. After the last attempt that the queue allows, 20 by default, the task becomes a dead letter. Reject makes it one at
+// once.
+//
+// The context ends when the lease is lost or the time limit is over, because then another worker may have the task:
+// context.Cause returns ErrLeaseLost or ErrTimedOut. Return then; until you do, the handler counts against Concurrency. When
+// the worker is stopped, the context ends only after Worker.Grace, with ErrStopped.
+type Handler func(ctx context.Context, task *Delivery) ([]byte, error)
+
+// ErrLeaseLost is why the context of a handler has ended. The lease expired while no node could be reached, or somebody
+// cancelled or released the task.
+var ErrLeaseLost = errors.New("fila: the lease of the task was lost")
+
+// ErrTimedOut is why the context of a handler has ended at the time limit of its task. It wraps ErrLeaseLost.
+var ErrTimedOut = fmt.Errorf("%w: the attempt timed out", ErrLeaseLost)
+
+// ErrStopped is why the context of a handler has ended after Worker.Grace. The task is returned, whatever the handler
+// does next. It wraps ErrLeaseLost.
+var ErrStopped = fmt.Errorf("%w: the worker was stopped", ErrLeaseLost)
+
+// RetryAfter returns an error with which a Handler sets the delay before the next attempt, up to 366 days.
+func RetryAfter(delay time.Duration, err error) error { return &retryError{orUnnamed(err), delay} }
+
+// Reject returns an error with which a Handler says that the task can never succeed, whatever attempts are left.
+func Reject(err error) error { return &rejection{orUnnamed(err)} }
+
+func orUnnamed(err error) error { return cmp.Or(err, errors.New("no reason given")) }
+
+type rejection struct{ error }
+
+func (r *rejection) Unwrap() error { return r.error }
+
+type retryError struct {
+	error
+	delay time.Duration
+}
+
+func (e *retryError) Unwrap() error { return e.error }
+
+// Delivery is a task that a worker has leased.
+type Delivery struct {
+	Queue      string
+	ID         string
+	Payload    []byte
+	Headers    map[string]string
+	Attempt    int // 1 for the first delivery
+	EnqueuedAt time.Time
+	Set        string // of which it is a member
+
+	followUps []*filapb.EnqueueRequest
+	reports   *reports
+}
+
+// Then adds a task to a queue if and only if this one gets done: both happen, or neither. So a pipeline neither loses nor
+// repeats a step. Up to 1,000 tasks can follow, with 4 MiB in total. If one of them can never be added, this task
+// becomes a dead letter at once.
+func (d *Delivery) Then(queue string, task Task) {
+	d.followUps = append(d.followUps, &filapb.EnqueueRequest{Queue: queue, Task: task.message()})
+}

@@ -1,0 +1,49 @@
+package fila
+
+import (
+	"context"
+	"sync"
+)
+
+// usage counts what a worker has in hand. Invariant: tasks >= held >= stuck.
+type usage struct {
+	tasks int // begun, and not yet settled
+	held  int // places, one per running handler
+	stuck int // handlers that have run for StuckAfter since their contexts ended
+}
+
+// places tracks the usage of a worker. Any goroutine can change it, and one at a time can wait for it.
+type places struct {
+	mutex   sync.Mutex
+	now     usage
+	changed chan struct{} // has an element after a change
+}
+
+func newPlaces() *places { return &places{changed: make(chan struct{}, 1)} }
+
+func (p *places) add(change usage) {
+	p.mutex.Lock()
+	p.now = usage{p.now.tasks + change.tasks, p.now.held + change.held, p.now.stuck + change.stuck}
+	p.mutex.Unlock()
+	select {
+	case p.changed <- struct{}{}:
+	default:
+	}
+}
+
+// await returns the usage once the condition holds for it, or ctx has ended.
+func (p *places) await(ctx context.Context, holds func(usage) bool) usage {
+	for {
+		p.mutex.Lock()
+		now := p.now
+		p.mutex.Unlock()
+		if holds(now) {
+			return now
+		}
+		select {
+		case <-p.changed:
+		case <-ctx.Done():
+			return now
+		}
+	}
+}
