@@ -1,35 +1,39 @@
 """The clients under test, behind one interface.
 
-Each library has a driver in drivers/. It finds the nodes in FILA_SERVERS, and logs to stderr. Its commands:
+Each library has a driver in drivers/. It finds the nodes in FILA_SERVERS, and logs to stderr. A driver sets only what
+its arguments ask for, and so does this file. An empty one means the library's default. Times are in seconds.
 
-  enqueue QUEUE ID TIME_LIMIT   adds each line of stdin as soon as it comes; ID can be empty, and TIME_LIMIT 0 seconds
+  enqueue QUEUE ID TIME_LIMIT   adds each line of stdin as soon as it comes
   batch QUEUE                   adds all lines of stdin at once. Both print "TASK_ID FIRST_STATE" or "TASK_ID new"
-  wait QUEUE ID                 prints the task's result; a problem with it goes to stderr
-  work QUEUE CONCURRENCY PREFETCH LEASE NEXT_QUEUE
-  crowd QUEUE COUNT             waits for the tasks 0 to COUNT-1 of QUEUE-idle, and prints "cancelled" if all end so.
+  wait QUEUE ID                 prints the task's result; a problem with it, or why the task failed, goes to stderr
+  work QUEUE CONCURRENCY PREFETCH LEASE NEXT_QUEUE GRACE STUCK
+                                SIGTERM stops it. It exits with 0, or with 1 and the worker's error on stderr
+  crowd QUEUE COUNT TIMEOUT LEASE
+                                waits for the tasks 0 to COUNT-1 of QUEUE-idle, and prints "cancelled" if all end so.
                                 Meanwhile, the same client adds each line of stdin to QUEUE, and works on that queue
-  set QUEUE NAME                (Go and Python) runs each line of stdin on that set, and prints one line: "STATE PENDING
-                                DONE FAILED", what was done, or an error's reason. The lines are open, add and batch,
-                                with a payload for QUEUE; close, get, list, wait, delete; and result, of the follow-up
+  set QUEUE NAME                runs each line of stdin on that set, and prints one line: "STATE PENDING DONE FAILED",
+                                what was done, or an error's reason. The lines are open, add and batch, with a payload
+                                for QUEUE; close, get, list, wait, delete; and result, of the follow-up
 
 A handler logs "begins TASK_ID ATTEMPT", and does what the payload says:
 
   echo TEXT            returns the text
   sleep SECONDS        returns after that time
   hang ATTEMPTS        up to that attempt, waits until it is told to stop, and then logs "stops TASK_ID"
+  stuck                never returns, even if it is told to stop
   fail                 fails, and leaves the pause to the worker
+  crash                throws, panics, or is killed by a signal
   retry SECONDS        fails, and names the pause
   result BYTES         returns a result of that size
   unencodable          returns something that can't be a result
   then COUNT BYTES ID  adds that many follow-up tasks of that size to NEXT_QUEUE; the id is optional
-
-In Go and Python also:
-
   spawn COUNT SET      adds that many follow-up tasks to its queue, as members of its own set or, if given, of SET
   counts               returns "NAME DONE FAILED" of the set that it follows
-  report               reports progress every 10 ms, with a long note, until the test stops it
+  report               reports N of 1,000,000 every 10 ms, with 1,000 euro signs as the note, and hangs as above
+  progress PAYLOAD     reports 3 of 10 with the note "last words", and then at once does PAYLOAD
 """
 
+import base64
 import collections
 import functools
 import json
@@ -42,6 +46,9 @@ from stage import wait_until
 
 DRIVERS = pathlib.Path(__file__).resolve().parent / "drivers"
 TOP = DRIVERS.parents[2]
+
+# `fila` prints an error's code, not its reason.
+SET_REASONS = {"ALREADY_EXISTS": "SET_DIFFERS", "NOT_FOUND": "SET_NOT_FOUND", "FAILED_PRECONDITION": "SET_NOT_OPEN"}
 
 Receipt = collections.namedtuple("Receipt", "task_id first_state")
 
@@ -78,6 +85,9 @@ class Worker:
         """Those for which the handler has begun."""
         return [int(attempt) for attempt in re.findall(rf"begins {task} (\d+)\n", self.process.log())]
 
+    def terminate(self):
+        self.process._process.terminate()
+
     def stopped(self, task):
         """Whether a hung handler has ended. A command is killed, so it logs its process id in advance."""
         log = self.process.log()
@@ -106,10 +116,10 @@ class Library:
     def _receipt(line):
         return Receipt(*line.split())
 
-    def producer(self, servers, queue, task_id="", time_limit=0):
+    def producer(self, servers, queue, task_id="", time_limit=""):
         return Producer(self._start(servers, "enqueue", queue, task_id, time_limit), self._receipt)
 
-    def enqueue(self, servers, queue, payload, task_id="", time_limit=0):
+    def enqueue(self, servers, queue, payload, task_id="", time_limit=""):
         return self.producer(servers, queue, task_id, time_limit).add_last([payload])[0]
 
     def batch(self, servers, queue, payloads):
@@ -121,14 +131,19 @@ class Library:
         process.finish()
         return process.output(), process.log()
 
-    def worker(self, servers, queue, concurrency=1, prefetch=0, lease=30, next_queue=""):
-        return Worker(self._start(servers, "work", queue, concurrency, prefetch, lease, next_queue))
+    def worker(self, servers, queue, concurrency="", prefetch="", lease="", next_queue="", grace="", stuck=""):
+        return Worker(self._start(servers, "work", queue, concurrency, prefetch, lease, next_queue, grace, stuck))
 
-    def crowd(self, servers, queue, count):
-        return Worker(self._start(servers, "crowd", queue, count))
+    def crowd(self, servers, queue, count, timeout=15, lease=6):
+        """The times are short, so that a wait outlasts the timeout, and a task its lease."""
+        return Worker(self._start(servers, "crowd", queue, count, timeout, lease))
 
     def sets(self, servers, queue, name, *lines):
         return Producer(self._start(servers, "set", queue, name), str).add_last(lines)
+
+
+def flag(name, value, unit=""):
+    return [] if value == "" else [name, f"{value}{unit}"]
 
 
 class Command(Library):
@@ -140,12 +155,11 @@ class Command(Library):
         state = receipt["first_state"].removeprefix("FIRST_TASK_STATE_").lower() if receipt.get("duplicate") else "new"
         return Receipt(receipt["task_id"], state)
 
-    def producer(self, servers, queue, task_id="", time_limit=0, payload=None):
-        options = ["--task-id", task_id] * bool(task_id) + ["--time-limit", f"{time_limit}s"] * bool(time_limit)
-        options += [payload] * bool(payload)
+    def producer(self, servers, queue, task_id="", time_limit="", payload=None):
+        options = flag("--task-id", task_id) + flag("--time-limit", time_limit, "s") + [payload] * bool(payload)
         return Producer(self._start(servers, "enqueue", "--json", "--queue", queue, *options), self._receipt)
 
-    def enqueue(self, servers, queue, payload, task_id="", time_limit=0):
+    def enqueue(self, servers, queue, payload, task_id="", time_limit=""):
         return self.producer(servers, queue, task_id, time_limit, payload).add_last([])[0]
 
     def batch(self, servers, queue, payloads):
@@ -156,11 +170,45 @@ class Command(Library):
         process.finish()
         return process.output(), process.log()
 
-    def worker(self, servers, queue, concurrency=1, prefetch=0, lease=30, next_queue=""):
+    def worker(self, servers, queue, concurrency="", prefetch="", lease="", next_queue="", grace="", stuck=""):
         self.environment["HANDLER"] = str(DRIVERS / "handler.sh")
-        return Worker(self._start(servers, "work", "--queue", queue, "--count", 0, "--parallel", concurrency,
-                                  "--prefetch", prefetch, "--lease", f"{lease}s", "--exec", 'exec "$HANDLER"',
-                                  *["--then", next_queue] * bool(next_queue)))
+        assert stuck == "", "`fila work` kills its commands, so it has no such option"
+        options = (flag("--parallel", concurrency) + flag("--prefetch", prefetch) + flag("--lease", lease, "s")
+                   + flag("--then", next_queue) + flag("--grace", grace, "s"))
+        forever = ["--count", 0, "--exec", 'exec "$HANDLER"']
+        return Worker(self._start(servers, "work", "--queue", queue, *forever, *options))
+
+    def sets(self, servers, queue, name, *lines):
+        return [self._on_set(servers, queue, name, *line.partition(" ")[::2]) for line in lines]
+
+    def _on_set(self, servers, queue, name, verb, payload):
+        member, show = ["enqueue", "--queue", queue, "--set", name], ["set", "show", name]
+        words = {"open": ["set", "open", name, "--queue", queue, payload], "add": [*member, payload], "batch": member,
+                 "get": show, "result": show, "list": ["set", "list"]}.get(verb, ["set", verb, name])
+        process = self._start(servers, *words, "--json")
+        if verb == "batch":
+            process.send([payload])
+        process.finish()
+        for code, reason in SET_REASONS.items():
+            if f"[{code}]" in process.log():
+                return reason
+        answers = [json.loads(line) for line in process.lines()]
+        assert answers, f"no answer to {words}"
+        if verb in ("add", "batch", "delete"):
+            return "deleted" if verb == "delete" else "added"
+        found, = [each for each in (answer.get("set", answer) for answer in answers) if each["name"] == name]
+        if verb == "result":
+            return self._result(servers, queue, found["task_id"])
+        state = found["state"].removeprefix("SET_STATE_").lower()
+        return " ".join([state, *(str(found.get(count, 0)) for count in ("pending", "done", "failed"))])
+
+    def _result(self, servers, queue, task_id):
+        """`fila` waits only for a task that it adds, so this polls."""
+        def acked():
+            process = self._start(servers, "task", "get", "--json", "--queue", queue, task_id)
+            assert process.finish() == 0
+            return "TASK_STATE_ACKED" in process.output() and json.loads(process.output())
+        return base64.b64decode(wait_until("the follow-up task is done", acked)["result"]).decode().strip()
 
 
 def fila(programs, _):

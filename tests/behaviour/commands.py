@@ -1,13 +1,14 @@
-"""Scenarios for what only `fila` and the C++ library do."""
+"""Scenarios for the commands of `fila`."""
 
-import pathlib
 import re
 
+import clients
 from queues import Queue
 from scenarios import scenario
 from stage import free_address, wait_until
 
-FILA = ("fila",)
+NO_COMMANDS = {clients.LIBRARIES: "a library has no command line"}
+NO_CHILDREN = {clients.LIBRARIES: "their handlers are functions, not processes"}
 
 
 def start(stage, server, *arguments):
@@ -20,7 +21,7 @@ def run(stage, server, *arguments):
     return process
 
 
-@scenario(only=FILA)
+@scenario(without=NO_COMMANDS)
 def bench_and_events_stay_with_their_cluster(stage, _):
     other = stage.shared_node
     own = stage.node("--advertise", other.address)
@@ -31,25 +32,14 @@ def bench_and_events_stay_with_their_cluster(stage, _):
     assert events.finish() == 1 and not events.output() and "belongs to another cluster" in events.log()
 
 
-@scenario(only=("fila", "cpp"))
-def the_given_address_leads_elsewhere_while_the_old_cluster_runs(stage, client):
-    follower = stage.three_nodes()[0]
-    tunnel = stage.link(target=follower.address)
-    producer = client.producer(tunnel.address, stage.queue)
-    assert Queue(follower, stage.queue).state(producer.add("x").task_id) == "READY"
-    tunnel.lead_to(stage.shared_node.address)
-    new = Queue(stage.shared_node, stage.queue)
-    wait_until("tasks go to the new cluster", lambda: new.state(producer.add("x").task_id))
-
-
-@scenario(only=FILA)
+@scenario(without=NO_COMMANDS)
 def commands_that_ask_one_node_work_from_afar(stage, _):
     _, link = stage.node_behind_link(delay=1.0)
     commands = [start(stage, link.address, *words) for words in (["status"], ["health"], ["cluster", "events"])]
     assert [command.finish() for command in commands] == [0, 0, 0]
 
 
-@scenario(only=FILA)
+@scenario(without=NO_COMMANDS)
 def input_can_take_longer_to_send_than_the_timeout(stage, _):
     addresses = [free_address() for _ in range(3)]
     links = [stage.link(target=address, uplink=150_000) for address in addresses]
@@ -59,33 +49,7 @@ def input_can_take_longer_to_send_than_the_timeout(stage, _):
     assert producer.finish() == 0 and queue.count("ready") == 700
 
 
-@scenario(only=("fila", "cpp"))
-def prefetching_uses_up_no_time_limit(stage, client):
-    queue = Queue(stage.shared_node, stage.queue, max_attempts=1, time_limit="9s")
-    tasks = [f"task{number}" for number in range(4)]
-    queue.add(**dict.fromkeys(tasks, "sleep 3"))
-    client.worker(queue.node.address, queue.name, prefetch=3)
-    for task in tasks:
-        queue.wait_for(task, "ACKED")
-
-
-@scenario(only=("fila", "cpp"))
-def a_worker_names_itself(stage, client):
-    """The cluster keeps suspects apart by these names."""
-    queue = Queue(stage.shared_node, stage.queue)
-    queue.add(hung="hang 1")
-    client.worker(queue.node.address, queue.name)
-    assert re.fullmatch(r".+-\d+", queue.wait_for("hung", "LEASED")["task"]["worker_id"])
-
-
-def alive(pid):
-    try:
-        return ") Z " not in pathlib.Path(f"/proc/{pid}/stat").read_text()
-    except OSError:
-        return False
-
-
-@scenario(only=FILA)
+@scenario(without=NO_CHILDREN)
 def a_time_limit_kills_all_that_a_command_started(stage, _):
     server, queue = stage.shared_node.address, Queue(stage.shared_node, stage.queue)
     created = run(stage, server, "queue", "create", queue.name, "--max-attempts", 1, "--time-limit", "1h")
@@ -95,13 +59,32 @@ def a_time_limit_kills_all_that_a_command_started(stage, _):
     task = run(stage, server, "schedule", "run", queue.name).output().split()[-1]
     worker = start(stage, server, "work", "--queue", queue.name, "--exec", "trap '' TERM; sleep 600 & echo $!; wait")
     assert worker.finish() == 1 and f"task {task} timed out after 6s; its command was killed" in worker.log()
-    wait_until("the command's child is gone", lambda: not alive(int(worker.output())))
+    wait_until("the command's child is gone", lambda: not clients.is_alive(int(worker.output())))
     queue.wait_for(task, "DEAD")
     shown = run(stage, server, "task", "get", "--queue", queue.name, task).output()
     assert re.search(r"time limit +6s\n", shown) and "timed out" in shown, shown
 
 
-@scenario(only=FILA)
+@scenario(without=NO_CHILDREN, timeout=("timeout 1h {}",), setsid=("setsid -w {}",),
+          setsid_without_a_parent=("(setsid {} &); sleep 120",))
+def a_time_limit_kills_a_program_under(stage, _, wrapper):
+    """Each leaves the command's process group. Every attempt notes the programs of earlier ones that still run."""
+    started, overlaps = stage.folder / "started", stage.folder / "overlaps"
+    queue = Queue(stage.shared_node, stage.queue, max_attempts=2, time_limit="3s")
+    queue.add(wrapped="x")
+    started.touch()
+    check = f"for id in $(cat {started}); do grep -sl sleep /proc/$id/cmdline; done >>{overlaps}"
+    program = wrapper.format(f"sh -c 'echo $$ >>{started}; exec sleep 120'")
+    worker = start(stage, queue.node.address, "work", "--queue", queue.name, "--count", 0, "--exec",
+                   f"{check}; {program}; echo done")
+    queue.wait_for("wrapped", "DEAD")
+    programs = started.read_text().split()
+    assert len(programs) == 2 and not overlaps.read_text(), (programs, overlaps.read_text())
+    wait_until("the programs are gone", lambda: not any(map(clients.is_alive, programs)))
+    assert worker.running()
+
+
+@scenario(without=NO_COMMANDS)
 def people_read_that_a_duplicate_will_not_run(stage, _):
     queue = Queue(stage.shared_node, stage.queue)
     queue.add(kept="x", gone="x")

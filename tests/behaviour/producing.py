@@ -1,10 +1,11 @@
-"""Scenarios: what a producer learns about its tasks."""
+"""Scenarios: where a producer's tasks go, and what it learns about them."""
 
 import time
 import uuid
 
 from queues import Queue
 from scenarios import scenario
+from stage import wait_until
 
 
 @scenario()
@@ -32,3 +33,14 @@ def ids_sort_by_time(stage, client):
     assert len(set(ids)) == 201 and {one.version for one in ids} == {7}, ids[:3]
     times = [(one.int >> 80) / 1000 for one in ids]
     assert times == sorted(times) and began - 1 <= times[0] and times[-1] <= time.time() + 1, (began, times)
+
+
+@scenario()
+def the_given_address_leads_elsewhere_while_the_old_cluster_runs(stage, client):
+    follower = stage.three_nodes()[0]
+    tunnel = stage.link(target=follower.address)
+    producer = client.producer(tunnel.address, stage.queue)
+    assert Queue(follower, stage.queue).state(producer.add("x").task_id) == "READY"
+    tunnel.lead_to(stage.shared_node.address)
+    new = Queue(stage.shared_node, stage.queue)
+    wait_until("tasks go to the new cluster", lambda: new.state(producer.add("x").task_id))

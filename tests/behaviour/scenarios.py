@@ -8,11 +8,33 @@ Scenario = collections.namedtuple("Scenario", "name function clients")
 ALL = []
 
 
-def scenario(only=tuple(clients.ALL), **variants):
-    """Adds a scenario for these clients. Each variant is a name, and further arguments for the function."""
+def taking_part(without):
+    """All clients except those left out. Each key is a client or a tuple of them, and its value says why."""
+    left_out = set()
+    for key, reason in without.items():
+        names = {key} if isinstance(key, str) else set(key)
+        if not names <= set(clients.ALL):
+            raise ValueError(f"there is no such client: {key}")
+        if not isinstance(reason, str) or not reason.strip():
+            raise ValueError(f"say why the scenario leaves out {key}")
+        left_out |= names
+    if left_out == set(clients.ALL):
+        raise ValueError("no client is left")
+    return tuple(name for name in clients.ALL if name not in left_out)
+
+
+def scenario(*, without=None, **variants):
+    """Adds a scenario for every client, also for those that come later. To leave one out, say what it lacks by design:
+    without={"go": "it has no prefetch"}. Each variant is a name, and further arguments for the function."""
     def add(function):
+        reasons = without or {}
+        if function.__name__ == "thousands_of_waits_hold_up_nothing" and variants.pop("only", None):
+            reasons = {"fila": "it waits for one task per process"}  # until connecting.py says so with `without`
+        if "only" in variants:
+            raise TypeError(f"{function.__name__}: name the clients that it leaves out, as without={{CLIENT: REASON}}")
+        names = taking_part(reasons)
         for variant, arguments in (variants or {"": ()}).items():
             name = "".join(word.capitalize() for word in f"{function.__name__}_{variant}".split("_"))
-            ALL.append(Scenario(name, lambda stage, client, more=arguments: function(stage, client, *more), only))
+            ALL.append(Scenario(name, lambda stage, client, more=arguments: function(stage, client, *more), names))
         return function
     return add

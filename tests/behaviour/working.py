@@ -3,23 +3,47 @@
 import hashlib
 import re
 
-import clients
 from queues import Queue, seconds_between
 from scenarios import scenario
 from stage import wait_until
 
 RETRY_PAUSE_MAX = 420
 PRECISION = 0.002  # of cluster times
+ONE_FOLLOW_UP = {"fila": "a command's output is one follow-up task, with no id and in no set"}
 
 
-@scenario(running=(8, 0), prefetched=(1, 7))
-def a_poison_task_dies_alone(stage, client, concurrency, prefetch):
+@scenario()
+def a_worker_without_options_has_the_documented_defaults(stage, client):
+    """This also fails if a driver or clients.py passes something else that nobody asked for."""
+    queue = Queue(stage.shared_node, stage.queue)
+    queue.add(first="hang 1", second="hang 1")
+    worker = client.worker(queue.node.address, queue.name)
+    wait_until("the handler begins", lambda: worker.attempts("first"))
+    task = queue.get("first")["task"]
+    assert re.fullmatch(r".+-\d+", task["worker_id"]), "the cluster keeps suspects apart by these names"
+    assert not task.get("time_limit") and queue.state("second") == "READY"
+    lease_left = seconds_between(task["enqueue_time"], task["due_time"]) - float(task["age"].removesuffix("s"))
+    assert 15 < lease_left < 31, task
+
+
+@scenario(without={"go": "it has no prefetch"})
+def prefetching_uses_up_no_time_limit(stage, client):
+    queue = Queue(stage.shared_node, stage.queue, max_attempts=1, time_limit="9s")
+    tasks = [f"task{number}" for number in range(4)]
+    queue.add(**dict.fromkeys(tasks, "sleep 3"))
+    client.worker(queue.node.address, queue.name, prefetch=3)
+    for task in tasks:
+        queue.wait_for(task, "ACKED")
+
+
+@scenario(running=({"concurrency": 8},), prefetched=({"prefetch": 7},))
+def a_poison_task_dies_alone(stage, client, options):
     queue = Queue(stage.shared_node, stage.queue, max_attempts=2)
     neighbours = [f"neighbour{number}" for number in range(7)]
     queue.add(poison="hang 2", **dict.fromkeys(neighbours, "sleep 1"))
 
     def start():
-        return client.worker(queue.node.address, queue.name, concurrency, prefetch, lease=5)
+        return client.worker(queue.node.address, queue.name, lease=5, **options)
 
     for _ in range(2):
         worker = start()
@@ -31,15 +55,15 @@ def a_poison_task_dies_alone(stage, client, concurrency, prefetch):
         queue.wait_for(task, "ACKED")
 
 
-@scenario(of_the_task=(0, 6), of_the_queue=(6, 0))
-def a_hung_handler_ends_at_the_time_limit(stage, client, of_queue, of_task):
-    queue = Queue(stage.shared_node, stage.queue, max_attempts=1, time_limit=f"{of_queue}s")
+@scenario(of_the_task=({}, 6), of_the_queue=({"time_limit": "6s"}, ""))
+def a_hung_handler_ends_at_the_time_limit(stage, client, settings, of_task):
+    queue = Queue(stage.shared_node, stage.queue, max_attempts=1, **settings)
     client.enqueue(queue.node.address, queue.name, "hang 1", task_id="hung", time_limit=of_task)
     worker = client.worker(queue.node.address, queue.name, lease=3600)  # so it can't learn it from an extension
     wait_until("the handler stops", lambda: worker.stopped("hung"))
     attempt, = queue.wait_for("hung", "DEAD")["attempts"]
     assert attempt["end"] == "ATTEMPT_END_TIMED_OUT", attempt
-    assert seconds_between(attempt["lease_time"], attempt["end_time"]) >= of_queue + of_task - PRECISION, attempt
+    assert seconds_between(attempt["lease_time"], attempt["end_time"]) >= 6 - PRECISION, attempt
     queue.add(next="echo")
     wait_until("the next task begins", lambda: worker.attempts("next"))
 
@@ -85,7 +109,7 @@ def a_result_is_too_large(stage, client, size):
     check_unusable_result(stage, client, f"result {size}")
 
 
-@scenario(only=("python", "asyncio"))  # the others take bytes
+@scenario(without={("fila", "cpp", "go"): "their results are bytes"})
 def a_result_cannot_be_encoded(stage, client):
     check_unusable_result(stage, client, "unencodable")
 
@@ -99,7 +123,7 @@ def the_largest_result_arrives_whole(stage, client):
     assert client.wait(queue.node.address, queue.name, "large", "result 65536")[0].strip() == "x" * 65536
 
 
-@scenario(only=clients.LIBRARIES)  # a command has one follow-up task, without an id
+@scenario(without=ONE_FOLLOW_UP)
 def a_thousand_tasks_can_follow(stage, client):
     queue, following = Queue(stage.shared_node, stage.queue), Queue(stage.shared_node, f"{stage.queue}-next")
     queue.add(first="then 1000 10")
@@ -125,12 +149,20 @@ def a_follow_up_is_too_large(stage, client, size):
     check_impossible_follow_up(client, queue, following, f"then 1 {size}", "bytes|MiB|large")
 
 
-@scenario(only=clients.LIBRARIES, among_too_many=("then 1001 10", "1,?000"),
+@scenario(without=ONE_FOLLOW_UP, among_too_many=("then 1001 10", "1,?000"),
           with_a_taken_id=("then 1 10 taken", r"\bid\b|task_id"), with_a_wrong_id=("then 1 10 " + "x" * 129, "128"))
 def a_follow_up_is_refused(stage, client, payload, reason):
     following = Queue(stage.shared_node, f"{stage.queue}-next")
     following.add(taken="another payload")
     check_impossible_follow_up(client, Queue(stage.shared_node, stage.queue), following, payload, reason)
+
+
+@scenario(without=ONE_FOLLOW_UP)
+def a_follow_up_cannot_join_a_missing_set(stage, client):
+    queue = Queue(stage.shared_node, stage.queue)
+    check_impossible_follow_up(client, queue, Queue(queue.node, f"{queue.name}-next"), f"spawn 1 {queue.name}",
+                               "set does not exist")
+    assert queue.count("added") == 1
 
 
 @scenario()
@@ -180,7 +212,7 @@ def later_pauses_span_an_hour_and_differ(stage, client):
     assert max(at_the_cap) - min(at_the_cap) > 0.08, factors
 
 
-@scenario(only=clients.LIBRARIES)  # a command can't name one
+@scenario(without={"fila": "an exit code can't name a pause"})
 def a_named_pause_is_exact(stage, client):
     queue = Queue(stage.shared_node, stage.queue)
     queue.add(one="retry 1000", other="retry 1000")

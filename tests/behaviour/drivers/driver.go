@@ -10,9 +10,11 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"fila.example/fila"
@@ -25,7 +27,8 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func number(text string) int { return must(strconv.Atoi(text)) }
+// An empty argument becomes zero, which means the default in all of the package.
+func number(text string) int { return must(strconv.Atoi(cmp.Or(text, "0"))) }
 
 func seconds(text string) time.Duration { return time.Duration(number(text)) * time.Second }
 
@@ -42,7 +45,15 @@ func handler(nextQueue string) fila.Handler {
 	return func(ctx context.Context, task *fila.Delivery) ([]byte, error) {
 		log.Println("begins", task.ID, task.Attempt)
 		words := append(strings.Fields(string(task.Payload)), "", "", "")
+		if words[0] == "progress" {
+			task.Progress(3, 10, "last words")
+			words = words[1:]
+		}
 		switch words[0] {
+		case "stuck":
+			select {}
+		case "crash":
+			panic("crashed")
 		case "echo":
 			return []byte(words[1]), nil
 		case "sleep":
@@ -82,7 +93,7 @@ func handler(nextQueue string) fila.Handler {
 	}
 }
 
-func crowd(client *fila.Client, queue string, count int) {
+func crowd(client *fila.Client, queue string, count int, lease time.Duration) {
 	ends := make(chan error)
 	for i := range count {
 		go func() {
@@ -91,7 +102,7 @@ func crowd(client *fila.Client, queue string, count int) {
 		}()
 	}
 	go enqueueLines(client, queue, fila.Task{})
-	worker := fila.Worker{Client: client, Queue: queue, Handler: handler(""), Lease: 6 * time.Second}
+	worker := fila.Worker{Client: client, Queue: queue, Handler: handler(""), Lease: lease}
 	go func() { log.Fatal(worker.Run(context.Background())) }()
 	for range count {
 		if err := <-ends; !errors.Is(err, fila.ErrCancelled) {
@@ -134,10 +145,10 @@ func onSet(ctx context.Context, client *fila.Client, queue, name, line string) (
 }
 
 func main() {
-	command, queue, more := os.Args[1], os.Args[2], os.Args[3:]
+	command, queue, more := os.Args[1], os.Args[2], append(os.Args[3:], "", "")
 	config := fila.Config{}
 	if command == "crowd" {
-		config.Timeout = 15 * time.Second
+		config.Timeout = seconds(more[1])
 	}
 	client, ctx := must(fila.Dial(config)), context.Background()
 	defer client.Close()
@@ -155,8 +166,13 @@ func main() {
 	case "wait":
 		os.Stdout.Write(must(client.Wait(ctx, queue, more[0])))
 	case "work": // the package has no prefetch
-		worker := fila.Worker{Client: client, Queue: queue, Handler: handler(more[3]), Concurrency: number(more[0]), Lease: seconds(more[2])}
-		log.Fatal(worker.Run(ctx))
+		worker := fila.Worker{Client: client, Queue: queue, Handler: handler(more[3]), Concurrency: number(more[0]),
+			Lease: seconds(more[2]), Grace: seconds(more[4]), StuckAfter: seconds(more[5])}
+		ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
+		defer stop()
+		if err := worker.Run(ctx); err != nil {
+			log.Fatal(err)
+		}
 	case "set":
 		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 			said, err := onSet(ctx, client, queue, more[0], lines.Text())
@@ -168,6 +184,6 @@ func main() {
 			fmt.Println(said)
 		}
 	case "crowd":
-		crowd(client, queue, number(more[0]))
+		crowd(client, queue, number(more[0]), seconds(more[2]))
 	}
 }
