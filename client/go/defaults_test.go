@@ -1,6 +1,7 @@
 package fila
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -21,6 +22,15 @@ func TestRetriesBeginQuicklyAndSpanAnHour(t *testing.T) {
 	}
 	if delay := retryDelay(errors.New("failed"), 1000); delay < 7*time.Minute || delay > 9*time.Minute {
 		t.Errorf("after attempt 1000: %v", delay)
+	}
+}
+
+func TestALastReportIsSentBeforeTheTimeLimit(t *testing.T) {
+	limit := time.Now().Add(time.Hour)
+	lease, cancel := context.WithDeadline(t.Context(), limit)
+	defer cancel()
+	if at := reportTime(lease, 2*time.Hour); !at.Before(limit) || at.Before(limit.Add(-lastReportBefore)) {
+		t.Errorf("it is sent %v before the limit", limit.Sub(at))
 	}
 }
 

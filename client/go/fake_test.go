@@ -1,6 +1,7 @@
 package fila_test
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -53,6 +54,7 @@ type task struct {
 	end      filapb.TaskEnd
 	result   []byte
 	reason   string // of the last nack
+	progress *filapb.Progress
 	extended int
 }
 
@@ -250,7 +252,8 @@ func (n *node) lease(request *filapb.DequeueRequest) []*filapb.LeasedTask {
 		task.attempt++
 		task.token, task.expires = n.tokens, time.Now().Add(request.LeaseDuration.AsDuration())
 		leased = append(leased, &filapb.LeasedTask{Queue: task.queue, TaskId: task.new.TaskId, Payload: task.new.Payload,
-			Headers: task.new.Headers, Attempt: task.attempt, LeaseToken: task.token, EnqueueTime: timestamppb.Now()})
+			Headers: task.new.Headers, Attempt: task.attempt, LeaseToken: task.token, EnqueueTime: timestamppb.Now(),
+			TimeLimit: task.new.TimeLimit})
 	}
 	if len(leased) > 0 {
 		n.polls[request.RequestId] = leased
@@ -312,6 +315,7 @@ func (n *node) Nack(_ context.Context, request *filapb.NackRequest) (*filapb.Nac
 		task, outcome := n.held(request.Queue, lease)
 		if task != nil {
 			task.token, task.expires, task.reason = 0, time.Now().Add(request.Delay.AsDuration()), request.Reason
+			task.progress = cmp.Or(lease.Progress, task.progress)
 			if request.NotBegun {
 				task.attempt--
 			}
@@ -333,6 +337,7 @@ func (n *node) ExtendLease(_ context.Context, request *filapb.ExtendLeaseRequest
 		task, outcome := n.held(request.Queue, lease)
 		if task != nil {
 			task.expires = time.Now().Add(request.LeaseDuration.AsDuration())
+			task.progress = cmp.Or(lease.Progress, task.progress)
 			task.extended++
 			n.change()
 		}

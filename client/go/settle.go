@@ -135,6 +135,13 @@ func leaseOf(task *filapb.LeasedTask) *filapb.LeaseRef {
 	return &filapb.LeaseRef{TaskId: task.TaskId, LeaseToken: task.LeaseToken}
 }
 
+func leasesOf(tasks []*filapb.LeasedTask) (leases []*filapb.LeaseRef) {
+	for _, task := range tasks {
+		leases = append(leases, leaseOf(task))
+	}
+	return leases
+}
+
 func retryDelay(err error, attempt int) time.Duration {
 	var chosen *retryError
 	if errors.As(err, &chosen) {

@@ -159,18 +159,39 @@ func (r *run) dequeue(tasksMax int) ([]*filapb.LeasedTask, time.Time, error) {
 			}
 			return nil, time.Time{}, err
 		}
-		// After many attempts, the leases of the first one may be about to expire.
-		tooLate := time.Since(began) > r.Lease*2/3
-		if tooLate && len(response.Tasks) > 0 {
-			r.logger.Warn("fila: tasks arrived too late for their lease, and are returned", "lease", r.Lease, "took", time.Since(began))
+		tasks := response.Tasks
+		// After many attempts or a long download, the leases may be about to expire.
+		if len(tasks) > 0 && time.Since(began) > r.Lease*2/3 {
+			began = time.Now()
+			tasks = r.renew(tasks)
 		}
-		if tooLate || r.stop.Err() != nil {
-			r.giveBack(response.Tasks)
-		} else if len(response.Tasks) > 0 {
-			return response.Tasks, began.Add(r.Lease), nil
+		if r.stop.Err() != nil {
+			r.giveBack(tasks)
+		} else if len(tasks) > 0 {
+			return tasks, began.Add(r.Lease), nil
 		}
 	}
 	return nil, time.Time{}, nil
+}
+
+// renew extends the leases of tasks that have arrived late, and returns those that the worker still has.
+func (r *run) renew(tasks []*filapb.LeasedTask) (live []*filapb.LeasedTask) {
+	ctx, cancel := context.WithTimeout(r.stop, r.Lease*2/3)
+	defer cancel()
+	request := &filapb.ExtendLeaseRequest{Queue: r.Queue, Leases: leasesOf(tasks), LeaseDuration: durationpb.New(r.Lease)}
+	response, err := r.api.ExtendLease(ctx, request)
+	if err != nil {
+		r.giveBack(tasks)
+	}
+	for i, result := range response.GetResults() {
+		if result.Status == filapb.AckStatus_ACK_STATUS_OK {
+			live = append(live, tasks[i])
+		}
+	}
+	if len(live) < len(tasks) && r.stop.Err() == nil {
+		r.logger.Warn("fila: tasks arrived too late for their lease, and are delivered again", "lease", r.Lease, "tasks", len(tasks)-len(live))
+	}
+	return live
 }
 
 // giveBackUnanswered returns the tasks of a Dequeue whose answer was lost. A repeat finds them. It asks for no more than
@@ -192,10 +213,7 @@ func (r *run) giveBack(tasks []*filapb.LeasedTask) {
 	if len(tasks) == 0 {
 		return
 	}
-	request := &filapb.NackRequest{Queue: r.Queue, NotBegun: true}
-	for _, task := range tasks {
-		request.Leases = append(request.Leases, leaseOf(task))
-	}
+	request := &filapb.NackRequest{Queue: r.Queue, Leases: leasesOf(tasks), NotBegun: true}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.stop), settleTimeout)
 	defer cancel()
 	if _, err := r.api.Nack(ctx, request); err != nil {
