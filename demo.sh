@@ -512,10 +512,13 @@ readonly turns=10  # tasks of each producer
 
 # --- one after the other
 
+# shellcheck source=tests/support/results.sh
+source "$top/tests/support/results.sh"
+
 # The step runs in a process group of its own, so that all of it can be ended; Ctrl-C reaches this script only.
 run_step() {
-  local n=$1 start=${EPOCHREALTIME/./} name="Demo.$1_${titles[$1]// /_}" code
-  echo "[ RUN      ] $name"
+  local n=$1 code
+  begin_test "Demo.$1_${titles[$1]// /_}"
   echo "${bold}Step $n: ${titles[n]}${plain}"
   set -m
   (
@@ -531,10 +534,9 @@ run_step() {
   wait "$step"
   code=$?
   step=''
-  local milliseconds=$(((${EPOCHREALTIME/./} - start) / 1000))
   if ((code == 0)); then
     passed=$((passed + 1))
-    echo "[       OK ] $name ($milliseconds ms)"
+    end_test OK
   else
     failed=$((failed + 1))
     # The next step starts from nothing, and what failed can be looked at.
@@ -542,7 +544,7 @@ run_step() {
     mv "$data" "$work/failed-step-$n" 2>/dev/null
     rm -f "$work/flags"
     echo "  the nodes' data and logs are kept in $work/failed-step-$n"
-    echo "[  FAILED  ] $name ($milliseconds ms)"
+    end_test FAILED
   fi
   rm -f "$work"/{keys,receipts,failures,enough}
   echo

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs clang-tidy, shellcheck, flake8, eslint and mypy. Prints results as GoogleTest does.
+"""Runs clang-tidy, shellcheck, flake8, eslint and mypy.
 
 Without arguments, it checks every source file that tests/structure/unlinted.txt does not list. mypy leaves tests out.
 clang-tidy needs a built tree, for the compiler's flags and the generated headers.
@@ -8,6 +8,7 @@ clang-tidy needs a built tree, for the compiler's flags and the generated header
 import argparse
 import collections
 import concurrent.futures
+import functools
 import json
 import os
 import pathlib
@@ -17,10 +18,12 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 from typing import Callable, Iterable
 
-TOP = pathlib.Path(__file__).resolve().parent.parent
+sys.path.append(f"{sys.path[0]}/../tests")
+
+from harness import TOP, Failed, Skipped, run  # noqa: E402
+
 UNLINTED = TOP / "tests/structure/unlinted.txt"
 GENERATED = re.compile(r"_pb2(_grpc)?\.pyi?$")
 LANGUAGES = {".cc": "c++", ".h": "c++", ".sh": "shell", ".py": "python", ".pyi": "python", ".js": "js", ".mjs": "js"}
@@ -125,19 +128,11 @@ def is_installed(linter: str) -> bool:
     return shutil.which(linter) is not None
 
 
-def run(linter: str, check: Callable[[list[pathlib.Path]], str], paths: list[pathlib.Path]) -> bool:
-    """Runs one linter as a test, if it has files. Returns False if it found something."""
-    if not paths:
-        return True
-    print(f"[ RUN      ] Lint.{linter}", flush=True)
-    start = time.monotonic()
-    if is_installed(linter):
-        said = check(paths)
-        word = "  FAILED  " if said else "       OK "
-    else:
-        said, word = f"{linter} is not installed\n", "  SKIPPED "
-    print(f"{said}[{word}] Lint.{linter} ({int((time.monotonic() - start) * 1000)} ms)", flush=True)
-    return word != "  FAILED  "
+def lint(linter: str, check: Callable[[list[pathlib.Path]], str], paths: list[pathlib.Path]) -> None:
+    if not is_installed(linter):
+        raise Skipped(f"{linter} is not installed")
+    if problems := check(paths):
+        raise Failed(problems)
 
 
 def new_files() -> Iterable[pathlib.Path]:
@@ -159,13 +154,15 @@ def main() -> int:
     files = collections.defaultdict(list)
     for path in named or new_files():
         files[language_of(path)].append(path)
-    return 0 if all([
-        run("shellcheck", with_files("shellcheck", "--format=gcc"), files["shell"]),
-        run("flake8", with_files("flake8"), files["python"]),
-        run("mypy", mypy, [path for path in files["python"] if "tests" not in path.parts]),
-        run("eslint", with_files("eslint", "--format=unix", "--no-eslintrc", "--config=.eslintrc.json"), files["js"]),
-        run("clang-tidy", lambda paths: clang_tidy(paths, build), files["c++"]),
-    ]) else 1
+    linters = [
+        ("shellcheck", with_files("shellcheck", "--format=gcc"), files["shell"]),
+        ("flake8", with_files("flake8"), files["python"]),
+        ("mypy", mypy, [path for path in files["python"] if "tests" not in path.parts]),
+        ("eslint", with_files("eslint", "--format=unix", "--no-eslintrc", "--config=.eslintrc.json"), files["js"]),
+        ("clang-tidy", lambda paths: clang_tidy(paths, build), files["c++"]),
+    ]
+    return run({f"Lint.{name}": functools.partial(lint, name, check, paths) for name, check, paths in linters if paths},
+               patterns=())
 
 
 if __name__ == "__main__":

@@ -13,8 +13,10 @@ import tempfile
 import threading
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path.insert(0, os.path.join(TOP, "tests/browser"))
-from nodes import PROGRAMS, Cluster, open_browser, set_theme, wait_until  # pylint: disable=wrong-import-position
+sys.path.append(os.path.join(TOP, "tests"))
+from harness import PROGRAMS, wait_until
+from harness.chromium import open_browser, set_theme
+from harness.cluster import Cluster
 
 WIDTH = 1200
 HISTORY_SECONDS = 90

@@ -4,19 +4,19 @@
 # usage: client/go/test.sh     tests with real nodes need a build (./run-tests.sh makes one)
 set -uo pipefail
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")" || exit 1
+# shellcheck source=tests/support/results.sh
+source ../../tests/support/results.sh
 export GOTOOLCHAIN=local
 
 # report NAME COMMAND…: runs the command as one test, and sets `word` to its end. If it prints "skip: WHY", it is skipped.
 report() {
-  local name=$1 start=$EPOCHREALTIME output
-  word='       OK '
-  shift
-  echo "[ RUN      ] $name"
-  output=$("$@" 2>&1) || word='  FAILED  '
-  [[ $output != 'skip: '* ]] || word='  SKIPPED '
+  local output
+  word=OK
+  begin_test "$1"
+  output=$("${@:2}" 2>&1) || word=FAILED
+  [[ $output != 'skip: '* ]] || word=SKIPPED
   [[ -z $output ]] || echo "${output#skip: }"
-  echo "[$word] $name ($(awk -v a="$start" -v b="$EPOCHREALTIME" 'BEGIN { printf "%d", (b - a) * 1000 }') ms)"
-  [[ $word != '  FAILED  ' ]]
+  end_test "$word"
 }
 
 usable() {
@@ -46,21 +46,11 @@ current_stubs() {
   return "$status"
 }
 
-# As `go test -v` prints them. Subtests are indented, and count with their test.
-in_words_of_gtest() {
-  awk '
-    BEGIN { word["PASS:"] = "       OK "; word["FAIL:"] = "  FAILED  "; word["SKIP:"] = "  SKIPPED " }
-    { name = $3; sub(/^Test/, "GoClient.", name); sub(/^Example/, "GoClient.Example", name) }
-    /^=== RUN +[^\/]+$/ { $0 = "[ RUN      ] " name }
-    /^--- (PASS|FAIL|SKIP): / { $0 = sprintf("[%s] %s (%d ms)", word[$2], name, substr($4, 2) * 1000) }
-    { print; fflush() }'
-}
-
 report GoClient.FindsGo usable
-[[ $word == '       OK ' ]] || exit 0
+[[ $word == OK ]] || exit 0
 failed=0
 report GoClient.IsFormatted formatted || failed=1
 report GoClient.PassesVet go vet ./... || failed=1
 report GoClient.HasCurrentStubs current_stubs || failed=1
-go test -race -count 1 -timeout 180s -v . | in_words_of_gtest || failed=1
+go test -race -count 1 -timeout 180s -v . | from_go_test GoClient || failed=1
 exit "$failed"

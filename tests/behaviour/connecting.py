@@ -1,5 +1,6 @@
 """Scenarios: a client reaches the right cluster, on the networks that real applications have."""
 
+import signal
 import subprocess
 import time
 
@@ -60,7 +61,7 @@ def the_given_address_gets_a_new_cluster(stage, client):
     producer = client.producer(old.address, stage.queue)
     round_trip(producer, Queue(old, stage.queue))
     old_id = old.call("cluster")["cluster_id"]
-    old.process.kill()
+    old.kill()
     new = stage.node(address=old.address)
     assert new.call("cluster")["cluster_id"] != old_id
     round_trip(producer, Queue(new, stage.queue))
@@ -105,7 +106,7 @@ def a_frozen_leader_is_left(stage, client):
     worker, producer = client.worker(servers, queue.name), client.producer(servers, queue.name)
     for _ in range(3):
         round_trip(producer, queue)
-    nodes[2].process.freeze()
+    nodes[2].kill(signal.SIGSTOP)
     began = time.monotonic()
     task = producer.add("echo").task_id
     stage.figure("the producer left the frozen leader", time.monotonic() - began, 3)

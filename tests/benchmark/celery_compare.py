@@ -21,12 +21,14 @@ import statistics
 import subprocess
 import sys
 import tempfile
-import time
 from typing import Callable, Iterator
 
+sys.path.append(f"{sys.path[0]}/..")
+
+from harness import FILAD, TOP, wait_until
+from harness.cluster import Cluster
+
 HERE = pathlib.Path(__file__).resolve().parent
-TOP = HERE.parents[1]
-FILAD = TOP / "build/release/bin/filad"
 RABBITMQ = pathlib.Path("/usr/lib/rabbitmq/bin")
 LOG = TOP / "build/celery-compare.log"
 NODES = (1, 2, 3)
@@ -35,12 +37,10 @@ LOADS = ((1, 4), (8, 64))  # producers, and the worker's prefetch multiplier; 4 
 PRODUCERS_MOST = max(producers for producers, _ in LOADS)
 
 
-def wait_until(condition: Callable[[], object], process: subprocess.Popen, what: str) -> None:
-    until = time.monotonic() + SECONDS_MAX
-    while not condition():
-        if process.poll() is not None or time.monotonic() > until:
-            sys.exit(f"celery_compare.py: waited in vain until {what}; see {LOG}")
-        time.sleep(0.1)
+def wait_on(condition: Callable[[], object], process: subprocess.Popen, what: str) -> None:
+    wait_until(what, lambda: condition() or process.poll() is not None, SECONDS_MAX)
+    if not condition():
+        sys.exit(f"celery_compare.py: waited in vain until {what}; see {LOG}")
 
 
 def listens(port: int) -> bool:
@@ -61,17 +61,6 @@ def running(command: list[str], environment: dict[str, str]) -> Iterator[subproc
                 os.killpg(process.pid, signal.SIGKILL)
 
 
-def start_fila(stack: contextlib.ExitStack, folder: pathlib.Path, port: int) -> str:
-    addresses = {node: f"127.0.0.1:{port + node - 1}" for node in NODES}
-    for node in NODES:
-        peers = ",".join(f"{addresses[other]}:{other}" for other in NODES if other != node)
-        process = stack.enter_context(running(
-            [str(FILAD), f"--id={node}", "--host=127.0.0.1", f"--port={port + node - 1}", f"--peers={peers}",
-             f"--data_dir={folder}/fila{node}", "--json_port=0", "--http_port=0"], dict(os.environ)))
-        wait_until(lambda: listens(port + node - 1), process, f"Fila's node {node} listens")
-    return "fila://" + ",".join(addresses.values())
-
-
 class Rabbitmq:
     """Uses seven ports: one for Erlang's name server, three for clients, and three between the nodes."""
 
@@ -89,12 +78,12 @@ class Rabbitmq:
             "RABBITMQ_CONFIG_FILE": str(folder / "rabbitmq.conf"), "RABBITMQ_CONF_ENV_FILE": str(folder / "none"),
             "RABBITMQ_ENABLED_PLUGINS_FILE": str(folder / "none"), "RABBITMQ_MNESIA_BASE": str(folder),
             "RABBITMQ_LOG_BASE": str(folder)}
-        wait_until(lambda: listens(port), stack.enter_context(running(["epmd"], self._environment)), "epmd listens")
+        wait_on(lambda: listens(port), stack.enter_context(running(["epmd"], self._environment)), "epmd listens")
         servers = [stack.enter_context(running([str(RABBITMQ / "rabbitmq-server")], {
             **self._environment, "RABBITMQ_NODENAME": f"celery{node}@localhost", "RABBITMQ_NODE_PORT": str(port + node),
             "RABBITMQ_DIST_PORT": str(port + len(NODES) + node)})) for node in NODES]
         for node, server in zip(NODES, servers):
-            wait_until(lambda: listens(port + node), server, f"RabbitMQ's node {node} listens")
+            wait_on(lambda: listens(port + node), server, f"RabbitMQ's node {node} listens")
         self._control("await_online_nodes", str(len(NODES)))
 
     def check_replicas(self, queue: str) -> None:
@@ -118,7 +107,7 @@ def measure(url: str, queue: str, folder: pathlib.Path, tasks: int, load: tuple[
     with running([sys.executable, "-m", "celery", "-A", "celery_tasks", "worker", "--loglevel=ERROR", "--concurrency=2",
                   f"--prefetch-multiplier={multiplier}", "--without-gossip", "--without-mingle", "--without-heartbeat"],
                  environment) as worker:
-        wait_until(rate.read_text, worker, "the worker has handled all tasks")
+        wait_on(rate.read_text, worker, "the worker has handled all tasks")
         worker.terminate()
         worker.wait(SECONDS_MAX)
     return {f"publish, producers: {producers}": float(published),
@@ -161,7 +150,9 @@ def main() -> None:
         # Not in /tmp, which can be in memory, where a sync costs nothing.
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="celery-", dir=TOP / "build")))
         rabbitmq = Rabbitmq(stack, folder, options.base_port + len(NODES))
-        brokers = [("fila", start_fila(stack, folder, options.base_port)), ("rabbitmq", rabbitmq.url)]
+        ports = range(options.base_port, options.base_port + len(NODES))
+        cluster = stack.enter_context(Cluster(NODES, folder=folder, ports=ports, handover_seconds=None))
+        brokers = [("fila", f"fila://{cluster.servers}"), ("rabbitmq", rabbitmq.url)]
         for number in range(options.rounds):
             for load in LOADS:
                 queue = f"tasks-{number}-{load[0]}"

@@ -12,6 +12,8 @@ import statistics
 import subprocess
 import sys
 
+sys.path.append(f"{sys.path[0]}/..")
+
 from workloads.figures import Round, Setup
 from workloads.processes import TOP, Failure
 from workloads.rows import ROWS, Pair, Row
@@ -137,7 +139,7 @@ def main() -> None:
     results: Results = {}
     try:
         measure(options, results)
-    except (Failure, OSError) as failure:
+    except (Failure, AssertionError, OSError) as failure:
         sys.exit(f"ratios.py: {failure}")
     except KeyboardInterrupt:
         sys.exit(130)

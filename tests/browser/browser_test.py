@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""Uses the nodes' web page as people do: a real browser, a real cluster. Prints results as GoogleTest does."""
+"""Uses the nodes' web page as people do: a real browser, a real cluster."""
 
-import hashlib
+import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -9,13 +10,15 @@ import re
 import shlex
 import subprocess
 import sys
-import tempfile
-import time
-import traceback
 import urllib.parse
 
+sys.path.append(f"{sys.path[0]}/..")
+
 import work_views
-from nodes import PROGRAMS, Cluster, Skipped, nginx, open_browser, set_theme, wait_until
+from harness import PROGRAMS, named, run, wait_until
+from harness.chromium import open_browser, set_theme
+from harness.cluster import Cluster, caller
+from harness.nginx import nginx
 
 MARKUP = "<img src=x onerror=\"document.title='owned'\"><b>&amp;</b>"
 CONTRAST, MANY_EVENTS, PAST_LEADERS = (pathlib.Path(__file__).with_name(name).read_text(encoding="utf-8")
@@ -278,40 +281,20 @@ def the_page_survives_its_node(page, cluster):
 
 
 def a_token_is_asked_for(page, _):
-    with tempfile.TemporaryDirectory() as folder:
-        pathlib.Path(folder, "token").write_text("secret", encoding="utf-8")
-        hashed = hashlib.sha256(b"secret").hexdigest()
-        auth = pathlib.Path(folder, "auth.toml")
-        auth.write_text(f'[[caller]]\nname = "ops"\ntokens = ["sha256:{hashed}"]\nadmin = ["*"]\n', encoding="utf-8")
-        with Cluster((1,), ("--auth_file", str(auth)), {"FILA_CLIENT_TOKEN_FILE": f"{folder}/token"}) as guarded:
-            page = Page(page.browser, guarded)
-            page.open()
-            page.wait_for("This cluster asks for a token", "h1")
-            page.browser.find_element("id", "token").send_keys("secret\n")
-            page.wait_for("Everything is all right", "h1")
+    with Cluster((1,)).guard("secret", caller("ops", "secret", admin=["*"])) as guarded:
+        page = Page(page.browser, guarded)
+        page.open()
+        page.wait_for("This cluster asks for a token", "h1")
+        page.browser.find_element("id", "token").send_keys("secret\n")
+        page.wait_for("Everything is all right", "h1")
 
 
-TESTS = {
-    "TheOverviewAgreesWithFilaStatus": the_overview_agrees_with_fila_status,
-    "AGroupOfDeadLettersIsRedriven": a_group_of_dead_letters_is_redriven,
-    "TheShownCommandDoesTheSame": the_shown_command_does_the_same,
-    "SettingsAreChanged": settings_are_changed,
-    "ADialogDoesNotOutliveItsView": a_dialog_does_not_outlive_its_view,
-    "AnUnknownAddressIsReported": an_unknown_address_is_reported,
-    "MarkupInATaskIsOnlyText": markup_in_a_task_is_only_text,
-    "TheShownCommandChangesOnlyItsTask": the_shown_command_changes_only_its_task,
-    "AFilterListsWhatItCancels": a_filter_lists_what_it_cancels,
-    "APayloadIsShownExactly": a_payload_is_shown_exactly,
-    "ThePageWorksUnderAPathOfAProxy": the_page_works_under_a_path_of_a_proxy,
-    **work_views.TESTS,
-    "TextsHaveEnoughContrast": texts_have_enough_contrast,
-    "AHundredThousandEventsAreSmooth": a_hundred_thousand_events_are_smooth,
-    "ThePastKeepsItsLeaders": the_past_keeps_its_leaders,
-    "ATokenIsAskedFor": a_token_is_asked_for,
-    "AnElectionIsSeen": an_election_is_seen,
-    "ThePageSurvivesItsNode": the_page_survives_its_node,
-}
-
+TESTS = (the_overview_agrees_with_fila_status, a_group_of_dead_letters_is_redriven, the_shown_command_does_the_same,
+         settings_are_changed, a_dialog_does_not_outlive_its_view, an_unknown_address_is_reported,
+         markup_in_a_task_is_only_text, the_shown_command_changes_only_its_task, a_filter_lists_what_it_cancels,
+         a_payload_is_shown_exactly, the_page_works_under_a_path_of_a_proxy, *work_views.TESTS,
+         texts_have_enough_contrast, a_hundred_thousand_events_are_smooth, the_past_keeps_its_leaders,
+         a_token_is_asked_for, an_election_is_seen, the_page_survives_its_node)
 
 # A killed node does not answer, and one with an auth file refuses a page without a token.
 EXPECTED = re.compile(r"net::ERR_|status of 401")
@@ -323,43 +306,22 @@ def complaints(browser):
             if entry["level"] == "SEVERE" and not EXPECTED.search(entry["message"])]
 
 
-def run(name, test, page, cluster):
-    """Runs one test, and returns whether it passed."""
-    print(f"[ RUN      ] Browser.{name}", flush=True)
-    start = time.monotonic()
-    passed = True
+def on_the_page(shared_page, test):
+    """Also checks the browser's console. A failure leaves a picture."""
+    page = shared_page()
     try:
-        test(page, cluster)
+        test(page, page.cluster)
         found = complaints(page.browser)
         assert not found, f"in the browser's console: {found}"
-    except Exception:  # pylint: disable=broad-except  # whatever went wrong, the next test can still run
-        passed = False
-        traceback.print_exc(file=sys.stdout)
-        picture = os.path.join(cluster.folder, f"{name}.png")
-        page.browser.save_screenshot(picture)
+    except Exception:
+        page.cluster.keep, picture = True, page.cluster.folder / f"{test.func.__name__}.png"
+        page.browser.save_screenshot(str(picture))
         print(f"{page.text()[:2000]}\nsee {picture}")
-    word = "       OK" if passed else "  FAILED "
-    print(f"[{word} ] Browser.{name} ({int((time.monotonic() - start) * 1000)} ms)", flush=True)
-    return passed
-
-
-def main():
-    chosen = {name: test for name, test in TESTS.items() if not sys.argv[1:] or name in sys.argv[1:]}
-    try:
-        browser = open_browser()
-    except Skipped as why:
-        for name in chosen:
-            print(f"[ RUN      ] Browser.{name}\n{why}\n[  SKIPPED ] Browser.{name} (0 ms)")
-        return 0
-    try:
-        with Cluster() as cluster:
-            page = Page(browser, cluster)
-            results = [run(name, test, page, cluster) for name, test in chosen.items()]
-            cluster.keep = not all(results)
-            return int(cluster.keep)
-    finally:
-        browser.quit()
+        raise
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    with contextlib.ExitStack() as stack:
+        shared = functools.cache(lambda: Page(stack.enter_context(open_browser()), stack.enter_context(Cluster())))
+        sys.exit(run({name: functools.partial(on_the_page, shared, test)
+                      for name, test in named("Browser", TESTS).items()}))

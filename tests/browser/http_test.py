@@ -1,25 +1,23 @@
 #!/usr/bin/python3
-"""Uses a node's HTTP port as real clients and proxies do. Prints results as GoogleTest does."""
+"""Uses a node's HTTP port as real clients and proxies do."""
 
 import concurrent.futures
 import email.utils
 import gzip
-import hashlib
-import http.client
 import json
-import pathlib
-import shutil
 import socket
-import subprocess
 import sys
-import tempfile
 import time
-import traceback
 import urllib.parse
 import urllib.request
 
-from nodes import PATIENCE_SECONDS, Cluster, Skipped, nginx
+sys.path.append(f"{sys.path[0]}/..")
 
+from harness import http, named, need, output_of, run
+from harness.cluster import Cluster, caller
+from harness.nginx import nginx
+
+SILENCE_SECONDS_MAX = 20  # less than a node leaves an idle connection open
 BROWSER = {"User-Agent": "Mozilla/5.0 (X11; Linux x86_64) Firefox/128.0"}
 CHUNKED = b"POST /v1/queues/chunks/tasks HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n"
 
@@ -49,11 +47,7 @@ func main() {
 
 def ask(node, path, body=None, headers=None, method=None):
     """Returns the status and the text of the answer. Paths without a slash in front are below /v1/queues/."""
-    connection = http.client.HTTPConnection("127.0.0.1", node.http_port(1), timeout=90)
-    connection.request(method or ("GET" if body is None else "POST"), path if path[0] == "/" else f"/v1/queues/{path}",
-                       body.encode() if isinstance(body, str) else body, headers or {})
-    with connection.getresponse() as answer:
-        return answer.status, answer.read().decode()
+    return http(node.url(1) + (path if path[0] == "/" else f"/v1/queues/{path}"), body, method=method, headers=headers)
 
 
 def call(node, path, body=None):
@@ -69,15 +63,9 @@ def refused(node, path, body, cause):
 
 def exchange(node, request):
     """Sends these bytes, and returns all that comes back until the node closes the connection."""
-    with socket.create_connection(("127.0.0.1", node.http_port(1)), PATIENCE_SECONDS) as connection:
+    with socket.create_connection(("127.0.0.1", node.http_port(1)), SILENCE_SECONDS_MAX) as connection:
         connection.sendall(request)
         return connection.makefile("rb").read().decode()
-
-
-def output_of(program, *arguments):
-    if shutil.which(program) is None:
-        raise Skipped(f"{program} is not installed")
-    return subprocess.run([program, *arguments], check=True, stdout=subprocess.PIPE, text=True, timeout=300).stdout
 
 
 def nothing_selects_more_than_was_meant(node):
@@ -181,12 +169,12 @@ def head_is_get_without_the_body(node):
 
 def node_go_and_curl_add_and_find_tasks(node):
     url = f"{node.url(1)}/v1/queues/%s/tasks"
-    assert "receipt" in output_of("curl", "-s", "-H", "Transfer-Encoding: chunked", "-H", "Expect: 100-continue",
+    assert "receipt" in output_of(need("curl"), "-s", "-H", "Transfer-Encoding: chunked", "-H", "Expect: 100-continue",
                                   "-d", "{}", url % "curl")
-    assert output_of("node", "-e", NODE_CLIENT, url % "node") == "node\n"
-    source = pathlib.Path(node.folder, "main.go")
+    assert output_of(need("node"), "-e", NODE_CLIENT, url % "node") == "node\n"
+    source = node.folder / "main.go"
     source.write_text(GO_CLIENT)
-    assert '"payload_text":"from go"' in output_of("go", "run", source, url % "go")
+    assert '"payload_text":"from go"' in output_of(need("go"), "run", source, url % "go", seconds=300)
 
 
 def a_quiet_event_stream_passes_nginx(_):
@@ -229,14 +217,9 @@ def a_browser_needs_a_name_of_the_node(node):
 
 
 def a_node_with_tokens_takes_any_name(_):
-    with tempfile.TemporaryDirectory() as folder:
-        auth, token = pathlib.Path(folder, "auth.toml"), pathlib.Path(folder, "token")
-        token.write_text("key")
-        hashed = hashlib.sha256(b"key").hexdigest()
-        auth.write_text(f'[[caller]]\nname = "a"\nadmin = ["*"]\ntokens = ["sha256:{hashed}"]')
-        with Cluster((1,), ("--auth_file", auth), {"FILA_CLIENT_TOKEN_FILE": str(token)}) as node:
-            headers = BROWSER | {"Host": "other.example", "Authorization": "Bearer key"}
-            assert ask(node, "/v1/cluster", headers=headers)[0] == 200
+    with Cluster((1,)).guard("key", caller("a", "key", admin=["*"])) as node:
+        headers = BROWSER | {"Host": "other.example", "Authorization": "Bearer key"}
+        assert ask(node, "/v1/cluster", headers=headers)[0] == 200
 
 
 def the_description_agrees_with_the_node(node):
@@ -260,22 +243,6 @@ TESTS = (nothing_selects_more_than_was_meant, an_error_names_the_field_and_its_f
          a_browser_needs_a_name_of_the_node, a_node_with_tokens_takes_any_name, the_description_agrees_with_the_node)
 
 
-def main():
-    outcomes = []
-    with Cluster((1,), ("--http_allowed_hosts", "fila.example")) as node:
-        for test in TESTS:
-            name = "Http." + test.__name__.title().replace("_", "")
-            print(f"[ RUN      ] {name}", flush=True)
-            start = time.monotonic()
-            try:
-                test(node)
-                outcomes.append("       OK ")
-            except Exception as error:
-                outcomes.append("  SKIPPED " if isinstance(error, Skipped) else "  FAILED  ")
-                traceback.print_exc(file=sys.stdout)
-            print(f"[{outcomes[-1]}] {name} ({(time.monotonic() - start) * 1000:.0f} ms)", flush=True)
-    return int("  FAILED  " in outcomes)
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    with Cluster((1,), ("--http_allowed_hosts", "fila.example")) as shared:
+        sys.exit(run(named("Http", TESTS, shared), jobs=3))

@@ -1,21 +1,15 @@
 """Browser tests of sets, schedules, progress and rates. browser_test.py runs them."""
 
-import hashlib
 import json
-import pathlib
-import tempfile
-import urllib.request
 
-from nodes import PATIENCE_SECONDS, Cluster, wait_until
+from harness import wait_until
+from harness.cluster import Cluster, caller
 
 NOTE = "<img src=x onerror=\"document.title='owned'\"> & more"
-_http = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 def post(cluster, path, **body):
-    request = urllib.request.Request(f"{cluster.url(1)}/v1/{path}", json.dumps(body).encode())
-    with _http.open(request, timeout=PATIENCE_SECONDS) as response:
-        return json.load(response)
+    return cluster.call(path, body, node=1, repeat=())
 
 
 def lease(cluster, queue):
@@ -111,28 +105,18 @@ def a_queue_has_rates_and_a_limit_per_group(page, cluster):
 
 
 def a_token_shows_only_its_sets(page, _):
-    with tempfile.TemporaryDirectory() as folder:
-        pathlib.Path(folder, "token").write_text("all", encoding="utf-8")
-        auth = pathlib.Path(folder, "auth.toml")
-        auth.write_text("".join(
-            f'[[caller]]\nname = "{name}"\ntokens = ["sha256:{hashlib.sha256(name.encode()).hexdigest()}"]\n'
-            f'enqueue = ["{queues}"]\nadmin = ["{queues}"]\n' for name, queues in (("all", "*"), ("shop", "ours"))))
-        with Cluster((1,), ("--auth_file", str(auth)), {"FILA_CLIENT_TOKEN_FILE": f"{folder}/token"}) as guarded:
-            for name in ("ours", "theirs"):
-                guarded.fila("set", "open", name, "x", "--queue", name)
-            page = type(page)(page.browser, guarded)
-            page.open("sets")
-            page.wait_for("Token", "#notice")
-            page.browser.find_element("id", "token").send_keys("shop\n")
-            wait_until("one set", lambda: page.text("tbody th") == "ours")
-            page.browser.get("about:blank")
-            page.browser.get_log("browser")  # it has the refusals to show this token the whole cluster
+    callers = [caller(name, name, enqueue=[its], admin=[its]) for name, its in (("all", "*"), ("shop", "ours"))]
+    with Cluster((1,)).guard("all", *callers) as guarded:
+        for name in ("ours", "theirs"):
+            guarded.fila("set", "open", name, "x", "--queue", name)
+        page = type(page)(page.browser, guarded)
+        page.open("sets")
+        page.wait_for("Token", "#notice")
+        page.browser.find_element("id", "token").send_keys("shop\n")
+        wait_until("one set", lambda: page.text("tbody th") == "ours")
+        page.browser.get("about:blank")
+        page.browser.get_log("browser")  # it has the refusals to show this token the whole cluster
 
 
-TESTS = {
-    "ASetIsFollowedToItsEnd": a_set_is_followed_to_its_end,
-    "ManySetsAreReadInParts": many_sets_are_read_in_parts,
-    "AScheduleShowsItsSkippedTicksAndIsPaused": a_schedule_shows_its_skipped_ticks_and_is_paused,
-    "AQueueHasRatesAndALimitPerGroup": a_queue_has_rates_and_a_limit_per_group,
-    "ATokenShowsOnlyItsSets": a_token_shows_only_its_sets,
-}
+TESTS = (a_set_is_followed_to_its_end, many_sets_are_read_in_parts, a_schedule_shows_its_skipped_ticks_and_is_paused,
+         a_queue_has_rates_and_a_limit_per_group, a_token_shows_only_its_sets)

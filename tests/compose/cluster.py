@@ -4,16 +4,15 @@ import contextlib
 import json
 import os
 import platform
-import random
 import re
 import shutil
-import socket
 import subprocess
 import tempfile
 import threading
 import time
 
-from load import FILA, PATIENCE_SECONDS, TASKS_PER_SECOND, TOP, run
+from harness import FILA, TOP, Skipped, free_ports, wait_until
+from load import PATIENCE_SECONDS, TASKS_PER_SECOND, run
 
 BASE = "debian:bookworm-slim"
 NODES = (1, 2, 3)
@@ -23,41 +22,13 @@ LAG_ENTRIES_MAX = TASKS_PER_SECOND
 MOMENT_SECONDS_MAX = 0.2
 
 
-class Skipped(Exception):
-    """Why the tests can't run here."""
-
-
 def check(true, what):
     if not true:
         raise AssertionError(what)
 
 
-def wait_until(what, condition, seconds=PATIENCE_SECONDS):
-    """Waits until the condition is true, and returns its value. Fails with `what` after `seconds`."""
-    deadline = time.monotonic() + seconds
-    while True:
-        found = condition()
-        if found:
-            return found
-        check(time.monotonic() < deadline, f"not within {seconds} s: {what}")
-        time.sleep(0.05)
-
-
 def docker(*arguments, seconds=PATIENCE_SECONDS):
     return run(["docker", *arguments], seconds)
-
-
-def free_base_port():
-    """The first of ten free ports in a row."""
-    while True:
-        base = random.randrange(20000, 30000, 10)
-        with contextlib.ExitStack() as stack:
-            try:
-                for port in range(base, base + 10):
-                    stack.enter_context(socket.socket()).bind(("127.0.0.1", port))
-                return base
-            except OSError:
-                continue
 
 
 class Images:
@@ -109,7 +80,7 @@ class Compose:
 
     def __init__(self, name, images):
         self.name, self.images = name, images
-        self.base = free_base_port()
+        self.base = free_ports(10)
         self.command = compose_command()
         self.environment = {**os.environ, "COMPOSE_PROJECT_NAME": name, "COMPOSE_FILE": os.path.join(TOP, "docker-compose.yml")}
         for node in NODES:

@@ -9,6 +9,7 @@ afterwards. Without a Docker engine, compose or the base image, all tests are sk
 """
 
 import contextlib
+import functools
 import json
 import os
 import signal
@@ -18,8 +19,11 @@ import sys
 import tempfile
 import time
 
-from cluster import BASE, NODES, Compose, Images, Skipped, check, docker, need_engine, wait_until
-from load import FILA, PATIENCE_SECONDS, TOP, Load, check_history, leases_of
+sys.path.append(f"{sys.path[0]}/..")
+
+from cluster import BASE, NODES, Compose, Images, check, docker, need_engine
+from harness import FILA, TOP, named, run, wait_until
+from load import PATIENCE_SECONDS, Load, check_history, leases_of
 
 IMAGE_BYTES_MAX = 120 << 20  # beyond the base
 GRACE_SECONDS = 15  # docker/node.yml's
@@ -310,31 +314,6 @@ TESTS = (image_contains_only_what_nodes_need, nodes_start_together_and_serve, cl
          lost_node_is_replaced, legacy_clients_at_loopback_are_served_on_the_host_network, nothing_is_left_behind)
 
 
-def name_of(test):
-    return "Compose." + test.__name__.title().replace("_", "")
-
-
-def report(test, began, word):
-    print(f"[{word}] {name_of(test)} ({int((time.monotonic() - began) * 1000)} ms)", flush=True)
-
-
-def run_tests(tests, cluster=None):
-    """Returns True if all tests passed. Each builds on the ones before, so the first failure ends the run."""
-    for test in tests:
-        print(f"[ RUN      ] {name_of(test)}", flush=True)
-        began = time.monotonic()
-        try:
-            test(cluster)
-        except (AssertionError, subprocess.SubprocessError, OSError, ValueError, LookupError) as problem:
-            print(f"{type(problem).__name__}: {problem}")
-            if cluster:
-                print(f"the nodes' logs are kept in {keep_logs(cluster)}; the tests after this one did not run")
-            report(test, began, "  FAILED  ")
-            return False
-        report(test, began, "       OK ")
-    return True
-
-
 def keep_logs(cluster):
     folder = tempfile.mkdtemp(prefix="fila-compose-")
     with open(os.path.join(folder, "logs"), "w", encoding="utf-8") as file:
@@ -344,10 +323,27 @@ def keep_logs(cluster):
     return folder
 
 
-def skip_all(why):
-    for test in TESTS:
-        print(f"[ RUN      ] {name_of(test)}\n{why}")
-        report(test, time.monotonic(), "  SKIPPED ")
+def started(stack, whole_image):
+    need_engine(whole_image)
+    name = f"fila-test-{os.getpid()}"
+    images = Images(name)
+    cluster = Compose(name, images)
+    stack.callback(images.remove)
+    stack.callback(subprocess.run, [*cluster.command, "down", "-v", "--remove-orphans", "-t", "1"], env=cluster.environment,
+                   cwd=TOP, capture_output=True, check=False)
+    if whole_image:
+        images.build_whole()
+    else:
+        images.build_around(FILA.parent)
+    return cluster
+
+
+def with_logs(test, cluster):
+    try:
+        test(cluster)
+    except Exception:
+        print(f"the nodes' logs are kept in {keep_logs(cluster)}; the tests after this one did not run")
+        raise
 
 
 def main():
@@ -359,26 +355,11 @@ def main():
         print(f"compose_test.py: unknown arguments {' '.join(arguments)} (compose_test.py --help)", file=sys.stderr)
         return 2
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    if not run_tests([planted_violations_are_found]):
-        return 1
-    try:
-        need_engine(whole_image=bool(arguments))
-    except Skipped as why:
-        skip_all(why)
-        return 0
-    name = f"fila-test-{os.getpid()}"
-    images = Images(name)
-    cluster = Compose(name, images)
-    try:
-        if arguments:
-            images.build_whole()
-        else:
-            images.build_around(os.path.dirname(FILA))
-        return 0 if run_tests(TESTS, cluster) else 1
-    finally:
-        subprocess.run([*cluster.command, "down", "-v", "--remove-orphans", "-t", "1"], env=cluster.environment, cwd=TOP,
-                       capture_output=True, check=False)
-        images.remove()
+    with contextlib.ExitStack() as stack:
+        shared = functools.cache(lambda: started(stack, whole_image=bool(arguments)))
+        tests = {name: lambda test=test: with_logs(test, shared()) for name, test in named("Compose", TESTS).items()}
+        # Each builds on the ones before.
+        return run(named("Compose", [planted_violations_are_found], None) | tests, patterns=(), stop_at_failure=True)
 
 
 if __name__ == "__main__":

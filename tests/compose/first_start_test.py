@@ -14,11 +14,13 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 
-from cluster import BUILD_SECONDS_MAX, Compose, Images, Skipped, check, docker, need_engine, wait_until
-from compose_test import report, run_tests
-from load import FILA, TOP, run
+sys.path.append(f"{sys.path[0]}/..")
+
+import harness
+from cluster import BUILD_SECONDS_MAX, Compose, Images, check, docker, need_engine
+from harness import FILA, TOP, Skipped, wait_until
+from load import run
 
 FILES = ("docker-compose.yml", "docker-compose.host-network.yml")
 DOCKER_CONFIG = pathlib.Path(TOP, ".cache/compose2")
@@ -91,32 +93,18 @@ def start_without_the_image(command, environment):
             images.remove()
 
 
-def first_start_with_compose_1(_):
+def first_start_with_compose_1():
+    need_engine(whole_image=False)
+    if not shutil.which("docker-compose") or not run(["docker-compose", "version", "--short"]).startswith("1."):
+        raise Skipped("Compose 1.29 is not installed")
     start_without_the_image(["docker-compose"], {})
 
 
-def first_start_with_compose_2(_):
+def first_start_with_compose_2():
+    need_engine(whole_image=False)
+    unpack_compose_2()
     start_without_the_image(["docker", "compose"], {"DOCKER_CONFIG": str(DOCKER_CONFIG), "DOCKER_BUILDKIT": "1"})
 
 
-def need_compose_1():
-    if not shutil.which("docker-compose") or not run(["docker-compose", "version", "--short"]).startswith("1."):
-        raise Skipped("Compose 1.29 is not installed")
-
-
-def main():
-    passed = True
-    for test, prepare in ((first_start_with_compose_1, need_compose_1), (first_start_with_compose_2, unpack_compose_2)):
-        try:
-            need_engine(whole_image=False)
-            prepare()
-        except Skipped as why:
-            print(why)
-            report(test, time.monotonic(), "  SKIPPED ")
-            continue
-        passed &= run_tests([test])
-    return int(not passed)
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(harness.run(harness.named("Compose", (first_start_with_compose_1, first_start_with_compose_2))))

@@ -3,14 +3,13 @@
 import collections
 import datetime
 import json
-import os
 import signal
 import subprocess
 import threading
 import time
 
-TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-FILA = os.path.join(TOP, "build/release/bin/fila")
+from harness import FILA, output_of
+
 TASKS_PER_SECOND = 150
 LEASE_SECONDS = 5
 PATIENCE_SECONDS = 60
@@ -18,10 +17,7 @@ PATIENCE_SECONDS = 60
 
 def run(command, seconds=PATIENCE_SECONDS, **options):
     """Runs a command and returns its output. Raises an error with the output if the command fails or times out."""
-    done = subprocess.run(command, capture_output=True, text=True, timeout=seconds, check=False, **options)
-    if done.returncode != 0:
-        raise AssertionError(f"{' '.join(command)} ended with {done.returncode}: {(done.stdout + done.stderr).strip()[-2000:]}")
-    return done.stdout
+    return output_of(*command, seconds=seconds, **options)
 
 
 def instant(text):

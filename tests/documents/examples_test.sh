@@ -14,26 +14,15 @@ case $language in
   go) name=Examples.GoLivesThroughTheLeadersDeath ;;
   *) sed -n '2,/^# usage/{s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}"; exit 2 ;;
 esac
-start=$(date +%s%3N)
-work=$(mktemp -d "${TMPDIR:-/tmp}/fila-examples-XXXXXX")
 pids=()
-echo "[ RUN      ] $name"
 
 cluster() { "$top/run-local.sh" --no-build --nodes 3 --base-port "$port" --data-dir "$work/data" "$@"; }
 
-finish() {
-  trap - EXIT
+clean_up() {
   ((${#pids[@]} == 0)) || kill "${pids[@]}" 2>/dev/null
   [[ ! -d $work/data ]] || cluster --stop >/dev/null
-  local how=$1
-  [[ $how == *FAILED* ]] && echo "clients and logs are kept in $work" || rm -rf "$work"
-  echo "[$how ] $name ($(($(date +%s%3N) - start)) ms)"
-  [[ $how != *FAILED* ]]
-  exit
 }
-fail() { echo "$1"; finish '  FAILED '; }
-skip() { echo "$1"; finish '  SKIPPED'; }
-trap 'fail interrupted' INT TERM EXIT
+script_is_test "$name"
 
 cd "$top/examples/$language" || fail "no example"
 case $language in
@@ -86,4 +75,4 @@ wait_for "$tasks" worked
 [[ $(lines "$work/put") == "$tasks" ]] || fail "$(lines "$work/put") of $tasks tasks went in"
 cut -d ' ' -f 1 "$work"/worker-*.out | sort >"$work/done"
 sort "$work/put" | diff - "$work/done" >"$work/difference" || fail "what was worked off is not what was put in: $(head -n 3 "$work/difference")"
-finish '       OK'
+pass

@@ -7,24 +7,11 @@ set -u
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # shellcheck source=tests/support/cluster.sh
 source "$top/tests/support/cluster.sh"
-readonly name=Documents.TheQuickStartOfSecurityWorks seconds_max=30
-start=$(date +%s%3N)
-work=$(mktemp -d "${TMPDIR:-/tmp}/fila-security-XXXXXX")
+readonly seconds_max=30
 pids=()
-echo "[ RUN      ] $name"
 
-finish() {
-  trap - EXIT
-  ((${#pids[@]} == 0)) || { kill "${pids[@]}" && wait "${pids[@]}"; } 2>/dev/null
-  local how=$1
-  [[ $how == *FAILED* ]] && echo "files and logs are kept in $work" || rm -rf "$work"
-  echo "[$how ] $name ($(($(date +%s%3N) - start)) ms)"
-  [[ $how != *FAILED* ]]
-  exit
-}
-fail() { echo "$1"; finish '  FAILED '; }
-skip() { echo "$1"; finish '  SKIPPED'; }
-trap 'fail interrupted' INT TERM EXIT
+clean_up() { ((${#pids[@]} == 0)) || { kill "${pids[@]}" && wait "${pids[@]}"; } 2>/dev/null; }
+script_is_test Documents.TheQuickStartOfSecurityWorks
 
 # block N: the Nth fenced block of the quick start.
 block() {
@@ -88,4 +75,4 @@ while ops enqueue --payload late >ops.log 2>&1; do
   sleep 0.1
 done
 billing enqueue --queue invoices --payload x >billing.log 2>&1 || fail "billing, after another's revocation: $(cat billing.log)"
-finish '       OK'
+pass

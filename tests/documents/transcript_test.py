@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the examples of some documents against a cluster of this build, and compares; prints gtest's words.
+"""Runs the examples of some documents against a cluster of this build, and compares.
 
 In a ```console block a line after "$ " is a command (a trailing backslash continues it), and the lines below are its output.
 "…" within a line stands for any text; a line that is "…" for any lines. Each line of a ```sh block is a command that must succeed.
@@ -13,19 +13,21 @@ Nothing is left out of the README: its first command installs all that it uses.
 usage: transcript_test.py [DOCUMENT…]     such as README.md; without one, all
 """
 
+import functools
 import os
 import pathlib
 import random
 import re
 import shlex
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
-import time
 
-TOP = pathlib.Path(__file__).resolve().parent.parent.parent
+sys.path.append(f"{sys.path[0]}/..")
+
+from harness import TOP, Failed, Skipped, is_free, run
+
 DOCUMENTS = {"README.md": ("Transcript.Readme", ()), "docs/QUEUES.md": ("Transcript.Queues", ()),
              "docs/PYTHON.md": ("Transcript.Python", ()),
              "docs/API.md": ("Transcript.EveryCallWithGrpcurl", ("grpcurl", "ghz")),
@@ -68,18 +70,12 @@ def pattern(lines):
     return re.compile("".join(parts) + r"\Z")
 
 
-def free_port():
+def base_port():
     """A port for gRPC from which run-local.sh derives the others. Outgoing connections use lower ones, so a restart finds it free."""
     while True:
         port = random.randrange(62000, 63000)
-        try:
-            for i in range(3):
-                for used in (port + i - PORT_SHOWN + shown for shown in (PORT_SHOWN, HTTP_PORT_SHOWN, JSON_PORT_SHOWN)):
-                    with socket.socket() as probe:
-                        probe.bind(("127.0.0.1", used))
+        if all(is_free(port + i - PORT_SHOWN + shown) for i in range(3) for shown in (PORT_SHOWN, HTTP_PORT_SHOWN, JSON_PORT_SHOWN)):
             return port
-        except OSError:
-            continue
 
 
 def play(found, port, folder, environment):
@@ -101,7 +97,7 @@ def play(found, port, folder, environment):
 def play_in_a_clone(document, found):
     """As play, with a new cluster. The folder's run-local.sh is the real one, with free ports and its data in the folder."""
     with tempfile.TemporaryDirectory(prefix="fila-transcript-") as name:
-        folder, port = pathlib.Path(name), free_port()
+        folder, port = pathlib.Path(name), base_port()
         for linked in ("build", "client"):
             (folder / linked).symlink_to(TOP / linked)
         run_local = folder / "run-local.sh"
@@ -119,33 +115,20 @@ def play_in_a_clone(document, found):
             subprocess.run(command + ["--stop"], stdout=subprocess.DEVNULL, check=False)
 
 
-def main():
-    failed = False
-    if unknown := [document for document in sys.argv[1:] if document not in DOCUMENTS]:
-        print(f"transcript_test.py: {unknown[0]} is none of {', '.join(DOCUMENTS)}", file=sys.stderr)
-        return 2
-    for document in sys.argv[1:] or DOCUMENTS:
-        name, tools = DOCUMENTS[document]
-        print(f"[ RUN      ] {name}", flush=True)
-        missing = [tool for tool in tools if shutil.which(tool) is None]
-        start = time.monotonic()
-        shown = steps((TOP / document).read_text())
-        found = [step for step in shown if step[0].split()[0] not in missing]
-        result, said = "       OK", None if shown else "it shows no command"
-        if found:
-            said = play_in_a_clone(document, found)
-        if said is not None:
-            result, failed = "  FAILED ", True
-        elif missing:
-            result, said = "  SKIPPED", f"{' and '.join(missing)} not at hand: {len(found)} of {len(shown)} commands ran"
-        if said is not None:
-            print(said)
-        print(f"[{result} ] {name} ({int((time.monotonic() - start) * 1000)} ms)", flush=True)
-    return 1 if failed else 0
+def check(document):
+    missing = [tool for tool in DOCUMENTS[document][1] if shutil.which(tool) is None]
+    shown = steps((TOP / document).read_text())
+    assert shown, "it shows no command"
+    found = [step for step in shown if step[0].split()[0] not in missing]
+    if found and (difference := play_in_a_clone(document, found)):
+        raise Failed(difference)
+    if missing:
+        raise Skipped(f"{' and '.join(missing)} not at hand: {len(found)} of {len(shown)} commands ran")
 
 
 if __name__ == "__main__":
     # Debian's own Python has grpcio; another one on PATH may not.
     os.environ["PATH"] = os.pathsep.join(["/usr/bin", os.environ["PATH"], str(TOP / ".cache/bin")])
     os.environ["PYTHONDONTWRITEBYTECODE"] = "1"
-    sys.exit(main())
+    sys.exit(run({name: functools.partial(check, document) for document, (name, _) in DOCUMENTS.items()},
+                 patterns=[DOCUMENTS.get(word, [word])[0] for word in sys.argv[1:]]))

@@ -18,6 +18,8 @@ cd "$(dirname "$script")/../.." || exit 1
 source scripts/packages.sh
 # shellcheck source=scripts/configure.sh
 source scripts/configure.sh
+# shellcheck source=tests/support/results.sh
+source tests/support/results.sh
 
 build() {
   # llvm has the program that names the functions in a sanitizer's report.
@@ -48,9 +50,6 @@ scratch=$(mktemp -d -p /dev/shm 2>/dev/null || mktemp -d) || exit 1
 trap 'rm -rf "$scratch"' EXIT
 code=0
 for target in "${targets[@]}"; do
-  echo "[ RUN      ] Fuzz.$target"
-  start=$(date +%s%3N) verdict='      OK'
-  fuzz "$target" || verdict=' FAILED ' code=1
-  echo "[ $verdict ] Fuzz.$target ($(($(date +%s%3N) - start)) ms)"
+  run_test "Fuzz.$target" fuzz "$target" || code=1
 done
 exit "$code"

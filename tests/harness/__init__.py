@@ -23,7 +23,7 @@ Tests that are plain functions go to `run` instead. Only harness.cluster needs m
 
 from .basics import (FILA, FILAD, PATIENCE_SECONDS, PROGRAMS, TOP, free_address, free_ports, http, is_free, output_of,
                      wait_until)
-from .runner import Skipped, main, named, need, run
+from .runner import Failed, Skipped, main, named, need, run
 
-__all__ = ["FILA", "FILAD", "PATIENCE_SECONDS", "PROGRAMS", "TOP", "Skipped", "free_address", "free_ports", "http",
-           "is_free", "main", "named", "need", "output_of", "run", "wait_until"]
+__all__ = ["FILA", "FILAD", "PATIENCE_SECONDS", "PROGRAMS", "TOP", "Failed", "Skipped", "free_address", "free_ports",
+           "http", "is_free", "main", "named", "need", "output_of", "run", "wait_until"]

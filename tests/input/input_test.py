@@ -1,25 +1,26 @@
 #!/usr/bin/python3
-"""Gives `fila` and `filad` input as people send it, and far too much of it. Needs a build. Prints gtest's words."""
+"""Gives `fila` and `filad` input as people send it, and far too much of it. Needs a build."""
 
 import base64
-import hashlib
 import json
-import pathlib
 import resource
 import subprocess
 import sys
 import unittest
 import uuid
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TOP / "client/python/tests"))
+sys.path.append(f"{sys.path[0]}/..")
 
-import cluster  # noqa: E402
-import words  # noqa: E402
+from harness import PATIENCE_SECONDS, PROGRAMS, free_ports, main
+from harness.cluster import Cluster, caller
 
 MEMORY_BYTES_MAX = 3 << 30  # of address space; the huge file has twice as much
 ENCODINGS = ("utf-8", "utf-16-le", "utf-16-be")
-NODES = cluster.Cluster()
+NODES = Cluster()
+
+
+def setUpModule():
+    unittest.enterModuleContext(NODES)
 
 
 def run(program, *arguments, data=b""):
@@ -27,8 +28,8 @@ def run(program, *arguments, data=b""):
     def cap():
         resource.setrlimit(resource.RLIMIT_AS, (MEMORY_BYTES_MAX, MEMORY_BYTES_MAX))
     stdin = {"input": data} if isinstance(data, bytes) else {"stdin": data}
-    ran = subprocess.run([TOP / "build/release/bin" / program, *arguments], env={"FILA_SERVERS": NODES.servers},
-                         capture_output=True, timeout=cluster.SECONDS_MAX, preexec_fn=cap, check=False, **stdin)
+    ran = subprocess.run([PROGRAMS / program, *arguments], env={"FILA_SERVERS": NODES.servers},
+                         capture_output=True, timeout=PATIENCE_SECONDS, preexec_fn=cap, check=False, **stdin)
     return ran.returncode, ran.stdout.decode(), ran.stderr.decode()
 
 
@@ -93,20 +94,12 @@ class WindowsFiles(Case):
         self.refused("Windows-1252", "filad", "--print-config", "--config", saved("# ação\r\n".encode("cp1252")))
 
     def test_are_auth_and_token_files(self):
-        digest = hashlib.sha256(b"secret").hexdigest()
-        text = f'[[caller]]\r\nname = "a"\r\ntokens = ["sha256:{digest}"]\r\nenqueue = ["*"]\r\n'
-        auth = saved(text.encode("utf-16"))
-        port = str(cluster._free_port())
-        flags = ["--port", port, "--json_port", "0", "--http_port", "0", "--data_dir", NODES.folder / "guarded"]
-        with subprocess.Popen([TOP / "build/release/bin/filad", *flags, "--auth_file", auth],
-                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as node:
-            try:
-                enqueue = ("enqueue", "x", "--server", f"127.0.0.1:{port}", "--token-file")
-                for encoding in ENCODINGS:
-                    self.fila(*enqueue, saved("\ufeffsecret\r\n".encode(encoding)))
-                self.refused("UNAUTHENTICATED", "fila", *enqueue, saved(b"other"))
-            finally:
-                node.kill()
+        auth = saved(caller("a", "secret", enqueue=["*"]).replace("\n", "\r\n").encode("utf-16"))
+        with Cluster((1,), ("--auth_file", auth), {"FILA_CLIENT_TOKEN_FILE": str(saved(b"secret"))}) as node:
+            enqueue = ("enqueue", "x", "--server", node.servers, "--token-file")
+            for encoding in ENCODINGS:
+                self.fila(*enqueue, saved("\ufeffsecret\r\n".encode(encoding)))
+            self.refused("UNAUTHENTICATED", "fila", *enqueue, saved(b"other"))
 
 
 class TooMuch(Case):
@@ -114,7 +107,7 @@ class TooMuch(Case):
         huge = saved(b"")
         with huge.open("wb") as file:
             file.truncate(2 * MEMORY_BYTES_MAX)
-        node = ("filad", "--port", str(cluster._free_port()), "--data_dir", NODES.folder / "never")
+        node = ("filad", "--port", str(free_ports(1)), "--data_dir", NODES.folder / "never")
         for path in (huge, "/dev/zero"):
             self.refused("8 MiB", "fila", "enqueue", "--file", path)
             self.refused("4MiB", "fila", "status", "--token-file", path)
@@ -177,8 +170,4 @@ class Values(Case):
 
 
 if __name__ == "__main__":
-    try:
-        NODES.start()
-        words.main()
-    finally:
-        NODES.remove()
+    main()

@@ -17,29 +17,16 @@ fila=$top/build/release/bin/fila
 list=${1:-/usr/share/dict/american-english}
 readonly nodes=3 waves=5 parallel=64 drain_seconds_max=300
 kinds=('' '--priority 9' '--group a' '--group b' '--priority 5 --group a' '--priority 5 --group b')
-name=Words.EveryWordIsDeliveredAndAcknowledged
-start=$(date +%s%3N)
-work=$(mktemp -d "${TMPDIR:-/tmp}/fila-words-XXXXXX")
 pids=() workers=() producers=() killed=
 
 cluster() { "$top/run-local.sh" --no-build --nodes "$nodes" --base-port "$port" --data-dir "$work/data" "$@"; }
 server() { echo "127.0.0.1:$((port + $1 - 1))"; }
 
-finish() {
-  local result=$1
-  trap - EXIT
+clean_up() {
   kill -KILL "${pids[@]}" 2>/dev/null
   cluster --stop >/dev/null
-  if [[ $result == OK ]]; then
-    rm -rf "$work"
-    echo "[       OK ] $name ($(($(date +%s%3N) - start)) ms)"
-    exit 0
-  fi
-  echo "$result; data and logs are kept in $work"
-  echo "[  FAILED  ] $name ($(($(date +%s%3N) - start)) ms)"
-  exit 1
 }
-trap 'finish interrupted' INT TERM EXIT
+script_is_test Words.EveryWordIsDeliveredAndAcknowledged
 
 # run-local.sh moves the JSON and HTTP ports (8000, 8080) along with the base port (50051), so low ones get none. These
 # are above the ports that Linux gives to clients.
@@ -77,7 +64,7 @@ send_wave() {
 wait_for_waves() {
   local pid
   for pid in "${producers[@]}"; do
-    wait "$pid" || finish "enqueue ended with $?: $(tail -n 3 "$work/enqueue.err")"
+    wait "$pid" || fail "enqueue ended with $?: $(tail -n 3 "$work/enqueue.err")"
   done
   producers=()
 }
@@ -85,9 +72,9 @@ wait_for_waves() {
 # A restart would hide a crash.
 expect_no_crash() {
   local i
-  ! grep -h invariant_broken "$work"/data/*.log || finish "a node broke an invariant"
+  ! grep -h invariant_broken "$work"/data/*.log || fail "a node broke an invariant"
   for ((i = 1; i <= nodes; i++)); do
-    [[ $i == "$killed" ]] || kill -0 "$(cat "$work/data/$i.pid")" || finish "node $i ended by itself"
+    [[ $i == "$killed" ]] || kill -0 "$(cat "$work/data/$i.pid")" || fail "node $i ended by itself"
   done
 }
 
@@ -96,30 +83,30 @@ kill_leader() {
   local id before
   expect_no_crash
   id=$(leader "$fila" "$servers" "$drain_seconds_max")
-  [[ -n $id ]] || finish "there is no leader"
+  [[ -n $id ]] || fail "there is no leader"
   before=$(receipts)
   send_wave
   while (($(receipts) == before)) && kill -0 "${producers[@]}" 2>/dev/null; do sleep 0.01; done
-  kill -KILL "$(cat "$work/data/$id.pid")" || finish "node $id was not running"
+  kill -KILL "$(cat "$work/data/$id.pid")" || fail "node $id was not running"
   killed=$id
   echo "killed node $id, the leader, after $(receipts) receipts and $(cat "$work"/worker-*.out | wc -l) deliveries"
 }
 
 restart() {
   expect_no_crash
-  cluster --detach >"$work/restart.log" 2>&1 || finish "the killed node does not start again: $(tail -n 1 "$work/restart.log")"
+  cluster --detach >"$work/restart.log" 2>&1 || fail "the killed node does not start again: $(tail -n 1 "$work/restart.log")"
   killed=
 }
 
-[[ -r $list ]] || { echo "no word list $list (apt install wamerican)"; finish "no word list"; }
+[[ -r $list ]] || fail "no word list $list (apt install wamerican)"
 total=$(lines_of "$list")
 port=$(base_port_with_http)
 servers=$(server 1),$(server 2),$(server 3)
 
-cluster --detach >"$work/start.log" 2>&1 || finish "the cluster does not start: $(tail -n 1 "$work/start.log")"
+cluster --detach >"$work/start.log" 2>&1 || fail "the cluster does not start: $(tail -n 1 "$work/start.log")"
 echo "$total words in $waves waves, workers at nodes 2 and 3, node $(leader "$fila" "$servers" "$drain_seconds_max") leads"
 mapfile -t http_ports < <(sed -n 's/.*, HTTP on \([0-9]*\).*/\1/p' "$work/start.log")
-((${#http_ports[@]} == nodes)) || finish "not every node has an HTTP port: $(cat "$work/start.log")"
+((${#http_ports[@]} == nodes)) || fail "not every node has an HTTP port: $(cat "$work/start.log")"
 python3 "$top/tests/integration/open_page.py" "$work/seen" "${http_ports[@]}" >"$work/page.out" 2>&1 &
 page=$!
 pids+=("$page")
@@ -130,8 +117,8 @@ produce -1 "$work/first"
 deadline=$((SECONDS + drain_seconds_max))
 until [[ -e $work/seen ]]; do
   expect_no_crash
-  kill -0 "$page" || finish "the page failed: $(tail -n 1 "$work/page.out")"
-  ((SECONDS < deadline)) || finish "the page does not show the first word: $(cat "$work/enqueue.err")"
+  kill -0 "$page" || fail "the page failed: $(tail -n 1 "$work/page.out")"
+  ((SECONDS < deadline)) || fail "the page does not show the first word: $(cat "$work/enqueue.err")"
   sleep 0.1
 done
 
@@ -152,29 +139,29 @@ for _ in first second; do
   wait_for_waves
   restart
 done
-(($(receipts) == total)) || finish "$(receipts) receipts for $total words"
+(($(receipts) == total)) || fail "$(receipts) receipts for $total words"
 echo "all $total words are acknowledged as enqueued"
 
 deadline=$((SECONDS + drain_seconds_max))
 until "$fila" --server "$servers" queue stats --json >"$work/stats" 2>"$work/stats.err" &&
   grep -q '"ready": *0[,}].*"leased": *0[,}].*"delayed": *0[,}]' "$work/stats"; do
-  ((SECONDS < deadline)) || finish "the queue is not empty after $drain_seconds_max s: $(cat "$work/stats" "$work/stats.err")"
+  ((SECONDS < deadline)) || fail "the queue is not empty after $drain_seconds_max s: $(cat "$work/stats" "$work/stats.err")"
   sleep 0.2
 done
 for pid in "${workers[@]}"; do
-  kill -INT "$pid" || finish "a worker ended before it was stopped: $(tail -n 1 "$work"/worker-*.err)"
+  kill -INT "$pid" || fail "a worker ended before it was stopped: $(tail -n 1 "$work"/worker-*.err)"
 done
 for pid in "${workers[@]}"; do
   wait "$pid"
   code=$?
-  ((code == 0)) || finish "a worker ended with $code: $(tail -n 1 "$work"/worker-*.err)"
+  ((code == 0)) || fail "a worker ended with $code: $(tail -n 1 "$work"/worker-*.err)"
 done
 kill -TERM "$page"
-wait "$page" || finish "the page failed: $(tail -n 1 "$work/page.out")"
+wait "$page" || fail "the page failed: $(tail -n 1 "$work/page.out")"
 cat "$work/page.out"
 expect_no_crash
 
-python3 - "$list" "$work"/worker-*.out <<'PY' || finish "the delivered words are not the list"
+python3 - "$list" "$work"/worker-*.out <<'PY' || fail "the delivered words are not the list"
 import collections, json, sys
 words = collections.Counter(open(sys.argv[1], "rb").read().decode().split("\n")[:-1])
 delivered, attempts = collections.Counter(), collections.defaultdict(list)
@@ -194,4 +181,4 @@ for title, found in (("missing", list(missing)), ("invented", list(invented)), (
         print(title, found[:20])
 sys.exit(1 if missing or invented or unmarked else 0)
 PY
-finish OK
+pass

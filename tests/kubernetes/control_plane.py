@@ -13,7 +13,7 @@ import subprocess
 from typing import Any
 
 import yaml
-from support import nodes
+from harness import wait_until
 
 NAMESPACE = "jobs"
 PATIENCE_SECONDS = 180
@@ -124,7 +124,7 @@ class ControlPlane(abc.ABC):
     def wait(self, condition: str, pod: str, timeout: str) -> None:
         holds = {"--for=condition=Ready": self.is_ready, "--for=jsonpath={.status.phase}=Running": self.runs}[condition]
         if timeout != "0":
-            nodes.wait_until(f"{condition} of {pod}", lambda: self.step() or holds(pod), PATIENCE_SECONDS)
+            wait_until(f"{condition} of {pod}", lambda: self.step() or holds(pod), PATIENCE_SECONDS)
         elif not holds(pod):
             raise Refused("timed out waiting for the condition")
 

@@ -3,28 +3,24 @@
 
 import json
 import os
-import pathlib
 import re
 import sys
 import unittest
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(TOP / folder) for folder in ("tests/compose", "tests/operating")]
+sys.path += [f"{sys.path[0]}/..", f"{sys.path[0]}/../compose"]
 
-import cluster  # noqa: E402
-import support  # noqa: E402
-from pods import Pods  # noqa: E402
-from stand_in import run_with  # noqa: E402
+import cluster
+from harness import TOP, main
+from harness.manual import Producer
+from pods import Pods
+from stand_in import run_with
 
 GUIDE = (TOP / "docker/kubernetes/README.md").read_text()
 
 
 class Kubernetes(unittest.TestCase):
     def setUp(self):
-        try:
-            cluster.need_engine(whole_image=False)
-        except cluster.Skipped as why:
-            self.skipTest(str(why))
+        cluster.need_engine(whole_image=False)
         name = f"fila-pods-{os.getpid()}"
         self.images = cluster.Images(name)
         self.addCleanup(self.images.remove)
@@ -49,7 +45,7 @@ class Kubernetes(unittest.TestCase):
         self.assertEqual(ports, {"grpc": 50051, "http": 8080})
         client = cluster.docker("run", "-d", "--label", self.pods.label, "--network", self.pods.name,
                                 "--no-healthcheck", "--entrypoint", "sleep", self.images.now, "1h").strip()
-        with support.Producer(["docker", "exec", client, "fila", "--server", "fila:50051"], "mail") as producer:
+        with Producer(["docker", "exec", client, "fila", "--server", "fila:50051"], "mail") as producer:
             producer.wait_for_more()
             self.follow("Upgrade, or change settings", self.images.next)
             for pod in self.pods.names:
@@ -67,4 +63,4 @@ class Kubernetes(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    support.main()
+    main()

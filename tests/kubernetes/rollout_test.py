@@ -2,18 +2,17 @@
 """Rolls out changes with the scripts in docker/. The nodes are processes; Kubernetes and Docker are stand-ins."""
 
 import os
-import pathlib
 import re
 import subprocess
 import sys
 import unittest
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TOP / "tests/operating"))
+sys.path.append(f"{sys.path[0]}/..")
 
-import support  # noqa: E402
-from control_plane import NAMESPACE, ControlPlane  # noqa: E402
-from stand_in import run_with  # noqa: E402
+from control_plane import NAMESPACE, ControlPlane
+from harness import FILA, PATIENCE_SECONDS, TOP, main, wait_until
+from harness.cluster import Cluster
+from stand_in import run_with
 
 MANIFEST = (TOP / "docker/kubernetes/fila.yaml").read_text()
 ROLLING_UPDATE = re.sub(r"(?m)^  updateStrategy:.*\n", "", MANIFEST)
@@ -24,7 +23,7 @@ Done = subprocess.CompletedProcess[str]
 class Processes(ControlPlane):
     """The node of the image fila:broken does not start, and the `fila` of fila:old lacks `cluster can-stop`."""
 
-    def __init__(self, cluster: support.Cluster) -> None:
+    def __init__(self, cluster: Cluster) -> None:
         super().__init__()
         self.cluster = cluster
         self.left: list[int] = []  # each time that a node was stopped: how many others were ready
@@ -38,7 +37,7 @@ class Processes(ControlPlane):
         self.cluster.flags = ("--lease_default", "never") if broken else ("--preempt=false",)
         self.cluster.start(int(pod[-1]))
         if broken:
-            self.cluster.processes[int(pod[-1])].wait(support.PATIENCE_SECONDS)
+            self.cluster.processes[int(pod[-1])].wait(PATIENCE_SECONDS)
 
     def stop(self, pod: str) -> None:
         if self.runs(pod):
@@ -46,10 +45,10 @@ class Processes(ControlPlane):
             self.cluster.stop(int(pod[-1]))
 
     def runs(self, pod: str) -> bool:
-        return self.cluster.processes[int(pod[-1])].poll() is None
+        return self.cluster.runs(int(pod[-1]))
 
     def is_ready(self, pod: str) -> bool:
-        return self.cluster.get(int(pod[-1]), "/readyz") == "ok\n"
+        return self.cluster.is_ready(int(pod[-1]))
 
     def execute(self, pod: str, command: list[str]) -> Done:
         if not self.runs(pod):
@@ -57,7 +56,7 @@ class Processes(ControlPlane):
         if self.image(pod) == "fila:old":
             command = [word.replace("can-stop", "unknown") for word in command]
         address = self.cluster.address(int(pod[-1]))
-        variables = {"PATH": f"{support.FILA.parent}:{os.defpath}", "FILA_SERVERS": address,
+        variables = {"PATH": f"{FILA.parent}:{os.defpath}", "FILA_SERVERS": address,
                      "FILA_PORT": address.partition(":")[2]}
         return subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
 
@@ -86,8 +85,8 @@ class Processes(ControlPlane):
 
 class Rollout(unittest.TestCase):
     def begin(self, image: str, manifest: str = MANIFEST, size: int = 3) -> None:
-        self.cluster = support.Cluster(tuple(range(1, size + 1)))
-        self.addCleanup(self.cluster.__exit__)
+        self.cluster = Cluster(tuple(range(1, size + 1)))
+        self.addCleanup(self.cluster.close)
         self.set = Processes(self.cluster)
         self.apply(image, manifest)
         self.set.step()
@@ -114,7 +113,7 @@ class Rollout(unittest.TestCase):
         self.apply("fila:2", ROLLING_UPDATE)
         self.set.step()
         self.assertEqual([pod for pod in self.set.names if self.set.runs(pod)], ["fila-2"])
-        support.wait_until("the cluster has no leader", lambda: not self.cluster.leader())
+        wait_until("the cluster has no leader", lambda: not self.cluster.leader())
 
     def test_pods_wait_for_a_node_that_is_down_and_then_follow_one_by_one(self) -> None:
         self.begin("fila", ROLLING_UPDATE)
@@ -158,4 +157,4 @@ class Rollout(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    support.main()
+    main()

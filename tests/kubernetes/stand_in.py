@@ -10,7 +10,7 @@ import tempfile
 import time
 from collections.abc import Callable
 
-from support import TOP
+from harness import TOP
 
 PATIENCE_SECONDS = 600
 # Sends its arguments to the test, and ends as the test says. It reads its input only for "-", as kubectl does.

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Makes format1.tar.xz with the filad of release ffd9fe8. Usage: make_data.py FILAD BASE_PORT OUTPUT
+"""Makes format1.tar.xz with the filad of release ffd9fe8. Usage: make_data.py FILAD OUTPUT
 
 busy/1..3    a cluster that was killed under a random load; its nodes last flushed at different indexes
 flushed/N    stores of that cluster, from earlier stops
@@ -19,8 +19,11 @@ from pathlib import Path
 
 import grpc
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "client" / "python"))
-from fila.v1 import admin_pb2, admin_pb2_grpc, queue_pb2, queue_pb2_grpc  # noqa: E402
+sys.path.append(f"{sys.path[0]}/..")
+
+import harness.cluster
+from fila.v1 import admin_pb2, admin_pb2_grpc, queue_pb2, queue_pb2_grpc
+from harness import free_ports
 
 NODES = (1, 2, 3)
 QUEUES = ("a", "b", "c", "default")
@@ -28,35 +31,24 @@ STOPS = 12
 STEPS_PER_STOP = 120
 
 
-class Cluster:
-    def __init__(self, filad, port, folder):
-        self.filad, self.port, self.folder, self.processes = filad, port, folder, {}
+class Cluster(harness.cluster.Cluster):
+    def __init__(self, filad, folder):
+        folder.mkdir()
+        super().__init__(NODES, ("--http_port=0", "--max_attempts=3", "--dedup_window=3s"), programs=Path(filad).parent,
+                         folder=folder, handover_seconds=None)
         options = [("grpc.initial_reconnect_backoff_ms", 100), ("grpc.max_reconnect_backoff_ms", 200)]
-        self.channels = {n: grpc.insecure_channel(f"127.0.0.1:{port + n}", options) for n in NODES}
+        self.channels = {n: grpc.insecure_channel(self.address(n), options) for n in NODES}
+        self.json_ports = {n: free_ports(1) for n in NODES}
 
     def start(self, node):
-        peers = ",".join(f"127.0.0.1:{self.port + n}:{n}" for n in NODES if n != node)
-        self.processes[node] = subprocess.Popen(
-            [self.filad, f"--id={node}", f"--port={self.port + node}", f"--json_port={self.port + 10 + node}",
-             "--http_port=0", f"--peers={peers}", f"--data_dir={self.folder / str(node)}", "--max_attempts=3",
-             "--dedup_window=3s"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-
-    def stop(self, node):
-        self.processes[node].terminate()
-        self.processes.pop(node).wait()
-
-    def kill(self):
-        for process in self.processes.values():
-            process.kill()
-        while self.processes:
-            self.processes.popitem()[1].wait()
+        super().start(node, "--json_port", self.json_ports[node])
 
     def insist(self, call):
         """Repeats a call on one of the running nodes until it succeeds."""
         end = time.monotonic() + 120
         while True:
             try:
-                return call(self.channels[min(self.processes)])
+                return call(self.channels[min(filter(self.runs, NODES))])
             except grpc.RpcError:
                 if time.monotonic() > end:
                     raise
@@ -65,7 +57,7 @@ class Cluster:
         self.insist(lambda channel: admin_pb2_grpc.AdminServiceStub(channel).ListQueues(
             admin_pb2.ListQueuesRequest(), timeout=5, wait_for_ready=True))
 
-    def keep(self, numbers):
+    def add_kept(self, numbers):
         """Adds tasks that no worker takes."""
         tasks = [{"task_id": f"kept-{n}", "payload": b"payload %d" % n} for n in numbers]
         self.insist(lambda channel: queue_pb2_grpc.QueueServiceStub(channel).EnqueueBatch(
@@ -142,7 +134,7 @@ class Load(threading.Thread):
 
     def by_name(self, node, _):
         """Clients of the JSON port ack with their name instead of a token."""
-        with socket.create_connection(("127.0.0.1", self.cluster.port + 10 + node), timeout=0.5) as connection:
+        with socket.create_connection(("127.0.0.1", self.cluster.json_ports[node]), timeout=0.5) as connection:
             def send(kind, payload):
                 line = {"type": kind, "source": 100 + self.number, "target": None, "lamport_ts": 1, "payload": payload}
                 connection.sendall(json.dumps(line).encode() + b"\n")
@@ -156,7 +148,7 @@ class Load(threading.Thread):
 def make_busy(cluster, flushed):
     for node in NODES:
         cluster.start(node)
-    cluster.keep(range(10))
+    cluster.add_kept(range(10))
     steps, done = threading.Semaphore(0), threading.Event()
     for number in range(8):
         Load(cluster, number, steps, done).start()
@@ -172,8 +164,8 @@ def make_busy(cluster, flushed):
             cluster.wait_for_leader()
             while steps.acquire(blocking=False):
                 pass
-    cluster.keep(range(10, 20))
-    cluster.kill()
+    cluster.add_kept(range(10, 20))
+    cluster.close()
     done.set()
 
 
@@ -183,21 +175,21 @@ def make_empty(cluster):
     for node in (3, 2):
         cluster.wait_for_leader()
         cluster.stop(node)
-    cluster.kill()
+    cluster.close()
 
 
-def main(filad, port, output):
+def main(filad, output):
     with tempfile.TemporaryDirectory() as name:
         root = Path(name)
-        busy, empty = Cluster(filad, int(port), root / "busy"), Cluster(filad, int(port) + 20, root / "empty")
+        busy, empty = Cluster(filad, root / "busy"), Cluster(filad, root / "empty")
         try:
             make_busy(busy, root / "flushed")
             make_empty(empty)
         finally:
-            busy.kill()
-            empty.kill()
+            busy.close()
+            empty.close()
         # Spare segments have only zeros, and RocksDB's notes have this machine's paths.
-        for pattern in ("*/*/journal/0000000002.seg*", "**/LOG*", "**/OPTIONS-*"):
+        for pattern in ("*/*/journal/0000000002.seg*", "*/*.log", "**/LOG*", "**/OPTIONS-*"):
             for path in root.glob(pattern):
                 path.unlink()
         subprocess.run(["tar", "--owner=0", "--group=0", "--sort=name", "-C", name, "-cJf", output,

@@ -1,107 +1,64 @@
-#!/usr/bin/env python3
-"""Tests the dashboard and the alert rules: a real Prometheus scrapes a cluster that works. Prints gtest's words.
+#!/usr/bin/python3
+"""Tests the dashboard and the alert rules: a real Prometheus scrapes a cluster that works.
 
 usage: observe_test.py     needs filad and fila in build/release/bin; skipped without the program `prometheus`
 """
 
+import contextlib
+import functools
 import json
-import pathlib
-import random
 import re
 import shutil
-import socket
 import subprocess
 import sys
-import tempfile
-import time
-import urllib.error
 import urllib.parse
-import urllib.request
 
-TOP = pathlib.Path(__file__).resolve().parent.parent.parent
-FILAD, FILA = TOP / "build/release/bin/filad", TOP / "build/release/bin/fila"
-PATIENCE_SECONDS = 60
+sys.path.append(f"{sys.path[0]}/..")
 
-
-def free_ports(count):
-    """Ports at which nobody listens."""
-    while True:
-        first = random.randrange(20000, 30000)
-        try:
-            for port in range(first, first + count):
-                with socket.socket() as probe:
-                    probe.bind(("127.0.0.1", port))
-            return list(range(first, first + count))
-        except OSError:
-            continue
+from harness import TOP, free_address, http, need, output_of, run, wait_until
+from harness.cluster import Cluster
 
 
-def wait_until(what, condition):
-    """Returns the first true result."""
-    until = time.monotonic() + PATIENCE_SECONDS
-    while time.monotonic() < until:
-        if result := condition():
-            return result
-        time.sleep(0.2)
-    raise AssertionError(f"after {PATIENCE_SECONDS} s still not: {what}")
-
-
-class Cluster:
+class Observed(Cluster):
     """Three nodes, and the Prometheus of docker-compose.yml with their addresses."""
 
-    def __init__(self, work):
-        grpc, http, self.prometheus = (ports := free_ports(7))[:3], ports[3:6], ports[6]
-        peers = ",".join(f"127.0.0.1:{port}:{node}" for node, port in enumerate(grpc, 1))
-        self.servers = ",".join(f"127.0.0.1:{port}" for port in grpc)
-        self.processes = [
-            subprocess.Popen([FILAD, "--id", str(node), "--peers", peers, "--http_port", str(port), "--json_port", "0",
-                              "--data_dir", f"{work}/{node}"], stderr=subprocess.DEVNULL)
-            for node, port in enumerate(http, 1)]
+    def start_prometheus(self, stack):
+        self.prometheus = free_address()
         config = (TOP / "docker/prometheus.yml").read_text().replace("interval: 5s", "interval: 1s")
-        config, targets = re.subn(r"node(\d):\d+", lambda node: f"127.0.0.1:{http[int(node[1]) - 1]}", config)
+        config, targets = re.subn(r"node(\d):\d+", lambda node: f"127.0.0.1:{self.http_port(int(node[1]))}", config)
         assert targets == 3, "Prometheus scrapes three nodes"
-        pathlib.Path(f"{work}/prometheus.yml").write_text(config)
-        shutil.copy(TOP / "docker/alerts.yml", work)
-        self.processes.append(subprocess.Popen(
-            ["prometheus", f"--config.file={work}/prometheus.yml", f"--storage.tsdb.path={work}/metrics",
-             f"--web.listen-address=127.0.0.1:{self.prometheus}"], stderr=subprocess.DEVNULL))
-
-    def fila(self, *arguments, **more):
-        return subprocess.run([FILA, "--server", self.servers, *arguments], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                              timeout=PATIENCE_SECONDS, check=False, **more)
-
-    def get(self, path):
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.prometheus}{path}", timeout=PATIENCE_SECONDS) as answer:
-            return answer.read()
+        (self.folder / "prometheus.yml").write_text(config)
+        shutil.copy(TOP / "docker/alerts.yml", self.folder)
+        stack.callback(stack.enter_context(subprocess.Popen(
+            ["prometheus", "--config.file=prometheus.yml", f"--web.listen-address={self.prometheus}"],
+            cwd=self.folder, stderr=subprocess.DEVNULL)).kill)
+        wait_until("Prometheus answers", self.has_started)
+        return self
 
     def has_started(self):
-        """Whether Prometheus answers."""
-        try:
-            return self.get("/-/ready")
-        except OSError:
-            return False
+        with contextlib.suppress(OSError):
+            return http(f"http://{self.prometheus}/-/ready")[0] == 200
 
     def ask(self, path):
-        return json.loads(self.get(f"/api/v1/{path}"))["data"]
+        status, text = http(f"http://{self.prometheus}/api/v1/{path}")
+        assert status == 200, (path, text)
+        return json.loads(text)["data"]
 
     def query(self, query):
         """The series that match now. A wrong query is an error."""
-        try:
-            return self.ask(f"query?{urllib.parse.urlencode({'query': query})}")["result"]
-        except urllib.error.HTTPError as error:
-            raise AssertionError(f"{query}: {error.read().decode()}") from error
+        return self.ask(f"query?{urllib.parse.urlencode({'query': query})}")["result"]
 
     def alerts(self):
         return {alert["labels"]["alertname"] for alert in self.ask("alerts")["alerts"]}
 
     def work(self):
         """Something for each panel: tasks, failures, a dead letter, and a refused call."""
-        self.fila("enqueue", "--queue", "mail", input=b"hello\n" * 200)
+        self.fila("enqueue", "--queue", "mail", text="hello\n" * 200)
         self.fila("queue", "create", "broken", "--max-attempts", "1")
         self.fila("enqueue", "--queue", "broken", "hello")
-        self.fila("work", "--queue", "broken", "--exec", "false")
+        self.fila("work", "--queue", "broken", "--exec", "false", check=False)
         self.fila("work", "--queue", "mail", "--count", "100")
-        self.fila("queue", "stats", "no-such-queue")
+        self.fila("queue", "stats", "no-such-queue", check=False)
 
 
 def every_panel_has_data(cluster):
@@ -123,50 +80,22 @@ def every_alert_rule_can_be_evaluated(cluster):
 def alerts_tell_a_working_cluster_from_a_broken_one(cluster):
     expected = {"FilaTasksDie", "FilaDiskLow"}  # there is a dead letter; and the disk of the machine may be full
     assert cluster.alerts() <= expected, cluster.alerts()
-    cluster.processes[0].kill()
+    cluster.kill(1)
     wait_until("an alert says that a node is down", lambda: "FilaNodeDown" in cluster.alerts())
 
 
 def alerts_keep_clusters_apart(_):
-    done = subprocess.run(["promtool", "test", "rules", TOP / "tests/observe/two_clusters.yml"], capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
+    output_of("promtool", "test", "rules", TOP / "tests/observe/two_clusters.yml")
 
 
 def alerts_find_the_pods_of_kubernetes(_):
-    done = subprocess.run(["promtool", "test", "rules", TOP / "tests/observe/kubernetes.yml"], capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
+    output_of("promtool", "test", "rules", TOP / "tests/observe/kubernetes.yml")
 
 
-def run(name, test, cluster):
-    """Runs one test. Returns True if it passed."""
-    print(f"[ RUN      ] Observe.{name}", flush=True)
-    start, word = time.monotonic(), "       OK "
-    try:
-        test(cluster)
-    except (AssertionError, OSError, subprocess.SubprocessError) as error:
-        print(error)
-        word = "  FAILED  "
-    print(f"[{word}] Observe.{name} ({int((time.monotonic() - start) * 1000)} ms)", flush=True)
-    return word != "  FAILED  "
-
-
-def main():
-    if not shutil.which("prometheus"):
-        print("prometheus is not installed\n[  SKIPPED ] Observe (0 ms)")
-        return
-    with tempfile.TemporaryDirectory(prefix="fila-observe-") as work:
-        cluster = Cluster(work)
-        try:
-            wait_until("Prometheus answers", cluster.has_started)
-            tests = (every_panel_has_data, every_alert_rule_can_be_evaluated, alerts_tell_a_working_cluster_from_a_broken_one,
-                     alerts_keep_clusters_apart, alerts_find_the_pods_of_kubernetes)
-            results = [run(test.__name__, test, cluster) for test in tests]
-        finally:
-            for process in cluster.processes:
-                process.kill()
-                process.wait()
-    sys.exit(0 if all(results) else 1)
-
+TESTS = (every_panel_has_data, every_alert_rule_can_be_evaluated, alerts_tell_a_working_cluster_from_a_broken_one,
+         alerts_keep_clusters_apart, alerts_find_the_pods_of_kubernetes)
 
 if __name__ == "__main__":
-    main()
+    with contextlib.ExitStack() as stack:
+        shared = functools.cache(lambda: need("prometheus") and stack.enter_context(Observed()).start_prometheus(stack))
+        sys.exit(run({f"Observe.{test.__name__}": lambda test=test: test(shared()) for test in TESTS}))

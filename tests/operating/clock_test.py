@@ -2,13 +2,15 @@
 """Real nodes whose wall clocks were wrong once: delays, ttls, leases and ages keep their length."""
 
 import json
-import os
-import pathlib
+import sys
 import time
 import unittest
-import unittest.mock
 
-from support import Cluster, commands, main, nodes, wait_until
+sys.path.append(f"{sys.path[0]}/..")
+
+from harness import PROGRAMS, main, wait_until
+from harness.cluster import Cluster
+from harness.manual import commands
 
 HOUR = 3600
 SLACK_SECONDS = 3
@@ -20,24 +22,20 @@ class ShiftedCluster(Cluster):
 
     def __init__(self, seconds, **settings):
         super().__init__(**settings)
-        self.shift_file = pathlib.Path(self.folder, "shift")
+        self.shift_file = self.folder / "shift"
         self.set_clocks(seconds)
+        library = PROGRAMS / "libshifted_clock.so"
+        assert library.exists(), f"{library} is missing: build the target shifted_clock"
+        self.node_environment = {"LD_PRELOAD": str(library), "CLOCK_SHIFT_FILE": str(self.shift_file)}
 
     def set_clocks(self, seconds):
         written = self.shift_file.with_suffix(".new")
         written.write_text(str(seconds))
         written.replace(self.shift_file)
 
-    def start(self, node):
-        library = nodes.PROGRAMS / "libshifted_clock.so"
-        assert library.exists(), f"{library} is missing: build the target shifted_clock"
-        with unittest.mock.patch.dict(os.environ, LD_PRELOAD=str(library), CLOCK_SHIFT_FILE=str(self.shift_file)):
-            super().start(node)
-
     def start_all(self):
-        for node in self.ids:
-            self.start(node)
-        self.wait_ready()
+        super().start_all().wait_ready()
+        return self
 
     def stop_all(self):
         for node in self.ids:
@@ -51,7 +49,6 @@ class WrongClock(unittest.TestCase):
     def start_with_tasks(self, seconds):
         """Each task has something that ends in an hour."""
         cluster = self.enterContext(ShiftedCluster(seconds))
-        cluster.wait_ready()
         self.before_enqueue = time.monotonic()
         cluster.shell("fila enqueue --queue delayed --task-id it --delay 1h x && "
                       "fila enqueue --queue ttl --task-id it --ttl 1h x && "
@@ -113,7 +110,6 @@ class WrongClock(unittest.TestCase):
                 old.shell(f"fila cluster snapshot {source} backup")
                 flags = ("--restore", f"{old.folder}/backup")
                 new = self.enterContext(ShiftedCluster(HOUR // 2, ids=(1,), flags=flags))
-                new.wait_ready()
                 self.check_tasks(new, HOUR // 2)
                 new.stop_all()
                 new.set_clocks(HOUR)

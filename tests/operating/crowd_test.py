@@ -7,11 +7,12 @@ import unittest
 
 import grpc
 
-from support import PATIENCE_SECONDS, TOP, Cluster, main, wait_until
+sys.path.append(f"{sys.path[0]}/..")
 
-sys.path.insert(0, str(TOP / "client/python"))
+from harness import PATIENCE_SECONDS, main, wait_until
+from harness.cluster import Cluster
 
-from fila.v1 import admin_pb2, admin_pb2_grpc, queue_pb2, queue_pb2_grpc  # noqa: E402
+from fila.v1 import admin_pb2, admin_pb2_grpc, queue_pb2, queue_pb2_grpc
 
 WORKERS, TASKS_EACH = 40, 1000
 # A lease takes three rows, and an entry begins no large command after 32,000.

@@ -8,11 +8,13 @@ import unittest
 
 import grpc
 
-from support import PATIENCE_SECONDS, TOP, Cluster, commands, main, nodes, wait_until
+sys.path.append(f"{sys.path[0]}/..")
 
-sys.path.insert(0, str(TOP / "client/python"))
+from harness import PATIENCE_SECONDS, main, wait_until
+from harness.cluster import Cluster
+from harness.manual import commands
 
-from fila.v1 import admin_pb2, admin_pb2_grpc, queue_pb2, queue_pb2_grpc  # noqa: E402
+from fila.v1 import admin_pb2, admin_pb2_grpc, queue_pb2, queue_pb2_grpc
 
 IDS = [f"{number:02}" for number in range(60)]
 HOUR = {"seconds": 3600}
@@ -31,7 +33,7 @@ class LargeTasks(unittest.TestCase):
     def setUp(self):
         # The calls below are not repeated, so a busy machine must not look like a dead leader.
         self.cluster = self.enterContext(Cluster(flags=("--heartbeat_timeout", "5s")))
-        nodes.wait_until("node 3 leads", lambda: self.cluster.leader() == 3, PATIENCE_SECONDS)
+        wait_until("node 3 leads", lambda: self.cluster.leader() == 3)
         channel = self.connect(1)
         self.queue, self.admin = queue_pb2_grpc.QueueServiceStub(channel), admin_pb2_grpc.AdminServiceStub(channel)
         for task_id in IDS:

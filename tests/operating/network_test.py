@@ -13,7 +13,10 @@ import tempfile
 import threading
 import unittest
 
-from support import FILAD, PATIENCE_SECONDS, TOP, Cluster, main, wait_until
+sys.path.append(f"{sys.path[0]}/..")
+
+from harness import FILAD, PATIENCE_SECONDS, TOP, main, wait_until
+from harness.cluster import Cluster
 
 UNSHARE = ["unshare", "--net", "--mount"]
 INSIDE = "FILA_TEST_HAS_OWN_NETWORK"
@@ -46,9 +49,8 @@ class Network(unittest.TestCase):
 
     def cluster_by_names(self):
         cluster = Cluster()
-        self.addCleanup(cluster.__exit__)
-        cluster.flags = ("--peers",
-                         ",".join(f"n{node}.example:{cluster.ports + node - 1}:{node}" for node in cluster.ids))
+        self.addCleanup(cluster.close)
+        cluster.flags = ("--peers", ",".join(f"n{node}.example:{cluster.port(node)}:{node}" for node in cluster.ids))
         for node in cluster.ids:
             cluster.start(node)
         return cluster
@@ -97,7 +99,7 @@ class Network(unittest.TestCase):
         pathlib.Path("/proc/sys/net/ipv6/bindv6only").write_text("1")
         with Cluster((1,), ("--host", host, "--allow_insecure_bind", "true")) as cluster:
             for address, queue in (("127.0.0.1", "four"), ("[::1]", "six")):
-                cluster.fila("--direct", "--server", f"{address}:{cluster.ports}", "queue", "create", queue)
+                cluster.fila("--direct", "--server", f"{address}:{cluster.port(1)}", "queue", "create", queue)
                 self.assertIn(f'address="{address.strip("[]")}" queue="{queue}"', cluster.log(1))
 
     def test_systemd_starts_a_node_again_if_its_address_may_work_later(self):

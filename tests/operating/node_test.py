@@ -1,20 +1,20 @@
 #!/usr/bin/python3
 """What a real node tells its operator in the log and the metrics, and how it copes with files that come and go."""
 
-import hashlib
-import http.client
 import json
-import os
 import pathlib
 import re
 import shutil
 import socket
 import ssl
+import sys
 import tempfile
 import unittest
-from unittest import mock
 
-from support import PATIENCE_SECONDS, TOP, Cluster, main, nodes, wait_until
+sys.path.append(f"{sys.path[0]}/..")
+
+from harness import PATIENCE_SECONDS, TOP, free_ports, http, main, wait_until
+from harness.cluster import Cluster, caller
 
 ZONES = pathlib.Path("/usr/share/zoneinfo")
 
@@ -26,19 +26,13 @@ class WithFolder(unittest.TestCase):
 
 class Log(WithFolder):
     def guarded_node(self):
-        (self.folder / "token").write_text("of-erin")
-        (self.folder / "auth.toml").write_text(
-            f'[[caller]]\nname = "erin"\nadmin = ["*"]\ntokens = ["sha256:{hashlib.sha256(b"of-erin").hexdigest()}"]\n')
-        self.json_port = nodes.free_ports(1)
-        flags = ("--auth_file", self.folder / "auth.toml", "--json_port", str(self.json_port))
-        return self.enterContext(Cluster((1,), flags, {"FILA_CLIENT_TOKEN_FILE": str(self.folder / "token")}))
+        self.json_port = free_ports(1)
+        cluster = Cluster((1,), ("--json_port", self.json_port))
+        return self.enterContext(cluster.guard("of-erin", caller("erin", "of-erin", admin=["*"])))
 
     def over_http(self, cluster, source, token, path, body=None):
-        connection = http.client.HTTPConnection("127.0.0.1", cluster.http_port(1), PATIENCE_SECONDS, (source, 0))
-        self.addCleanup(connection.close)
-        connection.request("GET" if body is None else "POST", path, body and json.dumps(body),
-                           {"Authorization": f"Bearer {token}", "X-Forwarded-For": "192.0.2.1"})
-        return connection.getresponse().status
+        return http(cluster.url(1) + path, body, token=token, headers={"X-Forwarded-For": "192.0.2.1"},
+                    source_address=(source, 0))[0]
 
     def over_json(self, source, token):
         with socket.create_connection(("127.0.0.1", self.json_port), PATIENCE_SECONDS, (source, 0)) as connection:
@@ -97,12 +91,8 @@ class Log(WithFolder):
         self.assertIn('audit method=CreateQueue caller="spiffe://fila/client/ops"', cluster.log(1))
         context = ssl.create_default_context(cafile=pki / "ca.pem")
         context.load_cert_chain(other / "client-ops.pem", other / "client-ops.key")
-        stranger = http.client.HTTPSConnection("127.0.0.1", cluster.http_port(1), context=context,
-                                               timeout=PATIENCE_SECONDS)
-        self.addCleanup(stranger.close)
         with self.assertRaises(OSError):
-            stranger.request("GET", "/v1/queues")
-            stranger.getresponse()
+            http(f"https://127.0.0.1:{cluster.http_port(1)}/v1/queues", context=context)
         wait_until("the stranger is logged", lambda: 'login_refused address="127.0.0.1" port=http' in cluster.log(1))
 
     def test_readings_of_the_clock_are_logged_only_on_request(self):
@@ -111,7 +101,7 @@ class Log(WithFolder):
         wait_until("many readings", lambda: cluster.fila("cluster", "events").count("time_sync") > 40)
         self.assertIn(cluster.log(1).count(" time_sync "), range(1, 6))
         cluster.stop(1)
-        self.enterContext(mock.patch.dict(os.environ, GLOG_v="1"))
+        cluster.node_environment["GLOG_v"] = "1"
         cluster.start(1)
         wait_until("many readings in the log", lambda: cluster.log(1).count(" time_sync ") > 15)
 
@@ -146,8 +136,9 @@ class Files(WithFolder):
 
     def paused_schedule_after_its_zone_is_removed(self, zone):
         self.install(zone)
-        self.enterContext(mock.patch.dict(os.environ, TZDIR=str(self.folder)))
-        cluster = self.enterContext(Cluster((1,)))
+        cluster = Cluster((1,), environment={"TZDIR": str(self.folder)})
+        cluster.node_environment["TZDIR"] = str(self.folder)
+        self.enterContext(cluster)
         cluster.shell(f"fila schedule create noon --cron '0 12 * * *' --time-zone {zone} x && fila schedule pause noon")
         cluster.stop(1)
         (self.folder / zone).unlink()
@@ -173,11 +164,7 @@ class Files(WithFolder):
         backup = self.folder / "backup"
         with Cluster((1,)) as source:
             source.shell(f"fila enqueue --task-id kept x && fila cluster snapshot {backup}.away")
-        cluster = Cluster(flags=("--restore", backup))
-        self.addCleanup(cluster.__exit__)
-        for node in cluster.ids:
-            cluster.start(node)
-        wait_until("a leader", cluster.leader)
+        cluster = self.enterContext(Cluster(flags=("--restore", backup)))
         cluster.shell("! fila --timeout 1s enqueue early")
         wait_until("readiness says why", lambda: "--restore is missing" in cluster.get(1, "/readyz"))
         wait_until("so does the log", lambda: f'restore_file_missing file="{backup}"' in cluster.log(1))

@@ -2,32 +2,29 @@
 """Follows procedures of docs/OPERATING.md and docs/SECURITY.md on real nodes, with the commands of those pages."""
 
 import contextlib
-import hashlib
 import json
-import pathlib
 import re
 import shlex
 import subprocess
-import tempfile
+import sys
 import unittest
 
-from support import FILA, FILAD, TOP, Cluster, Producer, commands, main, nodes, wait_until
+sys.path.append(f"{sys.path[0]}/..")
+
+from harness import FILA, FILAD, TOP, free_ports, main, wait_until
+from harness.cluster import Cluster, caller
+from harness.manual import Producer, commands
 
 MANUAL = "docs/OPERATING.md"
 
 
 def client_of(cluster, *flags):
-    return [FILA, "--server", cluster.environment["FILA_SERVERS"], *flags]
+    return [FILA, "--server", cluster.servers, *flags]
 
 
 class Procedures(unittest.TestCase):
     def test_the_log_says_who_purged_a_queue(self):
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (folder / "token").write_text("of-dana")
-        (folder / "auth.toml").write_text(
-            f'[[caller]]\nname = "dana"\nadmin = ["*"]\ntokens = ["sha256:{hashlib.sha256(b"of-dana").hexdigest()}"]\n')
-        cluster = self.enterContext(Cluster((1,), ("--auth_file", folder / "auth.toml"),
-                                            {"FILA_CLIENT_TOKEN_FILE": str(folder / "token")}))
+        cluster = self.enterContext(Cluster((1,)).guard("of-dana", caller("dana", "of-dana", admin=["*"])))
         cluster.shell("fila queue create mail && fila queue purge mail && ! fila enqueue x")
         cluster.shell("! FILA_CLIENT_TOKEN_FILE= fila queue delete mail")
         changes, refusals = (cluster.shell(command.replace("journalctl -u fila", "cat 1.log"))
@@ -47,11 +44,11 @@ class Procedures(unittest.TestCase):
         old.shell("fila enqueue --queue later --delay 1h --task-id delayed x && "
                   "fila enqueue --queue held --task-id leased x && "
                   "fila work --queue held --no-ack --lease 1h && fila schedule create nightly --every 24h x")
-        private = nodes.free_ports(1)
+        private = free_ports(1)
         stop, hide, back_up, check = (
             command.replace("50099", str(private)).replace("/var/lib/fila", f"{old.folder}/1")
             for command in commands(MANUAL, "Grow from one node to three or five"))
-        servers = f"{old.address(1)},{new.environment['FILA_SERVERS']}"
+        servers = f"{old.address(1)},{new.servers}"
         with Producer([FILA, "--server", servers, "--timeout", "2m"], "mail") as producer:
             producer.wait_for_more()
             self.assertEqual(stop, "sudo systemctl stop fila")

@@ -1,11 +1,15 @@
 #!/usr/bin/python3
 """A real node returns: far behind, with an older copy of its data, or with a torn journal."""
 
-import pathlib
 import shutil
+import sys
 import unittest
 
-from support import Cluster, commands, main, wait_until
+sys.path.append(f"{sys.path[0]}/..")
+
+from harness import main, wait_until
+from harness.cluster import Cluster
+from harness.manual import commands
 
 CONDITION = "wiped: came back with an older copy of its data"
 
@@ -18,7 +22,7 @@ class Return(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster())
         self.cluster.wait_ready()
-        self.data, self.copy = (pathlib.Path(self.cluster.folder, name) for name in ("2", "copy"))
+        self.data, self.copy = self.cluster.folder / "2", self.cluster.folder / "copy"
 
     def copy_and_confirm_more(self):
         """Node 1 is down, so that node 2 must confirm the task."""

@@ -1,16 +1,18 @@
 #!/usr/bin/python3
 """Tests `fila cluster can-stop` on real nodes. tests/unit has the rules that it follows."""
 
-import hashlib
 import json
-import pathlib
 import shutil
 import signal
 import subprocess
-import tempfile
+import sys
 import unittest
 
-from support import FILA, PATIENCE_SECONDS, Cluster, commands, main, wait_until
+sys.path.append(f"{sys.path[0]}/..")
+
+from harness import FILA, PATIENCE_SECONDS, main, wait_until
+from harness.cluster import Cluster, caller
+from harness.manual import commands
 
 
 def begin_check(cluster: Cluster, node: int, *flags: str) -> subprocess.Popen[str]:
@@ -53,17 +55,12 @@ class CanStop(unittest.TestCase):
     def test_a_frozen_node_does_not_count(self) -> None:
         cluster = self.enterContext(Cluster())
         self.check(cluster, 2, 0)
-        cluster.processes[1].send_signal(signal.SIGSTOP)
+        cluster.kill(1, signal.SIGSTOP)
         said = self.check(cluster, 2, 1, "--wait", "0s", "--server", cluster.address(3))
         self.assertRegex(said, "node 2 must not stop: .*node 1: does not answer")
 
     def test_what_waiting_cannot_cure_fails_at_once(self) -> None:
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (folder / "token").write_text("secret")
-        (folder / "auth.toml").write_text(
-            f'[[caller]]\nname = "nobody"\ntokens = ["sha256:{hashlib.sha256(b"secret").hexdigest()}"]\n')
-        cluster = self.enterContext(Cluster((1,), ("--auth_file", folder / "auth.toml"),
-                                            {"FILA_CLIENT_TOKEN_FILE": str(folder / "token")}))
+        cluster = self.enterContext(Cluster((1,)).guard("secret", caller("nobody", "secret")))
         self.assertIn("0 of 1 nodes would go on", self.check(cluster, 1, 1, "--wait", "1h"))
         self.assertIn("has no node 2", self.check(cluster, 2, 3, "--wait", "1h"))
         self.assertIn("--wait", self.check(cluster, 1, 2, "--wait", "soon"))

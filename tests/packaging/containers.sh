@@ -4,6 +4,8 @@
 # They need a Docker engine; docker/make-base.sh makes the images. Compiled files stay in CCACHE_DIR (default:
 # .cache/bare-ccache), so only the first run is slow. DOCKER_RUN_OPTIONS has more options for `docker run`, such as --cpus=1.
 # shellcheck shell=bash
+# shellcheck source=tests/support/results.sh
+source tests/support/results.sh
 read -ra docker_options <<<"${DOCKER_RUN_OPTIONS:-}"
 readonly cache=${CCACHE_DIR:-$PWD/.cache/bare-ccache}
 container='' keep=no failures=0
@@ -20,10 +22,7 @@ remove_container() {
 
 # begin_suite SUITE RELEASE: the next tests are SUITE.TEST/RELEASE, in a new container. Without Docker, ends with a skip.
 begin_suite() {
-  if ! docker version >/dev/null 2>&1; then
-    printf '%s\n' 'no Docker engine answers' "[  SKIPPED ] $1 (0 ms)"
-    exit 0
-  fi
+  docker version >/dev/null 2>&1 || skip_suite "$1" 'no Docker engine answers'
   remove_container
   suite=$1 release=$2 container=fila-${1,,}-$2-$$
   trap remove_container EXIT
@@ -42,10 +41,5 @@ ItIsBare() {
 }
 
 # run TEST: indents its output, so that the tests in the container don't count as ours.
-run() {
-  local start=$SECONDS word='       OK '
-  echo "[ RUN      ] $suite.$1/$release"
-  "$1" 2>&1 | sed -u 's/^/  /' || word='  FAILED  ' failures=$((failures + 1))
-  echo "[$word] $suite.$1/$release ($(((SECONDS - start) * 1000)) ms)"
-  [[ $word != *FAILED* ]]
-}
+run() { run_test "$suite.$1/$release" indented "$1" || { failures=$((failures + 1)) && false; }; }
+indented() { "$1" 2>&1 | sed -u 's/^/  /'; }

@@ -2,7 +2,7 @@
 """Makes the files of a release from the programs in build/release, and uses them as somebody who downloaded them would.
 
 The archive runs in bare containers of Debian 12, 13 and unstable, without root or a network. That needs Docker;
-docker/make-base.sh makes the images. Arguments name tests, such as Folder or Debian13. Prints gtest's words.
+docker/make-base.sh makes the images. Arguments name tests, such as Folder or Debian13.
 """
 
 import os
@@ -14,14 +14,12 @@ import sys
 import tempfile
 import unittest
 
-TOP = pathlib.Path(__file__).resolve().parent.parent.parent
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(TOP / "client/python/tests"))
+sys.path.append(f"{sys.path[0]}/..")
 
-import words  # noqa: E402
+from harness import PROGRAMS, TOP, main
 
 VERSION = re.search(r"project\(fila VERSION (\S+)", (TOP / "CMakeLists.txt").read_text())[1]
-PROGRAMS = TOP / "build/release/bin"
 MAKE_RELEASE = TOP / "scripts/make-release.sh"
 SECONDS_MAX = 900
 WORK = tempfile.TemporaryDirectory(prefix="fila-download-")
@@ -243,4 +241,4 @@ class DebianUnstable(BareSystem, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    words.main()
+    main()

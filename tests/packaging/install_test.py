@@ -1,34 +1,29 @@
-#!/usr/bin/env python3
-"""Tests what users get besides the programs: shell completion, run-local.sh, and the reports to systemd. Prints gtest's words.
+#!/usr/bin/python3
+"""Tests what users get besides the programs: shell completion, run-local.sh, and the reports to systemd.
 
 usage: install_test.py     needs filad and fila in build/release/bin; skips shells that are not installed
 """
 
 import contextlib
+import functools
 import os
-import pathlib
 import pty
-import random
 import re
 import select
-import shutil
 import signal
 import socket
 import subprocess
 import sys
-import tempfile
 import time
 
-TOP = pathlib.Path(__file__).resolve().parent.parent.parent
-PROGRAMS = TOP / "build/release/bin"
-PATIENCE_SECONDS = 20
+sys.path.append(f"{sys.path[0]}/..")
+
+from harness import PATIENCE_SECONDS, PROGRAMS, TOP, need, output_of, run
+from harness.cluster import Cluster
+
 PROMPT = "ready> "
 # Packets to this address of RFC 5737 get no answer, or an error at once; neither may delay a shell.
 NOBODY = "192.0.2.1:50051"
-
-
-class Skipped(Exception):
-    """Why a test can't run here."""
 
 
 def check(condition, what):
@@ -36,18 +31,16 @@ def check(condition, what):
         raise AssertionError(what)
 
 
-class Node:
+class Node(Cluster):
     """A single node, started as systemd would start it."""
 
-    def __init__(self, work):
+    def __init__(self):
+        super().__init__((1,))
         self.reports = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
-        self.reports.bind(f"{work}/notify")
+        self.reports.bind(f"{self.folder}/notify")
         self.reports.settimeout(PATIENCE_SECONDS)
-        self.address = f"127.0.0.1:{free_port()}"
-        self.process = subprocess.Popen(
-            [PROGRAMS / "filad", "--port", self.address.split(":")[1], "--json_port", "0", "--http_port", "0",
-             "--data_dir", f"{work}/data"],
-            env={"NOTIFY_SOCKET": f"{work}/notify"}, stderr=subprocess.DEVNULL)
+        self.node_environment = {"NOTIFY_SOCKET": f"{self.folder}/notify"}
+        self.start(1)
 
     def wait_for_report(self, pattern):
         """Returns all reports up to one that matches."""
@@ -58,29 +51,16 @@ class Node:
                 return reports
         raise AssertionError(f"no report {pattern}, but {reports}")
 
-    def fila(self, *arguments):
-        return subprocess.run([PROGRAMS / "fila", "--server", self.address, *arguments], capture_output=True, text=True, check=True,
-                              timeout=PATIENCE_SECONDS).stdout
-
-
-def free_port():
-    while True:
-        port = random.randrange(20000, 30000)
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.1", port))
-            return port
-
 
 class Terminal:
     """A shell at which somebody types."""
 
     def __init__(self, node, *command):
-        if not shutil.which(command[0]):
-            raise Skipped(f"{command[0]} is not installed")
+        need(command[0])
         self.seen = ""
         self.process, self.terminal = pty.fork()
         if self.process == 0:
-            os.environ.update(PATH=f"{PROGRAMS}:{os.environ['PATH']}", FILA_SERVERS=node.address, TERM="dumb", PS1=PROMPT)
+            os.environ.update(PATH=f"{PROGRAMS}:{os.environ['PATH']}", FILA_SERVERS=node.servers, TERM="dumb", PS1=PROMPT)
             os.execvp(command[0], command)
 
     def type(self, text, expected):
@@ -111,7 +91,7 @@ def completes(node, shell, *setup):
         terminal.type(f"{cancel}fila task list --state lea\t", "leased")
         terminal.type(f"{cancel}fila work --queue inv\t", "invoices")
         terminal.type(f"{cancel}fila work --queue=inv\t", "--queue=invoices")
-        terminal.type(f"{cancel}fila --server {node.address} queue stats inv\t", "invoices")
+        terminal.type(f"{cancel}fila --server {node.servers} queue stats inv\t", "invoices")
         terminal.type(f"{cancel}fila enqueue --file {TOP}/READ\t", "README.md")
     finally:
         terminal.close()
@@ -126,11 +106,9 @@ def zsh_completes_on_tab(node):
 
 
 def fish_completes(node):
-    if not shutil.which("fish"):
-        raise Skipped("fish is not installed")
     script = "fila completion fish | source; complete -C 'fila work --queue inv'; complete -C 'fila enq'"
-    found = subprocess.run(["fish", "--no-config", "-c", script], capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=True,
-                           env={**os.environ, "PATH": f"{PROGRAMS}:{os.environ['PATH']}", "FILA_SERVERS": node.address}).stdout
+    found = output_of(need("fish"), "--no-config", "-c", script,
+                      env=node.environment | {"PATH": f"{PROGRAMS}:{os.environ['PATH']}"})
     check([line.split("\t")[0] for line in found.splitlines()] == ["invoices", "enqueue"], f"fish offers {found!r}")
 
 
@@ -145,55 +123,29 @@ def a_shell_never_waits_for_the_cluster(_):
 
 def run_local_cleans_up_after_a_killed_node(_):
     """A killed node stays in /proc until its parent has waited for it, which in a container may be never."""
-    with tempfile.TemporaryDirectory(prefix="fila-install-") as work, Node(work).process as killed:
-        killed.kill()
-        os.waitid(os.P_PID, killed.pid, os.WEXITED | os.WNOWAIT)
-        pid_file = pathlib.Path(work, "1.pid")
-        pid_file.write_text(f"{killed.pid}\n")
-        done = subprocess.run([TOP / "run-local.sh", "--data-dir", work, "--stop"], capture_output=True, text=True,
-                              timeout=PATIENCE_SECONDS, check=False)
-        check(done.returncode == 0 and not pid_file.exists(), f"--stop must forget the node: {done}")
+    with contextlib.closing(Node()) as node:
+        killed, pid_file = node.processes[1].pid, node.folder / "1.pid"
+        os.kill(killed, signal.SIGKILL)
+        os.waitid(os.P_PID, killed, os.WEXITED | os.WNOWAIT)
+        pid_file.write_text(f"{killed}\n")
+        output_of(TOP / "run-local.sh", "--data-dir", node.folder, "--stop")
+        check(not pid_file.exists(), "--stop must forget the node")
 
 
 def systemd_hears_how_the_node_is(node):
     """Last, because it stops the node."""
-    node.process.terminate()
+    node.kill(1, signal.SIGTERM)
     reports = node.wait_for_report("STOPPING=1")
     check("WATCHDOG=1" in reports, f"the node says that it works: {reports}")
-    check(node.process.wait(PATIENCE_SECONDS) == 0, "the node ends with exit code 0")
+    check(node.processes[1].wait(PATIENCE_SECONDS) == 0, "the node ends with exit code 0")
 
 
-def run(name, test, node):
-    """Runs one test. Returns True if it passed or was skipped."""
-    print(f"[ RUN      ] Install.{name}", flush=True)
-    start, word = time.monotonic(), "       OK "
-    try:
-        test(node)
-    except Skipped as why:
-        print(why)
-        word = "  SKIPPED "
-    except (AssertionError, OSError, subprocess.SubprocessError) as error:
-        print(error)
-        word = "  FAILED  "
-    print(f"[{word}] Install.{name} ({int((time.monotonic() - start) * 1000)} ms)", flush=True)
-    return word != "  FAILED  "
-
-
-def main():
-    with tempfile.TemporaryDirectory(prefix="fila-install-") as work:
-        node = Node(work)
-        try:
-            node.wait_for_report("READY=1")
-            node.wait_for_report("STATUS=node 1 leads; 1 of 1 nodes reachable")
-            node.fila("enqueue", "--queue", "invoices", "hello")
-            tests = (bash_completes_on_tab, zsh_completes_on_tab, fish_completes, a_shell_never_waits_for_the_cluster,
-                     run_local_cleans_up_after_a_killed_node, systemd_hears_how_the_node_is)
-            results = [run(test.__name__, test, node) for test in tests]
-        finally:
-            node.process.kill()
-            node.process.wait()
-    sys.exit(0 if all(results) else 1)
-
+TESTS = (bash_completes_on_tab, zsh_completes_on_tab, fish_completes, a_shell_never_waits_for_the_cluster,
+         run_local_cleans_up_after_a_killed_node, systemd_hears_how_the_node_is)
 
 if __name__ == "__main__":
-    main()
+    with contextlib.closing(Node()) as shared:
+        shared.wait_for_report("READY=1")
+        shared.wait_for_report("STATUS=node 1 leads; 1 of 1 nodes reachable")
+        shared.fila("enqueue", "--queue", "invoices", "hello")
+        sys.exit(run({f"Install.{test.__name__}": functools.partial(test, shared) for test in TESTS}))

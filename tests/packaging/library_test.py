@@ -1,5 +1,5 @@
-#!/usr/bin/env python3
-"""Uses the C++ library from a project outside the tree, and runs the program on real nodes. Prints gtest's words.
+#!/usr/bin/python3
+"""Uses the C++ library from a project outside the tree, and runs the program on real nodes.
 
 usage: library_test.py BUILD_DIRECTORY [--compile]
 
@@ -8,16 +8,13 @@ Without --compile, the project that uses add_subdirectory is only configured, be
 
 import os
 import pathlib
-import subprocess
 import sys
 import tempfile
-import time
-import traceback
 
-TOP = pathlib.Path(__file__).resolve().parent.parent.parent
-sys.path.insert(0, str(TOP / "client/python/tests"))
+sys.path.append(f"{sys.path[0]}/..")
 
-from cluster import Cluster  # noqa: E402
+from harness import TOP, output_of, run
+from harness.cluster import Cluster
 
 PROGRAM = """
 #include <iostream>
@@ -35,38 +32,28 @@ int main(int, char** argv) {
 SERVER_PACKAGES = ("RocksDB", "glog", "CLI11", "nlohmann_json", "tomlplusplus", "prometheus-cpp", "GTest")
 
 
-def run(*command):
-    done = subprocess.run([str(word) for word in command], capture_output=True, text=True, check=False)
-    assert done.returncode == 0, f"{command}:\n{done.stdout[-3000:]}{done.stderr[-3000:]}"
-    return done.stdout
-
-
 def configure(folder, get_fila, *options):
     """Returns the commands that would build the project."""
     (folder / "main.cc").write_text(PROGRAM)
     (folder / "CMakeLists.txt").write_text(
         f"cmake_minimum_required(VERSION 3.25)\nproject(app CXX)\n{get_fila}\n"
         "add_executable(app main.cc)\ntarget_link_libraries(app PRIVATE fila::client)\n")
-    run("cmake", "-G", "Ninja", "-S", folder, "-B", folder / "build", *options,
-        *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in SERVER_PACKAGES))
-    commands = run("ninja", "-C", folder / "build", "-t", "commands")
+    output_of("cmake", "-G", "Ninja", "-S", folder, "-B", folder / "build", *options,
+              *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in SERVER_PACKAGES))
+    commands = output_of("ninja", "-C", folder / "build", "-t", "commands")
     for unwanted in "libisal", "jemalloc", "-Wshadow", f"{TOP}/server/", f"{TOP}/tests/":
         assert unwanted not in commands, f"the project gets {unwanted}"
     return commands
 
 
 def build_and_run(folder):
-    run("cmake", "--build", folder / "build", "--parallel", os.cpu_count())
-    cluster = Cluster()
-    try:
-        cluster.start()
-        assert run(folder / "build/app", cluster.servers.split(",")[0]) == "there and back"
-    finally:
-        cluster.remove()
+    output_of("cmake", "--build", folder / "build", "--parallel", os.cpu_count(), seconds=None)
+    with Cluster() as cluster:
+        assert output_of(folder / "build/app", cluster.address(1)) == "there and back"
 
 
 def find_package(folder):
-    run("cmake", "--install", sys.argv[1], "--prefix", folder / "staged")
+    output_of("cmake", "--install", sys.argv[1], "--prefix", folder / "staged")
     (folder / "staged").rename(folder / "moved")
     commands = configure(folder, "find_package(fila 0.2 REQUIRED)", f"-DCMAKE_PREFIX_PATH={folder / 'moved'}")
     assert f"{TOP}/" not in commands, "the project needs the tree"
@@ -80,18 +67,7 @@ def add_subdirectory(folder):
         build_and_run(folder)
 
 
-def passes(name, test):
-    print(f"[ RUN      ] Library.{name}", flush=True)
-    began, word = time.monotonic(), "       OK "
-    try:
-        with tempfile.TemporaryDirectory(prefix="fila-library-") as folder:
-            test(pathlib.Path(folder))
-    except Exception:
-        print(traceback.format_exc())
-        word = "  FAILED  "
-    print(f"[{word}] Library.{name} ({(time.monotonic() - began) * 1000:.0f} ms)", flush=True)
-    return "OK" in word
-
-
 if __name__ == "__main__":
-    sys.exit(0 if all([passes("FindPackage", find_package), passes("AddSubdirectory", add_subdirectory)]) else 1)
+    with tempfile.TemporaryDirectory(prefix="fila-library-") as one, tempfile.TemporaryDirectory() as other:
+        sys.exit(run({"Library.FindPackage": lambda: find_package(pathlib.Path(one)),
+                      "Library.AddSubdirectory": lambda: add_subdirectory(pathlib.Path(other))}, patterns=()))

@@ -5,6 +5,8 @@
 # usage: package_test.sh     needs a Docker engine and the image debian:bookworm-slim (docker/make-base.sh makes it)
 set -u
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+# shellcheck source=tests/support/results.sh
+source "$top/tests/support/results.sh"
 readonly image=fila-package-test container=fila-package-test-$$ wait_seconds=60
 readonly older=0.1.0+test1 newer=0.1.0+test2
 # What systemd needs to manage services in a container.
@@ -31,19 +33,12 @@ is() { [[ $(service "$1") == "$2" ]]; }
 
 # run NAME: runs the test, which ends at the first command that fails.
 run() {
-  local start code word='       OK '
-  start=$(date +%s%3N)
-  echo "[ RUN      ] Package.$1"
+  local code result=OK
+  begin_test "Package.$1"
   (set -ex; "$1") 2>&1
   code=$?
-  ((code == 0)) || { word='  FAILED  ' failures=$((failures + 1)); inside journalctl -u fila -n 20 --no-pager 2>&1; }
-  echo "[$word] Package.$1 ($(($(date +%s%3N) - start)) ms)"
-}
-
-skip() {
-  echo "$1"
-  echo "[  SKIPPED ] Package (0 ms)"
-  exit 0
+  ((code == 0)) || { result=FAILED failures=$((failures + 1)); inside journalctl -u fila -n 20 --no-pager 2>&1; }
+  end_test "$result"
 }
 
 LintianFindsNoErrors() { inside lintian --fail-on error "/packages/fila_${newer}_$architecture.deb"; }
@@ -104,8 +99,8 @@ TheArchiveInstallsAsTheManualSays() {
   inside test -e /var/lib/fila/LOCK
 }
 
-docker image inspect debian:bookworm-slim >/dev/null 2>&1 || skip "no Docker engine with the image debian:bookworm-slim"
-architecture=$(dpkg --print-architecture) || skip "this is not Debian"
+docker image inspect debian:bookworm-slim >/dev/null 2>&1 || skip_suite Package "no Docker engine with the image debian:bookworm-slim"
+architecture=$(dpkg --print-architecture) || skip_suite Package "this is not Debian"
 trap 'docker rm -f "$container" >/dev/null 2>&1; rm -rf "$packages"' EXIT
 packages=$(mktemp -d "${TMPDIR:-/tmp}/fila-package-XXXXXX")
 for version in "$older" "$newer"; do

@@ -5,26 +5,21 @@ What each method needs is written here again, from docs/SECURITY.md, so that a w
 """
 
 import collections
-import contextlib
 import hashlib
-import http.client
 import importlib
 import json
-import pathlib
 import re
 import sys
-import tempfile
 import unittest
 import urllib.parse
 
 import grpc
 from google.protobuf import json_format
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(TOP / folder) for folder in ("client/python", "client/python/tests", "tests/browser")]
+sys.path.append(f"{sys.path[0]}/..")
 
-import nodes  # noqa: E402
-import words  # noqa: E402
+from harness import PATIENCE_SECONDS, TOP, http, main
+from harness.cluster import Cluster, caller as entry_of
 
 Code = grpc.StatusCode
 CODES = {code.value[0]: code for code in Code}
@@ -112,10 +107,8 @@ def auth_entry(caller):
     queues = collections.defaultdict(list)
     for permission, queue in (grant.split(":") for grant in caller.split()):
         queues[permission].append(queue)
-    lines = ["[[caller]]", f'name = "{name_of(caller)}"',
-             f'tokens = ["sha256:{hashlib.sha256(token_of(caller).encode()).hexdigest()}"]']
-    lines += [f"{name} = {json.dumps(name == 'monitor' or value)}" for name, value in queues.items()]
-    return "\n".join(lines) + "\n"
+    rights = {name: name == "monitor" or value for name, value in queues.items()}
+    return entry_of(name_of(caller), token_of(caller), **rights)
 
 
 def has(caller, need):
@@ -137,29 +130,16 @@ class Permissions(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        stack = contextlib.ExitStack()
-        cls.addClassCleanup(stack.close)
-        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        (folder / "auth.toml").write_text("".join(map(auth_entry, CALLERS)))
-        (folder / "token").write_text(token_of(ROOT))
-        cls.cluster = stack.enter_context(nodes.Cluster(
-            ids=(1,), flags=("--auth_file", str(folder / "auth.toml")),
-            environment={"FILA_CLIENT_TOKEN_FILE": str(folder / "token")}))
-        cls.channel = stack.enter_context(grpc.insecure_channel(cls.cluster.address(1)))
+        cls.cluster = cls.enterClassContext(Cluster((1,)).guard(token_of(ROOT), *map(auth_entry, CALLERS)))
+        cls.channel = cls.enterClassContext(grpc.insecure_channel(cls.cluster.address(1)))
         paths = json.loads(cls.send("GET", "/v1/openapi.json", None, ROOT)[1])["paths"]
         cls.routes = {re.split(r"[._]", operation["operationId"])[-1]: (verb.upper(), path)
                       for path, verbs in paths.items() for verb, operation in verbs.items()}
 
     @classmethod
     def send(cls, verb, target, body, caller):
-        headers = {"Content-Type": "application/json"}
-        if caller:
-            headers["Authorization"] = f"Bearer {token_of(caller)}"
-        connection = http.client.HTTPConnection("127.0.0.1", cls.cluster.http_port(1), timeout=nodes.PATIENCE_SECONDS)
-        with contextlib.closing(connection):
-            connection.request(verb, target, body, headers)
-            response = connection.getresponse()
-            return response.status, response.read()
+        return http(cls.cluster.url(1) + target, body, method=verb, token=caller and token_of(caller),
+                    headers={"Content-Type": "application/json"})
 
     def over_http(self, name, request, caller):
         verb, path = self.routes[name]
@@ -185,7 +165,7 @@ class Permissions(unittest.TestCase):
         message = json_format.ParseDict(request, MESSAGES[method.input_type.name]())
         metadata = [("authorization", f"Bearer {token_of(caller)}")] if caller else []
         try:
-            responses = list(call(iter([message.SerializeToString()]), nodes.PATIENCE_SECONDS, metadata))
+            responses = list(call(iter([message.SerializeToString()]), PATIENCE_SECONDS, metadata))
         except grpc.RpcError as error:
             return error.code()
         return code_of(name, responses[0] if responses else None)
@@ -233,7 +213,7 @@ class Permissions(unittest.TestCase):
             self.assertEqual(call("CreateSchedule", request, "admin:other"), Code.PERMISSION_DENIED)
 
     def test_changes_and_backups_are_logged_without_secrets(self):
-        log = pathlib.Path(self.cluster.folder, "1.log")
+        log = self.cluster.folder / "1.log"
         for call in (self.over_grpc, self.over_http):
             for name, case in self.cases(call):
                 self.prepare()
@@ -250,4 +230,4 @@ class Permissions(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    words.main()
+    main()

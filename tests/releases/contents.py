@@ -2,7 +2,7 @@
 
 import base64
 
-from nodes import wait_until
+from harness import wait_until
 
 DAY = 86400
 MAX_ATTEMPTS = 3
@@ -94,7 +94,7 @@ class Contents:
             self._add(queue, task_id)
         released, retried = self._lease(queue), self._lease(queue)
         self._lease(queue, lease_duration="1s")
-        wait_until(lambda: self._nodes.task(queue, "timed-out")["attempts"], "a lease has expired")
+        wait_until("a lease has expired", lambda: self._nodes.task(queue, "timed-out")["attempts"])
         self._nack(retried, "READY", reason="once more")
         self._nack(released, "READY", **({"not_begun": True} if self._has_settings else {}))
         assert self._nodes.call("RedriveTasks", queue=queue, task_ids=["redriven"])["redriven"] == "1"

@@ -14,6 +14,8 @@ import sys
 import tempfile
 import time
 
+sys.path.append(f"{sys.path[0]}/..")
+
 import releases
 from contents import FLAGS, Contents
 from nodes import IDS, Nodes
@@ -42,7 +44,7 @@ def make(release, programs, folder):
         contents = (WorkflowContents if releases.has_workflows(release) else Contents)(nodes, release)
         contents.fill_first_half()
         assert nodes.end(signal.SIGTERM) == [0, 0, 0]
-        nodes.start()
+        nodes.start_all()
         (folder / "restarted").touch()
         contents.fill_second_half()
         if release["formats"]["backup"]:

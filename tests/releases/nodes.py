@@ -1,20 +1,13 @@
 """Three nodes of any build on this machine, and the public API of the cluster that they form."""
 
-import os
-import pathlib
 import signal
-import subprocess
-import sys
 
 import grpc
+from google.protobuf import json_format, symbol_database
+from harness import PATIENCE_SECONDS, output_of
+from harness.cluster import Cluster
 
-HERE = pathlib.Path(__file__).resolve().parent
-TOP = HERE.parent.parent
-sys.path[:0] = [str(TOP / "client/python"), str(TOP / "client/python/tests")]
-
-from cluster import SECONDS_MAX, _free_port, wait_until  # noqa: E402
-from fila.v1 import admin_pb2, cluster_pb2, queue_pb2, schedule_pb2, set_pb2  # noqa: E402
-from google.protobuf import json_format, symbol_database  # noqa: E402
+from fila.v1 import admin_pb2, cluster_pb2, queue_pb2, schedule_pb2, set_pb2
 
 IDS = (1, 2, 3)
 # The two messages of grpc.health.v1 as bytes, because Debian has no stubs for it.
@@ -30,47 +23,28 @@ def shifted_clock(programs, seconds):
     return {"LD_PRELOAD": str(library), "CLOCK_SHIFT_SECONDS": str(seconds)}
 
 
-class Nodes:
-    """Their data is in folder/1 to folder/3, and their logs beside it. Use it in a `with`."""
+class Nodes(Cluster):
+    """It uses only gRPC, which every release has."""
 
     def __init__(self, programs, folder, flags=(), environment=None):
-        self._programs, self._folder, self._flags = programs, folder, list(flags)
-        self._environment = {name: value for name, value in os.environ.items() if not name.startswith("FILA_")}
-        self._more_environment = environment or {}
-        first_port = _free_port()
-        self._addresses = {node: f"127.0.0.1:{first_port + node - 1}" for node in IDS}
-        self._processes = {}
-        self._channels = {}
+        super().__init__(IDS, ("--http_port", "0", "--heartbeat_timeout", "5s", *flags), programs=programs,
+                         folder=folder, handover_seconds=None)
+        self.node_environment, self._channels = environment or {}, {}
 
-    def __enter__(self):
-        try:
-            self.start()
-        except BaseException:
-            self.end(signal.SIGKILL)
-            raise
-        return self
-
-    def __exit__(self, *_):
+    def close(self):
         self.end(signal.SIGKILL)
 
-    def start(self):
+    def start_all(self):
         """Returns when all nodes serve."""
-        for node, address in self._addresses.items():
-            peers = ",".join(f"{at}:{other}" for other, at in self._addresses.items() if other != node)
-            command = [self._programs / "filad", "--id", str(node), "--port", address.split(":")[1], "--peers", peers,
-                       "--data_dir", str(node), "--json_port", "0", "--http_port", "0",
-                       "--heartbeat_timeout", "5s", *self._flags]
-            with open(self._folder / f"{node}.log", "a") as log:
-                self._processes[node] = subprocess.Popen(command, cwd=self._folder, stdout=log, stderr=log,
-                                                         env={**self._environment, **self._more_environment})
-            self._channels[node] = grpc.insecure_channel(address, [
+        for node in IDS:
+            self.start(node)
+            self._channels[node] = grpc.insecure_channel(self.address(node), [
                 ("grpc.enable_http_proxy", 0), ("grpc.initial_reconnect_backoff_ms", 100),
                 ("grpc.max_reconnect_backoff_ms", 200)])
-        wait_until(lambda: all(self._serves(node) for node in IDS), "all nodes serve")
+        self.wait_ready()
+        return self
 
-    def _serves(self, node):
-        log = self._folder / f"{node}.log"
-        assert self._processes[node].poll() is None, f"node {node} has ended:\n{log.read_text()[-2000:]}"
+    def is_ready(self, node):
         check = self._channels[node].unary_unary("/grpc.health.v1.Health/Check")
         try:
             return check(HEALTH_REQUEST, timeout=1, wait_for_ready=True) == HEALTH_SERVING
@@ -79,11 +53,11 @@ class Nodes:
 
     def end(self, how):
         """Sends the signal to all nodes, and returns their exit codes."""
-        for process in self._processes.values():
+        for process in self.processes.values():
             process.send_signal(how)
         for channel in self._channels.values():
             channel.close()
-        return [process.wait(SECONDS_MAX) for process in self._processes.values()]
+        return [process.wait(PATIENCE_SECONDS) for process in self.processes.values()]
 
     def call(self, name, node=3, /, **fields):
         """Request and response are dictionaries, as in the JSON mapping of protobuf."""
@@ -92,14 +66,11 @@ class Nodes:
                              for kind in (method.input_type, method.output_type))
         send = self._channels[node].unary_unary(f"/{method.containing_service.full_name}/{name}",
                                                 request.SerializeToString, response.FromString)
-        answer = send(json_format.ParseDict(fields, request()), timeout=SECONDS_MAX, wait_for_ready=True)
+        answer = send(json_format.ParseDict(fields, request()), timeout=PATIENCE_SECONDS, wait_for_ready=True)
         return json_format.MessageToDict(answer, including_default_value_fields=True, preserving_proto_field_name=True)
 
     def fila(self, *arguments):
-        done = subprocess.run([self._programs / "fila", "--server", self._addresses[3], *arguments],
-                              env=self._environment, capture_output=True, text=True, timeout=SECONDS_MAX)
-        assert done.returncode == 0, f"fila {arguments}: {done.stdout}{done.stderr}"
-        return done
+        return output_of(self.programs / "fila", "--server", self.address(3), *arguments, env=self.environment)
 
     def task(self, queue, task_id, node=3):
         """All that GetTask knows of a task, without what changes by itself."""

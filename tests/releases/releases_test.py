@@ -11,17 +11,21 @@ import os
 import pathlib
 import re
 import subprocess
+import sys
 import tempfile
 import time
 import tomllib
 import unittest
+
+sys.path.append(f"{sys.path[0]}/..")
 
 import grpc
 
 import releases
 from contents import LAST_QUEUE
 from formats import Formats, Guard  # noqa: F401
-from nodes import IDS, Nodes, shifted_clock, wait_until
+from harness import main, wait_until
+from nodes import IDS, Nodes, shifted_clock
 from releases import RELEASES, TOP
 from workflow_checks import WorkflowChecks
 
@@ -76,8 +80,8 @@ class StoredData:
         for queue in ("stored", "journal"):
             waiting = {found["task"]["task_id"] for found in self.tasks_of(queue)
                        if state_of(found) in ("ready", "leased", "delayed")}
-            wait_until(lambda: int(self.nodes.call("GetQueueStats", queue=queue)["ready"]) == len(waiting),
-                       f"all leases and delays of {queue} have ended")
+            wait_until(f"all leases and delays of {queue} have ended",
+                       lambda: int(self.nodes.call("GetQueueStats", queue=queue)["ready"]) == len(waiting))
             self.assertCountEqual(self.nodes.drain(queue), waiting)
 
     def check_backup(self):
@@ -87,7 +91,7 @@ class StoredData:
         del self.expected["queues"][LAST_QUEUE]
         for name, part in (("tasks", "task"), ("enqueues", "request")):
             self.expected[name] = [one for one in self.expected[name] if one[part]["queue"] != LAST_QUEUE]
-        self.start(["--restore", "backup"])
+        self.start(["--restore", self.folder / "backup"])
         self.check_everything()
 
     def tasks_of(self, queue):
@@ -207,12 +211,11 @@ class Version(unittest.TestCase):
         self.assertEqual(said["fila"], said["filad"])
         with tempfile.TemporaryDirectory() as folder, Nodes(PROGRAMS, pathlib.Path(folder)) as nodes:
             def versions():
-                return [member["version"] for member in json.loads(nodes.fila("status", "--json").stdout)["members"]]
+                return [member["version"] for member in json.loads(nodes.fila("status", "--json"))["members"]]
 
-            wait_until(lambda: all(versions()), "every node was heard")
+            wait_until("every node was heard", lambda: all(versions()))
             self.assertEqual(versions(), [said["filad"]] * len(IDS))
 
 
 if __name__ == "__main__":
-    import words
-    words.main()
+    main()

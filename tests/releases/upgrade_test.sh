@@ -5,13 +5,11 @@
 # Needs Go and the target upgrade_tests of build/release.
 set -euo pipefail
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.."
+# shellcheck source=tests/support/results.sh
+source tests/support/results.sh
 
-skip() {
-  printf '%s\n[  SKIPPED ] Upgrade (0 ms)\n' "$1"
-  exit 0
-}
-command -v go >/dev/null || skip "Go is missing"
-[[ -n ${FILA_RELEASES:-} ]] || git cat-file -e ffd9fe8 2>/dev/null || skip "the releases are not in this git history"
+command -v go >/dev/null || skip_suite Upgrade "Go is missing"
+[[ -n ${FILA_RELEASES:-} ]] || git cat-file -e ffd9fe8 2>/dev/null || skip_suite Upgrade "the releases are not in this git history"
 
 names=()
 while [[ ${1:--} != -* ]]; do names+=("$1") && shift; done

@@ -1,6 +1,6 @@
 """What workflow_contents.py has stored still does its job."""
 
-from nodes import wait_until
+from harness import wait_until
 from workflow_contents import FOLLOW_UP, TIME_LIMIT
 
 HALVES = ("stored", "journal")
@@ -35,10 +35,10 @@ class WorkflowChecks:
 
     def check_time_has_passed(self):
         super().check_time_has_passed()
-        wait_until(lambda: [one["name"] for one in self.nodes.call("ListSets")["sets"]] ==
-                   ["journal-closed", "stored-closed"], "the abandoned and the finished sets are forgotten")
+        wait_until("the abandoned and the finished sets are forgotten", lambda: [one["name"] for one in self.nodes.call("ListSets")["sets"]] ==
+                   ["journal-closed", "stored-closed"])
         for half in HALVES:
-            [attempt] = wait_until(lambda: self.nodes.task(f"{half}-limits", "a-1")["attempts"], "an attempt has ended")
+            [attempt] = wait_until("an attempt has ended", lambda: self.nodes.task(f"{half}-limits", "a-1")["attempts"])
             self.assertEqual(attempt["end"], "ATTEMPT_END_TIMED_OUT")
 
     def check_group_limit(self, queue):
@@ -55,11 +55,11 @@ class WorkflowChecks:
     def check_skipped_ticks(self, name):
         skipped = self.nodes.schedule(name)["skipped"]
         self.nodes.call("ResumeSchedule", name=name)
-        wait_until(lambda: self.nodes.schedule(name)["skipped"] != skipped, "another tick is skipped")
+        wait_until("another tick is skipped", lambda: self.nodes.schedule(name)["skipped"] != skipped)
         self.assertEqual(self.nodes.schedule(name)["tasks"], "1")
         [tick] = self.take(name)
         self.assertEqual(self.nodes.settle("Ack", tick), "ACK_STATUS_OK")
-        wait_until(lambda: self.nodes.schedule(name)["tasks"] == "2", "the next tick adds its task")
+        wait_until("the next tick adds its task", lambda: self.nodes.schedule(name)["tasks"] == "2")
 
     def check_order(self, queue):
         self.assertEqual(self.nodes.drain(queue), ["d-1", "c-1", "a-1", "b-1", "a-2", "a-3"])

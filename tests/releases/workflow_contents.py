@@ -1,7 +1,7 @@
 """Adds to the contents what a release can store since aae15b6. workflow_checks.py knows what to expect of it."""
 
 from contents import DAY, LARGE, Contents, encoded
-from nodes import wait_until
+from harness import wait_until
 
 TIME_LIMIT = "42000s"  # shorter than the leases
 FOLLOW_UP = {"payload": encoded(LARGE), "headers": {"to": "ana"}, "priority": 7, "group": "g", "time_limit": "600s"}
@@ -48,7 +48,7 @@ class WorkflowContents(Contents):
         self.expected["queues"][queue] = {"settings": settings}
         self._add(queue, "timed-out", "DELAYED", time_limit="1s")
         self._lease(queue)
-        wait_until(lambda: self._nodes.task(queue, "timed-out")["attempts"], "an attempt has timed out")
+        wait_until("an attempt has timed out", lambda: self._nodes.task(queue, "timed-out")["attempts"])
         self._add(queue, "no-result")
         self._update("Ack", self._lease(queue), {"result_problem": "it was too large"})
         self._states[queue, "no-result"] = "ACKED"
@@ -66,7 +66,7 @@ class WorkflowContents(Contents):
         for number in range(3):
             self._add(queue, f"suspect-{number}")
         self._nodes.call("Dequeue", queue=queue, max_tasks=3, worker_id="killed", lease_duration="1s")
-        wait_until(lambda: self._nodes.call("GetQueueStats", queue=queue)["ready"] == "3", "the leases have expired")
+        wait_until("the leases have expired", lambda: self._nodes.call("GetQueueStats", queue=queue)["ready"] == "3")
         self._hold(self._lease(queue))
         self._add(queue, "innocent")
 
@@ -74,7 +74,7 @@ class WorkflowContents(Contents):
         """The schedule is paused, so that its counts stay as they are."""
         self._nodes.call("CreateSchedule", schedule={"name": name, "queue": name, "every": "1s",
                                                      "overlap": "OVERLAP_SKIP"})
-        wait_until(lambda: self._nodes.schedule(name)["skipped"] != "0", "a tick is skipped")
+        wait_until("a tick is skipped", lambda: self._nodes.schedule(name)["skipped"] != "0")
         self._nodes.call("PauseSchedule", name=name)
         [tick] = self._nodes.call("ListTasks", queue=name)["tasks"]
         self._states[name, tick["task"]["task_id"]] = "READY"

@@ -13,25 +13,19 @@ import logging
 import signal
 import sys
 import threading
-import time
+
+sys.path.append(f"{sys.path[0]}/..")
 
 import fila
 from fila.v1 import admin_pb2, queue_pb2, schedule_pb2
+from harness import wait_until
 
 HOUR = 3600
 PATIENCE_SECONDS = 30
-POLL_SECONDS = 0.1
 
 
 def expect(found, expected):
     assert found == expected, f"expected {expected}, found {found}"
-
-
-def wait_until(condition, what):
-    until = time.monotonic() + PATIENCE_SECONDS
-    while not condition():
-        assert time.monotonic() < until, f"waited in vain until {what}"
-        time.sleep(POLL_SECONDS)
 
 
 class Story:
@@ -59,8 +53,9 @@ class Story:
         report = {"task_id": "b-1", "lease_token": self._held[0].lease_token, "progress": {"done": 3, "note": name}}
         client.call(queue_pb2.ExtendLeaseRequest(queue=self._fair, leases=[report], lease_duration={"seconds": HOUR}))
         expect(client.close_set(name).pending, 6)
-        wait_until(lambda: (self._stats(self._slow).ready, self._stats(self._lost).ready) == (1, 2),
-                   f"the time limit and the short leases of {name} have ended")
+        wait_until(f"the time limit and the short leases of {name} have ended",
+                   lambda: (self._stats(self._slow).ready, self._stats(self._lost).ready) == (1, 2),
+                   PATIENCE_SECONDS)
 
     def finish(self):
         client, name = self._client, self._name

@@ -3,15 +3,15 @@
 
 import json
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TOP / "client/python/tests"))
+sys.path.append(f"{sys.path[0]}/..")
 
-import words  # noqa: E402
+from harness import TOP, main
 
 MOVED = "#include <string>\nint {}(std::string a) {{\n  std::string b = std::move(a);\n  return a.size();\n}}\n"
 
@@ -23,7 +23,9 @@ class Lint(unittest.TestCase):
         self.tree = pathlib.Path(folder.name).resolve()
         for name in ("scripts/lint.py", ".clang-tidy", ".eslintrc.json", ".flake8", ".shellcheckrc"):
             self.write(name, (TOP / name).read_text())
-        self.write("tests/structure/unlinted.txt", "scripts/lint.py\na/old.cc\na/old.py\n")
+        shutil.copytree(TOP / "tests/harness", self.tree / "tests/harness")
+        self.write("tests/structure/unlinted.txt", "scripts/lint.py\na/old.cc\na/old.py\n" + "".join(
+            f"{path.relative_to(TOP)}\n" for path in TOP.glob("tests/harness/*")))
         unity = self.write("build/release/Unity/unity_0.cxx", f'#include "{self.tree}/a/old.cc"\n')
         self.write("build/release/compile_commands.json",
                    json.dumps([{"file": str(unity), "command": f"c++ -DFROM_THE_BUILD -std=c++20 -c {unity}"}]))
@@ -77,4 +79,4 @@ class Lint(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    words.main()
+    main()

@@ -9,10 +9,9 @@ import sys
 import tempfile
 import unittest
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TOP / "client/python/tests"))
+sys.path.append(f"{sys.path[0]}/..")
 
-import words  # noqa: E402
+from harness import TOP, main
 
 PASSES = "echo '[       OK ] A.B (1 ms)'"
 SKIPS = "skip A.C 'it needs a moon'"
@@ -61,4 +60,4 @@ class Runner(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    words.main()
+    main()

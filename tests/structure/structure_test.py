@@ -1,17 +1,20 @@
 #!/usr/bin/env python3
-"""Checks the source tree with rules.py, and rules.py with planted violations. Prints results as GoogleTest does."""
+"""Checks the source tree with rules.py, and rules.py with planted violations."""
 
+import functools
 import os
 import shutil
 import subprocess
 import sys
-import time
+
+sys.path.append(f"{sys.path[0]}/..")
 
 import lists
 import rules
+import sharing
+from harness import TOP, Failed, Skipped, run
 
-TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-RULES = (*rules.ALL, lists.every_suite_is_listed, lists.unlinted_files_exist)
+RULES = (*rules.ALL, lists.every_suite_is_listed, lists.unlinted_files_exist, sharing.tests_use_the_harness)
 
 # What each rule must find: (rule, path, text with a violation, text without one).
 PLANTED = [
@@ -57,11 +60,13 @@ PLANTED = [
     (lists.every_suite_is_listed, "tests/suites.txt", "x quick - tests/x/absent_test.sh", "x quick - true"),
     (lists.every_suite_is_listed, "tests/suites.txt", "x defualt - true", "# x defualt - true"),
     (lists.unlinted_files_exist, "tests/structure/unlinted.txt", "common/absent.h", "# common/absent.h"),
+    *((sharing.tests_use_the_harness, path, bad, good) for path, bad, good in (
+        ("tests/x/x.py", "def wait_until(what):", "def wait_until_empty():"),
+        ("client/python/tests/x.py", "def _free_port():", "port = free_ports(1)"),
+        ("tests/x/x.py", 'print(f"[ RUN      ] {name}")', "run(tests)"),
+        ("tests/x/x.sh", "word='  FAILED  '", "echo FAILED"),
+        ("tests/x/x.py", 'Popen([FILAD, "--id", "1", "--peers", peers])', 'Cluster(flags=("--peers", peers))'))),
 ]
-
-
-class Skipped(Exception):
-    """Why a test can't run here."""
 
 
 def tracked_files():
@@ -120,21 +125,9 @@ def planted(rule, path, bad, good):
     return test
 
 
-def run(name, test, tree):
-    """Runs one test. Returns True if it passed or was skipped."""
-    print(f"[ RUN      ] {name}")
-    start = time.monotonic()
-    try:
-        problems, end = list(test(tree)), ""
-    except Skipped as why:
-        problems, end = [], str(why)
-    for problem in problems:
-        print(problem)
-    if end:
-        print(end)
-    word = "  FAILED  " if problems else "  SKIPPED " if end else "       OK "
-    print(f"[{word}] {name} ({int((time.monotonic() - start) * 1000)} ms)")
-    return not problems
+def check(test, tree):
+    if problems := list(test(tree)):
+        raise Failed("\n".join(problems))
 
 
 def main():
@@ -143,8 +136,7 @@ def main():
     tests += [(f"Planted.{case[0].__name__}/{n}", planted(*case)) for n, case in enumerate(PLANTED)]
     uncovered = set(RULES) - {case[0] for case in PLANTED}
     tests.append(("Planted.every_rule_is_tested", lambda _: [rule.__name__ for rule in uncovered]))
-    results = [run(name, test, tree) for name, test in tests]
-    sys.exit(0 if all(results) else 1)
+    sys.exit(run({name: functools.partial(check, test, tree) for name, test in tests}))
 
 
 if __name__ == "__main__":

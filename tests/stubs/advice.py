@@ -5,21 +5,18 @@ import functools
 import os
 import pathlib
 import re
-import shutil
 import subprocess
-import sys
 import tempfile
+import threading
 
-TOP = pathlib.Path(__file__).resolve().parent.parent.parent
-sys.path += [str(TOP / "tests/browser"), str(TOP / "client/python")]
-
-import grpc  # noqa: E402
-from fila.v1 import queue_pb2_grpc  # noqa: E402
-from nodes import Skipped, nginx_with  # noqa: E402
+import grpc
+import harness.cluster  # noqa: F401  (for the package fila)
+from fila.v1 import queue_pb2_grpc
+from harness import PATIENCE_SECONDS, TOP, need
+from harness.nginx import nginx_with
 
 PAGE = (TOP / "examples/README.md").read_text()
 SERVICE_CONFIG = (TOP / "examples/service_config.json").read_text()
-PATIENCE_SECONDS = 120
 # Stands for the clone, so that the page's commands leave nothing in the real one.
 CLONE = tempfile.TemporaryDirectory(prefix="fila-stubs-")
 for name in ("protos", "examples"):
@@ -94,8 +91,7 @@ class Example:
 
     def __init__(self, language):
         for tool in (language, f"grpc_{language}_plugin"):
-            if not shutil.which(tool):
-                raise Skipped(f"{tool} is not installed")
+            need(tool)
         [block] = [block for block in blocks("bash") if f"--{language}_out" in block]
         *build, self._worker, self._producer = block.strip().split("\n")
         self._exports = "".join(f"{line}\n" for line in build if line.startswith("export "))
@@ -109,4 +105,9 @@ class Example:
         return Program(f"{self._exports}exec {self._producer.removesuffix(' 1000')} {count}", servers)
 
 
-example = functools.cache(Example)
+_built, _building = functools.cache(Example), threading.Lock()
+
+
+def example(language):
+    with _building:
+        return _built(language)

@@ -1,13 +1,12 @@
 #!/usr/bin/python3
-"""Follows examples/README.md with stubs in Ruby, Java and Python, on real nodes. Prints results as GoogleTest does.
+"""Follows examples/README.md with stubs in Ruby, Java and Python, on real nodes.
 
-usage: stubs_test.py [--slow] [WORD]
-
---slow runs the tests that wait for minutes instead. WORD chooses the tests that have it in their name.
+With --slow, it runs the tests that wait for minutes instead.
 """
 
 import concurrent.futures
 import contextlib
+import functools
 import json
 import pathlib
 import re
@@ -15,21 +14,17 @@ import signal
 import subprocess
 import sys
 import time
-import traceback
 
-from advice import CLONE, PAGE, PATIENCE_SECONDS, SERVICE_CONFIG, TOP
-from advice import Program, channel_arguments, example, proxy_for, settings, stub_for
+sys.path.append(f"{sys.path[0]}/..")
 
 import grpc
+from advice import CLONE, PAGE, SERVICE_CONFIG, Program, channel_arguments, example, proxy_for, settings, stub_for
 from fila.v1 import queue_pb2 as api
-from nodes import Cluster, Skipped, free_ports, wait_until
+from harness import PATIENCE_SECONDS, TOP, free_address, named, run, wait_until
+from harness.cluster import Cluster
 
 LANGUAGES = ("ruby", "java")
 IDLE_SECONDS = 80  # longer than every limit that a default or the page sets
-
-
-def wait_for(what, condition):
-    return wait_until(what, condition, PATIENCE_SECONDS)
 
 
 def addresses(cluster, *nodes):
@@ -72,23 +67,23 @@ def lives_through_the_leaders_death(language):
     with Cluster() as cluster:
         cluster.fila("queue", "create", "examples", "--lease", "3s", "--max-tasks", str(tasks // 4))
         with program.producer(addresses(cluster), tasks) as producer:
-            wait_for("the producer waits as the RetryInfo says", lambda: "failed: QUEUE_FULL" in producer.errors())
-            leader = wait_for("a leader", cluster.leader)
+            wait_until("the producer waits as the RetryInfo says", lambda: "failed: QUEUE_FULL" in producer.errors())
+            leader = wait_until("a leader", cluster.leader)
             # With one other node to start with, and that one down, the worker's stream is certainly on the leader.
             other = next(node for node in cluster.ids if node != leader)
             cluster.kill(other)
             with program.worker(addresses(cluster, leader, other)) as worker:
-                wait_for("the worker has begun", worker.task_ids)
+                wait_until("the worker has begun", worker.task_ids)
                 cluster.fila("queue", "pause", "examples")
                 cluster.start(other)
                 cluster.kill(leader)
-                wait_for("the next leader", cluster.leader)
+                wait_until("the next leader", cluster.leader)
                 cluster.fila("queue", "update", "examples", "--max-tasks", "0")
                 cluster.fila("queue", "resume", "examples")
                 assert producer.exit_code() == 0
                 assert len(set(producer.task_ids())) == tasks
-                wait_for("all tasks are done", lambda: set(worker.task_ids()) == set(producer.task_ids()))
-                wait_for("and acknowledged", lambda: is_empty(cluster))
+                wait_until("all tasks are done", lambda: set(worker.task_ids()) == set(producer.task_ids()))
+                wait_until("and acknowledged", lambda: is_empty(cluster))
                 assert "failed: " in worker.errors(), "the worker lost its stream"
 
 
@@ -97,7 +92,7 @@ def works_with_one_address(language):
     with Cluster() as cluster, proxy_for(cluster) as proxy:
         with program.worker(proxy) as worker, program.producer(cluster.address(1), 5) as producer:
             assert producer.exit_code() == 0
-            wait_for("all tasks are done", lambda: len(worker.task_ids()) >= 5)
+            wait_until("all tasks are done", lambda: len(worker.task_ids()) >= 5)
         cluster.fila("queue", "pause", "examples", "--enqueues")
         with program.producer(proxy, 1) as refused:
             assert refused.exit_code() != 0
@@ -142,7 +137,7 @@ def the_retry_rules_hold_for_hopeless_calls():
 def the_health_check_can_find_the_leader():
     with Cluster() as cluster, stub_for(f"ipv4:{addresses(cluster)}", with_health_check("fila.leader")) as stub:
         stub.Enqueue(api.EnqueueRequest(task={}))
-        wait_for("node 3 leads", lambda: cluster.leader() == 3)
+        wait_until("node 3 leads", lambda: cluster.leader() == 3)
         with stub_for(cluster.address(1), with_health_check("fila.leader")) as follower:
             error = error_of(lambda: follower.Enqueue(api.EnqueueRequest(task={}), 1))
             assert error.code() == grpc.StatusCode.DEADLINE_EXCEEDED
@@ -179,13 +174,13 @@ def a_long_stream_passes_nginx_with_the_settings_of_the_page():
 
 def handles_a_new_task(cluster, worker):
     before = len(worker.task_ids())
-    wait_for("the worker gets a task",
-             lambda: cluster.fila("enqueue", "--queue", "examples", "x") and len(worker.task_ids()) > before)
+    wait_until("the worker gets a task",
+               lambda: cluster.fila("enqueue", "--queue", "examples", "x") and len(worker.task_ids()) > before)
 
 
 def stays_idle(cluster, worker):
     """Lets the worker's stream idle, and checks that it does not end."""
-    wait_for("nothing is left to do", lambda: is_empty(cluster))
+    wait_until("nothing is left to do", lambda: is_empty(cluster))
     errors = worker.errors()
     time.sleep(IDLE_SECONDS)
     assert worker.errors() == errors, "the stream has ended"
@@ -199,8 +194,8 @@ def an_idle_stream_stays_open_and_leaves_a_silent_node(language):
             cluster.start(1)
             stays_idle(cluster, worker)
             errors = worker.errors()
-            cluster.processes[3].send_signal(signal.SIGSTOP)
-            wait_for("keepalive ends the stream", lambda: worker.errors() != errors)
+            cluster.kill(3, signal.SIGSTOP)
+            wait_until("keepalive ends the stream", lambda: worker.errors() != errors)
             cluster.environment["FILA_SERVERS"] = addresses(cluster, 1, 2)
             handles_a_new_task(cluster, worker)
 
@@ -213,7 +208,7 @@ def an_idle_stream_passes_nginx(language):
 
 
 def gives_up_on_a_hopeless_call(language):
-    with example(language).worker(f"127.0.0.1:{free_ports(1)}") as worker:
+    with example(language).worker(free_address()) as worker:
         assert worker.exit_code(3 * PATIENCE_SECONDS) != 0
         assert worker.errors().count("failed: ") > 1, "it tried again"
 
@@ -236,50 +231,23 @@ def the_longest_waits_last_directly_and_through_nginx():
         assert min(seconds) > 59, seconds
 
 
+def stubs(*tests):
+    return named("Stubs", tests)
+
+
 def in_each_language(*tests):
-    return [(test, language) for test in tests for language in LANGUAGES]
+    return {f"{name}/{language}": functools.partial(test, language)
+            for name, test in stubs(*tests).items() for language in LANGUAGES}
 
 
-TESTS = [(the_examples_use_exactly_the_settings_of_the_page,),
-         *in_each_language(lives_through_the_leaders_death, works_with_one_address),
-         (the_idioms_for_colliding_names_work,), (the_retry_rules_hold_for_hopeless_calls,),
-         (the_health_check_can_find_the_leader,), (a_large_payload_needs_the_larger_response_size,),
-         (a_long_stream_passes_nginx_with_the_settings_of_the_page,)]
-SLOW_TESTS = [*in_each_language(an_idle_stream_stays_open_and_leaves_a_silent_node, an_idle_stream_passes_nginx,
-                                gives_up_on_a_hopeless_call),
-              (the_longest_waits_last_directly_and_through_nginx,)]
-
-
-def name_of(case):
-    test, *languages = case
-    return "/".join(["Stubs." + test.__name__.title().replace("_", ""), *languages])
-
-
-def run(case):
-    """Returns False if the test failed."""
-    start, outcome, said = time.monotonic(), "       OK ", ""
-    try:
-        case[0](*case[1:])
-    except Skipped as why:
-        outcome, said = "  SKIPPED ", f"{why}\n"
-    except Exception:
-        outcome, said = "  FAILED  ", traceback.format_exc()
-    name, milliseconds = name_of(case), (time.monotonic() - start) * 1000
-    print(f"[ RUN      ] {name}\n{said}[{outcome}] {name} ({milliseconds:.0f} ms)\n", end="", flush=True)
-    return outcome != "  FAILED  "
-
-
-def main():
-    slow, words = "--slow" in sys.argv, [word for word in sys.argv[1:] if word != "--slow"]
-    cases = [case for case in (SLOW_TESTS if slow else TESTS) if all(word in name_of(case) for word in words)]
-    if not slow:
-        return int(not all([run(case) for case in cases]))
-    for language in LANGUAGES:
-        with contextlib.suppress(Skipped):
-            example(language)  # built once, before the threads need it
-    with concurrent.futures.ThreadPoolExecutor(len(SLOW_TESTS)) as pool:
-        return int(not all(list(pool.map(run, cases))))
-
+TESTS = in_each_language(lives_through_the_leaders_death, works_with_one_address) | stubs(
+    the_examples_use_exactly_the_settings_of_the_page, the_idioms_for_colliding_names_work,
+    the_retry_rules_hold_for_hopeless_calls, the_health_check_can_find_the_leader,
+    a_large_payload_needs_the_larger_response_size, a_long_stream_passes_nginx_with_the_settings_of_the_page)
+SLOW_TESTS = stubs(the_longest_waits_last_directly_and_through_nginx) | in_each_language(
+    an_idle_stream_stays_open_and_leaves_a_silent_node, an_idle_stream_passes_nginx, gives_up_on_a_hopeless_call)
 
 if __name__ == "__main__":
-    sys.exit(main())
+    patterns = [word for word in sys.argv[1:] if word != "--slow"]
+    tests, jobs = (SLOW_TESTS, len(SLOW_TESTS)) if "--slow" in sys.argv else (TESTS, 1)
+    sys.exit(run(tests, jobs=jobs, patterns=patterns))

@@ -1,4 +1,6 @@
 # What the tests that are scripts need of a cluster. Sourced by them.
+# shellcheck source=tests/support/results.sh
+source "$(dirname "${BASH_SOURCE[0]}")/results.sh"
 
 # base_port COUNT: prints the first of so many ports in a row at which nobody listens.
 base_port() {

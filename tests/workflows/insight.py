@@ -5,7 +5,8 @@ import os
 import queue
 
 import grpc
-from stage import LONG_LEASE, PATIENCE_SECONDS, Case, lease_of, wait_until
+from harness import PATIENCE_SECONDS, wait_until
+from stage import LONG_LEASE, Case, lease_of
 
 from fila.v1 import queue_pb2, queue_pb2_grpc
 

@@ -3,9 +3,9 @@
 import collections
 import json
 import socket
-from unittest import mock
 
-from stage import PATIENCE_SECONDS, Case, support, wait_until
+from harness import PATIENCE_SECONDS, free_ports, wait_until
+from stage import Case
 
 
 def by_group(tasks):
@@ -58,10 +58,9 @@ class Limits(Case):
 
     def test_a_legacy_worker_passes_over_binary_tasks_and_keeps_the_limit(self):
         c = self.cluster
-        port = support.nodes.free_ports(1)
+        port = free_ports(1)
         c.stop(1)
-        with mock.patch.object(c, "flags", ("--json_port", str(port))):
-            c.start(1)
+        c.start(1, "--json_port", port)
         c.wait_ready()
         c.fila("queue", "create", "default", "--max-leased-per-group", "1")
         c.call("queues/default/tasks:batch", {"tasks": [{"payload": "/w==", "priority": 9}] * 150, "atomic": True})

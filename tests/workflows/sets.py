@@ -1,7 +1,8 @@
 """Fan-in: a set adds its follow-up task exactly once, with the right counts."""
 
 import grpc
-from stage import PATIENCE_SECONDS, Case, Cluster, lease_of, reason_of, wait_until
+from harness import PATIENCE_SECONDS, wait_until
+from stage import Case, Cluster, lease_of, reason_of
 
 from fila.v1 import queue_pb2, queue_pb2_grpc
 

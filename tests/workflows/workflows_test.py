@@ -1,10 +1,14 @@
 #!/usr/bin/python3
 """Sets, limits per group, skipped ticks and progress on real nodes, through `fila`, HTTP and gRPC. Needs a build."""
 
-import stage
+import sys
+
+sys.path.append(f"{sys.path[0]}/..")
+
+from harness import main
 from insight import Insight  # noqa: F401
 from limits import Limits  # noqa: F401
 from sets import Sets, SetsAndFaults  # noqa: F401
 
 if __name__ == "__main__":
-    stage.main()
+    main()

@@ -1,6 +1,5 @@
-"""Real Celery workers and producers for celery_test.py, and a runner for tests that mostly wait."""
+"""Real Celery workers and producers for celery_test.py."""
 
-import concurrent.futures
 import contextlib
 import json
 import os
@@ -9,22 +8,15 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
-import unittest
 
-import words
-from cluster import SECONDS_MAX, wait_until
+from celery import Celery
+from harness import PATIENCE_SECONDS, wait_until
+
+import fila.celery  # noqa: F401
+from fila._celery.message import queue_name
+from fila.v1 import admin_pb2
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent))
-
-from celery import Celery  # noqa: E402
-
-import fila.celery  # noqa: E402
-from fila._celery.message import queue_name  # noqa: E402
-from fila.v1 import admin_pb2  # noqa: E402
-
-TESTS_AT_ONCE = 4
 
 
 class Shop:
@@ -66,12 +58,13 @@ class Shop:
         return [note for note in notes if key in (None, note["key"])]
 
     def wait_for(self, key, count=1):
-        self.wait_until(lambda: len(self.notes(key)) >= count, f"{key} has run {count} times")
+        self.until(f"{key} has run {count} times", lambda: len(self.notes(key)) >= count)
         return self.notes(key)
 
-    def wait_until(self, condition, what):
+    def until(self, what, condition):
+        """As wait_until, but a failure shows the log."""
         try:
-            return wait_until(lambda: condition() or time.sleep(0.04), what)
+            return wait_until(condition, what)
         except AssertionError as error:
             raise AssertionError(f"{error}\n{self.log()[-8000:]}") from None
 
@@ -86,7 +79,7 @@ class Shop:
         def is_empty():
             stats = self.stats(queue)
             return stats.ready + stats.leased + stats.delayed == 0
-        self.wait_until(is_empty, "the queue is empty")
+        self.until("the queue is empty", is_empty)
 
     def processes(self, containing=b""):
         """All that the commands have started, even in other process groups."""
@@ -104,32 +97,7 @@ class Shop:
                 os.kill(process, signal.SIGKILL)
 
     def close(self):
-        wait_until(lambda: self.kill() or not self.processes(), "all processes have ended")
+        wait_until("all processes have ended", lambda: self.kill() or not self.processes())
         for process in self._started:
-            process.wait(SECONDS_MAX)
+            process.wait(PATIENCE_SECONDS)
         self._folder.cleanup()
-
-
-def client_of(cluster):
-    return fila.Client(cluster.servers, timeout=SECONDS_MAX)
-
-
-def _run(test):
-    began, result = time.monotonic(), unittest.TestResult()
-    test.run(result)
-    problems = "".join(text for _, text in result.errors + result.failures + result.skipped)
-    word = "  FAILED  " if not result.wasSuccessful() else "  SKIPPED " if result.skipped else "       OK "
-    name = words.name_of(test)
-    sys.stdout.write(f"[ RUN      ] {name}\n{problems}[{word}] {name} ({int((time.monotonic() - began) * 1000)} ms)\n")
-    sys.stdout.flush()
-    return result.wasSuccessful()
-
-
-def run_side_by_side(names):
-    """As words.main(), but without the fixtures of classes and modules. True if all tests have passed."""
-    def flat(suite):
-        return [suite] if isinstance(suite, unittest.TestCase) else [test for part in suite for test in flat(part)]
-
-    tests = flat(unittest.defaultTestLoader.loadTestsFromNames(names, sys.modules["__main__"]))
-    with concurrent.futures.ThreadPoolExecutor(TESTS_AT_ONCE) as pool:
-        return all(list(pool.map(_run, tests)))

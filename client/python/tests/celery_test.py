@@ -4,7 +4,6 @@
 Arguments are names of tests, such as Slow or Tasks.test_can_retry. Without one, all run except those of Slow.
 """
 
-import contextlib
 import hashlib
 import os
 import pathlib
@@ -15,9 +14,13 @@ import sys
 import time
 import unittest
 
+sys.path.append(f"{sys.path[0]}/../../../tests")
+
+from harness import PATIENCE_SECONDS, TOP, main, output_of
+from harness.cluster import Cluster, caller
+
 import kombu
-from celery_stage import HERE, Shop, client_of, run_side_by_side
-from cluster import SECONDS_MAX, TOP, Cluster
+from celery_stage import HERE, Shop
 from kombu.exceptions import OperationalError
 
 import fila
@@ -25,13 +28,19 @@ from fila._celery.broker import Broker
 from fila._celery.message import queue_name
 from fila.v1 import admin_pb2, cluster_pb2
 
-CLUSTER = Cluster()
-CLIENT = client_of(CLUSTER)
+CLUSTER = Cluster(handover_seconds=None)
+CLIENT = CLUSTER.client
 URL = f"fila://{CLUSTER.servers}"
-PATIENT = {"broker_transport_options": {"timeout": SECONDS_MAX}, "worker_proc_alive_timeout": SECONDS_MAX}
+PATIENT = {"broker_transport_options": {"timeout": PATIENCE_SECONDS}, "worker_proc_alive_timeout": PATIENCE_SECONDS}
 LEASE = 6
 KEEPER = b"fila._celery.keeper"
-SHARED = Shop(URL, CLIENT, **PATIENT)  # main() starts its worker
+SHARED = Shop(URL, CLIENT, **PATIENT)  # with a worker that runs all the time
+
+
+def setUpModule():
+    unittest.enterModuleContext(CLUSTER)
+    unittest.addModuleCleanup(SHARED.close)
+    SHARED.worker(queues=["videos", "foreign"])
 
 
 class Case(unittest.TestCase):
@@ -41,14 +50,11 @@ class Case(unittest.TestCase):
         return shop
 
     def own_cluster(self):
-        cluster = Cluster()
-        self.addCleanup(cluster.remove)
-        cluster.start()
-        return cluster
+        return self.enterContext(Cluster(handover_seconds=None))
 
     def assert_stops(self, shop, worker):
-        self.assertEqual(worker.wait(SECONDS_MAX), 0, shop.log())
-        shop.wait_until(lambda: not shop.processes(), "its keeper has ended")
+        self.assertEqual(worker.wait(PATIENCE_SECONDS), 0, shop.log())
+        shop.until("its keeper has ended", lambda: not shop.processes())
         self.assertNotIn("Traceback", shop.log())
 
     def check_warm_shutdown(self, *arguments):
@@ -58,9 +64,9 @@ class Case(unittest.TestCase):
         shop.send("gated", "long")
         shop.wait_for("long")
         worker.terminate()
-        shop.wait_until(lambda: "Warm shutdown" in shop.log(), "the worker stops")
+        shop.until("the worker stops", lambda: "Warm shutdown" in shop.log())
         shop.send("record", "clock", countdown=LEASE + 1, queue=f"clock of {shop.queue}")
-        shop.wait_until(lambda: shop.stats(f"clock of {shop.queue}").ready, "a lease has passed")
+        shop.until("a lease has passed", lambda: shop.stats(f"clock of {shop.queue}").ready)
         self.assertEqual((shop.stats().leased, shop.stats().ready), (1, 0))
         shop.let_end("long")
         self.assert_stops(shop, worker)
@@ -70,7 +76,7 @@ class Case(unittest.TestCase):
     def check_replaced_children(self, *arguments):
         shop = self.shop()
         worker = shop.worker("--max-tasks-per-child=1", *arguments)
-        shop.wait_until(lambda: " ready." in shop.log(), "the worker is ready")
+        shop.until("the worker is ready", lambda: " ready." in shop.log())
         shop.send("spawn", "generation", 3)
         self.assertEqual(len({note["pid"] for note in shop.wait_for("generation", 4)}), 4)
         threads = [(thread / "comm").read_text() for thread in pathlib.Path(f"/proc/{worker.pid}/task").iterdir()]
@@ -79,15 +85,14 @@ class Case(unittest.TestCase):
 
     def check_loss_of_the_leader(self, number):
         cluster = self.own_cluster()
-        client = client_of(cluster)
+        client = cluster.client
         shop = self.shop(f"fila://{cluster.servers}", client)
         shop.worker()
         shop.send("gated", "across")
         shop.wait_for("across")
         for key in range(100):
             if key == 50:
-                leader = shop.wait_until(lambda: client.call(cluster_pb2.GetClusterStatusRequest()).leader_id,
-                                         "a node leads")
+                leader = shop.until("a node leads", lambda: client.call(cluster_pb2.GetClusterStatusRequest()).leader_id)
                 cluster.kill(leader, number)
                 if number == signal.SIGSTOP:
                     self.addCleanup(cluster.kill, leader)
@@ -108,7 +113,7 @@ class Workers(Case):
         shop.send("record", "next year", countdown=400 * 24 * 3600)
         self.assertGreaterEqual(shop.wait_for("later")[0]["at"], began + LEASE + 1)
         shop.let_end("long")
-        shop.wait_until(lambda: shop.stats().leased + shop.stats().ready == 0, "both are done")
+        shop.until("both are done", lambda: shop.stats().leased + shop.stats().ready == 0)
         self.assertEqual([note["key"] for note in shop.notes()], ["long", "later", "long ended"])
         self.assertEqual(shop.stats().delayed, 1)
         self.assertEqual(shop.log().count("] received"), 2, "the worker holds no task that is not due")
@@ -127,9 +132,9 @@ class Workers(Case):
         worker = shop.worker("--concurrency=1")
         shop.send("gated", "begun")
         shop.send("record", "prefetched")
-        shop.wait_until(lambda: shop.notes("begun") and shop.stats().leased == 2, "the worker has both")
+        shop.until("the worker has both", lambda: shop.notes("begun") and shop.stats().leased == 2)
         worker.kill()
-        shop.wait_until(lambda: shop.stats().ready == 2 and not shop.processes(KEEPER), "both are back")
+        shop.until("both are back", lambda: shop.stats().ready == 2 and not shop.processes(KEEPER))
         shop.kill()
         shop.let_end("begun")
         shop.worker()
@@ -161,9 +166,9 @@ class Workers(Case):
         worker = shop.worker("--concurrency=1", "--prefetch-multiplier=3")
         shop.wait_for("slow")
         quick = len(shop.notes()) - 1
-        shop.wait_until(lambda: shop.stats().leased == shop.log().count("] received") - quick == 3, "it has three")
+        shop.until("it has three", lambda: shop.stats().leased == shop.log().count("] received") - quick == 3)
         worker.terminate()
-        shop.wait_until(lambda: "Warm shutdown" in shop.log(), "the worker stops")
+        shop.until("the worker stops", lambda: "Warm shutdown" in shop.log())
         shop.let_end("slow")
         self.assert_stops(shop, worker)
         done = [note for note in shop.notes() if note["key"] != "slow"]
@@ -194,7 +199,7 @@ class Tasks(Case):
 
     def test_can_expire(self):
         task_id = SHARED.send("record", "expired", countdown=0.5, expires=0.1).id
-        SHARED.wait_until(lambda: f"Discarding revoked task: record[{task_id}]" in SHARED.log(), "Celery discards it")
+        SHARED.until("Celery discards it", lambda: f"Discarding revoked task: record[{task_id}]" in SHARED.log())
         self.assertEqual(SHARED.notes("expired"), [])
 
     def test_can_nearly_fill_a_payload_and_be_compressed(self):
@@ -222,7 +227,7 @@ class Producers(Case):
         shop.send("record", "later", countdown=3600)
         self.assertEqual((shop.stats().ready, shop.stats().delayed), (1, 1))
         purge = shop.celery("purge", "--force", "-Q", f"{shop.queue},Never used")
-        self.assertEqual(purge.wait(SECONDS_MAX), 0, shop.log())
+        self.assertEqual(purge.wait(PATIENCE_SECONDS), 0, shop.log())
         self.assertIn("Purged 2 messages", shop.log())
         self.assertEqual((shop.stats().ready, shop.stats().delayed), (0, 0))
 
@@ -244,7 +249,7 @@ class Producers(Case):
             address = f"127.0.0.1:{closed.getsockname()[1]}"
             with self.assertRaisesRegex(OperationalError, f"no node of Fila can be reached: {address} .*refused"):
                 self.shop(f"fila://{address}/", broker_connection_timeout=1).send("record", "lost")
-            shop = self.shop(f"fila://{address};{URL}?lease=9", broker_connection_timeout=SECONDS_MAX)
+            shop = self.shop(f"fila://{address};{URL}?lease=9", broker_connection_timeout=PATIENCE_SECONDS)
             shop.send("record", "second URL")
         self.assertEqual(shop.stats().ready, 1)
 
@@ -322,7 +327,7 @@ class Pools(Case):
         shop.send("gated", "last")
         shop.wait_for("last")
         worker.terminate()
-        shop.wait_until(lambda: "Warm shutdown" in shop.log(), "the worker stops")
+        shop.until("the worker stops", lambda: "Warm shutdown" in shop.log())
         shop.let_end("last")
         self.assert_stops(shop, worker)
         self.assertCountEqual([note["key"] for note in shop.notes()],
@@ -391,8 +396,8 @@ class Slow(Case):
 
     def test_a_worker_outlasts_the_whole_cluster(self):
         cluster = self.own_cluster()
-        shop = self.shop(f"fila://{cluster.servers}?timeout=1", client_of(cluster),
-                         task_publish_retry_policy={"max_retries": SECONDS_MAX})
+        shop = self.shop(f"fila://{cluster.servers}?timeout=1", cluster.client,
+                         task_publish_retry_policy={"max_retries": PATIENCE_SECONDS})
         shop.worker()
         shop.send("record", "before")
         shop.wait_until_empty()
@@ -401,8 +406,8 @@ class Slow(Case):
         with self.assertRaisesRegex(OperationalError, "Fila could not add record .* gave up after"):
             shop.send("record", "without a majority", retry=False)
         cluster.kill(3)
-        shop.wait_until(lambda: "no tasks from queue" in shop.log(), "the worker says what is wrong")
-        cluster.start()
+        shop.until("the worker says what is wrong", lambda: "no tasks from queue" in shop.log())
+        cluster.start_all()
         shop.send("record", "after")
         shop.wait_for("after")
 
@@ -411,7 +416,7 @@ class Slow(Case):
         for _ in range(30):
             shop.send("gated", "held")
         shop.worker()
-        shop.wait_until(lambda: shop.log().count("] received") == 30, "the worker has all tasks")
+        shop.until("the worker has all tasks", lambda: shop.log().count("] received") == 30)
 
     def test_beat_sends_tasks(self):
         shop = self.shop(beat_schedule={"tick": {"task": "record", "schedule": 0.5, "args": ["tick"]}})
@@ -426,49 +431,31 @@ class Slow(Case):
         parts = [shop.app.signature("record", [word]) for word in ("a", "b")]
         chord = shop.app.signature({"task": "celery.chord", "subtask_type": "chord", "args": [], "options": {},
                                     "kwargs": {"header": parts, "body": shop.app.signature("append", [["c"]])}})
-        self.assertEqual(chord.delay().get(SECONDS_MAX), ["a", "b", "c"])
+        self.assertEqual(chord.delay().get(PATIENCE_SECONDS), ["a", "b", "c"])
 
     def test_tls_and_tokens_work_over_ipv6_and_stay_out_of_logs(self):
         token, shop = "a/token+that=is-secret", self.shop()
-        with socket.socket(socket.AF_INET6) as probe:
-            probe.bind(("::1", 0))
-            port = probe.getsockname()[1]
-        for arguments in ("ca", "pki"), ("node", "pki", "1", "::1"):
-            subprocess.run([TOP / "scripts/make-certificates.sh", *arguments], cwd=shop.folder, capture_output=True,
-                           check=True)
-        (shop.folder / "token").write_text(token)
-        (shop.folder / "auth.toml").write_text(
-            f'[[caller]]\nname = "shop"\ntokens = ["sha256:{hashlib.sha256(token.encode()).hexdigest()}"]\n'
-            'enqueue = ["shop-*"]\ndequeue = ["shop-*"]\n')
-        node = subprocess.Popen(
-            [TOP / "build/release/bin/filad", "--id=1", "--host=::1", f"--port={port}", "--json_port=0",
-             "--http_port=0", "--data_dir=data", "--tls_cert=pki/node-1.pem", "--tls_key=pki/node-1.key",
-             "--auth_file=auth.toml"], cwd=shop.folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        self.addCleanup(node.wait)
-        self.addCleanup(node.kill)
-        files = {"tls_ca": str(shop.folder / "pki/ca.pem"), "token_file": str(shop.folder / "token")}
-        fila.Client(f"[::1]:{port}", timeout=SECONDS_MAX, **files).call(cluster_pb2.GetClusterStatusRequest())
+        cluster, pki = Cluster((1,)), shop.folder / "pki"
+        self.addCleanup(cluster.close)
+        for arguments in ("ca", pki), ("node", pki, "1", "::1"):
+            output_of(TOP / "scripts/make-certificates.sh", *arguments)
+        cluster.guard(token, caller("shop", token, enqueue=["shop-*"], dequeue=["shop-*"]))
+        cluster.start(1, "--host", "::1", "--tls_cert", pki / "node-1.pem", "--tls_key", pki / "node-1.key")
+        port = cluster.port(1)
+        files = {"tls_ca": str(pki / "ca.pem"), "token_file": str(cluster.folder / "token")}
+        fila.Client(f"[::1]:{port}", timeout=PATIENCE_SECONDS, **files).call(cluster_pb2.GetClusterStatusRequest())
         shop.settings["broker_url"] = f"fila://:{token}@[::1]:{port}?tls_ca={files['tls_ca']}"
         shop.worker(queues=["forbidden"])
         producer = self.shop(f"fila://[::1]:{port}", broker_transport_options=files)
         producer.send("spawn", "secure", 1, queue=shop.queue)
         shop.wait_for("secure", 2)
-        shop.wait_until(lambda: "no tasks from queue forbidden" in shop.log(), "the worker reports the other queue")
+        shop.until("the worker reports the other queue", lambda: "no tasks from queue forbidden" in shop.log())
         with self.assertRaisesRegex(OperationalError, "Fila refused .*token"):
             self.shop(shop.settings["broker_url"].replace("secret", "wrong")).send("record", "denied")
-        self.assertEqual(shop.celery("report").wait(SECONDS_MAX), 0)
+        self.assertEqual(shop.celery("report").wait(PATIENCE_SECONDS), 0)
         self.assertIn(f"fila://:**@[::1]:{port}", shop.log())
         self.assertNotIn("is-secret", shop.log())
 
 
-def main():
-    with contextlib.ExitStack() as stack:
-        stack.callback(CLUSTER.remove)
-        stack.callback(SHARED.close)
-        CLUSTER.start()
-        SHARED.worker(queues=["videos", "foreign"])
-        return 0 if run_side_by_side(sys.argv[1:] or ["Workers", "Pools", "Tasks", "Producers", "Names"]) else 1
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    main(jobs=4, default=["Workers", "Pools", "Tasks", "Producers", "Names"])

@@ -12,25 +12,22 @@ import threading
 import time
 import unittest
 
-import words
-from cluster import SECONDS_MAX, TOP, Cluster, wait_until
+sys.path.append(f"{sys.path[0]}/../../../tests")
+
+from harness import PATIENCE_SECONDS, main, wait_until
+from harness.cluster import Cluster
+
+import fila
+import fila.aio
+from fila.v1 import admin_pb2, cluster_pb2
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent))
-
-import fila  # noqa: E402
-import fila.aio  # noqa: E402
-from fila.v1 import admin_pb2, cluster_pb2  # noqa: E402
-
 BACKLOG, BATCH = 300, 20  # tasks
-CLUSTER = Cluster()
+CLUSTER = Cluster(handover_seconds=None)
 
 
 def setUpModule():
-    if not (TOP / "build/release/bin/filad").exists():
-        raise unittest.SkipTest("there is no build; ./run-tests.sh makes one")
-    unittest.addModuleCleanup(CLUSTER.remove)
-    CLUSTER.start()
+    unittest.enterModuleContext(CLUSTER)
 
 
 class WithCluster(unittest.TestCase):
@@ -66,7 +63,7 @@ class Failover(WithCluster):
 
         def produce():  # so fast that the workers always have something to do
             while not enough.is_set():
-                wait_until(lambda: enough.is_set() or len(added) - len(done()) < BACKLOG, "the workers have caught up")
+                wait_until("the workers have caught up", lambda: enough.is_set() or len(added) - len(done()) < BACKLOG)
                 added.extend(receipt.task_id for receipt in self.client.enqueue_many("work", range(BATCH)))
 
         producer = threading.Thread(target=produce)
@@ -76,21 +73,21 @@ class Failover(WithCluster):
         workers = {kind: self.start_worker(kind, record) for kind in ("threads", "asyncio")}
         for kind, stopped in list(workers.items()):
             before = len(done())
-            wait_until(lambda least=before + BACKLOG: len(done()) > least, "the workers work")
-            wait_until(lambda process=stopped: self.leased_to(process), "the worker has tasks")
+            wait_until("the workers work", lambda least=before + BACKLOG: len(done()) > least)
+            wait_until("the worker has tasks", lambda process=stopped: self.leased_to(process))
             self.kill_leader()
             stopped.send_signal(signal.SIGTERM)
             workers[kind] = self.start_worker(kind, record)
-            self.assertEqual(stopped.wait(SECONDS_MAX), 0)
+            self.assertEqual(stopped.wait(PATIENCE_SECONDS), 0)
             self.assertEqual(self.leased_to(stopped), [], "tasks of the stopped worker stay leased")
-            CLUSTER.start()
+            CLUSTER.start_all()
         enough.set()
-        producer.join(SECONDS_MAX)
-        wait_until(lambda: len(done()) >= len(added), "all is done")
+        producer.join(PATIENCE_SECONDS)
+        wait_until("all is done", lambda: len(done()) >= len(added))
         self.assertEqual(sorted(done()), sorted(added), "each task is done once, because no lease has expired")
         for worker in workers.values():
             worker.send_signal(signal.SIGTERM)
-            self.assertEqual(worker.wait(SECONDS_MAX), 0)
+            self.assertEqual(worker.wait(PATIENCE_SECONDS), 0)
         stats = self.stats("work")
         self.assertEqual((stats.ready, stats.leased, stats.delayed, stats.dead), (0, 0, 0, 0))
 
@@ -101,7 +98,7 @@ class Failover(WithCluster):
         return process
 
     def kill_leader(self):
-        leader = wait_until(lambda: self.client.call(cluster_pb2.GetClusterStatusRequest()).leader_id, "somebody leads")
+        leader = wait_until("somebody leads", lambda: self.client.call(cluster_pb2.GetClusterStatusRequest()).leader_id)
         CLUSTER.kill(leader)
 
 
@@ -113,7 +110,7 @@ class Handlers(WithCluster):
         client = fila.Client(CLUSTER.servers)
         thread = threading.Thread(target=client.run, args=workers, kwargs=options)
         thread.start()
-        self.addCleanup(thread.join, SECONDS_MAX)
+        self.addCleanup(thread.join, PATIENCE_SECONDS)
         self.addCleanup(client.stop)
         return client, thread
 
@@ -131,7 +128,7 @@ class Handlers(WithCluster):
         receipt = self.client.enqueue("first", [1, 2], id="one")
         self.assertEqual(self.client.wait(receipt, 30).json(), {"was": [1, 2]})
         self.assertTrue(self.client.enqueue("first", [1, 2], id="one").duplicate)
-        wait_until(lambda: seen == ["next"], "the next task is done")
+        wait_until("the next task is done", lambda: seen == ["next"])
 
     def test_fail_and_are_tried_again(self):
         @fila.worker("retries")
@@ -172,16 +169,16 @@ class Handlers(WithCluster):
         @fila.worker("lost", lease=1)
         def patient(task):
             begun.append(task.id)
-            noticed.append(wait_until(lambda: task.lease_lost, "the lease is lost"))
+            noticed.append(wait_until("the lease is lost", lambda: task.lease_lost))
 
         begun, noticed = [], []
         receipt = self.client.enqueue("lost", "")
         with self.assertLogs("fila", "WARNING"):
             self.start(patient)
-            wait_until(lambda: begun, "the handler has begun")
+            wait_until("the handler has begun", lambda: begun)
             selection = admin_pb2.TaskSelection(task_ids=[receipt.task_id])
             self.client.call(admin_pb2.CancelTasksRequest(queue="lost", selection=selection))
-            wait_until(lambda: noticed, "the handler has noticed")
+            wait_until("the handler has noticed", lambda: noticed)
 
     def test_are_cancelled_if_no_node_answers_for_longer_than_the_lease(self):
         @fila.worker("alone", lease=1)
@@ -190,7 +187,7 @@ class Handlers(WithCluster):
                 return "again"
             begun.set()
             try:
-                await asyncio.sleep(SECONDS_MAX)
+                await asyncio.sleep(PATIENCE_SECONDS)
             finally:
                 cancelled.set()
 
@@ -198,29 +195,29 @@ class Handlers(WithCluster):
         receipt = self.client.enqueue("alone", "")
         with self.assertLogs("fila", "WARNING"):
             self.start(patient)
-            self.assertTrue(begun.wait(SECONDS_MAX))
+            self.assertTrue(begun.wait(PATIENCE_SECONDS))
             try:
                 for node in 1, 2, 3:
                     CLUSTER.kill(node, signal.SIGSTOP)
-                self.assertTrue(cancelled.wait(SECONDS_MAX / 2))
+                self.assertTrue(cancelled.wait(PATIENCE_SECONDS / 2))
             finally:
                 for node in 1, 2, 3:
                     CLUSTER.kill(node, signal.SIGCONT)
-            self.assertEqual(self.client.wait(receipt, SECONDS_MAX).text, "again")
+            self.assertEqual(self.client.wait(receipt, PATIENCE_SECONDS).text, "again")
 
     def test_that_hang_are_left_behind_after_the_grace(self):
         @fila.worker("hangs")
         def hangs(_):
             begun.set()
-            never.wait(SECONDS_MAX)
+            never.wait(PATIENCE_SECONDS)
 
         begun, never = threading.Event(), threading.Event()
         self.addCleanup(never.set)
         self.client.enqueue("hangs", "")
         client, thread = self.start(hangs, grace=0.1)
-        self.assertTrue(begun.wait(SECONDS_MAX))
+        self.assertTrue(begun.wait(PATIENCE_SECONDS))
         client.stop()
-        thread.join(SECONDS_MAX)
+        thread.join(PATIENCE_SECONDS)
         self.assertEqual(self.stats("hangs").leased, 0)
 
     def test_work_with_the_asyncio_client(self):
@@ -253,4 +250,4 @@ class NoServer(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    words.main()
+    main()

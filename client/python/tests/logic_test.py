@@ -19,14 +19,14 @@ import uuid
 from datetime import date, datetime, timedelta, timezone
 from unittest import mock
 
-import words
-
+sys.path.append(f"{sys.path[0]}/../../../tests")
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
-import fila  # noqa: E402
-from fila import _calls, _process, _route, _run, _settings, _signals, _steps, _worker as workers, errors, tasks  # noqa: E402
-from fila.rpc import error_details_pb2, status_pb2  # noqa: E402
-from fila.v1 import cluster_pb2, queue_pb2, schedule_pb2  # noqa: E402
+import fila
+from fila import _calls, _process, _route, _run, _settings, _signals, _steps, _worker as workers, errors, tasks
+from fila.rpc import error_details_pb2, status_pb2
+from fila.v1 import cluster_pb2, queue_pb2, schedule_pb2
+from harness import main
 
 NODES = ("a:1", "b:1", "c:1")
 CODES = {name: number for number, name in enumerate(errors._CODES)}
@@ -624,4 +624,4 @@ class Settings(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    words.main()
+    main()

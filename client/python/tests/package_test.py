@@ -11,10 +11,11 @@ import tempfile
 import unittest
 import zipfile
 
-import words
+sys.path.append(f"{sys.path[0]}/../../../tests")
+
+from harness import TOP, main
 
 PACKAGE = pathlib.Path(__file__).resolve().parent.parent
-TOP = PACKAGE.parent.parent
 STUBS_MADE_BY = "libprotoc 3.21.12"
 SECONDS_MAX = 300
 UNPACK = r"""
@@ -121,4 +122,4 @@ class Package(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    words.main()
+    main()

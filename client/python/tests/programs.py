@@ -17,11 +17,12 @@ import socket
 import threading
 import time
 
-from cluster import SECONDS_MAX, wait_until
+sys.path.append(f"{sys.path[0]}/../../../tests")
 
 import fila
 import fila.aio
 from fila.v1 import admin_pb2
+from harness import PATIENCE_SECONDS, wait_until
 
 QUEUE = sys.argv[1]
 FORK = multiprocessing.get_context("fork")
@@ -29,7 +30,7 @@ client = fila.Client()
 
 
 def result_of(payload, queue=QUEUE):
-    return client.wait(client.enqueue(queue, payload), SECONDS_MAX).text
+    return client.wait(client.enqueue(queue, payload), PATIENCE_SECONDS).text
 
 
 def stats():
@@ -93,7 +94,7 @@ def event_loops():
     shared, results = fila.aio.Client(), []
 
     async def once(text):
-        results.append((await shared.wait(await shared.enqueue(QUEUE, text), SECONDS_MAX)).text)
+        results.append((await shared.wait(await shared.enqueue(QUEUE, text), PATIENCE_SECONDS)).text)
 
     async def with_worker(text):
         run = asyncio.ensure_future(shared.run(echo))
@@ -159,20 +160,20 @@ def node_is_down():
         with contextlib.suppress(fila.Unavailable):
             down.enqueue(QUEUE, "")
         assert fila._connection.used
-        wait_until(lambda: not any(map(is_open, list(fila._connection.CHANNELS))), "all channels are closed")
+        wait_until("all channels are closed", lambda: not any(map(is_open, list(fila._connection.CHANNELS))))
 
 
 def pool_in_handler():
     @fila.worker(QUEUE)
     def handle(_):
         for _ in range(5):
-            child = FORK.Process(target=time.sleep, args=(SECONDS_MAX,))
+            child = FORK.Process(target=time.sleep, args=(PATIENCE_SECONDS,))
             child.start()
             child.terminate()  # as soon as it exists
             child.join()
         with FORK.Pool(1) as pool:
             added = pool.apply(add_in_child, [0])
-            pool.apply_async(time.sleep, [SECONDS_MAX])
+            pool.apply_async(time.sleep, [PATIENCE_SECONDS])
         client.stop()
         return added
 
@@ -195,7 +196,7 @@ def fresh_pools_in_handler():
 
 def greenlets():
     """All waits are in progress before any task can end, so none may block the others."""
-    waits = [gevent.spawn(client.wait, receipt, SECONDS_MAX) for receipt in client.enqueue_many(QUEUE, range(50))]
+    waits = [gevent.spawn(client.wait, receipt, PATIENCE_SECONDS) for receipt in client.enqueue_many(QUEUE, range(50))]
     gevent.sleep(0)
     assert stats().ready == 50 and not any(wait.ready() for wait in waits)
     worker = gevent.spawn(client.run, echo)
@@ -284,7 +285,7 @@ def stubborn_handlers():
     with running(*workers):
         for worker in workers:
             client.enqueue(worker.queue, "", id="hangs")
-        wait_until(lambda: len(begun) == 2, "both handlers hang")
+        wait_until("both handlers hang", lambda: len(begun) == 2)
         for worker in workers:
             selection = admin_pb2.TaskSelection(task_ids=["hangs"])
             client.call(admin_pb2.CancelTasksRequest(queue=worker.queue, selection=selection))
@@ -312,9 +313,9 @@ def fast_then_slow():
     with running(handle):
         slow.wait()
         left = 600 - len(attempts)  # on a busy machine, earlier reserves go back too, and that reorders the tasks
-        wait_until(lambda: leased_and_ready() == (1, left), "others can get all tasks but the slow one")
+        wait_until("others can get all tasks but the slow one", lambda: leased_and_ready() == (1, left))
         over.set()
-        wait_until(lambda: leased_and_ready() == (0, 0), "all are done")
+        wait_until("all are done", lambda: leased_and_ready() == (0, 0))
     assert attempts == [1] * 601, attempts
 
 
@@ -327,7 +328,7 @@ def reserve_with_time_limits():
 
     receipts = client.enqueue_many(QUEUE, [fila.NewTask("", time_limit=6)] * 8)
     with running(handle):
-        assert [client.wait(receipt, SECONDS_MAX).json() for receipt in receipts] == [1] * 8
+        assert [client.wait(receipt, PATIENCE_SECONDS).json() for receipt in receipts] == [1] * 8
 
 
 def installed():

@@ -14,16 +14,17 @@ import sys
 import unittest
 import unittest.mock
 
-import words
-from cluster import SECONDS_MAX, Cluster, wait_until
+sys.path.append(f"{sys.path[0]}/../../../tests")
+
+from harness import PATIENCE_SECONDS, main, output_of, wait_until
+from harness.cluster import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
-CLUSTER = Cluster()
+CLUSTER = Cluster(handover_seconds=None)
 
 
 def setUpModule():
-    unittest.addModuleCleanup(CLUSTER.remove)
-    CLUSTER.start()
+    unittest.enterModuleContext(CLUSTER)
 
 
 def members_of(group):
@@ -44,9 +45,9 @@ class Programs(unittest.TestCase):
         environment = {**os.environ, "FILA_SERVERS": CLUSTER.servers, "PYTHONPATH": str(path), "FILA_TEST": mark}
         with log.open("w") as file:
             done = subprocess.run([python, "-B", HERE / "programs.py", name], env=environment, stdout=file, stderr=file,
-                                  timeout=SECONDS_MAX, check=False)
+                                  timeout=PATIENCE_SECONDS, check=False)
         self.assertEqual(done.returncode, 0, log.read_text())
-        wait_until(lambda: not members_of(mark), "its children have ended")
+        wait_until("its children have ended", lambda: not members_of(mark))
         return log.read_text()
 
     def test_can_decorate_handlers_in_any_way(self):
@@ -104,10 +105,9 @@ class Programs(unittest.TestCase):
                         (sys.executable, "-m", "venv", "--system-site-packages", "--without-pip", python.parents[1]),
                         (python, "-m", "pip", "install", "--no-index", "--no-build-isolation", "--no-deps",
                          "--no-compile", f"git+file://{clone}#subdirectory=client/python")):
-            done = subprocess.run(command, capture_output=True, text=True, timeout=SECONDS_MAX, check=False)
-            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+            output_of(*command)
         self.assertIn(str(python.parents[1]), self.run_program("installed", python, path=""))
 
 
 if __name__ == "__main__":
-    words.main()
+    main()

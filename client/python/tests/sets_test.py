@@ -12,17 +12,18 @@ import unittest
 import urllib.parse
 from unittest import mock
 
+sys.path.append(f"{sys.path[0]}/../../../tests")
+
 import logic_test
-import words
-from cluster import SECONDS_MAX, TOP
+from harness import FILAD, PATIENCE_SECONDS, TOP, main
 
 sys.path.insert(0, str(TOP / "examples/album"))
-os.environ["FILAD"] = str(TOP / "build/release/bin/filad")
+os.environ["FILAD"] = str(FILAD)
 
-import fila.testing  # noqa: E402
-from album_test import Album  # noqa: E402, F401
-from fila import _calls, _set_calls  # noqa: E402
-from fila.v1 import queue_pb2, schedule_pb2, set_pb2  # noqa: E402
+import fila.testing
+from album_test import Album  # noqa: F401
+from fila import _calls, _set_calls
+from fila.v1 import queue_pb2, schedule_pb2, set_pb2
 
 PROGRAMS = os.environ | {"PYTHONPATH": str(TOP / "client/python"), "PYTHONDONTWRITEBYTECODE": "1"}
 
@@ -58,7 +59,7 @@ class Fixture(unittest.TestCase):
     def test_cleans_up_when_the_program_ends(self):
         program = "import fila.testing; print(fila.testing.Cluster().servers, end='')"
         address = subprocess.check_output([sys.executable, "-c", program], env=PROGRAMS | {"TMPDIR": self.folder},
-                                          text=True, timeout=SECONDS_MAX)
+                                          text=True, timeout=PATIENCE_SECONDS)
         self.assertFalse(listens(address))
         self.assertEqual(os.listdir(self.folder), [])
 
@@ -118,7 +119,7 @@ class Sets(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder, subprocess.Popen([*album, "work"], env=environment) as worker:
             try:
                 said = subprocess.check_output([*album, "add", f"{folder}/holiday", "ana@example.com"], env=environment,
-                                               text=True, timeout=SECONDS_MAX)
+                                               text=True, timeout=PATIENCE_SECONDS)
             finally:
                 worker.terminate()
         self.assertEqual(said, f"200 thumbnails are in {pathlib.Path(folder).resolve()}/holiday/album.zip\n")
@@ -161,4 +162,4 @@ class SetsWithoutNodes(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    words.main()
+    main()

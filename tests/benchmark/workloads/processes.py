@@ -9,9 +9,10 @@ import tempfile
 import time
 from typing import Iterator, Optional
 
-TOP = pathlib.Path(__file__).resolve().parents[3]
+import harness.cluster
+from harness import TOP, wait_until
+
 FLOOR = TOP / "build/release/bin/bench_floor"
-READY_SECONDS_MAX = 120
 
 
 class Failure(Exception):
@@ -69,21 +70,12 @@ class Cluster:
 @contextlib.contextmanager
 def cluster_in(folder: pathlib.Path, programs: pathlib.Path, port: int, nodes: int) -> Iterator[Cluster]:
     """Starts the nodes on the data in `folder`, and waits until the last one leads."""
-    addresses = {node: f"127.0.0.1:{port + node - 1}" for node in range(1, nodes + 1)}
-    commands: list[list[object]] = []
-    for node in addresses:
-        peers = ",".join(f"{address}:{peer}" for peer, address in addresses.items() if peer != node)
-        commands.append([programs / "filad", "--id", node, "--port", port + node - 1, "--data_dir", folder / str(node),
-                         "--json_port", 0, "--http_port", 0, *(["--peers", peers] if peers else [])])
-    with running(commands, folder) as processes:
-        cluster, deadline = Cluster(programs, addresses[nodes]), time.monotonic() + READY_SECONDS_MAX
-        while True:
-            ready = cluster.is_led_by(nodes)
-            # A node that has ended found its port in use, so the answer came from somebody else's cluster.
-            if time.monotonic() > deadline or any(process.poll() is not None for process in processes):
-                raise Failure(f"the nodes did not start:\n{(folder / 'log').read_text()[-2000:]}")
-            if ready:
-                break
+    started = harness.cluster.Cluster(tuple(range(1, nodes + 1)), programs=programs, folder=folder,
+                                      ports=range(port, port + nodes), flags=("--http_port", 0), handover_seconds=None)
+    with started:
+        cluster = Cluster(programs, started.address(nodes))
+        wait_until("the last node leads", lambda: cluster.is_led_by(nodes))
+        started.check_running()  # one that has ended found its port in use, so another cluster has answered
         yield cluster
 
 
