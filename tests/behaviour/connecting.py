@@ -10,10 +10,39 @@ from queues import Queue
 from scenarios import scenario
 from stage import free_address, wait_until
 
+# A client that fails to notice a silent node still leaves it in the end, when an attempt times out or gRPC's keepalive
+# closes the connection. For a waiting worker that takes at least this long, which is also the timeout of every call.
+FALLBACK_SECONDS = 30
+
 
 def round_trip(producer, queue):
     """Adds a task, and waits until a worker has done it."""
     queue.wait_for(producer.add("echo").task_id, "ACKED")
+
+
+class Busy:
+    """A producer and a worker that have found their node."""
+
+    def __init__(self, client, servers, queue, **options):
+        self._queue, self._producer = queue, client.producer(servers, queue.name)
+        self._worker = client.worker(servers, queue.name, **options)
+        for _ in range(3):
+            self._fallback_at = time.monotonic() + FALLBACK_SECONDS  # the worker's last wait begins after this
+            round_trip(self._producer, queue)
+
+    def go_on(self):
+        """Fails unless the client notices by itself that its node is gone. Returns the seconds that each one took."""
+        def has_a_task():  # the node can give the first ones to a wait whose connection is dead
+            return any(map(self._worker.attempts, tasks)) or tasks.append(self._producer.add("echo").task_id)
+
+        began = time.monotonic()
+        tasks = [self._producer.add("echo").task_id]
+        added = time.monotonic()
+        wait_until("the worker has a task", has_a_task, FALLBACK_SECONDS)
+        delivered = time.monotonic()
+        assert delivered < self._fallback_at, "the worker has left only at its fallback"
+        self._queue.wait_for(tasks[0], "ACKED")
+        return added - began, delivered - began
 
 
 @scenario()
@@ -85,37 +114,25 @@ def a_name_gets_a_new_address(stage, client, leave):
         return link
 
     old = move_to("127.0.0.2")
-    client.worker(name, queue.name, lease=10)
-    producer = client.producer(name, queue.name)
-    round_trip(producer, queue)
     # nss_wrapper notices a change only if the file's time differs by a second.
     wait_until("a second has passed", lambda: time.time() > hosts.stat().st_mtime + 1.1)
+    busy = Busy(client, name, queue, lease=10)
     move_to("127.0.0.3")
     leave(old)
-    began = time.monotonic()
-    task = producer.add("echo").task_id
-    stage.figure("the producer found the new address", time.monotonic() - began, 10)
-    queue.wait_for(task, "ACKED")
+    stage.figure("the producer found the new address", busy.go_on()[0], 10)
 
 
 @scenario()
 def a_frozen_leader_is_left(stage, client):
     nodes = stage.three_nodes()
     servers = ",".join(node.address for node in nodes)
-    queue = Queue(nodes[0], stage.queue)
-    worker, producer = client.worker(servers, queue.name), client.producer(servers, queue.name)
-    for _ in range(3):
-        round_trip(producer, queue)
+    busy = Busy(client, servers, Queue(nodes[0], stage.queue))
     nodes[2].kill(signal.SIGSTOP)
-    began = time.monotonic()
-    task = producer.add("echo").task_id
-    stage.figure("the producer left the frozen leader", time.monotonic() - began, 3)
-    wait_until("the worker has the task", lambda: worker.attempts(task))
-    stage.figure("the worker left the frozen leader", time.monotonic() - began, 3)
-    queue.wait_for(task, "ACKED")
+    for who, seconds in zip(("producer", "worker"), busy.go_on()):
+        stage.figure(f"the {who} left the frozen leader", seconds, 3)
 
 
-@scenario(only=clients.LIBRARIES)  # `fila` waits for one task per process
+@scenario(without={"fila": "it waits for one task per process"})
 def thousands_of_waits_hold_up_nothing(stage, client):
     node, waits = stage.node(), 2000
     idle, busy = Queue(node, f"{stage.queue}-idle"), Queue(node, stage.queue)
