@@ -17,6 +17,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "absl/time/civil_time.h"
+#include "common/local_zone.h"
 
 namespace fila {
 namespace {
@@ -75,38 +76,43 @@ std::optional<std::string> SuccessorOf(absl::string_view name) {
   return std::nullopt;
 }
 
-// Tries the ways to write a time of day after `date`, which is a format.
-std::optional<absl::Time> ParseAfter(absl::string_view date, absl::string_view text, absl::string_view offset,
-                                     absl::TimeZone zone) {
-  for (const char* clock : {"%H:%M", "%H:%M:%E*S", "%I:%M %p", "%I:%M:%S %p", "%I %p"}) {
-    absl::Time time;
-    if (absl::ParseTime(absl::StrCat(date, clock, offset), text, zone, &time, nullptr)) return time;
+// A time as somebody wrote it, without the name of a zone.
+struct WrittenTime {
+  absl::Time in_utc;  // without an offset, as if it were UTC; without a date, around the first day of 1970
+  bool has_date = false;
+  bool has_offset = false;
+};
+
+std::optional<WrittenTime> ParseWritten(absl::string_view text) {
+  if (absl::StartsWith(text, "infinite-")) return std::nullopt;  // Abseil accepts this for any format
+  for (const char* date : {"", "%Y-%m-%d ", "%Y-%m-%d%ET", "%E4Y/%m/%d ", "%a, %d %b %E4Y "}) {
+    for (const char* offset : {"", " %Ez"}) {
+      for (const char* clock : {"%H:%M", "%H:%M:%E*S", "%I:%M %p", "%I:%M:%S %p", "%I %p"}) {
+        if (absl::Time time; absl::ParseTime(absl::StrCat(date, clock, offset), text, &time, nullptr)) {
+          return WrittenTime{.in_utc = time, .has_date = *date != '\0', .has_offset = *offset != '\0'};
+        }
+      }
+    }
   }
   return std::nullopt;
 }
 
-// The first time after `now` at which the clocks of `zone` show what those of UTC show at `time`.
-absl::Time NextTimeOfDay(absl::Time time, absl::TimeZone zone, absl::Time now) {
-  const absl::CivilSecond clock = absl::ToCivilSecond(time, absl::UTCTimeZone());
-  const absl::CivilDay today = absl::ToCivilDay(now, zone);
+// The first time after `now` at which the clocks of `zone` show the time of day that those of UTC show at `time`.
+absl::Time NextTimeOfDay(absl::Time time, const ZoneOffsets& zone, absl::Time now) {
+  const absl::TimeZone utc = absl::UTCTimeZone();
+  const absl::CivilSecond clock = absl::ToCivilSecond(time, utc);
+  const absl::CivilDay today = absl::ToCivilDay(now + zone(now), utc);
   const auto on = [&](absl::CivilDay day) {
-    return absl::FromCivil(absl::CivilSecond(day) + (clock - absl::CivilSecond(absl::CivilDay(clock))), zone);
+    const absl::CivilSecond reading = absl::CivilSecond(day) + (clock - absl::CivilSecond(absl::CivilDay(clock)));
+    return WhenClocksShow(absl::FromCivil(reading, utc), zone);
   };
   return on(today) > now ? on(today) : on(today + 1);
 }
 
-// `text` has no name of a zone. An offset in it overrides `zone`.
-std::optional<absl::Time> ParseIn(absl::string_view text, absl::TimeZone zone, absl::Time now) {
-  const absl::TimeZone utc = absl::UTCTimeZone();
-  if (absl::StartsWith(text, "infinite-")) return std::nullopt;  // Abseil accepts this for any format
-  if (const auto time = ParseAfter("", text, "", utc)) return NextTimeOfDay(*time, zone, now);
-  if (const auto time = ParseAfter("", text, " %Ez", utc)) return NextTimeOfDay(*time, utc, now);
-  for (const char* date : {"%Y-%m-%d ", "%Y-%m-%d%ET", "%E4Y/%m/%d ", "%a, %d %b %E4Y "}) {
-    for (const char* offset : {"", " %Ez"}) {
-      if (const auto time = ParseAfter(date, text, offset, zone)) return time;
-    }
-  }
-  return std::nullopt;
+// An offset in `written` overrides `zone`.
+absl::Time MomentIn(const WrittenTime& written, ZoneOffsets zone, absl::Time now) {
+  if (written.has_offset) zone = OffsetsOf(absl::UTCTimeZone());
+  return written.has_date ? WhenClocksShow(written.in_utc, zone) : NextTimeOfDay(written.in_utc, zone, now);
 }
 
 absl::Status NoMoment(absl::string_view text) {
@@ -143,21 +149,26 @@ absl::StatusOr<absl::TimeZone> ParseTimeZone(absl::string_view text) {
 
 absl::StatusOr<absl::Time> ParseMoment(absl::string_view text, absl::Time now) {
   text = absl::StripAsciiWhitespace(text);
-  if (const auto time = ParseIn(text, absl::LocalTimeZone(), now)) return *time;
+  const ZoneOffsets utc = OffsetsOf(absl::UTCTimeZone());
+  if (const std::optional<WrittenTime> written = ParseWritten(text)) {
+    const absl::StatusOr<ZoneOffsets> local = written->has_offset ? utc : LocalOffsets();
+    if (local.ok()) return MomentIn(*written, *local, now);
+    return absl::InvalidArgumentError(absl::StrCat("is a local time, but ", local.status().message(),
+                                                   "; correct TZ, or add an offset such as +01:00 to the time"));
+  }
   const size_t space = text.rfind(' ');
   if (space == absl::string_view::npos) return NoMoment(text);
-  const absl::string_view before = text.substr(0, space);
   const absl::string_view name = text.substr(space + 1);
-  const std::optional<absl::Time> in_utc = ParseIn(before, absl::UTCTimeZone(), now);
-  if (!in_utc.has_value()) return NoMoment(text);
-  if (IsUtc(name)) return *in_utc;
+  const std::optional<WrittenTime> written = ParseWritten(text.substr(0, space));
+  if (!written.has_value()) return NoMoment(text);
+  if (IsUtc(name)) return MomentIn(*written, utc, now);
   // Abbreviations have several meanings, and the database's "CET" has summer time.
   const absl::StatusOr<absl::TimeZone> zone = ParseTimeZone(name);
   if (!zone.ok() || name.find_first_of("/+-") == absl::string_view::npos) {
     return absl::InvalidArgumentError(
         "has an unknown or ambiguous time zone; give UTC, an offset such as +01:00, or a name such as Europe/Lisbon");
   }
-  return ParseIn(before, *zone, now).value_or(*in_utc);
+  return MomentIn(*written, OffsetsOf(*zone), now);
 }
 
 }  // namespace fila

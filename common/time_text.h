@@ -14,7 +14,7 @@ namespace fila {
 absl::StatusOr<absl::TimeZone> ParseTimeZone(absl::string_view text);
 
 // "2026-12-24 18:30", RFC 3339, or any time that Fila prints. A zone or an offset can follow; without one, the time is
-// local. Without a date, as in "18:30", it is the next such time after `now`.
+// local, and TZ must be valid (local_zone.h). Without a date, as in "18:30", it is the next such time after `now`.
 absl::StatusOr<absl::Time> ParseMoment(absl::string_view text, absl::Time now);
 
 }  // namespace fila

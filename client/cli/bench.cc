@@ -18,6 +18,7 @@
 #include "client/cli/options.h"
 #include "client/cli/output.h"
 #include "client/cli/stop_signals.h"
+#include "common/local_zone.h"
 #include "common/uuid.h"
 #include "nlohmann/json.hpp"
 
@@ -89,7 +90,7 @@ bool HasDuration(const BenchSettings& settings) { return settings.duration > abs
 
 BenchRows SettingsOf(const BenchRun& run, absl::Time began) {
   const BenchSettings& settings = run.settings;
-  BenchRows rows = {{"date", absl::FormatTime("%Y-%m-%d %H:%M:%S %Ez", began, absl::LocalTimeZone())},
+  BenchRows rows = {{"date", absl::FormatTime("%Y-%m-%d %H:%M:%S %Ez", began, LocalZoneAt(began))},
                     {"mode", NameOf(settings.mode)},
                     {"queue", run.queue},
                     {"nodes", absl::StrJoin(run.common.servers, ", ")},
