@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "client/calls.h"
 #include "client/core.h"
 #include "client/unary_call.h"
@@ -21,6 +22,7 @@ namespace fila::client {
 namespace {
 
 constexpr auto kNextServerAfter = std::chrono::seconds(2);
+constexpr absl::Duration kPauseForRenewal = absl::Milliseconds(50);
 
 template <typename Request, typename Response>
 using Start = void (*)(Stubs&, grpc::ClientContext*, const Request*, Response*, std::function<void(grpc::Status)>);
@@ -50,15 +52,15 @@ void MakeAsync(Core& core, absl::Duration timeout, Start<Request, Response> star
 }
 
 // Asks the configured servers one after the other until one answers. A slow one can still answer while the next ones
-// are asked.
+// are asked. Sets `renewed` if one may answer next time, because the certificate or token is being replaced.
 template <typename Request, typename Response>
-absl::StatusOr<Response> AskAny(Core& core, typename UnaryCall<Request, Response>::Start start,
-                                const Request& request) {
+absl::StatusOr<Response> AskEach(Core& core, Start<Request, Response> start, const Request& request, bool* renewed) {
   struct Try {
     Node::Ptr node;
     grpc::ClientContext context;
     Response response;
     std::optional<grpc::Status> status;
+    uint64_t token_version = 0;
   };
   std::mutex mutex;
   std::condition_variable changed;
@@ -74,7 +76,7 @@ absl::StatusOr<Response> AskAny(Core& core, typename UnaryCall<Request, Response
     Try& next = tries.emplace_back();
     next.node = node;
     next.context.set_deadline(std::chrono::system_clock::now() + timeout);
-    core.Stamp(&next.context);
+    next.token_version = core.Stamp(&next.context);
     start(node->Add(&next.context), &next.context, &request, &next.response, [&, ended = &next](grpc::Status status) {
       ended->node->Remove(&ended->context);
       const std::lock_guard lock(mutex);
@@ -91,10 +93,27 @@ absl::StatusOr<Response> AskAny(Core& core, typename UnaryCall<Request, Response
   for (Try& one : tries) one.context.TryCancel();
   lock.lock();
   changed.wait(lock, all_ended);
+  for (const Try& one : tries) {
+    const Failure failure = Classify(*one.status);
+    const bool retry = one.node->Reconsider(failure, one.token_version).retry;
+    if (one.node->outdated()) core.cluster.ReportBroken(one.node);
+    if (one.node->outdated() || (retry && !failure.retry)) *renewed = true;
+  }
   if (answered() != tries.end()) return std::move(answered()->response);
   const Try& last = tries.back();
   return absl::Status(static_cast<absl::StatusCode>(last.status->error_code()),
                       WhyUnreached(last.node->address(), last.status->error_message()));
+}
+
+template <typename Request, typename Response>
+absl::StatusOr<Response> AskAny(Core& core, Start<Request, Response> start, const Request& request) {
+  const SteadyTime deadline = Later(std::chrono::steady_clock::now(), core.options.timeout);
+  while (true) {
+    bool renewed = false;
+    absl::StatusOr<Response> response = AskEach(core, start, request, &renewed);
+    if (response.ok() || !renewed || std::chrono::steady_clock::now() >= deadline) return response;
+    absl::SleepFor(kPauseForRenewal);
+  }
 }
 
 }  // namespace

@@ -89,8 +89,10 @@ void Cluster::WhenTarget(SteadyTime deadline, OnNode then) {
 
 void Cluster::ReportBroken(NodePtr node) {
   core_.loop.Post([this, node = std::move(node)] {
+    const PeerPtr peer = FindPeer(node);
+    if (peer != nullptr && node->outdated()) return Ask(peer);
     if (chosen() != node) return;
-    if (const PeerPtr peer = FindPeer(node); peer != nullptr) peer->silent = true;
+    if (peer != nullptr) peer->silent = true;
     Unchoose(node);
     Search();
   });

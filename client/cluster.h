@@ -57,7 +57,8 @@ class Cluster {
   // Calls `then` on the loop with the node to call. At the deadline, or when the client stops, calls it with null.
   void WhenTarget(SteadyTime deadline, OnNode then);
 
-  // Reports a broken call to `node`. The client then looks for another node, or waits until this one is back.
+  // Reports a broken call to `node`. The client then looks for another node, or waits until this one is back. If
+  // the node is outdated, a new one with the same address replaces it.
   void ReportBroken(NodePtr node);
   // Reports the epoch in an answer of `node`. If it changed, the leader may have moved.
   void NoteEpoch(const NodePtr& node, std::string_view epoch);

@@ -17,11 +17,12 @@ constexpr absl::Duration kRenewalPause = absl::Seconds(2);
 }  // namespace
 
 void Cluster::Ask(const PeerPtr& peer) {
-  if (peer->asked || core_.stopping) return;
+  const bool outdated = peer->node->outdated();
+  if ((peer->asked && !outdated) || core_.stopping) return;
   const SteadyTime now = std::chrono::steady_clock::now();
   const bool was_chosen = peer->node == chosen();
   // After each failed look-up of a name, gRPC waits longer for the next, up to two minutes. A new channel starts over.
-  if (peer->node->failing() && now > Later(peer->renewed_at, kRenewalPause)) {
+  if (outdated || (peer->node->failing() && now > Later(peer->renewed_at, kRenewalPause))) {
     Replace(peer, std::make_shared<Node>(peer->node->address(), core_.options.security));
   }
   if (!peer->given && !peer->node->connected()) {
@@ -33,7 +34,7 @@ void Cluster::Ask(const PeerPtr& peer) {
   const auto on_answer = [this, peer, node = peer->node](const StatusAnswer& answer) {
     if (node != peer->node) return;
     peer->asked = false;
-    if (!answer.status.ok()) return OnFailure(peer, answer.status);
+    if (!answer.status.ok()) return node->outdated() ? Ask(peer) : OnFailure(peer, answer.status);
     peer->answered_from = answer.from;
     peer->unreachable = false;
     patience_.NoteRoundTrip(answer.round_trip);

@@ -61,9 +61,12 @@ Core::~Core() {
   loop.Stop();
 }
 
-void Core::Stamp(grpc::ClientContext* context) {
+uint64_t Core::Stamp(grpc::ClientContext* context) {
   context->AddMetadata("fila-lamport", absl::StrCat(clock.Tick()));
-  if (options.security != nullptr) options.security->AddToken(context);
+  if (options.security == nullptr) return 0;
+  const uint64_t token_version = options.security->token_version();
+  options.security->AddToken(context);
+  return token_version;
 }
 
 uint64_t Core::ReadMetadata(const std::shared_ptr<Node>& node, const grpc::ClientContext& context) {

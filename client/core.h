@@ -56,8 +56,8 @@ class Core {
   explicit Core(Options given);
   ~Core();
 
-  // Adds the Lamport time and the token to a call that is about to start.
-  void Stamp(grpc::ClientContext* context);
+  // Adds the Lamport time and the token to a call that is about to start. Returns a version for Node::Reconsider.
+  uint64_t Stamp(grpc::ClientContext* context);
   // Reads the metadata of an answer: advances the clock, and checks whether another node leads. Returns this client's
   // time.
   uint64_t ReadMetadata(const std::shared_ptr<Node>& node, const grpc::ClientContext& context);

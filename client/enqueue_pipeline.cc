@@ -134,6 +134,10 @@ void EnqueuePipeline::OnTarget(const Node::Ptr& node, Previous previous) {
   Lock lock(mutex_);
   if (stream_ == nullptr || stream_->node() == node || draining_) return;
   if (backlog_.in_flight() == 0 || previous == Previous::kSilent) return CloseStream(lock);
+  DrainStream();
+}
+
+void EnqueuePipeline::DrainStream() {
   draining_ = true;
   core_.loop.After(kDrain, [this, stream = std::weak_ptr<EnqueueStreamCall>(stream_)] {
     Lock later(mutex_);
@@ -180,7 +184,14 @@ void EnqueuePipeline::ReadResult(v1::EnqueueStreamResult& result, uint64_t lampo
   EnqueueBacklog::Sent* const sent = backlog_.Find(result);
   if (sent == nullptr) return;
   if (result.result().has_error()) {
-    const Failure failure = Classify(result.result().error());
+    Failure failure = Classify(result.result().error());
+    if (absl::IsPermissionDenied(failure.status)) {
+      failure = stream_->Reconsider(std::move(failure));
+      if (failure.retry && !draining_) {
+        core_.cluster.ReportBroken(stream_->node());
+        DrainStream();
+      }
+    }
     const std::string* const full = failure.retry && failure.queue_full ? backlog_.Hold(result) : nullptr;
     if (full != nullptr) ReleaseLater(*full, failure.retry_after);
     return FailTask(*sent, failure);
@@ -226,7 +237,7 @@ void EnqueuePipeline::OnClosed(EnqueueStreamCall* stream, const grpc::Status& st
   draining_ = false;
   if (stopping_) return;
   DropConfirmed();
-  const Failure failure = Classify(status);
+  const Failure failure = stream->Reconsider(Classify(status));
   const std::vector<EnqueueBacklog::Sent*> unfinished = backlog_.Unfinished();
   if (!stream->closed && absl::IsUnauthenticated(failure.status)) {
     // This is about the client, not about a task. The node did nothing with the tasks that it has not answered.

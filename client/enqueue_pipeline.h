@@ -57,6 +57,8 @@ class EnqueuePipeline {
   void WantStream();
   void OpenStream(const Node::Ptr& node);
   void CloseStream(Lock& lock);
+  // Closes the stream once its messages are answered, or after a short time.
+  void DrainStream();
 
   // Called by the stream's callbacks.
   void OnWritten(EnqueueStreamCall* stream);
@@ -84,7 +86,7 @@ class EnqueuePipeline {
 
   std::shared_ptr<EnqueueStreamCall> stream_;
   bool opening_ = false;
-  bool draining_ = false;  // another node was chosen: send nothing more on this stream
+  bool draining_ = false;  // another node was chosen, or the files were renewed: send nothing more on this stream
   bool cautious_ = false;  // sends one task at a time, to find the one that broke the last stream
   bool pausing_ = false;
   Backoff backoff_;

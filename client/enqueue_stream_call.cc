@@ -12,7 +12,7 @@ EnqueueStreamCall::EnqueueStreamCall(Core& core, EnqueuePipeline& pipeline, Node
 void EnqueueStreamCall::Start(std::shared_ptr<EnqueueStreamCall> self) {
   self_ = std::move(self);
   core_.gate.Enter();
-  core_.Stamp(&context_);
+  token_version_ = core_.Stamp(&context_);
   node_->NameCluster(&context_);
   node_->Add(&context_).queue().async()->EnqueueStream(&context_, this);
   AddHold();

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <memory>
+#include <utility>
 
 #include "client/node.h"
 
@@ -29,6 +30,8 @@ class EnqueueStreamCall final : public grpc::ClientBidiReactor<v1::EnqueueStream
   void Close();
 
   const Node::Ptr& node() const { return node_; }
+  // See Node::Reconsider. A stream keeps the token that it began with.
+  Failure Reconsider(Failure failure) const { return node_->Reconsider(std::move(failure), token_version_); }
 
   // Guarded by the pipeline's mutex.
   bool writing = false;
@@ -48,6 +51,7 @@ class EnqueueStreamCall final : public grpc::ClientBidiReactor<v1::EnqueueStream
   const Node::Ptr node_;
   grpc::ClientContext context_;
   v1::EnqueueStreamResponse response_;
+  uint64_t token_version_ = 0;
   bool metadata_read_ = false;
   std::atomic<bool> held_{true};
   std::shared_ptr<EnqueueStreamCall> self_;

@@ -93,7 +93,7 @@ std::string WhyUnreached(const std::string& address, const std::string& message)
     return absl::StrCat(kNobodyAnswers, address, " (unknown host name): is it spelled correctly?");
   }
   if (absl::StrContains(message, "certificate verify failed") || absl::StrContains(message, "verification check") ||
-      absl::StrContains(message, "verifier")) {
+      absl::StrContains(message, "verifier") || absl::StrContains(message, "is not in peer certificate")) {
     return absl::StrCat(address, ": this client does not accept its certificate: ", message);
   }
   if (absl::StrContains(message, "timed out before receiving SETTINGS") ||

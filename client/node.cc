@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+
 namespace fila::client {
 namespace {
 
@@ -20,9 +22,11 @@ constexpr size_t kMainPollsMax = 64;
 constexpr size_t kPollsMax = 500;  // on each other connection
 constexpr size_t kConnectionsMax = 9;
 
-}  // namespace
+TlsContents TlsOf(const std::shared_ptr<const Security>& security) {
+  return security == nullptr ? TlsContents() : security->Reread().tls;
+}
 
-std::shared_ptr<grpc::Channel> Connect(const std::string& address, const std::shared_ptr<const Security>& security) {
+std::shared_ptr<grpc::Channel> ConnectWith(const std::string& address, const TlsContents& tls) {
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kReconnectFirstMs);
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kConnectTimeoutMs);
@@ -32,12 +36,23 @@ std::shared_ptr<grpc::Channel> Connect(const std::string& address, const std::sh
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetMaxReceiveMessageSize(kReceivedBytesMax);
-  return grpc::CreateCustomChannel(
-      address, security == nullptr ? grpc::InsecureChannelCredentials() : security->credentials(), arguments);
+  if (tls.authorities.empty()) return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
+  const grpc::SslCredentialsOptions options{
+      .pem_root_certs = tls.authorities, .pem_private_key = tls.key, .pem_cert_chain = tls.certificate};
+  return grpc::CreateCustomChannel(address, grpc::SslCredentials(options), arguments);
+}
+
+}  // namespace
+
+std::shared_ptr<grpc::Channel> Connect(const std::string& address, const std::shared_ptr<const Security>& security) {
+  return ConnectWith(address, TlsOf(security));
 }
 
 Node::Node(std::string address, std::shared_ptr<const Security> security)
-    : address_(std::move(address)), security_(std::move(security)), channel_(Connect(address_, security_)) {
+    : address_(std::move(address)),
+      security_(std::move(security)),
+      tls_(TlsOf(security_)),
+      channel_(ConnectWith(address_, tls_)) {
   connections_.emplace_back(channel_);
 }
 
@@ -58,7 +73,7 @@ Node::Connection& Node::ForPoll() {
                                          [](const Connection& a, const Connection& b) { return a.polls < b.polls; });
   const bool room = emptiest != connections_.end() && emptiest->polls < kPollsMax;
   if (room || connections_.size() == kConnectionsMax) return *emptiest;
-  return connections_.emplace_back(Connect(address_, security_));
+  return connections_.emplace_back(ConnectWith(address_, tls_));
 }
 
 void Node::Remove(grpc::ClientContext* context) {
@@ -73,6 +88,24 @@ size_t Node::unanswered_bytes() {
   size_t bytes = 0;
   for (const auto& [context, call] : calls_) bytes += call.poll_on == nullptr ? call.bytes : 0;
   return bytes;
+}
+
+Failure Node::Reconsider(Failure failure, uint64_t token_version) {
+  const bool unknown = absl::IsUnauthenticated(failure.status);
+  const bool refused = unknown || absl::IsPermissionDenied(failure.status);
+  if (security_ == nullptr || !(refused || failure.connection)) return failure;
+  const Security::Reading files = security_->Reread();
+  // Without a new certificate, keep the connection: there the node says what is wrong, but a handshake just fails.
+  const bool renewed = refused ? files.tls.certificate != tls_.certificate : files.tls != tls_;
+  if (renewed) outdated_ = true;
+  if (!refused) return failure;
+  if (unknown && !files.problem.ok()) {
+    failure.status = absl::UnauthenticatedError(absl::StrCat(
+        failure.status.message(), " This client's certificate files are unusable: ", files.problem.message()));
+  }
+  failure.retry = renewed || security_->token_version() != token_version || (unknown && files.may_settle);
+  if (failure.retry) failure.status = absl::UnavailableError(failure.status.message());
+  return failure;
 }
 
 void Node::ExpectCluster(std::string cluster_id) {

@@ -14,6 +14,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "client/failure.h"
 #include "client/security.h"
 #include "fila/v1/admin.grpc.pb.h"
 #include "fila/v1/cluster.grpc.pb.h"
@@ -47,7 +48,8 @@ class Stubs {
 };
 
 // Thread-safe. Connects on the first call. All calls share the main connection, until there are so many polls that they
-// would use up its streams. Further polls get connections of their own.
+// would use up its streams. Further polls get connections of their own. All connections use the TLS files as they were
+// when the node was made.
 class Node {
  public:
   using Ptr = std::shared_ptr<Node>;
@@ -71,6 +73,13 @@ class Node {
   void Close();
   // The size of the requests of the unfinished calls.
   size_t unanswered_bytes();
+
+  // Pass every failed call through this. Nodes check a connection's certificate for as long as it is open, so a call
+  // can be refused although the files were renewed. Such a failure becomes one to retry. `token_version`: from
+  // Core::Stamp.
+  Failure Reconsider(Failure failure, uint64_t token_version);
+  // Whether a call has failed that a new Node, with the current files, may get through. Then report this one as broken.
+  bool outdated() const { return outdated_; }
 
   // From now on, NameCluster adds this id to a call, so that a node of another cluster refuses it.
   void ExpectCluster(std::string cluster_id);
@@ -98,7 +107,9 @@ class Node {
 
   const std::string address_;
   const std::shared_ptr<const Security> security_;
+  const TlsContents tls_;
   const std::shared_ptr<grpc::Channel> channel_;
+  std::atomic<bool> outdated_{false};
   std::atomic<uint64_t> answers_{0};
   std::mutex mutex_;
   std::deque<Connection> connections_;  // the first is the main one

@@ -27,6 +27,8 @@ constexpr size_t kFileBytesMax = size_t{4} << 20;
 constexpr size_t kTokenBytesMax = 4096;
 constexpr unsigned kReloadSeconds = 1;
 constexpr std::chrono::seconds kLookInterval{1};
+// How long it can take somebody to replace a certificate and its key, one after the other.
+constexpr std::chrono::seconds kReplacingMax{10};
 
 absl::Status Wrong(const std::string& path, absl::string_view what) {
   return absl::InvalidArgumentError(absl::StrCat(path, ": ", what));
@@ -39,7 +41,7 @@ absl::StatusOr<std::string> Read(const std::string& path) {
 }
 
 // Returns the text without white space at its ends.
-absl::StatusOr<std::string> ReadToken(const std::string& path) {
+absl::StatusOr<std::string> TokenIn(const std::string& path) {
   const absl::StatusOr<std::string> bytes = Read(path);
   if (!bytes.ok()) return bytes.status();
   const absl::StatusOr<std::string> text = DecodeText(*bytes);
@@ -56,42 +58,15 @@ absl::StatusOr<std::string> ReadToken(const std::string& path) {
 // Rejects keys with a password, because nobody is there to type it.
 int NoPassword(char* /*buffer*/, int /*size*/, int /*writing*/, void* /*user*/) { return -1; }
 
+// Returns the first such object in the text, or null.
 template <typename Object>
-using Parse = Object* (*)(BIO*, Object**, pem_password_cb*, void*);
-
-// Reads the first such object in the file. The caller must free it.
-template <typename Object>
-absl::StatusOr<Object*> ReadPem(const std::string& path, Parse<Object> parse, absl::string_view what) {
-  const absl::StatusOr<std::string> text = Read(path);
-  if (!text.ok()) return text.status();
-  BIO* memory = BIO_new_mem_buf(text->data(), static_cast<int>(text->size()));
-  Object* object = parse(memory, nullptr, &NoPassword, nullptr);
+auto ParsePem(const std::string& text, Object* (*parse)(BIO*, Object**, pem_password_cb*, void*),
+              void (*release)(Object*)) {
+  BIO* memory = BIO_new_mem_buf(text.data(), static_cast<int>(text.size()));
+  std::unique_ptr<Object, decltype(release)> object(parse(memory, nullptr, &NoPassword, nullptr), release);
   BIO_free(memory);
   ERR_clear_error();
-  if (object == nullptr) return Wrong(path, absl::StrCat("contains no PEM ", what));
   return object;
-}
-
-absl::Status CheckCertificate(const std::string& path) {
-  const absl::StatusOr<X509*> certificate = ReadPem<X509>(path, &PEM_read_bio_X509, "certificate");
-  if (certificate.ok()) X509_free(*certificate);
-  return certificate.status();
-}
-
-absl::Status CheckKeyPair(const std::string& certificate_path, const std::string& key_path) {
-  const absl::StatusOr<X509*> certificate = ReadPem<X509>(certificate_path, &PEM_read_bio_X509, "certificate");
-  if (!certificate.ok()) return certificate.status();
-  const absl::StatusOr<EVP_PKEY*> key = ReadPem<EVP_PKEY>(key_path, &PEM_read_bio_PrivateKey, "key without a password");
-  absl::Status status = key.status();
-  if (key.ok()) {
-    if (X509_check_private_key(*certificate, *key) != 1) {
-      status = Wrong(key_path, absl::StrCat("does not match the certificate ", certificate_path));
-    }
-    EVP_PKEY_free(*key);
-  }
-  X509_free(*certificate);
-  ERR_clear_error();
-  return status;
 }
 
 std::shared_ptr<grpc::ChannelCredentials> MakeCredentials(const SecurityFiles& files) {
@@ -108,30 +83,73 @@ std::shared_ptr<grpc::ChannelCredentials> MakeCredentials(const SecurityFiles& f
 
 absl::StatusOr<std::shared_ptr<const Security>> Security::Open(const SecurityFiles& files) {
   const std::shared_ptr<Security> security(new Security(files));
-  if (!files.token_file.empty()) {
-    const absl::StatusOr<std::string> token = ReadToken(files.token_file);
-    if (!token.ok()) return token.status();
-    security->bearer_ = absl::StrCat("Bearer ", *token);
-    security->looked_ = steady_clock::now();
-  }
-  absl::Status status;
-  if (!files.tls_ca.empty()) status = CheckCertificate(files.tls_ca);
-  if (status.ok() && !files.tls_cert.empty()) status = CheckKeyPair(files.tls_cert, files.tls_key);
+  absl::Status status = security->ReadToken();
+  status.Update(security->ReadAuthorities());
+  status.Update(security->ReadKeyPair());
   if (!status.ok()) return status;
-  security->credentials_ = MakeCredentials(files);
   return security;
+}
+
+std::shared_ptr<grpc::ChannelCredentials> Security::credentials() const {
+  const std::lock_guard lock(mutex_);
+  if (credentials_ == nullptr) credentials_ = MakeCredentials(files_);
+  return credentials_;
 }
 
 void Security::AddToken(grpc::ClientContext* context) const {
   if (files_.token_file.empty()) return;
   const std::lock_guard lock(mutex_);
-  if (const auto now = steady_clock::now(); now - looked_ >= kLookInterval) {
-    looked_ = now;
-    if (const absl::StatusOr<std::string> token = ReadToken(files_.token_file); token.ok()) {
-      bearer_ = absl::StrCat("Bearer ", *token);
-    }
-  }
+  if (steady_clock::now() - looked_ >= kLookInterval) ReadToken().IgnoreError();
   context->AddMetadata("authorization", bearer_);
+}
+
+Security::Reading Security::Reread() const {
+  const std::lock_guard lock(mutex_);
+  ReadToken().IgnoreError();
+  ReadAuthorities().IgnoreError();
+  const absl::Status problem = ReadKeyPair();
+  const auto now = steady_clock::now();
+  unusable_since_ = problem.ok() ? std::nullopt : std::optional(unusable_since_.value_or(now));
+  return {.tls = tls_, .problem = problem, .may_settle = !problem.ok() && now < *unusable_since_ + kReplacingMax};
+}
+
+absl::Status Security::ReadToken() const {
+  if (files_.token_file.empty()) return absl::OkStatus();
+  looked_ = steady_clock::now();
+  const absl::StatusOr<std::string> token = TokenIn(files_.token_file);
+  if (!token.ok()) return token.status();
+  const std::string before = std::exchange(bearer_, absl::StrCat("Bearer ", *token));
+  if (bearer_ != before) ++token_version_;
+  return absl::OkStatus();
+}
+
+absl::Status Security::ReadAuthorities() const {
+  if (files_.tls_ca.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::string> text = Read(files_.tls_ca);
+  if (!text.ok()) return text.status();
+  if (!text->empty() && *text == tls_.authorities) return absl::OkStatus();
+  if (!ParsePem(*text, &PEM_read_bio_X509, &X509_free)) return Wrong(files_.tls_ca, "contains no PEM certificate");
+  tls_.authorities = *text;
+  return absl::OkStatus();
+}
+
+absl::Status Security::ReadKeyPair() const {
+  if (files_.tls_cert.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::string> certificate_text = Read(files_.tls_cert);
+  const absl::StatusOr<std::string> key_text = Read(files_.tls_key);
+  if (!certificate_text.ok()) return certificate_text.status();
+  if (!key_text.ok()) return key_text.status();
+  if (!tls_.key.empty() && *certificate_text == tls_.certificate && *key_text == tls_.key) return absl::OkStatus();
+  const auto certificate = ParsePem(*certificate_text, &PEM_read_bio_X509, &X509_free);
+  const auto key = ParsePem(*key_text, &PEM_read_bio_PrivateKey, &EVP_PKEY_free);
+  if (certificate == nullptr) return Wrong(files_.tls_cert, "contains no PEM certificate");
+  if (key == nullptr) return Wrong(files_.tls_key, "contains no PEM key without a password");
+  const bool match = X509_check_private_key(certificate.get(), key.get()) == 1;
+  ERR_clear_error();
+  if (!match) return Wrong(files_.tls_key, absl::StrCat("does not match the certificate ", files_.tls_cert));
+  tls_.certificate = *certificate_text;
+  tls_.key = *key_text;
+  return absl::OkStatus();
 }
 
 }  // namespace fila::client

@@ -1,11 +1,15 @@
-// A client's TLS settings, certificate and token. All come from files, which you can replace while the program runs:
-// new connections and calls use the new contents.
+// A client's TLS settings, certificate and token. All come from files, which you can replace while the program runs.
+// A Client keeps a connection for as long as the node accepts it. Then it connects with the new files, and repeats the
+// refused calls.
 #ifndef FILA_CLIENT_SECURITY_H_
 #define FILA_CLIENT_SECURITY_H_
 
+#include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -25,28 +29,58 @@ struct SecurityFiles {
   std::string token_file;  // contains a token to send with every call; without TLS, use this only on loopback
 };
 
+// The contents of the TLS files.
+struct TlsContents {
+  std::string authorities;
+  std::string certificate;
+  std::string key;
+
+  bool operator==(const TlsContents&) const = default;
+};
+
 // Thread-safe.
 class Security {
  public:
+  // What Reread has found.
+  struct Reading {
+    TlsContents tls;          // in place of a file that is unusable, what it contained before
+    absl::Status problem;     // why the certificate and key in the files are unusable
+    bool may_settle = false;  // the problem is new, so somebody may be replacing the files right now
+  };
+
   // Returns INVALID_ARGUMENT if a file is missing or unusable. The message starts with the file's name.
   static absl::StatusOr<std::shared_ptr<const Security>> Open(const SecurityFiles& files);
 
-  // For a new connection. The server's certificate must be valid for the host in its address.
-  std::shared_ptr<grpc::ChannelCredentials> credentials() const { return credentials_; }
+  // For a gRPC channel of your own. Its new connections use the files as they are by then. The server's certificate
+  // must be valid for the host in its address.
+  std::shared_ptr<grpc::ChannelCredentials> credentials() const;
   bool tls() const { return !files_.tls_ca.empty(); }
   // Adds the token to a call, if there is one. Reads the file again at most once a second. While the file can't be
   // read, uses the last token.
   void AddToken(grpc::ClientContext* context) const;
   void ShowToken(grpc::ClientContext* context) const { AddToken(context); }  // its name in release ffd9fe8
 
+  // Reads all files again, at once.
+  Reading Reread() const;
+  // Grows whenever the token changes.
+  uint64_t token_version() const { return token_version_; }
+
  private:
   explicit Security(SecurityFiles files) : files_(std::move(files)) {}
 
+  // Each keeps the old contents if it fails. Call them with mutex_.
+  absl::Status ReadToken() const;
+  absl::Status ReadAuthorities() const;
+  absl::Status ReadKeyPair() const;
+
   const SecurityFiles files_;
-  std::shared_ptr<grpc::ChannelCredentials> credentials_;
-  mutable std::mutex mutex_;
-  mutable std::string bearer_;  // "Bearer TOKEN", or empty; guarded by mutex_
+  mutable std::atomic<uint64_t> token_version_{0};
+  mutable std::mutex mutex_;    // guards the rest
+  mutable std::string bearer_;  // "Bearer TOKEN", or empty
   mutable std::chrono::steady_clock::time_point looked_;
+  mutable TlsContents tls_;
+  mutable std::optional<std::chrono::steady_clock::time_point> unusable_since_;  // the certificate and key
+  mutable std::shared_ptr<grpc::ChannelCredentials> credentials_;  // made on demand, because it starts a thread
 };
 
 }  // namespace fila::client

@@ -13,6 +13,7 @@ struct Question {
   Node::Ptr node;
   grpc::ClientContext context;
   v1::GetClusterStatusRequest request;
+  uint64_t token_version = 0;
   StatusAnswer answer;
   absl::AnyInvocable<void(const StatusAnswer&) &&> done;
 };
@@ -31,12 +32,13 @@ void AskStatus(Core& core, Node::Ptr node, absl::Duration timeout,
   asked.node = std::move(node);
   asked.done = std::move(done);
   asked.context.set_deadline(std::chrono::system_clock::now() + absl::ToChronoMilliseconds(timeout));
-  core.Stamp(&asked.context);
+  asked.token_version = core.Stamp(&asked.context);
   auto on_answer = [&core, round_trips, asked_at, question = std::move(question)](const grpc::Status& status) mutable {
     question->node->Remove(&question->context);
     question->answer.status = status;
     question->answer.round_trip = absl::FromChrono(std::chrono::steady_clock::now() - asked_at) / round_trips;
     if (status.ok()) question->answer.from = question->context.peer();
+    if (!status.ok()) question->node->Reconsider(Classify(status), question->token_version);  // it may be outdated
     // Move the question to the loop. It owns the connection, which must not be destroyed on a thread of gRPC.
     core.loop.Post([&core, question = std::move(question)] {
       if (!core.stopping) std::move(question->done)(question->answer);

@@ -111,7 +111,7 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
     const auto left = deadline_ - std::chrono::steady_clock::now();
     context_->set_deadline(std::chrono::system_clock::now() +
                            std::chrono::duration_cast<std::chrono::system_clock::duration>(left));
-    core_.Stamp(&*context_);
+    token_version_ = core_.Stamp(&*context_);
     node_->NameCluster(&*context_);
     start_(node_->Add(&*context_, plan_.load, request_.ByteSizeLong()), &*context_, &request_, &response_,
            [self = this->shared_from_this()](grpc::Status status) { self->OnAnswer(status); });
@@ -135,7 +135,7 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
       node_->NoteAnswer();
       return Finish(std::move(response_), lamport);
     }
-    Failure failure = Classify(status);
+    Failure failure = node_->Reconsider(Classify(status), token_version_);
     if (absl::IsResourceExhausted(failure.status)) node_->NoteAnswer();  // so nobody says that it is silent
     if (absl::IsUnavailable(failure.status) && !failure.connection) {
       node_->NoteRefusal(std::string(failure.status.message()));
@@ -144,7 +144,7 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
     if (failure.connection) {
       failure.status = absl::UnavailableError(WhyUnreached(node_->address(), status.error_message()));
     }
-    if (failure.connection || failure.wrong_cluster) core_.cluster.ReportBroken(node_);
+    if (failure.connection || failure.wrong_cluster || node_->outdated()) core_.cluster.ReportBroken(node_);
     const absl::Duration pause = std::max(failure.retry_after, backoff_.Next());
     const bool time_left = Later(std::chrono::steady_clock::now(), pause + kAttemptTimeMin) < deadline_;
     if (!failure.retry || !time_left || core_.stopping || cancelled()) {
@@ -181,7 +181,8 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
   Adjust adjust_;
   const SteadyTime deadline_;
   Node::Ptr node_;
-  std::mutex mutex_;  // guards creating and destroying the context, for Cancel
+  uint64_t token_version_ = 0;  // of this attempt
+  std::mutex mutex_;            // guards creating and destroying the context, for Cancel
   std::optional<grpc::ClientContext> context_;
   bool cancelled_ = false;
   bool waiting_ = false;  // for a node to call

@@ -70,7 +70,7 @@ func Dial(config Config) (*Client, error) {
 		key:   cmp.Or(config.TLSKey, os.Getenv("FILA_CLIENT_TLS_KEY")),
 		token: cmp.Or(config.TokenFile, os.Getenv("FILA_CLIENT_TOKEN_FILE")),
 	}
-	security, err := files.dialOptions()
+	security, err := openSecurity(files)
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
@@ -24,10 +23,10 @@ type cluster struct {
 	turn     atomic.Uint64
 }
 
-func newCluster(servers []string, security []grpc.DialOption) (*cluster, error) {
+func newCluster(servers []string, security *security) (*cluster, error) {
 	c := &cluster{}
 	for _, server := range servers {
-		l, err := newLink(server, security...) // only checks the options
+		l, err := newLink(server, security) // only checks the options
 		if err != nil {
 			return nil, fmt.Errorf("fila: %w", err)
 		}

@@ -100,25 +100,35 @@ func (c *conn) attempt(ctx context.Context, wait time.Duration, size int, method
 	case size > uploadBytesMin:
 		lane = uploadLane
 	}
-	var node peer.Peer
-	link, release, err := c.cluster.choose().link(lane, size)
+	var reached peer.Peer
+	node := c.cluster.choose()
+	version := node.security.version()
+	link, release, err := node.link(lane, size)
 	if err == nil {
 		defer release()
-		err = link.Invoke(ctx, method, request, response, append(slices.Clip(options), grpc.Peer(&node))...)
+		err = link.Invoke(ctx, method, request, response, append(slices.Clip(options), grpc.Peer(&reached))...)
 	}
 	if err == nil {
 		return nil
 	}
 	failure := errorOf(err)
-	if node.Addr == nil { // the call was never sent
+	node.reconsider(failure, link, version)
+	if reached.Addr == nil { // the call was never sent
 		failure.OutcomeUnknown = false
 	}
 	return failure
 }
 
-// NewStream implements grpc.ClientConnInterface. Streams are not repeated.
+// NewStream implements grpc.ClientConnInterface. Streams are not repeated, so each begins with the newest files.
 func (c *conn) NewStream(ctx context.Context, stream *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
-	link, release, err := c.cluster.choose().link(waitingLane, 0)
+	node := c.cluster.choose()
+	files := node.security.reread()
+	link, release, err := node.link(waitingLane, 0)
+	for err == nil && node.retireIfOutdated(link, files) {
+		release()
+		files = node.security.reread()
+		link, release, err = node.link(waitingLane, 0)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -97,7 +97,7 @@ func (n *node) probeQuickLane() {
 
 // probeAnew sends the node to the channel if it answers on a new connection. Its name may have a new address by now.
 func (n *node) probeAnew(ctx context.Context, answers chan<- *node) {
-	l, err := newLink(n.address, n.security...)
+	l, err := newLink(n.address, n.security)
 	if err != nil {
 		return
 	}

@@ -2,6 +2,7 @@ package fila
 
 import (
 	"context"
+	"crypto/tls"
 	"math"
 	"net"
 	"sync"
@@ -27,7 +28,8 @@ func uploadTime(bytes int) time.Duration { return time.Duration(bytes) * time.Se
 // link is one connection to a node. It connects when it is used, and looks up the node's name each time it does.
 type link struct {
 	*grpc.ClientConn
-	lastRead atomic.Pointer[time.Time] // nil until the first bytes arrive
+	lastRead atomic.Pointer[time.Time]       // nil until the first bytes arrive
+	shown    atomic.Pointer[tls.Certificate] // in the last handshake
 
 	mutex   sync.Mutex
 	calls   int  // unanswered
@@ -35,7 +37,7 @@ type link struct {
 	guarded bool // node.guard is running
 }
 
-func newLink(address string, options ...grpc.DialOption) (*link, error) {
+func newLink(address string, security *security, options ...grpc.DialOption) (*link, error) {
 	l := &link{}
 	dial := func(ctx context.Context, _ string) (net.Conn, error) { // ignores HTTPS_PROXY, which is for the web
 		socket, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)
@@ -44,6 +46,7 @@ func newLink(address string, options ...grpc.DialOption) (*link, error) {
 		}
 		return &timedSocket{socket, l}, nil
 	}
+	options = append(security.dialOptions(&l.shown), options...)
 	var err error
 	l.ClientConn, err = grpc.NewClient("passthrough:///node", append([]grpc.DialOption{
 		grpc.WithContextDialer(dial),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 )
@@ -28,12 +29,13 @@ const (
 // node is one of the addresses that the user gave.
 type node struct {
 	address  string
-	security []grpc.DialOption
+	security *security
 	cluster  *cluster
 	state    atomic.Pointer[nodeState] // nil while it does not answer
 
-	mutex sync.Mutex
-	links [lanes][]*link
+	mutex   sync.Mutex
+	links   [lanes][]*link
+	retired []*link // they get no new calls, and are closed after their last one
 }
 
 type nodeState struct {
@@ -64,12 +66,12 @@ func (n *node) linkWithRoom(lane lane) (*link, error) {
 			return l, nil
 		}
 	}
-	options := n.security
+	var options []grpc.DialOption
 	if lane == quickLane { // ends the watch of a host that has vanished, even if no call goes to it
 		pings := keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 30 * time.Second}
-		options = append(slices.Clip(options), grpc.WithKeepaliveParams(pings))
+		options = append(options, grpc.WithKeepaliveParams(pings))
 	}
-	l, err := newLink(n.address, options...)
+	l, err := newLink(n.address, n.security, options...)
 	if err != nil {
 		return nil, err
 	}
@@ -80,17 +82,60 @@ func (n *node) linkWithRoom(lane lane) (*link, error) {
 // disconnect closes all connections, unless the suspect is closed already. Their calls fail, and later ones connect again.
 func (n *node) disconnect(suspect *link) {
 	n.mutex.Lock()
-	links := slices.Concat(n.links[:]...)
+	links := append(slices.Concat(n.links[:]...), n.retired...)
 	if suspect != nil && !slices.Contains(links, suspect) {
 		n.mutex.Unlock()
 		return
 	}
-	n.links = [lanes][]*link{}
+	n.links, n.retired = [lanes][]*link{}, nil
 	n.state.Store(nil)
 	n.mutex.Unlock()
 	for _, l := range links {
 		go l.Close() // can take seconds if the socket is full
 	}
+}
+
+// reconsider makes a refused call one to retry if the files have been renewed. Nodes check a connection's certificate
+// for as long as it is open, so a new one needs a new link. version is that of the files before the call.
+func (n *node) reconsider(failure *Error, l *link, version uint64) {
+	unknown := failure.Code == codes.Unauthenticated
+	if !unknown && failure.Code != codes.PermissionDenied {
+		return
+	}
+	files := n.security.reread()
+	if unknown && files.problem != nil {
+		failure.Message += " This client's certificate files are unusable: " + files.problem.Error()
+	}
+	failure.retry = n.retireIfOutdated(l, files) || n.security.version() != version || unknown && files.maySettle
+}
+
+// retireIfOutdated reports whether the files have another certificate than the link. If not, a refused link must stay:
+// there the node says what is wrong, but a handshake just fails.
+func (n *node) retireIfOutdated(l *link, files reading) bool {
+	if shown := l.shown.Load(); shown == nil || shown == files.pair {
+		return false
+	}
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	for lane, links := range n.links {
+		if i := slices.Index(links, l); i >= 0 {
+			n.links[lane], n.retired = slices.Delete(links, i, i+1), append(n.retired, l)
+			go n.closeWhenIdle(l)
+		}
+	}
+	return true
+}
+
+func (n *node) closeWhenIdle(l *link) {
+	for sleep(n.cluster.open, pauseMax) == nil {
+		if calls, _ := l.load(); calls == 0 {
+			break
+		}
+	}
+	l.Close()
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	n.retired = slices.DeleteFunc(n.retired, func(other *link) bool { return other == l })
 }
 
 // watch keeps the state up to date until the client is closed.
@@ -136,5 +181,6 @@ func (n *node) follow(l *link) bool {
 		}
 		n.state.Store(&state)
 	}
+	n.reconsider(errorOf(err), l, 0)
 	return answered(err)
 }

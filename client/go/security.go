@@ -1,14 +1,17 @@
 package fila
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -16,88 +19,144 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
+// How long it can take somebody to replace a certificate and its key, one after the other.
+const replacingMax = 10 * time.Second
+
 // securityFiles can be replaced while the program runs. An empty path means that there is no such file.
 type securityFiles struct {
 	ca, cert, key, token string
 }
 
-func (f securityFiles) dialOptions() ([]grpc.DialOption, error) {
-	options := []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials())}
-	if f.ca != "" {
-		config, err := f.tlsConfig()
-		if err != nil {
-			return nil, err
-		}
-		options = []grpc.DialOption{grpc.WithTransportCredentials(&fileCredentials{credentials.NewTLS(config), f})}
-	} else if f.cert != "" || f.key != "" {
+// security has the contents of the files. While a file is unusable, its last good contents stay in use.
+type security struct {
+	files   securityFiles
+	token   fileToken
+	changes atomic.Uint64 // of the certificate
+
+	mutex         sync.Mutex
+	authorities   *x509.CertPool
+	pair          *tls.Certificate // the same pointer for as long as the certificate is the same
+	unusableSince time.Time        // zero while the certificate and key are usable
+}
+
+func openSecurity(files securityFiles) (*security, error) {
+	if files.ca == "" && (files.cert != "" || files.key != "") {
 		return nil, fmt.Errorf("fila: a client certificate needs TLS: also set TLSCA")
 	}
-	if f.token != "" {
-		token := &fileToken{path: f.token}
-		if err := token.read(); err != nil {
-			return nil, err
-		}
-		options = append(options, grpc.WithPerRPCCredentials(token))
-	}
-	return options, nil
-}
-
-func (f securityFiles) tlsConfig() (*tls.Config, error) {
-	authorities, err := readSmallFile(f.ca)
-	if err != nil {
+	s := &security{files: files, token: fileToken{path: files.token}}
+	if err := cmp.Or(s.readAuthorities(), s.readPair()); err != nil {
 		return nil, fmt.Errorf("fila: %w", err)
 	}
-	config := &tls.Config{RootCAs: x509.NewCertPool()}
-	if !config.RootCAs.AppendCertsFromPEM(authorities) {
-		return nil, fmt.Errorf("fila: %s: contains no PEM certificate", f.ca)
-	}
-	if f.cert != "" || f.key != "" {
-		pair, err := f.keyPair()
-		if err != nil {
-			return nil, fmt.Errorf("fila: client certificate %q with key %q: %w", f.cert, f.key, err)
-		}
-		config.Certificates = []tls.Certificate{pair}
-	}
-	return config, nil
+	return s, s.token.read()
 }
 
-func (f securityFiles) keyPair() (tls.Certificate, error) {
-	cert, certErr := readSmallFile(f.cert)
-	key, keyErr := readSmallFile(f.key)
-	if err := cmp.Or(certErr, keyErr); err != nil {
-		return tls.Certificate{}, err
+// dialOptions are for one link. Each handshake stores its certificate in shown.
+func (s *security) dialOptions(shown *atomic.Pointer[tls.Certificate]) []grpc.DialOption {
+	transport := insecure.NewCredentials()
+	if s.files.ca != "" {
+		transport = &fileCredentials{credentials.NewTLS(nil), s, shown}
 	}
-	return tls.X509KeyPair(cert, key)
+	options := []grpc.DialOption{grpc.WithTransportCredentials(transport)}
+	if s.files.token != "" {
+		options = append(options, grpc.WithPerRPCCredentials(&s.token))
+	}
+	return options
+}
+
+// version grows whenever the certificate or the token changes.
+func (s *security) version() uint64 { return s.changes.Load() + s.token.changes.Load() }
+
+// reading is what reread has found.
+type reading struct {
+	authorities *x509.CertPool
+	pair        *tls.Certificate
+	problem     error // why the certificate and key in the files are unusable
+	maySettle   bool  // the problem is new, so somebody may be replacing the files right now
+}
+
+// reread reads all files again, at once.
+func (s *security) reread() reading {
+	s.token.readAfter(0)
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	_ = s.readAuthorities()
+	problem := s.readPair()
+	if problem == nil {
+		s.unusableSince = time.Time{}
+	} else if s.unusableSince.IsZero() {
+		s.unusableSince = time.Now()
+	}
+	return reading{s.authorities, s.pair, problem, time.Since(s.unusableSince) < replacingMax}
+}
+
+func (s *security) readAuthorities() error {
+	if s.files.ca == "" {
+		return nil
+	}
+	text, err := readSmallFile(s.files.ca)
+	if err != nil {
+		return err
+	}
+	authorities := x509.NewCertPool()
+	if !authorities.AppendCertsFromPEM(text) {
+		return fmt.Errorf("%s: contains no PEM certificate", s.files.ca)
+	}
+	s.authorities = authorities
+	return nil
+}
+
+func (s *security) readPair() error {
+	if s.files.cert == "" && s.files.key == "" {
+		return nil
+	}
+	cert, certErr := readSmallFile(s.files.cert)
+	key, keyErr := readSmallFile(s.files.key)
+	pair, pairErr := tls.X509KeyPair(cert, key)
+	if err := cmp.Or(certErr, keyErr, pairErr); err != nil {
+		return fmt.Errorf("client certificate %q with key %q: %w", s.files.cert, s.files.key, err)
+	}
+	if s.pair == nil || !slices.EqualFunc(pair.Certificate, s.pair.Certificate, bytes.Equal) {
+		s.pair = &pair
+		s.changes.Add(1)
+	}
+	return nil
 }
 
 // fileCredentials reads the files again for each new connection.
 type fileCredentials struct {
 	credentials.TransportCredentials
-	files securityFiles
+	security *security
+	shown    *atomic.Pointer[tls.Certificate]
 }
 
 func (c *fileCredentials) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	config, err := c.files.tlsConfig()
-	if err != nil {
-		return nil, nil, err
+	files := c.security.reread()
+	config := &tls.Config{RootCAs: files.authorities}
+	if files.pair != nil {
+		config.Certificates = []tls.Certificate{*files.pair}
 	}
+	c.shown.Store(files.pair)
 	return credentials.NewTLS(config).ClientHandshake(ctx, authority, raw)
 }
 
 func (c *fileCredentials) Clone() credentials.TransportCredentials {
-	return &fileCredentials{c.TransportCredentials.Clone(), c.files}
+	return &fileCredentials{c.TransportCredentials.Clone(), c.security, c.shown}
 }
 
 // fileToken adds a token to each call. It reads the file again at most once a second, and uses the last token while the
 // file can't be read.
 type fileToken struct {
-	path   string
-	mutex  sync.Mutex
-	bearer string
-	looked time.Time
+	path    string
+	changes atomic.Uint64
+	mutex   sync.Mutex
+	bearer  string
+	looked  time.Time
 }
 
 func (t *fileToken) read() error {
+	if t.path == "" {
+		return nil
+	}
 	t.looked = time.Now()
 	text, err := readSmallFile(t.path)
 	if err != nil {
@@ -111,18 +170,26 @@ func (t *fileToken) read() error {
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return fmt.Errorf("fila: %s: is not a token file: it must contain one line of visible characters", t.path)
 	}
-	t.bearer = "Bearer " + token
+	if bearer := "Bearer " + token; bearer != t.bearer {
+		t.bearer = bearer
+		t.changes.Add(1)
+	}
 	return nil
+}
+
+// readAfter reads the file again if the last reading is this old, and returns the value for a call's metadata.
+func (t *fileToken) readAfter(age time.Duration) string {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	if time.Since(t.looked) >= age {
+		_ = t.read() // keeps the last token
+	}
+	return t.bearer
 }
 
 // GetRequestMetadata implements credentials.PerRPCCredentials.
 func (t *fileToken) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
-	t.mutex.Lock()
-	defer t.mutex.Unlock()
-	if time.Since(t.looked) >= time.Second {
-		_ = t.read() // keeps the last token
-	}
-	return map[string]string{"authorization": t.bearer}, nil
+	return map[string]string{"authorization": t.readAfter(time.Second)}, nil
 }
 
 // RequireTransportSecurity implements credentials.PerRPCCredentials. Without TLS, use tokens on loopback only.

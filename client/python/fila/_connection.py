@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import threading
+import time
 import weakref
 from typing import Any, Dict, Optional
 
@@ -11,9 +12,10 @@ import grpc
 
 from fila import _settings
 from fila._steps import Answer, Cancel, Outcome, Report, Try, method_of
-from fila.errors import Failure, no_answer
+from fila.errors import Denied, Failure, Unavailable, no_answer
 
 CLIENT_CLOSED = "the client was closed"
+REPLACING_SECONDS_MAX = 10.0  # for somebody to replace a certificate and its key, one after the other
 CHANNELS: "weakref.WeakSet[Any]" = weakref.WeakSet()  # of this process
 used = False  # gRPC has started in this process, or in the one that forked it
 
@@ -36,7 +38,9 @@ class Connection:
         self._node = node
         self._failed = False
         self._closed = ""  # why
-        credentials, options = settings.credentials(), _settings.channel_options(keepalive_seconds)
+        self._key_pair = settings.key_pair()
+        self._patient_until: Optional[float] = None  # with unusable files, after the node has refused the old ones
+        credentials, options = settings.credentials(self._key_pair), _settings.channel_options(keepalive_seconds)
         self._channel = (grpc.secure_channel(node, credentials, options) if credentials
                          else grpc.insecure_channel(node, options))
         CHANNELS.add(self._channel)
@@ -60,7 +64,7 @@ class Connection:
             response, call = self._method(step).with_call(step.request, step.timeout, metadata)
             return self._answer(response, call)
         except (grpc.RpcError, ValueError) as error:
-            return self._failure(error, answers)
+            return self._failure(error, answers, metadata)
         finally:
             self.calls.pop(key, None)
             self._close_if_failed()
@@ -75,13 +79,13 @@ class Connection:
 
         def ended(call: Any) -> None:
             ok = call.code() == grpc.StatusCode.OK
-            end(self._answer(call.result(), call) if ok else self._failure(call, answers))
+            end(self._answer(call.result(), call) if ok else self._failure(call, answers, metadata))
 
         self.calls[key] = report
         try:
             call = self._method(step).future(step.request, step.timeout, metadata)
         except (grpc.RpcError, ValueError) as error:
-            end(self._failure(error, answers))
+            end(self._failure(error, answers, metadata))
             return lambda: None
         call.add_done_callback(ended)
         return lambda: call.cancel()
@@ -117,7 +121,7 @@ class Connection:
         self.answers += 1
         return Answer(response, _settings.leader_in(call.initial_metadata()))
 
-    def _failure(self, error: Any, answers_before: int) -> Failure:
+    def _failure(self, error: Any, answers_before: int, metadata: Any) -> Failure:
         if self._closed:
             return no_answer(self._closed, maybe_done=True)
         if isinstance(error, ValueError):  # its text can contain the metadata
@@ -128,7 +132,24 @@ class Connection:
             self._failed = True  # the next call gets a new connection, with an address and certificates that may be new
         elif failure.error.reason:
             self.answers += 1
-        return failure
+        return self._reconsider(failure, metadata) if isinstance(failure.error, Denied) else failure
+
+    def _reconsider(self, refusal: Failure, metadata: Any) -> Failure:
+        """Nodes check a connection's certificate for as long as it is open, so a call can be refused although the files
+        were renewed. Such a failure becomes one to retry.
+
+        Without a new certificate, the connection stays: on it the node says what is wrong, but a handshake just fails.
+        """
+        error = refusal.error
+        problem = self._settings.key_pair_problem() if self._key_pair and error.code == "UNAUTHENTICATED" else ""
+        if problem:
+            error.args = (f"{error} This client's certificate files are unusable: {problem}",)
+        self._patient_until = (self._patient_until or time.monotonic() + REPLACING_SECONDS_MAX) if problem else None
+        if self._settings.key_pair() != self._key_pair:
+            self._failed = True
+        elif set(self._settings.metadata()) <= set(metadata) and time.monotonic() >= (self._patient_until or 0.0):
+            return refusal
+        return Failure(Unavailable(str(error), code="UNAVAILABLE", reason=error.reason), True, False, False)
 
 
 _READY = grpc.ChannelConnectivity.READY.value[0]

@@ -14,6 +14,7 @@ from fila.rpc import status_pb2
 
 Servers = Union[str, Sequence[str], None]
 File = Union[str, "os.PathLike[str]", None]
+KeyPair = Tuple[bytes, bytes]  # a key and its certificate
 LOCAL_NODES = "127.0.0.1:50051,127.0.0.1:50052,127.0.0.1:50053"
 FILE_BYTES_MAX = 4 << 20
 TOKEN_CHARACTERS_MIN = 8  # to hide a shorter one would garble other words
@@ -103,14 +104,36 @@ class Settings:
                     _read(getattr(settings, name))
             except ValueError as error:
                 raise ValueError(f"{name}: {error}") from None
+        settings.key_pair()
         return settings
 
-    def credentials(self) -> Any:
+    def credentials(self, pair: Optional[KeyPair]) -> Any:
         """For a new channel; None without TLS."""
-        if not self.tls_ca:
+        return grpc.ssl_channel_credentials(_read(self.tls_ca), *pair or ()) if self.tls_ca else None
+
+    def key_pair(self) -> Optional[KeyPair]:
+        """The key and certificate as they are now. While the files don't belong together, as they were."""
+        if not self.tls_cert:
             return None
-        ca, key, certificate = (_read(path) if path else None for path in (self.tls_ca, self.tls_key, self.tls_cert))
-        return grpc.ssl_channel_credentials(ca, key, certificate)
+        paths = self.tls_key, self.tls_cert
+        now = _read(self.tls_key), _read(self.tls_cert)
+        # The check reads the files itself, so make sure that it has seen the same ones.
+        if now != files.setdefault(paths, now) and not self.key_pair_problem() and now == tuple(map(_read, paths)):
+            files[paths] = now
+        pair: KeyPair = files[paths]
+        return pair
+
+    def key_pair_problem(self) -> str:
+        """Why the files can't be used now; empty if they can."""
+        import ssl  # late, because gevent must patch it before anybody imports it
+        try:
+            if self.tls_cert:
+                ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_cert_chain(self.tls_cert, self.tls_key, password="")
+        except ssl.SSLError:
+            return f"{self.tls_key} and {self.tls_cert} are not a key and its certificate"
+        except OSError as error:
+            return f"{self.tls_key} or {self.tls_cert} can't be read: {error.strerror}"
+        return ""
 
     def metadata(self) -> Tuple[Tuple[str, str], ...]:
         """For each call."""
@@ -162,10 +185,11 @@ def _read(path: str, parse: Callable[[bytes], bytes] = bytes.strip) -> bytes:
     except ValueError as error:
         if path not in files:
             raise ValueError(f"{_unless_secret(path)}: {error}") from None
-    return files[path]
+    contents: bytes = files[path]
+    return contents
 
 
-files: Dict[str, bytes] = {}
+files: Dict[object, Any] = {}  # the last good contents: of a file by its path, of a KeyPair by both paths
 _tokens: Set[str] = set()
 
 
