@@ -15,124 +15,215 @@ from typing import Any, Callable, Optional, Set, Tuple
 
 from fila._threads import new_queue
 from fila._worker import Worker
+from fila.errors import WorkerStuck
 from fila.tasks import Task
 
 END_SECONDS = 1.0  # for an interrupted handler to end, before the next task begins beside it
-LEFT_BEHIND_MOST = 100
+CLEAN_UP_SECONDS = 5.0  # for cancelled coroutines to end, when the worker does
+LEFT_BEHIND_MOST = 100  # beyond the worker's concurrency
 
 log = logging.getLogger("fila")
 Outcome = Tuple[object, Optional[BaseException]]  # what a handler returned, or raised
+_abandoned: "Set[asyncio.Task[Outcome]]" = set()
 
 
 class Attempt:
-    """One call of a handler."""
+    """One call of a handler.
+
+    An exception's traceback refers to the attempt. So the attempt lets go of its outcome and its coroutine, or the task
+    would stay in memory until the garbage collector's next full pass.
+    """
 
     def __init__(self, task: Task) -> None:
         self.task = task
-        self.outcome: "asyncio.Future[Outcome]" = asyncio.get_running_loop().create_future()
+        self.ended: "asyncio.Future[None]" = asyncio.get_running_loop().create_future()  # the handler may go on
         self.seconds = 0.0  # that the handler took
         self.interrupted = False  # the cluster has ended this attempt, so its outcome does not count
         self.overdue = 0  # how often in a row its lease was seen to have run out
-        self.progress: object = None  # the last report that the cluster has
-        self.coroutine: "Optional[asyncio.Future[Outcome]]" = None
+        self.coroutine: "Optional[asyncio.Task[Outcome]]" = None  # while it runs
+        self._outcome: Outcome = None, None
 
     def end(self, outcome: Outcome) -> None:
-        if not self.outcome.done():
-            self.outcome.set_result(outcome)
-
-    def cancel(self) -> None:
-        """Cancels a coroutine. A thread can't be stopped, so it goes on in vain."""
-        self.task.leased_until = 0.0
-        if self.coroutine:
-            self.coroutine.cancel()
+        """Only the first call counts."""
+        if self.ended.done():
+            forget_traceback(outcome[1])
         else:
-            self.end((None, asyncio.CancelledError()))
+            self._outcome = outcome
+            self.ended.set_result(None)
+
+    def take_outcome(self) -> Outcome:
+        """Once, after it has ended."""
+        outcome, self._outcome = self._outcome, (None, None)
+        return outcome
+
+    def unless_ended(self, seconds: float, action: Callable[..., None], *arguments: object) -> None:
+        """Calls the action after that time. The timer does not outlast the attempt."""
+        timer = asyncio.get_running_loop().call_later(seconds, action, *arguments)
+        self.ended.add_done_callback(lambda _: timer.cancel())
 
 
 class Handlers:
     """Use it on the event loop. A thread that hangs does not keep the process from ending, as those of
-    concurrent.futures do."""
+    concurrent.futures do.
 
-    def __init__(self, worker: Worker) -> None:
+    An interrupted handler that goes on is left behind, and the next task gets its place. Once too many are, it keeps
+    its place. When no place is left, `on_stuck` is called. `on_begin` is called before each handler.
+    """
+
+    def __init__(self, worker: Worker, on_begin: Callable[[], None], on_stuck: Callable[[WorkerStuck], None]) -> None:
+        self.unfinished: Set[Attempt] = set()  # their handlers have not returned
+        self.cancelled_coroutines = 0  # by interrupt()
         self._worker = worker
+        self._on_begin = on_begin
+        self._on_stuck = on_stuck
         self._is_async = _is_async(worker.handler)
         self._loop = asyncio.get_running_loop()
         self._waiting: "queue.Queue[Optional[Attempt]]" = new_queue()
         self._threads = 0
         self._busy_threads = 0
         self._left_behind: Set[Attempt] = set()
+        self._in_place: Set[Attempt] = set()  # they hang too, but keep their places
+        self._stopping = False
 
     def begin(self, task: Task) -> Attempt:
+        """Raises WorkerStuck if the system allows no more threads."""
+        if not self._is_async and self._busy_threads == self._threads:
+            self._add_thread()
         attempt = Attempt(task)
+        self.unfinished.add(attempt)
+        self._on_begin()
         if self._is_async:
             self._on_loop(attempt, lambda: self._worker.handler(task))
-            return attempt
-        self._busy_threads += 1
-        if self._busy_threads > self._threads:
-            threading.Thread(target=self._work, name=f"fila-{self._worker.queue}-{self._threads}", daemon=True).start()
-            self._threads += 1
-        self._waiting.put(attempt)
+        else:
+            self._busy_threads += 1
+            self._waiting.put(attempt)
         return attempt
 
     def interrupt(self, attempt: Attempt) -> None:
-        """Cancels a coroutine, and sets the flag for a thread. The attempt ends soon, even if the handler goes on."""
+        """As cancel(), but the outcome does not count, and a thread has a moment to end too."""
         attempt.interrupted = True
+        self.cancelled_coroutines += bool(attempt.coroutine)
+        self._ask_to_end(attempt)
+
+    def cancel(self, attempt: Attempt) -> None:
+        """Cancels a coroutine, and sets the flag for a thread. The attempt ends soon, even if the handler goes on."""
+        self._ask_to_end(attempt)
+        if not attempt.coroutine:
+            attempt.end((None, asyncio.CancelledError()))
+
+    def stop(self) -> None:
+        """No more tasks will begin, so hung handlers need not keep their places."""
+        self._stopping = True
+        while self._in_place:
+            self._leave_behind(self._in_place.pop())
+
+    async def end(self) -> None:
+        """After all attempts have ended."""
+        for _ in range(self._threads):
+            self._waiting.put(None)
+        coroutines = [attempt.coroutine for attempt in self.unfinished if attempt.coroutine]
+        if coroutines:
+            for coroutine in (await asyncio.wait(coroutines, timeout=CLEAN_UP_SECONDS))[1]:
+                _abandon(coroutine)
+
+    def _add_thread(self) -> None:
+        try:
+            threading.Thread(target=self._work, name=f"fila-{self._worker.queue}-{self._threads}", daemon=True).start()
+        except RuntimeError as error:
+            raise WorkerStuck(f"the worker of queue {self._worker.queue} can't start a thread, and "
+                              f"{len(self._left_behind)} of its {self._threads} handlers hang: {error}") from None
+        self._threads += 1
+
+    def _ask_to_end(self, attempt: Attempt) -> None:
         attempt.task.leased_until = 0.0
         if attempt.coroutine:
             attempt.coroutine.cancel()
-        self._loop.call_later(END_SECONDS, self._leave_behind, attempt)
-
-    def end(self) -> None:
-        for _ in range(self._threads):
-            self._waiting.put(None)
+        attempt.unless_ended(END_SECONDS, self._leave_behind, attempt)
 
     def _leave_behind(self, attempt: Attempt) -> None:
-        if attempt.outcome.done():
+        if attempt.ended.done():
             return
-        if len(self._left_behind) >= LEFT_BEHIND_MOST + self._worker.concurrency:
-            log.error("the handler of task %s keeps its place, because %d others hang already; restart this worker",
-                      attempt.task.id, len(self._left_behind))
-            self._loop.call_later(30 * END_SECONDS, self._leave_behind, attempt)
-            return
-        log.warning("the handler of task %s goes on in vain; it should end once task.lease_lost is true",
-                    attempt.task.id)
-        self._left_behind.add(attempt)
-        attempt.end((None, asyncio.CancelledError()))
+        if self._stopping or len(self._left_behind) < LEFT_BEHIND_MOST + self._worker.concurrency:
+            log.warning("the handler of task %s goes on in vain; it should end once task.lease_lost is true",
+                        attempt.task.id)
+            self._left_behind.add(attempt)
+            return attempt.end((None, asyncio.CancelledError()))
+        log.error("the handler of task %s keeps its place, because %d others hang already", attempt.task.id,
+                  len(self._left_behind))
+        self._in_place.add(attempt)
+        if len(self._in_place) == self._worker.concurrency:
+            self._on_stuck(WorkerStuck(f"the worker of queue {self._worker.queue} can take no more tasks, because "
+                                       f"{len(self.unfinished)} handlers hang although their attempts have ended"))
 
     def _on_loop(self, attempt: Attempt, handler: Callable[[], Any]) -> None:
-        def ended(coroutine: "asyncio.Future[Outcome]") -> None:
-            self._ended(attempt, (None, asyncio.CancelledError()) if coroutine.cancelled() else coroutine.result())
+        def ended(coroutine: "asyncio.Task[Outcome]") -> None:
+            attempt.coroutine = None
+            error = asyncio.CancelledError() if coroutine.cancelled() else coroutine.exception()
+            self._ended(attempt, coroutine.result() if error is None else (None, error))
 
         attempt.coroutine = asyncio.ensure_future(_await(attempt, handler))
         attempt.coroutine.add_done_callback(ended)
 
     def _ended(self, attempt: Attempt, outcome: Outcome) -> None:
-        self._left_behind.discard(attempt)
+        for attempts in self.unfinished, self._left_behind, self._in_place:
+            attempts.discard(attempt)
         if inspect.isgenerator(outcome[0]) or inspect.isasyncgen(outcome[0]):
             outcome = None, TypeError("the handler returned a generator, whose code has not run")
         attempt.end(outcome)
+        if self._in_place and len(self._left_behind) < LEFT_BEHIND_MOST + self._worker.concurrency:
+            self._leave_behind(self._in_place.pop())
 
     def _work(self) -> None:
-        for attempt in iter(self._waiting.get, None):
-            assert attempt
-            began = time.monotonic()
-            try:
-                outcome: Outcome = self._worker.handler(attempt.task), None
-            except BaseException as error:  # sys.exit() too ends the task, not the thread
-                outcome = None, error
-            attempt.seconds = time.monotonic() - began
-            try:
-                self._loop.call_soon_threadsafe(self._returned, attempt, outcome)
-            except RuntimeError:
-                return  # the worker did not wait for this handler
+        while self._call_next():
+            pass
+
+    def _call_next(self) -> bool:
+        """False if the thread should end. A function of its own, so that an idle thread keeps nothing of a task."""
+        attempt = self._waiting.get()
+        if attempt is None:
+            return False
+        try:
+            self._loop.call_soon_threadsafe(self._returned, attempt, _call(attempt, self._worker.handler))
+        except RuntimeError:
+            return False  # the worker did not wait for this handler
+        return True
 
     def _returned(self, attempt: Attempt, outcome: Outcome) -> None:
         self._busy_threads -= 1
         value = outcome[0]
-        if inspect.isawaitable(value) and not attempt.interrupted and not attempt.outcome.done():
+        if inspect.isawaitable(value) and not attempt.interrupted and not attempt.ended.done():
             self._on_loop(attempt, lambda: value)
         else:
             self._ended(attempt, outcome)
+        if self._threads > self._worker.concurrency + len(self._left_behind):  # one was replaced while it hung
+            self._threads -= 1
+            self._waiting.put(None)
+
+
+def forget_traceback(error: Optional[BaseException]) -> None:
+    """A handler can raise the same exception again and again. Its traceback would grow, and keep every task."""
+    if error is not None:
+        BaseException.with_traceback(error, None)  # also works for a frozen dataclass
+
+
+def _abandon(coroutine: "asyncio.Task[Outcome]") -> None:
+    """For one that ignores cancellation. asyncio.run would wait for it for ever. So would Python's exit, which throws
+    GeneratorExit into each coroutine that it frees."""
+    import ctypes
+    asyncio._unregister_task(coroutine)
+    ctypes.pythonapi.Py_IncRef(ctypes.py_object(_abandoned))
+    _abandoned.add(coroutine)
+    coroutine.add_done_callback(_abandoned.discard)
+
+
+def _call(attempt: Attempt, handler: Callable[[Task], object]) -> Outcome:
+    began = time.monotonic()
+    try:
+        return handler(attempt.task), None
+    except BaseException as error:  # sys.exit() too ends the task, not the thread
+        return None, error
+    finally:
+        attempt.seconds = time.monotonic() - began
 
 
 async def _await(attempt: Attempt, handler: Callable[[], Any]) -> Outcome:
@@ -142,9 +233,9 @@ async def _await(attempt: Attempt, handler: Callable[[], Any]) -> Outcome:
         while inspect.isawaitable(value):
             value = await value
         return value, None
-    except (asyncio.CancelledError, GeneratorExit):
+    except GeneratorExit:
         raise
-    except BaseException as error:
+    except BaseException as error:  # a cancel too, so that its traceback is forgotten like any other
         return None, error
     finally:
         attempt.seconds += time.monotonic() - began

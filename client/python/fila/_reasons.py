@@ -42,7 +42,8 @@ def with_traceback(error: BaseException) -> str:
 
 
 def _summary(error: BaseException) -> str:
-    return f"{type(error).__name__}: {text_of(error)}"
+    text = text_of(error)
+    return f"{type(error).__name__}: {text}" if text.strip() else type(error).__name__
 
 
 def _is_library(file: str) -> bool:

@@ -15,17 +15,21 @@ import signal
 import socket
 import threading
 import time
+import weakref
 from collections import deque
-from typing import Any, Awaitable, Callable, Deque, Dict, Iterable, List, Optional, Sequence, Set, Tuple, TypeVar
+from typing import (Any, Awaitable, Callable, Container, Deque, Dict, Iterable, List, Optional, Sequence, Set, Tuple,
+                    TypeVar)
 
 from fila import _arguments, _calls, _signals
-from fila._handlers import Attempt, Handlers
+from fila._handlers import Attempt, Handlers, forget_traceback
 from fila._ids import new_id
+from fila._progress import Reporter
 from fila._reserve import Reserve
 from fila._steps import Steps
+from fila._watchdog import STUCK_SECONDS, Watchdog, gil_timer
 from fila._worker import (Settlement, Worker, after_failure, after_success, follow_ups_refused, lease_of,
                           lease_with_progress, retry_delay, returned, tasks_wanted, worker_of)
-from fila.errors import Error, SetNotOpen
+from fila.errors import Error, SetNotOpen, WorkerStuck
 from fila.tasks import Reject, Retry, Seconds, Task, duration
 from fila.v1 import queue_pb2
 
@@ -36,7 +40,6 @@ CALL_LEASES = 1000
 ACK_BYTES = 1 << 20
 UNSETTLED_MOST = 5000
 NEVER_ADDED = ("INVALID_ARGUMENT", "ALREADY_EXISTS", "PERMISSION_DENIED")
-PROGRESS_LOOK_SECONDS, PROGRESS_SECONDS = 0.25, 1.0  # between looks for new reports; between calls that send them
 TWICE_SECONDS = 0.05  # one Ctrl-C can arrive twice: from the terminal, and from a parent such as `timeout`
 
 log = logging.getLogger("fila")
@@ -49,20 +52,28 @@ class Run:
     """Some workers that start and stop together."""
 
     def __init__(self, carry_out: CarryOut, calls: _calls.Calls, workers: Sequence[object], grace: Optional[Seconds],
-                 signals: bool) -> None:
+                 signals: bool, stuck: Optional[Seconds] = STUCK_SECONDS) -> None:
         if not workers:
             raise TypeError("run() takes functions that are decorated with @fila.worker(QUEUE)")
         self._loop = asyncio.get_running_loop()
         self._workers = [(calls, worker_of(worker)) for worker in workers]
-        self._shifts = [_Shift(carry_out, *each) for each in self._workers]
+        self._shifts = [_Shift(carry_out, *each, self._fail, self._out_of_places) for each in self._workers]
         self._grace = None if grace is None else _arguments.seconds("grace", grace)
+        self._stuck = None if stuck is None else _arguments.seconds("stuck", stuck)
+        if self._stuck is not None and self._stuck <= 0:
+            raise _arguments.invalid("stuck", "must be more than 0, or None")
+        self._watchdog = Watchdog([shift.handlers for shift in self._shifts],
+                                  max(worker.lease for _, worker in self._workers), self._stuck, self._fail)
+        self._error: Optional[BaseException] = None
         self._signals = signals and threading.current_thread() is threading.main_thread()
         self._stopping = False
         self._hurrying = False
         self._signalled_at = 0.0
+        self._signal_count = 0
 
     async def until_stopped(self) -> None:
         """Raises the first error that ended a worker. It ends the others too."""
+        self._watchdog.start()
         if self._signals:
             _signals.listen(self.on_signal)
         for each in self._workers:
@@ -84,6 +95,9 @@ class Run:
             for each in self._workers:
                 _at_work.remove(each)
             _signals.stop_listening(self.on_signal)
+            self._watchdog.stop(self._error)
+        if self._error:
+            raise self._error
         for job in jobs:
             job.result()
         if cancelled:
@@ -99,7 +113,8 @@ class Run:
         self._signalled_at = now
         if again:
             return
-        if self._hurrying:
+        self._signal_count += 1
+        if self._hurrying or self._signal_count > 2:  # a handler may block the loop
             signal.signal(number, signal.SIG_DFL)
             os.kill(os.getpid(), number)
         self._loop.call_soon_threadsafe(self._press)
@@ -113,6 +128,16 @@ class Run:
             log.info("stopping: waiting for handlers that have begun")
             self._stop()
 
+    def _fail(self, error: BaseException) -> None:
+        """Ends all workers, because one can't work."""
+        if self._error:
+            return
+        self._error = error
+        log.critical("the worker ends: %s", error)
+        self._stop()
+        if self._grace is None and self._stuck is not None and self._stuck < math.inf:
+            self._loop.call_later(self._stuck, self._hurry)  # a handler without a time limit may hang too
+
     def _stop(self) -> None:
         if self._stopping:
             return
@@ -121,6 +146,10 @@ class Run:
             shift.stop()
         if self._grace is not None:
             self._loop.call_later(self._grace, self._hurry)
+
+    def _out_of_places(self, error: WorkerStuck) -> None:
+        if self._stuck is not None:
+            self._fail(error)
 
     def _hurry(self) -> None:
         for shift in self._shifts:
@@ -138,14 +167,16 @@ def _warn_of_rivals(calls: _calls.Calls, worker: Worker) -> None:
 
 
 class _Shift:
-    """One worker at work."""
+    """One worker at work. It calls `fail` if a part of it has broken, and `on_stuck` if no place is left."""
 
-    def __init__(self, carry_out: CarryOut, calls: _calls.Calls, worker: Worker) -> None:
+    def __init__(self, carry_out: CarryOut, calls: _calls.Calls, worker: Worker, fail: Callable[[BaseException], None],
+                 on_stuck: Callable[[WorkerStuck], None]) -> None:
+        self.handlers = Handlers(worker, gil_timer.start, on_stuck)
+        self._fail = fail
         self._carry_out = carry_out
         self._calls = calls
         self._worker = worker
         self._name = f"{socket.gethostname()}-{os.getpid()}"[:128]
-        self._handlers = Handlers(worker)
         self._reserve = Reserve(worker)
         self._acks = _Acks(worker.queue, self._settle)
         self._changed = asyncio.Event()
@@ -159,7 +190,9 @@ class _Shift:
     async def work(self) -> None:
         """Until stop(), or an error that retrying can't fix."""
         keeper = asyncio.ensure_future(self._keep_leases())
-        reporter = asyncio.ensure_future(self._report_progress())
+        reporter = asyncio.ensure_future(Reporter(self._held, lambda tasks: self._extend(tasks, lease_with_progress)).run())
+        keeper.add_done_callback(self._check)
+        reporter.add_done_callback(self._check)
         try:
             while not self._stopping:
                 wanted = tasks_wanted(self._worker, len(self._ready) + len(self._running), self._reserve.size)
@@ -168,7 +201,7 @@ class _Shift:
                 else:
                     await self._change()
         finally:
-            self._stopping = True
+            self.stop()
             unbegun = list(self._ready)
             self._ready.clear()
             await self._give_back(unbegun)
@@ -176,17 +209,18 @@ class _Shift:
                 await self._change()
             keeper.cancel()
             reporter.cancel()
-            self._handlers.end()
+            await self.handlers.end()
 
     def stop(self) -> None:
         self._stopping = True
+        self.handlers.stop()
         self._changed.set()
 
     def hurry(self) -> None:
         """Returns the tasks of running handlers. Threads can't be stopped, so theirs go on in vain."""
         self._hurried = True
         for attempt in self._running.values():
-            attempt.cancel()
+            self.handlers.cancel(attempt)
 
     async def _change(self) -> None:
         self._changed.clear()
@@ -219,11 +253,11 @@ class _Shift:
         self._ready.extend(tasks)
         self._begin()
         keep = {task: self._reserve.keep_seconds(task) for task in tasks} if self._ready else {}
-        perishable = {task for task in keep if keep[task] < math.inf}
+        perishable = weakref.WeakSet(task for task in keep if keep[task] < math.inf)
         if perishable:
             asyncio.get_running_loop().call_later(min(keep.values()), self._shed, perishable)
 
-    def _shed(self, tasks: Set[Task]) -> None:
+    def _shed(self, tasks: Container[Task]) -> None:
         """Gives back those that still wait for a handler."""
         unbegun = [task for task in self._ready if task in tasks]
         if unbegun:
@@ -238,7 +272,14 @@ class _Shift:
 
     def _end_job(self, job: "asyncio.Future[None]") -> None:
         self._jobs.discard(job)
+        self._check(job)
         self._changed.set()
+
+    def _check(self, job: "asyncio.Future[Any]") -> None:
+        """Without this, a worker could go on with nobody to extend its leases or settle its tasks."""
+        error = None if job.cancelled() else job.exception()
+        if error:
+            self._fail(error)
 
     def _leased(self, task: queue_pb2.LeasedTask, since: float) -> Task:
         leased = Task(task.queue, task.task_id, task.payload, dict(task.headers), task.attempt, task.lease_token,
@@ -270,7 +311,11 @@ class _Shift:
             if time.monotonic() >= min(task.leased_until, task.time_limit_at):
                 self._held.discard(task)
                 continue
-            self._running[task] = self._handlers.begin(task)
+            try:
+                self._running[task] = self.handlers.begin(task)
+            except WorkerStuck as error:
+                self._ready.appendleft(task)
+                return self._fail(error)
             self._start_job(self._finish(self._running[task]))
 
     def _interrupt(self, task: Task) -> None:
@@ -284,25 +329,25 @@ class _Shift:
             log.warning("task %s timed out after %g s at attempt %d", task.id, task.time_limit, task.attempt)
         else:
             log.warning("the lease of task %s has ended; another worker may get it", task.id)
-        self._handlers.interrupt(attempt)
+        self.handlers.interrupt(attempt)
 
     async def _finish(self, attempt: Attempt) -> None:
         """Waits for the handler, and settles its task."""
         task = attempt.task
         if task.time_limit:
             left = task.time_limit_at - time.monotonic()
-            limit = asyncio.get_running_loop().call_later(left + 0.001, self._interrupt, task)
-            attempt.outcome.add_done_callback(lambda _: limit.cancel())
-        value, error = await attempt.outcome
+            attempt.unless_ended(left + 0.001, self._interrupt, task)
+        await attempt.ended
         if task.timed_out:
             self._interrupt(task)
         del self._running[task]
         self._reserve.handled(attempt.seconds)
         self._begin()
         self._changed.set()
-        if attempt.interrupted:
-            return
+        value, error = attempt.take_outcome()
         try:
+            if attempt.interrupted:
+                return
             settlement = self._settlement(task, value, error)
             if isinstance(settlement, queue_pb2.AckRequest):
                 status = await self._acks.add(settlement.leases[0])
@@ -311,6 +356,7 @@ class _Shift:
             else:
                 status = await self._return(task, settlement)
         finally:
+            forget_traceback(error)
             self._held.discard(task)
         if status not in (queue_pb2.ACK_STATUS_OK, queue_pb2.ACK_STATUS_ALREADY_DONE):
             log.warning("task %s was handled, but another worker may get it too: %s", task.id,
@@ -355,6 +401,8 @@ class _Shift:
                 if not error.maybe_done and (self._stopping or not error.temporary):
                     log.warning("task %s is tried again, because its next tasks were refused: %s", task.id, error)
                     return await self._return(task, returned(task, str(error), REFUSED_SECONDS * random.uniform(1.0, 1.25)))
+                if not error.maybe_done and (task not in self._held or task.timed_out):
+                    return int(queue_pb2.ACK_STATUS_STALE_LEASE)
                 log.warning("task %s waits until its next tasks are added: %s", task.id, error)
         _log_problem(task.id, "" if request.lease.result_problem else response.result_problem)
         return int(response.status)
@@ -384,25 +432,13 @@ class _Shift:
                               "Give @fila.worker a longer lease=, or move that work to another process",
                               self._worker.queue, now - before, lease)
                 self._cancel_overdue(now)
-                due = [task for task in self._held if task.leased_until < now + lease * 2 / 3]
-                if due and (extension is None or extension.done()):
-                    extension = asyncio.ensure_future(self._extend(due))
+                if extension is None or extension.done():
+                    extension = asyncio.ensure_future(self._extend(
+                        [task for task in self._held if task.leased_until < now + lease * 2 / 3]))
+                    extension.add_done_callback(self._check)
         finally:
             if extension:
                 extension.cancel()
-
-    async def _report_progress(self) -> None:
-        """It polls, so a report costs a handler almost nothing, and tasks can still be pickled."""
-        while True:
-            await asyncio.sleep(PROGRESS_LOOK_SECONDS)
-            news = [(attempt, task._progress) for task, attempt in self._running.items()
-                    if task._progress != attempt.progress and task in self._held]
-            if not news:
-                continue
-            if await self._extend((attempt.task for attempt, _ in news), lease_with_progress):
-                for attempt, progress in news:
-                    attempt.progress = progress
-            await asyncio.sleep(PROGRESS_SECONDS - PROGRESS_LOOK_SECONDS)
 
     def _cancel_overdue(self, now: float) -> None:
         """Cancels coroutines whose leases ran out a third of a lease ago, and no node has answered since."""
@@ -479,7 +515,12 @@ class _Acks:
             while self._waiting and len(batch) < CALL_LEASES and size < ACK_BYTES:
                 batch.append(self._waiting.popleft())
                 size += len(batch[-1][0].result)
-            response = await self._settle(queue_pb2.AckRequest(queue=self._queue, leases=[lease for lease, _ in batch]))
+            try:
+                response = await self._settle(queue_pb2.AckRequest(queue=self._queue, leases=[lease for lease, _ in batch]))
+            except Exception as error:
+                for _, answer in batch:
+                    answer.set_exception(error)
+                continue
             for position, (lease, answer) in enumerate(batch):
                 if response is not None and not lease.result_problem:
                     _log_problem(lease.task_id, response.results[position].result_problem)

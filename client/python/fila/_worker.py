@@ -178,18 +178,25 @@ def follow_ups_refused(task: Task, error: Exception) -> queue_pb2.NackRequest:
 def after_failure(task: Task, error: BaseException) -> Settlement:
     """The request for a task whose handler raised `error`."""
     if isinstance(error, Reject):
-        return _rejected(task, text_of(error))
+        return _rejected(task, _reason(error))
     delay = getattr(error, "delay", None) if isinstance(error, Retry) else None
-    reason = text_of(error) if isinstance(error, Retry) else with_traceback(error)
-    if delay is None:
-        return returned(task, reason, retry_delay(task.attempt))
-    return returned(task, reason, max(_arguments.seconds("delay", delay), 0.0))  # a time that has passed means "at once"
+    reason = _reason(error) if isinstance(error, Retry) else with_traceback(error)
+    try:
+        seconds = retry_delay(task.attempt) if delay is None else _arguments.seconds("delay", delay)
+    except (TypeError, ValueError):  # a subclass of Retry can set anything
+        seconds = retry_delay(task.attempt)
+    return returned(task, reason, min(max(seconds, 0.0), _arguments.SECONDS_MAX))  # a time that has passed means "at once"
+
+
+def _reason(error: BaseException) -> str:
+    """Of a Retry or Reject. Without a text, its name and place must do."""
+    return text_of(error) if text_of(error).strip() else with_traceback(error)
 
 
 def returned(task: Task, reason: str, delay: Seconds = 0.0) -> queue_pb2.NackRequest:
     """The request that gives a task back to be tried again. Counts as an attempt."""
-    return queue_pb2.NackRequest(queue=task.queue, leases=[lease_of(task)], reason=cut(reason), delay=duration(delay))
+    return queue_pb2.NackRequest(queue=task.queue, leases=[lease_with_progress(task)], reason=cut(reason), delay=duration(delay))
 
 
 def _rejected(task: Task, reason: str) -> queue_pb2.NackRequest:
-    return queue_pb2.NackRequest(queue=task.queue, leases=[lease_of(task)], reason=cut(reason), reject=True)
+    return queue_pb2.NackRequest(queue=task.queue, leases=[lease_with_progress(task)], reason=cut(reason), reject=True)

@@ -11,6 +11,7 @@ from typing import Any, Callable, Iterable, List, Mapping, Optional, Set, TypeVa
 from fila import _calls, _run, _settings
 from fila._process import ProcessWire
 from fila._steps import Answer, Outcome, Pause, Steps
+from fila._watchdog import STUCK_SECONDS
 from fila.errors import Failure
 from fila.sets import TaskSet
 from fila.tasks import Label, NewTask, Receipt, Result, Seconds
@@ -81,10 +82,11 @@ class Client:
         """As fila.Client.call."""
         return await self._carry_out(self._calls.call(request))
 
-    async def run(self, *workers: Callable[..., object], grace: Optional[Seconds] = None, signals: bool = True) -> None:
+    async def run(self, *workers: Callable[..., object], grace: Optional[Seconds] = None, signals: bool = True,
+                  stuck: Optional[Seconds] = STUCK_SECONDS) -> None:
         """As fila.Client.run. Cancelling it is like a signal: it ends when the handlers have finished. With signals=False, it
         leaves the signals to the program."""
-        run = _run.Run(self._carry_out, self._calls, workers, grace, signals)
+        run = _run.Run(self._carry_out, self._calls, workers, grace, signals, stuck)
         self._runs.add(run)
         try:
             await run.until_stopped()

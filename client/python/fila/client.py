@@ -11,6 +11,7 @@ from typing import Any, Callable, Iterable, List, Mapping, Optional, Tuple, Type
 from fila import _calls, _settings, aio
 from fila._process import ProcessWire
 from fila._steps import Answer, Pause, Steps
+from fila._watchdog import STUCK_SECONDS
 from fila.errors import Failure
 from fila.sets import TaskSet
 from fila.tasks import Label, NewTask, Receipt, Result, Seconds
@@ -88,23 +89,29 @@ class Client:
         call(fila.v1.admin_pb2.GetQueueStatsRequest(queue="mail"))."""
         return self._carry_out(self._calls.call(request))
 
-    def run(self, *workers: Callable[..., object], grace: Optional[Seconds] = None) -> None:
+    def run(self, *workers: Callable[..., object], grace: Optional[Seconds] = None,
+            stuck: Optional[Seconds] = STUCK_SECONDS) -> None:
         """Runs workers until SIGTERM, Ctrl-C or stop(). Then handlers that have begun finish, and all other tasks go back to
         their queues. After `grace` seconds or a second signal, it returns unfinished tasks too, and leaves their handlers
-        behind. Raises an Error if the cluster refuses the worker."""
+        behind. Raises an Error if the cluster refuses the worker.
+
+        A worker that can't work ends the process. It raises WorkerStuck when hung handlers hold all its places. If a handler
+        still blocks the event loop or holds the GIL `stuck` seconds after its lease has ended, the process exits at once.
+        With stuck=None, the worker waits for such handlers instead."""
         try:
             asyncio.get_running_loop()
         except RuntimeError:
             pass
         else:
             raise RuntimeError("an event loop is running, so use `await fila.aio.Client().run(...)`")
-        asyncio.run(self._run(workers, grace))
+        asyncio.run(self._run(workers, grace, stuck))
 
-    async def _run(self, workers: Tuple[Callable[..., object], ...], grace: Optional[Seconds]) -> None:
+    async def _run(self, workers: Tuple[Callable[..., object], ...], grace: Optional[Seconds],
+                   stuck: Optional[Seconds]) -> None:
         async with aio.Client._of(self._settings) as client:
             self._workers.append(client)
             try:
-                await client.run(*workers, grace=grace)
+                await client.run(*workers, grace=grace, stuck=stuck)
             finally:
                 self._workers.remove(client)
 

@@ -108,6 +108,11 @@ class NotDone(Error):
     """The task or set has not ended in time. It goes on."""
 
 
+class WorkerStuck(Error):
+    """From run(): so many handlers hang that the worker can't work any more. Only a new process helps, so this one
+    exits 5 s later if the program has not ended by then."""
+
+
 _KINDS: Dict[str, Type[Error]] = {
     "INVALID_ARGUMENT": Invalid, "OUT_OF_RANGE": Invalid, "UNIMPLEMENTED": Invalid, "ALREADY_EXISTS": Conflict,
     "NOT_FOUND": NotFound, "PERMISSION_DENIED": Denied, "UNAUTHENTICATED": Denied, "RESOURCE_EXHAUSTED": Refused,

@@ -157,6 +157,7 @@ class Task(_Body):
     set: str = ""  # of which it is a member
     _warned: bool = field(default=False, init=False, repr=False)  # the handler has seen that the lease is lost
     _progress: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)  # the last report
+    _progress_sent: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)
 
     @property
     def lease_lost(self) -> bool:

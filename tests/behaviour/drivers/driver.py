@@ -114,7 +114,7 @@ def given(kind, **words):
 def work(client, concurrency="", prefetch="", lease="", _next_queue="", grace="", stuck=""):
     worker = fila.worker(QUEUE, **given(int, concurrency=concurrency, prefetch=prefetch), **given(float, lease=lease))
     handler = handle_in_loop if STYLE == "asyncio" else handle_on_thread
-    return client.run(worker(handler), **given(float, grace=grace))
+    return client.run(worker(handler), **given(float, grace=grace, stuck=stuck))
 
 
 async def enqueue_lines(client, **options):
