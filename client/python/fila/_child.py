@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import os
 import pathlib
+import signal
 import sys
 import threading
 import time
@@ -29,16 +30,28 @@ class Child:
         import posix  # gevent replaces the functions of os with some that work only on the main thread
         path = [*map(str, sys.path), str(pathlib.Path(__file__).parents[1])]  # sys.path may have lost this package
         files = [(os.POSIX_SPAWN_DUP2, standard_input, 0), (os.POSIX_SPAWN_OPEN, 1, os.devnull, os.O_WRONLY, 0)]
+        self._ended = False
         self._id = posix.posix_spawn(_python(), [_python(), "-c", _PROGRAM.format(module), *path], os.environ,
                                      file_actions=files, setpgroup=0)
 
     def wait(self) -> None:
         """Until it has ended, for at most EXIT_SECONDS. Any thread or greenlet can call it."""
-        import posix
         until = time.monotonic() + EXIT_SECONDS
-        with contextlib.suppress(ChildProcessError):  # gevent collects all children
-            while not posix.waitpid(self._id, os.WNOHANG)[0] and time.monotonic() < until:
-                threading.Event().wait(_LOOK_SECONDS)  # time.sleep can be gevent's, even on a real thread
+        while self._runs() and time.monotonic() < until:
+            threading.Event().wait(_LOOK_SECONDS)  # time.sleep can be gevent's, even on a real thread
+
+    def kill(self) -> None:
+        """Has no effect after its end, when another process may have its id."""
+        if self._runs():
+            os.kill(self._id, signal.SIGKILL)
+
+    def _runs(self) -> bool:
+        import posix
+        try:
+            self._ended = self._ended or posix.waitpid(self._id, os.WNOHANG)[0] != 0
+        except ChildProcessError:  # gevent collects all children
+            self._ended = True
+        return not self._ended
 
 
 def close_inherited() -> None:

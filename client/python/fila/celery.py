@@ -8,8 +8,10 @@
 from __future__ import annotations
 
 import functools
+import math
 import selectors
 import socket
+import time
 from typing import Any, Optional
 
 try:
@@ -20,7 +22,7 @@ except ModuleNotFoundError as missing:
     raise ModuleNotFoundError(f"fila.celery needs Celery 5.2 or later: {missing}", name=missing.name) from None
 
 from fila import _process
-from fila._celery import broker, channel
+from fila._celery import broker, channel, health
 from fila._celery.link import Link
 from fila._settings import Settings
 from fila.client import Client
@@ -50,6 +52,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
     def __init__(self, client: Any, **options: Any) -> None:
         super().__init__(client, **options)
         self._hub: Any = None
+        self._looks: dict[Link, Any] = {}  # the hub's timers
         if client.cycle and not isinstance(client.cycle, map):
             # When kombu fails over to a URL after a semicolon, it parses that itself, unless it has no scheme.
             client.cycle = map(broker.without_scheme, client.cycle)
@@ -69,15 +72,19 @@ class Transport(virtual.Transport):  # type: ignore[misc]
 
     def drain_events(self, connection: Any, timeout: Optional[float] = None) -> None:
         """The blocking loop, which gevent uses. It can return without a message, so that Celery sends its acks."""
+        until = time.monotonic() + (math.inf if timeout is None else timeout)
+        while not self._receive(min(until - time.monotonic(), health.LOOK_SECONDS)):
+            if time.monotonic() >= until:
+                raise socket.timeout()
+
+    def _receive(self, seconds: float) -> bool:
+        """Whether a keeper had something to say."""
         with selectors.DefaultSelector() as selector:
             for link, each in self._consuming().items():
+                link.look()
                 selector.register(link, selectors.EVENT_READ, each)
-            ready = selector.select(timeout)
-        if not ready:
-            raise socket.timeout()
-        for key, _ in ready:
-            if key.data.link:  # a callback may have closed it
-                key.data.receive()
+            ready = selector.select(seconds)
+        return any([key.data.link and key.data.receive() for key, _ in ready])  # a callback may have closed a link
 
     def register_with_event_loop(self, connection: Any, loop: Any) -> None:
         self._hub = loop
@@ -85,19 +92,23 @@ class Transport(virtual.Transport):  # type: ignore[misc]
             self.watch(each)
 
     def watch(self, consuming: channel.Channel) -> None:
-        if self._hub:
+        if self._hub and consuming.link:
+            self.unwatch(consuming.link)
             self._hub.add_reader(consuming.link, consuming.receive)
+            self._looks[consuming.link] = self._hub.call_repeatedly(health.LOOK_SECONDS, consuming.link.look)
 
     def unwatch(self, link: Link) -> None:
-        if self._hub:
+        if link in self._looks:
+            self._looks.pop(link).cancel()
             self._hub.remove(link)
 
-    def _consuming(self) -> dict[Link, channel.Channel]:
+    def _consuming(self) -> dict[health.WatchedLink, channel.Channel]:
         return {each.link: each for each in self.channels if each.link and not each.link.inherited}
 
 
 def _prepare_worker(sender: Any, **_: Any) -> None:
     """The process that forks the pool makes calls too: for --purge, and for the error handlers of lost tasks."""
+    health.is_worker = True
     if issubclass(concurrency.get_implementation(sender.pool_cls), concurrency.get_implementation("prefork")):
         _process.expect_forks()
 

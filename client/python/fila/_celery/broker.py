@@ -9,6 +9,7 @@ from typing import Any, Dict, Mapping, Optional, Tuple
 from urllib.parse import unquote
 
 from fila import _settings
+from fila._watchdog import STUCK_SECONDS
 
 SCHEME = "fila://"
 PORT = 50051
@@ -16,7 +17,7 @@ LEASE_SECONDS, LEASE_SECONDS_MAX = 30.0, 12 * 3600.0
 TIMEOUT_SECONDS = 10.0  # Celery repeats a failed publish three times on top of this
 NEAR_SECONDS = 0.25  # for a first round of connections, so that one dead host does not hold up the others
 _FILES = ("tls_ca", "tls_cert", "tls_key", "token_file")
-_URL_OPTIONS = ("servers", "lease", "timeout", *_FILES)
+_URL_OPTIONS = ("servers", "lease", "timeout", "stuck", *_FILES)
 _SSL_OPTIONS = {"ca_certs": "tls_ca", "certfile": "tls_cert", "keyfile": "tls_key"}
 
 
@@ -40,6 +41,8 @@ class Broker:
 
     settings: _settings.Settings
     lease: float
+    stuck: float = STUCK_SECONDS  # see health.py; 0: never
+    of_worker: bool = False  # the process is a Celery worker, which its keeper may end
 
     @staticmethod
     def of(url: str, transport_options: Mapping[str, Any], password: Optional[str], ssl: object) -> Broker:
@@ -60,7 +63,8 @@ class Broker:
         if token:
             settings = _TokenSettings(**vars(settings), token=token)
             settings.metadata()
-        return Broker(settings, _seconds(options, "lease", LEASE_SECONDS))
+        stuck = 0.0 if options.get("stuck") in (0, "0") else _seconds(options, "stuck", STUCK_SECONDS)
+        return Broker(settings, _seconds(options, "lease", LEASE_SECONDS), stuck)
 
     def probe(self, seconds: float) -> None:
         """Raises OSError unless a node accepts connections.

@@ -6,18 +6,22 @@ Exchanges and bindings come from kombu's virtual transport, which keeps them in 
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional
 
 import celery
 from amqp.protocol import queue_declare_ok_t
+from celery.exceptions import WorkerShutdown, WorkerTerminate
 from kombu import exceptions
 from kombu.transport import virtual
 
 from fila import errors
-from fila._celery import link
-from fila._celery.link import Link, log
+from fila._celery import health, link
+from fila._celery.health import WatchedLink
+from fila._celery.link import log
 from fila._celery.message import TASK_ID, Raw, from_payload, queue_name, to_request
 from fila._ids import new_id
+from fila._watchdog import exit_soon
 from fila.tasks import duration
 from fila.v1 import admin_pb2, queue_pb2
 
@@ -46,7 +50,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
 
     def __init__(self, connection: Any, **options: Any) -> None:
         super().__init__(connection, **options)
-        self.link: Optional[Link] = None  # from the first consumer on
+        self.link: Optional[WatchedLink] = None  # from the first consumer on
         self._by_tag: Dict[str, _Consumer] = {}
         self._prefetch = 0
         self._knows_routes = False
@@ -137,8 +141,11 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def basic_recover(self, requeue: bool = False) -> None:
         raise NotImplementedError("Fila's transport does not support recover; requeue each message")
 
-    def receive(self) -> None:
-        """Handles only one frame, because the solo pool runs the task in here, and Celery acks and stops outside."""
+    def receive(self) -> bool:
+        """Handles only one frame, because the solo pool runs the task in here, and Celery acks and stops outside.
+
+        Returns False if it was a mere sign of life.
+        """
         assert self.link
         try:
             kind, *task = self.link.receive()
@@ -146,6 +153,11 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             raise exceptions.ConnectionError("the process that keeps the leases of this worker has ended") from None
         if kind == link.TASK:
             self._deliver(*task)
+        elif kind == health.STUCK:
+            health.report_failure(*task)
+            exit_soon()  # even a cold shutdown waits for threads
+            raise WorkerTerminate(1)
+        return bool(kind != health.BEAT)
 
     def close(self) -> None:
         if self.link and not self.link.inherited:
@@ -156,9 +168,12 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         self.link = None
         super().close()
 
-    def _keeper(self) -> Link:
+    def _keeper(self) -> WatchedLink:
         if not self.link or self.link.inherited:
-            self.link = Link(self.connection.broker)
+            if health.is_worker and WatchedLink.failed_starts >= health.FAILED_STARTS_MOST:
+                health.report_failure("the process that keeps its leases can't start")
+                raise WorkerShutdown(1)
+            self.link = WatchedLink(dataclasses.replace(self.connection.broker, of_worker=health.is_worker))
             self.link.send(link.PREFETCH, self._prefetch)
             self.connection.watch(self)
         return self.link

@@ -20,8 +20,10 @@ from typing import Any, Dict, List, Optional, Set, Tuple
 from fila import _settings, aio
 from fila._celery import link
 from fila._celery.broker import Broker
+from fila._celery.health import BEAT
 from fila._celery.leases import Lease, Leases
 from fila._celery.link import log
+from fila._celery.overdue import Overdue
 from fila._celery.window import Window
 from fila._ids import new_id
 from fila.errors import Error
@@ -31,6 +33,8 @@ from fila.v1 import queue_pb2
 WAIT_SECONDS = 5.0  # at an empty queue; less than the client gives one try
 RETRY_SECONDS, REFUSED_SECONDS = 0.5, 5.0
 WAKE_SECONDS_FIRST, WAKE_SECONDS_MOST = 0.002, 0.1
+BEATS = 6  # in the time that the worker waits for one
+UNREAD_BYTES_MOST = 1 << 20  # beyond this, the worker gets no more log records
 
 
 class Keeper:
@@ -43,6 +47,7 @@ class Keeper:
         self._client = aio.Client._of(broker.settings)
         self._leases = Leases(self._client, broker.lease)
         self._window = Window(self._leases, self._write)
+        self._overdue = Overdue(broker.stuck, self._window.is_full, self._write)
         self._fetchers: Dict[str, "asyncio.Task[None]"] = {}  # by queue
         self._jobs: Set["asyncio.Task[None]"] = set()
         self._turn = asyncio.Lock()  # first come, first served, so queues with a backlog take turns
@@ -53,6 +58,9 @@ class Keeper:
     async def run(self, reader: asyncio.StreamReader) -> None:
         """Until the worker has closed the channel, or has died."""
         self._start(self._leases.run())
+        self._start(self._keep_beating())
+        if self._broker.stuck and self._broker.of_worker:
+            self._start(self._overdue.watch())
         try:
             while self._obey(*await _receive(reader)):
                 self._note_activity()
@@ -100,6 +108,12 @@ class Keeper:
             self._fetchers.pop(queue).cancel()
             self._window.shed(lambda lease: lease.queue == queue)
 
+    async def _keep_beating(self) -> None:
+        while True:
+            if not self._writer.transport.get_write_buffer_size():
+                self._write(link.frame(BEAT))
+            await asyncio.sleep(self._broker.stuck / BEATS or math.inf)
+
     async def _keep_fetching(self, queue: str) -> None:
         """Waiting at an empty queue takes neither a turn nor room, so any number of queues can share a limit of one."""
         while True:
@@ -130,6 +144,7 @@ class Keeper:
             await self._give_back_unseen(request)
             raise
         if response.tasks:
+            self._overdue.took(response.tasks[-1])
             self._window.add([(self._hold(queue, task.task_id, task.lease_token, task.attempt, began), task.payload)
                               for task in response.tasks])
             self._note_activity()
@@ -190,7 +205,7 @@ class _LogToWorker(logging.Handler):
         self._writer = writer
 
     def emit(self, record: logging.LogRecord) -> None:
-        if not self._writer.is_closing():
+        if not self._writer.is_closing() and self._writer.transport.get_write_buffer_size() < UNREAD_BYTES_MOST:
             self._writer.write(link.frame(link.LOG, record.levelno, self.format(record)))
 
 

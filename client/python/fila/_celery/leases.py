@@ -57,13 +57,16 @@ class Leases:
 
     async def _keep_settling(self) -> None:
         while True:
-            leases = [await self._decided.get()]
-            leases += [self._decided.get_nowait() for _ in range(self._decided.qsize())]
-            await asyncio.gather(*map(self._settle, _batches(leases)))
-            for lease in leases:
-                self.held.discard(lease)
-                self._decided.task_done()
+            await self._settle_decided()
             await asyncio.sleep(GATHER_SECONDS)
+
+    async def _settle_decided(self) -> None:
+        leases = [await self._decided.get()]
+        leases += [self._decided.get_nowait() for _ in range(self._decided.qsize())]
+        await asyncio.gather(*map(self._settle, _batches(leases)))
+        for lease in leases:
+            self.held.discard(lease)
+            self._decided.task_done()
 
     async def _settle(self, batch: List[Lease]) -> None:
         while True:

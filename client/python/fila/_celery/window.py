@@ -35,6 +35,9 @@ class Window:
         self._limit = count or math.inf
         self._deliver()
 
+    def is_full(self) -> bool:
+        return len(self.delivered) >= self._limit
+
     async def room(self) -> int:
         """Waits until it is worth taking tasks, and returns how many."""
         while not self._wanted():

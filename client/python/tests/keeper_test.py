@@ -1,0 +1,163 @@
+#!/usr/bin/python3
+"""Celery's keeper in a worker that runs for months: what it keeps, and what happens when one of the two hangs.
+
+Needs a build. Without arguments, all tests run except those of Slow.
+"""
+
+import asyncio
+import gc
+import os
+import signal
+import socket
+import sys
+import unittest
+
+sys.path.append(f"{sys.path[0]}/../../../tests")
+
+from harness import PATIENCE_SECONDS, main, wait_until
+from harness.cluster import Cluster
+
+from celery_stage import Shop
+
+from fila._celery import keeper, link
+from fila._celery.broker import Broker
+from fila._celery.leases import Lease
+from fila._celery.message import queue_name
+from fila.v1 import admin_pb2
+
+CLUSTER = Cluster((1,))
+URL = f"fila://{CLUSTER.servers}?timeout={PATIENCE_SECONDS}"
+KEEPER = b"fila._celery.keeper"
+
+
+def setUpModule():
+    unittest.enterModuleContext(CLUSTER)
+
+
+def create(queue, **settings):
+    CLUSTER.client.call(admin_pb2.CreateQueueRequest(queue=queue_name(queue), settings=settings))
+
+
+class Case(unittest.TestCase):
+    def shop(self, options="", **settings):
+        shop = Shop(URL + options, CLUSTER.client, worker_proc_alive_timeout=PATIENCE_SECONDS, **settings)
+        self.addCleanup(shop.close)
+        return shop
+
+    def check_hung_keeper(self, pool):
+        shop = self.shop("&stuck=2&lease=6")
+        shop.worker(f"--pool={pool}", "--concurrency=1")
+        shop.send("record", "before")
+        shop.wait_until_empty()
+        hung, = shop.processes(KEEPER)
+        os.kill(hung, signal.SIGSTOP)
+        shop.send("record", "after")
+        shop.wait_for("after")
+        self.assertIn("hangs, so it is replaced", shop.log())
+        self.assertFalse(os.path.exists(f"/proc/{hung}"))
+
+    def check_hung_worker(self, pool, code):
+        shop = self.shop("&stuck=2")
+        create(shop.queue, time_limit={"seconds": 1})
+        shop.send("gated", "never")
+        worker = shop.worker(f"--pool={pool}", "--concurrency=1", "--prefetch-multiplier=1")
+        self.assertEqual(worker.wait(PATIENCE_SECONDS), code, shop.log())
+        self.assertIn("because it is stuck", shop.log())
+        wait_until("no process is left", lambda: not shop.processes())
+
+
+class Keepers(Case):
+    def test_keep_nothing_of_ended_tasks(self):
+        """In this process, with the test as the worker. The last tasks time out before they are settled."""
+        verdicts = [link.ACK, link.REJECT, link.REQUEUE] * 50
+        create("ends", max_attempts=1)
+        create("timeouts", max_attempts=1, time_limit={"seconds": 1})
+
+        def until(what, condition):
+            return asyncio.to_thread(wait_until, what, condition)
+
+        def leases():
+            return sum(type(each) is Lease for each in gc.get_objects())
+
+        async def work(reader, writer, queue):
+            CLUSTER.client.enqueue_many(queue, verdicts)
+            writer.write(link.frame(link.CONSUME, queue))
+            tasks = []
+            while len(tasks) < len(verdicts):
+                kind, *task = await keeper._receive(reader)
+                tasks += [task] * (kind == link.TASK)
+            self.assertGreaterEqual(leases(), len(verdicts))
+            if queue == "timeouts":
+                await until("they time out", lambda: CLUSTER.call("queues/timeouts")["leased"] == "0")
+            for _, _, tag, _, verdict in tasks:
+                writer.write(link.frame(link.SETTLE, tag, verdict.decode(), "a reason"))
+            await until("no lease is left", lambda: not leases())
+
+        async def both():
+            ours, theirs = [await asyncio.open_unix_connection(sock=end) for end in socket.socketpair()]
+            running = asyncio.ensure_future(keeper.Keeper(Broker.of(URL, {}, None, None), "", theirs[1]).run(theirs[0]))
+            for queue in "ends", "timeouts":
+                await work(*ours, queue)
+            ours[1].write(link.frame(link.CLOSE))
+            await running
+
+        asyncio.run(both())
+
+    def test_that_hang_are_replaced(self):
+        self.check_hung_keeper("prefork")
+
+    def test_end_a_worker_that_is_full_of_tasks_that_have_timed_out(self):
+        self.check_hung_worker("prefork", 1)
+
+
+class Slow(Case):
+    def test_a_hung_keeper_of_greenlets_is_replaced(self):
+        self.check_hung_keeper("gevent")
+
+    def test_a_worker_with_hung_threads_ends(self):
+        self.check_hung_worker("threads", 1)
+
+    def test_a_worker_that_hangs_as_a_whole_is_killed(self):
+        self.check_hung_worker("solo", -signal.SIGKILL)
+
+    def test_a_long_task_without_a_time_limit_ends_nothing(self):
+        shop = self.shop("&stuck=3")
+        shop.send("gated", "long")
+        worker = shop.worker("--pool=solo", "--prefetch-multiplier=1", "--concurrency=1")
+        shop.wait_for("long")
+        keepers = shop.processes(KEEPER)
+        shop.send("record", "clock", countdown=16, queue=f"clock of {shop.queue}")
+        wait_until("the keeper has had time to end it", lambda: shop.stats(f"clock of {shop.queue}").ready)
+        shop.let_end("long")
+        shop.send("record", "after")
+        shop.wait_for("after")
+        self.assertEqual((worker.poll(), shop.processes(KEEPER)), (None, keepers))
+
+    def test_killed_keepers_leave_no_descriptors_or_children(self):
+        shop = self.shop("&lease=3")
+        worker, counts = shop.worker("--pool=threads"), []
+        for number in range(6):
+            shop.send("record", number)
+            shop.wait_for(number)
+            with open(f"/proc/{worker.pid}/task/{worker.pid}/children") as children:
+                counts.append((len(os.listdir(f"/proc/{worker.pid}/fd")), len(children.read().split())))
+            shop.kill(KEEPER)
+        self.assertEqual(counts[-1], counts[1])
+
+    def test_hard_time_limits_leave_no_lease_even_if_failures_are_not_acked(self):
+        shop = self.shop(task_acks_on_failure_or_timeout=False)
+        for _ in range(4):
+            shop.send("gated", "too long", time_limit=1)
+        shop.worker("--concurrency=1", "--prefetch-multiplier=1")
+        shop.wait_until_empty()
+
+    def test_a_worker_ends_if_no_keeper_can_start(self):
+        shop = self.shop()
+        (shop.folder / "broken.py").write_text("import fila._child\nfila._child._PROGRAM = 'raise SystemExit(1)'")
+        worker = shop.worker("--pool=solo", "--include=broken")
+        self.assertEqual(worker.wait(PATIENCE_SECONDS), 1, shop.log())
+        self.assertIn("can't start", shop.log())
+
+
+if __name__ == "__main__":
+    main(jobs=3, default=["Keepers"])
