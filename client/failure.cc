@@ -14,6 +14,7 @@ namespace fila::client {
 namespace {
 
 constexpr char kUnknownOutcome[] = "fila/outcome-unknown";
+constexpr char kSetNotOpen[] = "fila/set-not-open";
 constexpr char kNobodyAnswers[] = "nobody answers at ";
 constexpr absl::Duration kRetryAfterMax = absl::Seconds(1);
 constexpr absl::Duration kShown = absl::Milliseconds(1);  // precision of times in messages
@@ -22,6 +23,7 @@ struct Details {
   bool from_fila = false;
   bool queue_full = false;
   bool wrong_cluster = false;
+  bool set_not_open = false;
   bool has_retry = false;
   absl::Duration retry_after = absl::ZeroDuration();
 };
@@ -35,6 +37,7 @@ Details Read(const google::rpc::Status& status) {
       details.from_fila = info.domain() == "fila";
       details.queue_full = details.from_fila && info.reason() == "QUEUE_FULL";
       details.wrong_cluster = details.from_fila && info.reason() == "WRONG_CLUSTER";
+      details.set_not_open = details.from_fila && info.reason() == "SET_NOT_OPEN";
     } else if (any.UnpackTo(&retry)) {
       details.has_retry = true;
       details.retry_after = std::clamp(FromProto(retry.retry_delay()), absl::ZeroDuration(), kRetryAfterMax);
@@ -46,6 +49,7 @@ Details Read(const google::rpc::Status& status) {
 Failure Classify(int code, std::string_view message, const Details& details) {
   Failure failure;
   failure.status = absl::Status(static_cast<absl::StatusCode>(code), absl::string_view(message.data(), message.size()));
+  if (details.set_not_open) failure.status.SetPayload(kSetNotOpen, absl::Cord("1"));
   failure.retry_after = details.retry_after;
   failure.queue_full = details.queue_full;
   failure.wrong_cluster = details.wrong_cluster;
@@ -117,6 +121,8 @@ std::string WhyUnreached(const std::string& address, const std::string& message)
 }
 
 bool NobodyAnswers(const absl::Status& status) { return absl::StrContains(status.message(), kNobodyAnswers); }
+
+bool IsSetNotOpen(const absl::Status& status) { return status.GetPayload(kSetNotOpen).has_value(); }
 
 absl::Status ClientClosed() { return absl::CancelledError("the client was closed"); }
 

@@ -27,6 +27,9 @@ struct Failure {
 Failure Classify(const grpc::Status& status);
 Failure Classify(const google::rpc::Status& status);
 
+// Whether a task was refused because its set is missing or finished. Errors that can pass have the same status code.
+bool IsSetNotOpen(const absl::Status& status);
+
 // Says why the node at `address` did not answer, for people. Uses plain words if nothing listens there or the name does
 // not resolve, otherwise gRPC's message. NobodyAnswers (client.h) recognizes these two cases.
 std::string WhyUnreached(const std::string& address, const std::string& message);

@@ -47,6 +47,11 @@ void LeaseKeeper::CheckAt(SteadyTime when) {
   changed_.notify_all();
 }
 
+void LeaseKeeper::Lose(Lease& lease, SteadyTime now) {
+  lease.lost_at = lease.given_up_at = std::min(lease.given_up_at, now);
+  CheckAt(now);
+}
+
 void LeaseKeeper::Add(const v1::LeasedTask& task) {
   const SteadyTime now = std::chrono::steady_clock::now();
   Lease lease{.extended = now, .lost_at = LostAt(now)};
@@ -56,7 +61,8 @@ void LeaseKeeper::Add(const v1::LeasedTask& task) {
   }
   const Lock lock(mutex_);
   CheckAt(std::min(lease.lost_at, lease.begin_by));
-  leases_.insert_or_assign(KeyOf(task), std::move(lease));
+  auto earlier = leases_.insert_or_assign(KeyOf(task), std::move(lease)).first;
+  while (earlier != leases_.begin() && (--earlier)->first.first == task.task_id()) Lose(earlier->second, now);
 }
 
 bool LeaseKeeper::Overdue(const v1::LeasedTask& task) {
@@ -72,7 +78,10 @@ std::stop_token LeaseKeeper::Begin(const v1::LeasedTask& task) {
   Lease& lease = found->second;
   lease.begun = true;
   lease.stop = std::stop_source();
-  if (lease.over != Interruption::kNone) lease.stop.request_stop();
+  if (lease.over != Interruption::kNone) {
+    lease.stop.request_stop();
+    lease.given_up_at = std::chrono::steady_clock::now();
+  }
   return lease.stop.get_token();
 }
 
@@ -81,8 +90,36 @@ void LeaseKeeper::Report(const v1::LeasedTask& task, v1::Progress progress) {
   const auto lease = leases_.find(KeyOf(task));
   if (lease == leases_.end()) return;
   lease->second.progress = std::move(progress);
+  lease->second.unconfirmed = true;
   lease->second.reported = true;
-  if (!std::exchange(reported_, true)) changed_.notify_all();
+  // After the time limit, a node ignores reports. So the pause must not hold one back until then.
+  const SteadyTime last_chance = lease->second.limit_at - absl::ToChronoNanoseconds(kLimitHeadStart);
+  const bool urgent = last_chance < next_report_ && lease->second.extended < last_chance;
+  const SteadyTime due = urgent ? last_chance : next_report_;
+  if (due >= reports_due_) return;
+  reports_due_ = due;
+  changed_.notify_all();
+}
+
+std::optional<v1::Progress> LeaseKeeper::LastProgress(const v1::LeasedTask& task) {
+  const Lock lock(mutex_);
+  const auto lease = leases_.find(KeyOf(task));
+  return lease == leases_.end() ? std::nullopt : lease->second.progress;
+}
+
+void LeaseKeeper::StopHandlers() {
+  std::vector<std::stop_source> to_stop;
+  Lock lock(mutex_);
+  to_stop.reserve(leases_.size());
+  for (const auto& [key, lease] : leases_) to_stop.push_back(lease.stop);
+  lock.unlock();  // the handlers' callbacks run here
+  for (std::stop_source& stop : to_stop) stop.request_stop();
+}
+
+SteadyTime LeaseKeeper::OverAt(const v1::LeasedTask& task) {
+  const Lock lock(mutex_);
+  const auto lease = leases_.find(KeyOf(task));
+  return lease == leases_.end() ? SteadyTime::max() : std::min(lease->second.limit_at, lease->second.given_up_at);
 }
 
 Interruption LeaseKeeper::End(const v1::LeasedTask& task) {
@@ -98,19 +135,23 @@ void LeaseKeeper::Remove(const v1::LeasedTask& task) {
   leases_.erase(KeyOf(task));
 }
 
+size_t LeaseKeeper::size() {
+  const Lock lock(mutex_);
+  return leases_.size();
+}
+
 void LeaseKeeper::Extend() {
   const auto period = absl::ToChronoNanoseconds(std::max(options_.lease_duration, absl::Seconds(1)) / 3);
   SteadyTime next = std::chrono::steady_clock::now() + period;
-  SteadyTime next_report = std::chrono::steady_clock::now();
   Lock lock(mutex_);
   while (!stopping_) {
     const SteadyTime now = std::chrono::steady_clock::now();
-    if (const SteadyTime due = reported_ ? std::min(next, next_report) : next; now < due) {
+    if (const SteadyTime due = std::min(next, reports_due_); now < due) {
       changed_.wait_until(lock, due);
       continue;
     }
     next = now + period;
-    if (std::exchange(reported_, false)) next_report = now + kReportPause;
+    if (std::exchange(reports_due_, SteadyTime::max()) != SteadyTime::max()) next_report_ = now + kReportPause;
     for (const v1::ExtendLeaseRequest& request : LeasesToExtend()) {
       lock.unlock();
       const absl::StatusOr<v1::ExtendLeaseResponse> response = client_.ExtendLease(request);
@@ -137,7 +178,7 @@ std::vector<v1::ExtendLeaseRequest> LeaseKeeper::LeasesToExtend() {
     v1::LeaseRef* ref = requests.back().add_leases();
     ref->set_task_id(key.first);
     ref->set_lease_token(key.second);
-    if (lease.progress) *ref->mutable_progress() = *lease.progress;
+    if (lease.unconfirmed && lease.progress) *ref->mutable_progress() = *lease.progress;
   }
   return requests;
 }
@@ -147,10 +188,10 @@ void LeaseKeeper::OnExtended(const v1::ExtendLeaseRequest& request, const v1::Ex
   for (int i = 0; i < std::min(request.leases_size(), response.results_size()); ++i) {
     const auto lease = leases_.find({request.leases(i).task_id(), request.leases(i).lease_token()});
     if (lease == leases_.end()) continue;
-    if (!lease->second.reported) lease->second.progress.reset();
+    if (!lease->second.reported) lease->second.unconfirmed = false;
     const v1::AckStatus status = response.results(i).status();
-    const bool lost = status == v1::ACK_STATUS_STALE_LEASE || status == v1::ACK_STATUS_NOT_FOUND;
-    lease->second.lost_at = lost ? now : LostAt(now);
+    if (status == v1::ACK_STATUS_STALE_LEASE || status == v1::ACK_STATUS_NOT_FOUND) Lose(lease->second, now);
+    lease->second.lost_at = std::min(LostAt(now), lease->second.given_up_at);
     CheckAt(lease->second.lost_at);
   }
 }
@@ -178,6 +219,7 @@ void LeaseKeeper::Check(Lock& lock) {
     if (now >= std::min(lease.limit_at, lease.lost_at)) {
       const bool timed_out = Later(now, kLimitHeadStart) >= lease.limit_at;
       lease.over = timed_out ? Interruption::kTimedOut : Interruption::kLeaseLost;
+      if (lease.stop.stop_possible()) lease.given_up_at = now;
       to_stop.push_back(lease.stop);
     } else {
       next_check_ = std::min({next_check_, lease.limit_at, lease.lost_at});

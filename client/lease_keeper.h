@@ -29,7 +29,7 @@ class LeaseKeeper {
   LeaseKeeper(const LeaseKeeper&) = delete;
   LeaseKeeper& operator=(const LeaseKeeper&) = delete;
 
-  // For a task that has just arrived.
+  // For a task that has just arrived. Its earlier leases are then lost.
   void Add(const v1::LeasedTask& task);
   // Whether a task that has not begun must go back: its lease is lost, or waiting uses up too much of its time limit.
   bool Overdue(const v1::LeasedTask& task);
@@ -37,9 +37,16 @@ class LeaseKeeper {
   std::stop_token Begin(const v1::LeasedTask& task);
   // Sends this with the next extension, which comes early for it.
   void Report(const v1::LeasedTask& task, v1::Progress progress);
-  // Returns why the token asked to stop. If it has not, it never will.
+  std::optional<v1::Progress> LastProgress(const v1::LeasedTask& task);
+  // Makes all tokens ask to stop, although their attempts are not over.
+  void StopHandlers();
+  // When the attempt has ended, or will at the latest; max: unknown. Without a token, a lease that no node has confirmed
+  // does not count, because its handler goes on and may still succeed.
+  SteadyTime OverAt(const v1::LeasedTask& task);
+  // Returns why the attempt is over, if it is. After this, only a StopHandlers that has begun can reach its token.
   Interruption End(const v1::LeasedTask& task);
   void Remove(const v1::LeasedTask& task);
+  size_t size();
 
  private:
   using Lock = std::unique_lock<std::mutex>;
@@ -49,17 +56,20 @@ class LeaseKeeper {
     SteadyTime lost_at;   // unless an extension is confirmed before
     SteadyTime limit_at = SteadyTime::max();
     SteadyTime begin_by = SteadyTime::max();
+    SteadyTime given_up_at = SteadyTime::max();  // when a node said that it is lost, or its token asked to stop
     bool begun = false;
     bool overdue = false;
     Interruption over = Interruption::kNone;
     std::stop_source stop{std::nostopstate};    // has a state from Begin to End
-    std::optional<v1::Progress> progress = {};  // not confirmed yet
+    std::optional<v1::Progress> progress = {};  // the last report
+    bool unconfirmed = false;                   // no node has it yet
     bool reported = false;                      // since the last extension
   };
 
   static Key KeyOf(const v1::LeasedTask& task) { return {task.task_id(), task.lease_token()}; }
   SteadyTime LostAt(SteadyTime confirmed) const;
   void CheckAt(SteadyTime when);
+  void Lose(Lease& lease, SteadyTime now);
   void Extend();
   std::vector<v1::ExtendLeaseRequest> LeasesToExtend();
   void OnExtended(const v1::ExtendLeaseRequest& request, const v1::ExtendLeaseResponse& response);
@@ -73,7 +83,8 @@ class LeaseKeeper {
   std::condition_variable changed_;
   std::map<Key, Lease> leases_;
   SteadyTime next_check_ = SteadyTime::max();
-  bool reported_ = false;  // for any lease
+  SteadyTime next_report_ = {};                 // the end of the pause after the last reports
+  SteadyTime reports_due_ = SteadyTime::max();  // when to send the new ones
   bool stopping_ = false;
   // Two threads, because an extension can wait for a long time.
   std::thread extender_;

@@ -4,17 +4,13 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
+#include <optional>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/handler_thread.h"
 #include "client/lease_keeper.h"
-#include "client/patience.h"
-#include "common/cut_text.h"
-#include "common/names.h"
+#include "client/settler.h"
 #include "common/proto_time.h"
-#include "common/uuid.h"
 
 namespace fila::client {
 namespace {
@@ -23,13 +19,10 @@ using std::chrono::steady_clock;
 
 constexpr uint64_t kTasksOfPollMax = 1000;                   // queue.proto
 constexpr int kLeasesOfCallMax = 1000;                       // queue.proto
-constexpr size_t kReasonBytesMax = 1024;                     // queue.proto
 constexpr size_t kNoteBytesMax = 256;                        // queue.proto
 constexpr int kUnsettledMax = 5000;                          // unfinished acks at which handlers start to wait
 constexpr absl::Duration kPollWaitMax = absl::Seconds(30);   // longer waits take several polls
 constexpr absl::Duration kPrefetchPause = absl::Minutes(1);  // after prefetched tasks had to be returned
-constexpr uint32_t kAttemptsWithoutPause = 5;                // with kAutomaticDelay
-constexpr size_t kRequestBytesMax = size_t{8} << 20;         // the highest max_request_bytes
 
 // Adds a name such as "host7-4242". The cluster keeps tasks that may kill a worker apart by these names, and takes all
 // workers without one for the same.
@@ -41,58 +34,18 @@ WorkerOptions WithName(WorkerOptions options) {
   return options;
 }
 
-v1::LeaseRef LeaseOf(const v1::LeasedTask& task) {
-  v1::LeaseRef lease;
-  lease.set_task_id(task.task_id());
-  lease.set_lease_token(task.lease_token());
-  return lease;
+// With these options, the worker would stay alive and never take a task.
+bool TakesNothing(const WorkerOptions& options) {
+  return options.parallelism < 1 || options.dequeues < 1 || options.prefetch == -options.parallelism;
 }
 
-// A worker that was stopped waits no longer than this for follow-up tasks to be taken, after they were sent.
-constexpr absl::Duration kCompleteTimeout = absl::Seconds(5);
-// If they are refused for a reason that can pass, such as a paused queue, their task waits at least this long.
-constexpr absl::Duration kRefusedDelay = absl::Seconds(10);
-
-absl::Duration WithJitter(absl::Duration pause) {
-  constexpr int64_t kSteps = 10'000;
-  return pause + pause / 4 * static_cast<int64_t>(RandomNumber() % kSteps) / kSteps;
-}
-
-// Says why a node could not even read this request, or nothing.
-std::string WhyUnsendable(const v1::CompleteAndEnqueueRequest& request) {
-  if (const size_t bytes = request.ByteSizeLong(); bytes > kRequestBytesMax) {
-    return absl::StrCat("follow_ups: ", bytes, " bytes are more than one request can have");
-  }
-  for (int i = 0; i < request.follow_ups_size(); ++i) {
-    const v1::NewTask& task = request.follow_ups(i).task();
-    bool text =
-        IsUtf8(request.follow_ups(i).queue()) && IsUtf8(task.task_id()) && IsUtf8(task.group()) && IsUtf8(task.set());
-    for (const auto& [name, value] : task.headers()) text = text && IsUtf8(name) && IsUtf8(value);
-    if (!text) return absl::StrCat("follow_ups[", i, "]: queue, id, group, set and headers must be UTF-8");
-  }
-  return "";
-}
-
-// Whether follow-up tasks that got this error would get it every time. gRPC itself refuses a message that is too large.
-bool IsHopeless(const absl::Status& failure) {
-  return absl::IsInvalidArgument(failure) || absl::IsAlreadyExists(failure) || absl::IsPermissionDenied(failure) ||
-         (absl::IsResourceExhausted(failure) && absl::StrContains(failure.message(), "message larger than max"));
-}
-
-// Whether a later call may succeed. The client has already retried this one until its deadline.
-bool IsTemporary(const absl::Status& failure) {
-  return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure) || absl::IsResourceExhausted(failure) ||
-         absl::IsAborted(failure);
+// Gives both kinds of handler the same type.
+Worker::StoppableHandler EitherHandler(Worker::Handler handler, Worker::StoppableHandler stoppable) {
+  if (stoppable != nullptr) return stoppable;
+  return [handler = std::move(handler)](const v1::LeasedTask& task, const std::stop_token&) { return handler(task); };
 }
 
 }  // namespace
-
-absl::Duration RetryDelay(uint32_t attempt) {
-  constexpr absl::Duration kFirst = absl::Milliseconds(100);
-  constexpr absl::Duration kMost = absl::Minutes(7);
-  constexpr uint32_t kDoublingsMax = 13;  // enough to reach kMost
-  return WithJitter(std::min(kFirst * (1 << std::min(std::max(attempt, 1U) - 1, kDoublingsMax)), kMost));
-}
 
 Worker::Worker(Client& client, WorkerOptions options, Handler handler, Settled settled)
     : Worker(client, std::move(options), std::move(handler), nullptr, std::move(settled)) {}
@@ -100,44 +53,34 @@ Worker::Worker(Client& client, WorkerOptions options, Handler handler, Settled s
 Worker::Worker(Client& client, WorkerOptions options, Handler handler, StoppableHandler stoppable, Settled settled)
     : client_(client),
       options_(WithName(std::move(options))),
-      handler_(std::move(handler)),
-      stoppable_(std::move(stoppable)),
+      stoppable_(stoppable != nullptr),
       settled_(std::move(settled)),
       idle_since_(steady_clock::now()),
       leases_(std::make_unique<LeaseKeeper>(client_, options_, [this] { ReturnOverdueTasks(); })) {
-  for (int i = 0; i < options_.parallelism; ++i) threads_.emplace_back([this] { HandleTasks(); });
+  settler_ = std::make_unique<Settler>(client_, options_, *leases_, std::bind_front(&Worker::OnSettled, this));
+  const auto shared = std::make_shared<const StoppableHandler>(EitherHandler(std::move(handler), std::move(stoppable)));
   Lock lock(mutex_);
+  if (TakesNothing(options_)) {
+    Fail(absl::InvalidArgumentError("parallelism and dequeues must be at least 1, and prefetch at least 0"));
+  }
+  for (int i = 0; i < options_.parallelism; ++i) {
+    const std::shared_ptr<HandlerThread> one = threads_.emplace_back(std::make_shared<HandlerThread>(shared));
+    one->thread = std::thread([this, one] { HandleTasks(*one); });
+  }
+  watchdog_ = std::thread([this] { WatchHandlers(); });
   Poll(lock);
 }
 
 Worker::~Worker() {
   Stop();
   Wait().IgnoreError();
-  for (std::thread& thread : threads_) thread.join();
+  watchdog_.join();
+  for (const auto& one : threads_) one->abandoned() ? one->thread.detach() : one->thread.join();
 }
 
 void Worker::ReportProgress(const v1::LeasedTask& task, v1::Progress progress) {
-  std::string note(CutText(progress.note(), kNoteBytesMax));
-  // A node can't read a request with other text, and all leases in it would expire.
-  if (!IsUtf8(note)) std::ranges::replace_if(note, std::not_fn(absl::ascii_isascii), '?');
-  progress.set_note(std::move(note));
+  progress.set_note(Sendable(progress.note(), kNoteBytesMax));
   leases_->Report(task, std::move(progress));
-}
-
-void Worker::Stop() {
-  Lock lock(mutex_);
-  stopping_ = true;
-  dropping_ = true;
-  for (auto& [poll, cancel] : polls_) {
-    if (cancel != nullptr) cancel();
-  }
-  ReturnReadyTasks(lock);
-  NotifyIfEnded();
-}
-
-void Worker::Hurry() {
-  Lock lock(mutex_);
-  hurried_ = true;
 }
 
 absl::Status Worker::Wait() {
@@ -161,6 +104,8 @@ uint64_t Worker::left_leased() const {
   return left_leased_;
 }
 
+uint64_t Worker::held() const { return leases_->size(); }
+
 bool Worker::Ended() const { return stopping_ && polls_.empty() && ready_.empty() && running_ == 0 && unsettled_ == 0; }
 
 void Worker::LeaveUnsettled() {
@@ -172,6 +117,7 @@ void Worker::NotifyIfEnded() {
   if (!Ended()) return;
   ended_.notify_all();
   ready_changed_.notify_all();
+  watchdog_wake_.notify_all();
 }
 
 // How many tasks the next dequeue should ask for. 0: don't start one.
@@ -248,8 +194,7 @@ void Worker::OnTasks(uint64_t poll, uint32_t asked, absl::StatusOr<v1::DequeueRe
 void Worker::OnNoTasks(const absl::StatusOr<v1::DequeueResponse>& response) {
   if (stopping_) return;
   if (!response.ok()) {
-    stopping_ = GivesUp(response.status());
-    if (stopping_) failure_ = response.status();
+    if (GivesUp(response.status())) Fail(response.status());
     return;
   }
   const absl::Duration idle = absl::FromChrono(steady_clock::now() - idle_since_);
@@ -261,148 +206,43 @@ bool Worker::GivesUp(const absl::Status& failure) const {
   return options_.when_empty == WorkerOptions::WhenEmpty::kEnd || !IsTemporary(failure);
 }
 
-void Worker::HandleTasks() {
+void Worker::HandleTasks(HandlerThread& self) {
   Lock lock(mutex_);
   while (true) {
     ready_changed_.wait(lock, [this] { return Ended() || (!ready_.empty() && unsettled_ < kUnsettledMax); });
     if (ready_.empty()) return;
-    v1::LeasedTask task = std::move(ready_.front());
+    self.Begin(std::move(ready_.front()));
     ready_.pop_front();
     ++running_;
     ++handled_;
-    const std::stop_token stop = stoppable_ == nullptr ? std::stop_token() : leases_->Begin(task);
+    const std::stop_token stop = stoppable_ ? leases_->Begin(self.task()) : std::stop_token();
     lock.unlock();
-    Verdict verdict = stoppable_ == nullptr ? handler_(task) : stoppable_(task, stop);
+    std::optional<HandlerThread::Outcome> outcome = self.Run(stop);
+    if (!outcome) return;  // abandoned, so `this` may be gone
     // A handler without a token has done all its work, so the node decides whether that was in time.
-    const Interruption interruption = stoppable_ == nullptr ? Interruption::kNone : leases_->End(task);
-    if (verdict.delay == kAutomaticDelay) {
-      const bool pause = verdict.kind == Verdict::Kind::kNack && task.attempt() > kAttemptsWithoutPause;
-      verdict.delay = pause ? RetryDelay(task.attempt()) : absl::ZeroDuration();
-    }
+    const Interruption interruption = stoppable_ ? leases_->End(self.task()) : Interruption::kNone;
+    if (outcome->threw) settler_->Log(self.task(), outcome->verdict.reason);
+    // Only the end of the grace period stops a handler while its attempt goes on.
+    if (stop.stop_requested() && interruption == Interruption::kNone) outcome->verdict = StoppedVerdict();
     lock.lock();
-    --running_;
-    ++unsettled_;
-    idle_since_ = steady_clock::now();
     if (options_.tasks_max > 0 && handled_ >= options_.tasks_max) stopping_ = true;
-    Poll(lock);
-    lock.unlock();
-    if (interruption == Interruption::kNone) {
-      Settle(std::move(task), std::move(verdict));
-    } else {
-      // A nack could come before the cluster notices the time limit, and the history would not say "timed out".
-      OnSettled(task, verdict, {.status = v1::ACK_STATUS_STALE_LEASE, .interruption = interruption});
-    }
-    lock.lock();
+    EndAttempt(self.Take(), std::move(outcome->verdict), interruption, lock);
   }
 }
 
-void Worker::Settle(v1::LeasedTask task, Verdict verdict) {
-  if (verdict.kind == Verdict::Kind::kLeave) return OnSettled(task, verdict, {});
-  if (verdict.kind == Verdict::Kind::kAck) return Ack(std::move(task), std::move(verdict));
-  v1::NackRequest request;
-  request.set_queue(options_.queue);
-  if (verdict.kind == Verdict::Kind::kNotBegun) {
-    request.set_not_begun(true);
+void Worker::EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption interruption, Lock& lock) {
+  --running_;
+  ++unsettled_;
+  idle_since_ = steady_clock::now();
+  Poll(lock);
+  lock.unlock();
+  if (interruption == Interruption::kNone) {
+    settler_->Settle(std::move(task), std::move(verdict));
   } else {
-    request.set_reason(std::string(CutText(verdict.reason, kReasonBytesMax)));
-    request.set_reject(verdict.reject);
-    if (!verdict.reject) *request.mutable_delay() = ToProto(verdict.delay);
+    // A nack could come before the cluster notices the time limit, and the history would not say "timed out".
+    OnSettled(task, verdict, {.status = v1::ACK_STATUS_STALE_LEASE, .interruption = interruption});
   }
-  *request.add_leases() = LeaseOf(task);
-  SendNack(request, std::move(task), std::move(verdict), LeaseEnd());
-}
-
-void Worker::Ack(v1::LeasedTask task, Verdict verdict) {
-  if (verdict.result.size() > kResultBytesMax) {
-    verdict.result_problem = absl::StrCat("the result was dropped: it has ", verdict.result.size(),
-                                          " bytes; the limit is ", kResultBytesMax);
-    verdict.result.clear();
-  }
-  v1::LeaseRef lease = LeaseOf(task);
-  if (!verdict.result_problem.empty()) {
-    Log(task, verdict.result_problem);
-    const std::string_view problem = CutText(verdict.result_problem, kReasonBytesMax);
-    lease.set_result_problem(IsUtf8(problem) ? std::string(problem) : "the result is missing or incomplete");
-  }
-  lease.set_result(std::exchange(verdict.result, {}));
-  if (verdict.follow_ups.empty()) return SendAck(std::move(lease), std::move(task), std::move(verdict), LeaseEnd());
-  v1::CompleteAndEnqueueRequest request;
-  request.set_queue(options_.queue);
-  *request.mutable_lease() = std::move(lease);
-  for (v1::EnqueueRequest& next : std::exchange(verdict.follow_ups, {})) *request.add_follow_ups() = std::move(next);
-  if (const std::string why = WhyUnsendable(request); !why.empty()) return RejectForFollowUp(std::move(task), why);
-  Complete(std::move(request), std::move(task), verdict);
-}
-
-// Another attempt would repeat the work, only to fail in the same way.
-void Worker::RejectForFollowUp(v1::LeasedTask task, const std::string& why) {
-  std::string reason = absl::StrCat("a follow-up task can never be added: ", why);
-  Log(task, absl::StrCat("it becomes a dead letter, because ", reason));
-  Settle(std::move(task),
-         {.kind = Verdict::Kind::kNack, .reason = std::move(reason), .delay = absl::ZeroDuration(), .reject = true});
-}
-
-void Worker::Log(const v1::LeasedTask& task, const std::string& text) const {
-  const std::string line = absl::StrCat("task ", task.task_id(), ": ", text);
-  if (options_.log != nullptr) return options_.log(line);
-  std::fputs(absl::StrCat("fila: ", line, "\n").c_str(), stderr);
-}
-
-void Worker::SendAck(v1::LeaseRef lease, v1::LeasedTask task, Verdict verdict, steady_clock::time_point until) {
-  client_.AckAsync(options_.queue, lease,
-                   [this, lease, task = std::move(task), verdict = std::move(verdict),
-                    until](absl::StatusOr<v1::AckStatus> status) mutable {
-                     if (GoesOn(status.status(), until)) {
-                       return SendAck(std::move(lease), std::move(task), std::move(verdict), until);
-                     }
-                     OnSettled(task, verdict, {.status = std::move(status)});
-                   });
-}
-
-void Worker::SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verdict verdict,
-                      steady_clock::time_point until) {
-  client_.NackAsync(request, [this, request, task = std::move(task), verdict = std::move(verdict),
-                              until](absl::StatusOr<v1::NackResponse> response) mutable {
-    if (GoesOn(response.status(), until)) return SendNack(request, std::move(task), std::move(verdict), until);
-    Settlement settlement{.status = v1::ACK_STATUS_UNSPECIFIED};
-    if (!response.ok()) {
-      settlement.status = response.status();
-    } else if (response->results_size() == 1) {
-      settlement = {.status = response->results(0).status(), .dead = response->results(0).dead()};
-    }
-    OnSettled(task, verdict, settlement);
-  });
-}
-
-// Whether to send an ack or nack again. While no majority answers, the lease may last longer than the call, but no
-// longer than `until`. A server that has no room for calls gets no more of them.
-bool Worker::GoesOn(const absl::Status& failure, steady_clock::time_point until) {
-  if (!IsTemporary(failure) || absl::IsResourceExhausted(failure) || steady_clock::now() >= until) return false;
-  const Lock lock(mutex_);
-  return !dropping_;
-}
-
-// If a follow-up task is refused for the moment, for example because its queue is full, the work waits here with its
-// lease, until the worker is stopped.
-void Worker::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict) {
-  const absl::Duration timeout = kCompleteTimeout + UploadTime(request.ByteSizeLong());
-  auto on_answer = [this, request, task = std::move(task),
-                    verdict](absl::StatusOr<v1::CompleteAndEnqueueResponse> response) mutable {
-    if (response.ok()) return OnSettled(task, verdict, {.status = response->status()});
-    const absl::Status& failure = response.status();
-    if (IsHopeless(failure) && !OutcomeUnknown(failure)) {
-      return RejectForFollowUp(std::move(task), std::string(failure.message()));
-    }
-    Lock lock(mutex_);
-    const bool stopped = dropping_;
-    lock.unlock();
-    if (IsTemporary(failure) && !stopped) return Complete(std::move(request), std::move(task), verdict);
-    if (OutcomeUnknown(failure)) return OnSettled(task, verdict, {.status = failure});
-    const auto kind = IsTemporary(failure) ? Verdict::Kind::kNotBegun : Verdict::Kind::kNack;
-    const absl::Duration delay = std::max(WithJitter(kRefusedDelay), RetryDelay(task.attempt()));
-    Settle(std::move(task), {.kind = kind, .reason = std::string(failure.message()), .delay = delay});
-  };
-  client_.CompleteAndEnqueueAsync(std::move(request), std::move(on_answer), timeout);
+  lock.lock();
 }
 
 void Worker::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const Settlement& settlement) {

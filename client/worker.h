@@ -6,7 +6,14 @@
 //   const absl::Status ended = worker.Wait();
 //
 // A handler that can take long should have a std::stop_token as its second parameter. The token asks it to stop when
-// the attempt is over: its time limit has passed, the task was cancelled or released, or the lease was lost.
+// the attempt is over: its time limit has passed, the task was cancelled or released, or the lease was lost. It
+// also does so when the worker's grace period ends.
+//
+// The worker *abandons* a handler that is still running after WorkerOptions::grace or stuck_after: Wait and the
+// destructor return, although its thread goes on. The function object and its task stay valid. But whatever else it
+// uses, the worker and the client included, must not be destroyed under it. So end the program without destructors:
+//
+//   if (worker.abandoned() > 0) std::quick_exit(ended.ok() ? 0 : 1);
 #ifndef FILA_CLIENT_WORKER_H_
 #define FILA_CLIENT_WORKER_H_
 
@@ -31,7 +38,9 @@
 
 namespace fila::client {
 
+class HandlerThread;
 class LeaseKeeper;
+class Settler;
 
 // The pause after a failed attempt; the first attempt is 1. It starts at 100 ms and doubles up to 7 minutes, so that 20
 // attempts span about an hour. Up to a quarter is added at random, so that tasks don't all return together.
@@ -49,7 +58,7 @@ struct Verdict {
     kLeave,     // do nothing: it is delivered again when its lease expires
   };
   Kind kind = Kind::kAck;
-  std::string reason = {};                 // for a nack: why it failed, for people
+  std::string reason = {};                 // for a nack: why it failed, for people; empty: the worker fills it in
   absl::Duration delay = kAutomaticDelay;  // for a nack; any other value is exact
   bool reject = false;                     // for a nack: the task can never succeed, so make it a dead letter
   std::string result = {};                 // for an ack: what the task produced, up to 64 KiB
@@ -80,7 +89,8 @@ struct Settlement {
 
   Answer status = v1::ACK_STATUS_OK;
   bool dead = false;  // after a nack: the task has used up its attempts and is a dead letter
-  // If the handler was asked to stop, its verdict is not sent, and the status is STALE_LEASE.
+  // If the attempt was over, the handler's verdict is not sent, and the status is STALE_LEASE. After a grace period,
+  // this is kNone, and the worker's own nack replaces the verdict.
   Interruption interruption = Interruption::kNone;
 
   operator const absl::StatusOr<v1::AckStatus>&() const { return status; }
@@ -107,14 +117,22 @@ struct WorkerOptions {
   absl::Duration wait = absl::Seconds(20);  // how long to wait for a task
   uint64_t tasks_max = 0;                   // end after this many tasks; 0: no limit
   WhenEmpty when_empty = WhenEmpty::kWaitOn;
-  // Gets a line for people when a result or a follow-up task is refused. Must not block. Null: they go to stderr.
+  // Gets a line for people when a handler throws, or a result or a follow-up task is refused. Must not block. Null:
+  // they go to stderr.
   std::function<void(const std::string&)> log = nullptr;
+  // How long running handlers can go on after Stop, or after an error that ends the worker. Then they are asked to stop,
+  // and abandoned a second later. Their tasks are ready again at once, and the attempts count.
+  absl::Duration grace = absl::InfiniteDuration();
+  // The worker ends with FAILED_PRECONDITION if it can do nothing but wait for handlers whose attempts have been over
+  // for this long, with or without a token. It abandons them, and returns the tasks that have not begun. 0: never.
+  absl::Duration stuck_after = absl::Seconds(30);
 };
 
 // Starts in its constructor. Thread-safe. The client must outlive it.
 class Worker {
  public:
-  // Runs on the worker's threads, up to `parallelism` at the same time. It may take long and block.
+  // Runs on the worker's threads, up to `parallelism` at the same time. It may take long and block. If it throws,
+  // the task is retried after RetryDelay, with the exception as the reason.
   using Handler = std::function<Verdict(const v1::LeasedTask&)>;
   using StoppableHandler = std::function<Verdict(const v1::LeasedTask&, std::stop_token)>;
   // Called after each task with the node's answer to its ack or nack (OK for kLeave). One call at a time; must not
@@ -141,14 +159,15 @@ class Worker {
   Worker& operator=(const Worker&) = delete;
 
   // For handlers: says how far `task` is, for GetTask to show. Returns at once, so call it as often as you like. The
-  // newest report travels with an extension of the lease, about once a second at most.
+  // newest report travels with an extension of the lease, about once a second at most, and with a nack.
   void ReportProgress(const v1::LeasedTask& task, v1::Progress progress);
 
-  // Stops taking tasks. Running handlers finish. Leased tasks that no handler has started are returned, and their
-  // attempts don't count. The worker keeps trying to return them for as long as no node answers. Stop itself returns at
-  // once; handlers and `settled` can call it too.
+  // Stops taking tasks. Running handlers finish, within WorkerOptions::grace. Leased tasks that no handler has started
+  // are returned, and their attempts don't count. The worker keeps trying to return them for as long as no node
+  // answers. Stop itself returns at once; handlers and `settled` can call it too.
   void Stop();
-  // Stops trying to return tasks that could not be returned so far.
+  // Stops trying to return tasks that could not be returned so far. After Stop, also ends the grace period, if
+  // there is one.
   void Hurry();
 
   // Waits until the worker has ended and every task is settled. Returns OK, or the error that ended the worker. With
@@ -162,6 +181,10 @@ class Worker {
   uint64_t given_back() const { return returned(); }  // its name in release ffd9fe8
   // Tasks that could not be returned. They are delivered again when their leases expire.
   uint64_t left_leased() const;
+  // Tasks that the worker has now: waiting, running, or being settled.
+  uint64_t held() const;
+  // Abandoned handlers that are still running.
+  uint64_t abandoned() const;
 
  private:
   using Lock = std::unique_lock<std::mutex>;
@@ -170,26 +193,14 @@ class Worker {
   // One of the handlers is null.
   Worker(Client& client, WorkerOptions options, Handler handler, StoppableHandler stoppable, Settled settled);
 
-  void HandleTasks();
+  void HandleTasks(HandlerThread& self);
+  void EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption interruption, Lock& lock);
   void Poll(Lock& lock);
   uint32_t TasksWanted() const;
   v1::DequeueRequest MakePoll(uint32_t tasks) const;
   void OnTasks(uint64_t poll, uint32_t asked, absl::StatusOr<v1::DequeueResponse> response);
   void OnNoTasks(const absl::StatusOr<v1::DequeueResponse>& response);
   bool GivesUp(const absl::Status& failure) const;
-  void Settle(v1::LeasedTask task, Verdict verdict);
-  void Ack(v1::LeasedTask task, Verdict verdict);
-  void RejectForFollowUp(v1::LeasedTask task, const std::string& why);
-  void Log(const v1::LeasedTask& task, const std::string& text) const;
-  void SendAck(v1::LeaseRef lease, v1::LeasedTask task, Verdict verdict, std::chrono::steady_clock::time_point until);
-  void SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verdict verdict,
-                std::chrono::steady_clock::time_point until);
-  bool GoesOn(const absl::Status& failure, std::chrono::steady_clock::time_point until);
-  // When a lease that was extended just now ends.
-  std::chrono::steady_clock::time_point LeaseEnd() const {
-    return std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(options_.lease_duration);
-  }
-  void Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict);
   void OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const Settlement& settlement);
   void ReturnOverdueTasks();
   void ReturnReadyTasks(Lock& lock);
@@ -199,15 +210,26 @@ class Worker {
   void NotifyIfEnded();
   bool Ended() const;
 
+  // These are in worker_stop.cc.
+  static Verdict StoppedVerdict();
+  void Fail(absl::Status failure);
+  void StartGrace(absl::Duration grace);
+  void Drop(Lock& lock);
+  void WatchHandlers();
+  TimePoint StuckAt() const;
+  void EndAsStuck(Lock& lock);
+  void EndGrace(Lock& lock);
+  void AbandonHandlers(Lock& lock);
+
   Client& client_;
   const WorkerOptions options_;
-  const Handler handler_;
-  const StoppableHandler stoppable_;
+  const bool stoppable_;  // the handler takes a token
   const Settled settled_;
 
   mutable std::mutex mutex_;
   std::condition_variable ready_changed_;  // for idle handlers
   std::condition_variable ended_;
+  std::condition_variable watchdog_wake_;
   bool stopping_ = false;  // take no more tasks
   bool dropping_ = false;  // return tasks that no handler has started
   bool hurried_ = false;
@@ -223,10 +245,13 @@ class Worker {
   uint64_t left_leased_ = 0;
   int running_ = 0;    // running handlers
   int unsettled_ = 0;  // unfinished acks, nacks and callbacks
+  TimePoint grace_ends_ = TimePoint::max();
   TimePoint idle_since_;
   TimePoint prefetch_from_;   // leases nothing in advance until then
   std::mutex settled_mutex_;  // allows one call of `settled_` at a time
-  std::vector<std::thread> threads_;
+  std::vector<std::shared_ptr<HandlerThread>> threads_;
+  std::thread watchdog_;
+  std::unique_ptr<Settler> settler_;
   std::unique_ptr<LeaseKeeper> leases_;  // last, because its threads use the other members
 };
 

@@ -1,0 +1,58 @@
+// Sends the verdicts of a worker's handlers to the cluster: acks, follow-up tasks and nacks.
+#ifndef FILA_CLIENT_SETTLER_H_
+#define FILA_CLIENT_SETTLER_H_
+
+#include <atomic>
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "client/client.h"
+#include "client/lease_keeper.h"
+#include "client/loop.h"
+#include "client/worker.h"
+
+namespace fila::client {
+
+v1::LeaseRef LeaseOf(const v1::LeasedTask& task);
+
+// Whether a later call may succeed. The client has already retried this one until its deadline.
+bool IsTemporary(const absl::Status& failure);
+
+// Cuts text for people to `bytes_max`, and makes it UTF-8. A node can't read a request with other text.
+std::string Sendable(std::string_view text, size_t bytes_max);
+
+// Thread-safe. Must live until `settled` was called for every task.
+class Settler {
+ public:
+  // `settled` is called once per task, usually on a thread of the client.
+  Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leases, Worker::Settled settled);
+
+  // Returns at once. A nack gets a reason if it has none, and the task's last progress.
+  void Settle(v1::LeasedTask task, Verdict verdict);
+  // From now on, a call that has failed is not made again.
+  void Stop() { stopped_ = true; }
+  // Writes a line about a task to the worker's log.
+  void Log(const v1::LeasedTask& task, const std::string& text) const;
+
+ private:
+  void Ack(v1::LeasedTask task, Verdict verdict);
+  void Nack(v1::LeasedTask task, Verdict verdict);
+  void RejectForFollowUp(v1::LeasedTask task, const std::string& why);
+  void SendAck(v1::LeaseRef lease, v1::LeasedTask task, Verdict verdict, SteadyTime until);
+  void SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verdict verdict, SteadyTime until);
+  void Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict);
+  bool GoesOn(const absl::Status& failure, SteadyTime until) const;
+  // When a lease that was extended just now ends.
+  SteadyTime LeaseEnd() const { return Later(std::chrono::steady_clock::now(), options_.lease_duration); }
+
+  Client& client_;
+  const WorkerOptions& options_;
+  LeaseKeeper& leases_;
+  const Worker::Settled settled_;
+  std::atomic<bool> stopped_{false};
+};
+
+}  // namespace fila::client
+
+#endif  // FILA_CLIENT_SETTLER_H_
