@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
@@ -12,9 +11,11 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "client/cli/command_guard.h"
 #include "common/cut_text.h"
 #include "common/names.h"
 
@@ -57,32 +58,6 @@ struct Pipe {
   }
 };
 
-struct Start {
-  char* const* arguments;
-  char* const* environment;
-  int input;
-  int output;
-  int errors;
-  int reports;
-  const CommandGuard& guard;
-};
-
-// Runs in a copy of a process with threads, so it must not call anything that takes a lock.
-[[noreturn]] void BecomeCommand(const Start& start) {
-  setpgid(0, 0);
-  start.guard.Add(getpid());
-  dup2(start.input, STDIN_FILENO);
-  dup2(start.output, STDOUT_FILENO);
-  dup2(start.errors, STDERR_FILENO);
-  fcntl(start.reports, F_SETFD, 0);  // stays open under its own number, so it hides none that the user has passed on
-  for (const int signal : {SIGPIPE, SIGINT, SIGTERM}) ::signal(signal, SIG_DFL);
-  sigset_t none;
-  sigemptyset(&none);
-  sigprocmask(SIG_SETMASK, &none, nullptr);
-  execve("/bin/sh", start.arguments, start.environment);
-  _exit(127);
-}
-
 // The pipes between `fila` and a command.
 struct Pipes {
   Pipe input;                         // its stdin
@@ -121,7 +96,10 @@ class Relay {
         kept_max_(kept_max),
         show_(show),
         report_(report) {
-    thread_ = std::thread([this] { Run(); });
+    thread_ = std::thread([this] {
+      Run();
+      if (!line_.empty()) EndReport();
+    });
   }
 
   // Call this when the command has ended, before the other functions.
@@ -158,6 +136,7 @@ class Relay {
   void ReadRest() {
     ReadRest(output_, &Relay::TakeOutput);
     ReadRest(errors_, &Relay::TakeErrors);
+    ReadRest(reports_, &Relay::TakeReports);
   }
   void ReadRest(const int& from, size_t (Relay::*take)()) {
     int left = 0;
@@ -185,15 +164,21 @@ class Relay {
     return text.size();
   }
 
-  void TakeReports() {
-    for (const char c : Read(&reports_)) {
-      if (c != '\n') {
-        if (line_.size() < kReportBytes) line_ += c;
-        continue;
+  size_t TakeReports() {
+    const std::string_view text = Read(&reports_);
+    for (const char c : text) {
+      if (c == '\n') {
+        EndReport();
+      } else if (line_.size() < kReportBytes) {
+        line_ += c;
       }
-      if (report_ != nullptr) report_(line_);
-      line_.clear();
     }
+    return text.size();
+  }
+
+  void EndReport() {
+    if (report_ != nullptr) report_(line_);
+    line_.clear();
   }
 
   size_t TakeOutput() {
@@ -225,16 +210,6 @@ class Relay {
   std::string line_;  // an unfinished report
   std::thread thread_;
 };
-
-// Does not reap the process, so no other one can get its number while it may be killed.
-siginfo_t AwaitEnd(pid_t child, const std::stop_token& stop) {
-  setpgid(child, child);  // it may not have got that far yet
-  const std::stop_callback end_group(stop, [child] { kill(-child, SIGKILL); });
-  siginfo_t ended;
-  while (waitid(P_PID, static_cast<id_t>(child), &ended, WEXITED | WNOWAIT) < 0 && errno == EINTR) {
-  }
-  return ended;
-}
 
 // This process's environment with the "NAME=VALUE" of `added`, for execve. The process may itself have been started for
 // a task, so it can have variables with these names.
@@ -298,7 +273,6 @@ Shell::Shell(std::string command, ShellOutput output, Show show, size_t kept_max
 
 CommandEnd Shell::Run(std::string_view input, const Variables& variables, const std::stop_token& stop,
                       const Show& report) {
-  if (guard_.error() != 0) return {Describe("be guarded", guard_.error())};
   Pipes pipes;
   if (!pipes.valid()) return {Describe("be given its input", errno)};
   std::vector<std::string> added = {absl::StrCat("FILA_PROGRESS=/dev/fd/", pipes.reports.write_end)};
@@ -306,34 +280,33 @@ CommandEnd Shell::Run(std::string_view input, const Variables& variables, const 
   const std::vector<char*> environment = EnvironmentWith(added);
   std::string names[] = {"sh", "-c", command_};
   char* const arguments[] = {names[0].data(), names[1].data(), names[2].data(), nullptr};
-  const Start start{.arguments = arguments,
-                    .environment = environment.data(),
-                    .input = pipes.input.read_end,
-                    .output = pipes.output.write_end,
-                    .errors = pipes.errors.write_end,
-                    .reports = pipes.reports.write_end,
-                    .guard = guard_};
-  const pid_t child = _Fork();  // does not run the fork handlers of libraries
-  if (child == 0) BecomeCommand(start);
-  if (child < 0) return {Describe("be started", errno)};
+  CommandGuard guard({.arguments = arguments,
+                      .environment = environment.data(),
+                      .input = pipes.input.read_end,
+                      .output = pipes.output.write_end,
+                      .errors = pipes.errors.write_end,
+                      .reports = pipes.reports.write_end});
+  if (guard.error() != 0) return {Describe("be started", guard.error())};
+  const std::stop_callback on_stop(stop, [&guard] { guard.Kill(); });
+  const std::stop_callback on_end_all(end_all_.get_token(), [&guard] { guard.Kill(); });
   Pipe::Close(&pipes.input.read_end);
   Pipe::Close(&pipes.output.write_end);
   Pipe::Close(&pipes.errors.write_end);
   Pipe::Close(&pipes.reports.write_end);
   Relay relay(input, pipes, output_, kept_max_, show_, report);
-  const siginfo_t ended = AwaitEnd(child, stop);
-  guard_.Remove(child);
-  waitpid(child, nullptr, 0);
+  const std::optional<int> status = guard.Wait();
   relay.Finish();
-  const bool exited = ended.si_code == CLD_EXITED;
-  if (exited && ended.si_status == 0) {
+  if (!status) return {"was killed together with its parent process"};
+  const bool exited = WIFEXITED(*status);
+  const int number = exited ? WEXITSTATUS(*status) : WTERMSIG(*status);
+  if (exited && number == 0) {
     return {.problem = "", .output = std::move(relay.kept()), .output_lost = relay.output_lost()};
   }
   const std::string errors = LastLines(relay.tail(), kReasonBytes);
-  return {.problem = absl::StrCat(exited ? "exited with " : "was killed by signal ", ended.si_status,
-                                  errors.empty() ? "" : ": ", errors),
-          .started = !exited || (ended.si_status != kCanNotRun && ended.si_status != kNotFound),
-          .rejects = exited && ended.si_status == kExitReject,
+  return {.problem = absl::StrCat(exited ? "exited with " : "was killed by signal ", number, errors.empty() ? "" : ": ",
+                                  errors),
+          .started = !exited || (number != kCanNotRun && number != kNotFound),
+          .rejects = exited && number == kExitReject,
           .output_lost = relay.output_lost()};
 }
 

@@ -9,8 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/cli/command_guard.h"
-
 namespace fila::cli {
 
 // Where the command's stdout goes.
@@ -38,7 +36,7 @@ struct CommandEnd {
   bool output_lost = false;  // where stdout goes, nobody takes it
 };
 
-// Thread-safe. Up to kCommandsMax commands can run at the same time. Call IgnoreSigpipe first.
+// Thread-safe. Call IgnoreSigpipe first.
 class Shell {
  public:
   // Shows the stderr output of a command. Called by several threads.
@@ -49,19 +47,20 @@ class Shell {
   Shell(std::string command, ShellOutput output, Show show, size_t kept_max = 0);
 
   // Runs the command and waits for its end. It runs through /bin/sh in its own process group, so Ctrl-C in the terminal
-  // only reaches `fila`. It need not read its input. `variables` join its environment. `stop` kills the group.
+  // only reaches `fila`. It need not read its input. `variables` join its environment. `stop` kills it. Unless
+  // it exits with 0, all that it has started is gone when this returns (command_guard.h).
   // `report` gets the start of each line that the command writes to the file in FILA_PROGRESS, on another thread.
   CommandEnd Run(std::string_view input, const Variables& variables, const std::stop_token& stop = {},
                  const Show& report = nullptr);
-  // Kills all running commands.
-  void EndAll() const { guard_.EndAll(); }
+  // Kills all running commands, and later ones too.
+  void EndAll() { end_all_.request_stop(); }
 
  private:
   const std::string command_;
   const ShellOutput output_;
   const Show show_;
   const size_t kept_max_;
-  const CommandGuard guard_;
+  std::stop_source end_all_;
 };
 
 }  // namespace fila::cli

@@ -1,6 +1,7 @@
 // `fila work`: takes tasks, prints them or runs a command for each, and acknowledges them.
 #include <algorithm>
 #include <atomic>
+#include <cstdlib>
 #include <optional>
 #include <ostream>
 
@@ -15,6 +16,7 @@
 #include "client/cli/table.h"
 #include "client/cli/task_printer.h"
 #include "client/cli/task_variables.h"
+#include "client/cli/turns.h"
 #include "client/worker.h"
 #include "common/proto_time.h"
 
@@ -28,6 +30,8 @@ struct WorkSettings {
   absl::Duration wait = absl::Seconds(5);
   client::WorkerOptions::WhenEmpty when_empty = client::WorkerOptions::WhenEmpty::kEnd;
   absl::Duration lease = absl::Seconds(30);
+  absl::Duration grace = -absl::InfiniteDuration();  // negative: none
+  absl::Duration stuck_after = client::WorkerOptions().stuck_after;
   int parallel = 1;
   std::optional<int> prefetch;  // unset: chosen for printing; 0 for a command
   enum class After { kAck, kLeave } after = After::kAck;
@@ -86,9 +90,10 @@ class TaskHandler {
 
   // Called at the first signal. Running commands finish first, which can take long.
   void Stop() {
-    if (!shell_.has_value() || !console_.err_is_terminal || running_ == 0) return;
-    progress_.Write(absl::StrCat("fila: work: waiting for ", running_.load(),
-                                 " running command(s); press Ctrl-C again to end them\n"));
+    const size_t running = turns_.taken();
+    if (!console_.err_is_terminal || running == 0) return;
+    progress_.Write(
+        absl::StrCat("fila: work: waiting for ", running, " running command(s); press Ctrl-C again to end them\n"));
   }
 
   // Called at the second signal. Ends the commands, so that their tasks are returned.
@@ -173,11 +178,11 @@ class TaskHandler {
   bool prints() const { return settings_.command.empty(); }
 
   Verdict RunCommand(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
-    ++running_;
+    const Turns::Turn turn(turns_, task.task_id(), stop);
+    if (!turn.held()) return {.kind = Verdict::Kind::kNack};  // the worker sends no verdict after a stop
     CommandEnd end = shell_->Run(task.payload(), VariablesOf(task), stop,
                                  [&](std::string_view line) { worker.ReportProgress(task, ParseProgress(line)); });
     const std::string& problem = end.problem;
-    --running_;
     if (end.output_lost) return BecomeUnusable("the output of the command can't be written");
     if (!problem.empty() && hurried_) {
       return {.kind = Verdict::Kind::kNack, .reason = "the worker was stopped", .delay = absl::ZeroDuration()};
@@ -280,7 +285,7 @@ class TaskHandler {
   Progress progress_;
   const bool show_progress_;
   std::optional<Shell> shell_;  // empty: tasks are printed
-  std::atomic<int> running_{0};
+  Turns turns_;
   std::atomic<bool> hurried_{false};
   std::atomic<bool> command_ran_{false};
   std::atomic<bool> unusable_{false};
@@ -303,9 +308,12 @@ client::WorkerOptions WorkerOptionsOf(const WorkSettings& settings) {
     // Only one thread prints.
     options.prefetch = settings.prefetch.value_or(settings.parallel > 1 ? kPrefetchOfMany : kPrefetchOfOne);
     options.dequeues = settings.parallel > 1 ? kDequeues : 1;
+    options.stuck_after = absl::ZeroDuration();  // a slow reader of stdout is no fault
   } else {
     options.parallelism = settings.parallel;
     options.prefetch = settings.prefetch.value_or(0);
+    options.stuck_after = settings.stuck_after;
+    if (settings.grace >= absl::ZeroDuration()) options.grace = settings.grace;
   }
   return options;
 }
@@ -339,7 +347,9 @@ int RunWork(const Common& common, const WorkSettings& settings, Console& console
       });
   const absl::Status ended = worker.Wait();
   signals.Forget();
-  return handler.Finish(ended, worker, stopped);
+  const int exit_code = handler.Finish(ended, worker, stopped);
+  if (worker.abandoned() > 0) std::_Exit(exit_code);  // those threads still use `handler`; all output is flushed
+  return exit_code;
 }
 
 }  // namespace
@@ -373,6 +383,18 @@ void DeclareWork(Command fila) {
   work.Queue("--then", to.then,
              "with --exec: add the command's output as a task to this queue, if and only if its own task is done")
       .Needs(exec.Excludes(leave));
+  work.Duration(
+          "--grace", to.grace,
+          "with --exec: after Ctrl-C or SIGTERM, kill the commands that still run after this time, and return their "
+          "tasks [no limit]",
+          absl::ZeroDuration(), absl::Hours(24))
+      .Needs(exec);
+  work.Duration(
+          "--stuck-after", to.stuck_after,
+          "with --exec: exit with 1 if all commands should have ended this long ago, but can't be killed or can't "
+          "write their output; 0: never",
+          absl::ZeroDuration(), absl::Hours(24))
+      .Needs(exec);
   work.Check([&to, wait](const Console&) {
     // A worker without a limit runs until it is stopped, unless --wait is given.
     if (to.count == 0 && !wait.given()) to.when_empty = client::WorkerOptions::WhenEmpty::kWaitOn;
