@@ -1,9 +1,14 @@
 // The C++ library's driver for the behaviour suite. ../clients.py says what its commands do.
+#include <signal.h>
+#include <unistd.h>
+
 #include <chrono>
 #include <condition_variable>
 #include <cstdlib>
+#include <future>
 #include <iostream>
 #include <mutex>
+#include <stdexcept>
 #include <stop_token>
 #include <string>
 #include <thread>
@@ -12,6 +17,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "client/client.h"
@@ -62,85 +68,219 @@ v1::WaitTaskResponse WaitFor(Client& client, const std::string& queue, const std
   return response;
 }
 
-void WorkFor(std::chrono::seconds duration, const std::stop_token& stop) {
+// Returns false if it was asked to stop.
+bool WorkFor(std::chrono::milliseconds duration, const std::stop_token& stop) {
   std::mutex mutex;
   std::unique_lock lock(mutex);
   std::condition_variable_any().wait_for(lock, stop, duration, [] { return false; });
+  return !stop.stop_requested();
 }
 
-Verdict Handle(const v1::LeasedTask& task, const std::stop_token& stop, const std::string& next_queue) {
-  Log(absl::StrCat("begins ", task.task_id(), " ", task.attempt()));
-  std::vector<std::string> words = absl::StrSplit(task.payload(), ' ');
-  words.resize(4);
-  const std::string& verb = words[0];
-  if (verb == "echo") return {.result = words[1]};
-  if (verb == "fail") return {.kind = Verdict::Kind::kNack, .reason = "failed", .delay = RetryDelay(task.attempt())};
-  const auto number = static_cast<uint32_t>(std::stoul(words[1]));
-  if (verb == "retry") return {.kind = Verdict::Kind::kNack, .reason = "later", .delay = absl::Seconds(number)};
-  if (verb == "result") return {.result = std::string(number, 'x')};
-  if (verb == "sleep") WorkFor(std::chrono::seconds(number), stop);
-  if (verb == "hang" && task.attempt() <= number) {
+// A handler at work on one task.
+struct Attempt {
+  const v1::LeasedTask& task;
+  const std::stop_token& stop;
+  Worker& worker;
+  const std::string& next_queue;
+
+  void Report(uint64_t done, uint64_t total, const std::string& note) const {
+    v1::Progress progress;
+    progress.set_done(done);
+    progress.set_total(total);
+    progress.set_note(note);
+    worker.ReportProgress(task, progress);
+  }
+
+  Verdict Hang() const {
     WorkFor(std::chrono::hours(1), stop);
     Log(absl::StrCat("stops ", task.task_id()));
     return {.kind = Verdict::Kind::kNack, .reason = "stopped"};
   }
-  if (verb != "then") return {};
-  v1::EnqueueRequest next;
-  next.set_queue(next_queue);
-  next.mutable_task()->set_task_id(words[3]);
-  next.mutable_task()->mutable_payload()->resize(std::stoul(words[2]));
-  return {.follow_ups = std::vector(number, next)};
+
+  Verdict ReportAndHang() const {
+    const std::string note = absl::StrJoin(std::vector<std::string>(1000, "€"), "");
+    for (uint64_t done = 1; WorkFor(std::chrono::milliseconds(10), stop); ++done) Report(done, 1'000'000, note);
+    return Hang();
+  }
+
+  Verdict Do(absl::string_view payload) const {
+    if (absl::ConsumePrefix(&payload, "progress ")) Report(3, 10, "last words");
+    std::vector<std::string> words = absl::StrSplit(payload, ' ');
+    words.resize(4);
+    const std::string& verb = words[0];
+    if (verb == "echo") return {.result = words[1]};
+    if (verb == "fail") return {.kind = Verdict::Kind::kNack};
+    if (verb == "crash") throw std::runtime_error("crashed");
+    if (verb == "report") return ReportAndHang();
+    if (verb == "counts") {
+      const auto& has = task.headers();
+      return {.result = absl::StrCat(has.at("fila-set"), " ", has.at("fila-set-done"), " ", has.at("fila-set-failed"))};
+    }
+    if (verb == "stuck") {
+      for (;;) pause();
+    }
+    const auto number = static_cast<uint32_t>(std::stoul(words[1]));
+    if (verb == "retry") return {.kind = Verdict::Kind::kNack, .reason = "later", .delay = absl::Seconds(number)};
+    if (verb == "result") return {.result = std::string(number, 'x')};
+    if (verb == "sleep") WorkFor(std::chrono::seconds(number), stop);
+    if (verb == "hang" && task.attempt() <= number) return Hang();
+    v1::EnqueueRequest next;
+    if (verb == "then") {
+      next.set_queue(next_queue);
+      next.mutable_task()->set_task_id(words[3]);
+      next.mutable_task()->mutable_payload()->resize(std::stoul(words[2]));
+    } else if (verb == "spawn") {
+      next.set_queue(task.queue());
+      next.mutable_task()->set_payload("echo");
+      next.mutable_task()->set_set(words[2].empty() ? task.set() : words[2]);
+    } else {
+      return {};
+    }
+    return {.follow_ups = std::vector(number, next)};
+  }
+};
+
+// An empty argument leaves the library's default.
+void SetIfGiven(int& option, const std::string& number) {
+  if (!number.empty()) option = std::stoi(number);
+}
+void SetIfGiven(absl::Duration& option, const std::string& seconds) {
+  if (!seconds.empty()) option = absl::Seconds(std::stod(seconds));
 }
 
-void Work(Client& client, const WorkerOptions& options, const std::string& next_queue) {
-  const auto handle = [&](const v1::LeasedTask& task, const std::stop_token& stop) {
-    return Handle(task, stop, next_queue);
+sigset_t Sigterm() {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGTERM);
+  return signals;
+}
+
+[[noreturn]] void Work(Client& client, const WorkerOptions& options, const std::string& next_queue) {
+  std::promise<Worker*> started;
+  const auto handle = [&, self = started.get_future().share()](const v1::LeasedTask& task,
+                                                               const std::stop_token& stop) {
+    Log(absl::StrCat("begins ", task.task_id(), " ", task.attempt()));
+    return Attempt{task, stop, *self.get(), next_queue}.Do(task.payload());
   };
-  Fail(Worker(client, options, handle, nullptr).Wait().ToString());
+  Worker worker(client, options, handle, nullptr);
+  started.set_value(&worker);
+  const std::jthread stopper([&worker, signals = Sigterm()] {
+    int signal = 0;
+    sigwait(&signals, &signal);
+    worker.Stop();
+  });
+  if (const absl::Status ended = worker.Wait(); !ended.ok()) Fail(ended.ToString());
+  std::quick_exit(0);
 }
 
-void Crowd(Client& client, const std::string& queue, int count) {
+void Crowd(Client& client, const WorkerOptions& options, int count) {
   std::vector<std::jthread> waits;
   waits.reserve(static_cast<size_t>(count));
   for (int i = 0; i < count; ++i) {
     waits.emplace_back([&, i] {
-      if (WaitFor(client, queue + "-idle", absl::StrCat(i)).end() != v1::TASK_END_CANCELLED) Fail("not cancelled");
+      const v1::WaitTaskResponse response = WaitFor(client, options.queue + "-idle", absl::StrCat(i));
+      if (response.end() != v1::TASK_END_CANCELLED) Fail("not cancelled");
     });
   }
-  const std::jthread worker([&] { Work(client, {.queue = queue, .lease_duration = absl::Seconds(6)}, ""); });
-  const std::jthread producer([&] { EnqueueLines(client, queue, {}); });
+  const std::jthread worker([&] { Work(client, options, ""); });
+  const std::jthread producer([&] { EnqueueLines(client, options.queue, {}); });
   waits.clear();
   std::cout << "cancelled\n" << std::flush;
 }
 
-void Run(const std::string& command, const std::string& queue, const std::vector<std::string>& more) {
+template <typename Request>
+Request Named(const std::string& name) {
+  Request request;
+  request.set_name(name);
+  return request;
+}
+
+std::string Counts(const v1::TaskSet& set) {
+  const std::string state = absl::AsciiStrToLower(absl::StripPrefix(v1::SetState_Name(set.state()), "SET_STATE_"));
+  return absl::StrCat(state, " ", set.pending(), " ", set.done(), " ", set.failed());
+}
+
+// The library gives the code of an error, but not its reason.
+std::string OrReason(const absl::Status& status, const std::string& done) {
+  if (absl::IsAlreadyExists(status)) return "SET_DIFFERS";
+  if (absl::IsNotFound(status)) return "SET_NOT_FOUND";
+  if (absl::IsFailedPrecondition(status)) return "SET_NOT_OPEN";
+  return status.ok() ? done : status.ToString();
+}
+
+template <typename Response>
+std::string Counts(const absl::StatusOr<Response>& response) {
+  return OrReason(response.status(), response.ok() ? Counts(response->set()) : "");
+}
+
+std::string OnSet(Client& client, const std::string& queue, const std::string& name, const std::string& line) {
+  const auto [verb, payload] = std::pair<std::string, std::string>(absl::StrSplit(line, absl::MaxSplits(' ', 1)));
+  const auto get = [&] { return client.GetSet(Named<v1::GetSetRequest>(name)); };
+  if (verb == "open") {
+    auto request = Named<v1::OpenSetRequest>(name);
+    request.set_queue(queue);
+    request.mutable_task()->set_payload(payload);
+    return Counts(client.OpenSet(request));
+  }
+  if (verb == "add" || verb == "batch") {
+    v1::EnqueueBatchRequest request;
+    request.set_queue(queue);
+    v1::NewTask& task = *request.add_tasks();
+    task.set_payload(payload);
+    task.set_set(name);
+    return OrReason((verb == "add" ? client.Enqueue(queue, task) : Must(client.EnqueueBatch(request))[0]).status(),
+                    "added");
+  }
+  if (verb == "close") return Counts(client.CloseSet(Named<v1::CloseSetRequest>(name)));
+  if (verb == "delete") return OrReason(client.DeleteSet(Named<v1::DeleteSetRequest>(name)).status(), "deleted");
+  if (verb == "result") return WaitFor(client, queue, Must(get()).set().task_id()).result();
+  if (verb == "list") {
+    const v1::ListSetsResponse all = Must(client.ListSets({}));
+    for (const v1::TaskSet& set : all.sets()) {
+      if (set.name() == name) return Counts(set);
+    }
+    return "not listed";
+  }
+  while (verb == "wait" && Must(get()).set().state() != v1::SET_STATE_FINISHED)
+    WorkFor(std::chrono::milliseconds(100), {});
+  return Counts(get());
+}
+
+void Run(const std::string& command, const std::string& queue, std::vector<std::string> more) {
+  more.resize(6);
   const char* const servers = std::getenv("FILA_SERVERS");
   if (servers == nullptr) Fail("FILA_SERVERS is not set");
   Options options{.servers = absl::StrSplit(servers, ',')};
-  if (command == "crowd") options.timeout = absl::Seconds(15);
+  if (command == "crowd") SetIfGiven(options.timeout, more[1]);
   if (const char* const token_file = std::getenv("FILA_CLIENT_TOKEN_FILE"); token_file != nullptr) {
     options.security = Must(Security::Open({.token_file = token_file}));
   }
+  if (const sigset_t signals = Sigterm(); command == "work") pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   Client client(options);
+  WorkerOptions settings{.queue = queue};
   if (command == "enqueue") {
     v1::NewTask task;
-    task.set_task_id(more.at(0));
-    if (more.at(1) != "0") task.mutable_time_limit()->set_seconds(std::stoi(more.at(1)));
+    task.set_task_id(more[0]);
+    if (!more[1].empty()) task.mutable_time_limit()->set_seconds(std::stoi(more[1]));
     EnqueueLines(client, queue, task);
   } else if (command == "batch") {
     EnqueueAll(client, queue);
   } else if (command == "wait") {
-    const v1::WaitTaskResponse response = WaitFor(client, queue, more.at(0));
+    const v1::WaitTaskResponse response = WaitFor(client, queue, more[0]);
     std::cout << response.result();
-    Log(response.result_problem());
+    Log(response.result_problem() + response.reason());
   } else if (command == "work") {
-    const WorkerOptions settings{.queue = queue,
-                                 .parallelism = std::stoi(more.at(0)),
-                                 .prefetch = std::stoi(more.at(1)),
-                                 .lease_duration = absl::Seconds(std::stoi(more.at(2)))};
-    Work(client, settings, more.at(3));
+    SetIfGiven(settings.parallelism, more[0]);
+    SetIfGiven(settings.prefetch, more[1]);
+    SetIfGiven(settings.lease_duration, more[2]);
+    SetIfGiven(settings.grace, more[4]);
+    SetIfGiven(settings.stuck_after, more[5]);
+    Work(client, settings, more[3]);
   } else if (command == "crowd") {
-    Crowd(client, queue, std::stoi(more.at(0)));
+    SetIfGiven(settings.lease_duration, more[2]);
+    Crowd(client, settings, std::stoi(more[0]));
+  } else if (command == "set") {
+    for (std::string line; std::getline(std::cin, line);) std::cout << OnSet(client, queue, more[0], line) << "\n";
   }
 }
 

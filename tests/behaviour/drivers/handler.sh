@@ -1,14 +1,27 @@
 #!/bin/sh
 # The handler of `fila work --exec` in the behaviour suite. ../clients.py says what the payloads mean.
-read -r verb first second _
-[ "$verb" != hang ] || [ "$FILA_ATTEMPT" -gt "$first" ] || echo "hangs $FILA_TASK_ID in process $$" >&2
+read -r verb first second third _
+if [ "$verb" = progress ]; then
+  echo "3/10 last words" >"$FILA_PROGRESS"
+  verb=$first first=$second second=$third
+fi
+hangs() { [ "$verb" = report ] || { [ "$verb" = hang ] && [ "$FILA_ATTEMPT" -le "$first" ]; }; }
+! hangs || echo "hangs $FILA_TASK_ID in process $$" >&2
 echo "begins $FILA_TASK_ID $FILA_ATTEMPT" >&2
 letters() { head -c "$1" /dev/zero | tr '\0' x; }
+report() {
+  note=$(letters 1000 | sed 's/x/€/g') count=0
+  while sleep 0.1; do echo "$((count += 1))/1000000 $note"; done >"$FILA_PROGRESS"
+}
 case $verb in
   echo) printf %s "$first" ;;
   sleep) sleep "$first" ;;
-  hang) [ "$FILA_ATTEMPT" -gt "$first" ] || exec sleep 600 ;;
+  hang) ! hangs || exec sleep 600 ;;
+  stuck) trap '' TERM && exec sleep 600 ;;
+  crash) kill -KILL $$ ;;
   result) letters "$first" ;;
   then) letters "$second" ;;
+  counts) printf %s "$FILA_HEADER_FILA_SET $FILA_HEADER_FILA_SET_DONE $FILA_HEADER_FILA_SET_FAILED" ;;
+  report) report ;;
   *) exit 1 ;;
 esac
