@@ -64,7 +64,7 @@ class Shop:
     def until(self, what, condition):
         """As wait_until, but a failure shows the log."""
         try:
-            return wait_until(condition, what)
+            return wait_until(what, condition)
         except AssertionError as error:
             raise AssertionError(f"{error}\n{self.log()[-8000:]}") from None
 
