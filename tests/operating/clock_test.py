@@ -118,4 +118,4 @@ class WrongClock(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    main()
+    main(jobs=3)

@@ -184,4 +184,4 @@ class Files(WithFolder):
 
 
 if __name__ == "__main__":
-    main()
+    main(jobs=3)

@@ -128,4 +128,4 @@ class Procedures(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    main()
+    main(jobs=3)

@@ -101,4 +101,4 @@ class Return(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    main()
+    main(jobs=3)

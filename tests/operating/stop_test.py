@@ -71,4 +71,4 @@ class CanStop(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    main()
+    main(jobs=3)

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""Runs run-tests.sh with tables of made-up suites, to see which suites it picks and what makes a run fail."""
+"""Gives run-tests.sh and the runner of tests/harness made-up suites, to see what they pick and what fails a run."""
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -15,6 +16,24 @@ from harness import TOP, main
 
 PASSES = "echo '[       OK ] A.B (1 ms)'"
 SKIPS = "skip A.C 'it needs a moon'"
+SUITE = """
+import threading, unittest
+from harness import main
+both = threading.Barrier(2, timeout=120)
+class Meet(unittest.TestCase):
+    setUpClass = classmethod(lambda cls: print("set up") or cls.addClassCleanup(print, "cleaned up"))
+    test_one = test_other = lambda self: self.assertLess(both.wait(), 2)
+class Odd(unittest.TestCase):
+    def test_fails_in_a_part(self):
+        with self.subTest():
+            self.fail()
+    def test_is_skipped(self):
+        self.skipTest("it needs a moon")
+class Broken(unittest.TestCase):
+    setUpClass = classmethod(lambda cls: 1 / 0)
+    test_never_begins = lambda self: None
+main(jobs=2)
+"""
 
 
 class Runner(unittest.TestCase):
@@ -57,6 +76,28 @@ class Runner(unittest.TestCase):
         script = "source scripts/packages.sh; cat <(fila_missing_packages no-such-package)"
         said = subprocess.check_output(["bash", "-euo", "pipefail", "-c", script], cwd=TOP, text=True)
         self.assertEqual(said, "no-such-package\n")
+
+
+class Harness(unittest.TestCase):
+    def run_with(self, *arguments):
+        done = subprocess.run([sys.executable, "-c", SUITE, *arguments], cwd=TOP / "tests", capture_output=True,
+                              text=True)
+        self.said = done.stdout
+        return done.returncode, dict(re.findall(r"^\[ +(\w+) +\] \w+\.(\w+) \(\d+ ms\)", done.stdout, re.M))
+
+    def test_runs_tests_side_by_side_within_one_fixture(self):
+        self.assertEqual(self.run_with("Meet")[0], 0)
+        self.assertEqual((self.said.count("set up"), self.said.count("cleaned up"), self.said.count(" OK ")), (1, 1, 2))
+
+    def test_reports_failures_and_skips(self):
+        self.assertEqual(self.run_with("Odd"), (1, {"FAILED": "FailsInAPart", "SKIPPED": "IsSkipped"}))
+        self.assertIn("it needs a moon\n[  SKIPPED ]", self.said)
+        self.assertEqual(self.run_with("Broken"), (1, {"FAILED": "NeverBegins"}))
+
+    def test_chooses_tests_by_name_and_refuses_an_unknown_one(self):
+        for name in "Odd.test_is_skipped", "IsSkipped", "*Skip*":
+            self.assertEqual(self.run_with(name), (0, {"SKIPPED": "IsSkipped"}))
+        self.assertEqual(self.run_with("Odd", "Skip"), (2, {}))
 
 
 if __name__ == "__main__":

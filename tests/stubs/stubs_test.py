@@ -249,5 +249,5 @@ SLOW_TESTS = stubs(the_longest_waits_last_directly_and_through_nginx) | in_each_
 
 if __name__ == "__main__":
     patterns = [word for word in sys.argv[1:] if word != "--slow"]
-    tests, jobs = (SLOW_TESTS, len(SLOW_TESTS)) if "--slow" in sys.argv else (TESTS, 1)
+    tests, jobs = (SLOW_TESTS, len(SLOW_TESTS)) if "--slow" in sys.argv else (TESTS, 3)
     sys.exit(run(tests, jobs=jobs, patterns=patterns))
