@@ -33,7 +33,6 @@ A handler logs "begins TASK_ID ATTEMPT", and does what the payload says:
   progress PAYLOAD     reports 3 of 10 with the note "last words", and then at once does PAYLOAD
 """
 
-import base64
 import collections
 import functools
 import json
@@ -208,7 +207,7 @@ class Command(Library):
             process = self._start(servers, "task", "get", "--json", "--queue", queue, task_id)
             assert process.finish() == 0
             return "TASK_STATE_ACKED" in process.output() and json.loads(process.output())
-        return base64.b64decode(wait_until("the follow-up task is done", acked)["result"]).decode().strip()
+        return wait_until("the follow-up task is done", acked)["result"]
 
 
 def fila(programs, _):

@@ -27,12 +27,9 @@ def scenario(*, without=None, **variants):
     """Adds a scenario for every client, also for those that come later. To leave one out, say what it lacks by design:
     without={"go": "it has no prefetch"}. Each variant is a name, and further arguments for the function."""
     def add(function):
-        reasons = without or {}
-        if function.__name__ == "thousands_of_waits_hold_up_nothing" and variants.pop("only", None):
-            reasons = {"fila": "it waits for one task per process"}  # until connecting.py says so with `without`
         if "only" in variants:
             raise TypeError(f"{function.__name__}: name the clients that it leaves out, as without={{CLIENT: REASON}}")
-        names = taking_part(reasons)
+        names = taking_part(without or {})
         for variant, arguments in (variants or {"": ()}).items():
             name = "".join(word.capitalize() for word in f"{function.__name__}_{variant}".split("_"))
             ALL.append(Scenario(name, lambda stage, client, more=arguments: function(stage, client, *more), names))

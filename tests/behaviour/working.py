@@ -185,14 +185,23 @@ def pause_of(queue, task):
     return seconds_between(delayed["last_attempt"]["end_time"], delayed["due_time"])
 
 
-@scenario()
-def the_first_pauses_double(stage, client):
+def check_first_pauses(stage, client, payload):
     queue = Queue(stage.shared_node, stage.queue, max_attempts=6)
-    queue.add(failing="fail")
+    queue.add(failing=payload)
     client.worker(queue.node.address, queue.name)
     attempts = queue.wait_for("failing", "DEAD")["attempts"]
     waits = [seconds_between(one["end_time"], other["lease_time"]) for one, other in zip(attempts, attempts[1:])]
     assert len(waits) == 5 and all(wait >= 0.1 * 2 ** number - PRECISION for number, wait in enumerate(waits)), waits
+
+
+@scenario(without={"cpp": "as kAutomaticDelay promises, its first five nacks have no pause"})
+def the_first_pauses_double(stage, client):
+    check_first_pauses(stage, client, "fail")
+
+
+@scenario()
+def the_first_pauses_double_after_crashes(stage, client):
+    check_first_pauses(stage, client, "crash")
 
 
 @scenario()
