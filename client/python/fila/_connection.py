@@ -149,7 +149,8 @@ class Connection:
             self._failed = True
         elif set(self._settings.metadata()) <= set(metadata) and time.monotonic() >= (self._patient_until or 0.0):
             return refusal
-        return Failure(Unavailable(str(error), code="UNAVAILABLE", reason=error.reason), True, False, False)
+        message = f"{error} Trying again with the current certificate and token."
+        return Failure(Unavailable(message, code="UNAVAILABLE", reason=error.reason), True, False, False)
 
 
 _READY = grpc.ChannelConnectivity.READY.value[0]
