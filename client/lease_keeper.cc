@@ -17,6 +17,11 @@ constexpr auto kReportPause = std::chrono::seconds(1);
 
 }  // namespace
 
+SteadyTime ReportDue(SteadyTime pause_ends, SteadyTime limit_at, SteadyTime extended) {
+  const SteadyTime last_chance = limit_at - absl::ToChronoNanoseconds(kLimitHeadStart);
+  return extended < last_chance ? std::min(last_chance, pause_ends) : pause_ends;
+}
+
 LeaseKeeper::LeaseKeeper(Client& client, const WorkerOptions& options, std::function<void()> on_overdue)
     : client_(client),
       options_(options),
@@ -92,10 +97,7 @@ void LeaseKeeper::Report(const v1::LeasedTask& task, v1::Progress progress) {
   lease->second.progress = std::move(progress);
   lease->second.unconfirmed = true;
   lease->second.reported = true;
-  // After the time limit, a node ignores reports. So the pause must not hold one back until then.
-  const SteadyTime last_chance = lease->second.limit_at - absl::ToChronoNanoseconds(kLimitHeadStart);
-  const bool urgent = last_chance < next_report_ && lease->second.extended < last_chance;
-  const SteadyTime due = urgent ? last_chance : next_report_;
+  const SteadyTime due = ReportDue(next_report_, lease->second.limit_at, lease->second.extended);
   if (due >= reports_due_) return;
   reports_due_ = due;
   changed_.notify_all();

@@ -20,6 +20,10 @@
 
 namespace fila::client {
 
+// When to send a new report of progress: after the pause between reports, but once also just before the task's time
+// limit, because a node ignores later ones. `extended`: when its lease was last extended.
+SteadyTime ReportDue(SteadyTime pause_ends, SteadyTime limit_at, SteadyTime extended);
+
 // Thread-safe. A task goes through Add, Begin, End and Remove; it can skip Begin and End.
 class LeaseKeeper {
  public:

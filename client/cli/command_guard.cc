@@ -67,15 +67,21 @@ pid_t EndedChild(idtype_t kind, pid_t pid) {
   return waitid(kind, static_cast<id_t>(pid), &ended, WEXITED | WNOHANG | WNOWAIT) == 0 ? ended.si_pid : -1;
 }
 
+// A group that the process leads dies at once, so no member acts on the death of another.
+bool KillWithGroup(pid_t pid) {
+  kill(-pid, SIGKILL);
+  return kill(pid, SIGKILL) == 0;
+}
+
 // Kills the guard's children. Their ids can't be reused before it reaps them, so this never hits a stranger.
 class Sweep {
  public:
   // Returns whether it could signal any.
   bool Run() {
     KillListed();
-    // Without /proc, or with that of another PID namespace, this is the only way. It takes about a second.
+    // Without /proc, or with that of another PID namespace, look for one child. Its id usually follows the guard's.
     if (!found_) {
-      for (pid_t pid = 2; pid < kPidMax; ++pid) Kill(pid);
+      for (pid_t step = 1, own = getpid(); step < kPidMax && !killed_; ++step) Kill((own + step) % kPidMax);
     }
     return killed_;
   }
@@ -101,8 +107,7 @@ class Sweep {
   void Kill(pid_t pid) {
     if (EndedChild(P_PID, pid) < 0) return;
     found_ = true;
-    kill(-pid, SIGKILL);  // a group that it leads dies at once, so no member acts on the death of another
-    if (kill(pid, SIGKILL) == 0) killed_ = true;
+    if (KillWithGroup(pid)) killed_ = true;
   }
 
   bool found_ = false;
@@ -169,7 +174,7 @@ void CloseAllBut(int one, int other) {
   if (error != 0) _exit(0);
   CloseAllBut(socket, signals);
   const bool ended = WatchCommand(socket, signals, command, program);
-  if (!ended) Sweep().Run();
+  if (!ended) KillWithGroup(command);
   int status = 0;
   waitpid(command, &status, 0);
   if (!ended || status != 0) KillDescendants();
