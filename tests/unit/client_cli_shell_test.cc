@@ -4,10 +4,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <fstream>
+#include <future>
+#include <sstream>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "client/cli/output.h"
 #include "client/cli/shell.h"
@@ -56,13 +61,6 @@ TEST_F(ShellTest, AFailureContainsTheLastLinesOfStderr) {
             "exited with 1: text |");
 }
 
-TEST_F(ShellTest, DoesNotWaitForProcessesThatTheCommandLeavesBehind) {
-  const auto began = std::chrono::steady_clock::now();
-  EXPECT_EQ(Run("sleep 60 & echo $! >&2"), "");
-  EXPECT_LT(std::chrono::steady_clock::now() - began, std::chrono::seconds(30));
-  kill(std::stoi(shown_), SIGKILL);
-}
-
 // Whether the process is running. A zombie is not.
 bool Runs(pid_t pid) {
   std::ifstream in("/proc/" + std::to_string(pid) + "/stat");
@@ -70,27 +68,116 @@ bool Runs(pid_t pid) {
   return (in >> number >> name >> state) && state != "Z" && state != "X";
 }
 
+TEST_F(ShellTest, WhatASuccessfulCommandLeavesBehindGoesOn) {
+  EXPECT_EQ(Run("sleep 600 & echo $! >&2"), "");
+  EXPECT_TRUE(Runs(std::stoi(shown_)));
+  kill(std::stoi(shown_), SIGKILL);
+}
+
+// Starts processes that try to get away. Then it writes one line to stderr, with their ids and its own.
+constexpr char kEscapes[] = R"(
+  export program='trap "" TERM HUP; echo $$; exec sleep 600 >&-'
+  echo $$ $({
+    sh -c "$program" &
+    timeout 1h sh -c "$program" &
+    setsid sh -c "$program" &
+    (setsid nohup env -i sh -c "$program" &)
+    (setsid sh -c 'timeout 1h setsid sh -c "$program"; :' &)
+  } 2>/dev/null | head -n 5) >&2
+)";
+constexpr size_t kProcesses = 6;
+
+size_t Running(const std::string& ids) {
+  std::istringstream in(ids);
+  size_t running = 0;
+  for (pid_t pid = 0; in >> pid;) running += Runs(pid) ? 1 : 0;
+  return running;
+}
+
+TEST_F(ShellTest, AFailedCommandLeavesNothingBehind) {
+  for (const char* end : {"exit 1", "kill -9 $$", "kill 0"}) {
+    shown_.clear();
+    EXPECT_NE(Run(kEscapes + std::string(end)), "");
+    EXPECT_EQ(std::ranges::count(shown_, ' '), 5) << shown_;
+    EXPECT_EQ(Running(shown_), 0U) << end;
+  }
+}
+
+// A command that hangs on its own thread.
+struct Hanging {
+  explicit Hanging(Shell& shell)
+      : thread([this, &shell](const std::stop_token& stop) {
+          shell.Run("", {}, stop, [this](std::string_view line) { started.set_value(std::string(line)); });
+        }),
+        ids(started.get_future().get()) {}
+
+  std::promise<std::string> started;
+  std::jthread thread;
+  const std::string ids;
+};
+
+TEST_F(ShellTest, AStopEndsAllProcessesOfItsCommandAndNoOthers) {
+  Shell shell("exec 2>$FILA_PROGRESS" + std::string(kEscapes) + "sleep 600", ShellOutput::kStdout, [](auto) {});
+  Hanging one(shell);
+  Hanging other(shell);
+  EXPECT_EQ(Running(one.ids), kProcesses);
+  one.thread.request_stop();
+  one.thread.join();
+  EXPECT_EQ(Running(one.ids), 0U);
+  EXPECT_EQ(Running(other.ids), kProcesses);
+  shell.EndAll();
+  other.thread.join();
+  EXPECT_EQ(Running(other.ids), 0U);
+}
+
 TEST_F(ShellTest, ACommandAndItsChildrenDieWithTheProgram) {
   int ends[2];
   ASSERT_EQ(pipe(ends), 0);
   const pid_t program = fork();
   if (program == 0) {
-    const std::string to_test = " >&" + std::to_string(ends[1]);
-    Run("sleep 60 & echo $$ $!" + to_test + "; wait");
+    setpgid(0, 0);
+    Run("exec 2>/dev/fd/" + std::to_string(ends[1]) + kEscapes + "sleep 600");
     _exit(1);
   }
   close(ends[1]);
   std::string pids;
   for (char c = 0; pids.empty() || pids.back() != '\n'; pids += c) ASSERT_EQ(read(ends[0], &c, 1), 1);
   close(ends[0]);
-  const pid_t shell = std::stoi(pids), child = std::stoi(pids.substr(pids.find(' ')));
-  EXPECT_TRUE(Runs(shell) && Runs(child));
-  kill(program, SIGKILL);
+  EXPECT_EQ(Running(pids), kProcesses);
+  kill(-program, SIGKILL);
   waitpid(program, nullptr, 0);
   const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(10);
-  while ((Runs(shell) || Runs(child)) && std::chrono::steady_clock::now() < until) std::this_thread::yield();
-  EXPECT_FALSE(Runs(shell));
-  EXPECT_FALSE(Runs(child));
+  while (Running(pids) > 0 && std::chrono::steady_clock::now() < until) std::this_thread::yield();
+  EXPECT_EQ(Running(pids), 0U);
+}
+
+TEST_F(ShellTest, ACommandThatKillsItsParentFails) {
+  EXPECT_EQ(Run("read -r _; kill -9 $PPID; sleep 600", "once the guard has reported the start\n"),
+            "was killed together with its parent process");
+}
+
+TEST_F(ShellTest, OrphansAreReapedWhileTheCommandRuns) {
+  EXPECT_EQ(Run("orphan=$(true & echo $!); timeout 10 sh -c \"while [ -e /proc/$orphan ]; do :; done\""), "");
+}
+
+TEST_F(ShellTest, ManyFailuresLeaveNoFilesOrChildren) {
+  const auto files = [] { return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {}); };
+  const auto before = files();
+  for (int i = 0; i < 20; ++i) {
+    EXPECT_EQ(Run("echo $PPID $$ >&2; sleep 600 & echo $! >&2; exit 1").substr(0, 13), "exited with 1");
+    EXPECT_EQ(Run(std::string(1 << 18, ' ')), "could not be started: Argument list too long");
+  }
+  EXPECT_EQ(files(), before);
+  std::istringstream ids(shown_);
+  for (pid_t pid = 0; ids >> pid;) EXPECT_NE(kill(pid, 0), 0) << "not even a zombie";
+}
+
+TEST_F(ShellTest, TheLastReportArrivesAlthoughTheCommandEndsAtOnce) {
+  Shell shell("seq 5000 >$FILA_PROGRESS; printf unfinished >$FILA_PROGRESS; exit 1", ShellOutput::kStdout, [](auto) {});
+  std::vector<std::string> lines;
+  shell.Run("", {}, {}, [&](std::string_view line) { lines.emplace_back(line); });
+  ASSERT_EQ(lines.size(), 5001U);
+  EXPECT_EQ(lines.back(), "unfinished");
 }
 
 }  // namespace

@@ -253,6 +253,22 @@ TEST_F(CliTest, TheRetryDelayGrowsWithEachFailure) {
   }
 }
 
+TEST_F(CliTest, AnAttemptBeginsOnlyWhenTheOneBeforeIsGone) {
+  const std::string path = TempDir() + "fila_cli_test_overlap";
+  std::remove(path.c_str());
+  Put("x");
+  std::thread redeliver([&] {
+    EXPECT_TRUE(cluster_.Await([&] { return !cluster_.extension_notes.empty(); }));
+    Put("x", 8);
+  });
+  const std::string first = "echo $$ >" + path + "; echo begun >$FILA_PROGRESS; exec sleep 600";
+  const Ran ran = Fila({"work", "--count", "2", "--parallel", "2", "--exec",
+                        "if read -r id <" + path + "; then [ ! -e /proc/$id ]; else " + first + "; fi"});
+  redeliver.join();
+  const auto look = cluster_.Look();
+  EXPECT_EQ(cluster_.acked, std::vector<std::string>{"id-x"}) << ran.err;
+}
+
 TEST_F(CliSignals, AnInterruptedWorkerReportsItsProgress) {
   const auto interrupted = [] {
     HoldSignals();

@@ -66,9 +66,10 @@ struct FakeCluster {
   std::vector<v1::Event> events;  // of all nodes; each node sends its own and ends the stream
   std::deque<v1::LeasedTask> to_lease;
   std::vector<std::string> acked, nacked, rejected, extended;
-  std::vector<int64_t> nack_delays_ms;  // one per lease
-  uint32_t silent = 0;                  // the node that the others can't hear
-  uint64_t refused_returns = 0;         // Nacks with not_begun that were refused because takes_back is false
+  std::vector<std::string> nack_notes, extension_notes;  // of progress
+  std::vector<int64_t> nack_delays_ms;                   // one per lease
+  uint32_t silent = 0;                                   // the node that the others can't hear
+  uint64_t refused_returns = 0;  // Nacks with not_begun that were refused because takes_back is false
   bool takes_back = true;
   uint64_t questions = 0;                  // GetClusterStatus calls at all nodes
   bool leader_answers_late = false;        // the leader answers GetClusterStatus after 50 ms
@@ -335,6 +336,7 @@ class FakeNode {
       for (const v1::LeaseRef& lease : request->leases()) {
         cluster_.nack_delays_ms.push_back(request->delay().seconds() * 1000 + request->delay().nanos() / 1'000'000);
         cluster_.nacked.push_back(absl::StrCat(lease.task_id(), ": ", request->reason()));
+        if (lease.has_progress()) cluster_.nack_notes.push_back(lease.progress().note());
         if (request->reject()) cluster_.rejected.push_back(lease.task_id());
         v1::NackResult* result = response->add_results();
         result->set_task_id(lease.task_id());
@@ -366,6 +368,7 @@ class FakeNode {
       std::lock_guard lock(cluster_.mutex);
       for (const v1::LeaseRef& lease : request->leases()) {
         cluster_.extended.push_back(lease.task_id());
+        if (lease.has_progress()) cluster_.extension_notes.push_back(lease.progress().note());
         response->add_results()->set_status(v1::ACK_STATUS_OK);
       }
       cluster_.changed.notify_all();
