@@ -23,9 +23,9 @@ def round_trip(producer, queue):
 class Busy:
     """A producer and a worker that have found their node."""
 
-    def __init__(self, client, servers, queue, **options):
+    def __init__(self, client, servers, queue):
         self._queue, self._producer = queue, client.producer(servers, queue.name)
-        self._worker = client.worker(servers, queue.name, **options)
+        self._worker = client.worker(servers, queue.name, lease=3600)  # a short one would shorten its waits
         for _ in range(3):
             self._fallback_at = time.monotonic() + FALLBACK_SECONDS  # the worker's last wait begins after this
             round_trip(self._producer, queue)
@@ -41,6 +41,8 @@ class Busy:
         wait_until("the worker has a task", has_a_task, FALLBACK_SECONDS)
         delivered = time.monotonic()
         assert delivered < self._fallback_at, "the worker has left only at its fallback"
+        if not self._worker.attempts(tasks[0]):
+            self._queue.call("/tasks:release", {"selection": {"task_ids": tasks[:1]}})
         self._queue.wait_for(tasks[0], "ACKED")
         return added - began, delivered - began
 
@@ -116,7 +118,7 @@ def a_name_gets_a_new_address(stage, client, leave):
     old = move_to("127.0.0.2")
     # nss_wrapper notices a change only if the file's time differs by a second.
     wait_until("a second has passed", lambda: time.time() > hosts.stat().st_mtime + 1.1)
-    busy = Busy(client, name, queue, lease=10)
+    busy = Busy(client, name, queue)
     move_to("127.0.0.3")
     leave(old)
     stage.figure("the producer found the new address", busy.go_on()[0], 10)
