@@ -246,15 +246,22 @@ std::string OnSet(Client& client, const std::string& queue, const std::string& n
   return Counts(get());
 }
 
+std::string Variable(const char* name) {
+  const char* const value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
 void Run(const std::string& command, const std::string& queue, std::vector<std::string> more) {
   more.resize(6);
-  const char* const servers = std::getenv("FILA_SERVERS");
-  if (servers == nullptr) Fail("FILA_SERVERS is not set");
+  const std::string servers = Variable("FILA_SERVERS");
+  if (servers.empty()) Fail("FILA_SERVERS is not set");
   Options options{.servers = absl::StrSplit(servers, ',')};
   if (command == "crowd") SetIfGiven(options.timeout, more[1]);
-  if (const char* const token_file = std::getenv("FILA_CLIENT_TOKEN_FILE"); token_file != nullptr) {
-    options.security = Must(Security::Open({.token_file = token_file}));
-  }
+  const SecurityFiles files{.tls_ca = Variable("FILA_CLIENT_TLS_CA"),
+                            .tls_cert = Variable("FILA_CLIENT_TLS_CERT"),
+                            .tls_key = Variable("FILA_CLIENT_TLS_KEY"),
+                            .token_file = Variable("FILA_CLIENT_TOKEN_FILE")};
+  if (!files.tls_ca.empty() || !files.token_file.empty()) options.security = Must(Security::Open(files));
   if (const sigset_t signals = Sigterm(); command == "work") pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   Client client(options);
   WorkerOptions settings{.queue = queue};
