@@ -159,6 +159,7 @@ grpc::ServerUnaryReactor* RunSchedule(const Arrival& arrival, const v1::RunSched
         *command->mutable_enqueue() = schedule.schedule().enqueue();
         command->mutable_enqueue()->mutable_tasks(0)->set_task_id(task_id);
         command->mutable_enqueue()->set_call(static_cast<uint32_t>(RandomNumber()));
+        if (schedule.schedule().skip_overlap()) command->mutable_enqueue()->set_run_of(schedule.name());
         return grpc::Status::OK;
       },
       [task_id, response](storage::v1::CommandResult&& result) {

@@ -8,12 +8,23 @@
 #include "absl/time/clock.h"
 #include "server/api/read_call.h"
 #include "server/requests/bounds.h"
+#include "server/requests/replies.h"
 
 namespace fila::api {
 namespace {
 
 constexpr absl::Duration kPauseMin = absl::Milliseconds(10);
 constexpr absl::Duration kPauseMax = absl::Milliseconds(250);
+
+std::string WhyDead(const storage::v1::TaskDetails& task) {
+  const auto why = [&](int from_end) {
+    const std::string reason = ReasonOf(task.attempts(task.attempts_size() - from_end));
+    return reason.empty() ? "its worker gave no reason" : reason;
+  };
+  if (task.attempts().empty()) return "";
+  const bool too_late = task.attempts().rbegin()->end() == storage::v1::ATTEMPT_END_TOO_LATE;
+  return too_late && task.attempts_size() > 1 ? why(1) + "; before that: " + why(2) : why(1);
+}
 
 }  // namespace
 
@@ -80,9 +91,13 @@ grpc::Status WaitCall::Read() {
     const storage::v1::TaskDetails& task = open->tasks(0);
     if (task.state() != storage::v1::TASK_STATE_DEAD) return grpc::Status::OK;
     response_->set_end(v1::TASK_END_DEAD);
-    // The last row may only say that the task became too old.
-    for (const storage::v1::AttemptDetails& attempt : task.attempts()) {
-      if (!attempt.reason().empty()) response_->set_reason(attempt.reason());
+    response_->set_reason(WhyDead(task));
+    // The page has only the last attempt. If the ttl ended, an earlier one may say more.
+    const bool too_late = !task.attempts().empty() && task.attempts(0).end() == storage::v1::ATTEMPT_END_TOO_LATE;
+    if (!too_late || task.attempt() == 0) return grpc::Status::OK;
+    const absl::StatusOr<storage::v1::TaskPage> whole = env_->backend->GetTask(queue_, task_id_);
+    if (whole.ok() && !whole->tasks().empty() && whole->tasks(0).state() == storage::v1::TASK_STATE_DEAD) {
+      response_->set_reason(WhyDead(whole->tasks(0)));
     }
     return grpc::Status::OK;
   }
@@ -93,6 +108,7 @@ grpc::Status WaitCall::Read() {
   const bool cancelled = task->state() == storage::v1::TASK_STATE_CANCELLED;
   if (!cancelled && task->state() != storage::v1::TASK_STATE_ENDED) return grpc::Status::OK;  // added just now
   response_->set_end(cancelled ? v1::TASK_END_CANCELLED : v1::TASK_END_DONE);
+  if (task->too_late()) response_->set_reason(kTooLateReason);
   response_->set_result(std::move(*task->mutable_result()));
   response_->set_result_problem(task->result_problem());
   return grpc::Status::OK;

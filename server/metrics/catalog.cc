@@ -184,9 +184,10 @@ std::vector<Metric> TaskMetrics() {
       Metric("fila_queue_tasks", Type::kGauge, {"queue", "state"},
              "Tasks by queue and state, for the first 200 queues by name.", QueueTasks),
       Metric("fila_queue_oldest_task_age_seconds", Type::kGauge, {"queue"},
-             "Age of the oldest ready task by queue, for the first 200 queues by name; 0 if there is none.", QueueAges),
+             "Longest time since a task became ready, by queue, for the first 200 queues by name; 0 if there is none.",
+             QueueAges),
       Metric("fila_oldest_task_age_seconds", Type::kGauge, {},
-             "Age of the oldest ready task in the first 10,000 queues by name; 0 if there is none.",
+             "Longest time since a task became ready, in the first 10,000 queues by name; 0 if there is none.",
              [](const Measured& node) {
                return Samples{Of(node.reading.queues.oldest_age.value_or(absl::ZeroDuration()))};
              }),

@@ -37,13 +37,13 @@ struct QueueReading {
   uint64_t leased = 0;
   uint64_t delayed = 0;
   uint64_t dead = 0;
-  std::optional<absl::Duration> oldest_age;  // of the oldest ready task
+  std::optional<absl::Duration> oldest_age;  // for how long a task has been ready, at most
 };
 
 struct QueuesReading {
   std::vector<QueueReading> shown;           // at most kQueuesShownMax
   uint64_t hidden = 0;                       // the rest of the first kQueuesCountedMax queues
-  std::optional<absl::Duration> oldest_age;  // of the oldest ready task in the first kQueuesCountedMax queues
+  std::optional<absl::Duration> oldest_age;  // the same for the first kQueuesCountedMax queues
 };
 
 struct Reading {

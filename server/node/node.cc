@@ -24,6 +24,10 @@ api::QueueStatsPage ToStats(store::QueuePage page, int64_t now_us) {
   api::QueueStatsPage stats;
   stats.next = std::move(page.next);
   stats.index = page.index;
+  const auto since = [now_us](std::optional<int64_t> time_us) -> std::optional<absl::Duration> {
+    if (!time_us.has_value()) return std::nullopt;
+    return absl::Microseconds(std::max<int64_t>(now_us - *time_us, 0));
+  };
   for (store::QueueView& view : page.queues) {
     api::QueueStats queue;
     queue.queue = std::move(view.queue);
@@ -34,10 +38,8 @@ api::QueueStatsPage ToStats(store::QueuePage page, int64_t now_us) {
     queue.dead = view.counts.dead;
     queue.bytes = view.counts.bytes;
     queue.added = view.counts.added;
-    if (view.counts.oldest_ready_enqueued_us.has_value()) {
-      const int64_t age_us = now_us - *view.counts.oldest_ready_enqueued_us;
-      queue.oldest_age = absl::Microseconds(std::max<int64_t>(age_us, 0));
-    }
+    queue.oldest_age = since(view.counts.oldest_ready_enqueued_us);
+    queue.longest_wait = since(view.counts.longest_ready_us);
     queue.settings = std::move(view.counts.settings);
     stats.queues.push_back(std::move(queue));
   }

@@ -99,8 +99,8 @@ metrics::QueuesReading Node::ReadQueues() {
       continue;
     }
     for (api::QueueStats& queue : page->queues) {
-      if (queue.oldest_age.has_value()) {
-        read.oldest_age = std::max(read.oldest_age.value_or(absl::ZeroDuration()), *queue.oldest_age);
+      if (queue.longest_wait.has_value()) {
+        read.oldest_age = std::max(read.oldest_age.value_or(absl::ZeroDuration()), *queue.longest_wait);
       }
       if (read.shown.size() == metrics::kQueuesShownMax) {
         ++read.hidden;
@@ -111,7 +111,7 @@ metrics::QueuesReading Node::ReadQueues() {
                             .leased = queue.leased,
                             .delayed = queue.delayed,
                             .dead = queue.dead,
-                            .oldest_age = queue.oldest_age});
+                            .oldest_age = queue.longest_wait});
     }
     from = std::move(page->next);
   } while (!from.empty() && read.shown.size() + read.hidden < metrics::kQueuesCountedMax);

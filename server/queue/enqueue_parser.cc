@@ -190,6 +190,9 @@ bool ReadEnqueue(std::string_view command, EnqueueView* view) {
       case Tag(6, kFixed32):
         view->call = reader->Fixed32();
         return;
+      case Tag(7, kBytes):
+        view->run_of = reader->Text();
+        return;
       default:
         reader->Fail();
     }
@@ -203,6 +206,7 @@ void ViewEnqueue(const storage::v1::EnqueueCommand& command, EnqueueView* view) 
   view->dedup_window_us = command.dedup_window_us();
   view->max_attempts = command.max_attempts();
   view->call = command.call();
+  view->run_of = command.run_of();
   for (const storage::v1::TaskToAdd& task : command.tasks()) {
     view->tasks.push_back({.task_id = task.task_id(),
                            .payload = task.payload(),

@@ -43,6 +43,7 @@ struct EnqueueView {
   int64_t dedup_window_us = 0;
   uint32_t max_attempts = 0;
   uint32_t call = 0;
+  std::string_view run_of = {};
 };
 
 // Parses the frame of a storage::v1::Batch. If it returns false, use protobuf.

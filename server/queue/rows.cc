@@ -13,6 +13,8 @@ constexpr uint8_t kPlace = 0x1F;
 constexpr char kCopy = '\0';
 // A lane's row ends with its group, so its suspects share a number with its priority.
 constexpr int kPriorityBits = 4;
+// Added to the end of an attempt that has a progress.
+constexpr unsigned kWithProgress = 0x80;
 
 // Tokens rise, so each is stored as its distance from the one before. A zero or the end of the row ends the list.
 void WriteTokens(const std::vector<uint64_t>& tokens, RowWriter* writer) {
@@ -30,20 +32,34 @@ std::vector<uint64_t> ReadTokens(RowReader* reader) {
   return tokens;
 }
 
-// The fields that only format 6 has come last, and only if one is set.
+void WriteProgress(const ProgressRow& progress, RowWriter* writer) {
+  writer->Varint(progress.done);
+  writer->Varint(progress.total);
+  writer->String(progress.note);
+}
+
+ProgressRow ReadProgress(RowReader* reader) {
+  return {.done = reader->Varint(), .total = reader->Varint(), .note = reader->String()};
+}
+
+bool HasReadyTime(const TaskRow& row) { return row.state == TaskState::kReady && row.ready_us != 0; }
+
+// The fields of format 6 and later come last, and only if one is set.
 bool HasNewerFields(const QueueRow& row) {
   return row.added != 0 || row.suspects != 0 || row.silence_us != 0 || row.others_next || row.wake_before != 0;
 }
 bool HasNewerFields(const TaskRow& row) {
   return row.time_limit_us != 0 || row.at_time_limit || row.suspicion != Suspicion::kNone ||
-         !row.result_problem.empty() || row.member_of != 0 || row.follow_up_of != 0 || row.progress.has_value();
+         !row.result_problem.empty() || row.member_of != 0 || row.follow_up_of != 0 || row.progress.has_value() ||
+         HasReadyTime(row) || row.dropped;
 }
 
 void WriteNewerFields(const TaskRow& row, RowWriter* writer) {
   const bool has_sets = row.member_of != 0 || row.follow_up_of != 0;
   writer->Byte(static_cast<uint8_t>(static_cast<unsigned>(row.suspicion) | (row.alone ? 4U : 0U) |
                                     (row.at_time_limit ? 8U : 0U) | (has_sets ? 0x10U : 0U) |
-                                    (row.progress.has_value() ? 0x20U : 0U)));
+                                    (row.progress.has_value() ? 0x20U : 0U) | (HasReadyTime(row) ? 0x40U : 0U) |
+                                    (row.dropped ? 0x80U : 0U)));
   writer->Varint(static_cast<uint64_t>(row.time_limit_us));
   writer->Varint(row.era);
   writer->String(row.result_problem);
@@ -51,11 +67,8 @@ void WriteNewerFields(const TaskRow& row, RowWriter* writer) {
     writer->Varint(row.member_of);
     writer->Varint(row.follow_up_of);
   }
-  if (row.progress.has_value()) {
-    writer->Varint(row.progress->done);
-    writer->Varint(row.progress->total);
-    writer->String(row.progress->note);
-  }
+  if (row.progress.has_value()) WriteProgress(*row.progress, writer);
+  if (HasReadyTime(row)) writer->Varint(static_cast<uint64_t>(row.ready_us));
 }
 
 void ReadNewerFields(RowReader* reader, TaskRow* row) {
@@ -70,9 +83,9 @@ void ReadNewerFields(RowReader* reader, TaskRow* row) {
     row->member_of = reader->Varint();
     row->follow_up_of = reader->Varint();
   }
-  if ((flags & 0x20U) != 0) {
-    row->progress = ProgressRow{.done = reader->Varint(), .total = reader->Varint(), .note = reader->String()};
-  }
+  if ((flags & 0x20U) != 0) row->progress = ReadProgress(reader);
+  if ((flags & 0x40U) != 0) row->ready_us = static_cast<int64_t>(reader->Varint());
+  row->dropped = (flags & 0x80U) != 0;
 }
 
 }  // namespace
@@ -368,11 +381,12 @@ void Encode(const std::vector<AttemptRow>& attempts, std::string* out) {
   RowWriter writer(out);
   for (const AttemptRow& attempt : attempts) {
     writer.Varint(attempt.attempt);
-    writer.Byte(static_cast<uint8_t>(attempt.end));
+    writer.Byte(static_cast<uint8_t>(static_cast<unsigned>(attempt.end) | (attempt.progress ? kWithProgress : 0U)));
     writer.Varint(static_cast<uint64_t>(attempt.leased_us));
     writer.Varint(static_cast<uint64_t>(attempt.ended_us));
     writer.String(attempt.worker_id);
     writer.String(attempt.reason);
+    if (attempt.progress.has_value()) WriteProgress(*attempt.progress, &writer);
   }
 }
 
@@ -382,11 +396,13 @@ std::vector<AttemptRow> DecodeAttempts(std::string_view bytes) {
   while (!reader.empty()) {
     AttemptRow& attempt = attempts.emplace_back();
     attempt.attempt = static_cast<uint32_t>(reader.Varint());
-    attempt.end = static_cast<AttemptEnd>(reader.Byte());
+    const unsigned end = reader.Byte();
+    attempt.end = static_cast<AttemptEnd>(end & ~kWithProgress);
     attempt.leased_us = static_cast<int64_t>(reader.Varint());
     attempt.ended_us = static_cast<int64_t>(reader.Varint());
     attempt.worker_id = reader.String();
     attempt.reason = reader.String();
+    if ((end & kWithProgress) != 0) attempt.progress = ReadProgress(&reader);
   }
   return attempts;
 }

@@ -144,7 +144,7 @@ constexpr bool IsPutOnce(char kind) {
   }
 }
 
-// How many of a task's newest attempts are remembered, and how much of a nack's reason. This keeps the row below 10 KB.
+// How many of a task's newest attempts are remembered, and how much of a nack's reason. This keeps the row below 16 KB.
 inline constexpr size_t kAttemptsKeptMax = 20;
 inline constexpr size_t kAttemptReasonBytesMax = 256;
 // How many of a task's newest nacks are remembered, to recognise repeats. As many as a queue can allow attempts
@@ -319,6 +319,8 @@ struct TaskRow {
   std::vector<uint64_t> released;  // the same for leases that a worker or an operator released
   int64_t due_us = 0;              // leased: the deadline; delayed: when it will be ready
   int64_t leased_us = 0;           // leased: since then
+  int64_t ready_us = 0;            // ready: since then; 0: since it was enqueued
+  bool dropped = false;            // cancelled: because its ttl ended
   std::vector<uint32_t> extended;  // leased: ids of the calls that extended the lease
   int64_t time_limit_us = 0;       // its own; 0: that of the queue applies
   bool at_time_limit = false;      // leased: the deadline is the end of the time limit
@@ -361,6 +363,7 @@ struct AttemptRow {
   int64_t ended_us = 0;
   std::string_view worker_id;
   std::string_view reason;  // of a nack; may be cut short
+  std::optional<ProgressRow> progress = {};
 };
 void Encode(const std::vector<AttemptRow>& attempts, std::string* out);
 std::vector<AttemptRow> DecodeAttempts(std::string_view bytes);

@@ -38,7 +38,7 @@ void ShiftTask(std::string_view value, int64_t shift_us, std::string* out) {
     return;
   }
   TaskRow row = DecodeTask(value);
-  ShiftTimes(shift_us, {&row.enqueued_us, &row.expires_us, &row.due_us, &row.leased_us});
+  ShiftTimes(shift_us, {&row.enqueued_us, &row.expires_us, &row.due_us, &row.leased_us, &row.ready_us});
   Encode(row, out);
 }
 

@@ -7,29 +7,11 @@
 #include "server/queue/cluster_span.h"
 #include "server/queue/content.h"
 #include "server/queue/first_release.h"
-#include "server/queue/hash.h"
 #include "server/queue/lookup.h"
+#include "server/queue/retry_delay.h"
 #include "server/queue/task_machine.h"
 
 namespace fila::queue {
-namespace {
-
-// The queue's delay after the given number of attempts.
-int64_t RetryDelay(const storage::v1::QueueSettings& settings, uint32_t attempts) {
-  int64_t delay_us = settings.retry_delay_us();
-  for (uint32_t i = 1; i < attempts && delay_us > 0 && delay_us < settings.retry_delay_max_us(); ++i) {
-    delay_us = std::min(2 * delay_us, settings.retry_delay_max_us());
-  }
-  return delay_us;
-}
-
-// Up to a quarter longer, so that tasks which failed together don't return together. No other lease has this token.
-int64_t Varied(int64_t delay_us, uint64_t token) {
-  if (delay_us <= 0) return 0;
-  return Later(delay_us, static_cast<int64_t>(Hash64({}, token) % static_cast<uint64_t>(delay_us / 4 + 1)));
-}
-
-}  // namespace
 
 void TaskMachine::EndAttempt(CachedQueue* queue, std::string_view task_id, TaskRow* row, const EndOfAttempt& how) {
   RememberAttempt(*queue, *row, how);
@@ -51,11 +33,15 @@ void TaskMachine::EndAttempt(CachedQueue* queue, std::string_view task_id, TaskR
   }
   if (dies) return MarkDead(queue, task_id, row);
   row->suspicion = SuspicionAfter(*queue, how.end, *row);
-  int64_t delay_us = RetryDelay(queue->settings, row->attempt - row->attempts_forgiven);
+  const uint32_t attempts = row->attempt - row->attempts_forgiven;
+  int64_t delay_us = DoubledDelay(queue->settings.retry_delay_us(), queue->settings.retry_delay_max_us(), attempts);
+  if (how.end == AttemptEnd::kTimedOut && apply_version_ >= kApplyVersionOfTimeoutDelays) {
+    delay_us = std::max(delay_us, DelayAfterTimeout(attempts));
+  }
   if (how.delay_us >= delay_us) {
     delay_us = how.delay_us;
   } else if (apply_version_ >= kApplyVersionOfVariedDelays) {
-    delay_us = Varied(delay_us, row->token);
+    delay_us = VariedDelay(delay_us, row->token);
   }
   ReturnToQueue(queue, task_id, row, Later(now_us_, delay_us));
 }
@@ -71,7 +57,8 @@ void TaskMachine::RememberAttempt(const CachedQueue& queue, const TaskRow& row, 
                            .leased_us = row.leased_us == 0 ? now_us_ : row.leased_us,
                            .ended_us = now_us_,
                            .worker_id = row.worker_id,
-                           .reason = CutText(how.reason, kAttemptReasonBytesMax)};
+                           .reason = CutText(how.reason, kAttemptReasonBytesMax),
+                           .progress = apply_version_ >= kApplyVersionOfKeptProgress ? row.progress : std::nullopt};
   KeepNewest(attempt, kAttemptsKeptMax, &attempts);
   value_.clear();
   Encode(attempts, &value_);

@@ -111,6 +111,7 @@ void TaskMachine::EndTooLate(CachedQueue* queue, std::string_view task_id, TaskR
   if (queue->settings.drop_expired() || row->state == TaskState::kDead) {
     --meta_.task_count;
     ++counts_.too_late;
+    row->dropped = row->state != TaskState::kDead && apply_version_ >= kApplyVersionOfNotedDrops;
     return EndTask(queue, task_id, row, LeaseEnd::kCancelled);
   }
   if (row->in_line && row->token == 0) LeaveLine(*queue, task_id, row);

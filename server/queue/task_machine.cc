@@ -92,6 +92,7 @@ void TaskMachine::ApplyBatch(const std::string& body, EntryResult* result) {
       outcome->set_being_restored(true);
     } else if (ReadEnqueue(bytes, &enqueue_)) {
       Enqueue(enqueue_, outcome->mutable_enqueue());
+      NoteRun(enqueue_);
     } else if (command.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
       if (!IsOverBudget(command, bytes.size())) {
         ApplyCommand(command, outcome);
@@ -116,7 +117,8 @@ void TaskMachine::ApplyCommand(const Command& command, CommandResult* result) {
   switch (command.kind_case()) {
     case Command::kEnqueue:
       ViewEnqueue(command.enqueue(), &enqueue_);
-      return Enqueue(enqueue_, result->mutable_enqueue());
+      Enqueue(enqueue_, result->mutable_enqueue());
+      return NoteRun(enqueue_);
     case Command::kLease:
       return Lease(command.lease(), result->mutable_lease());
     case Command::kAck:

@@ -62,6 +62,7 @@ struct QueueCounts {
   uint64_t bytes = 0;
   uint64_t added = 0;
   std::optional<int64_t> oldest_ready_enqueued_us;  // cluster time; of the task that is next in line
+  std::optional<int64_t> longest_ready_us = {};     // when the task that has been ready for longest became ready
   storage::v1::QueueSettings settings;
 };
 
@@ -390,7 +391,12 @@ class TaskMachine {
                 storage::v1::ScheduleOutcome* outcome);
   void Tick(const storage::v1::TickCommand& command, storage::v1::TickOutcome* outcome);
   void AddTasksOf(const storage::v1::Tick& tick, storage::v1::ScheduleState* state, storage::v1::TickOutcome* outcome);
-  bool WouldOverlap(const storage::v1::ScheduleState& state);
+  bool WouldOverlap(storage::v1::ScheduleState* state);
+  // After an enqueue: if it comes from RunSchedule, later ticks must not overlap its task.
+  void NoteRun(const EnqueueView& command);
+  void ForgetEndedRuns(storage::v1::ScheduleState* state);
+  // Whether this task of the schedule's queue is ready, delayed or leased.
+  bool IsUnderWay(const storage::v1::ScheduleState& state, std::string_view task_id);
   bool FindSchedule(std::string_view name, storage::v1::ScheduleState* state);
   void PutSchedule(const storage::v1::ScheduleState& state);
 

@@ -1,5 +1,6 @@
 // Schedules add tasks at regular times (docs/PROTOCOL.md, Tasks). The leader's clock decides when; this makes sure that
 // each tick counts once.
+#include <algorithm>
 #include <utility>
 
 #include "server/queue/task_machine.h"
@@ -15,6 +16,8 @@ constexpr int64_t kRetryUs = 1'000'000;
 constexpr int64_t kRetryTimeZoneUs = 60'000'000;
 // One command begins no further schedule after this. That is as much as a client can enqueue with one call.
 constexpr Work kTickBudget = {.rows = kBudget.rows, .bytes = uint64_t{4} << 20};
+// How many tasks from RunSchedule a schedule remembers, so that no tick overlaps them.
+constexpr int kRunsKeptMax = 16;
 
 // Whether two definitions mean the same.
 bool IsSame(storage::v1::Schedule a, storage::v1::Schedule b) {
@@ -124,13 +127,15 @@ void TaskMachine::Tick(const storage::v1::TickCommand& command, storage::v1::Tic
 // Stops at a task that the queue refuses: it stays the next one.
 void TaskMachine::AddTasksOf(const storage::v1::Tick& tick, ScheduleState* state, storage::v1::TickOutcome* outcome) {
   storage::v1::EnqueueCommand command = state->schedule().enqueue();
-  command.clear_call();  // a queue remembers whose task it has refused, but this one may come again
+  command.clear_call();   // a queue remembers whose task it has refused, but this one may come again
+  bool overlaps = false;  // no task ends during this command
   for (const storage::v1::TickTask& task : tick.tasks()) {
     // A node whose clock is behind resumed the schedule, so it returned to an earlier tick. But if the earlier clock
     // was far ahead, `last_us` is still to come.
     const bool had_it = task.time_us() <= state->last_us() && state->last_us() <= tick.now_us();
     if (had_it && !Planted(PlantedBug::kTickDoneAgain)) continue;
-    if (WouldOverlap(*state)) {
+    overlaps = overlaps || WouldOverlap(state);
+    if (overlaps) {
       state->set_skipped(state->skipped() + 1);
       continue;
     }
@@ -151,13 +156,38 @@ void TaskMachine::AddTasksOf(const storage::v1::Tick& tick, ScheduleState* state
   }
 }
 
-bool TaskMachine::WouldOverlap(const ScheduleState& state) {
-  if (!state.schedule().skip_overlap() || state.last_task_id().empty() || Planted(PlantedBug::kTicksOverlap))
-    return false;
+bool TaskMachine::WouldOverlap(ScheduleState* state) {
+  if (!state->schedule().skip_overlap() || Planted(PlantedBug::kTicksOverlap)) return false;
+  if (IsUnderWay(*state, state->last_task_id())) return true;
+  ForgetEndedRuns(state);
+  return !state->run_task_ids().empty();
+}
+
+void TaskMachine::NoteRun(const EnqueueView& command) {
+  if (command.run_of.empty() || command.tasks.empty() || apply_version_ < kApplyVersionOfCountedRuns) return;
+  ScheduleState state;
+  if (!FindSchedule(command.run_of, &state) || !state.schedule().skip_overlap()) return;
+  const std::string_view task_id = command.tasks.front().task_id;
+  auto* runs = state.mutable_run_task_ids();
+  if (std::find(runs->begin(), runs->end(), task_id) != runs->end()) return;
+  runs->Add()->assign(task_id);
+  ForgetEndedRuns(&state);
+  if (runs->size() > kRunsKeptMax) runs->erase(runs->begin());
+  PutSchedule(state);
+}
+
+void TaskMachine::ForgetEndedRuns(ScheduleState* state) {
+  auto* runs = state->mutable_run_task_ids();
+  const auto ended = [&](const std::string& task_id) { return !IsUnderWay(*state, task_id); };
+  runs->erase(std::remove_if(runs->begin(), runs->end(), ended), runs->end());
+}
+
+bool TaskMachine::IsUnderWay(const ScheduleState& state, std::string_view task_id) {
+  if (task_id.empty()) return false;
   const CachedQueue* queue = queues_.Find(state.schedule().enqueue().queue());
-  TaskRow last;
-  return queue != nullptr && FindTask(*queue, state.last_task_id(), &last) && last.state != TaskState::kEnded &&
-         last.state != TaskState::kDead;
+  TaskRow row;
+  return queue != nullptr && FindTask(*queue, task_id, &row) && row.state != TaskState::kEnded &&
+         row.state != TaskState::kDead;
 }
 
 bool TaskMachine::FindSchedule(std::string_view name, ScheduleState* state) {

@@ -29,6 +29,13 @@ bool EndedBefore(const storage::v1::Lease& lease, const TaskRow& row, LeaseEnd e
   return end != LeaseEnd::kNone && row.last_end == end && Matches(lease, row);
 }
 
+void NoteProgress(const storage::v1::Lease& lease, TaskRow* row) {
+  if (!lease.has_progress()) return;
+  row->progress = ProgressRow{.done = lease.progress().done(),
+                              .total = lease.progress().total(),
+                              .note = CutText(lease.progress().note(), kProgressNoteBytesMax)};
+}
+
 // Removes a lease from the row of its request.
 void Unlist(std::string_view request_key, uint64_t token, Ledger* ledger) {
   std::string before;
@@ -51,6 +58,7 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
       return UpdateEach(
           command.nack(), LeaseEnd::kNacked,
           [&](CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row) {
+            NoteProgress(lease, row);
             EndAttempt(queue, lease.task_id(), row,
                        {.end = AttemptEnd::kNacked,
                         .reason = command.nack().reason(),
@@ -170,11 +178,7 @@ void TaskMachine::ExtendLease(CachedQueue* queue, const storage::v1::Lease& leas
   const bool repeated = std::find(calls.begin(), calls.end(), command.call()) != calls.end();
   if (repeated && !Planted(PlantedBug::kExtensionDoneAgain)) return;
   if (command.call() != 0) KeepNewest(command.call(), kExtensionsKeptMax, &row->extended);
-  if (lease.has_progress() && apply_version_ >= kApplyVersionOfProgress) {
-    row->progress = ProgressRow{.done = lease.progress().done(),
-                                .total = lease.progress().total(),
-                                .note = CutText(lease.progress().note(), kProgressNoteBytesMax)};
-  }
+  if (apply_version_ >= kApplyVersionOfProgress) NoteProgress(lease, row);
   const int64_t before_us = row->due_us;
   SetDeadline(*queue, LeaseDuration(*queue, command), row);
   PutTask(*queue, lease.task_id(), *row);
@@ -256,6 +260,8 @@ void TaskMachine::ReturnToQueue(CachedQueue* queue, std::string_view task_id, Ta
 
 void TaskMachine::MakeReady(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
   row->state = TaskState::kReady;
+  const int64_t since_us = row->due_us == 0 ? now_us_ : std::min(row->due_us, now_us_);
+  row->ready_us = since_us > row->enqueued_us && apply_version_ >= kApplyVersionOfReadyTimes ? since_us : 0;
   row->due_us = 0;
   ++queue->row.ready;
   if (row->suspicion != Suspicion::kNone) return AddSuspect(queue, task_id, row);

@@ -28,6 +28,12 @@ storage::v1::AttemptEnd ToProto(AttemptEnd end) {
   return storage::v1::ATTEMPT_END_UNSPECIFIED;
 }
 
+void FillProgress(const ProgressRow& row, storage::v1::Progress* progress) {
+  progress->set_done(row.done);
+  progress->set_total(row.total);
+  progress->set_note(row.note.data(), row.note.size());
+}
+
 void FillAttempts(const Table& table, uint32_t queue, uint64_t sequence, size_t attempts_max,
                   storage::v1::TaskDetails* task) {
   std::string key;
@@ -44,6 +50,7 @@ void FillAttempts(const Table& table, uint32_t queue, uint64_t sequence, size_t 
     attempt->set_ended_us(row.ended_us);
     attempt->set_end(ToProto(row.end));
     attempt->set_reason(row.reason.data(), row.reason.size());
+    if (row.progress.has_value()) FillProgress(*row.progress, attempt->mutable_progress());
   }
 }
 
@@ -82,10 +89,7 @@ void FillTask(const Table& table, std::string_view task_id, const TaskRow& row, 
   if (row.state != TaskState::kEnded) task->set_set(FindSetName(table, row.member_of));
   if (row.state != TaskState::kLeased) return;
   task->set_worker_id(row.worker_id.data(), row.worker_id.size());
-  if (!row.progress.has_value()) return;
-  task->mutable_progress()->set_done(row.progress->done);
-  task->mutable_progress()->set_total(row.progress->total);
-  task->mutable_progress()->set_note(row.progress->note.data(), row.progress->note.size());
+  if (row.progress.has_value()) FillProgress(*row.progress, task->mutable_progress());
 }
 
 storage::v1::TaskPage StartPage(const Table& table) {
@@ -228,6 +232,7 @@ std::optional<storage::v1::TaskPage> ReadTask(const Table& table, std::string_vi
   if (row.state == TaskState::kEnded) {
     task->set_result(row.result.data(), row.result.size());
     task->set_result_problem(row.result_problem.data(), row.result_problem.size());
+    task->set_too_late(row.dropped);
     return page;
   }
   FillAttempts(table, of->number, row.sequence, kAttemptsKeptMax, task);

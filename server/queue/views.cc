@@ -6,11 +6,11 @@
 #include "common/invariant.h"
 #include "server/queue/content.h"
 #include "server/queue/lookup.h"
+#include "server/queue/ready_times.h"
 
 namespace fila::queue {
 namespace {
 
-constexpr size_t kLanesSeenMax = 100;
 // A page of schedules ends after this many bytes. With the last one and all names and times, it stays below 4 MiB.
 constexpr size_t kSchedulePageBytes = 2 << 20;
 
@@ -18,88 +18,6 @@ constexpr size_t kSchedulePageBytes = 2 << 20;
 std::string_view AfterKind(RowKind kind, std::string* key) {
   key->assign(1, static_cast<char>(static_cast<char>(kind) + 1));
   return *key;
-}
-
-// When the first of the ready tasks with this number was enqueued. `line_from`: where its line starts; kNoSequence: it
-// has none.
-int64_t OldestOf(const Table& table, uint32_t queue, uint32_t number, uint64_t returned_from, uint64_t line_from) {
-  std::string from;
-  std::string to;
-  uint64_t sequence = kNoSequence;
-  int64_t enqueued_us = kNever;
-  std::string returned;
-  if (returned_from != kNoSequence) {
-    SequenceKey(RowKind::kReturned, number, returned_from, &from);
-    SequenceKey(RowKind::kReturned, number, kNoSequence, &to);
-    table.Scan(from, to, [&](auto key, auto value) {
-      sequence = SequenceOf(key);
-      returned = DecodeReady(value).task_id;
-      return false;
-    });
-  }
-  if (sequence >= line_from && line_from != kNoSequence) {
-    SequenceKey(RowKind::kLine, number, line_from, &from);
-    SequenceKey(RowKind::kLine, number, sequence, &to);
-    table.Scan(from, to, [&](auto, auto value) {
-      enqueued_us = TaskIn(value).enqueued_us;
-      returned.clear();
-      return false;
-    });
-  }
-  std::string bytes;
-  if (returned.empty() || !table.Get(TaskKey(queue, returned, &from), &bytes)) return enqueued_us;
-  return DecodeTask(bytes).enqueued_us;
-}
-
-// When the suspect that is next was enqueued.
-int64_t NextSuspectEnqueued(const Table& table, const QueueRow& queue) {
-  std::string from;
-  std::string to;
-  std::string task_id;
-  SuspectRange(queue, &from, &to);
-  table.Scan(from, to, [&](auto, auto value) {
-    task_id = value;
-    return false;
-  });
-  std::string bytes;
-  return table.Get(TaskKey(queue.number, task_id, &from), &bytes) ? DecodeTask(bytes).enqueued_us : kNever;
-}
-
-// When the oldest ready task was enqueued. Looks at no more than kLanesSeenMax lanes with a turn, and as many others.
-std::optional<int64_t> OldestReady(const Table& table, const QueueRow& queue) {
-  int64_t oldest_us = kNever;
-  if (queue.plain_ready() > 0) {
-    oldest_us = OldestOf(table, queue.number, queue.number, queue.returned_from, queue.head);
-  }
-  if (queue.suspects > 0) oldest_us = std::min(oldest_us, NextSuspectEnqueued(table, queue));
-  std::vector<uint32_t> lanes;
-  std::string from;
-  std::string to;
-  const auto add_lanes = [&] {
-    size_t left = kLanesSeenMax;
-    table.Scan(from, to, [&](auto, auto value) {
-      lanes.push_back(RowReader(value).BigEndian32());
-      return --left > 0;
-    });
-  };
-  if (queue.laned > 0) {
-    TurnKey(queue.lanes, kPriorityMax, 0, &from);
-    TurnKey(queue.lanes, 0, kNoSequence, &to);
-    add_lanes();
-    // The tasks of an ordered group are ready, too, while it has no turn.
-    LaneNameKey(queue.lanes, 0, "", &from);
-    LaneNameKey(queue.lanes, kPriorityMax + 1, "", &to);
-    add_lanes();
-  }
-  std::ranges::sort(lanes);
-  lanes.erase(std::unique(lanes.begin(), lanes.end()), lanes.end());
-  std::string bytes;
-  for (const uint32_t lane : lanes) {
-    if (!table.Get(NumberKey(RowKind::kLane, lane, &from), &bytes)) continue;
-    oldest_us = std::min(oldest_us, OldestOf(table, queue.number, lane, DecodeLane(bytes).ready_from, kNoSequence));
-  }
-  if (oldest_us == kNever) return std::nullopt;
-  return oldest_us;
 }
 
 QueueCounts CountsOf(const Table& table, const QueueRow& queue) {
@@ -110,6 +28,7 @@ QueueCounts CountsOf(const Table& table, const QueueRow& queue) {
     const bool parsed = stored.ParseFromString(bytes);
     FILA_INVARIANT(parsed, "a queue's settings can't be decoded");
   }
+  const ReadyTimes times = FindReadyTimes(table, queue);
   return {.number = queue.number,
           .ready = queue.ready,
           .leased = queue.leased,
@@ -117,7 +36,8 @@ QueueCounts CountsOf(const Table& table, const QueueRow& queue) {
           .dead = queue.dead,
           .bytes = queue.bytes,
           .added = queue.added,
-          .oldest_ready_enqueued_us = OldestReady(table, queue),
+          .oldest_ready_enqueued_us = times.enqueued_us,
+          .longest_ready_us = times.ready_us,
           .settings = std::move(*stored.mutable_settings())};
 }
 

@@ -43,8 +43,9 @@ struct QueueStats {
   uint64_t delayed = 0;
   uint64_t dead = 0;
   uint64_t bytes = 0;
-  uint64_t added = 0;                        // ever
-  std::optional<absl::Duration> oldest_age;  // of the oldest ready task
+  uint64_t added = 0;                               // ever
+  std::optional<absl::Duration> oldest_age;         // of the oldest ready task
+  std::optional<absl::Duration> longest_wait = {};  // since a task became ready
   storage::v1::QueueSettings settings;
 };
 

@@ -22,6 +22,12 @@ std::optional<Error> RefusalByQueue(const EnqueueException& exception) {
   return std::nullopt;
 }
 
+void FillProgress(const storage::v1::Progress& from, v1::TaskProgress* to) {
+  to->set_done(from.done());
+  to->set_total(from.total());
+  to->set_note(from.note());
+}
+
 }  // namespace
 
 EnqueueAnswers::EnqueueAnswers(const storage::v1::EnqueueOutcome& outcome)
@@ -130,7 +136,13 @@ void FillAttempt(const storage::v1::AttemptDetails& details, v1::Attempt* attemp
   static_assert(static_cast<int>(v1::AttemptEnd_MAX) == static_cast<int>(storage::v1::AttemptEnd_MAX),
                 "both enums have the same values");
   attempt->set_end(static_cast<v1::AttemptEnd>(details.end()));
-  attempt->set_reason(details.reason());
+  attempt->set_reason(ReasonOf(details));
+  if (details.has_progress()) FillProgress(details.progress(), attempt->mutable_progress());
+}
+
+std::string ReasonOf(const storage::v1::AttemptDetails& attempt) {
+  if (attempt.end() == storage::v1::ATTEMPT_END_EXPIRED) return "lease expired";
+  return attempt.end() == storage::v1::ATTEMPT_END_TOO_LATE ? kTooLateReason : attempt.reason();
 }
 
 void FillTask(const std::string& queue, const storage::v1::TaskDetails& details, int64_t cluster_time_us,
@@ -149,11 +161,7 @@ void FillTask(const std::string& queue, const storage::v1::TaskDetails& details,
   if (details.expires_us() != 0) *task->mutable_expire_time() = ToProto(absl::FromUnixMicros(details.expires_us()));
   if (details.time_limit_us() != 0) *task->mutable_time_limit() = ToProto(absl::Microseconds(details.time_limit_us()));
   task->set_set(details.set());
-  if (details.has_progress()) {
-    task->mutable_progress()->set_done(details.progress().done());
-    task->mutable_progress()->set_total(details.progress().total());
-    task->mutable_progress()->set_note(details.progress().note());
-  }
+  if (details.has_progress()) FillProgress(details.progress(), task->mutable_progress());
   const bool ended =
       details.state() == storage::v1::TASK_STATE_ENDED || details.state() == storage::v1::TASK_STATE_CANCELLED;
   if (ended) return;

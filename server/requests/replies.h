@@ -46,6 +46,9 @@ void FillDequeue(const std::string& queue, storage::v1::LeaseOutcome&& outcome, 
 void FillTask(const std::string& queue, const storage::v1::TaskDetails& details, int64_t cluster_time_us,
               v1::Task* task);
 void FillAttempt(const storage::v1::AttemptDetails& details, v1::Attempt* attempt);
+// Why an attempt failed, for people. Empty only after a nack without a reason.
+std::string ReasonOf(const storage::v1::AttemptDetails& attempt);
+inline constexpr char kTooLateReason[] = "not delivered within its ttl";
 
 v1::AckStatus ToAckStatus(storage::v1::LeaseStatus status);
 inline bool IsDone(v1::AckStatus status) {

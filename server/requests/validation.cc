@@ -38,7 +38,7 @@ void CopyResult(const v1::LeaseRef& from, storage::v1::Lease* to) {
   }
 }
 
-// Not refused during an upgrade, when the cluster ignores it: the worker would lose its lease with the extension.
+// Not refused during an upgrade, when the cluster ignores it: the worker would lose its extension or nack, too.
 void CopyProgress(const v1::Progress& from, storage::v1::Progress* to) {
   to->set_done(from.done());
   to->set_total(from.total());
@@ -70,7 +70,7 @@ Refusal CopyLeaseUpdate(const Request& request, const ApiSettings& settings, Bad
     }
     to->set_task_id(from.task_id());
     to->set_token(from.lease_token());
-    if (std::is_same_v<Request, v1::ExtendLeaseRequest> && from.has_progress()) {
+    if (!std::is_same_v<Request, v1::AckRequest> && from.has_progress()) {
       CopyProgress(from.progress(), to->mutable_progress());
     }
     if (std::is_same_v<Request, v1::AckRequest>) {

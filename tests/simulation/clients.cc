@@ -15,6 +15,8 @@ constexpr Micros kAnswerSlack = 30 * kMillisecond;
 constexpr Ticket kNacksPerReject = 8;
 // One in so many extensions reports no progress.
 constexpr Ticket kExtensionsPerSilence = 3;
+// One in so many single tasks counts as a run of a schedule.
+constexpr Ticket kEnqueuesPerRun = 4;
 
 std::string SerializedEnqueue(const Call& call, const Wish& wish, Micros dedup_window) {
   storage::v1::Command command;
@@ -24,6 +26,7 @@ std::string SerializedEnqueue(const Call& call, const Wish& wish, Micros dedup_w
   enqueue->set_dedup_window_us(dedup_window);
   enqueue->set_max_attempts(wish.max_attempts);
   enqueue->set_call(static_cast<uint32_t>(call.marker));
+  if (call.tasks.size() == 1 && call.marker % kEnqueuesPerRun == 0) enqueue->set_run_of("s1");
   for (const TaskRef& task : call.tasks) {
     storage::v1::TaskToAdd* added = enqueue->add_tasks();
     added->set_task_id(task.task_id);

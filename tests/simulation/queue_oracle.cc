@@ -131,7 +131,8 @@ bool QueueOracle::MayBeOverBudget() const {
 void QueueOracle::OnCommand(const Command& command, const CommandResult& result) {
   switch (command.kind_case()) {
     case Command::kEnqueue:
-      return OnEnqueue(command.enqueue(), result.enqueue());
+      OnEnqueue(command.enqueue(), result.enqueue());
+      return OnRunOfSchedule(command.enqueue());
     case Command::kLease:
       return OnLease(command.lease(), result.lease());
     case Command::kAck:

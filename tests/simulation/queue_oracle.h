@@ -79,7 +79,8 @@ class QueueOracle {
     int64_t last_us = 0;  // the newest tick that added a task
     uint64_t ticks = 0;   // that added a task
     uint64_t skipped = 0;
-    std::string last_task_id = {};  // with skip_overlap
+    std::string last_task_id = {};       // with skip_overlap
+    std::vector<std::string> runs = {};  // the same: tasks from RunSchedule
   };
   const std::map<std::string, Schedule>& schedules() const { return schedules_; }
   struct Set {
@@ -241,7 +242,9 @@ class QueueOracle {
   // queue_oracle_schedule.cc
   void OnChangeSchedule(const storage::v1::ChangeScheduleCommand& command, const storage::v1::ScheduleOutcome& outcome);
   void OnTick(const storage::v1::TickCommand& command, const storage::v1::TickOutcome& outcome);
-  bool WouldOverlap(const Schedule& schedule) const;
+  bool IsUnderWay(const Schedule& schedule, const std::string& task_id) const;
+  bool WouldOverlap(Schedule* schedule) const;
+  void OnRunOfSchedule(const storage::v1::EnqueueCommand& command);
   void CheckSkippedTicks(const queue::Table& table) const;
   // Checks that a schedule may go from its next tick to this one.
   void CheckNext(const Schedule& schedule, int64_t to_us, int64_t clock_us) const;

@@ -1,6 +1,7 @@
 // How attempts end: time limits, suspects and dead letters.
 #include <algorithm>
 
+#include "server/queue/retry_delay.h"
 #include "tests/simulation/queue_oracle.h"
 
 namespace fila::sim {
@@ -25,7 +26,12 @@ void QueueOracle::EndInSilence(Task* task) {
   queue.silence_us = now_.cluster_time_us;
   task->timed_out = task->at_time_limit;
   task->suspect = !task->timed_out || IsLast(*task, task->attempt + 1);
-  EndAttempt(task, 0, IsLast(*task, task->attempt) && !may_be_innocent);
+  int64_t ready_from_us = 0;
+  if (task->timed_out && apply_version_ >= queue::kApplyVersionOfTimeoutDelays) {
+    const int64_t delay_us = queue::DelayAfterTimeout(task->attempt - task->attempts_forgiven);
+    ready_from_us = now_.cluster_time_us + queue::VariedDelay(delay_us, task->token);
+  }
+  EndAttempt(task, ready_from_us, IsLast(*task, task->attempt) && !may_be_innocent);
 }
 
 void QueueOracle::SetDeadline(Task* task, int64_t duration_us, int64_t reported_us) {

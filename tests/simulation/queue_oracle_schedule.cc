@@ -10,6 +10,7 @@ namespace {
 
 constexpr char kTicks[] = "each tick of a schedule adds one task";
 constexpr char kOverlap[] = "no tick overlaps the task of the previous one";
+constexpr size_t kRunsKeptMax = 16;
 constexpr char kChanges[] = "a schedule changes once, at one index";
 
 storage::v1::ScheduleStatus StatusFor(const storage::v1::ChangeScheduleCommand& command,
@@ -74,10 +75,28 @@ void QueueOracle::CheckNext(const Schedule& schedule, int64_t to_us, int64_t clo
           schedule.next_us, " to ", last_skipped_us, " are skipped");
 }
 
-bool QueueOracle::WouldOverlap(const Schedule& schedule) const {
-  const auto last = tasks_.find(KeyOf(schedule.definition.enqueue().queue(), schedule.last_task_id));
-  return schedule.definition.skip_overlap() && last != tasks_.end() &&
-         (last->second.state == Task::State::kReady || last->second.state == Task::State::kLeased);
+bool QueueOracle::IsUnderWay(const Schedule& schedule, const std::string& task_id) const {
+  const auto task = tasks_.find(KeyOf(schedule.definition.enqueue().queue(), task_id));
+  return task != tasks_.end() &&
+         (task->second.state == Task::State::kReady || task->second.state == Task::State::kLeased);
+}
+
+bool QueueOracle::WouldOverlap(Schedule* schedule) const {
+  if (!schedule->definition.skip_overlap()) return false;
+  if (IsUnderWay(*schedule, schedule->last_task_id)) return true;
+  std::erase_if(schedule->runs, [&](const std::string& task_id) { return !IsUnderWay(*schedule, task_id); });
+  return !schedule->runs.empty();
+}
+
+void QueueOracle::OnRunOfSchedule(const storage::v1::EnqueueCommand& command) {
+  const auto known = schedules_.find(command.run_of());
+  if (known == schedules_.end() || apply_version_ < queue::kApplyVersionOfCountedRuns) return;
+  Schedule& schedule = known->second;
+  const std::string& run = command.tasks(0).task_id();
+  if (!schedule.definition.skip_overlap() || std::ranges::count(schedule.runs, run) > 0) return;
+  schedule.runs.push_back(run);
+  std::erase_if(schedule.runs, [&](const std::string& task_id) { return !IsUnderWay(schedule, task_id); });
+  if (schedule.runs.size() > kRunsKeptMax) schedule.runs.erase(schedule.runs.begin());
 }
 
 void QueueOracle::CheckSkippedTicks(const queue::Table& table) const {
@@ -111,7 +130,7 @@ void QueueOracle::OnTick(const storage::v1::TickCommand& command, const storage:
         schedule.next_us = after_us;
         continue;  // a node whose clock is behind went back to it
       }
-      if (WouldOverlap(schedule)) {
+      if (WouldOverlap(&schedule)) {
         ++schedule.skipped;
         broken = kOverlap;
         schedule.next_us = after_us;

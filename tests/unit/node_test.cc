@@ -101,8 +101,8 @@ class FakeStore final : public store::Store {
         page.next = std::to_string(number);
         break;
       }
-      page.queues.push_back(
-          {.queue = std::to_string(number), .counts = {.ready = 1, .oldest_ready_enqueued_us = -number}});
+      page.queues.push_back({.queue = std::to_string(number),
+                             .counts = {.ready = 1, .oldest_ready_enqueued_us = 0, .longest_ready_us = -number}});
     }
     return page;
   }

@@ -38,6 +38,30 @@ TEST_F(TaskProgressTest, TheNewestReportStaysUntilTheAttemptEnds) {
   EXPECT_FALSE(Read().has_progress());
 }
 
+TEST_F(TaskProgressTest, AFailedAttemptKeepsItsLastReport) {
+  Run({Enqueue({"a"})});
+  Run({Nack("a", TakeOne().token())});
+  uint64_t token = TakeOne().token();
+  Run({Report(token, 1), Nack("a", token)});
+  token = TakeOne().token();
+  Command nack = Nack("a", token);
+  nack.mutable_nack()->mutable_leases(0)->mutable_progress()->set_done(3);
+  Run({Report(token, 2), nack});
+  Run({Report(TakeOne().token(), 4, "then silence")});
+  Pass(30 * kSecondUs);
+  Tick();
+  Restart();
+  const storage::v1::TaskDetails task = Read();
+  ASSERT_EQ(task.attempts_size(), 4);
+  EXPECT_FALSE(task.attempts(0).has_progress());
+  EXPECT_EQ(task.attempts(1).progress().done(), 1U);
+  EXPECT_EQ(task.attempts(2).progress().done(), 3U) << "the nack's own report is the newest";
+  EXPECT_EQ(task.attempts(2).reason(), "because");
+  EXPECT_EQ(task.attempts(3).end(), storage::v1::ATTEMPT_END_EXPIRED);
+  EXPECT_EQ(task.attempts(3).progress().total(), 10U);
+  EXPECT_EQ(task.attempts(3).progress().note(), "then silence");
+}
+
 TEST_F(TaskProgressTest, ALongNoteIsCutBetweenCharacters) {
   Run({Enqueue({"a"})});
   const std::string fits(kProgressNoteBytesMax - 1, 'x');

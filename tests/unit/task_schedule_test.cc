@@ -52,12 +52,44 @@ class TaskScheduleTest : public MachineFixture {
     tick->set_next_us(next_us);
     return command;
   }
+  static Command RunNow(const std::string& task_id) {
+    Command command = Enqueue({task_id});
+    command.mutable_enqueue()->set_run_of("s");
+    return command;
+  }
   ScheduleState Read() {
     const storage::v1::SchedulePage page = ReadSchedules(table_, "s", 1);
     return page.schedules().empty() ? ScheduleState() : page.schedules(0);
   }
   int Due(int64_t now_us) { return ReadDueSchedules(table_, now_us, 10).schedules_size(); }
 };
+
+TEST_F(TaskScheduleTest, NoTickOverlapsAnyTaskThatWasRunByHand) {
+  Run({CreateSkipping(), RunNow("first"), RunNow("second")});
+  const LeaseOutcome runs = Take(2);
+  ASSERT_THAT(Ids(runs), ElementsAre("first", "second"));
+  Run({TickThrough(kSecondUs), Ack("second", runs.tasks(1).token())});
+  Restart();
+  Run({TickThrough(2 * kSecondUs), Ack("first", runs.tasks(0).token())});
+  EXPECT_EQ(Read().skipped(), 2U);
+  Run({TickThrough(3 * kSecondUs)});
+  EXPECT_THAT(Ids(Take(5)), ElementsAre("3"));
+  EXPECT_THAT(Read().run_task_ids(), IsEmpty());
+}
+
+TEST_F(TaskScheduleTest, ARunByHandDoesNotHideTheTaskOfATick) {
+  Run({CreateSkipping()});
+  Run({TickThrough(kSecondUs), RunNow("by hand")});
+  Run({Ack("by hand", Take(2).tasks(1).token()), TickThrough(2 * kSecondUs)});
+  EXPECT_EQ(Read().skipped(), 1U);
+}
+
+TEST_F(TaskScheduleTest, OnlySoManyRunsAreRemembered) {
+  Run({CreateSkipping()});
+  for (int run = 0; run < 40; ++run) Run({RunNow("run" + std::to_string(run))});
+  EXPECT_THAT(Read().run_task_ids(), SizeIs(16));
+  EXPECT_EQ(*Read().run_task_ids().rbegin(), "run39");
+}
 
 TEST_F(TaskScheduleTest, ALateCopyOfATickAddsNothing) {
   Run({Create(kSecondUs)});

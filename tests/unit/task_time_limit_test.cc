@@ -36,10 +36,34 @@ TEST_F(TaskTimes, NoExtensionPassesTheLimit) {
   EXPECT_EQ(Status(Ack("a", task.token())), storage::v1::LEASE_STATUS_STALE);
   EXPECT_EQ(Details("a").attempts(0).end(), storage::v1::ATTEMPT_END_TIMED_OUT);
   EXPECT_EQ(Details("a").attempts(0).reason(), "timed out");
+  Pass(kSecondUs);
   EXPECT_EQ(TakeOne().attempt(), 2U);
   Pass(30 * kSecondUs);
   Tick();
   EXPECT_EQ(Details("a").attempts(1).end(), storage::v1::ATTEMPT_END_EXPIRED) << "the limit was not reached";
+}
+
+TEST_F(TaskTimes, ThePauseAfterATimeoutDoublesUpToSevenMinutes) {
+  AddLimited("a", 1);
+  for (const int64_t pause_ms :
+       {100, 200, 400, 800, 1600, 3200, 6400, 12'800, 25'600, 51'200, 102'400, 204'800, 409'600, 420'000, 420'000}) {
+    TakeOne();
+    Pass(kSecondUs);
+    EXPECT_EQ(Take(1).tasks_size(), 0);
+    const int64_t pause_us = Details("a").due_us() - now_us_;
+    ASSERT_GE(pause_us, pause_ms * 1000);
+    EXPECT_LE(pause_us, pause_ms * 1250);
+    Pass(pause_us);
+  }
+}
+
+TEST_F(TaskTimes, ALongerRetryDelayOfTheQueueAppliesAfterATimeout) {
+  AddLimited("a", 1);
+  Configure([](auto* settings) { settings->set_retry_delay_us(60 * kSecondUs); });
+  TakeOne();
+  Pass(kSecondUs);
+  Tick();
+  EXPECT_GE(Details("a").due_us() - now_us_, 60 * kSecondUs);
 }
 
 TEST_F(TaskTimes, TheQueuesLimitIsForTasksWithoutOne) {
@@ -62,6 +86,8 @@ TEST_F(TaskTimes, TasksThatTimeOutReturnTogetherExceptForTheirLastAttempt) {
   Configure([](auto* settings) { settings->set_max_attempts(3); });
   for (const int delivered : {2, 2, 1, 1}) {
     EXPECT_EQ(Take(2).tasks_size(), delivered);
+    Pass(kSecondUs);
+    Tick();
     Pass(kSecondUs);
   }
   Tick();
