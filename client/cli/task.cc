@@ -1,4 +1,5 @@
 // `fila task get`: shows a task with its attempts.
+#include <algorithm>
 #include <ostream>
 
 #include "absl/strings/ascii.h"
@@ -21,6 +22,12 @@ struct TaskSettings {
 
 std::string Shown(const google::protobuf::Timestamp& time) {
   return absl::FormatTime("%Y-%m-%d %H:%M:%E3S UTC", FromProto(time), absl::UTCTimeZone());
+}
+
+std::string Shown(const v1::TaskProgress& progress) {
+  if (progress.done() == 0 && progress.total() == 0 && !progress.note().empty()) return progress.note();
+  return absl::StrCat(progress.done(), progress.total() == 0 ? "" : absl::StrCat("/", progress.total()),
+                      progress.note().empty() ? "" : " ", progress.note());
 }
 
 void PrintTask(const v1::GetTaskResponse& got, Console& console) {
@@ -47,11 +54,14 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   console.out << Table(facts, Numbers::kLeft);
   if (!got.attempts().empty()) {
     std::vector<std::vector<std::string>> rows = {{"attempt", "worker", "leased", "took", "end"}};
+    const bool reported = std::ranges::any_of(got.attempts(), &v1::Attempt::has_progress);
+    if (reported) rows[0].emplace_back("last progress");
     for (const v1::Attempt& attempt : got.attempts()) {
       const absl::Duration took = FromProto(attempt.end_time()) - FromProto(attempt.lease_time());
       rows.push_back({absl::StrCat(attempt.attempt()), ForOut(console, attempt.worker_id()),
                       Shown(attempt.lease_time()), absl::FormatDuration(absl::Trunc(took, absl::Milliseconds(1))),
                       ForOut(console, HowItEnded(attempt))});
+      if (reported) rows.back().push_back(attempt.has_progress() ? ForOut(console, Shown(attempt.progress())) : "-");
     }
     console.out << '\n' << Table(rows);
   }
@@ -83,12 +93,7 @@ std::string StateOf(const v1::Task& task) {
   return absl::AsciiStrToLower(absl::StripPrefix(name, "TASK_STATE_"));
 }
 
-std::string ProgressOf(const v1::Task& task) {
-  const v1::TaskProgress& progress = task.progress();
-  if (progress.done() == 0 && progress.total() == 0 && !progress.note().empty()) return progress.note();
-  return absl::StrCat(progress.done(), progress.total() == 0 ? "" : absl::StrCat("/", progress.total()),
-                      progress.note().empty() ? "" : " ", progress.note());
-}
+std::string ProgressOf(const v1::Task& task) { return Shown(task.progress()); }
 
 std::string HowItEnded(const v1::Attempt& attempt) {
   switch (attempt.end()) {

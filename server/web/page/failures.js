@@ -11,7 +11,7 @@ const ENDS = {
 
 export function reasonOf(attempt) {
   if (!attempt) return "No attempt is remembered";
-  return attempt.reason || ENDS[attempt.end] || "The worker gave no reason";
+  return ENDS[attempt.end] || attempt.reason || "The worker gave no reason";
 }
 
 // Reasons that only differ in numbers and ids are the same failure.
