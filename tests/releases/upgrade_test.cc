@@ -276,6 +276,33 @@ TEST(FromAae15b6, NewRulesWaitForTheLastNodeAndThenTheReleaseRefusesTheData) {
   ExpectDataRefused(&cluster, previous);
 }
 
+TEST(FromAae15b6, TimeoutsAndRunsFollowTheOldRulesUntilTheLastNode) {
+  MixedCluster cluster(Release("RELEASE_aae15b6"));
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  for (const int id : {3, 2, 1}) {
+    cluster.Replace(id, ThisBuild());
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    const std::string queue = absl::StrCat("q", id);
+    const std::vector<Words> calls = {
+        {"schedule", "create", queue, "--every", "1h", "--overlap", "skip", "--queue", queue + "-runs"},
+        {"schedule", "run", queue},
+        {"queue", "create", queue, "--time-limit", "2s", "--max-attempts", "2"},
+        {"enqueue", "--queue", queue, "--task-id", "hangs", "x"},
+        {"enqueue", "--queue", queue + "-late", "--delay", "1s", "x"},
+        {"enqueue", "--queue", queue + "-late", "--ttl", "1s", "x"},
+        {"queue", "update", queue + "-late", "--expired", "drop"}};
+    for (const Words& call : calls) EXPECT_EQ(cluster.Ask(3, call).exit_code, 0) << call[0] << ' ' << call[1];
+    cluster.Ask(3, {"work", "--queue", queue, "--count", "2", "--exec", "echo 3/10 > $FILA_PROGRESS; sleep 60"});
+    std::string shown;
+    EXPECT_TRUE(WaitUntil(kPatience, [&] {
+      shown = cluster.Ask(3, {"task", "get", "--queue", queue, "hangs"}).out;
+      return absl::StrContains(shown, "dead");
+    }));
+    EXPECT_EQ(absl::StrContains(shown, "3/10"), id == 1) << shown;
+    cluster.ExpectSameStates();
+  }
+}
+
 TEST(FromAae15b6, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("RELEASE_aae15b6")); }
 
 TEST(From1c5c0f4, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
