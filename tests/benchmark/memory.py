@@ -22,11 +22,10 @@ from typing import Any, AsyncIterator, Awaitable, Callable
 
 import grpc
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(TOP / "client/python"), str(TOP / "tests/browser")]
+sys.path.append(f"{sys.path[0]}/..")
 
-import nodes  # noqa: E402
-from fila.v1 import admin_pb2, admin_pb2_grpc, queue_pb2, queue_pb2_grpc  # noqa: E402
+import harness.cluster
+from fila.v1 import admin_pb2, admin_pb2_grpc, queue_pb2, queue_pb2_grpc
 
 PAYLOAD = os.urandom(1 << 20)
 # Requests are encoded once, to leave the processors to the nodes.
@@ -53,15 +52,15 @@ class Refused(Exception):
     """Its text names the answer."""
 
 
-class Cluster(nodes.Cluster):  # type: ignore[misc]
+class Cluster(harness.cluster.Cluster):  # type: ignore[misc]
     """With the legacy gateway."""
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.json_ports = {node: nodes.free_ports(1) for node in self.ids}
+    def __init__(self, programs: pathlib.Path) -> None:
+        super().__init__(programs=programs)
+        self.json_ports = {node: harness.free_ports(1) for node in self.ids}
 
     def start(self, node: int) -> None:
-        super().start(node, json_port=self.json_ports[node])
+        super().start(node, "--json_port", self.json_ports[node])
 
 
 @contextlib.asynccontextmanager
@@ -265,13 +264,12 @@ def main() -> None:
     parser.add_argument("--connections", type=int, default=4, help="to each node, which the gRPC callers share")
     parser.add_argument("--tasks", type=int, default=1000, help="that wait, and as many dead letters")
     parser.add_argument("--seconds", type=float, default=8, help="of each load")
-    parser.add_argument("--programs", type=pathlib.Path, default=nodes.PROGRAMS, help="the folder of filad and fila")
+    parser.add_argument("--programs", type=pathlib.Path, default=harness.PROGRAMS, help="the folder of filad and fila")
     options = parser.parse_args()
     if not set(options.loads) <= {*LOADS, "mix"}:
         parser.error(f"the loads are {', '.join(LOADS)} and mix")
-    nodes.PROGRAMS = options.programs.resolve()
-    with Cluster() as cluster:
-        nodes.wait_until("node 3 leads", lambda: cluster.leader() == 3)
+    with Cluster(options.programs.resolve()) as cluster:
+        harness.wait_until("node 3 leads", lambda: cluster.leader() == 3)
         ours, theirs = multiprocessing.Pipe()
         prober = multiprocessing.get_context("spawn").Process(target=probe, args=(cluster.address(1), theirs))
         prober.start()
