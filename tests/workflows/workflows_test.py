@@ -5,6 +5,7 @@ import sys
 
 sys.path.append(f"{sys.path[0]}/..")
 
+from failures import Failures  # noqa: F401
 from harness import main
 from insight import Insight  # noqa: F401
 from limits import Limits  # noqa: F401
