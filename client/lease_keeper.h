@@ -44,8 +44,8 @@ class LeaseKeeper {
   std::optional<v1::Progress> LastProgress(const v1::LeasedTask& task);
   // Makes all tokens ask to stop, although their attempts are not over.
   void StopHandlers();
-  // When the attempt has ended, or will at the latest; max: unknown. Without a token, a lease that no node has confirmed
-  // does not count, because its handler goes on and may still succeed.
+  // When the attempt has ended, or will at the latest; max: unknown. Without a token, only the time limit and a
+  // node's answer count: the handler goes on while no node answers, and may still succeed.
   SteadyTime OverAt(const v1::LeasedTask& task);
   // Returns why the attempt is over, if it is. After this, only a StopHandlers that has begun can reach its token.
   Interruption End(const v1::LeasedTask& task);

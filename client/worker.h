@@ -120,8 +120,8 @@ struct WorkerOptions {
   // Gets a line for people when a handler throws, or a result or a follow-up task is refused. Must not block. Null:
   // they go to stderr.
   std::function<void(const std::string&)> log = nullptr;
-  // How long running handlers can go on after Stop, or after an error that ends the worker. Then they are asked to stop,
-  // and abandoned a second later. Their tasks are ready again at once, and the attempts count.
+  // How long running handlers can go on after Stop, or after an error that ends the worker. Then those with a token
+  // are asked to stop, and get one more second. Their tasks are ready again at once, and the attempts count.
   absl::Duration grace = absl::InfiniteDuration();
   // The worker ends with FAILED_PRECONDITION if it can do nothing but wait for handlers whose attempts have been over
   // for this long, with or without a token. It abandons them, and returns the tasks that have not begun. 0: never.
