@@ -44,6 +44,11 @@ def known_part(found, expected):
     return found
 
 
+def with_reason(stored):
+    """Releases up to aae15b6 showed no reason for an expired lease."""
+    return stored | {"reason": "lease expired"} if stored.get("end") == "ATTEMPT_END_EXPIRED" else stored
+
+
 def state_of(found):
     return found["task"]["state"].removeprefix("TASK_STATE_").lower()
 
@@ -55,7 +60,8 @@ class StoredData:
     maxDiff = None
 
     def setUp(self):
-        self.expected = json.loads(lzma.decompress(releases.stored(self.release, releases.EXPECTED).read_bytes()))
+        expected = lzma.decompress(releases.stored(self.release, releases.EXPECTED).read_bytes())
+        self.expected = json.loads(expected, object_hook=with_reason)
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="fila-releases-")))
 
     def start(self, flags=(), seconds_later=60):
