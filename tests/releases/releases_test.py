@@ -224,4 +224,4 @@ class Version(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    main()
+    main(jobs=3)

@@ -35,7 +35,8 @@ class WorkflowChecks:
 
     def check_time_has_passed(self):
         super().check_time_has_passed()
-        wait_until("the abandoned and the finished sets are forgotten", lambda: [one["name"] for one in self.nodes.call("ListSets")["sets"]] ==
+        wait_until("the abandoned and the finished sets are forgotten",
+                   lambda: [one["name"] for one in self.nodes.call("ListSets")["sets"]] ==
                    ["journal-closed", "stored-closed"])
         for half in HALVES:
             [attempt] = wait_until("an attempt has ended", lambda: self.nodes.task(f"{half}-limits", "a-1")["attempts"])

@@ -92,7 +92,8 @@ class Case(unittest.TestCase):
         shop.wait_for("across")
         for key in range(100):
             if key == 50:
-                leader = shop.until("a node leads", lambda: client.call(cluster_pb2.GetClusterStatusRequest()).leader_id)
+                leader = shop.until("a node leads",
+                                    lambda: client.call(cluster_pb2.GetClusterStatusRequest()).leader_id)
                 cluster.kill(leader, number)
                 if number == signal.SIGSTOP:
                     self.addCleanup(cluster.kill, leader)
