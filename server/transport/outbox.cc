@@ -1,8 +1,10 @@
 #include "server/transport/outbox.h"
 
+#include <string_view>
 #include <utility>
 
 #include "common/invariant.h"
+#include "common/queue_of_enqueue.h"
 #include "server/transport/mesh.h"
 
 namespace fila::transport {
@@ -12,6 +14,13 @@ using peer::v1::Envelope;
 
 // For the tag and length of the field that wraps an envelope.
 constexpr size_t kWrapperBytesMax = 16;
+
+const Envelope& Unrouted(const Envelope& envelope) {
+  return envelope.has_route() ? envelope.route().inner() : envelope;
+}
+
+// Empty unless it forwards an enqueue.
+std::string_view QueueOf(const Envelope& envelope) { return QueueOfEnqueue(Unrouted(envelope).forward().enqueue()); }
 
 }  // namespace
 
@@ -42,7 +51,11 @@ Queued Outbox::Push(Envelope envelope) {
   }
   if (bulk_bytes_ + bytes > kPeerQueueBytesMax) return Queued::kBulkFull;
   bulk_bytes_ += bytes;
-  bulk_.push_back({.envelope = std::move(envelope), .bytes = bytes});
+  const std::string_view queue = QueueOf(envelope);
+  const bool large = bytes > kPeerLargeCallBytes && (!queue.empty() || Unrouted(envelope).has_forward_reply());
+  const bool passed = large || large_queues_.contains(queue);
+  if (passed && !queue.empty()) ++large_queues_[std::string(queue)];
+  (passed ? large_ : bulk_).push_back({.envelope = std::move(envelope), .bytes = bytes, .number = ++pushed_});
   return Queued::kYes;
 }
 
@@ -53,16 +66,24 @@ Envelope Outbox::Pop() {
     control_.pop_front();
     return next;
   }
-  Envelope next = std::move(bulk_.front().envelope);
-  bulk_bytes_ -= bulk_.front().bytes;
-  bulk_.pop_front();
+  if (large_.empty() || (!bulk_.empty() && bulk_.front().number < large_.front().number)) return Take(&bulk_);
+  if (!bulk_.empty() && passed_bytes_ < large_.front().bytes) {
+    passed_bytes_ += bulk_.front().bytes;
+    return Take(&bulk_);
+  }
+  passed_bytes_ = 0;
+  const auto queue = large_queues_.find(QueueOf(large_.front().envelope));
+  if (queue != large_queues_.end() && --queue->second == 0) large_queues_.erase(queue);
+  return Take(&large_);
+}
+
+Envelope Outbox::Take(std::deque<Bulk>* from) {
+  Envelope next = std::move(from->front().envelope);
+  bulk_bytes_ -= from->front().bytes;
+  from->pop_front();
   return next;
 }
 
-void Outbox::Clear() {
-  control_.clear();
-  bulk_.clear();
-  bulk_bytes_ = 0;
-}
+void Outbox::Clear() { *this = {}; }
 
 }  // namespace fila::transport
