@@ -39,6 +39,7 @@ struct ReadyCount {
   int64_t next_us = 0;  // if its rate allows none now: the cluster time from which it allows one
   uint64_t others = 0;  // of `ready`, those that are no suspects
   std::map<std::string, Allowed> limited = {};  // the workers that can't get all of them
+  uint64_t task_bytes = 0;                      // the average size of the queue's tasks
 };
 
 // A task that is ready again because its lease has expired.

@@ -40,6 +40,7 @@ void TaskMachine::NoteReady(const CachedQueue& queue) {
   if (hint.ready > 0) hint.others = std::min(hint.ready, OthersDeliverable(queue));
   hint.ready = std::min(hint.ready, hint.others + queue.row.suspects);
   NoteLimitedWorkers(queue, &hint);
+  if (hint.ready > 0) hint.task_bytes = queue.row.bytes / queue.row.tasks();
   const uint64_t per_us = queue.settings.deliveries_per_1000s();
   if (queue.row.ready == 0 || per_us == 0) return;
   const uint64_t credit = Credit(queue);

@@ -254,6 +254,30 @@ TEST(Calls, LargeEnqueuesWaitWhileTheLeadersStoreIsBehind) {
             "");
 }
 
+TEST(Calls, HeavyDequeuesAndEnqueuesShareOneLimit) {
+  EXPECT_EQ(PlayThree(R"(
+    enqueue a t1 at 3 mib 2
+    a is done
+    enqueue b t2 at 3 mib 2
+    b is done
+    committed 1
+    committed 2
+    stall 1 100
+    stall 2 100
+    dequeue c at 3
+    run 10
+    dequeue d at 3
+    run 10
+    enqueue e t3 at 3 mib 1
+    run 10
+    unsynced 1 at most 1
+    c got t1 attempt 1
+    d got t2 attempt 1
+    e is done
+  )"),
+            "");
+}
+
 TEST(Calls, UnderLoadACallThatMayBeLoggedIsNotRefused) {
   EXPECT_EQ(PlayThree(R"(
     stall 1 200

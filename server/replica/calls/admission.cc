@@ -378,7 +378,7 @@ void ClientCalls::ReturnToWaiting() {
   admitted_.clear();
   in_section_.clear();
   held_leases_.clear();
-  held_enqueues_.clear();
+  held_heavy_.clear();
   held_queues_.clear();
   check_queues_.clear();
   asked_.clear();

@@ -69,7 +69,7 @@ LogIndex ClientCalls::FormBatchesOf(std::deque<CallNumber>* admitted) {
                           now_.monotonic);
     Await(entry, std::move(numbers));
     proposals_[entry.index].leases = weight.leases;
-    proposals_[entry.index].large_bytes = weight.large_bytes;
+    proposals_[entry.index].heavy_bytes = weight.heavy_bytes;
     last_index = entry.index;
   }
   return last_index;

@@ -102,14 +102,15 @@ class ClientCalls {
     uint64_t hash = 0;
     std::vector<CallNumber> calls;
     bool leases = false;
-    uint64_t large_bytes = 0;  // of its large enqueues
+    uint64_t heavy_bytes = 0;  // the sum of HeavyBytes
   };
   // What a queue can deliver.
   struct Deliverable {
     uint64_t tasks = 0;
     absl::Time more_at = absl::InfiniteFuture();
-    uint64_t others = 0;  // these two as in queue::ReadyCount
+    uint64_t others = 0;  // these three as in queue::ReadyCount
     std::map<std::string, queue::Allowed> limited = {};
+    uint64_t task_bytes = 0;
   };
   // Reads that share one round of heartbeats, which proves that this node still leads.
   struct ReadRound {
@@ -179,7 +180,10 @@ class ClientCalls {
   // heavy_calls.cc
   bool IsLarge(const Call& call) const;
   bool HasRoomForLeases() const;
-  bool HasRoomForLarge() const;
+  // About how many bytes of payloads the call will write or read when it is applied; 0 if they are few.
+  uint64_t HeavyBytes(Call& call) const;
+  // `bytes`: those of the entry that is being formed.
+  bool HasRoomForHeavy(uint64_t bytes) const;
   // Returns false if the call can be part of `entry`, and counts it there.
   bool Hold(Call& call, Proposal* entry);
   void AdmitHeld();
@@ -225,9 +229,9 @@ class ClientCalls {
   uint64_t serving_round_ = 0;         // the round of its epoch; 0: not serving
   std::deque<CallNumber> admitted_;    // for the leader's own turn in the write section
   std::deque<CallNumber> in_section_;  // from nodes that were in the write section
-  // Admitted calls that wait while others pass, and the queues of those enqueues.
+  // Admitted calls that wait while others pass, and the queues of the enqueues among them.
   std::deque<CallNumber> held_leases_;
-  std::deque<CallNumber> held_enqueues_;
+  std::deque<CallNumber> held_heavy_;
   std::set<std::string, std::less<>> held_queues_;
   bool store_behind_ = false;
   std::map<LogIndex, Proposal> proposals_;

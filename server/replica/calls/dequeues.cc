@@ -80,7 +80,11 @@ void ClientCalls::NoteReady(const queue::ReadyCount& hint, absl::Time more_at) {
     more_at_.erase({known.more_at, queue});
     if (more_at != absl::InfiniteFuture()) more_at_.emplace(more_at, queue);
   }
-  known = {.tasks = hint.ready, .more_at = more_at, .others = hint.others, .limited = hint.limited};
+  known = {.tasks = hint.ready,
+           .more_at = more_at,
+           .others = hint.others,
+           .limited = hint.limited,
+           .task_bytes = hint.task_bytes};
   if (calls_.OldestParked(queue) != nullptr) check_queues_.insert(queue);
 }
 

@@ -1,28 +1,25 @@
 // Entries are applied in order, so a small call waits for all payloads that earlier entries write or read. The leader
-// keeps those few: further heavy calls wait here, and the others pass them.
+// keeps those few: further heavy calls wait here, in the order of their arrival, and the others pass them.
 #include <algorithm>
 #include <string_view>
 
-#include "google/protobuf/io/coded_stream.h"
+#include "common/queue_of_enqueue.h"
 #include "server/replica/calls/client_calls.h"
 
 namespace fila::replica {
 namespace {
 
-// Proposed and not yet applied: entries with leases, and the bytes of large enqueues, in full batches.
+// Proposed and not yet applied: the payloads of heavy calls, in full batches. The last call can exceed it.
+constexpr uint64_t kHeavyBatchesMax = 2;
+// The same for entries with other leases, which can still turn out to be large.
 constexpr size_t kLeaseEntriesMax = 4;
-constexpr uint64_t kLargeBatchesMax = 2;
 
-// The queue is the first field of an EnqueueCommand. Empty for other commands.
-std::string_view QueueOfEnqueue(std::string_view command) {
-  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(command.data()),
-                                            static_cast<int>(command.size()));
-  static_assert(storage::v1::Command::kEnqueueFieldNumber == 1 && storage::v1::EnqueueCommand::kQueueFieldNumber == 1);
-  constexpr uint32_t kFirstField = 1 << 3 | 2;
-  uint32_t size = 0;
-  const bool found =
-      in.ReadTag() == kFirstField && in.ReadVarint32(&size) && in.ReadTag() == kFirstField && in.ReadVarint32(&size);
-  return found ? command.substr(static_cast<size_t>(in.CurrentPosition()), size) : std::string_view();
+// How much a redrive may copy into another queue; 0 for other commands.
+uint64_t MovedBytes(const std::string& command) {
+  constexpr char kRedriveTag = storage::v1::Command::kRedriveFieldNumber << 3 | 2;
+  if (!command.starts_with(kRedriveTag)) return 0;
+  storage::v1::Command parsed;
+  return parsed.ParseFromString(command) ? parsed.redrive().max_bytes() : 0;
 }
 
 }  // namespace
@@ -31,36 +28,47 @@ bool ClientCalls::IsLarge(const Call& call) const {
   return call.command.size() > options_.limits.batch_bytes / 4 && call.command_class == CommandClass::kNewWork;
 }
 
+uint64_t ClientCalls::HeavyBytes(Call& call) const {
+  if (call.large) return call.command.size();
+  if (call.dequeue() == nullptr) return MovedBytes(call.command);
+  const auto ready = ready_.find(call.dequeue()->lease.queue());
+  if (ready == ready_.end()) return 0;
+  const uint64_t tasks = std::min<uint64_t>(call.dequeue()->lease.max_tasks(), ready->second.tasks);
+  const uint64_t bytes = tasks * ready->second.task_bytes;
+  return bytes > options_.limits.batch_bytes / 4 ? bytes : 0;
+}
+
 bool ClientCalls::HasRoomForLeases() const {
   size_t entries = 0;
   return std::none_of(proposals_.begin(), proposals_.end(),
                       [&](const auto& one) { return one.second.leases && ++entries == kLeaseEntriesMax; });
 }
 
-bool ClientCalls::HasRoomForLarge() const {
-  if (store_behind_) return false;  // the rest of its buffer is for the small calls
-  uint64_t bytes = 0;
-  return std::none_of(proposals_.begin(), proposals_.end(), [&](const auto& one) {
-    return (bytes += one.second.large_bytes) >= kLargeBatchesMax * options_.limits.batch_bytes;
-  });
+bool ClientCalls::HasRoomForHeavy(uint64_t bytes) const {
+  for (const auto& [index, proposal] : proposals_) bytes += proposal.heavy_bytes;
+  return bytes < kHeavyBatchesMax * options_.limits.batch_bytes;
 }
 
-// The enqueues of one queue keep their order, as a stream promises.
 bool ClientCalls::Hold(Call& call, Proposal* entry) {
-  if (call.dequeue() != nullptr) {
+  const uint64_t bytes = HeavyBytes(call);
+  const bool dequeue = call.dequeue() != nullptr;
+  if (dequeue && bytes == 0) {
     entry->leases = entry->leases || (held_leases_.empty() && HasRoomForLeases());
     if (!entry->leases) held_leases_.push_back(call.number);
     return !entry->leases;
   }
-  if (call.command_class != CommandClass::kNewWork || (!call.large && held_enqueues_.empty())) return false;
+  if (bytes == 0 && held_queues_.empty()) return false;
+  // The enqueues of one queue keep their order, as a stream promises.
   const std::string_view queue = QueueOfEnqueue(call.command);
-  if (held_queues_.contains(queue) || (call.large && (!held_enqueues_.empty() || !HasRoomForLarge()))) {
-    held_queues_.emplace(queue);
-    held_enqueues_.push_back(call.number);
-    return true;
+  // While the store is behind, the rest of its buffer is for the small calls.
+  const bool fits = bytes == 0 || (HasRoomForHeavy(entry->heavy_bytes) && (dequeue || !store_behind_));
+  if (fits && !held_queues_.contains(queue)) {
+    entry->heavy_bytes += bytes;
+    return false;
   }
-  entry->large_bytes += call.large ? call.command.size() : 0;
-  return false;
+  if (!queue.empty()) held_queues_.emplace(queue);
+  held_heavy_.push_back(call.number);
+  return true;
 }
 
 // They are older than all other admitted calls. Those that still don't fit are held again.
@@ -69,8 +77,8 @@ void ClientCalls::AdmitHeld() {
     admitted_.insert(admitted_.begin(), held->begin(), held->end());
     held->clear();
   };
-  if (!held_enqueues_.empty() && HasRoomForLarge()) {
-    admit(&held_enqueues_);
+  if (!held_heavy_.empty() && HasRoomForHeavy(0)) {
+    admit(&held_heavy_);
     held_queues_.clear();
   }
   if (!held_leases_.empty() && HasRoomForLeases()) admit(&held_leases_);
