@@ -73,7 +73,10 @@ Worker::Worker(Client& client, WorkerOptions options, Handler handler, Stoppable
 
 Worker::~Worker() {
   Stop();
-  Wait().IgnoreError();
+  {
+    Lock lock(mutex_);
+    ended_.wait(lock, [this] { return Ended(); });
+  }
   watchdog_.join();
   for (const auto& one : threads_) one->abandoned() ? one->thread.detach() : one->thread.join();
 }
@@ -85,6 +88,7 @@ void Worker::ReportProgress(const v1::LeasedTask& task, v1::Progress progress) {
 
 absl::Status Worker::Wait() {
   Lock lock(mutex_);
+  awaited_ = true;
   ended_.wait(lock, [this] { return Ended(); });
   return failure_;
 }

@@ -125,6 +125,7 @@ struct WorkerOptions {
   absl::Duration grace = absl::InfiniteDuration();
   // The worker ends with FAILED_PRECONDITION if it can do nothing but wait for handlers whose attempts have been over
   // for this long, with or without a token. It abandons them, and returns the tasks that have not begun. 0: never.
+  // This needs a call of Wait, since nobody else would learn that the worker has ended.
   absl::Duration stuck_after = absl::Seconds(30);
 };
 
@@ -154,7 +155,7 @@ class Worker {
   requires(!std::convertible_to<Function, Handler>)
       Worker(Client& client, WorkerOptions options, Function handler, Settled settled)
       : Worker(client, std::move(options), nullptr, std::move(handler), std::move(settled)) {}
-  ~Worker();  // calls Stop and Wait
+  ~Worker();  // calls Stop, and waits for the end
   Worker(const Worker&) = delete;
   Worker& operator=(const Worker&) = delete;
 
@@ -233,6 +234,7 @@ class Worker {
   bool stopping_ = false;  // take no more tasks
   bool dropping_ = false;  // return tasks that no handler has started
   bool hurried_ = false;
+  bool awaited_ = false;  // Wait was called
   absl::Status failure_;
   std::deque<v1::LeasedTask> ready_;
   std::map<uint64_t, CancelCall> polls_;  // unfinished dequeues; null while one is starting

@@ -78,7 +78,7 @@ void Worker::WatchHandlers() {
 Worker::TimePoint Worker::StuckAt() const {
   const bool takes_more = !stopping_ && (options_.tasks_max == 0 || taken_ < options_.tasks_max);
   const bool can_begin = running_ < options_.parallelism && (takes_more || !ready_.empty());
-  if (running_ == 0 || can_begin || options_.stuck_after <= absl::ZeroDuration()) return TimePoint::max();
+  if (!awaited_ || running_ == 0 || can_begin || options_.stuck_after <= absl::ZeroDuration()) return TimePoint::max();
   TimePoint last = TimePoint::min();
   int busy = 0;
   for (const auto& one : threads_) {

@@ -191,6 +191,22 @@ TEST_F(WorkerEnd, AStuckWorkerEndsAndItsHandlerCanOutliveIt) {
   EXPECT_TRUE(cluster_.acked.empty());
 }
 
+TEST_F(WorkerEnd, AWorkerThatNobodyWaitsForOutlastsASlowHandler) {
+  Put("slow");
+  const auto handle = [this, released = released_](const v1::LeasedTask& task) {
+    if (task.lease_token() == 8) {
+      release_.set_value();
+    } else {
+      Put("slow", absl::ZeroDuration(), 8);        // ends this attempt
+      released.wait_for(std::chrono::seconds(2));  // longer than the watchdog's period
+    }
+    return Verdict{};
+  };
+  const Worker worker(client_, {.prefetch = 1, .stuck_after = absl::Milliseconds(10)}, handle, nullptr);
+  EXPECT_EQ(released_.wait_for(std::chrono::seconds(30)), std::future_status::ready) << "the next attempt runs";
+  EXPECT_EQ(worker.abandoned(), 0U);
+}
+
 TEST_F(WorkerEnd, FreeThreadsDoNotKeepAStuckWorkerThatTakesNoMoreTasks) {
   Put("stuck", absl::Milliseconds(500));
   Worker& worker = Start({.parallelism = 2, .tasks_max = 1, .stuck_after = absl::Milliseconds(10)},
