@@ -130,7 +130,8 @@ class Calls:
             if response.end == queue_pb2.TASK_END_DEAD:
                 raise TaskFailed(f"task {receipt.task_id} failed for good: {response.reason}", reason="DEAD")
             if response.end == queue_pb2.TASK_END_CANCELLED:
-                raise TaskFailed(f"task {receipt.task_id} was cancelled", reason="CANCELLED")
+                why = f": {response.reason}" if response.reason else ""
+                raise TaskFailed(f"task {receipt.task_id} was cancelled{why}", reason="CANCELLED")
             if time.monotonic() >= until:
                 raise NotDone(f"task {receipt.task_id} has not ended within {seconds:g} s")
 

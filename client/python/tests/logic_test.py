@@ -351,7 +351,8 @@ class Results(unittest.TestCase):
 
     def test_of_failed_tasks_are_exceptions(self):
         for response, words_ in (({"end": queue_pb2.TASK_END_DEAD, "reason": "down"}, "down"),
-                                 ({"end": queue_pb2.TASK_END_CANCELLED}, "cancelled")):
+                                 ({"end": queue_pb2.TASK_END_CANCELLED}, "cancelled$"),
+                                 ({"end": queue_pb2.TASK_END_CANCELLED, "reason": "late"}, "cancelled: late")):
             with self.assertRaisesRegex(fila.TaskFailed, words_):
                 self.wait(response)
         with self.assertRaises(fila.NotDone):

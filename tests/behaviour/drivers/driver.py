@@ -146,7 +146,8 @@ async def on_set(client, name, verb, payload):
 
 
 async def main():
-    client = (fila.aio.Client if STYLE == "asyncio" else fila.Client)()
+    options = given(float, timeout=MORE[1]) if COMMAND == "crowd" else {}
+    client = (fila.aio.Client if STYLE == "asyncio" else fila.Client)(**options)
     if COMMAND == "enqueue":
         await enqueue_lines(client, id=MORE[0], **given(float, time_limit=MORE[1]))
     elif COMMAND == "batch":
@@ -165,7 +166,8 @@ async def main():
             except fila.Error as error:
                 show(error.reason)
     elif COMMAND == "crowd":
-        await asyncio.gather(wait_for_all(client, int(MORE[0])), enqueue_lines(client), call(work, client))
+        await asyncio.gather(wait_for_all(client, int(MORE[0])), enqueue_lines(client),
+                             call(work, client, lease=MORE[2]))
     if STYLE == "asyncio":
         await client.close()
 
