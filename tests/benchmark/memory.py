@@ -149,8 +149,11 @@ class Callers:
         async with grpc.aio.insecure_channel(self.addresses[number % len(self.addresses)], options) as channel:
             stream = queue_pb2_grpc.QueueServiceStub(channel).Consume()
             start = queue_pb2.ConsumeStart(queue="large", return_unbegun=True)
-            await stream.write(queue_pb2.ConsumeRequest(start=start, credit=1000))
-            await asyncio.Event().wait()
+            try:
+                await stream.write(queue_pb2.ConsumeRequest(start=start, credit=1000))
+                await asyncio.Event().wait()
+            finally:
+                stream.cancel()  # or it would stay open during the next loads
 
     async def http(self, number: int) -> None:
         """Asks for a page of tasks, and reads nothing."""
