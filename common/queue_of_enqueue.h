@@ -1,4 +1,4 @@
-// Finds the queue of a serialised enqueue without parsing its tasks, for those who must keep a queue's enqueues in order.
+// Finds the queue of a serialised enqueue without parsing its tasks. The enqueues of one queue must keep their order.
 #ifndef FILA_COMMON_QUEUE_OF_ENQUEUE_H_
 #define FILA_COMMON_QUEUE_OF_ENQUEUE_H_
 
