@@ -155,7 +155,10 @@ void FillTask(const std::string& queue, const storage::v1::TaskDetails& details,
   task->set_attempt(details.attempt());
   *task->mutable_enqueue_time() = ToProto(absl::FromUnixMicros(details.enqueued_us()));
   task->set_worker_id(details.worker_id());
-  if (details.due_us() != 0) *task->mutable_due_time() = ToProto(absl::FromUnixMicros(details.due_us()));
+  // A task whose ttl ends during a delay keeps that time in its row.
+  if (details.due_us() != 0 && details.state() != storage::v1::TASK_STATE_DEAD) {
+    *task->mutable_due_time() = ToProto(absl::FromUnixMicros(details.due_us()));
+  }
   task->set_priority(details.priority());
   task->set_group(details.group());
   if (details.expires_us() != 0) *task->mutable_expire_time() = ToProto(absl::FromUnixMicros(details.expires_us()));

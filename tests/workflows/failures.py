@@ -45,6 +45,7 @@ class Failures(Case):
         c.add("retried", "one", ttl="5s")
         c.settle("nack", *c.lease("retried"), reason="no such mailbox", delay="3600s")
         self.assertEqual(self.end_of("retried"), ("DEAD", "not delivered within its ttl; before that: no such mailbox"))
+        self.assertNotIn("due_time", c.task("retried", "one"))
 
     def test_the_age_metrics_leave_out_a_delay_and_the_api_does_not(self):
         c = self.cluster
