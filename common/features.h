@@ -23,9 +23,11 @@ struct Feature {
 inline constexpr Feature kPrioritiesAndGroups = {.level = 1, .name = "Priorities and groups", .since = "0.2.0"};
 // Version 0.1.0 ignores them.
 inline constexpr Feature kTimeLimits = {.level = 2, .name = "Time limits", .since = "0.2.0"};
+// Version 0.2.0 would not pass them on.
+inline constexpr Feature kBroadcasts = {.level = 3, .name = "Broadcasts", .since = "0.3.0"};
 
 // The level of this build: that of the newest feature above.
-inline constexpr uint32_t kFeatureLevel = 2;
+inline constexpr uint32_t kFeatureLevel = 3;
 
 // The member with the lowest level, as last reported.
 struct OldestMember {

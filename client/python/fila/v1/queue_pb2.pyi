@@ -154,12 +154,14 @@ class EnqueueBatchResponse(_message.Message):
     def __init__(self, results: _Optional[_Iterable[_Union[EnqueueResult, _Mapping]]] = ...) -> None: ...
 
 class EnqueueRequest(_message.Message):
-    __slots__ = ["queue", "task"]
+    __slots__ = ["queue", "task", "temporary_queue"]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     TASK_FIELD_NUMBER: _ClassVar[int]
+    TEMPORARY_QUEUE_FIELD_NUMBER: _ClassVar[int]
     queue: str
     task: NewTask
-    def __init__(self, queue: _Optional[str] = ..., task: _Optional[_Union[NewTask, _Mapping]] = ...) -> None: ...
+    temporary_queue: bool
+    def __init__(self, queue: _Optional[str] = ..., task: _Optional[_Union[NewTask, _Mapping]] = ..., temporary_queue: bool = ...) -> None: ...
 
 class EnqueueResponse(_message.Message):
     __slots__ = ["receipt"]
