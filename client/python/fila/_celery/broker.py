@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
+import hashlib
 import re
 import socket
 from typing import Any, Dict, Mapping, Optional, Tuple
@@ -17,8 +19,11 @@ LEASE_SECONDS, LEASE_SECONDS_MAX = 30.0, 12 * 3600.0
 TIMEOUT_SECONDS = 10.0  # Celery repeats a failed publish three times on top of this
 NEAR_SECONDS = 0.25  # for a first round of connections, so that one dead host does not hold up the others
 _FILES = ("tls_ca", "tls_cert", "tls_key", "token_file")
-_URL_OPTIONS = ("servers", "lease", "timeout", "stuck", *_FILES)
+_PREFIXES = ("global_keyprefix", "queue_name_prefix")  # of kombu's transports for Redis and SQS
+_URL_OPTIONS = ("servers", "lease", "timeout", "stuck", *_PREFIXES, *_FILES)
 _SSL_OPTIONS = {"ca_certs": "tls_ca", "certfile": "tls_cert", "keyfile": "tls_key"}
+_PLAIN_NAME = re.compile(r"[a-z0-9]([a-z0-9._-]{0,78}[a-z0-9])?")
+_ENCODED_NAME = re.compile(r".*--[0-9a-f]{16}")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -43,6 +48,7 @@ class Broker:
     lease: float
     stuck: float = STUCK_SECONDS  # see health.py; 0: never
     of_worker: bool = False  # the process is a Celery worker, which its keeper may end
+    prefix: str = ""
 
     @staticmethod
     def of(url: str, transport_options: Mapping[str, Any], password: Optional[str], ssl: object) -> Broker:
@@ -64,7 +70,11 @@ class Broker:
             settings = _TokenSettings(**vars(settings), token=token)
             settings.metadata()
         stuck = 0.0 if options.get("stuck") in (0, "0") else _seconds(options, "stuck", STUCK_SECONDS)
-        return Broker(settings, _seconds(options, "lease", LEASE_SECONDS), stuck)
+        return Broker(settings, _seconds(options, "lease", LEASE_SECONDS), stuck, prefix=_prefix(options))
+
+    def name(self, kombu_name: str) -> str:
+        """What Fila calls a queue or an exchange of this deployment."""
+        return queue_name(self.prefix + kombu_name)
 
     def probe(self, seconds: float) -> None:
         """Raises OSError unless a node accepts connections.
@@ -80,6 +90,15 @@ class Broker:
                 except OSError as error:
                     problems[server] = f"{server} ({error.strerror or error})"
         raise OSError(f"no node of Fila can be reached: {', '.join(problems.values())}")
+
+
+@functools.lru_cache(maxsize=1024)
+def queue_name(name: str) -> str:
+    """The same name if Fila allows it; otherwise a readable part and a hash. No plain name looks like that."""
+    if _PLAIN_NAME.fullmatch(name) and not _ENCODED_NAME.fullmatch(name):
+        return name
+    readable = re.sub(r"[^a-z0-9._-]+", "-", name.lower()).strip("._-")[:62] or "queue"
+    return f"{readable}--{hashlib.sha256(name.encode(errors='surrogatepass')).hexdigest()[:16]}"
 
 
 def describe(url: str, mask: str) -> str:
@@ -109,6 +128,13 @@ def _options_in(query: str) -> Dict[str, str]:
         raise ValueError(f"the broker URL has an unknown option; it can have {', '.join(_URL_OPTIONS)}, "
                          f"and a token as in {SCHEME}:TOKEN@host")
     return options
+
+
+def _prefix(options: Mapping[str, Any]) -> str:
+    parts = [options.get(name) or "" for name in _PREFIXES]
+    if not all(isinstance(part, str) for part in parts):
+        raise ValueError(f"the options {' and '.join(_PREFIXES)} must be strings")
+    return "".join(parts)
 
 
 def _with_port(server: str) -> str:

@@ -19,7 +19,7 @@ from fila import errors
 from fila._celery import health, link
 from fila._celery.health import WatchedLink
 from fila._celery.link import log
-from fila._celery.message import TASK_ID, Raw, from_payload, queue_name, to_request
+from fila._celery.message import TASK_ID, Raw, from_payload, to_request
 from fila._ids import new_id
 from fila._watchdog import exit_soon
 from fila.tasks import duration
@@ -55,6 +55,9 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         self._prefetch = 0
         self._knows_routes = False
 
+    def name(self, kombu_name: str) -> str:
+        return str(self.connection.broker.name(kombu_name))
+
     def basic_publish(self, message: Raw, exchange: str, routing_key: str, **_: Any) -> None:
         properties = message["properties"]
         properties["delivery_info"] = {"exchange": exchange, "routing_key": routing_key}
@@ -63,7 +66,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         properties.setdefault(TASK_ID, new_id())
         for queue in self._route(message, exchange, routing_key):
             with _kombu_errors(f"add {message['headers'].get('task', 'a message')} to queue {queue}"):
-                self.connection.fila.call(to_request(message, queue, self._get_message_priority(message)))
+                self.connection.fila.call(to_request(message, self.name(queue), self._get_message_priority(message)))
 
     def _route(self, message: Raw, exchange: str, routing_key: str) -> List[str]:
         """Only messages that are no tasks, such as events, may go nowhere."""
@@ -91,12 +94,12 @@ class Channel(virtual.Channel):  # type: ignore[misc]
 
     def _size(self, queue: str) -> int:
         with _kombu_errors(f"count queue {queue}"), contextlib.suppress(errors.NotFound):
-            return int(self.connection.fila.call(admin_pb2.GetQueueStatsRequest(queue=queue_name(queue))).ready)
+            return int(self.connection.fila.call(admin_pb2.GetQueueStatsRequest(queue=self.name(queue))).ready)
         return 0
 
     def _purge(self, queue: str) -> int:
         with _kombu_errors(f"purge queue {queue}"), contextlib.suppress(errors.NotFound):
-            return int(self.connection.fila.call(admin_pb2.PurgeQueueRequest(queue=queue_name(queue))).cancelled)
+            return int(self.connection.fila.call(admin_pb2.PurgeQueueRequest(queue=self.name(queue))).cancelled)
         return 0
 
     def basic_qos(self, prefetch_size: int = 0, prefetch_count: int = 0, apply_global: bool = False) -> None:
@@ -106,8 +109,8 @@ class Channel(virtual.Channel):  # type: ignore[misc]
 
     def basic_consume(self, queue: str, no_ack: bool, callback: Callable[[Any], object], consumer_tag: str,
                       **_: Any) -> None:
-        self._by_tag[consumer_tag] = _Consumer(queue_name(queue), no_ack, callback)
-        self._keeper().send(link.CONSUME, queue_name(queue))
+        self._by_tag[consumer_tag] = _Consumer(self.name(queue), no_ack, callback)
+        self._keeper().send(link.CONSUME, self.name(queue))
 
     def basic_cancel(self, consumer_tag: str) -> None:
         consumer = self._by_tag.pop(consumer_tag, None)
@@ -116,7 +119,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
 
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Any:
         lease = duration(self.connection.broker.lease)
-        request = queue_pb2.DequeueRequest(queue=queue_name(queue), lease_duration=lease)
+        request = queue_pb2.DequeueRequest(queue=self.name(queue), lease_duration=lease)
         while True:
             with _kombu_errors(f"take a message from queue {queue}"):
                 tasks = self.connection.fila.call(request).tasks

@@ -1,13 +1,10 @@
-"""How kombu's queues and messages look in Fila.
+"""How kombu's messages look in Fila.
 
 A payload is one line of JSON with the message's headers and properties, and then its body as it is.
 """
 
 from __future__ import annotations
 
-import functools
-import hashlib
-import re
 import time
 from typing import Any, Dict
 
@@ -15,30 +12,20 @@ from celery.utils.time import maybe_iso8601, maybe_make_aware
 from kombu.utils import json
 
 from fila._arguments import SECONDS_MAX
+from fila._celery.broker import queue_name as queue_name  # noqa: F401
 from fila.tasks import duration
 from fila.v1 import queue_pb2
 
 Raw = Dict[str, Any]  # a message as kombu's virtual transports pass it around
 TASK_ID = "fila_task_id"  # a property that lasts for one publish, and is not sent
 LABEL_CHARACTERS_MAX = 256
-_PLAIN_NAME = re.compile(r"[a-z0-9]([a-z0-9._-]{0,78}[a-z0-9])?")
-_ENCODED_NAME = re.compile(r".*--[0-9a-f]{16}")
 _JSON = json.JSONEncoder(separators=(",", ":"))
-
-
-@functools.lru_cache(maxsize=1024)
-def queue_name(name: str) -> str:
-    """The same name if Fila allows it; otherwise a readable part and a hash. No plain name looks like that."""
-    if _PLAIN_NAME.fullmatch(name) and not _ENCODED_NAME.fullmatch(name):
-        return name
-    readable = re.sub(r"[^a-z0-9._-]+", "-", name.lower()).strip("._-")[:62] or "queue"
-    return f"{readable}--{hashlib.sha256(name.encode(errors='surrogatepass')).hexdigest()[:16]}"
 
 
 def to_request(message: Raw, queue: str, priority: int) -> queue_pb2.EnqueueRequest:
     """`expires` does not become a ttl: only a worker can record in the result backend that the task has expired."""
     properties, headers, body = dict(message["properties"]), message["headers"], message["body"]
-    request = queue_pb2.EnqueueRequest(queue=queue_name(queue))
+    request = queue_pb2.EnqueueRequest(queue=queue)
     task = request.task
     task.task_id, task.priority = properties.pop(TASK_ID), priority
     head = {"headers": headers, "properties": properties, "content-type": message["content-type"],
