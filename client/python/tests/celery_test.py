@@ -24,8 +24,7 @@ from celery_stage import HERE, Shop
 from kombu.exceptions import OperationalError
 
 import fila
-from fila._celery.broker import Broker
-from fila._celery.message import queue_name
+from fila._celery.broker import Broker, queue_name
 from fila.v1 import admin_pb2, cluster_pb2
 
 CLUSTER = Cluster(handover_seconds=None)
@@ -257,8 +256,6 @@ class Producers(Case):
     def test_learn_what_would_go_nowhere(self):
         with self.assertRaisesRegex(OperationalError, "no queue is bound to exchange nowhere"):
             SHARED.send("record", "lost", exchange="nowhere", routing_key="key")
-        with self.assertRaisesRegex(OperationalError, "remote control"):
-            SHARED.app.control.revoke("some id")
 
     def test_add_a_task_once_although_kombu_repeats_the_publish(self):
         shop = self.shop()

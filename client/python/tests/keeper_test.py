@@ -20,9 +20,8 @@ from harness.cluster import Cluster
 from celery_stage import Shop
 
 from fila._celery import keeper, link
-from fila._celery.broker import Broker
+from fila._celery.broker import Broker, queue_name
 from fila._celery.leases import Lease
-from fila._celery.message import queue_name
 from fila.v1 import admin_pb2
 
 CLUSTER = Cluster((1,))

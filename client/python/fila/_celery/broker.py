@@ -5,12 +5,14 @@ from __future__ import annotations
 import dataclasses
 import functools
 import hashlib
+import math
 import re
 import socket
-from typing import Any, Dict, Mapping, Optional, Tuple
+import time
+from typing import Any, Dict, List, Mapping, Optional, Tuple
 from urllib.parse import unquote
 
-from fila import _settings
+from fila import _settings, errors
 from fila._watchdog import STUCK_SECONDS
 
 SCHEME = "fila://"
@@ -18,10 +20,12 @@ PORT = 50051
 LEASE_SECONDS, LEASE_SECONDS_MAX = 30.0, 12 * 3600.0
 TIMEOUT_SECONDS = 10.0  # Celery repeats a failed publish three times on top of this
 NEAR_SECONDS = 0.25  # for a first round of connections, so that one dead host does not hold up the others
+PROBE_SECONDS_LEAST = 0.01
 _FILES = ("tls_ca", "tls_cert", "tls_key", "token_file")
 _PREFIXES = ("global_keyprefix", "queue_name_prefix")  # of kombu's transports for Redis and SQS
-_URL_OPTIONS = ("servers", "lease", "timeout", "stuck", *_PREFIXES, *_FILES)
-_SSL_OPTIONS = {"ca_certs": "tls_ca", "certfile": "tls_cert", "keyfile": "tls_key"}
+_URL_OPTIONS = ("servers", "lease", "timeout", "stuck", "count_requeues", *_PREFIXES, *_FILES)
+OPTIONS = (*_URL_OPTIONS, "token")
+SSL_OPTIONS = {"ca_certs": "tls_ca", "certfile": "tls_cert", "keyfile": "tls_key"}
 _PLAIN_NAME = re.compile(r"[a-z0-9]([a-z0-9._-]{0,78}[a-z0-9])?")
 _ENCODED_NAME = re.compile(r".*--[0-9a-f]{16}")
 
@@ -48,7 +52,8 @@ class Broker:
     lease: float
     stuck: float = STUCK_SECONDS  # see health.py; 0: never
     of_worker: bool = False  # the process is a Celery worker, which its keeper may end
-    prefix: str = ""
+    prefix: str = ""  # of all names
+    count_requeues: bool = False  # each uses up one of the queue's max_attempts
 
     @staticmethod
     def of(url: str, transport_options: Mapping[str, Any], password: Optional[str], ssl: object) -> Broker:
@@ -56,12 +61,9 @@ class Broker:
         user, hosts, path, query = _split(url)
         if path.strip("/"):
             raise ValueError("Fila has no virtual hosts, so the broker URL can't have a path")
-        options = {_SSL_OPTIONS[name]: ssl[name] for name in _SSL_OPTIONS if isinstance(ssl, dict) and name in ssl}
+        options = {SSL_OPTIONS[name]: ssl[name] for name in SSL_OPTIONS if isinstance(ssl, dict) and name in ssl}
         options.update({**transport_options, **_options_in(query)})
-        servers = options.get("servers") or unquote(hosts)
-        servers = servers.split(",") if isinstance(servers, str) else servers
-        settings = _settings.Settings.of([_with_port(server.strip()) for server in servers if server],
-                                         _seconds(options, "timeout", TIMEOUT_SECONDS),
+        settings = _settings.Settings.of(_servers(hosts, options), _seconds(options, "timeout", TIMEOUT_SECONDS),
                                          *(options.get(name) for name in _FILES))
         if ssl and not settings.tls_ca:
             raise ValueError("broker_use_ssl is set, but TLS needs a CA: give the transport option tls_ca")
@@ -70,21 +72,28 @@ class Broker:
             settings = _TokenSettings(**vars(settings), token=token)
             settings.metadata()
         stuck = 0.0 if options.get("stuck") in (0, "0") else _seconds(options, "stuck", STUCK_SECONDS)
-        return Broker(settings, _seconds(options, "lease", LEASE_SECONDS), stuck, prefix=_prefix(options))
+        return Broker(settings, _seconds(options, "lease", LEASE_SECONDS), stuck, prefix=_prefix(options),
+                      count_requeues=_switch(options, "count_requeues"))
 
     def name(self, kombu_name: str) -> str:
         """What Fila calls a queue or an exchange of this deployment."""
         return queue_name(self.prefix + kombu_name)
 
-    def probe(self, seconds: float) -> None:
-        """Raises OSError unless a node accepts connections.
+    def explain(self, error: errors.Error) -> str:
+        """Permissions that were written before the prefix took effect don't cover the new names."""
+        if not self.prefix or error.code != "PERMISSION_DENIED":
+            return str(error)
+        return (f"{str(error).rstrip('.')}. The queue's name has the prefix {self.prefix!r} from "
+                f"{' or '.join(_PREFIXES)}: grant the permission for that name, or remove the option.")
 
-        A call would need gRPC or a helper process, and most workers need neither in their main process.
-        """
-        problems = {}
-        for patience in NEAR_SECONDS, seconds:
-            for server in self.settings.servers:
+    def probe(self, seconds: float) -> None:
+        """Raises OSError unless a node accepts connections in this time. It needs neither gRPC nor a helper process."""
+        problems, servers = {}, self.settings.servers
+        until = time.monotonic() + seconds
+        for most in NEAR_SECONDS, math.inf:
+            for number, server in enumerate(servers):
                 host, _, port = server.rpartition(":")
+                patience = min(most, max((until - time.monotonic()) / (len(servers) - number), PROBE_SECONDS_LEAST))
                 try:
                     return socket.create_connection((host.strip("[]"), int(port)), patience).close()
                 except OSError as error:
@@ -99,6 +108,13 @@ def queue_name(name: str) -> str:
         return name
     readable = re.sub(r"[^a-z0-9._-]+", "-", name.lower()).strip("._-")[:62] or "queue"
     return f"{readable}--{hashlib.sha256(name.encode(errors='surrogatepass')).hexdigest()[:16]}"
+
+
+def deployment_of(url: str, transport_options: Mapping[str, Any]) -> object:
+    """Equal for brokers with the same servers and prefix. Unlike Broker.of(), it reads no files. Raises ValueError."""
+    _, hosts, _, query = _split(url)
+    options = {**transport_options, **_options_in(query)}
+    return frozenset(_servers(hosts, options)), _prefix(options)
 
 
 def describe(url: str, mask: str) -> str:
@@ -130,11 +146,25 @@ def _options_in(query: str) -> Dict[str, str]:
     return options
 
 
+def _servers(hosts: str, options: Mapping[str, Any]) -> List[str]:
+    servers = options.get("servers") or unquote(hosts)
+    servers = servers.split(",") if isinstance(servers, str) else servers
+    return [_with_port(server.strip()) for server in servers if server]
+
+
 def _prefix(options: Mapping[str, Any]) -> str:
     parts = [options.get(name) or "" for name in _PREFIXES]
     if not all(isinstance(part, str) for part in parts):
         raise ValueError(f"the options {' and '.join(_PREFIXES)} must be strings")
     return "".join(parts)
+
+
+def _switch(options: Mapping[str, Any], name: str) -> bool:
+    """Settings often come from the environment, where "false" must not mean true."""
+    word = str(options.get(name) or False).lower()
+    if word not in ("true", "yes", "on", "1", "false", "no", "off", "0"):
+        raise ValueError(f"the option {name} must be true or false")
+    return word in ("true", "yes", "on", "1")
 
 
 def _with_port(server: str) -> str:

@@ -1,29 +1,33 @@
-"""kombu's channel. It publishes with the ordinary client, and consumes through a keeper process.
-
-Exchanges and bindings come from kombu's virtual transport, which keeps them in the memory of one connection.
-"""
+"""kombu's channel. It publishes with the ordinary client, and consumes through a keeper process."""
 
 from __future__ import annotations
 
 import contextlib
 import dataclasses
-from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional
+import selectors
+import time
+from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple
 
-import celery
 from amqp.protocol import queue_declare_ok_t
+from celery import signals
 from celery.exceptions import WorkerShutdown, WorkerTerminate
 from kombu import exceptions
 from kombu.transport import virtual
 
 from fila import errors
-from fila._celery import health, link
+from fila._celery import calls, health, leftovers, link, notices, routes
+from fila._celery.broker import queue_name
 from fila._celery.health import WatchedLink
+from fila._celery.leases import Lease, settlement
 from fila._celery.link import log
 from fila._celery.message import TASK_ID, Raw, from_payload, to_request
+from fila._celery.routes import Arguments, Binding
 from fila._ids import new_id
 from fila._watchdog import exit_soon
 from fila.tasks import duration
 from fila.v1 import admin_pb2, queue_pb2
+
+REQUEUED = "Celery has requeued it"
 
 workers: List[Any] = []  # Celery's consumers in this process
 
@@ -34,15 +38,16 @@ class _Consumer(NamedTuple):
     callback: Callable[[Any], object]
 
 
-@contextlib.contextmanager
-def _kombu_errors(what: str) -> Iterator[None]:
-    """kombu retries a ConnectionError, as task_publish_retry_policy says. The caller gets an OperationalError."""
-    try:
-        yield
-    except errors.Unavailable as error:
-        raise exceptions.ConnectionError(f"Fila could not {what}: {error}") from error
-    except errors.Error as error:
-        raise exceptions.OperationalError(f"Fila refused to {what}: {error}") from error
+@dataclasses.dataclass
+class _Delivery:
+    """A message that the program has got, and has not settled."""
+
+    attempt: int
+    request: Any = None  # Celery's, if the program is a worker
+
+    def may_have_begun(self) -> bool:
+        """A process of the pool begins a task before the worker hears of it, so being given to the pool counts."""
+        return not self.request or bool(self.request.time_start or getattr(self.request, "_apply_result", True))
 
 
 class Channel(virtual.Channel):  # type: ignore[misc]
@@ -51,66 +56,147 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def __init__(self, connection: Any, **options: Any) -> None:
         super().__init__(connection, **options)
         self.link: Optional[WatchedLink] = None  # from the first consumer on
+        self.routes = routes.of(connection.client)
         self._by_tag: Dict[str, _Consumer] = {}
+        self._unsettled: Dict[str, _Delivery] = {}  # by tag, oldest first
         self._prefetch = 0
-        self._knows_routes = False
+        self._transient: Set[str] = set()  # queues that were declared with auto_delete or exclusive
+        self._exclusive: Set[str] = set()
 
     def name(self, kombu_name: str) -> str:
         return str(self.connection.broker.name(kombu_name))
 
-    def basic_publish(self, message: Raw, exchange: str, routing_key: str, **_: Any) -> None:
+    def exchange_declare(self, exchange: Optional[str] = None, type: str = "direct", durable: bool = False,
+                         auto_delete: bool = False, arguments: Arguments = None, nowait: bool = False,
+                         passive: bool = False) -> None:
+        """A passive one never fails, because another process may have declared the exchange."""
+        if exchange and not passive:
+            self.routes.declare_exchange(exchange, type, arguments)
+
+    def exchange_delete(self, exchange: str, if_unused: bool = False, nowait: bool = False) -> None:
+        self.routes.delete_exchange(exchange)
+
+    def exchange_bind(self, destination: str, source: str = "", routing_key: str = "", nowait: bool = False,
+                      arguments: Arguments = None) -> None:
+        self.routes.bind(Binding.of(source, routing_key, arguments, destination, to_exchange=True))
+
+    def exchange_unbind(self, destination: str, source: str = "", routing_key: str = "", nowait: bool = False,
+                        arguments: Arguments = None) -> None:
+        self.routes.unbind(Binding.of(source, routing_key, arguments, destination, to_exchange=True))
+
+    def prepare_queue_arguments(self, arguments: Arguments, **options: Any) -> Arguments:
+        return routes.with_options(arguments, options)
+
+    def queue_declare(self, queue: Optional[str] = None, passive: bool = False, **options: Any) -> Any:
+        """A queue begins with its first task. Only a passive declaration asks the cluster, to count ready tasks."""
+        queue = queue or f"amq.gen-{new_id()}"
+        if passive:
+            return queue_declare_ok_t(queue, self._size(queue), 0)
+        if options.get("exclusive"):
+            self._exclusive.add(queue)
+        if options.get("exclusive") or options.get("auto_delete"):  # mostly Celery's own, whose arguments no user chose
+            self._transient.add(queue)
+        else:
+            self.routes.declare_queue(queue, options.get("arguments") or {})
+        return queue_declare_ok_t(queue, 0, 0)
+
+    def queue_bind(self, queue: str, exchange: Optional[str] = None, routing_key: str = "",
+                   arguments: Arguments = None, **_: Any) -> None:
+        bind = self.routes.bind_transient if queue in self._transient else self.routes.bind
+        bind(Binding.of(exchange or "amq.direct", routing_key, arguments, queue))
+
+    def queue_unbind(self, queue: str, exchange: Optional[str] = None, routing_key: str = "",
+                     arguments: Arguments = None, **_: Any) -> None:
+        self.routes.unbind(Binding.of(exchange or "amq.direct", routing_key, arguments, queue))
+
+    def list_bindings(self) -> List[Tuple[str, str, str]]:
+        return [(each.target, each.exchange, each.key) for each in self.routes.bindings()]
+
+    def queue_delete(self, queue: str, if_unused: bool = False, if_empty: bool = False, **_: Any) -> None:
+        """As with kombu's other virtual transports, a queue that is not empty stays without an error."""
+        with self._errors(f"delete queue {queue}"), contextlib.suppress(errors.NotFound):
+            try:
+                self.connection.fila.call(admin_pb2.DeleteQueueRequest(queue=self.name(queue), force=not if_empty))
+            except errors.Refused as error:
+                if error.reason == "QUEUE_NOT_EMPTY":
+                    return
+                raise
+        self._forget(queue)
+
+    def after_reply_message_received(self, queue: str) -> None:
+        """kombu would delete the queue, which needs the permission admin."""
+        self._forget(queue)
+
+    def _forget(self, queue: str) -> None:
+        self._transient.discard(queue)
+        self._exclusive.discard(queue)
+        self.routes.delete_queue(queue)
+
+    def _size(self, queue: str) -> int:
+        with self._errors(f"count queue {queue}"), contextlib.suppress(errors.NotFound):
+            return int(self.connection.fila.call(admin_pb2.GetQueueStatsRequest(queue=self.name(queue))).ready)
+        return 0
+
+    def _purge(self, queue: str) -> int:
+        with self._errors(f"purge queue {queue}"), contextlib.suppress(errors.NotFound):
+            return int(self.connection.fila.call(admin_pb2.PurgeQueueRequest(queue=self.name(queue))).cancelled)
+        return 0
+
+    def basic_publish(self, message: Raw, exchange: str, routing_key: str, **options: Any) -> None:
         properties = message["properties"]
         properties["delivery_info"] = {"exchange": exchange, "routing_key": routing_key}
         # Not Celery's id, which a task keeps when it retries. kombu repeats a publish with the same properties, so a
         # task whose confirmation was lost is not added twice.
         properties.setdefault(TASK_ID, new_id())
-        for queue in self._route(message, exchange, routing_key):
-            with _kombu_errors(f"add {message['headers'].get('task', 'a message')} to queue {queue}"):
-                self.connection.fila.call(to_request(message, self.name(queue), self._get_message_priority(message)))
+        seconds = min(filter(None, (options.get("timeout"), options.get("confirm_timeout"))), default=None)
+        began = time.monotonic()
+        for queue in self._route(message, exchange, routing_key, mandatory=bool(options.get("mandatory"))):
+            self.routes.warn_of_queue(queue)
+            with self._errors(f"add {message['headers'].get('task', 'a message')} to queue {queue}"):
+                calls.call(self.connection.fila, self._enqueue_request(message, queue),
+                           seconds and seconds - (time.monotonic() - began))
+            if self.connection.broker.prefix and "task" in message["headers"] and not seconds:
+                leftovers.look_once(self.connection.fila, self.name(queue), queue_name(queue))
 
-    def _route(self, message: Raw, exchange: str, routing_key: str) -> List[str]:
-        """Only messages that are no tasks, such as events, may go nowhere."""
+    def _enqueue_request(self, message: Raw, queue: str) -> queue_pb2.EnqueueRequest:
+        return to_request(message, self.name(queue), self._get_message_priority(message))
+
+    def _route(self, message: Raw, exchange: str, routing_key: str, *, mandatory: bool) -> List[str]:
+        """Only broadcasts, and messages that are no tasks, may reach no queue."""
         if not exchange:
             return [routing_key]
-        is_task = "task" in message["headers"] or "correlation_id" in message["properties"]
-        if is_task and not self._knows_routes:  # Celery declares one queue per publish, for a retry the wrong one
-            self._knows_routes = True
-            for queue in celery.current_app.amqp.queues.values():
-                queue(self).declare()
-        kind = self.state.exchanges.get(exchange, {}).get("type", "direct")
-        if kind not in ("direct", "topic"):
-            raise exceptions.OperationalError(f"Fila has no {kind} exchanges such as {exchange}, so it supports "
-                                              "neither broadcasts nor remote control (revoke, inspect)")
-        queues = sorted(self._lookup(exchange, routing_key))
-        if is_task and not queues:
+        self.routes.learn_applications()
+        queues = sorted(self.routes.lookup(exchange, routing_key or "", message["headers"]))
+        if queues or self.routes.kind(exchange) == "fanout":
+            return queues
+        if self.deadletter_queue:
+            notices.warn_once(f"messages that match no queue of exchange {exchange} go to {self.deadletter_queue}")
+            return [self.deadletter_queue]
+        if mandatory or "task" in message["headers"] or "correlation_id" in message["properties"]:
             raise exceptions.OperationalError(f"no queue is bound to exchange {exchange} with key {routing_key!r}; "
                                               "list the queue in the task_queues of this producer")
-        return queues
-
-    def queue_declare(self, queue: Optional[str] = None, passive: bool = False, **_: Any) -> Any:
-        """A queue begins with its first task. Only a passive declaration asks the cluster, to count ready tasks."""
-        queue = queue or f"amq.gen-{new_id()}"
-        return queue_declare_ok_t(queue, self._size(queue) if passive else 0, 0)
-
-    def _size(self, queue: str) -> int:
-        with _kombu_errors(f"count queue {queue}"), contextlib.suppress(errors.NotFound):
-            return int(self.connection.fila.call(admin_pb2.GetQueueStatsRequest(queue=self.name(queue))).ready)
-        return 0
-
-    def _purge(self, queue: str) -> int:
-        with _kombu_errors(f"purge queue {queue}"), contextlib.suppress(errors.NotFound):
-            return int(self.connection.fila.call(admin_pb2.PurgeQueueRequest(queue=self.name(queue))).cancelled)
-        return 0
+        if exchange != "celeryev":
+            notices.warn_once(f"a message to exchange {exchange} was dropped, because no queue that this process has "
+                              "declared matches it")
+        return []
 
     def basic_qos(self, prefetch_size: int = 0, prefetch_count: int = 0, apply_global: bool = False) -> None:
+        notices.warn_of_unused("argument", ["prefetch_size"] if prefetch_size else [])
         self._prefetch = prefetch_count
         if self.link:
             self.link.send(link.PREFETCH, prefetch_count)
 
     def basic_consume(self, queue: str, no_ack: bool, callback: Callable[[Any], object], consumer_tag: str,
-                      **_: Any) -> None:
+                      **options: Any) -> None:
+        self.routes.learn_applications()
+        self.routes.warn_of_queue(queue)
+        lasts = queue not in self._transient
+        if lasts:
+            self.routes.warn_of_bindings(queue)
+        notices.warn_of_unused("consumer argument", options.get("arguments") or (), f"queue {queue}")
         self._by_tag[consumer_tag] = _Consumer(self.name(queue), no_ack, callback)
-        self._keeper().send(link.CONSUME, self.name(queue))
+        unprefixed = queue_name(queue) if lasts and self.connection.broker.prefix else ""
+        self._keeper().send(link.CONSUME, self.name(queue), unprefixed)
 
     def basic_cancel(self, consumer_tag: str) -> None:
         consumer = self._by_tag.pop(consumer_tag, None)
@@ -121,7 +207,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         lease = duration(self.connection.broker.lease)
         request = queue_pb2.DequeueRequest(queue=self.name(queue), lease_duration=lease)
         while True:
-            with _kombu_errors(f"take a message from queue {queue}"):
+            with self._errors(f"take a message from queue {queue}"):
                 tasks = self.connection.fila.call(request).tasks
             if not tasks:
                 return None
@@ -133,53 +219,92 @@ class Channel(virtual.Channel):  # type: ignore[misc]
                 return message
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
+        if multiple and delivery_tag in self._unsettled:
+            tags = list(self._unsettled)
+            for earlier in tags[:tags.index(delivery_tag)]:
+                self._settle(earlier, link.ACK)
         self._settle(delivery_tag, link.ACK)
 
     def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
-        if requeue:
-            self._settle(delivery_tag, link.REQUEUE, "Celery has requeued it")
-        else:
-            self._settle(delivery_tag, link.REJECT, "Celery has rejected it; see the worker's log")
+        if not requeue:
+            return self._settle(delivery_tag, link.REJECT, "Celery has rejected it; see the worker's log")
+        delivery = self._unsettled.get(delivery_tag)
+        self._settle(delivery_tag, link.REQUEUE, REQUEUED)
+        if delivery and not self._serves_worker():
+            self._requeue_now(delivery_tag, delivery.attempt)
+
+    def _requeue_now(self, tag: str, attempt: int) -> None:
+        """The program's next call must find the message. The keeper does the same, and insists if this fails."""
+        queue, _, rest = tag.partition("/")
+        task_id, _, token = rest.rpartition("/")
+        lease = Lease(queue, task_id, int(token), attempt, time.monotonic())
+        lease.decide(link.REQUEUE, REQUEUED, self.connection.broker)
+        with self._errors(f"requeue a message in queue {queue}"):
+            self.connection.fila.call(settlement([lease]))
 
     def basic_recover(self, requeue: bool = False) -> None:
-        raise NotImplementedError("Fila's transport does not support recover; requeue each message")
+        if not requeue:
+            raise NotImplementedError("Fila's transport supports only recover(requeue=True)")
+        for tag in list(self._unsettled):
+            self.basic_reject(tag, requeue=True)
 
     def receive(self) -> bool:
         """Handles only one frame, because the solo pool runs the task in here, and Celery acks and stops outside.
 
-        Returns False if it was a mere sign of life.
+        Returns whether drain_events() should return: after a message, or to let a worker send its acks.
         """
         assert self.link
         try:
             kind, *task = self.link.receive()
         except (EOFError, OSError):
             raise exceptions.ConnectionError("the process that keeps the leases of this worker has ended") from None
-        if kind == link.TASK:
-            self._deliver(*task)
-        elif kind == health.STUCK:
+        if kind == link.TASK and self._deliver(*task):
+            return True
+        if kind == health.STUCK:
             health.report_failure(*task)
             exit_soon()  # even a cold shutdown waits for threads
             raise WorkerTerminate(1)
-        return bool(kind != health.BEAT)
+        return bool(kind != health.BEAT and self._serves_worker())
 
     def close(self) -> None:
         if self.link and not self.link.inherited:
             for worker in workers:  # under gevent, Celery before 5.5 forgets the acks of its last tasks
                 worker.perform_pending_operations()
+            for queue in {consumer.queue for consumer in self._by_tag.values()}:  # or it would take them again
+                self.link.send(link.CANCEL, queue)
+            for tag, delivery in list(self._unsettled.items()):  # the keeper returns the others as not begun
+                if delivery.may_have_begun():
+                    self._settle(tag, link.REQUEUE, "its consumer has stopped")
             self.connection.unwatch(self.link)
             self.link.close()
         self.link = None
+        self._unsettled.clear()
+        for queue in list(self._exclusive):
+            self._forget(queue)
         super().close()
+
+    def _errors(self, what: str) -> "contextlib.AbstractContextManager[None]":
+        if not self.connection:
+            raise calls.Unreachable(f"Fila could not {what}: the channel is closed")
+        return calls.kombu_errors(what, self.connection.broker)
 
     def _keeper(self) -> WatchedLink:
         if not self.link or self.link.inherited:
             if health.is_worker and WatchedLink.failed_starts >= health.FAILED_STARTS_MOST:
                 health.report_failure("the process that keeps its leases can't start")
                 raise WorkerShutdown(1)
+            self._unsettled.clear()  # they belong to the process that forked this one
             self.link = WatchedLink(dataclasses.replace(self.connection.broker, of_worker=health.is_worker))
             self.link.send(link.PREFETCH, self._prefetch)
             self.connection.watch(self)
+            if not health.is_worker:  # so that its start does not use up the timeout of drain_events()
+                with selectors.DefaultSelector() as selector:
+                    selector.register(self.link, selectors.EVENT_READ)
+                    selector.select(health.START_SECONDS)
         return self.link
+
+    def _serves_worker(self) -> bool:
+        return any(worker.task_consumer and worker.task_consumer.channel is self for worker in workers)
 
     def _consumer_of(self, queue: str) -> Optional[_Consumer]:
         return next((consumer for consumer in self._by_tag.values() if consumer.queue == queue), None)
@@ -187,23 +312,26 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def _settle(self, tag: str, verdict: str, reason: str = "") -> None:
         if not self.link:
             raise exceptions.ConnectionError("the channel is closed, so the task is delivered again")
+        self._unsettled.pop(tag, None)
         self.link.send(link.SETTLE, tag, verdict, reason)
 
-    def _deliver(self, queue: str, task_id: str, tag: str, attempt: int, payload: bytes) -> None:
+    def _deliver(self, queue: str, task_id: str, tag: str, attempt: int, payload: bytes) -> bool:
+        """Whether a consumer has got it."""
         consumer = self._consumer_of(queue)
         if not consumer:
-            return self._settle(tag, link.UNBEGUN)
+            self._settle(tag, link.UNBEGUN)
+            return False
         message = self._message(queue, task_id, tag, attempt, payload, no_ack=consumer.no_ack)
         try:
             if message:
                 consumer.callback(message)
         except Exception as error:
             # Celery trusts the shape of a message. One without an id would end this worker, and then every other one.
-            is_celery = any(worker.task_consumer and worker.task_consumer.channel is self for worker in workers)
-            if not is_celery or isinstance(error, (MemoryError, *self.connection.connection_errors)):
+            if not self._serves_worker() or isinstance(error, (MemoryError, *self.connection.connection_errors)):
                 raise
             log.exception("task %s in queue %s is now a dead letter, because Celery failed to read it", task_id, queue)
             self._settle(tag, link.REJECT, f"Celery failed to read it: {type(error).__name__}")
+        return message is not None
 
     def _message(self, queue: str, task_id: str, tag: str, attempt: int, payload: bytes, *, no_ack: bool) -> Any:
         """None for a task that something else has put into the queue."""
@@ -214,4 +342,15 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             return self._settle(tag, link.REJECT, str(error))
         if no_ack:
             self._settle(tag, link.ACK)
+        else:
+            self._unsettled[tag] = _Delivery(attempt)
         return message
+
+
+def _note_request(request: Any, **_: Any) -> None:
+    delivery = getattr(request.message.channel, "_unsettled", {}).get(request.message.delivery_tag)
+    if delivery:
+        delivery.request = request
+
+
+signals.task_received.connect(_note_request)

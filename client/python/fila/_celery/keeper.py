@@ -18,10 +18,10 @@ import time
 from typing import Any, Dict, List, Optional, Set, Tuple
 
 from fila import _settings, aio
-from fila._celery import link
+from fila._celery import leftovers, link
 from fila._celery.broker import Broker
 from fila._celery.health import BEAT
-from fila._celery.leases import Lease, Leases
+from fila._celery.leases import ABANDON, Lease, Leases
 from fila._celery.link import log
 from fila._celery.overdue import Overdue
 from fila._celery.window import Window
@@ -45,7 +45,7 @@ class Keeper:
         self._name = name
         self._writer = writer
         self._client = aio.Client._of(broker.settings)
-        self._leases = Leases(self._client, broker.lease)
+        self._leases = Leases(self._client, broker)
         self._window = Window(self._leases, self._write)
         self._overdue = Overdue(broker.stuck, self._window.is_full, self._write)
         self._fetchers: Dict[str, "asyncio.Task[None]"] = {}  # by queue
@@ -66,7 +66,9 @@ class Keeper:
                 self._note_activity()
             verdict = link.UNBEGUN
         except (EOFError, OSError):
-            verdict = link.REQUEUE
+            # A nack would use up the attempts of all tasks beside the one that kills the worker. After expired leases,
+            # the cluster keeps them apart.
+            verdict = ABANDON if self._broker.count_requeues else link.REQUEUE
         fetchers = list(self._fetchers.values())
         for queue in list(self._fetchers):
             self._cancel(queue)
@@ -88,7 +90,7 @@ class Keeper:
         elif kind == link.PREFETCH:
             self._window.set_limit(*arguments)
         elif kind == link.CONSUME and arguments[0] not in self._fetchers:
-            self._fetchers[arguments[0]] = self._start(self._keep_fetching(*arguments))
+            self._fetchers[arguments[0]] = self._start(self._consume(*arguments))
         elif kind == link.CANCEL:
             self._cancel(*arguments)
         elif kind == link.HOLD:
@@ -114,6 +116,15 @@ class Keeper:
                 self._write(link.frame(BEAT))
             await asyncio.sleep(self._broker.stuck / BEATS or math.inf)
 
+    async def _consume(self, queue: str, unprefixed: str = "") -> None:
+        watcher = self._start(leftovers.watch(self._client, queue, unprefixed)) if unprefixed else None
+        try:
+            await self._keep_fetching(queue)
+        finally:
+            if watcher:
+                watcher.cancel()
+                await asyncio.wait([watcher])
+
     async def _keep_fetching(self, queue: str) -> None:
         """Waiting at an empty queue takes neither a turn nor room, so any number of queues can share a limit of one."""
         while True:
@@ -121,7 +132,7 @@ class Keeper:
                 if not await self._fetch_in_turn(queue):
                     await self._fetch(queue, 1, WAIT_SECONDS)
             except Error as error:
-                log.error("no tasks from queue %s: %s", queue, error)
+                log.error("no tasks from queue %s: %s", queue, self._broker.explain(error))
                 await asyncio.sleep(REFUSED_SECONDS)
 
     async def _fetch_in_turn(self, queue: str) -> int:

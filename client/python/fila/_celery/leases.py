@@ -9,11 +9,14 @@ import time
 from typing import Any, DefaultDict, Iterable, Iterator, List, Set, Tuple
 
 from fila import aio
-from fila._celery.link import ACK, REJECT, REQUEUE, log, tag_of
+from fila._celery.broker import Broker
+from fila._celery.link import ACK, REJECT, REQUEUE, UNBEGUN, log, tag_of
 from fila.errors import Error
 from fila.tasks import duration
 from fila.v1 import queue_pb2
 
+ABANDON = "abandon"  # a verdict: let the lease expire at once
+ABANDONED_SECONDS = 1.0  # the shortest lease
 CALL_LEASES = 1000
 GATHER_SECONDS = 0.01  # between two rounds of acks, so that a busy worker makes few calls
 RETRY_SECONDS = 0.5
@@ -35,21 +38,27 @@ class Lease:
     def tag(self) -> str:
         return tag_of(self.queue, self.task_id, self.token)
 
+    def decide(self, verdict: str, reason: str, broker: Broker) -> None:
+        """Celery expects unlimited attempts, but tasks ask if they are `redelivered`. So the first requeue counts."""
+        is_free = verdict == REQUEUE and self.attempt > 1 and not broker.count_requeues
+        self.verdict, self.reason = (UNBEGUN, "") if is_free else (verdict, reason)
+
 
 class Leases:
     """For one event loop, on which run() must run."""
 
-    def __init__(self, client: aio.Client, seconds: float) -> None:
+    def __init__(self, client: aio.Client, broker: Broker) -> None:
         self.held: Set[Lease] = set()  # until the cluster has confirmed their verdicts
         self._client = client
-        self._seconds = seconds
+        self._broker = broker
+        self._seconds = broker.lease
         self._decided: "asyncio.Queue[Lease]" = asyncio.Queue()
 
     async def run(self) -> None:
         await asyncio.gather(self._keep_extending(), self._keep_settling())
 
     def settle(self, lease: Lease, verdict: str, reason: str = "") -> None:
-        lease.verdict, lease.reason = verdict, reason
+        lease.decide(verdict, reason, self._broker)
         self._decided.put_nowait(lease)
 
     async def all_settled(self) -> None:
@@ -71,7 +80,7 @@ class Leases:
     async def _settle(self, batch: List[Lease]) -> None:
         while True:
             try:
-                response = await self._client.call(_settlement(batch))
+                response = await self._client.call(settlement(batch))
                 break
             except Error as error:
                 if not error.temporary:
@@ -81,13 +90,16 @@ class Leases:
         for lease, result in zip(batch, response.results):
             if lease.verdict == ACK and result.status not in _SETTLED:
                 _lose(lease)
+            elif lease.verdict == REQUEUE and result.dead:
+                log.error("task %s in queue %s is now a dead letter, because it has no attempts left",
+                          lease.task_id, lease.queue)
 
     async def _keep_extending(self) -> None:
         while True:
             await asyncio.sleep(self._seconds / 6)
             due = time.monotonic() - self._seconds / 6
-            await asyncio.gather(*map(self._extend, _batches(
-                lease for lease in self.held if lease.renewed_at < due and not lease.lost)))
+            kept = (lease for lease in self.held if not lease.lost and lease.verdict != ABANDON)
+            await asyncio.gather(*map(self._extend, _batches(lease for lease in kept if lease.renewed_at < due)))
 
     async def _extend(self, batch: List[Lease]) -> None:
         began = time.monotonic()
@@ -110,16 +122,11 @@ def _lose(lease: Lease) -> None:
     lease.lost = True
 
 
-def _counts(lease: Lease) -> bool:
-    """Celery expects unlimited attempts, but tasks ask if they are `redelivered`. So only the first requeue counts."""
-    return lease.verdict == REQUEUE and lease.attempt == 1
-
-
 def _batches(leases: Iterable[Lease]) -> Iterator[List[Lease]]:
     """Leases that can share a call."""
     groups: DefaultDict[Tuple[object, ...], List[Lease]] = collections.defaultdict(list)
     for lease in leases:
-        groups[lease.queue, lease.verdict, lease.reason, _counts(lease)].append(lease)
+        groups[lease.queue, lease.verdict, lease.reason].append(lease)
     for group in groups.values():
         yield from (group[first:first + CALL_LEASES] for first in range(0, len(group), CALL_LEASES))
 
@@ -128,11 +135,14 @@ def _references(batch: List[Lease]) -> List[queue_pb2.LeaseRef]:
     return [queue_pb2.LeaseRef(task_id=lease.task_id, lease_token=lease.token) for lease in batch]
 
 
-def _settlement(batch: List[Lease]) -> Any:
+def settlement(batch: List[Lease]) -> Any:
     first, leases = batch[0], _references(batch)
     if first.verdict == ACK:
         return queue_pb2.AckRequest(queue=first.queue, leases=leases)
-    if first.verdict == REJECT or _counts(first):
+    if first.verdict == ABANDON:
+        return queue_pb2.ExtendLeaseRequest(queue=first.queue, leases=leases,
+                                            lease_duration=duration(ABANDONED_SECONDS))
+    if first.verdict in (REJECT, REQUEUE):
         return queue_pb2.NackRequest(queue=first.queue, leases=leases, reason=first.reason,
                                      reject=first.verdict == REJECT)
     return queue_pb2.NackRequest(queue=first.queue, leases=leases, not_begun=True)

@@ -19,28 +19,36 @@ from fila.v1 import queue_pb2
 Raw = Dict[str, Any]  # a message as kombu's virtual transports pass it around
 TASK_ID = "fila_task_id"  # a property that lasts for one publish, and is not sent
 LABEL_CHARACTERS_MAX = 256
+TTL_SECONDS_LEAST = 1.0
 _JSON = json.JSONEncoder(separators=(",", ":"))
 
 
 def to_request(message: Raw, queue: str, priority: int) -> queue_pb2.EnqueueRequest:
-    """`expires` does not become a ttl: only a worker can record in the result backend that the task has expired."""
-    properties, headers, body = dict(message["properties"]), message["headers"], message["body"]
+    """A task's `expires` does not become a ttl: only a worker can record in the result backend that it has expired."""
+    properties, headers = message["properties"], message["headers"]
     request = queue_pb2.EnqueueRequest(queue=queue)
     task = request.task
-    task.task_id, task.priority = properties.pop(TASK_ID), priority
-    head = {"headers": headers, "properties": properties, "content-type": message["content-type"],
-            "content-encoding": message["content-encoding"]}
-    task.payload = b"\n".join((_JSON.encode(head).encode(), body.encode() if isinstance(body, str) else body))
+    task.task_id, task.priority, task.payload = properties[TASK_ID], priority, to_payload(message)
     for name in "task", "id":  # for the filters of `fila task`
         if name in headers:
             task.headers[name] = str(headers[name])[:LABEL_CHARACTERS_MAX]
     if headers.get("eta"):
         task.delay.CopyFrom(duration(_seconds_until(headers["eta"])))
+    if properties.get("expiration") is not None and "task" not in headers:
+        task.ttl.CopyFrom(duration(min(max(float(properties["expiration"]) / 1000, TTL_SECONDS_LEAST), SECONDS_MAX)))
     return request
 
 
+def to_payload(message: Raw) -> bytes:
+    properties, body = dict(message["properties"]), message["body"]
+    properties.pop(TASK_ID, None)
+    head = {"headers": message["headers"], "properties": properties, "content-type": message["content-type"],
+            "content-encoding": message["content-encoding"]}
+    return b"\n".join((_JSON.encode(head).encode(), body.encode() if isinstance(body, str) else body))
+
+
 def from_payload(payload: bytes, tag: str, attempt: int) -> Raw:
-    """Raises ValueError if to_request() has not made the payload."""
+    """Raises ValueError if to_payload() has not made the payload."""
     head, _, body = payload.partition(b"\n")
     try:
         message: Raw = json.loads(head.decode())
