@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <csignal>
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,6 +41,7 @@
 #include "server/settings/node_config.h"
 #include "server/store/snapshot_file.h"
 #include "server/transport/mesh.h"
+#include "server/transport/relay.h"
 #include "server/transport/server_settings.h"
 #include "server/transport/state_copy.h"
 
@@ -305,6 +307,9 @@ class Process {
   node::StateGiver state_giver_{storage_.store.get(), &hold_, [this] { return node_.ClusterId(); }};
   const std::unique_ptr<transport::StateServer> state_server_ =
       transport::StateServer::Make(config_.id, &state_giver_, opened_.security->peers());
+  const std::shared_ptr<api::BroadcastHub> broadcasts_ = std::make_shared<api::BroadcastHub>();
+  const std::unique_ptr<transport::Relay> relay_ = transport::Relay::Make(
+      mesh_options_, [this] { return node_.ClusterId(); }, std::bind_front(&api::BroadcastHub::Publish, broadcasts_));
   std::unique_ptr<api::ApiServer> server_;
   std::unique_ptr<rest::RestApi> rest_;  // null: turned off
   std::optional<Monitoring> monitoring_;
@@ -316,7 +321,9 @@ absl::Status Process::Start(size_t connections_max) {
   absl::StatusOr<std::vector<ListeningSocket>> sockets = ListenForCalls(config_);
   if (!sockets.ok()) return sockets.status();
   auto options = ServerOptions(config_, *opened_.security, *std::move(sockets), connections_max,
-                               {mesh_->service(), state_server_->service()});
+                               {mesh_->service(), state_server_->service(), relay_->service()});
+  options.broadcasts = broadcasts_;
+  options.relay = std::bind_front(&transport::Relay::Send, relay_.get());
   options.settings.oldest_member = [this] { return node_.oldest_member(); };
   absl::StatusOr<std::unique_ptr<api::ApiServer>> server = api::ApiServer::Start(std::move(options), &node_);
   if (!server.ok()) return server.status();
@@ -375,6 +382,7 @@ void Process::Stop() {
   opened_.security->Stop();
   mesh_->Stop();
   state_server_->Stop();
+  relay_->Stop();
   server_->Shutdown(deadline);
   if (const absl::Status status = node_.Stop(); !status.ok()) node::EndByFault("store", status);
   LOG(INFO) << "node_stopped id=" << ToInt(config_.id);

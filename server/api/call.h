@@ -3,6 +3,7 @@
 #define FILA_SERVER_API_CALL_H_
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "common/call.h"
 #include "grpcpp/server_context.h"
 #include "grpcpp/support/server_callback.h"
+#include "server/api/broadcast_hub.h"
 #include "server/api/large_enqueues.h"
 #include "server/api/replier.h"
 #include "server/api/retry_pacer.h"
@@ -35,6 +37,8 @@ struct ApiEnv {
   // Reads from the disk run here, so that gRPC's threads and the node's loop don't wait for them.
   connections::Quota reads{"fila:views", {.waiters_max = kBlockingReadsMax}};
   LargeEnqueues large_enqueues{};
+  std::shared_ptr<BroadcastHub> broadcasts = nullptr;
+  BroadcastRelay relay = nullptr;
 };
 
 // The metadata, deadline and caller of a new call.

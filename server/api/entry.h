@@ -133,11 +133,12 @@ class EntryService final : public MethodTable {
     }
   }
 
-  // A request that arrives as bytes has its queue in the plan.
+  // A request that arrives as bytes has its queue in the plan. For permissions, a channel is like a queue.
   template <typename Request, typename Plan>
   static std::optional<std::string_view> QueueOf(const Request& request, const Plan& plan) {
     if constexpr (requires { request.queue(); }) return request.queue();
     if constexpr (requires { request.schedule().queue(); }) return request.schedule().queue();
+    if constexpr (requires { request.channel(); }) return request.channel();
     if constexpr (requires { plan.request.queue(); }) return plan.request.queue();
     return std::nullopt;
   }
@@ -172,6 +173,7 @@ void AddAdminMethods(EntryService* service);
 void AddQueueChangeMethods(EntryService* service);
 void AddScheduleMethods(EntryService* service);
 void AddSetMethods(EntryService* service);
+void AddBroadcastMethods(EntryService* service);
 void AddClusterMethods(EntryService* service);
 
 }  // namespace fila::api

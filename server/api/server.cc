@@ -38,6 +38,7 @@ constexpr char kQueueService[] = "fila.v1.QueueService";
 constexpr char kAdminService[] = "fila.v1.AdminService";
 constexpr char kScheduleService[] = "fila.v1.ScheduleService";
 constexpr char kSetService[] = "fila.v1.SetService";
+constexpr char kBroadcastService[] = "fila.v1.BroadcastService";
 constexpr char kClusterService[] = "fila.v1.ClusterService";
 
 std::vector<std::string> PublicServices() {
@@ -45,6 +46,7 @@ std::vector<std::string> PublicServices() {
           kAdminService,
           kScheduleService,
           kSetService,
+          kBroadcastService,
           kClusterService,
           grpc::health::v1::Health::service_full_name(),
           "grpc.reflection.v1.ServerReflection",
@@ -60,11 +62,14 @@ class GrpcApiServer final : public ApiServer {
              .streams = {},
              .waiting = {},
              .retries = {},
-             .access = options.access},
+             .access = options.access,
+             .broadcasts = options.broadcasts,
+             .relay = options.relay},
         queue_(&env_, kQueueService),
         admin_(&env_, kAdminService),
         schedules_(&env_, kScheduleService),
         sets_(&env_, kSetService),
+        broadcasts_(&env_, kBroadcastService),
         cluster_(&env_, kClusterService),
         health_(&env_),
         catalog_(PublicServices()),
@@ -74,6 +79,7 @@ class GrpcApiServer final : public ApiServer {
     AddAdminMethods(&admin_);
     AddScheduleMethods(&schedules_);
     AddSetMethods(&sets_);
+    AddBroadcastMethods(&broadcasts_);
     AddClusterMethods(&cluster_);
   }
 
@@ -84,7 +90,7 @@ class GrpcApiServer final : public ApiServer {
     if (options.configure) options.configure(&builder);
     Configure(&builder);
     for (grpc::Service* service :
-         std::initializer_list<grpc::Service*>{&queue_, &admin_, &schedules_, &sets_, &cluster_, &health_,
+         std::initializer_list<grpc::Service*>{&queue_, &admin_, &schedules_, &sets_, &broadcasts_, &cluster_, &health_,
                                                reflection_v1_.get(), reflection_v1alpha_.get()}) {
       builder.RegisterService(service);
     }
@@ -198,6 +204,7 @@ class GrpcApiServer final : public ApiServer {
   EntryService admin_;
   EntryService schedules_;
   EntryService sets_;
+  EntryService broadcasts_;
   EntryService cluster_;
   HealthService health_;
   ReflectionCatalog catalog_;

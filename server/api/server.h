@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "common/listen.h"
+#include "server/api/broadcast_hub.h"
 #include "server/connections/acceptor.h"
 #include "server/requests/backend.h"
 #include "server/requests/limits.h"
@@ -36,6 +37,8 @@ struct ApiServerOptions {
   std::shared_ptr<grpc::ServerCredentials> peer_credentials = nullptr;
   // Callers and their permissions. Outlives the server. Null: everybody has all permissions.
   const security::Access* access = nullptr;
+  std::shared_ptr<BroadcastHub> broadcasts = std::make_shared<BroadcastHub>();
+  BroadcastRelay relay = [](const auto&, auto*, const auto& done) { done(); };  // by default, there is no other node
   std::vector<grpc::Service*> extra_services;  // such as the service between nodes; outlive the server
   // Configures the server for the extra services. The API's own settings come later and override it. Can be empty.
   std::function<void(grpc::ServerBuilder*)> configure;

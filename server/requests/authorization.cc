@@ -23,17 +23,24 @@ absl::string_view NameOf(Permission permission) {
       return "admin";
     case Permission::kMonitor:
       return "monitor";
+    case Permission::kBroadcast:
+      return "broadcast";
+    case Permission::kListen:
+      return "listen";
   }
   return "";
 }
 
 Error Denied(const Caller& caller, Permission permission, const std::string& queue) {
-  return {.code = grpc::StatusCode::PERMISSION_DENIED,
-          .reason = "PERMISSION_DENIED",
-          .message = absl::StrCat("The caller ", Quoted(caller.name()), " lacks the permission \"", NameOf(permission),
-                                  "\" for ", queue.empty() ? "all queues" : absl::StrCat("the queue ", Quoted(queue)),
-                                  "; the node's auth file can grant it."),
-          .metadata = {{"caller", caller.name()}, {"permission", std::string(NameOf(permission))}, {"queue", queue}}};
+  const char* const kind =
+      permission == Permission::kBroadcast || permission == Permission::kListen ? "channel" : "queue";
+  return {
+      .code = grpc::StatusCode::PERMISSION_DENIED,
+      .reason = "PERMISSION_DENIED",
+      .message = absl::StrCat("The caller ", Quoted(caller.name()), " lacks the permission \"", NameOf(permission),
+                              "\" for ", queue.empty() ? "all queues" : absl::StrCat("the ", kind, " ", Quoted(queue)),
+                              "; the node's auth file can grant it."),
+      .metadata = {{"caller", caller.name()}, {"permission", std::string(NameOf(permission))}, {kind, queue}}};
 }
 
 }  // namespace

@@ -41,6 +41,11 @@ Refusal CheckScheduleName(const std::string& name, const std::string& field) {
   return BadField(field, "SCHEDULE_INVALID", kNameRule);
 }
 
+Refusal CheckChannelName(const std::string& name) {
+  if (IsQueueName(name)) return std::nullopt;
+  return BadField("channel", "CHANNEL_INVALID", kNameRule);
+}
+
 bool IsTaskId(std::string_view task_id) {
   return !task_id.empty() && task_id.size() <= kTaskIdBytesMax && IsPrintable(task_id);
 }

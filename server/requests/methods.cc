@@ -55,6 +55,9 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.SetService.DeleteSet", kEnqueue, kLaterQueue, kAudited, "DELETE", "/v1/sets/{name}"},
     {"fila.v1.SetService.CloseSet", kEnqueue, kLaterQueue, kQuiet, "POST", "/v1/sets/{name}:close", "*"},
 
+    {"fila.v1.BroadcastService.Publish", security::Permission::kBroadcast, kQueue, kQuiet},
+    {"fila.v1.BroadcastService.Listen", security::Permission::kListen, kQueue, kQuiet},
+
     // Every caller must be able to find the next leader.
     {"fila.v1.ClusterService.GetClusterStatus", std::nullopt, kAllQueues, kQuiet, "GET", "/v1/cluster"},
     {"fila.v1.ClusterService.WatchEvents", kMonitor, kAllQueues, kQuiet, "GET", "/v1/cluster/events"},

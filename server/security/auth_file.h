@@ -18,11 +18,13 @@ namespace fila::security {
 
 enum class Permission : uint8_t {
   kEnqueue,
-  kDequeue,  // also ack, nack and extend
-  kAdmin,    // reads a queue's tasks and dead letters and redrives them; with all queues, also manages the cluster
-  kMonitor,  // reads metrics, status and events of everything, but no tasks
+  kDequeue,    // also ack, nack and extend
+  kAdmin,      // reads a queue's tasks and dead letters and redrives them; with all queues, also manages the cluster
+  kMonitor,    // reads metrics, status and events of everything, but no tasks
+  kBroadcast,  // this and the next cover channels instead of queues
+  kListen,
 };
-inline constexpr size_t kPermissions = 4;
+inline constexpr size_t kPermissions = 6;
 
 // The caller with this name stands for everyone who has no token and no known certificate.
 inline constexpr absl::string_view kAnonymous = "anonymous";

@@ -72,6 +72,8 @@ CASES = {
     "GetSet": [Case(ALBUM, "enqueue:mail")],
     "ListSets": [Case({}, "enqueue:mail")],
     "DeleteSet": [Case(ALBUM, "enqueue:mail", True)],
+    "Publish": [Case({"channel": "mail", "messages": [{}]}, "broadcast:mail")],
+    "Listen": [Case({"channel": "mail"}, "listen:mail")],
     "GetClusterStatus": [Case({}, "")],
     "WatchEvents": [Case({"recent": 1, "recent_only": True}, "monitor:*")],
     "TransferLeadership": [Case({"node_id": 9}, "admin:*", True, Code.NOT_FOUND)],
@@ -79,12 +81,13 @@ CASES = {
     "VerifyReplicas": [Case({}, "admin:*", True)],
     "CreateSnapshot": [Case({}, "admin:*", True)],
 }
-ONLY_GRPC = {"EnqueueStream", "Consume", "CreateSnapshot"}
+ONLY_GRPC = {"EnqueueStream", "Consume", "CreateSnapshot", "Publish", "Listen"}
 BODIES = {"Enqueue": "task", "UpdateQueue": "settings", "CreateSchedule": "schedule"}  # other fields go into the query
 
 # A caller's name lists its permissions.
-ROOT = "enqueue:* dequeue:* admin:*"
-CALLERS = [f"{right}:{queue}" for right in ("enqueue", "dequeue", "admin") for queue in ("mail", "other", "*")]
+ROOT = "enqueue:* dequeue:* admin:* broadcast:* listen:*"
+CALLERS = [f"{right}:{queue}" for right in ("enqueue", "dequeue", "admin", "broadcast", "listen")
+           for queue in ("mail", "other", "*")]
 CALLERS += ["monitor:*", "dequeue:mail enqueue:mail", "dequeue:mail enqueue:next", "admin:mail enqueue:next",
             "dequeue:mail enqueue:mail enqueue:next", "enqueue:* dequeue:other admin:other", ROOT]
 STRANGERS = [None, "not in the file"]
@@ -165,7 +168,8 @@ class Permissions(unittest.TestCase):
         message = json_format.ParseDict(request, MESSAGES[method.input_type.name]())
         metadata = [("authorization", f"Bearer {token_of(caller)}")] if caller else []
         try:
-            responses = list(call(iter([message.SerializeToString()]), PATIENCE_SECONDS, metadata))
+            stream = call(iter([message.SerializeToString()]), PATIENCE_SECONDS, metadata)
+            responses = [next(stream)] if name == "Listen" else list(stream)  # that one never ends
         except grpc.RpcError as error:
             return error.code()
         return code_of(name, responses[0] if responses else None)

@@ -33,6 +33,19 @@ void Watchers(Story& s) {
   events.Read("events", 20).Has("events", StrCat("node_id: ", s.node()));
 }
 
+// A fault can separate the two nodes, and then the message is lost.
+void Broadcasts(Story& s) {
+  Story::Stream stream(&s, "Listen");
+  stream.Write("channel: '$q' key_prefixes: 'ü.'");
+  stream.Read("missed");
+  s.MoveTo(s.node() % s.nodes() + 1);
+  s.Call("Publish", "channel: '$q' messages { key: 'ü.dry' } dry_run: true").Counts("listeners", 1);
+  const Reply sent = s.Call("Publish", "channel: '$q' messages { key: 'other' } messages { key: 'ü.a' payload: 'x' }");
+  if (sent.Sum("listeners") == 0) throw Abandoned("the listener's node was not reached");
+  sent.Is("listeners", "0 1");
+  stream.Read("messages").Has("messages", "key: 'ü.a' payload: 'x'");
+}
+
 void Reflection(Story& s) {
   for (const char* version : {"v1", "v1alpha"}) {
     Story::Stream stream(&s, StrCat(version, ".ServerReflection.ServerReflectionInfo"));
@@ -135,11 +148,8 @@ void Transfer(Story& s) {
 }  // namespace
 
 std::vector<Step> ClusterSteps() {
-  return {{"Watchers", Watchers},
-          {"Reflection", Reflection},
-          {"Snapshot", Snapshot},
-          {"Verify", Verify},
-          {"AMemberStaysAMember", AMemberStaysAMember}};
+  return {{"Watchers", Watchers}, {"Broadcasts", Broadcasts}, {"Reflection", Reflection},
+          {"Snapshot", Snapshot}, {"Verify", Verify},         {"AMemberStaysAMember", AMemberStaysAMember}};
 }
 
 std::vector<Step> ViewSteps() { return {{"Status", Status}, {"Monitoring", Monitoring}, {"ThePage", ThePage}}; }

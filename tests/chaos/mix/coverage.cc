@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "fila/v1/broadcast.pb.h"
 #include "fila/v1/cluster.pb.h"
 #include "fila/v1/schedule.pb.h"
 #include "fila/v1/set.pb.h"
@@ -83,7 +84,7 @@ std::vector<const google::protobuf::ServiceDescriptor*> PublicServices() {
   std::vector<const google::protobuf::ServiceDescriptor*> services;
   for (const Descriptor* type :
        {v1::NewTask::descriptor(), v1::Task::descriptor(), v1::Schedule::descriptor(), v1::Member::descriptor(),
-        v1::TaskSet::descriptor(), grpc::health::v1::HealthCheckRequest::descriptor(),
+        v1::TaskSet::descriptor(), v1::Broadcast::descriptor(), grpc::health::v1::HealthCheckRequest::descriptor(),
         grpc::reflection::v1::ServiceResponse::descriptor(),
         grpc::reflection::v1alpha::ServiceResponse::descriptor()}) {
     for (int i = 0; i < type->file()->service_count(); ++i) services.push_back(type->file()->service(i));
