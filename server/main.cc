@@ -149,7 +149,8 @@ api::ApiServerOptions ServerOptions(const NodeConfig& config, const security::Se
   options.caps = {.connections_max = connections_max,
                   .per_address_max = config.connections_per_address_max,
                   .streams_per_address_max = config.streams_per_address_max};
-  options.extra_services = std::move(peer_services);
+  // A single node can have an auth file without certificates for peers. Then it could not tell a peer from a stranger.
+  if (!config.peers.empty()) options.extra_services = std::move(peer_services);
   options.configure = transport::ConfigurePeerServer;
   static_assert(api::kMessageBytesMax >= transport::kPeerMessageBytesMax, "the two share a server");
   return options;
