@@ -149,8 +149,7 @@ api::ApiServerOptions ServerOptions(const NodeConfig& config, const security::Se
   options.caps = {.connections_max = connections_max,
                   .per_address_max = config.connections_per_address_max,
                   .streams_per_address_max = config.streams_per_address_max};
-  // A single node can have an auth file without certificates for peers. Then it could not tell a peer from a stranger.
-  if (!config.peers.empty()) options.extra_services = std::move(peer_services);
+  options.extra_services = std::move(peer_services);
   options.configure = transport::ConfigurePeerServer;
   static_assert(api::kMessageBytesMax >= transport::kPeerMessageBytesMax, "the two share a server");
   return options;
@@ -321,8 +320,11 @@ class Process {
 absl::Status Process::Start(size_t connections_max) {
   absl::StatusOr<std::vector<ListeningSocket>> sockets = ListenForCalls(config_);
   if (!sockets.ok()) return sockets.status();
-  auto options = ServerOptions(config_, *opened_.security, *std::move(sockets), connections_max,
-                               {mesh_->service(), state_server_->service(), relay_->service()});
+  // A single node can have an auth file without certificates for peers, so it must give its state to nobody. The mesh
+  // admits only known peers, and tells the others why.
+  std::vector<grpc::Service*> for_peers = {mesh_->service()};
+  if (!config_.peers.empty()) for_peers.insert(for_peers.end(), {state_server_->service(), relay_->service()});
+  auto options = ServerOptions(config_, *opened_.security, *std::move(sockets), connections_max, std::move(for_peers));
   options.broadcasts = broadcasts_;
   options.relay = std::bind_front(&transport::Relay::Send, relay_.get());
   options.settings.oldest_member = [this] { return node_.oldest_member(); };
