@@ -57,7 +57,7 @@ class ApiServer {
   // Calls the services from within the process. It must be gone before Shutdown.
   virtual std::shared_ptr<grpc::Channel> InProcessChannel() = 0;
   virtual connections::ConnectionsReading connections() const = 0;
-  // Number of open streams of tasks or events.
+  // Number of open streams of tasks, events or broadcasts.
   virtual size_t open_streams() = 0;
   // Call this whenever the backend's ready() or leader() may have changed. It notifies clients that watch the node's
   // health. Cheap if nothing changed; never blocks.

@@ -226,7 +226,8 @@ std::vector<Metric> CallMetrics() {
       Metric("fila_rejections_total", Type::kCounter, {"reason"},
              "Errors returned to clients, per call or per task of a batch, by the reason in their ErrorInfo.",
              Rejections),
-      Metric("fila_open_streams", Type::kGauge, {}, "Open streams of tasks or events.", Field<&Reading::streams_open>),
+      Metric("fila_open_streams", Type::kGauge, {}, "Open streams of tasks, events or broadcasts.",
+             Field<&Reading::streams_open>),
       Metric("fila_connections", Type::kGauge, {"kind"},
              "gRPC connections by kind: client, peer (other nodes, if they use TLS), and silent, which have not sent "
              "anything yet.",

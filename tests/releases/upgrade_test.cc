@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "common/version.h"
+#include "fila/v1/broadcast.grpc.pb.h"
 #include "tests/chaos/clients.h"
 #include "tests/chaos/ledger.h"
 #include "tests/integration/cluster.h"
@@ -301,6 +302,36 @@ TEST(FromAae15b6, TimeoutsAndRunsFollowTheOldRulesUntilTheLastNode) {
     EXPECT_EQ(absl::StrContains(shown, "3/10"), id == 1) << shown;
     cluster.ExpectSameStates();
   }
+}
+
+TEST(FromAae15b6, BroadcastsAndTemporaryQueuesWaitForTheLastNode) {
+  MixedCluster cluster(Release("RELEASE_aae15b6"));
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  for (const int id : {3, 2, 1}) {
+    cluster.Replace(id, ThisBuild());
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    cluster.ExpectVersions();
+    const auto expect_only_at_last = [id](const grpc::Status& status) {
+      EXPECT_EQ(status.error_code(), id == 1 ? grpc::OK : grpc::FAILED_PRECONDITION) << status.error_message();
+      EXPECT_EQ(absl::StrContains(status.error_message(), "need version 0.3.0 on all nodes"), id != 1);
+    };
+    v1::PublishRequest broadcast;
+    broadcast.set_channel("news");
+    broadcast.add_messages();
+    v1::PublishResponse published;
+    grpc::ClientContext publishing, enqueueing;
+    expect_only_at_last(
+        v1::BroadcastService::NewStub(cluster.api(3).channel())->Publish(&publishing, broadcast, &published));
+    v1::EnqueueRequest reply;
+    reply.set_queue("replies");
+    reply.set_temporary_queue(true);
+    reply.mutable_task()->mutable_ttl()->set_seconds(1);
+    v1::EnqueueResponse enqueued;
+    expect_only_at_last(cluster.api(3).queue().Enqueue(&enqueueing, reply, &enqueued));
+  }
+  EXPECT_TRUE(
+      WaitUntil(kPatience, [&] { return !absl::StrContains(cluster.Ask(3, {"queue", "list"}).out, "replies"); }));
+  cluster.ExpectSameStates();
 }
 
 TEST(FromAae15b6, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("RELEASE_aae15b6")); }
