@@ -1,5 +1,5 @@
-// Passes broadcasts between nodes. Each peer gets its own connection for this at the first broadcast, so that they delay
-// no heartbeat. Nothing is repeated or kept for a peer that can't be reached.
+// Passes broadcasts between nodes. Each peer gets its own connection for this at the first broadcast, so that they
+// delay no heartbeat. Nothing is repeated or kept for a peer that can't be reached.
 #ifndef FILA_SERVER_TRANSPORT_RELAY_H_
 #define FILA_SERVER_TRANSPORT_RELAY_H_
 

@@ -329,8 +329,9 @@ TEST(FromAae15b6, BroadcastsAndTemporaryQueuesWaitForTheLastNode) {
     v1::EnqueueResponse enqueued;
     expect_only_at_last(cluster.api(3).queue().Enqueue(&enqueueing, reply, &enqueued));
   }
-  EXPECT_TRUE(
-      WaitUntil(kPatience, [&] { return !absl::StrContains(cluster.Ask(3, {"queue", "list"}).out, "replies"); }));
+  EXPECT_TRUE(WaitUntil(kPatience, [&] {
+    return !absl::StrContains(cluster.Ask(3, {"queue", "list"}).out, "replies");
+  }));
   cluster.ExpectSameStates();
 }
 
