@@ -8,6 +8,7 @@
 #include "common/log.h"
 #include "common/quoted.h"
 #include "server/store/rocks_status.h"
+#include "server/store/rocks_version.h"
 
 namespace fila::store {
 
@@ -32,10 +33,19 @@ void RocksErrors::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocks
     compaction_blocked_ = true;
     alarm_.Note(status).IgnoreError();
     *error = rocksdb::Status::OK();
+  } else if (full && CannotResume(kRocksVersion) && error->severity() > rocksdb::Status::Severity::kSoftError) {
+    // Only the call or the compaction fails. The next one starts a new MANIFEST if the old one had no room.
+    if (in_manifest) deletions_disabled_ = true;
+    *error = rocksdb::Status::OK();
   } else if (full && !error->IsNoSpace()) {
     // RocksDB takes a full quota for a fatal error, after which it can't resume.
     *error = rocksdb::Status(rocksdb::Status::NoSpace(text), rocksdb::Status::Severity::kHardError);
   }
+}
+
+void RocksErrors::Resume(rocksdb::DB* db) {
+  if (deletions_disabled_.exchange(false)) EnableDeletions(db).PermitUncheckedError();
+  db->Resume().PermitUncheckedError();
 }
 
 }  // namespace fila::store

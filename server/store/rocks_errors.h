@@ -4,6 +4,7 @@
 
 #include <atomic>
 
+#include "rocksdb/db.h"
 #include "rocksdb/listener.h"
 #include "server/store/damage.h"
 
@@ -19,6 +20,9 @@ class RocksErrors final : public rocksdb::EventListener {
   // alarm(), and the database stays writable. A full quota counts as a full disk.
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
 
+  // Lets `db` write and delete files again after a full disk. Does nothing if it never stopped.
+  void Resume(rocksdb::DB* db);
+
   DamageAlarm& alarm() { return alarm_; }
   // A compaction has met damage. RocksDB retries it every second until we stop it.
   bool compaction_blocked() const { return compaction_blocked_; }
@@ -26,6 +30,7 @@ class RocksErrors final : public rocksdb::EventListener {
  private:
   DamageAlarm alarm_;
   std::atomic<bool> compaction_blocked_{false};
+  std::atomic<bool> deletions_disabled_{false};
 };
 
 }  // namespace fila::store

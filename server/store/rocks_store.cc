@@ -325,6 +325,7 @@ absl::StatusOr<std::vector<queue::QueueRow>> RocksStore::ReadQueueRows() {
 }
 
 absl::Status RocksStore::FreeSpace(Effort effort) {
+  errors_->Resume(db_.get());  // a compaction may have met a full disk, and left its files
   if (errors_->compaction_blocked()) {
     if (db_->GetOptions().disable_auto_compactions) return absl::OkStatus();
     return ToStatus(db_->SetOptions({{"disable_auto_compactions", "true"}}), "stop compacting");
@@ -352,7 +353,6 @@ absl::Status RocksStore::FreeSpace(Effort effort) {
   const auto until = std::chrono::steady_clock::now() + kFreeSpaceTime;
   for (size_t i = 0; status.ok() && i < found.size() && std::chrono::steady_clock::now() < until; ++i) {
     status = alarm_.Note(collector_.Collect(found[i]));
-    if (absl::IsResourceExhausted(status)) db_->Resume().PermitUncheckedError();
   }
   return status;
 }
@@ -385,7 +385,7 @@ void RocksStore::SpillLoop() {
       // Until there is space, the rows stay in memory and in the journal.
       changed_.notify_all();
       changed_.wait_for(lock, kSpacePoll, [this] { return stopping_; });
-      db_->Resume().PermitUncheckedError();  // RocksDB stops writing after a full disk until this call
+      errors_->Resume(db_.get());
     } else {
       Fail(std::move(status));
     }

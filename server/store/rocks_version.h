@@ -21,6 +21,10 @@ constexpr bool LosesManifestOnFullDisk(RocksVersion version) {
   return version >= RocksVersion(8, 9, 0) && version < RocksVersion(9, 5, 0);
 }
 
+// After an error that stops writes, these resume only in part: IngestExternalFile then gives its first file the number
+// 0. That fails an assertion; without assertions, each call uses the same file names. So they must never stop writes.
+constexpr bool CannotResume(RocksVersion version) { return version < RocksVersion(8, 9, 0); }
+
 // In these, closing a read-only instance deletes the writer's new files. FileCheck would do that in every round.
 constexpr bool ReaderDeletesFiles(RocksVersion version) {
   return version >= RocksVersion(11, 1, 0) && version < RocksVersion(11, 6, 0) &&
@@ -43,6 +47,15 @@ inline rocksdb::Status OpenRocks(RocksAccess access, const rocksdb::Options& opt
                                                         : rocksdb::DB::Open(options, directory, &opened);
   *db = std::unique_ptr<rocksdb::DB>(std::move(opened));  // NOLINT(performance-move-const-arg): for the newer type
   return status;
+}
+
+// Undoes all that disabled the deletion of files. Only versions that CannotResume need this.
+inline rocksdb::Status EnableDeletions(rocksdb::DB* db) {
+#if ROCKSDB_MAJOR >= 9
+  return db->EnableFileDeletions();
+#else
+  return db->EnableFileDeletions(/*force=*/true);
+#endif
 }
 
 }  // namespace fila::store

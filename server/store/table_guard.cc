@@ -40,9 +40,7 @@ bool AnnouncesHashIndex(const rocksdb::FSRandomAccessFile& file, uint64_t size) 
 
 class TableGuard final : public rocksdb::FileSystemWrapper {
  public:
-  TableGuard()
-      : FileSystemWrapper(LosesManifestOnFullDisk(kRocksVersion) ? GuardManifests(rocksdb::FileSystem::Default())
-                                                                 : rocksdb::FileSystem::Default()) {}
+  TableGuard() : FileSystemWrapper(GuardManifests(rocksdb::FileSystem::Default(), kRocksVersion)) {}
 
   const char* Name() const override { return "fila.TableGuard"; }
   rocksdb::IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,

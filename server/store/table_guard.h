@@ -7,8 +7,8 @@
 
 namespace fila::store {
 
-// The default environment, except that opening such a file fails with Corruption. Where RocksDB needs it, it
-// also has the guard of manifest_guard.h. Never destroyed.
+// The default environment, except that opening such a file fails with Corruption. It also has the guard of
+// manifest_guard.h. Never destroyed.
 rocksdb::Env* GuardedEnv();
 
 }  // namespace fila::store

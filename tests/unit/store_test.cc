@@ -653,7 +653,8 @@ TEST(ManifestGuard, EndsTheProcessOnlyIfAManifestFindsNoRoom) {
       return rocksdb::IOStatus::OK();
     }
   };
-  const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(GuardManifests(std::make_shared<FullDisk>()));
+  const std::unique_ptr<rocksdb::Env> env =
+      rocksdb::NewCompositeEnv(GuardManifests(std::make_shared<FullDisk>(), {8, 9, 1}));
   const auto write = [&](const std::string& path) {
     std::unique_ptr<rocksdb::WritableFile> file;
     const rocksdb::Status opened = env->NewWritableFile(path, &file, {});
