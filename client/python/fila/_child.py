@@ -27,6 +27,9 @@ class Child:
     """A fresh interpreter that runs serve() of a module. It has its own process group, out of reach of Ctrl-C."""
 
     def __init__(self, module: str, standard_input: int) -> None:
+        if sys.platform == "win32":
+            raise NotImplementedError("on Windows, Fila can't run a Celery worker or work under gevent, because both "
+                                      "need a helper process with Unix sockets; use Linux, macOS or WSL")
         import posix  # gevent replaces the functions of os with some that work only on the main thread
         path = [*map(str, sys.path), str(pathlib.Path(__file__).parents[1])]  # sys.path may have lost this package
         files = [(os.POSIX_SPAWN_DUP2, standard_input, 0), (os.POSIX_SPAWN_OPEN, 1, os.devnull, os.O_WRONLY, 0)]

@@ -22,14 +22,12 @@ except ModuleNotFoundError as missing:
     raise ModuleNotFoundError(f"fila.celery needs Celery 5.2 or later: {missing}", name=missing.name) from None
 
 from fila import _process
-from fila._celery import broker, channel, health
+from fila._celery import broker, calls, channel, health, routes
 from fila._celery.link import Link
 from fila._settings import Settings
 from fila.client import Client
 
 __all__ = ["Transport"]
-
-CONNECT_SECONDS = 4.0  # if Celery sets no limit
 
 
 @functools.lru_cache(maxsize=16)
@@ -46,8 +44,9 @@ class Transport(virtual.Transport):  # type: ignore[misc]
     Channel = channel.Channel
     driver_type = driver_name = "fila"
     can_parse_url = True  # kombu's parser knows only one host
+    recoverable_connection_errors = (exceptions.ConnectionError,)  # without this, kombu retries a publish only once
     default_port = broker.PORT
-    implements = virtual.Transport.implements.extend(asynchronous=True)
+    implements = virtual.Transport.implements.extend(asynchronous=True, exchange_type=frozenset(routes.KINDS))
 
     def __init__(self, client: Any, **options: Any) -> None:
         super().__init__(client, **options)
@@ -64,10 +63,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         given = self.client
         self.broker = broker.Broker.of(given.hostname or "", given.transport_options, given.password, given.ssl)
         self.fila = _client(self.broker.settings)
-        try:
-            self.broker.probe(given.connect_timeout or CONNECT_SECONDS)
-        except OSError as error:
-            raise exceptions.ConnectionError(str(error)) from None
+        calls.connect(self.broker, self.fila, given)
         return super().establish_connection()
 
     def drain_events(self, connection: Any, timeout: Optional[float] = None) -> None:

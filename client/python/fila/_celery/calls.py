@@ -17,7 +17,7 @@ from fila.v1 import cluster_pb2
 
 CONNECT_SECONDS = 4.0  # if kombu sets no limit
 LOOK_SECONDS = 0.1  # between two questions for the leader
-_SIZE_LIMITS = ("max_payload_bytes", "max_request_bytes", "message larger than max")  # the last is gRPC's
+_SIZE_LIMITS = ("max_payload_bytes", "bytes in all", "message larger than max")  # in errors of the nodes and of gRPC
 _TOO_LARGE = ("Pass less data, or raise the nodes' --max_payload_bytes and --max_request_bytes. "
               "The results of a chord add up in one message.")
 

@@ -59,6 +59,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         self.routes = routes.of(connection.client)
         self._by_tag: Dict[str, _Consumer] = {}
         self._unsettled: Dict[str, _Delivery] = {}  # by tag, oldest first
+        self._recalled: List[str] = []  # queues whose tasks the keeper has taken back, until it confirms that
         self._prefetch = 0
         self._transient: Set[str] = set()  # queues that were declared with auto_delete or exclusive
         self._exclusive: Set[str] = set()
@@ -201,7 +202,8 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def basic_cancel(self, consumer_tag: str) -> None:
         consumer = self._by_tag.pop(consumer_tag, None)
         if consumer and self.link and not self._consumer_of(consumer.queue):
-            self.link.send(link.CANCEL, consumer.queue)
+            self._recalled.append(consumer.queue)
+            self.link.send(link.CANCEL, consumer.queue, set(self._unsettled))
 
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Any:
         lease = duration(self.connection.broker.lease)
@@ -260,7 +262,9 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             raise exceptions.ConnectionError("the process that keeps the leases of this worker has ended") from None
         if kind == link.TASK and self._deliver(*task):
             return True
-        if kind == health.STUCK:
+        if kind == link.CANCEL:
+            self._recalled.remove(*task)
+        elif kind == health.STUCK:
             health.report_failure(*task)
             exit_soon()  # even a cold shutdown waits for threads
             raise WorkerTerminate(1)
@@ -270,8 +274,8 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         if self.link and not self.link.inherited:
             for worker in workers:  # under gevent, Celery before 5.5 forgets the acks of its last tasks
                 worker.perform_pending_operations()
-            for queue in {consumer.queue for consumer in self._by_tag.values()}:  # or it would take them again
-                self.link.send(link.CANCEL, queue)
+            for tag in list(self._by_tag):  # or the keeper would take the returned tasks again
+                self.basic_cancel(tag)
             for tag, delivery in list(self._unsettled.items()):  # the keeper returns the others as not begun
                 if delivery.may_have_begun():
                     self._settle(tag, link.REQUEUE, "its consumer has stopped")
@@ -293,7 +297,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             if health.is_worker and WatchedLink.failed_starts >= health.FAILED_STARTS_MOST:
                 health.report_failure("the process that keeps its leases can't start")
                 raise WorkerShutdown(1)
-            self._unsettled.clear()  # they belong to the process that forked this one
+            self._unsettled, self._recalled = {}, []  # those of the process that forked this one
             self.link = WatchedLink(dataclasses.replace(self.connection.broker, of_worker=health.is_worker))
             self.link.send(link.PREFETCH, self._prefetch)
             self.connection.watch(self)
@@ -318,8 +322,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def _deliver(self, queue: str, task_id: str, tag: str, attempt: int, payload: bytes) -> bool:
         """Whether a consumer has got it."""
         consumer = self._consumer_of(queue)
-        if not consumer:
-            self._settle(tag, link.UNBEGUN)
+        if not consumer or queue in self._recalled:
             return False
         message = self._message(queue, task_id, tag, attempt, payload, no_ack=consumer.no_ack)
         try:

@@ -92,7 +92,8 @@ class Keeper:
         elif kind == link.CONSUME and arguments[0] not in self._fetchers:
             self._fetchers[arguments[0]] = self._start(self._consume(*arguments))
         elif kind == link.CANCEL:
-            self._cancel(*arguments)
+            self._cancel(arguments[0])
+            self._window.recall(*arguments)
         elif kind == link.HOLD:
             lease = self._hold(*arguments)
             self._window.delivered[lease.tag] = lease

@@ -6,10 +6,10 @@ import asyncio
 import math
 import time
 from collections import deque
-from typing import Callable, Deque, Dict, Iterable, List, Optional, Tuple
+from typing import Callable, Container, Deque, Dict, Iterable, List, Optional, Tuple
 
 from fila._celery.leases import CALL_LEASES, Lease, Leases
-from fila._celery.link import TASK, UNBEGUN, frame
+from fila._celery.link import CANCEL, TASK, UNBEGUN, frame
 
 PACE_SECONDS = 0.1  # the reserve has as many tasks as the worker has settled in this time
 RESERVE_LEAST, RESERVE_MOST = 10, 500  # a worker that is too slow for the least gets none
@@ -59,6 +59,13 @@ class Window:
         """Gives back these tasks of the reserve."""
         self._give_back(lease for lease, _ in self._reserve if unwanted(lease))
         self._reserve = deque(task for task in self._reserve if not task[0].verdict)
+        self._deliver()
+
+    def recall(self, queue: str, seen: Container[str]) -> None:
+        """Gives back the queue's tasks whose tags the worker has not read. It skips them, up to a frame CANCEL."""
+        unseen = [tag for tag, lease in self.delivered.items() if lease.queue == queue and tag not in seen]
+        self._give_back(map(self.delivered.pop, unseen))
+        self._write(frame(CANCEL, queue))
         self._deliver()
 
     def settle(self, tag: str, verdict: str, reason: str) -> None:
