@@ -193,6 +193,9 @@ bool ReadEnqueue(std::string_view command, EnqueueView* view) {
       case Tag(7, kBytes):
         view->run_of = reader->Text();
         return;
+      case Tag(8, kVarint):
+        view->temporary = reader->Varint() != 0;
+        return;
       default:
         reader->Fail();
     }
@@ -207,6 +210,7 @@ void ViewEnqueue(const storage::v1::EnqueueCommand& command, EnqueueView* view) 
   view->max_attempts = command.max_attempts();
   view->call = command.call();
   view->run_of = command.run_of();
+  view->temporary = command.temporary();
   for (const storage::v1::TaskToAdd& task : command.tasks()) {
     view->tasks.push_back({.task_id = task.task_id(),
                            .payload = task.payload(),

@@ -44,6 +44,7 @@ struct EnqueueView {
   uint32_t max_attempts = 0;
   uint32_t call = 0;
   std::string_view run_of = {};
+  bool temporary = false;
 };
 
 // Parses the frame of a storage::v1::Batch. If it returns false, use protobuf.

@@ -14,6 +14,11 @@ CachedQueue* QueueCache::Find(std::string_view name) {
   return Add(name, DecodeQueue(value_));
 }
 
+CachedQueue* QueueCache::FindEvenDormant(std::string_view name) {
+  CachedQueue* queue = Find(name);
+  return queue != nullptr ? queue : Find(DormantQueueName(name));
+}
+
 CachedQueue* QueueCache::Find(uint32_t number) {
   const auto cached = by_number_.find(number);
   if (cached != by_number_.end()) return cached->second;
@@ -57,10 +62,9 @@ void QueueCache::ChangeSettings(CachedQueue* queue, const storage::v1::StoredQue
   ledger_->Put(NumberKey(RowKind::kSettings, queue->row.number, &key_), settings.SerializeAsString());
 }
 
-void QueueCache::Delete(CachedQueue* queue) {
+void QueueCache::Rename(CachedQueue* queue, std::string name) {
   Touch(queue);
   ledger_->Delete(QueueKey(queue->name, &key_));
-  std::string name = DeletedQueueName(queue->row.number);
   ledger_->Put(NumberKey(RowKind::kQueueName, queue->row.number, &key_), name);
   auto node = by_name_.extract(queue->name);
   queue->name = name;

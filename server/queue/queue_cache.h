@@ -25,6 +25,7 @@ inline constexpr size_t kQueuesCachedMax = 20'000;
 
 struct CachedQueue {
   bool deleted() const { return IsDeletedQueue(name); }
+  bool dormant() const { return name.starts_with(DormantQueueName("")); }
   // When the ids of tasks that ended at `ended_us` are free again.
   int64_t ids_taken_until_us(int64_t ended_us) const { return Later(ended_us, settings.dedup_window_us()); }
 
@@ -62,14 +63,16 @@ class QueueCache {
 
   // Null if there is no such queue.
   CachedQueue* Find(std::string_view name);
+  // The queue that knows the task ids for this name, which may be a dormant one. Null if there is none.
+  CachedQueue* FindEvenDormant(std::string_view name);
   // The queue must exist.
   CachedQueue* Find(uint32_t number);
   // `row` contains the queue's number.
   CachedQueue* Create(std::string_view name, const QueueRow& row, const storage::v1::StoredQueueSettings& settings);
   storage::v1::StoredQueueSettings ReadSettings(const CachedQueue& queue);
   void ChangeSettings(CachedQueue* queue, const storage::v1::StoredQueueSettings& settings);
-  // Frees the queue's name, for a new queue.
-  void Delete(CachedQueue* queue);
+  // No other queue may have the new name.
+  void Rename(CachedQueue* queue, std::string name);
   // Deletes what is left of a deleted queue.
   void Forget(CachedQueue* queue);
 

@@ -44,6 +44,8 @@ std::string DeletedQueueName(uint32_t queue) {
   return name;
 }
 
+std::string DormantQueueName(std::string_view name) { return DeletedQueueName(kLanesFrom).append(name); }
+
 std::string_view NumberKey(RowKind kind, uint32_t queue, std::string* key) {
   StartKey(kind, key);
   RowWriter(key).BigEndian32(queue);

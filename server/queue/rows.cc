@@ -46,7 +46,8 @@ bool HasReadyTime(const TaskRow& row) { return row.state == TaskState::kReady &&
 
 // The fields of format 6 and later come last, and only if one is set.
 bool HasNewerFields(const QueueRow& row) {
-  return row.added != 0 || row.suspects != 0 || row.silence_us != 0 || row.others_next || row.wake_before != 0;
+  return row.added != 0 || row.suspects != 0 || row.silence_us != 0 || row.others_next || row.wake_before != 0 ||
+         row.look_us != 0;
 }
 bool HasNewerFields(const TaskRow& row) {
   return row.time_limit_us != 0 || row.at_time_limit || row.suspicion != Suspicion::kNone ||
@@ -203,8 +204,10 @@ void Encode(const QueueRow& row, std::string* out) {
   if (!newer) return;
   writer.Varint(row.suspects);
   writer.Varint(static_cast<uint64_t>(row.silence_us));
-  writer.Byte(static_cast<uint8_t>((row.others_next ? 1U : 0U) | (row.freed_worker.has_value() ? 2U : 0U)));
+  writer.Byte(static_cast<uint8_t>((row.others_next ? 1U : 0U) | (row.freed_worker.has_value() ? 2U : 0U) |
+                                   (row.look_us != 0 ? 4U : 0U)));
   if (row.freed_worker.has_value()) writer.String(*row.freed_worker);
+  if (row.look_us != 0) writer.Varint(static_cast<uint64_t>(row.look_us));
   const bool searched = !row.suspect_search.from.empty();
   if (row.added != 0 || row.wake_before != 0 || searched) writer.Varint(row.added);
   if (row.wake_before != 0 || searched) writer.Varint(row.wake_before);
@@ -245,6 +248,7 @@ QueueRow DecodeQueue(std::string_view bytes) {
   const unsigned flags = reader.Byte();
   row.others_next = (flags & 1U) != 0;
   if ((flags & 2U) != 0) row.freed_worker = std::string(reader.String());
+  if ((flags & 4U) != 0) row.look_us = static_cast<int64_t>(reader.Varint());
   if (!reader.empty()) row.added = reader.Varint();
   if (!reader.empty()) row.wake_before = reader.Varint();
   if (!reader.empty()) row.suspect_search = {.from = std::string(reader.String()), .blocked = reader.Varint()};

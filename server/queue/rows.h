@@ -38,7 +38,7 @@
 //   O                        how far a snapshot is restored
 //   B queue request          the outcome of a redrive or purge, for repeats; without a queue: of a schedule or set
 //   Y queue task-id          the call whose task was refused. Without a queue: a call and the set that refused it
-//   X end-of-window unique   ended tasks, outcomes or refusals to forget
+//   X end-of-window unique   ended tasks, outcomes or refusals to forget; or a temporary queue to look at
 //   U queue worker request   the leases that a request got
 //   V queue worker request   how many of these are live, and what became of the responses
 //   V                        the number of the format; only in a node's store
@@ -182,6 +182,8 @@ std::string_view SetKey(std::string_view name, std::string* key);
 std::string_view SetNumberKey(RowKind kind, uint64_t set, std::string* key);
 // A deleted queue has such a name until its rows are gone.
 std::string DeletedQueueName(uint32_t queue);
+// A temporary queue that has deleted itself has such a name while it remembers its tasks. It counts as deleted.
+std::string DormantQueueName(std::string_view name);
 inline bool IsDeletedQueue(std::string_view name) { return !name.empty() && name.front() == '\0'; }
 // For kQueueName, kSettings, kLane and kSweep.
 std::string_view NumberKey(RowKind kind, uint32_t queue, std::string* key);
@@ -261,6 +263,7 @@ struct QueueRow {
   uint64_t added = 0;                       // tasks, since kApplyVersionOfAddedCounts
   uint64_t wake_before = 0;                 // lanes parked before this turn waited for a lower limit; 0: none
   SuspectSearch suspect_search;
+  int64_t look_us = 0;  // temporary: the time of its newest row of kind kForgetDue
 
   // Ready tasks without priority and group, except suspects.
   uint64_t plain_ready() const { return ready - laned - suspects; }
@@ -399,7 +402,7 @@ struct SetNumberRow {
 void Encode(const SetNumberRow& row, std::string* out);
 SetNumberRow DecodeSetNumber(std::string_view bytes);
 
-// Rows of one queue to delete, by their NameKey.
+// Rows of one queue to delete, by their NameKey. With kQueue and no names: a temporary queue to look at.
 struct ForgetRow {
   RowKind kind = RowKind::kTask;
   uint32_t queue = 0;

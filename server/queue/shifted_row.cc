@@ -28,7 +28,7 @@ void ShiftMeta(std::string_view value, int64_t shift_us, std::string* out) {
 
 void ShiftQueue(std::string_view value, int64_t shift_us, std::string* out) {
   QueueRow row = DecodeQueue(value);
-  ShiftTimes(shift_us, {&row.removed_us, &row.refusals_until_us, &row.credit_us, &row.silence_us});
+  ShiftTimes(shift_us, {&row.removed_us, &row.refusals_until_us, &row.credit_us, &row.silence_us, &row.look_us});
   Encode(row, out);
 }
 

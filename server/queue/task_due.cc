@@ -1,4 +1,5 @@
 // Rule 18: handles the rows that are due at an entry's cluster time.
+#include <algorithm>
 #include <utility>
 
 #include "common/invariant.h"
@@ -131,7 +132,7 @@ int TaskMachine::ForgetEnded(int rows_max, int64_t until_us) {
   int tasks = 0;
   const DueRows due =
       CollectDue(ledger_, RowKind::kForgetDue, meta_.forget_due_us, until_us, [&](std::string_view value) {
-        const auto size = static_cast<int>(DecodeForget(value).names.size());
+        const auto size = std::max(1, static_cast<int>(DecodeForget(value).names.size()));
         if (size > rows_max - tasks) return false;
         tasks += size;
         return true;
@@ -139,6 +140,7 @@ int TaskMachine::ForgetEnded(int rows_max, int64_t until_us) {
   for (const auto& [key, value] : due.rows) {
     const ForgetRow row = DecodeForget(value);
     for (const std::string_view name : row.names) ledger_.Delete(NameKey(row.kind, row.queue, name, &key_));
+    if (row.kind == RowKind::kQueue) LookAtQueue(row.queue, DueTimeOf(key));
     ledger_.Delete(key);
   }
   meta_.forget_due_us = due.next_us;

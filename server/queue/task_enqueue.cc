@@ -15,6 +15,9 @@ namespace {
 using storage::v1::EnqueueExceptionKind;
 using storage::v1::EnqueueOutcome;
 
+// Otherwise one dead letter would keep a temporary queue for ever.
+constexpr int64_t kTemporaryDeadRetentionUs = 86'400'000'000;
+
 std::span<const HeaderView> HeadersOf(const EnqueueView& command, const TaskToAddView& task) {
   return std::span<const HeaderView>(command.headers).subspan(task.headers_from, task.headers_size);
 }
@@ -56,11 +59,11 @@ void TaskMachine::Enqueue(const EnqueueView& command, EnqueueOutcome* outcome) {
   outcome->set_round(epoch_.round);
   outcome->set_node(ToInt(epoch_.node));
   outcome->set_index(index_);
-  CachedQueue* queue = queues_.Find(command.queue);
+  CachedQueue* queue = queues_.FindEvenDormant(command.queue);
   if (queue != nullptr) FreeRemovedIds(queue, command);
   Load load;
   if (command.atomic && RefuseAll(queue, command, &load, outcome)) return;
-  if (queue == nullptr) queue = CreateQueueFor(command);
+  if (queue == nullptr || queue->deleted()) queue = CreateQueueFor(command);
   for (uint32_t i = 0; i < command.tasks.size(); ++i) AddTask(queue, command, i, outcome);
 }
 
@@ -68,6 +71,12 @@ CachedQueue* TaskMachine::CreateQueueFor(const EnqueueView& command) {
   storage::v1::QueueSettings settings;
   settings.set_dedup_window_us(command.dedup_window_us);
   settings.set_max_attempts(command.max_attempts);
+  // An older build creates an ordinary queue, so its version's rules must too, as in WantsSet.
+  if (command.temporary && apply_version_ >= kApplyVersionOfTemporaryQueues) {
+    settings.set_temporary(true);
+    settings.set_drop_expired(true);
+    settings.set_dead_retention_us(kTemporaryDeadRetentionUs);
+  }
   return CreateQueue(command.queue, settings);
 }
 

@@ -355,13 +355,23 @@ class TaskMachine {
   void EndTask(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end);
 
   // task_queue.cc
+  // If the name has a dormant queue, the new one takes over its number and the tasks that it remembers.
   CachedQueue* CreateQueue(std::string_view name, const storage::v1::QueueSettings& settings);
   void ConfigureQueue(const storage::v1::ConfigureQueueCommand& command, storage::v1::QueueOutcome* outcome);
   void ChangeSettings(CachedQueue* queue, const storage::v1::ConfigureQueueCommand& command);
   void PurgeQueue(const storage::v1::PurgeQueueCommand& command, CommandResult* result);
   void DeleteQueue(const storage::v1::DeleteQueueCommand& command, storage::v1::QueueOutcome* outcome);
+  // Gives the queue a name that no call can have.
+  void FreeName(CachedQueue* queue, std::string hidden_name);
   // From now on, the tasks of the queue are gone. Sweep deletes their rows later, because there can be millions.
   void RemoveAll(CachedQueue* queue);
+
+  // task_temporary.cc
+
+  // Call this for each queue that the entry has changed.
+  void PlanLookAtQueue(CachedQueue* queue);
+  // An empty temporary queue becomes dormant, and a dormant one is forgotten, if that is still planned for `due_us`.
+  void LookAtQueue(uint32_t number, int64_t due_us);
 
   // task_sweep.cc
   void PlanSweep(uint32_t queue);

@@ -1,5 +1,6 @@
 // Operators create, change, empty and delete queues (docs/PROTOCOL.md, Tasks).
 #include <algorithm>
+#include <utility>
 
 #include "server/queue/first_release.h"
 #include "server/queue/task_machine.h"
@@ -54,11 +55,18 @@ bool IsCreatedBy(const QueueSettings& settings, const QueueSettings& asked) {
 }  // namespace
 
 CachedQueue* TaskMachine::CreateQueue(std::string_view name, const QueueSettings& settings) {
+  storage::v1::StoredQueueSettings stored;
+  *stored.mutable_settings() = Complete(settings);
+  if (CachedQueue* dormant = queues_.Find(DormantQueueName(name))) {
+    queues_.Rename(dormant, std::string(name));
+    queues_.ChangeSettings(dormant, stored);
+    dormant->row.added = 0;
+    dormant->row.oldest = meta_.next_sequence;
+    return dormant;
+  }
   QueueRow row;
   row.number = meta_.next_queue++;
   if (!IsOfFirstRelease(apply_version_)) row.oldest = meta_.next_sequence;
-  storage::v1::StoredQueueSettings stored;
-  *stored.mutable_settings() = Complete(settings);
   return queues_.Create(name, row, stored);
 }
 
@@ -69,7 +77,7 @@ void TaskMachine::ConfigureQueue(const storage::v1::ConfigureQueueCommand& comma
   if (queue == nullptr) {
     if (!command.create()) return outcome->set_status(storage::v1::QUEUE_STATUS_NOT_FOUND);
     queue = CreateQueue(command.queue(), command.settings());
-  } else if (command.create()) {
+  } else if (command.create() && !queue->settings.temporary()) {
     if (!IsCreatedBy(queue->settings, command.settings())) outcome->set_status(storage::v1::QUEUE_STATUS_DIFFERENT);
   } else {
     ChangeSettings(queue, command);
@@ -83,7 +91,8 @@ void TaskMachine::ChangeSettings(CachedQueue* queue, const storage::v1::Configur
   const bool repeated = std::find(calls.begin(), calls.end(), command.call()) != calls.end();
   if (repeated && !Planted(PlantedBug::kSettingsChangedAgain)) return;
   if (stored.settings().ordered_groups()) stored.mutable_settings()->set_groups_were_ordered(true);
-  stored.mutable_settings()->MergeFrom(command.settings());
+  stored.mutable_settings()->MergeFrom(command.create() ? Complete(command.settings()) : command.settings());
+  stored.mutable_settings()->clear_temporary();  // an operator's change must last
   if (apply_version_ >= kApplyVersionOfTimeLimits) LeaveOutNoLimit(stored.mutable_settings());
   if (static_cast<size_t>(calls.size()) >= kCallsKeptMax) calls.erase(calls.begin());
   calls.Add(command.call());
@@ -122,8 +131,12 @@ void TaskMachine::DeleteQueue(const storage::v1::DeleteQueueCommand& command, Qu
   }
   outcome->set_removed(queue->row.tasks());
   RemoveAll(queue);
+  FreeName(queue, DeletedQueueName(queue->row.number));
+}
+
+void TaskMachine::FreeName(CachedQueue* queue, std::string hidden_name) {
   ready_[queue->name] = {.queue = queue->name};
-  queues_.Delete(queue);
+  queues_.Rename(queue, std::move(hidden_name));
 }
 
 void TaskMachine::RemoveAll(CachedQueue* queue) {

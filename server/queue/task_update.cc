@@ -112,7 +112,7 @@ void TaskMachine::Ack(const storage::v1::AckCommand& command, storage::v1::Lease
 void TaskMachine::CompleteTask(const storage::v1::CompleteCommand& command, storage::v1::CompleteOutcome* outcome) {
   if (command.ack().leases_size() != 1) return;
   const storage::v1::Lease& lease = command.ack().leases(0);
-  CachedQueue* queue = queues_.Find(command.ack().queue());
+  CachedQueue* queue = queues_.FindEvenDormant(command.ack().queue());
   TaskRow row;
   outcome->set_status(storage::v1::LEASE_STATUS_NOT_FOUND);
   if (queue == nullptr || !FindTask(*queue, lease.task_id(), &row)) return;
@@ -122,7 +122,7 @@ void TaskMachine::CompleteTask(const storage::v1::CompleteCommand& command, stor
   loads[command.ack().queue()] = {.tasks = -1, .bytes = -static_cast<int64_t>(row.content_bytes)};
   for (const storage::v1::EnqueueCommand& next : command.follow_ups()) {
     ViewEnqueue(next, &enqueue_);
-    CachedQueue* to = queues_.Find(enqueue_.queue);
+    CachedQueue* to = queues_.FindEvenDormant(enqueue_.queue);
     if (to != nullptr) FreeRemovedIds(to, enqueue_);
     if (!RefuseAll(to, enqueue_, &loads[next.queue()], outcome->add_added())) continue;
     outcome->set_refused(true);
@@ -140,7 +140,7 @@ void TaskMachine::CompleteTask(const storage::v1::CompleteCommand& command, stor
 template <typename List, typename Act>
 void TaskMachine::UpdateEach(const List& command, LeaseEnd end, const Act& act,
                              storage::v1::LeaseUpdateOutcome* outcome) {
-  CachedQueue* queue = queues_.Find(command.queue());
+  CachedQueue* queue = queues_.FindEvenDormant(command.queue());
   for (const storage::v1::Lease& lease : command.leases()) {
     storage::v1::LeaseUpdate* update = outcome->add_updates();
     TaskRow row;

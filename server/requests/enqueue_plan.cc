@@ -14,6 +14,9 @@
 namespace fila::api {
 namespace {
 
+// Version 0.2.0 would create an ordinary queue.
+constexpr Feature kTemporaryQueues = {.level = 3, .name = "Temporary queues", .since = "0.3.0"};
+
 // A task's position in its request. Used to name its fields in errors.
 struct TaskPlace {
   int position = -1;  // -1: the request has one task
@@ -191,6 +194,10 @@ Refusal FillEnqueue(const v1::EnqueueRequest& request, const ApiSettings& settin
                     storage::v1::EnqueueCommand* command) {
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
   if (!request.has_task()) return BadField("task", "TASK_MISSING", "is missing");
+  if (request.temporary_queue()) {
+    if (Refusal refusal = CheckFeature(kTemporaryQueues, settings.oldest_member())) return refusal;
+    command->set_temporary(true);
+  }
   FillCommand(request.queue(), settings, command);
   return CopyTask(request.task(), {}, settings, now, command->add_tasks());
 }

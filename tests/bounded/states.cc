@@ -21,6 +21,7 @@ class Builder {
             {"ManySuspects", &Builder::ManySuspects},
             {"ManyDeadLetters", &Builder::ManyDeadLetters},
             {"ManyQueuesMostlyDeleted", &Builder::ManyQueuesMostlyDeleted},
+            {"ManyTemporaryQueuesMostlyGone", &Builder::ManyTemporaryQueuesMostlyGone},
             {"ManySets", &Builder::ManySets},
             {"ManySchedulesMostlyDeleted", &Builder::ManySchedulesMostlyDeleted}};
   }
@@ -72,6 +73,20 @@ class Builder {
       command.mutable_delete_queue()->set_force(true);
       return command;
     });
+  }
+  // Their tasks expire. The state ends when the last queues are due to go.
+  void ManyTemporaryQueuesMostlyGone() {
+    Add(kAtOnce, &InItsOwnGroup);
+    ForEach(size_, [](int i) {
+      storage::v1::TaskToAdd task = Task("task");
+      task.set_ttl_us(kHourUs);
+      return Temporary(EnqueueTasks({task}, Numbered(i)));
+    });
+    state_->machine_.Pass(2 * kHourUs);
+    for (int expired = 0; expired < size_; expired += kDueRowsPerBatchMax) Run({});
+    state_->machine_.Pass(6 * kSecondUs);
+    for (int gone = kAtOnce; gone < size_; gone += kDueRowsPerBatchMax) Run({});
+    EXPECT_FALSE(FindQueue(state_->table(), Numbered(0)).has_value());
   }
   void ManySets() {
     ForEach(size_, [](int i) {

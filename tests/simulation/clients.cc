@@ -23,6 +23,7 @@ std::string SerializedEnqueue(const Call& call, const Wish& wish, Micros dedup_w
   storage::v1::EnqueueCommand* enqueue = command.mutable_enqueue();
   enqueue->set_queue(call.queue);
   enqueue->set_atomic(wish.atomic);
+  enqueue->set_temporary(wish.temporary);
   enqueue->set_dedup_window_us(dedup_window);
   enqueue->set_max_attempts(wish.max_attempts);
   enqueue->set_call(static_cast<uint32_t>(call.marker));

@@ -21,6 +21,7 @@ struct Wish {
   std::vector<TaskRef> tasks;
   Micros deadline = kSecond;     // from now
   bool atomic = false;           // enqueue
+  bool temporary = false;        // enqueue
   Micros delay = 0;              // enqueue, nack
   uint32_t priority = 0;         // enqueue
   Micros ttl = 0;                // enqueue

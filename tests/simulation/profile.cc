@@ -239,6 +239,8 @@ Profile DrawProfile(uint64_t seed, size_t nodes) {
   if (random.Chance(0.3)) profile.clients.sets = random.Chance(0.5) ? 0.08 : 0.25;
   if (profile.clients.ordered > 0 && random.Chance(0.5)) profile.clients.group_limits = 0.04;
   if (random.Chance(profile.no_call_may_fail ? 0.05 : 0.004)) AddLargeTasks(&profile);  // rarely: they take long
+  // A short window makes it go soon. The oracle can't follow a queue that goes, and returns for a set in the same step.
+  profile.clients.temporary = profile.clients.dedup_window < 400 * kMillisecond && profile.clients.sets == 0;
   return profile;
 }
 
@@ -489,6 +491,7 @@ const std::vector<NamedBug>& AllBugs() {
 Profile ProfileWithout(const NamedBug& bug, uint64_t seed, size_t nodes) {
   Profile profile = DrawProfile(seed, nodes);
   profile.clients.large_tasks = 0;  // they reveal none of these bugs
+  profile.clients.temporary = false;
   if (bug.adapt != nullptr) bug.adapt(&profile);
   return profile;
 }

@@ -114,6 +114,7 @@ struct ClientProfile {
   int large_tasks = 0;         // in the whole run
   uint32_t max_attempts = 0;   // of the queues; 0: no limit
   bool prefer_leader = false;  // usually call the leader, if there is one
+  bool temporary = false;      // one queue is temporary, and gets few tasks
   // Of the queues. The default is longer than any run.
   Micros dedup_window = kDedupWindowMax;
 };

@@ -187,6 +187,7 @@ void QueueOracle::HandleDue(int64_t now_us) {
     if (task.state == Task::State::kLeased && std::max(task.deadline_us, lease_floor_us_) <= now_us)
       EndInSilence(&task);
   }
+  LetQueuesGo();
   ForgetSets(overdue);
   FinishSets();
 }
@@ -206,6 +207,7 @@ void QueueOracle::SetState(Task* task, Task::State state) {
     if (task->state == Task::State::kLeased) queue.leased += static_cast<uint64_t>(by);
   };
   count(-1);
+  queue.changed_us = now_.cluster_time_us;
   if (state == Task::State::kDead || state == Task::State::kEnded) Leave(task, &Set::failed);
   if (task->state == Task::State::kDead) queue.dead.erase(task->place);
   task->state = state;
@@ -257,7 +259,15 @@ void QueueOracle::CheckCounts(const queue::Table& table) const {
 void QueueOracle::CreateQueue(const storage::v1::EnqueueCommand& command) {
   const auto [queue, created] = queues_.try_emplace(command.queue());
   if (!created) return;
-  queue->second.number = ++numbers_given_;
+  if (auto dormant = dormant_.extract(command.queue())) {
+    queue->second = std::move(dormant.mapped());
+    queue->second.added = 0;
+  } else {
+    queue->second.number = ++numbers_given_;
+  }
+  queue->second.temporary = command.temporary() && apply_version_ >= queue::kApplyVersionOfTemporaryQueues;
+  queue->second.drop_expired = queue->second.temporary;
+  queue->second.changed_us = now_.cluster_time_us;
   queue->second.max_attempts = command.max_attempts();
   queue->second.dedup_window_us = command.dedup_window_us();
 }

@@ -63,6 +63,7 @@ class QueueOracle {
   }
   std::vector<std::string> DeadLetters(const std::string& queue) const;
   uint64_t sets_finished() const { return sets_finished_; }
+  uint64_t queues_gone() const { return queues_gone_; }
   uint64_t dead_tasks() const;
   uint64_t deaths() const { return deaths_; }
   uint64_t tasks_enqueued() const { return tasks_enqueued_; }
@@ -158,6 +159,9 @@ class QueueOracle {
     bool enqueues_paused = false;
     bool ordered_groups = false;
     bool drop_expired = false;
+    bool temporary = false;
+    bool swept = false;                  // after a purge, which may keep a temporary queue longer
+    int64_t changed_us = 0;              // when it began, a task changed its state, or it became dormant
     bool was_ordered = false;            // so a busy group may still hold up its other tasks
     storage::v1::QueueSettings limits;   // only max_tasks, max_bytes, the limits on leases, and the rate
     std::vector<int64_t> deliveries_us;  // since its rate was changed
@@ -221,6 +225,10 @@ class QueueOracle {
   void AddFollowUp(const std::string& name, Set* set);
   void CheckSet(const Set& set, const storage::v1::SetState& state) const;
   void CheckSets(const queue::Table& table) const;
+  // queue_oracle_temporary.cc
+  void LetQueuesGo();
+  // Whether the nodes have given up this name of an empty queue. They must wait for `wait_us`, and not much longer.
+  bool HasGone(const std::string& name, const Queue& queue, int64_t wait_us);
   // queue_oracle_order.cc
   bool IsGroupBusy(const Task& task) const;
   // 0: none.
@@ -291,6 +299,8 @@ class QueueOracle {
   // Purged tasks after the dedup window. The nodes may remember them a little longer.
   std::set<std::string> fading_;
   std::map<std::string, Queue> queues_;
+  std::map<std::string, Queue> dormant_;  // temporary queues that have gone, but whose tasks may be remembered
+  uint64_t queues_gone_ = 0;
   std::map<std::string, Schedule> schedules_;
   uint64_t parts_to_restore_ = 0;
   uint64_t parts_restored_ = 0;

@@ -87,7 +87,7 @@ void QueueOracle::OnCancel(const storage::v1::CancelCommand& command, const stor
   for (const storage::v1::SeenTask& seen : command.tasks()) {
     if (fading_.contains(KeyOf(command.queue(), seen.task_id()))) ++fading;
     const auto found = tasks_.find(KeyOf(command.queue(), seen.task_id()));
-    if (found == tasks_.end() || found->second.place != seen.place()) continue;
+    if (found == tasks_.end() || found->second.place != seen.place() || dormant_.contains(command.queue())) continue;
     if (found->second.state == Task::State::kEnded) {
       changed += found->second.acked_token == 0 ? 1 : 0;  // a copy of the command counts what the first one did
       continue;
@@ -105,7 +105,7 @@ void QueueOracle::OnRun(const storage::v1::RunCommand& command, const storage::v
   uint64_t changed = 0;
   for (const storage::v1::SeenTask& seen : command.tasks()) {
     const auto found = tasks_.find(KeyOf(command.queue(), seen.task_id()));
-    if (found == tasks_.end() || found->second.place != seen.place()) continue;
+    if (found == tasks_.end() || found->second.place != seen.place() || dormant_.contains(command.queue())) continue;
     Task& task = found->second;
     const bool cancelled = task.state == Task::State::kEnded && task.acked_token == 0;
     if (cancelled || task.state == Task::State::kDead || seen.due_us() <= now_.cluster_time_us) continue;
@@ -126,6 +126,7 @@ void QueueOracle::OnConfigure(const storage::v1::ConfigureQueueCommand& command,
   const storage::v1::QueueSettings& settings = command.settings();
   if (std::find(queue.calls.begin(), queue.calls.end(), command.call()) == queue.calls.end()) {
     queue::KeepNewest(command.call(), kCallsKeptMax, &queue.calls);
+    queue.temporary = false;
     if (settings.has_deliveries_paused()) queue.deliveries_paused = settings.deliveries_paused();
     if (settings.has_enqueues_paused()) queue.enqueues_paused = settings.enqueues_paused();
     if (settings.has_max_attempts()) queue.max_attempts = settings.max_attempts();
@@ -164,6 +165,7 @@ void QueueOracle::OnPurge(const storage::v1::PurgeQueueCommand& command, const s
     ++removed;
   }
   found->second.has_lanes = false;
+  found->second.swept = true;
   Require(outcome.removed() == removed, kCancelled, outcome.removed(), " instead of ", removed);
 }
 

@@ -65,6 +65,7 @@ class Run {
     outcome->copies = world_.events("state_installed");
     outcome->deaths = world_.oracle().deaths();
     outcome->sets = world_.oracle().sets_finished();
+    outcome->queues_gone = world_.oracle().queues_gone();
     outcome->entries = world_.oracle().last_index();
     outcome->longest_wait = progress_.longest();
     outcome->digest = world_.random().Next() ^ (outcome->steps * 0x9e3779b97f4a7c15U);

@@ -27,9 +27,10 @@ struct Outcome {
   uint64_t tasks = 0;
   uint64_t leases = 0;
   uint64_t acks = 0;
-  uint64_t copies = 0;  // task states that were copied and installed
-  uint64_t deaths = 0;  // how often a task became a dead letter
-  uint64_t sets = 0;    // that finished
+  uint64_t copies = 0;       // task states that were copied and installed
+  uint64_t deaths = 0;       // how often a task became a dead letter
+  uint64_t sets = 0;         // that finished
+  uint64_t queues_gone = 0;  // temporary ones
   LogIndex entries = 0;
   Micros longest_wait = 0;  // the longest time a working majority took to commit an entry, during faults
 };

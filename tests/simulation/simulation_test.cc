@@ -46,6 +46,14 @@ TEST(Simulation, ASeedReproducesItsRunExactly) {
   }
 }
 
+TEST(Simulation, TemporaryQueuesGoAndReturnInTheMix) {
+  uint64_t most = 0;
+  for (uint64_t seed = 1; seed <= 1000 && most < 2; ++seed) {
+    if (MixFor(seed).clients.temporary) most = RunWorld(MixFor(seed), seed, Trace::Mode::kOff).queues_gone;
+  }
+  EXPECT_GE(most, 2U);
+}
+
 TEST(Simulation, SeedsDiffer) {
   EXPECT_NE(RunWorld(MixFor(11), 11, Trace::Mode::kKeep).trace_hash,
             RunWorld(MixFor(12), 12, Trace::Mode::kKeep).trace_hash);

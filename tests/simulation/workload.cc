@@ -128,7 +128,8 @@ void Workload::AddTask(int client, Wish* wish) {
 Wish Workload::ChooseEnqueue(int client) {
   Wish wish;
   wish.kind = CallKind::kEnqueue;
-  wish.queue = AnyQueue();
+  wish.temporary = profile().temporary && random().Chance(0.15);
+  wish.queue = profile().temporary ? kQueues[wish.temporary ? 1 : 0] : AnyQueue();
   const uint64_t tasks = random().Chance(0.7) ? 1 : random().Below(4) + 2;
   while (wish.tasks.size() < tasks) AddTask(client, &wish);
   wish.set = ChooseSetToJoin();
@@ -139,6 +140,7 @@ Wish Workload::ChooseEnqueue(int client) {
   if (random().Chance(0.6)) wish.priority = static_cast<uint32_t>(random().Below(3)) * 4;
   if (random().Chance(0.6)) wish.group = std::string(1, random().Chance(0.5) ? 'g' : 'h');
   if (random().Chance(0.2)) wish.ttl = random().Between(20 * kMillisecond, 500 * kMillisecond);
+  if (wish.temporary && wish.ttl > 0) wish.removes = Call::Removes::kAll;  // the queue drops expired tasks
   const Micros limit_min = TimeLimitMin(world_->profile());
   if (random().Chance(0.3)) wish.time_limit = random().Between(limit_min, 3 * limit_min);
   return wish;

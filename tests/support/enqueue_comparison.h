@@ -21,6 +21,7 @@ inline std::string Differences(const queue::EnqueueView& view, const storage::v1
   viewed.set_max_attempts(view.max_attempts);
   viewed.set_call(view.call);
   viewed.set_run_of(std::string(view.run_of));
+  viewed.set_temporary(view.temporary);
   for (const queue::TaskToAddView& from : view.tasks) {
     storage::v1::TaskToAdd& task = *viewed.add_tasks();
     task.set_task_id(std::string(from.task_id));

@@ -62,6 +62,17 @@ TEST(ApiFeatures, AnOldMemberGetsNoSetsAndNoSkippingSchedules) {
       NeedsUpgrade(PlanSchedule(create, BesideRelease010(), absl::UnixEpoch(), command.mutable_change_schedule())));
 }
 
+TEST(ApiFeatures, TemporaryQueuesAreRefusedBesideRelease020) {
+  v1::EnqueueRequest request;
+  request.mutable_task();
+  request.set_temporary_queue(true);
+  const ApiSettings beside = {.oldest_member = [] { return OldestMember{.node = NodeId{7}, .level = 2}; }};
+  storage::v1::EnqueueCommand command;
+  EXPECT_TRUE(NeedsUpgrade(FillEnqueue(request, beside, absl::UnixEpoch(), &command)));
+  EXPECT_FALSE(FillEnqueue(request, {.oldest_member = [] { return OldestMember(); }}, absl::UnixEpoch(), &command));
+  EXPECT_TRUE(command.temporary());
+}
+
 TEST(ApiFeatures, AnOldMemberGetsNoLimitPerGroupNotEvenZero) {
   v1::UpdateQueueRequest update;
   update.mutable_settings()->set_max_leased_per_group(1);

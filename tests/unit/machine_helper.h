@@ -46,6 +46,11 @@ inline Command Enqueue(const std::vector<std::string>& task_ids, const std::stri
   return EnqueueTasks(tasks, queue);
 }
 
+inline Command Temporary(Command enqueue) {
+  enqueue.mutable_enqueue()->set_temporary(true);
+  return enqueue;
+}
+
 inline Command LeaseUpTo(uint32_t tasks_max, const std::string& request_id = "", const std::string& worker_id = "w",
                          int64_t duration_us = 30 * kSecondUs, const std::string& queue = "q") {
   Command command;

@@ -72,6 +72,21 @@ TEST_F(SnapshotTest, ANewStateGoesOnWhereTheSnapshotEnds) {
   EXPECT_TRUE(RunOne(parts[0]).restore().complete()) << "a node that is started again with the same snapshot";
 }
 
+TEST_F(SnapshotTest, AnEmptyTemporaryQueueStillGoes) {
+  Run({Temporary(Enqueue({"a"}))});
+  Run({Ack("a", TakeOne().token())});
+  std::vector<Command> parts = Parts(table_);
+  parts.front().mutable_restore()->set_shift_us(kWindowUs + 1);
+  StartAnew();
+  Pass(kWindowUs + 1);
+  Run(parts);
+  Tick();
+  EXPECT_TRUE(ReadQueue(table_, "q").has_value());
+  Pass(6 * kSecondUs);
+  Tick();
+  EXPECT_FALSE(ReadQueue(table_, "q").has_value());
+}
+
 TEST_F(SnapshotTest, LeasesOfTheSnapshotEnd) {
   Run({Enqueue({"a"}), LeaseUpTo(1)});
   const std::vector<Command> parts = Parts(table_);
