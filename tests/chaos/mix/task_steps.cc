@@ -72,6 +72,16 @@ void TheDefaultQueue(Story& s) {
   s.Call("CancelTasks", "queue: '' selection { task_ids: '$q' }").Is("cancelled", "1");
 }
 
+void TemporaryQueues(Story& s) {
+  s.Call("Enqueue", "temporary_queue: true task { task_id: 'a' }");
+  const std::string lease = absl::StrReplaceAll(Take(s).Leases(), {{"leases {", "lease {"}});
+  s.Call("CompleteAndEnqueue",
+         lease + "follow_ups { queue: '$q-next' temporary_queue: true task { ttl { seconds: 1 } } }")
+      .Settled("status", 1);
+  s.Await("GetQueueStats", "", "", "QUEUE_NOT_FOUND");
+  s.Await("GetQueueStats", "queue: '$q-next'", "", "QUEUE_NOT_FOUND");
+}
+
 void TheLifeOfALease(Story& s) {
   Add(s, "a", kTaskFields);
   const std::string first = Take(s).Is("tasks.attempt", "1").Leases();
@@ -242,10 +252,17 @@ void AddToArchive(Story& s) {
 }  // namespace
 
 std::vector<Step> TaskSteps() {
-  return {{"EveryWayToAdd", EveryWayToAdd},     {"Repeats", Repeats},           {"TheDefaultQueue", TheDefaultQueue},
-          {"TheLifeOfALease", TheLifeOfALease}, {"AConsumer", AConsumer},       {"GroupsTakeTurns", GroupsTakeTurns},
-          {"RandomWork", RandomWork},           {"AddToArchive", AddToArchive}, {"AWorkerDies", AWorkerDies},
-          {"ProgressReports", ProgressReports}};
+  return {{"EveryWayToAdd", EveryWayToAdd},
+          {"Repeats", Repeats},
+          {"TheDefaultQueue", TheDefaultQueue},
+          {"TheLifeOfALease", TheLifeOfALease},
+          {"AConsumer", AConsumer},
+          {"GroupsTakeTurns", GroupsTakeTurns},
+          {"RandomWork", RandomWork},
+          {"AddToArchive", AddToArchive},
+          {"AWorkerDies", AWorkerDies},
+          {"ProgressReports", ProgressReports},
+          {"TemporaryQueues", TemporaryQueues}};
 }
 
 }  // namespace fila::chaos
