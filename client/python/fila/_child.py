@@ -23,13 +23,18 @@ _PROGRAM = ("import signal, sys; signal.signal(signal.SIGTERM, signal.SIG_IGN); 
             "from fila._child import close_inherited; close_inherited(); from {} import serve; serve()")
 
 
+def check_platform() -> None:
+    """Before a child's sockets are made."""
+    if sys.platform == "win32":
+        raise NotImplementedError("on Windows, Fila can't run a Celery consumer or work under gevent, because both "
+                                  "need a helper process with Unix sockets; use Linux, macOS or WSL")
+
+
 class Child:
     """A fresh interpreter that runs serve() of a module. It has its own process group, out of reach of Ctrl-C."""
 
     def __init__(self, module: str, standard_input: int) -> None:
-        if sys.platform == "win32":
-            raise NotImplementedError("on Windows, Fila can't run a Celery worker or work under gevent, because both "
-                                      "need a helper process with Unix sockets; use Linux, macOS or WSL")
+        check_platform()
         import posix  # gevent replaces the functions of os with some that work only on the main thread
         path = [*map(str, sys.path), str(pathlib.Path(__file__).parents[1])]  # sys.path may have lost this package
         files = [(os.POSIX_SPAWN_DUP2, standard_input, 0), (os.POSIX_SPAWN_OPEN, 1, os.devnull, os.O_WRONLY, 0)]
@@ -40,15 +45,15 @@ class Child:
     def wait(self) -> None:
         """Until it has ended, for at most EXIT_SECONDS. Any thread or greenlet can call it."""
         until = time.monotonic() + EXIT_SECONDS
-        while self._runs() and time.monotonic() < until:
+        while self.runs() and time.monotonic() < until:
             threading.Event().wait(_LOOK_SECONDS)  # time.sleep can be gevent's, even on a real thread
 
     def kill(self) -> None:
         """Has no effect after its end, when another process may have its id."""
-        if self._runs():
+        if self.runs():
             os.kill(self._id, signal.SIGKILL)
 
-    def _runs(self) -> bool:
+    def runs(self) -> bool:
         import posix
         try:
             self._ended = self._ended or posix.waitpid(self._id, os.WNOHANG)[0] != 0

@@ -6,13 +6,14 @@ import os
 import threading
 import time
 import weakref
-from typing import Any, Dict, Optional
+from typing import Any, Dict, Iterator, Optional
 
 import grpc
 
 from fila import _settings
 from fila._steps import Answer, Cancel, Outcome, Report, Try, method_of
 from fila.errors import Denied, Failure, Unavailable, no_answer
+from fila.v1 import broadcast_pb2
 
 CLIENT_CLOSED = "the client was closed"
 REPLACING_SECONDS_MAX = 10.0  # for somebody to replace a certificate and its key, one after the other
@@ -89,6 +90,17 @@ class Connection:
             return lambda: None
         call.add_done_callback(ended)
         return lambda: call.cancel()
+
+    def listen(self, step: Try) -> Iterator[broadcast_pb2.ListenResponse]:
+        """The responses to a ListenRequest, without a timeout. It always ends with a Failure, also after close()."""
+        metadata = self._metadata(step)
+        try:
+            method = self._channel.unary_stream("/fila.v1.BroadcastService/Listen", type(step.request).SerializeToString,
+                                                broadcast_pb2.ListenResponse.FromString)
+            yield from method(step.request, None, metadata)
+        except (grpc.RpcError, ValueError) as error:
+            raise self._failure(error, 0, metadata) from None
+        raise no_answer(f"{self._node} has ended the stream")
 
     def close(self, why: str) -> None:
         """Its calls fail at once."""

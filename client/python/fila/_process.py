@@ -32,7 +32,7 @@ class ProcessWire(Wire):
         self._own = GrpcWire(settings)
 
     def start(self, step: Try, report: Report) -> Cancel:
-        if _grpc_works():
+        if grpc_works():
             return self._own.start(step, report)
         return _live_helper().start(self._settings, step, report)
 
@@ -40,10 +40,10 @@ class ProcessWire(Wire):
         monkey = sys.modules.get("gevent.monkey")
         if monkey and threads_are_real() and monkey.is_module_patched("socket"):
             return self._call_in_greenlet(step, sys.modules["gevent"].get_hub())
-        return self._own.call(step) if _grpc_works() else super().call(step)
+        return self._own.call(step) if grpc_works() else super().call(step)
 
     def close(self) -> None:
-        if _grpc_works():
+        if grpc_works():
             self._own.close()
 
     def _call_in_greenlet(self, step: Try, hub: Any) -> Outcome:
@@ -73,7 +73,7 @@ def expect_forks() -> None:
     _forking_process = os.getpid()
 
 
-def _grpc_works() -> bool:
+def grpc_works() -> bool:
     return threads_are_real() and not _forked_after_use and _forking_process != os.getpid()
 
 

@@ -7,12 +7,12 @@
 
 from __future__ import annotations
 
-import functools
 import math
+import os
 import selectors
 import socket
 import time
-from typing import Any, Optional
+from typing import Any, Callable, Optional
 
 try:
     from celery import concurrency, signals
@@ -22,36 +22,27 @@ except ModuleNotFoundError as missing:
     raise ModuleNotFoundError(f"fila.celery needs Celery 5.2 or later: {missing}", name=missing.name) from None
 
 from fila import _process
-from fila._celery import broker, calls, channel, health, routes
-from fila._celery.link import Link
-from fila._settings import Settings
-from fila.client import Client
+from fila._celery import broadcast_channel, broadcast_lines, broker, calls, channel, health
+from fila._celery.broadcast_jobs import shared_client
 
 __all__ = ["Transport"]
-
-
-@functools.lru_cache(maxsize=16)
-def _client(settings: Settings) -> Client:
-    """kombu makes many connections, and they can share a client: threads and forks are safe with it."""
-    client = Client.__new__(Client)
-    client._begin(settings)
-    return client
 
 
 class Transport(virtual.Transport):  # type: ignore[misc]
     """One connection of kombu. It outlasts failovers, because the client finds each new leader."""
 
-    Channel = channel.Channel
+    Channel = broadcast_channel.Channel
     driver_type = driver_name = "fila"
     can_parse_url = True  # kombu's parser knows only one host
-    recoverable_connection_errors = (exceptions.ConnectionError,)  # without this, kombu retries a publish only once
+    recoverable_connection_errors = (exceptions.ConnectionError,)
     default_port = broker.PORT
-    implements = virtual.Transport.implements.extend(asynchronous=True, exchange_type=frozenset(routes.KINDS))
+    implements = virtual.Transport.implements.extend(
+        asynchronous=True, exchange_type=frozenset(["direct", "topic", "headers", "fanout"]))
 
     def __init__(self, client: Any, **options: Any) -> None:
         super().__init__(client, **options)
         self._hub: Any = None
-        self._looks: dict[Link, Any] = {}  # the hub's timers
+        self._watched: dict[Any, Any] = {}  # by the hub; for a keeper, with the timer that looks at it
         if client.cycle and not isinstance(client.cycle, map):
             # When kombu fails over to a URL after a semicolon, it parses that itself, unless it has no scheme.
             client.cycle = map(broker.without_scheme, client.cycle)
@@ -62,7 +53,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
     def establish_connection(self) -> Any:
         given = self.client
         self.broker = broker.Broker.of(given.hostname or "", given.transport_options, given.password, given.ssl)
-        self.fila = _client(self.broker.settings)
+        self.fila = shared_client(self.broker.settings)
         calls.connect(self.broker, self.fila, given)
         return super().establish_connection()
 
@@ -74,37 +65,47 @@ class Transport(virtual.Transport):  # type: ignore[misc]
                 raise socket.timeout()
 
     def _receive(self, seconds: float) -> bool:
-        """Whether a keeper had something to say."""
+        """Whether drain_events() should return."""
         with selectors.DefaultSelector() as selector:
-            for link, each in self._consuming().items():
-                link.look()
-                selector.register(link, selectors.EVENT_READ, each)
+            for each in self.channels:
+                for source, receive in _sources(each).items():
+                    if source is each.link:
+                        source.look()
+                    selector.register(source, selectors.EVENT_READ, receive)
             ready = selector.select(seconds)
-        return any([key.data.link and key.data.receive() for key, _ in ready])  # a callback may have closed a link
+        return any([key.fileobj.fileno() >= 0 and key.data() for key, _ in ready])  # a callback may have closed one
 
     def register_with_event_loop(self, connection: Any, loop: Any) -> None:
         self._hub = loop
-        for each in self._consuming().values():
+        for each in self.channels:
             self.watch(each)
 
-    def watch(self, consuming: channel.Channel) -> None:
-        if self._hub and consuming.link:
-            self.unwatch(consuming.link)
-            self._hub.add_reader(consuming.link, consuming.receive)
-            self._looks[consuming.link] = self._hub.call_repeatedly(health.LOOK_SECONDS, consuming.link.look)
+    def watch(self, consuming: broadcast_channel.Channel) -> None:
+        for source, receive in _sources(consuming).items() if self._hub else ():
+            self.unwatch(source)
+            self._hub.add_reader(source, receive)
+            self._watched[source] = (self._hub.call_repeatedly(health.LOOK_SECONDS, source.look)
+                                     if source is consuming.link else None)
 
-    def unwatch(self, link: Link) -> None:
-        if link in self._looks:
-            self._looks.pop(link).cancel()
-            self._hub.remove(link)
+    def unwatch(self, source: Any) -> None:
+        if source in self._watched and source.fileno() >= 0:  # in a forked child it is closed, and the parent's
+            timer = self._watched.pop(source)
+            if timer:
+                timer.cancel()
+            self._hub.remove(source)
 
-    def _consuming(self) -> dict[health.WatchedLink, channel.Channel]:
-        return {each.link: each for each in self.channels if each.link and not each.link.inherited}
+
+def _sources(consuming: broadcast_channel.Channel) -> dict[Any, Callable[[], bool]]:
+    """The sockets that bring its messages, and what reads from each."""
+    link = consuming.link
+    return {**consuming.listening(), **({link: consuming.receive} if link and not link.inherited else {})}
 
 
 def _prepare_worker(sender: Any, **_: Any) -> None:
     """The process that forks the pool makes calls too: for --purge, and for the error handlers of lost tasks."""
-    health.is_worker = True
+    from fila._celery.mingle import Mingle  # late, because producers don't need the worker's modules
+    health.is_worker, broadcast_lines.worker_process = True, os.getpid()
+    sender.app.steps["consumer"].add(Mingle)
     if issubclass(concurrency.get_implementation(sender.pool_cls), concurrency.get_implementation("prefork")):
         _process.expect_forks()
 
@@ -115,4 +116,5 @@ def _note_worker(sender: Any, **_: Any) -> None:
 
 signals.worker_init.connect(_prepare_worker)
 signals.worker_ready.connect(_note_worker)
+signals.worker_process_shutdown.connect(broadcast_lines.flush)
 TRANSPORT_ALIASES["fila"] = "fila.celery:Transport"

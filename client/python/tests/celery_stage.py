@@ -1,4 +1,4 @@
-"""Real Celery workers and producers for celery_test.py."""
+"""Real Celery workers and producers for the Celery tests."""
 
 import contextlib
 import json
@@ -13,14 +13,16 @@ from celery import Celery
 from harness import PATIENCE_SECONDS, wait_until
 
 import fila.celery  # noqa: F401
-from fila._celery.message import queue_name
+from fila._celery.broker import queue_name
 from fila.v1 import admin_pb2
 
 HERE = pathlib.Path(__file__).resolve().parent
 
 
 class Shop:
-    """One copy of celery_app.py, with a default queue of its own. close() leaves nothing behind."""
+    """One copy of an application, with a default queue of its own. close() leaves nothing behind."""
+
+    module = "celery_app"
 
     def __init__(self, url, client, **settings):
         self._folder = tempfile.TemporaryDirectory(prefix="fila-celery-")
@@ -41,12 +43,14 @@ class Shop:
         environment = {**os.environ, "PYTHONPATH": f"{HERE.parent}:{HERE}", "TEST_FOLDER": str(self.folder),
                        "TEST_SETTINGS": json.dumps(self.settings)}
         with (self.folder / "log").open("a") as log:
-            self._started.append(subprocess.Popen([sys.executable, "-m", "celery", "-A", "celery_app", *arguments],
+            self._started.append(subprocess.Popen([sys.executable, "-m", "celery", "-A", self.module, *arguments],
                                                   env=environment, cwd=self.folder, stdout=log, stderr=log))
         return self._started[-1]
 
-    def worker(self, *arguments, queues=()):
+    def worker(self, *arguments, queues=(), mingle=False):
+        """To mingle takes a second."""
         names = ",".join([self.queue, *queues])
+        arguments += () if mingle else ("--without-mingle",)
         return self.celery("worker", "--loglevel=INFO", "--concurrency=2", f"--queues={names}", *arguments)
 
     def log(self):

@@ -19,8 +19,9 @@ import weakref
 from typing import Any, Tuple
 
 from fila import _settings
+from fila._celery import spawn
 from fila._celery.broker import Broker
-from fila._child import EXIT_SECONDS, Child
+from fila._child import EXIT_SECONDS
 
 CONSUME, CANCEL, PREFETCH, HOLD, SETTLE, CLOSE, TASK, LOG, WAKE = range(9)
 ACK, REJECT, REQUEUE, UNBEGUN = "ack", "reject", "requeue", "unbegun"  # verdicts
@@ -48,10 +49,7 @@ class Link:
         self._in_frame = False  # Celery 5.2 stops a worker with an exception from a signal handler, at any point
         self._close_seconds = broker.settings.timeout + EXIT_SECONDS  # the keeper first settles its last tasks
         self._sending = threading.RLock()  # Celery's signal handlers send too
-        self._socket, theirs = socket.socketpair()
-        self._socket.settimeout(None)
-        with theirs:
-            self._process = Child("fila._celery.keeper", theirs.fileno())
+        self._socket, self._process = spawn.keeper(shared=broker.of_worker)
         _links.add(self)
         self.send(broker, _settings.files, f"celery-{os.getpid()}@{socket.gethostname()}"[:128])
 

@@ -1,0 +1,184 @@
+"""The application's ends of the jobs in broadcast_jobs.py. They need no thread, and wait in a way that suits gevent."""
+
+from __future__ import annotations
+
+import _socket
+import atexit
+import contextlib
+import os
+import pickle
+import selectors
+import socket
+import threading
+import time
+import weakref
+from typing import Any, Callable, Dict, Optional, Tuple
+
+from fila import _process, _settings, errors
+from fila._celery import broadcast_jobs, spawn
+from fila._celery.broadcast_jobs import DONE, POST, PUBLISH
+from fila._celery.broadcast_parts import Outgoing
+from fila._celery.health import START_SECONDS
+from fila._celery.link import LENGTH_BYTES, frame
+from fila._settings import Settings
+
+STALL_SECONDS = 5.0  # for a job to take or finish a frame
+END_SECONDS = 3.0  # for a job to send its last messages
+LOOK_SECONDS = 0.5  # at least, between two looks for an outbox's problems
+
+_socket_pair = getattr(_socket, "socketpair", socket.socketpair)  # not gevent's kind, which belongs to one thread
+worker_process = 0  # the id of a Celery worker's main process
+_lines: "weakref.WeakSet[Line]" = weakref.WeakSet()
+outboxes: Dict[object, Outbox] = {}  # of this process
+
+
+def in_worker() -> bool:
+    return worker_process == os.getpid()
+
+
+def _runs_jobs_itself() -> bool:
+    """A worker leaves them to its keeper, because its pool can fork, and its tasks can hold the GIL."""
+    return not in_worker() and _process.grpc_works() and socket.socket.__module__ == "socket"
+
+
+class Line:
+    """One job. If that can't start or has died, receive() says so. For one thread at a time."""
+
+    def __init__(self, job: int, settings: Settings, channel: str, argument: object) -> None:
+        self._socket, theirs = _socket_pair()
+        self._socket.settimeout(STALL_SECONDS)
+        _lines.add(self)
+        with contextlib.closing(theirs), contextlib.suppress(OSError, RuntimeError):  # the latter while Python exits
+            if _runs_jobs_itself():
+                theirs.setblocking(True)
+                broadcast_jobs.start(socket.socket(fileno=theirs.detach()))
+            else:
+                spawn.hand_over(theirs)
+        self.send(job, settings, dict(_settings.files), channel, argument)
+
+    def fileno(self) -> int:
+        """Readable for as long as a frame waits. Negative after close(), and in a forked child."""
+        return self._socket.fileno()
+
+    def send(self, *message: object) -> bool:
+        """False if the job has not taken it, which ends the job."""
+        is_sent = False
+        try:
+            with contextlib.suppress(OSError):
+                self._socket.sendall(frame(*message))
+                is_sent = True
+        finally:
+            if not is_sent:  # half a frame may have gone out, also if a signal handler has raised
+                self._shut(socket.SHUT_RDWR)
+        return is_sent
+
+    def wait(self, seconds: float) -> bool:
+        """Whether receive() has something."""
+        with selectors.DefaultSelector() as selector:
+            selector.register(self, selectors.EVENT_READ)
+            return bool(selector.select(seconds))
+
+    def receive(self) -> Optional[Tuple[Any, ...]]:
+        """The next frame; None if the job has ended."""
+        with contextlib.suppress(EOFError, OSError):
+            message: Tuple[Any, ...] = pickle.loads(self._read(int.from_bytes(self._read(LENGTH_BYTES), "big")))
+            return message
+        return None
+
+    def finish(self, on_frame: Callable[..., object] = lambda *_: None) -> None:
+        """Closes it once the job has ended, so that no gRPC is at work when this process exits or forks."""
+        until = time.monotonic() + END_SECONDS
+        with contextlib.closing(self):
+            self._shut(socket.SHUT_WR)
+            while self.fileno() >= 0 and (left := until - time.monotonic()) > 0 and self.wait(left):
+                message = self.receive()
+                if not message:
+                    break
+                on_frame(*message)
+
+    def close(self) -> None:
+        self._socket.close()
+
+    def _shut(self, how: int) -> None:
+        with contextlib.suppress(OSError):
+            self._socket.shutdown(how)
+
+    def _read(self, size: int) -> bytearray:
+        data = bytearray()
+        while len(data) < size:
+            part = self._socket.recv(size - len(data))
+            if not part:
+                raise EOFError
+            data += part
+        return data
+
+
+def no_job() -> errors.Error:
+    return errors.Unavailable("the process that handles broadcasts has ended or hangs", maybe_done=True)
+
+
+def publish(settings: Settings, channel: str, message: Outgoing) -> int:
+    """Returns the number of listeners once the cluster has the message. Raises errors.Error."""
+    with contextlib.closing(Line(PUBLISH, settings, channel, message)) as line:
+        kind, outcome = line.wait(settings.timeout + START_SECONDS) and line.receive() or (None, no_job())
+    if kind != DONE:
+        raise outcome
+    return int(outcome)
+
+
+class Outbox:
+    """Publishes to one channel, and never waits for the cluster. Thread-safe."""
+
+    def __init__(self, settings: Settings, channel: str, on_refusal: Callable[[errors.Error], object], *,
+                 asks_first: bool) -> None:
+        self._job = POST, settings, channel, asks_first
+        self._on_refusal = on_refusal
+        self._lock = threading.RLock()
+        self._line: Optional[Line] = None
+        self._look_at = 0.0
+        with contextlib.suppress(AttributeError, RuntimeError):
+            # Unlike atexit, this also runs in the children of multiprocessing, and while threads can still start.
+            threading._register_atexit(flush)  # type: ignore[attr-defined]
+
+    def put(self, message: Outgoing) -> None:
+        """Also reports a refusal of earlier messages."""
+        with self._lock:
+            line = self._line
+            if not (line and line.send(*message)):
+                if line:
+                    line.close()
+                line = self._line = Line(*self._job)
+                line.send(*message)
+            if time.monotonic() >= self._look_at:
+                self._look_at = time.monotonic() + LOOK_SECONDS
+                if line.wait(0) and (problem := line.receive()):
+                    self._on_refusal(problem[1])
+
+    def flush(self) -> None:
+        with self._lock:
+            line, self._line = self._line, None
+        if line:
+            line.finish(lambda _, error: self._on_refusal(error))
+
+
+@atexit.register
+def flush(**_: object) -> None:
+    """Waits a short time until all outboxes are empty."""
+    for outbox in list(outboxes.values()):
+        outbox.flush()
+
+
+def _before_fork() -> None:
+    """grpcio 1.51 can hang a process that forks during a call."""
+    if outboxes and _runs_jobs_itself():
+        flush()
+
+
+def _after_fork() -> None:
+    outboxes.clear()
+    for line in list(_lines):
+        line.close()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(before=_before_fork, after_in_child=_after_fork)

@@ -1,0 +1,105 @@
+"""What a queue gets from one exchange that carries broadcasts."""
+
+from __future__ import annotations
+
+import itertools
+import math
+import time
+from typing import Any, Callable, List, Optional, Sequence, Set, Tuple
+
+from fila import errors
+from fila._celery import topic
+from fila._celery.broadcast_jobs import LISTEN, MESSAGE, MISSED, PROBLEM, READY
+from fila._celery.broadcast_lines import Line, no_job
+from fila._celery.broadcast_parts import short_key
+from fila._celery.broadcast_roles import Role, Target
+from fila._celery.health import START_SECONDS
+from fila._celery.link import log
+
+PREFIXES_MOST = 16
+REPORT_SECONDS = 60.0  # at least, between two warnings about lost messages
+
+_off: Set[Target] = set()  # the log says so; this outlasts Celery's reconnects
+
+
+class Listener:
+    """Listens from its creation on, through failovers and refusals. For one thread at a time."""
+
+    def __init__(self, target: Target, keys: Sequence[str]) -> None:
+        """`keys`: those of the queue's bindings."""
+        self.target = target
+        self._keys = keys
+        self._missed = 0
+        self._reported_at = -math.inf
+        self.open()
+
+    def open(self) -> None:
+        self.line = Line(LISTEN, self.target.broker.settings, self.target.channel, self._prefixes())
+        self.has_answered = False  # the job
+
+    def takes(self, key: str) -> bool:
+        if self.target.role is Role.EVENTS:
+            return any(topic.matches(pattern, key) for pattern in self._keys)
+        return self.target.role is not Role.REPLIES or key in self._keys
+
+    def wait_until_ready(self) -> None:
+        """Raises errors.Error if the cluster refuses it, or does not take it within the timeout."""
+        seconds, problem = self.target.broker.settings.timeout, no_job()
+        until = time.monotonic() + seconds
+        while self.line.wait(until - time.monotonic() + (0.0 if self.has_answered else START_SECONDS)):
+            kind, *more = self._next() or (None,)
+            if kind == READY:
+                return
+            problem = more[0] if kind == PROBLEM else no_job()
+            if kind != PROBLEM or not problem.temporary:
+                break
+        raise problem
+
+    def wait_for_first_try(self) -> None:
+        """For a worker, which runs its tasks whatever happens here."""
+        if self.line.wait(self.target.broker.settings.timeout):
+            self.receive(lambda *_: False, lambda: None)
+
+    def receive(self, on_message: Callable[[bytes, int], bool], on_end: Callable[[], None]) -> bool:
+        """Handles one frame. Returns what `on_message` does, or False."""
+        kind, *more = self._next() or (None,)
+        if kind == MESSAGE:
+            return on_message(*more)
+        if kind == MISSED:
+            self.note_missed(*more)
+        elif kind == PROBLEM:
+            self._note_problem(*more)
+        elif kind != READY:
+            on_end()
+        elif self.target in _off:
+            _off.discard(self.target)
+            log.warning("%s is on now", self._subject())
+        return False
+
+    def note_missed(self, count: int) -> None:
+        self._missed += count
+        if time.monotonic() >= self._reported_at + REPORT_SECONDS:
+            log.warning("%d messages of exchange %s were lost, because this process takes them too slowly",
+                        self._missed, self.target.exchange)
+            self._missed, self._reported_at = 0, time.monotonic()
+
+    def _next(self) -> Optional[Tuple[Any, ...]]:
+        message = self.line.receive()
+        self.has_answered = self.has_answered or message is not None
+        return message
+
+    def _note_problem(self, error: errors.Error) -> None:
+        if not error.temporary and self.target not in _off:
+            _off.add(self.target)
+            log.warning("%s is off, because %s. It comes on by itself once that is fixed, and other tasks run as usual",
+                        self._subject(), self.target.explain(error, "listen").rstrip("."))
+
+    def _subject(self) -> str:
+        role = self.target.role
+        return f"listening to exchange {self.target.exchange}" if role is Role.FANOUT else role.value
+
+    def _prefixes(self) -> List[str]:
+        if self.target.role not in (Role.EVENTS, Role.REPLIES):
+            return []
+        starts = {".".join(itertools.takewhile(lambda word: word not in ("*", "#"), key.split("."))) for key in self._keys}
+        return [] if "" in starts or len(starts) > PREFIXES_MOST else [short_key(start) for start in starts]

@@ -1,0 +1,31 @@
+"""Lets a new worker learn from the others which tasks are revoked. Celery's own step knows only RabbitMQ and Redis."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from celery.worker.consumer import Control, mingle
+from kombu.exceptions import OperationalError
+
+from fila._celery.link import log
+
+
+class Mingle(mingle.Mingle):  # type: ignore[misc]
+    """Runs once the worker listens to commands, so that no revoke falls between the two."""
+
+    label = "Mingle on Fila"
+    requires = (Control,)
+    compatible_transports = {"fila"}
+
+    def start(self, consumer: Any) -> None:
+        try:
+            self.sync(consumer)
+        except OperationalError as error:
+            log.info("mingle: skipped, so this worker knows of no earlier revokes: %s", error.__cause__ or error)
+
+    def send_hello(self, consumer: Any) -> Any:
+        """On a connection of its own, because waiting for replies handles all messages of a connection."""
+        with consumer.connection_for_read() as connection:
+            inspect = consumer.app.control.inspect(timeout=1.0, connection=connection)
+            replies = inspect.hello(consumer.hostname, consumer.controller.state.revoked._data) or {}
+        return {name: reply for name, reply in replies.items() if name != consumer.hostname}

@@ -1,0 +1,99 @@
+"""Starts keeper processes. Besides leases, they handle the broadcasts of a process in which gRPC must not run.
+
+A worker needs broadcasts before it consumes, and a process costs memory. So the process that was started for its
+broadcasts later becomes its keeper.
+"""
+
+from __future__ import annotations
+
+import _socket
+import array
+import os
+import socket
+import threading
+from typing import Dict, Optional, Tuple
+
+from fila._child import Child, check_platform
+
+HAND_OVER_SECONDS = 5.0
+
+
+class _Process:
+    """Gets one socket for each job through its door. It ends when its keeper does, or with its parent."""
+
+    def __init__(self) -> None:
+        check_platform()
+        self.is_keeper = False
+        self.socket, theirs = socket.socketpair()  # for the keeper
+        self.socket.settimeout(None)
+        self.door, their_door = _socket.socketpair()  # not gevent's kind, which belongs to one thread
+        self.door.settimeout(HAND_OVER_SECONDS)
+        try:
+            _send_socket(self.socket, their_door)
+            self.child = Child("fila._celery.keeper_main", theirs.fileno())
+        finally:
+            theirs.close()
+            their_door.close()
+
+    def forget(self) -> None:
+        self.door.close()
+        if not self.is_keeper:
+            self.socket.close()
+
+
+_shared: Optional[_Process] = None
+_locks: Dict[int, threading.RLock] = {}  # by process; made late, so that it is gevent's kind if need be
+
+
+def keeper(*, shared: bool) -> Tuple[socket.socket, Child]:
+    """A process for a new keeper, and the socket to it. Only a worker's keeper lives long enough to be shared."""
+    with _lock():
+        process = _live() if shared else None
+        if process is None or process.is_keeper:
+            process = _Process()
+            process.door.close()
+        process.is_keeper = True
+        return process.socket, process.child
+
+
+def hand_over(job: _socket.socket) -> None:
+    """Gives the shared process a copy of this socket. Raises OSError."""
+    with _lock():
+        _send_socket(_live().door, job)
+
+
+def receive_socket(source: socket.socket) -> Optional[socket.socket]:
+    """In the keeper process. None if the parent has closed the source."""
+    _, descriptors, _, _ = socket.recv_fds(source, 1, 1)
+    if not descriptors:
+        return None
+    received = socket.socket(fileno=descriptors[0])
+    received.setblocking(True)
+    return received
+
+
+def _send_socket(to: _socket.socket, sent: _socket.socket) -> None:
+    to.sendmsg([b"s"], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [sent.fileno()]))])
+
+
+def _lock() -> threading.RLock:
+    return _locks.setdefault(os.getpid(), threading.RLock())
+
+
+def _live() -> _Process:
+    global _shared
+    if _shared is None or not _shared.child.runs():
+        _forget()
+        _shared = _Process()
+    return _shared
+
+
+def _forget() -> None:
+    global _shared
+    if _shared:
+        _shared.forget()
+    _shared = None
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_forget)
