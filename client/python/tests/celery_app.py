@@ -4,6 +4,7 @@ import ctypes
 import json
 import os
 import pathlib
+import signal
 import threading
 import time
 
@@ -71,6 +72,12 @@ def gated(self, key):
     while not (FOLDER / key).exists():
         time.sleep(0.02)
     note(f"{key} ended")
+
+
+@app.task(name="kill_own_process", acks_late=True, reject_on_worker_lost=True)
+def kill_own_process(key):
+    note(key)
+    os.kill(os.getpid(), signal.SIGKILL)
 
 
 @app.task(name="hold_the_gil", acks_late=True)

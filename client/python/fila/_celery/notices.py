@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import hashlib
+import mmap
 from typing import Any, Dict, Iterable, Iterator
 
 from fila._celery import broker
@@ -9,6 +11,7 @@ from fila._celery.link import log
 
 WARNINGS_MOST = 1000  # names of queues and exchanges can be made up at run time
 CELERY_HEARTBEAT_SECONDS = 120  # its default
+_SLOTS, _DIGEST_BYTES = 4096, 8
 # kombu reads these itself. From 5.4 on, it also copies a retry policy into the options.
 _OF_KOMBU = ("max_retries", "interval_start", "interval_step", "interval_max", "connect_retries_timeout", "errback",
              "callback", "retry_errors", "on_revive", "deadletter_queue")
@@ -30,12 +33,18 @@ _INSTEAD = {
 }
 
 _said: Dict[str, object] = {}
+_said_by_any = mmap.mmap(-1, _SLOTS * _DIGEST_BYTES)  # forks share it, so a pool's processes don't repeat a warning
 
 
 def warn_once(text: str) -> None:
-    """Once per process, whatever its threads do."""
+    """Once for a process, its threads and its forks. Two forks that get here at the same moment can both warn."""
     mine = object()
-    if len(_said) < WARNINGS_MOST and _said.setdefault(text, mine) is mine:
+    if len(_said) >= WARNINGS_MOST or _said.setdefault(text, mine) is not mine:
+        return
+    digest = hashlib.blake2b(text.encode(errors="replace"), digest_size=_DIGEST_BYTES).digest()
+    start = int.from_bytes(digest, "big") % _SLOTS * _DIGEST_BYTES
+    if _said_by_any[start:start + _DIGEST_BYTES] != digest:
+        _said_by_any[start:start + _DIGEST_BYTES] = digest
         log.warning("%s", text)
 
 
