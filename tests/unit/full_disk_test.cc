@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <system_error>
+#include <thread>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -107,8 +108,7 @@ class FullDiskTest : public ::testing::TestWithParam<int> {
   // Resumes as the store does. Some versions of RocksDB take their time.
   template <typename Condition>
   bool ResumeUntil(Condition condition) {
-    for (const absl::Time end = absl::Now() + absl::Minutes(1); absl::Now() < end;
-         absl::SleepFor(absl::Milliseconds(5))) {
+    for (const absl::Time end = absl::Now() + absl::Minutes(1); absl::Now() < end; std::this_thread::yield()) {
       errors_->Resume(db_.get());
       if (condition()) return true;
     }
