@@ -26,7 +26,7 @@ _PROGRAM = ("import signal, sys; signal.signal(signal.SIGTERM, signal.SIG_IGN); 
 def check_platform() -> None:
     """Before a child's sockets are made."""
     if sys.platform == "win32":
-        raise NotImplementedError("on Windows, Fila can't run a Celery consumer or work under gevent, because both "
+        raise NotImplementedError("on Windows, Fila can't run a Celery worker or work under gevent, because both "
                                   "need a helper process with Unix sockets; use Linux, macOS or WSL")
 
 

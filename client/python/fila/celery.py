@@ -22,7 +22,7 @@ except ModuleNotFoundError as missing:
     raise ModuleNotFoundError(f"fila.celery needs Celery 5.2 or later: {missing}", name=missing.name) from None
 
 from fila import _process
-from fila._celery import broadcast_channel, broadcast_lines, broker, calls, channel, health
+from fila._celery import broadcast_channel, broadcast_lines, broker, calls, channel, health, routes
 from fila._celery.broadcast_jobs import shared_client
 
 __all__ = ["Transport"]
@@ -34,10 +34,9 @@ class Transport(virtual.Transport):  # type: ignore[misc]
     Channel = broadcast_channel.Channel
     driver_type = driver_name = "fila"
     can_parse_url = True  # kombu's parser knows only one host
-    recoverable_connection_errors = (exceptions.ConnectionError,)
+    recoverable_connection_errors = (exceptions.ConnectionError,)  # without this, kombu retries a publish only once
     default_port = broker.PORT
-    implements = virtual.Transport.implements.extend(
-        asynchronous=True, exchange_type=frozenset(["direct", "topic", "headers", "fanout"]))
+    implements = virtual.Transport.implements.extend(asynchronous=True, exchange_type=frozenset(routes.KINDS))
 
     def __init__(self, client: Any, **options: Any) -> None:
         super().__init__(client, **options)
@@ -103,9 +102,9 @@ def _sources(consuming: broadcast_channel.Channel) -> dict[Any, Callable[[], boo
 
 def _prepare_worker(sender: Any, **_: Any) -> None:
     """The process that forks the pool makes calls too: for --purge, and for the error handlers of lost tasks."""
-    from fila._celery.mingle import Mingle  # late, because producers don't need the worker's modules
+    from fila._celery import steps  # late, because producers don't need the worker's modules
     health.is_worker, broadcast_lines.worker_process = True, os.getpid()
-    sender.app.steps["consumer"].add(Mingle)
+    sender.app.steps["consumer"].update((steps.Mingle, steps.UnbufferedEvents))
     if issubclass(concurrency.get_implementation(sender.pool_cls), concurrency.get_implementation("prefork")):
         _process.expect_forks()
 

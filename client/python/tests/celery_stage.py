@@ -38,13 +38,16 @@ class Shop:
     def send(self, task, *arguments, **options):
         return self.app.send_task(task, arguments, **options)
 
+    def environment(self):
+        """For a program that imports the application."""
+        return {**os.environ, "PYTHONPATH": f"{HERE.parent}:{HERE}", "TEST_FOLDER": str(self.folder),
+                "TEST_SETTINGS": json.dumps(self.settings)}
+
     def celery(self, *arguments):
         """Starts the command `celery`."""
-        environment = {**os.environ, "PYTHONPATH": f"{HERE.parent}:{HERE}", "TEST_FOLDER": str(self.folder),
-                       "TEST_SETTINGS": json.dumps(self.settings)}
         with (self.folder / "log").open("a") as log:
             self._started.append(subprocess.Popen([sys.executable, "-m", "celery", "-A", self.module, *arguments],
-                                                  env=environment, cwd=self.folder, stdout=log, stderr=log))
+                                                  env=self.environment(), cwd=self.folder, stdout=log, stderr=log))
         return self._started[-1]
 
     def worker(self, *arguments, queues=(), mingle=False):

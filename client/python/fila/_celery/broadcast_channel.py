@@ -103,11 +103,6 @@ class Channel(channel.Channel):
             if self._stop(state):
                 self._listen(state)
 
-    def queue_declare(self, queue: Optional[str] = None, passive: bool = False, **options: Any) -> Any:
-        if queue and queue.endswith(".pidbox") and not passive:  # whatever control_queue_durable says
-            options["auto_delete"] = True
-        return super().queue_declare(queue, passive, **options)
-
     def queue_delete(self, queue: str, *more: Any, **options: Any) -> None:
         if queue in self._queues:
             return self._forget(queue)

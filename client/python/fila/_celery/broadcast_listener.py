@@ -29,6 +29,8 @@ class Listener:
         """`keys`: those of the queue's bindings."""
         self.target = target
         self._keys = keys
+        self._is_ready = False
+        self._interruption: Optional[errors.Error] = None  # since it was ready
         self._missed = 0
         self._reported_at = -math.inf
         self.open()
@@ -49,7 +51,7 @@ class Listener:
         while self.line.wait(until - time.monotonic() + (0.0 if self.has_answered else START_SECONDS)):
             kind, *more = self._next() or (None,)
             if kind == READY:
-                return
+                return self._note_ready()
             problem = more[0] if kind == PROBLEM else no_job()
             if kind != PROBLEM or not problem.temporary:
                 break
@@ -69,11 +71,10 @@ class Listener:
             self.note_missed(*more)
         elif kind == PROBLEM:
             self._note_problem(*more)
-        elif kind != READY:
+        elif kind == READY:
+            self._note_ready()
+        else:
             on_end()
-        elif self.target in _off:
-            _off.discard(self.target)
-            log.warning("%s is on now", self._subject())
         return False
 
     def note_missed(self, count: int) -> None:
@@ -88,7 +89,18 @@ class Listener:
         self.has_answered = self.has_answered or message is not None
         return message
 
+    def _note_ready(self) -> None:
+        if self.target in _off:
+            _off.discard(self.target)
+            log.warning("%s is on now", self._subject())
+        elif self._interruption:
+            log.warning("messages of exchange %s may have been lost while this process reconnected: %s",
+                        self.target.exchange, self._interruption)
+        self._is_ready, self._interruption = True, None
+
     def _note_problem(self, error: errors.Error) -> None:
+        if self._is_ready:
+            self._is_ready, self._interruption = False, error
         if not error.temporary and self.target not in _off:
             _off.add(self.target)
             log.warning("%s is off, because %s. It comes on by itself once that is fixed, and other tasks run as usual",

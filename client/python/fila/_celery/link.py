@@ -2,9 +2,9 @@
 
 Each frame is a length and a pickled tuple. The worker's first one is (broker, the files it has read, its name). Then:
 
-    to the keeper    (CONSUME, queue)  (CANCEL, queue)  (PREFETCH, count)  (HOLD, queue, task id, lease token, attempt)
-                     (SETTLE, tag, verdict, reason)  (CLOSE,)
-    to the worker    (TASK, queue, task id, tag, attempt, payload)  (LOG, level, text)  (WAKE,)
+    to the keeper    (CONSUME, queue, its name without the prefix)  (CANCEL, queue, tags seen)  (PREFETCH, count)
+                     (HOLD, queue, task id, lease token, attempt)  (SETTLE, tag, verdict, reason)  (CLOSE,)
+    to the worker    (TASK, queue, task id, tag, attempt, payload)  (CANCEL, queue)  (LOG, level, text)  (WAKE,)
 """
 
 from __future__ import annotations

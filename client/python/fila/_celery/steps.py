@@ -1,17 +1,22 @@
-"""Lets a new worker learn from the others which tasks are revoked. Celery's own step knows only RabbitMQ and Redis."""
+"""What a worker on Fila does besides, each time it connects."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from celery.worker.consumer import Control, mingle
+from celery import bootsteps
+from celery.concurrency.thread import TaskPool
+from celery.worker.consumer import Control, Events, mingle
 from kombu.exceptions import OperationalError
 
 from fila._celery.link import log
 
 
 class Mingle(mingle.Mingle):  # type: ignore[misc]
-    """Runs once the worker listens to commands, so that no revoke falls between the two."""
+    """Learns from the other workers which tasks are revoked. Celery's own step knows only RabbitMQ and Redis.
+
+    It runs once the worker listens to commands, so that no revoke falls between the two.
+    """
 
     label = "Mingle on Fila"
     requires = (Control,)
@@ -29,3 +34,14 @@ class Mingle(mingle.Mingle):  # type: ignore[misc]
             inspect = consumer.app.control.inspect(timeout=1.0, connection=connection)
             replies = inspect.hello(consumer.hostname, consumer.controller.state.revoked._data) or {}
         return {name: reply for name, reply in replies.items() if name != consumer.hostname}
+
+
+class UnbufferedEvents(bootsteps.StartStopStep):  # type: ignore[misc]
+    """Celery empties its buffer after sending it, which loses the events that a pool's threads have added meanwhile."""
+
+    requires = (Events,)
+
+    def start(self, consumer: Any) -> None:
+        is_fila = consumer.connection.transport.driver_type == "fila"
+        if is_fila and consumer.event_dispatcher and isinstance(consumer.pool, TaskPool):
+            consumer.event_dispatcher.buffer_group = frozenset()
