@@ -12,7 +12,7 @@ from harness.tls import TlsNode, put
 
 from celery_stage import Shop
 
-from fila._celery.message import queue_name
+from fila._celery.broker import queue_name
 
 EVERYTHING = {"enqueue": ["*"], "dequeue": ["*"], "admin": ["*"]}
 

@@ -251,6 +251,8 @@ class Outages(Case):
         url = f"fila://{cluster.servers}"
         patient, hasty = self.connection(url).Producer(), self.connection(url, timeout=1)
         patient.publish("before", "q")
+        commander = self.app(broker_url=url, broker_connection_timeout=1)  # a task takes one connection, a command two
+        wait_until("it connects", lambda: error_of(lambda: commander.send_task("task")) is None)
         queue = Queue("q")(wait_until("it connects", lambda: error_of(hasty.connect) is None and hasty))
         leader = cluster.leader()
         for node in leader, leader % 3 + 1:
@@ -261,7 +263,8 @@ class Outages(Case):
             self.assertIsInstance(error_of(call), hasty.connection_errors)
         self.assertRegex(str(error_of(lambda: patient.publish("", "q", timeout=0.3))), r"gave up after \d\.\d s")
         with self.assertRaisesRegex(OperationalError, "has no leader"):
-            kombu.Connection(url, connect_timeout=2).ensure_connection(max_retries=0)
+            patient.connection.clone(connect_timeout=3).ensure_connection(max_retries=0)
+        self.assertIsNotNone(error_of(lambda: commander.control.revoke("id")))
 
         failures: list[Exception] = []
         policy = {"interval_start": 0, "interval_step": 0.1, "errback": lambda error, _: failures.append(error)}

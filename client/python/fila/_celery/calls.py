@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import time
+import traceback
 from typing import Any, Iterator, Optional
 
 from kombu import exceptions
@@ -63,20 +64,22 @@ def connect(broker: Broker, client: Client, connection: Any) -> None:
     until = time.monotonic() + min(connection.connect_timeout or CONNECT_SECONDS, broker.settings.timeout)
     try:
         broker.probe(until - time.monotonic())
-    except OSError as error:
-        raise Unreachable(str(error)) from None
-    if _has_failed or not health.is_worker:
-        with kombu_errors("open a connection"):
-            client._carry_out(_await_leader(client, until))
+        if _has_failed or not health.is_worker:
+            with kombu_errors("open a connection"):
+                client._carry_out(_await_leader(client, until))
+    except (OSError, Unreachable) as error:
+        # Remote control publishes without a limit on its retries, so there kombu must wrap the error and give up.
+        is_command = any(frame.f_globals.get("__name__") == "kombu.pidbox" for frame, _ in traceback.walk_stack(None))
+        raise (exceptions.ConnectionError if is_command else Unreachable)(str(error)) from None
 
 
 def _await_leader(client: Client, until: float) -> Steps[None]:
-    calls = client._calls
-    while True:
-        seconds = max(until - time.monotonic(), LOOK_SECONDS)
-        if (yield from calls.call(cluster_pb2.GetClusterStatusRequest(), timeout=seconds)).leader_id:
-            return
+    calls, request = client._calls, cluster_pb2.GetClusterStatusRequest()
+    status = yield from calls.call(request, timeout=max(until - time.monotonic(), LOOK_SECONDS))
+    while not status.leader_id:
         calls._route.failed(calls._route.node)  # it may be cut off from a majority that has a leader
         if time.monotonic() + 2 * LOOK_SECONDS >= until:
             raise errors.Unavailable("the cluster has no leader; a majority of its nodes must be up")
         yield Pause(LOOK_SECONDS)
+        with contextlib.suppress(errors.Unavailable):
+            status = yield from calls.call(request, timeout=until - time.monotonic())

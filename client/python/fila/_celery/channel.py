@@ -61,7 +61,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         self._unsettled: Dict[str, _Delivery] = {}  # by tag, oldest first
         self._recalled: List[str] = []  # queues whose tasks the keeper has taken back, until it confirms that
         self._prefetch = 0
-        self._transient: Set[str] = set()  # queues that were declared with auto_delete or exclusive
+        self._transient: Set[str] = set()  # names of queues
         self._exclusive: Set[str] = set()
 
     def name(self, kombu_name: str) -> str:
@@ -95,7 +95,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             return queue_declare_ok_t(queue, self._size(queue), 0)
         if options.get("exclusive"):
             self._exclusive.add(queue)
-        if options.get("exclusive") or options.get("auto_delete"):  # mostly Celery's own, whose arguments no user chose
+        if routes.is_transient(queue, options):  # mostly Celery's own, whose arguments no user chose
             self._transient.add(queue)
         else:
             self.routes.declare_queue(queue, options.get("arguments") or {})
@@ -176,9 +176,8 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         if mandatory or "task" in message["headers"] or "correlation_id" in message["properties"]:
             raise exceptions.OperationalError(f"no queue is bound to exchange {exchange} with key {routing_key!r}; "
                                               "list the queue in the task_queues of this producer")
-        if exchange != "celeryev":
-            notices.warn_once(f"a message to exchange {exchange} was dropped, because no queue that this process has "
-                              "declared matches it")
+        notices.warn_once(f"a message to exchange {exchange} was dropped, because no queue that this process has "
+                          "declared matches it")
         return []
 
     def basic_qos(self, prefetch_size: int = 0, prefetch_count: int = 0, apply_global: bool = False) -> None:

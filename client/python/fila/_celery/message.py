@@ -12,7 +12,6 @@ from celery.utils.time import maybe_iso8601, maybe_make_aware
 from kombu.utils import json
 
 from fila._arguments import SECONDS_MAX
-from fila._celery.broker import queue_name as queue_name  # noqa: F401
 from fila.tasks import duration
 from fila.v1 import queue_pb2
 

@@ -63,7 +63,7 @@ class Routes:
         self._bindings.setdefault(binding.exchange, {})[repr(binding)] = binding
 
     def bind_transient(self, binding: Binding) -> None:
-        """For a queue with auto_delete. On a fanout exchange it gets broadcasts, and is no queue of the cluster."""
+        """For a transient queue. On a fanout exchange it gets broadcasts, and is no queue of the cluster."""
         if self._kind(binding.exchange) == "fanout":
             self._broadcasts.add(binding.exchange)
         else:
@@ -138,14 +138,15 @@ class Routes:
         return False
 
     def _learn_queue(self, queue: Any) -> None:
+        transient = is_transient(queue.name, queue.as_dict())
         own = [(queue.exchange, queue.routing_key, queue.binding_arguments)]
         for exchange, key, arguments in own + [(each.exchange, each.routing_key, each.arguments)
                                                for each in queue.bindings]:
             if exchange is not None and exchange.name:
                 self.declare_exchange(exchange.name, exchange.type, exchange.arguments)
-                bind = self.bind_transient if queue.auto_delete else self.bind
+                bind = self.bind_transient if transient else self.bind
                 bind(Binding.of(exchange.name, key, arguments, queue.name))
-                if exchange.type == "fanout" and queue.auto_delete:
+                if exchange.type == "fanout" and transient:
                     return
         flags = {name: True for name in ("auto_delete", "exclusive") if getattr(queue, name)}
         options = {name: getattr(queue, name) for name in _ARGUMENT_OF}
@@ -176,6 +177,11 @@ def of(connection: Any) -> Routes:
     """For a kombu.Connection."""
     deployment = deployment_of(connection.hostname or "", connection.transport_options)
     return _routes.get(deployment) or _routes.setdefault(deployment, Routes(deployment))
+
+
+def is_transient(queue: str, options: Mapping[str, Any]) -> bool:
+    """Whether it ends with its consumer. Each process makes up its own name for a Broadcast, whatever its options."""
+    return bool(options.get("auto_delete") or options.get("exclusive")) or queue.startswith("bcast.")
 
 
 def with_options(arguments: Arguments, options: Mapping[str, Any]) -> Dict[str, Any]:
