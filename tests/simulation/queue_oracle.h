@@ -160,7 +160,7 @@ class QueueOracle {
     bool ordered_groups = false;
     bool drop_expired = false;
     bool temporary = false;
-    bool swept = false;                  // after a purge, which may keep a temporary queue longer
+    bool may_linger = false;             // a temporary queue, after a purge or redrive
     int64_t changed_us = 0;              // when it began, a task changed its state, or it became dormant
     bool was_ordered = false;            // so a busy group may still hold up its other tasks
     storage::v1::QueueSettings limits;   // only max_tasks, max_bytes, the limits on leases, and the rate

@@ -165,7 +165,7 @@ void QueueOracle::OnPurge(const storage::v1::PurgeQueueCommand& command, const s
     ++removed;
   }
   found->second.has_lanes = false;
-  found->second.swept = true;
+  found->second.may_linger = true;
   Require(outcome.removed() == removed, kCancelled, outcome.removed(), " instead of ", removed);
 }
 

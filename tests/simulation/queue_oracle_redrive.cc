@@ -57,6 +57,7 @@ void QueueOracle::OnRedrive(const storage::v1::RedriveCommand& command, const st
           "a redrive is wrong about whether its queue exists");
   if (found == queues_.end()) return;
   Queue& queue = found->second;
+  queue.may_linger = true;
   std::string request = command.request_id();
   if (command.part() != 0) absl::StrAppend(&request, " part ", command.part());
   if (IsRepeat(&queue.outcomes, request, outcome.SerializeAsString())) return;

@@ -17,8 +17,8 @@ bool QueueOracle::HasGone(const std::string& name, const Queue& queue, int64_t w
   const int64_t late_us = now_.cluster_time_us - queue.changed_us - wait_us;
   if (late_us <= 0) return false;  // CheckCounts misses a queue that goes too early
   const bool gone = !queue::FindQueue(replay_.After(0), name).has_value();
-  Require(gone || queue.swept || late_us < PeriodUs(queue.dedup_window_us), kTemporary, "queue number ", queue.number,
-          " is still there, ", late_us, " us after its time");
+  Require(gone || queue.may_linger || late_us < PeriodUs(queue.dedup_window_us), kTemporary, "queue number ",
+          queue.number, " is still there, ", late_us, " us after its time");
   return gone;
 }
 
@@ -32,7 +32,7 @@ void QueueOracle::LetQueuesGo() {
     if (!queue.temporary || queue.tasks() != 0) continue;
     if (!HasGone(known->first, queue, PeriodUs(queue.dedup_window_us))) continue;
     queue.changed_us = now_.cluster_time_us;
-    queue.swept = false;
+    queue.may_linger = false;
     dormant_.insert(queues_.extract(known));
     ++queues_gone_;
   }

@@ -128,7 +128,7 @@ void Workload::AddTask(int client, Wish* wish) {
 Wish Workload::ChooseEnqueue(int client) {
   Wish wish;
   wish.kind = CallKind::kEnqueue;
-  wish.temporary = profile().temporary && random().Chance(0.15);
+  wish.temporary = profile().temporary && random().Chance(0.08);
   wish.queue = profile().temporary ? kQueues[wish.temporary ? 1 : 0] : AnyQueue();
   const uint64_t tasks = random().Chance(0.7) ? 1 : random().Below(4) + 2;
   while (wish.tasks.size() < tasks) AddTask(client, &wish);
