@@ -15,7 +15,7 @@ from kombu import exceptions
 from kombu.transport import virtual
 
 from fila import errors
-from fila._celery import calls, health, leftovers, link, notices, routes
+from fila._celery import calls, health, leftovers, link, notices, replies, routes
 from fila._celery.broker import queue_name
 from fila._celery.health import WatchedLink
 from fila._celery.leases import Lease, settlement
@@ -154,8 +154,8 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         for queue in self._route(message, exchange, routing_key, mandatory=bool(options.get("mandatory"))):
             self.routes.warn_of_queue(queue)
             with self._errors(f"add {message['headers'].get('task', 'a message')} to queue {queue}"):
-                calls.call(self.connection.fila, self._enqueue_request(message, queue),
-                           seconds and seconds - (time.monotonic() - began))
+                replies.enqueue(self.connection.fila, self._enqueue_request(message, queue),
+                                seconds and seconds - (time.monotonic() - began))
             if self.connection.broker.prefix and "task" in message["headers"] and not seconds:
                 leftovers.look_once(self.connection.fila, self.name(queue), queue_name(queue))
 
