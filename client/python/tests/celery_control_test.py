@@ -5,6 +5,7 @@ Arguments are names of tests, such as Slow or Commands.test_reach_every_pool. Wi
 """
 
 import contextlib
+import itertools
 import os
 import pathlib
 import signal
@@ -185,6 +186,14 @@ class Commands(Case):
         self.assertEqual(len(list(threads.iterdir())), 2, "the main one, and that of celery_app.py")
         children = (threads / str(WORKERS["prefork"].pid) / "children").read_text().split()
         self.assertEqual(len(children), 3, "two in the pool, and the keeper")
+
+    def test_are_sent_again_while_listeners_are_missing(self):
+        class Recovering:
+            def call(self, _):
+                return broadcast_pb2.PublishResponse(listeners=[next(counts)])
+        counts, client = itertools.chain([0, 3, 2], itertools.repeat(3)), Recovering()
+        for _ in range(2):
+            self.assertEqual(broadcast_jobs._publish(client, "commands", Outgoing("id", "", b"revoke")), 3)
 
     def test_work_again_after_the_leader_is_killed(self):
         self.check_loss_of_a_node(signal.SIGKILL)

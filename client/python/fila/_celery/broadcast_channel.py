@@ -24,6 +24,7 @@ from fila._celery.message import TASK_ID, Raw, from_payload, to_payload
 from fila._ids import new_id
 
 TAG = "broadcast:"  # begins a delivery tag; no queue's name has a colon
+CONTROL_FAILED = "remote control (inspect, control, revoke) has failed, because "
 UNSETTLED_MOST = 10_000  # the prefetch limit does not apply, because nothing holds the rest
 
 _tags = itertools.count()
@@ -274,6 +275,6 @@ def _kombu_error(target: Target, error: errors.Error, permission: str) -> Except
     """kombu would repeat a command for ever after a ConnectionError, so remote control never raises one."""
     why = target.explain(error, permission)
     if target.role in (Role.COMMANDS, Role.REPLIES):
-        return exceptions.OperationalError(f"remote control (inspect, control, revoke) has failed, because {why}")
+        return exceptions.OperationalError(f"{CONTROL_FAILED}{why}")
     kind = calls.Unreachable if error.temporary else exceptions.OperationalError
     return kind(f"Fila could not {permission} to exchange {target.exchange}, because {why}")

@@ -21,7 +21,7 @@ import random
 import socket
 import threading
 import time
-from typing import Any, Callable, List, Optional, Sequence, Set, Tuple
+from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple
 
 from fila import _settings
 from fila._celery import broadcast_parts
@@ -30,7 +30,7 @@ from fila._celery.link import LENGTH_BYTES, frame
 from fila._connection import CLIENT_CLOSED, Connection
 from fila._settings import Settings
 from fila._steps import Try
-from fila._wire import KEEPALIVE_SECONDS, WAITING
+from fila._wire import KEEPALIVE_SECONDS, QUIET_SECONDS, WAITING
 from fila.client import Client
 from fila.errors import Error, Failure
 from fila.v1 import broadcast_pb2
@@ -41,11 +41,16 @@ TICK_SECONDS = 0.5  # silence is counted in ticks, so a pause of this process do
 SILENT_SECONDS = 5.0  # a node sends something every 2 s
 RETRY_SECONDS_FIRST, RETRY_SECONDS_MOST = 0.02, 0.25
 REFUSED_SECONDS_FIRST, REFUSED_SECONDS_MOST = 1.0, 20.0
+SLOW_SECONDS = 0.15  # for a publish; an election takes longer
+REPEAT_SECONDS = 1.5 * RETRY_SECONDS_MOST
+REPEATS_MOST = int(SILENT_SECONDS / REPEAT_SECONDS)
 GATHER_SECONDS = 0.02  # between two calls with events
 UNHEARD_SECONDS = 1.0  # between two questions whether anybody wants them
 HELD_BYTES_MOST = 2 * MESSAGE_BYTES_MOST
 READ_BYTES = 1 << 18
 HEARTBEATS = "worker."  # begins their keys; every worker sends them unasked, so losing them is worth no warning
+
+_listeners: Dict[Tuple[Client, str], int] = {}  # by channel, at the last publish
 
 # Lost broadcasts are no reason to fill the log while there is no leader. The keeper's handler is not thread-safe either.
 logging.getLogger("fila").addFilter(lambda record: record.threadName != THREAD_NAME)
@@ -114,10 +119,30 @@ def _run(application: _Application) -> None:
             _Posting(application, client, channel, asks_first=argument).run(frames)
         else:
             try:
-                counts = [client.call(each).listeners[0] for each in broadcast_parts.requests(channel, [argument])]
-                application.send((DONE, min(counts)))
+                application.send((DONE, _publish(client, channel, argument)))
             except Error as error:
                 application.send((PROBLEM, error))
+
+
+def _publish(client: Client, channel: str, message: Outgoing) -> int:
+    """Returns the number of listeners. After a failover, a publisher can find the new leader before they do.
+
+    So it sends the message again if the call was slow or some are missing. Listeners drop the copies.
+    """
+    def send() -> int:
+        return min(int(client.call(each).listeners[0]) for each in broadcast_parts.requests(channel, [message]))
+
+    expected, began = _listeners.get((client, channel), 1), time.monotonic()
+    count = send()
+    seconds = time.monotonic() - began
+    with contextlib.suppress(Error):  # it has been sent
+        for repeat in range(REPEATS_MOST if seconds > QUIET_SECONDS else 1):  # that long: a node may have frozen
+            if count >= expected and (repeat or seconds < SLOW_SECONDS):
+                break
+            time.sleep(REPEAT_SECONDS)
+            count = max(count, send())
+    _listeners[client, channel] = count
+    return count
 
 
 class _Listening:

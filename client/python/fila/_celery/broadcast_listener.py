@@ -103,7 +103,7 @@ class Listener:
             self._is_ready, self._interruption = False, error
         if not error.temporary and self.target not in _off:
             _off.add(self.target)
-            log.warning("%s is off, because %s. It comes on by itself once that is fixed, and other tasks run as usual",
+            log.warning("%s is off, because %s. It comes on by itself once that is fixed",
                         self._subject(), self.target.explain(error, "listen").rstrip("."))
 
     def _subject(self) -> str:

@@ -1,4 +1,4 @@
-"""What a worker on Fila does besides, each time it connects."""
+"""Steps that a worker on Fila adds to those of Celery. They run each time it connects."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from celery.concurrency.thread import TaskPool
 from celery.worker.consumer import Control, Events, mingle
 from kombu.exceptions import OperationalError
 
+from fila._celery.broadcast_channel import CONTROL_FAILED
 from fila._celery.link import log
 
 
@@ -26,7 +27,7 @@ class Mingle(mingle.Mingle):  # type: ignore[misc]
         try:
             self.sync(consumer)
         except OperationalError as error:
-            log.info("mingle: skipped, so this worker knows of no earlier revokes: %s", error.__cause__ or error)
+            log.info("mingle: skipped, because %s", str(error).removeprefix(CONTROL_FAILED))
 
     def send_hello(self, consumer: Any) -> Any:
         """On a connection of its own, because waiting for replies handles all messages of a connection."""
