@@ -39,7 +39,8 @@ print(app.thread_oid, flush=True)
 
 def open_shop(cluster, **settings):
     return Shop(f"fila://:of-celery@{cluster.servers}", None, result_backend="rpc://",
-                broker_transport_options={"timeout": PATIENCE_SECONDS}, **settings)
+                broker_transport_options={"timeout": PATIENCE_SECONDS}, broker_connection_timeout=PATIENCE_SECONDS,
+                **settings)
 
 
 SHARED = open_shop(CLUSTER)
@@ -65,7 +66,9 @@ class Caller:
         self.queue = self.process.stdout.readline().strip()
 
     def await_pause(self):
-        self._test.assertEqual(self.process.stdout.readline(), "paused\n")
+        if (line := self.process.stdout.readline()) != "paused\n":
+            self.process.stdin.close()
+            self._test.fail(line + self.process.stdout.read())
 
     def go_on(self):
         print(file=self.process.stdin, flush=True)
@@ -211,4 +214,4 @@ class AResultStays(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    main(jobs=6)
+    main(jobs=8)
