@@ -30,7 +30,8 @@ from fila.v1 import admin_pb2, cluster_pb2
 CLUSTER = Cluster(handover_seconds=None)
 CLIENT = CLUSTER.client
 URL = f"fila://{CLUSTER.servers}"
-PATIENT = {"broker_transport_options": {"timeout": PATIENCE_SECONDS}, "worker_proc_alive_timeout": PATIENCE_SECONDS}
+PATIENT = {"broker_transport_options": {"timeout": PATIENCE_SECONDS}, "worker_proc_alive_timeout": PATIENCE_SECONDS,
+           "broker_connection_timeout": PATIENCE_SECONDS}
 LEASE = 6
 KEEPER = b"fila._celery.keeper"
 SHARED = Shop(URL, CLIENT, **PATIENT)  # with a worker that runs all the time

@@ -39,7 +39,8 @@ def create(queue, **settings):
 
 class Case(unittest.TestCase):
     def shop(self, options="", **settings):
-        shop = Shop(URL + options, CLUSTER.client, worker_proc_alive_timeout=PATIENCE_SECONDS, **settings)
+        shop = Shop(URL + options, CLUSTER.client, worker_proc_alive_timeout=PATIENCE_SECONDS,
+                    broker_connection_timeout=PATIENCE_SECONDS, **settings)
         self.addCleanup(shop.close)
         return shop
 

@@ -4,6 +4,7 @@
 import concurrent.futures
 import logging
 import socket
+import subprocess
 import sys
 import unittest
 import uuid
@@ -11,7 +12,7 @@ from collections.abc import Callable
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
 
-from harness import PATIENCE_SECONDS, main, wait_until
+from harness import PATIENCE_SECONDS, TOP, main, wait_until
 from harness.cluster import Cluster
 
 import kombu
@@ -261,7 +262,8 @@ class Outages(Case):
 
         for call in queue.get, queue.purge, lambda: queue.queue_declare(passive=True):
             self.assertIsInstance(error_of(call), hasty.connection_errors)
-        self.assertRegex(str(error_of(lambda: patient.publish("", "q", timeout=0.3))), r"gave up after \d\.\d s")
+        early = str(error_of(lambda: patient.publish("", "q", timeout=0.3)))
+        self.assertRegex(early, r"gave up after \d?\d\.\d s", "it has waited for the option timeout instead")
         with self.assertRaisesRegex(OperationalError, "has no leader"):
             patient.connection.clone(connect_timeout=3).ensure_connection(max_retries=0)
         self.assertIsNotNone(error_of(lambda: commander.control.revoke("id")))
@@ -280,6 +282,14 @@ class Outages(Case):
         for each, name in zip(sent, ("new", "old")):
             each.result()
             self.assertEqual(self.stats(name, cluster).ready, 1)
+
+    def test_are_not_reported_for_a_helper_process_that_starts_slowly(self) -> None:
+        program = ("import kombu, fila.celery; from fila import _child, _process; _process.expect_forks(); "
+                   "_child._PROGRAM = 'import time; time.sleep(2); ' + _child._PROGRAM; "
+                   f"kombu.Connection('{URL}?timeout={PATIENCE_SECONDS}', connect_timeout=1)"
+                   ".ensure_connection(max_retries=0)")
+        done = subprocess.run([sys.executable, "-c", program], cwd=TOP / "client/python", capture_output=True)
+        self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_of_a_node_that_is_silent_end_with_the_connect_timeout(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as silent:

@@ -9,7 +9,7 @@ from typing import Any, Iterator, Optional
 
 from kombu import exceptions
 
-from fila import errors
+from fila import _process, errors
 from fila._celery import health, notices
 from fila._celery.broker import Broker
 from fila._steps import Pause, Steps
@@ -75,7 +75,9 @@ def connect(broker: Broker, client: Client, connection: Any) -> None:
 
 def _await_leader(client: Client, until: float) -> Steps[None]:
     calls, request = client._calls, cluster_pb2.GetClusterStatusRequest()
-    status = yield from calls.call(request, timeout=max(until - time.monotonic(), LOOK_SECONDS))
+    # A helper process may have to start first, which takes seconds on a busy machine and says nothing about the nodes.
+    seconds = max(until - time.monotonic(), LOOK_SECONDS) if _process.grpc_works() else None
+    status = yield from calls.call(request, timeout=seconds)
     while not status.leader_id:
         calls._route.failed(calls._route.node)  # it may be cut off from a majority that has a leader
         if time.monotonic() + 2 * LOOK_SECONDS >= until:

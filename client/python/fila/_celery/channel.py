@@ -154,13 +154,10 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         for queue in self._route(message, exchange, routing_key, mandatory=bool(options.get("mandatory"))):
             self.routes.warn_of_queue(queue)
             with self._errors(f"add {message['headers'].get('task', 'a message')} to queue {queue}"):
-                replies.enqueue(self.connection.fila, self._enqueue_request(message, queue),
-                                seconds and seconds - (time.monotonic() - began))
+                request = to_request(message, self.name(queue), self._get_message_priority(message))
+                replies.enqueue(self.connection.fila, request, seconds and seconds - (time.monotonic() - began))
             if self.connection.broker.prefix and "task" in message["headers"] and not seconds:
                 leftovers.look_once(self.connection.fila, self.name(queue), queue_name(queue))
-
-    def _enqueue_request(self, message: Raw, queue: str) -> queue_pb2.EnqueueRequest:
-        return to_request(message, self.name(queue), self._get_message_priority(message))
 
     def _route(self, message: Raw, exchange: str, routing_key: str, *, mandatory: bool) -> List[str]:
         """Only broadcasts, and messages that are no tasks, may reach no queue."""

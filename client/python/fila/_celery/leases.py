@@ -90,7 +90,7 @@ class Leases:
         for lease, result in zip(batch, response.results):
             if lease.verdict == ACK and result.status not in _SETTLED:
                 _lose(lease)
-            elif lease.verdict == REQUEUE and result.dead:
+            elif lease.verdict == REQUEUE and result.dead and result.status in _SETTLED:
                 log.error("task %s in queue %s is now a dead letter, because it has no attempts left",
                           lease.task_id, lease.queue)
 
