@@ -211,6 +211,15 @@ class Messages(Case):
         self.assertEqual(queue.qsize(), 1)
         wait_until("two are acked", lambda: not self.stats("q").leased)
 
+    def test_leave_out_a_property_that_is_not_json_but_no_header(self) -> None:
+        queue = self.connection().SimpleQueue("q")
+        with self.assertRaises(TypeError):
+            queue.put("", headers={"signal": object()})
+        queue.put("", signal=object(), correlation_id="kept")
+        properties = queue.get_nowait().properties
+        self.assertEqual((properties["correlation_id"], "signal" in properties), ("kept", False))
+        self.assertEqual(len(warnings("property signal")), 1)
+
     def test_expire(self) -> None:
         buffer = self.connection().SimpleBuffer("q")
         buffer.put("late", expiration=0.2)

@@ -6,12 +6,13 @@ A payload is one line of JSON with the message's headers and properties, and the
 from __future__ import annotations
 
 import time
-from typing import Any, Dict
+from typing import Any, Dict, Tuple
 
 from celery.utils.time import maybe_iso8601, maybe_make_aware
 from kombu.utils import json
 
 from fila._arguments import SECONDS_MAX
+from fila._celery import notices
 from fila.tasks import duration
 from fila.v1 import queue_pb2
 
@@ -43,7 +44,11 @@ def to_payload(message: Raw) -> bytes:
     properties.pop(TASK_ID, None)
     head = {"headers": message["headers"], "properties": properties, "content-type": message["content-type"],
             "content-encoding": message["content-encoding"]}
-    return b"\n".join((_JSON.encode(head).encode(), body.encode() if isinstance(body, str) else body))
+    try:
+        line = _JSON.encode(head)
+    except TypeError:  # any unknown argument of publish() becomes a property, and RabbitMQ ignores those
+        line = _JSON.encode({**head, "properties": dict(filter(_can_be_sent, properties.items()))})
+    return b"\n".join((line.encode(), body.encode() if isinstance(body, str) else body))
 
 
 def from_payload(payload: bytes, tag: str, attempt: int) -> Raw:
@@ -58,6 +63,15 @@ def from_payload(payload: bytes, tag: str, attempt: int) -> Raw:
         raise ValueError("it is not a Celery message") from None
     message["body"] = body
     return message
+
+
+def _can_be_sent(name_and_value: Tuple[str, object]) -> bool:
+    try:
+        _JSON.encode(name_and_value)
+    except TypeError:
+        notices.warn_once(f"the property {name_and_value[0]} of a message is left out, because JSON can't hold it")
+        return False
+    return True
 
 
 def _seconds_until(eta: object) -> float:
