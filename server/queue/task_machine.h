@@ -355,7 +355,7 @@ class TaskMachine {
   void EndTask(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end);
 
   // task_queue.cc
-  // If the name has a dormant queue, the new one takes over its number and the tasks that it remembers.
+
   CachedQueue* CreateQueue(std::string_view name, const storage::v1::QueueSettings& settings);
   void ConfigureQueue(const storage::v1::ConfigureQueueCommand& command, storage::v1::QueueOutcome* outcome);
   void ChangeSettings(CachedQueue* queue, const storage::v1::ConfigureQueueCommand& command);

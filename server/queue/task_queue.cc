@@ -54,6 +54,7 @@ bool IsCreatedBy(const QueueSettings& settings, const QueueSettings& asked) {
 
 }  // namespace
 
+// If the name has a dormant queue, the new one takes over its number and the tasks that it remembers.
 CachedQueue* TaskMachine::CreateQueue(std::string_view name, const QueueSettings& settings) {
   storage::v1::StoredQueueSettings stored;
   *stored.mutable_settings() = Complete(settings);

@@ -1,6 +1,6 @@
 // Temporary queues delete themselves (docs/PROTOCOL.md, Tasks). One that has been empty for a while becomes dormant: it
-// has no name that a call could use, but still recognises repeated enqueues and acks. The next queue with its name takes
-// over what it remembers. Otherwise it is forgotten after its dedup window.
+// has no name that a call could use, but still recognises repeated enqueues and acks. The next queue with its name
+// takes over what it remembers. Otherwise it is forgotten after its dedup window.
 //
 // A row of kind kForgetDue says when to look at a queue. If the plan changes, the row stays and does nothing when it is
 // due. So no search for due rows has to pass deleted ones.
