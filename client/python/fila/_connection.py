@@ -95,7 +95,7 @@ class Connection:
         """The responses to a ListenRequest, without a timeout. It always ends with a Failure, also after close()."""
         metadata = self._metadata(step)
         try:
-            method = self._channel.unary_stream("/fila.v1.BroadcastService/Listen", type(step.request).SerializeToString,
+            method = self._channel.unary_stream(_LISTEN, type(step.request).SerializeToString,
                                                 broadcast_pb2.ListenResponse.FromString)
             yield from method(step.request, None, metadata)
         except (grpc.RpcError, ValueError) as error:
@@ -165,4 +165,5 @@ class Connection:
         return Failure(Unavailable(message, code="UNAVAILABLE", reason=error.reason), True, False, False)
 
 
+_LISTEN = "/fila.v1.BroadcastService/Listen"
 _READY = grpc.ChannelConnectivity.READY.value[0]

@@ -70,9 +70,9 @@ class Transport(virtual.Transport):  # type: ignore[misc]
                 for source, receive in _sources(each).items():
                     if source is each.link:
                         source.look()
-                    selector.register(source, selectors.EVENT_READ, receive)
-            ready = selector.select(seconds)
-        return any([key.fileobj.fileno() >= 0 and key.data() for key, _ in ready])  # a callback may have closed one
+                    selector.register(source, selectors.EVENT_READ, (source, receive))
+            ready = [key.data for key, _ in selector.select(seconds)]
+        return any([source.fileno() >= 0 and receive() for source, receive in ready])  # a callback may have closed one
 
     def register_with_event_loop(self, connection: Any, loop: Any) -> None:
         self._hub = loop

@@ -335,7 +335,7 @@ class Slow(Case):
             worker = office.hire("one", f"--pool={pool}")
             office.await_ready("one")
             office.kill(KEEPER)
-            office.until("it reconnects", lambda office=office: office.log().count("Connected to") > 1 + (pool == "gevent"))
+            office.until("it reconnects", lambda office=office: office.log().count("] Connected to") > 1)
             office.await_pong("one")
             self.assertEqual(len(office.processes(KEEPER)), 1)
             with office.monitor("worker.offline") as seen:

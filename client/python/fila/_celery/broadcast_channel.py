@@ -50,7 +50,8 @@ class Channel(channel.Channel):
         self._queues: Dict[str, _Queue] = {}
         self._received: Dict[str, Tuple[Listener, bytes]] = {}  # by tag, until they are settled
 
-    def exchange_declare(self, exchange: Optional[str] = None, type: str = "direct", *more: Any, **options: Any) -> None:
+    def exchange_declare(self, exchange: Optional[str] = None, type: str = "direct", *more: Any,
+                         **options: Any) -> None:
         if type == "topic":
             learn_event_exchanges()
         super().exchange_declare(exchange, type, *more, **options)
@@ -67,7 +68,7 @@ class Channel(channel.Channel):
         is_awaited = target.role is Role.COMMANDS or (
             target.role is Role.FANOUT and not self._route(message, exchange, routing_key, mandatory=False))
         if len(outgoing.payload) > MESSAGE_BYTES_MOST:
-            problem = f"a message to exchange {exchange} was not sent, because it has over {MESSAGE_BYTES_MOST >> 20} MiB"
+            problem = f"a message to exchange {exchange} was not sent: it has over {MESSAGE_BYTES_MOST >> 20} MiB"
             if is_awaited:
                 raise exceptions.OperationalError(problem)
             notices.warn_once(problem)
@@ -132,10 +133,11 @@ class Channel(channel.Channel):
         super().basic_cancel(consumer_tag)
 
     def basic_get(self, queue: str, no_ack: bool = False, **options: Any) -> Any:
-        state, found = self._queues.get(queue), []
+        state = self._queues.get(queue)
         if not state:
             return super().basic_get(queue, no_ack, **options)
         self._listen(state)
+        found: List[Any] = []
         for listener in state.listeners:
             while not found and listener.line.wait(0):
                 self._receive_from(listener, _Consumer(no_ack, found.append))
@@ -174,7 +176,7 @@ class Channel(channel.Channel):
         role = celery_role(exchange) or (Role.FANOUT if self.routes.kind(exchange) == "fanout" else None)
         if role and not self.connection:
             raise calls.Unreachable(f"Fila could not use exchange {exchange}: the channel is closed")
-        return role and Target(self.connection.broker, exchange, role)
+        return Target(self.connection.broker, exchange, role) if role else None
 
     def _forget(self, queue: str) -> None:
         self._stop(self._queues.pop(queue, _Queue()))
@@ -271,7 +273,7 @@ def _post(target: Target, message: Outgoing) -> None:
     outbox.put(message)
 
 
-def _kombu_error(target: Target, error: errors.Error, permission: str) -> Exception:
+def _kombu_error(target: Target, error: errors.Error, permission: str) -> Any:
     """kombu would repeat a command for ever after a ConnectionError, so remote control never raises one."""
     why = target.explain(error, permission)
     if target.role in (Role.COMMANDS, Role.REPLIES):

@@ -52,7 +52,7 @@ HEARTBEATS = "worker."  # begins their keys; every worker sends them unasked, so
 
 _listeners: Dict[Tuple[Client, str], int] = {}  # by channel, at the last publish
 
-# Lost broadcasts are no reason to fill the log while there is no leader. The keeper's handler is not thread-safe either.
+# Lost broadcasts are no reason to fill the log while there is no leader. Nor is the keeper's handler thread-safe.
 logging.getLogger("fila").addFilter(lambda record: record.threadName != THREAD_NAME)
 
 
@@ -191,7 +191,7 @@ class _Listening:
                     reported = error.code, error.reason
                     self._application.send((PROBLEM, error))
                 if error.temporary:
-                    pause = max(_backoff(self._failures, RETRY_SECONDS_FIRST, RETRY_SECONDS_MOST), error.retry_after or 0)
+                    pause = error.retry_after or _backoff(self._failures, RETRY_SECONDS_FIRST, RETRY_SECONDS_MOST)
                     self._failures += 1
                 else:
                     pause = _backoff(self._refusals, REFUSED_SECONDS_FIRST, REFUSED_SECONDS_MOST)
@@ -278,7 +278,8 @@ class _Posting:
                 self._application.send((PROBLEM, self._unreported))
                 self._unreported = None
             if self._asks_first:
-                self._ended.wait(GATHER_SECONDS if self._wanted else UNHEARD_SECONDS)
+                is_heard = not messages or any(message.key in self._wanted for message in messages)
+                self._ended.wait(GATHER_SECONDS if is_heard else UNHEARD_SECONDS)
 
     def _send(self, messages: List[Outgoing]) -> None:
         keys = {message.key for message in messages}
@@ -305,7 +306,8 @@ class _Posting:
         if not self._refusals:
             self._unreported = error
         if self._asks_first:  # a reply is rare, and somebody waits for it
-            self._refused_until = time.monotonic() + _backoff(self._refusals, REFUSED_SECONDS_FIRST, REFUSED_SECONDS_MOST)
+            pause = _backoff(self._refusals, REFUSED_SECONDS_FIRST, REFUSED_SECONDS_MOST)
+            self._refused_until = time.monotonic() + pause
         self._refusals += 1
 
 

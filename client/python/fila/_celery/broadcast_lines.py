@@ -26,7 +26,8 @@ STALL_SECONDS = 5.0  # for a job to take or finish a frame
 END_SECONDS = 3.0  # for a job to send its last messages
 LOOK_SECONDS = 0.5  # at least, between two looks for an outbox's problems
 
-_socket_pair = getattr(_socket, "socketpair", socket.socketpair)  # not gevent's kind, which belongs to one thread
+# Not gevent's kind, which belongs to one thread. Windows has only the one of the module socket.
+_socket_pair: Callable[[], Tuple[_socket.socket, _socket.socket]] = getattr(_socket, "socketpair", socket.socketpair)
 worker_process = 0  # the id of a Celery worker's main process
 _lines: "weakref.WeakSet[Line]" = weakref.WeakSet()
 outboxes: Dict[object, Outbox] = {}  # of this process

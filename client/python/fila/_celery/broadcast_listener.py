@@ -108,10 +108,11 @@ class Listener:
 
     def _subject(self) -> str:
         role = self.target.role
-        return f"listening to exchange {self.target.exchange}" if role is Role.FANOUT else role.value
+        return f"listening to exchange {self.target.exchange}" if role is Role.FANOUT else str(role.value)
 
     def _prefixes(self) -> List[str]:
         if self.target.role not in (Role.EVENTS, Role.REPLIES):
             return []
-        starts = {".".join(itertools.takewhile(lambda word: word not in ("*", "#"), key.split("."))) for key in self._keys}
+        starts = {".".join(itertools.takewhile(lambda word: word not in ("*", "#"), key.split(".")))
+                  for key in self._keys}
         return [] if "" in starts or len(starts) > PREFIXES_MOST else [short_key(start) for start in starts]
