@@ -165,15 +165,11 @@ class Commands(Case):
 
         many = [f"{number:0>1000}" for number in range(1500)]  # more than one call can carry
         office.app.control.revoke(many)
-        self.assertEqual(set(office.ask("old", "revoked")), {task.id, *many})
-
-        def mingles():  # Celery waits only a second for the others
-            name = f"new-{uuid.uuid4().hex[:8]}"
-            office.hire(name, "--pool=solo", mingle=True)
-            office.await_ready(name)
-            self.assertIn("mingle: searching", office.log())
-            return "mingle: sync with" in office.log() and name
-        self.assertEqual(set(office.ask(office.until("a new worker mingles", mingles), "revoked")), {task.id, *many})
+        self.assertEqual(len(office.ask("old", "revoked")), 1 + len(many))
+        office.hire("new", "--pool=solo", mingle=True)
+        office.await_ready("new")
+        self.assertIn("mingle: sync with 1 nodes", office.log()[-8000:])
+        self.assertTrue(set(office.ask("new", "revoked")) == {task.id, *many})
 
     def test_stay_within_their_prefix(self):
         staging = self.office(control_exchange="Orders")

@@ -22,6 +22,7 @@ class Mingle(mingle.Mingle):  # type: ignore[misc]
     label = "Mingle on Fila"
     requires = (Control,)
     compatible_transports = {"fila"}
+    patience = {"timeout": 1.0}  # as in Celery's step
 
     def start(self, consumer: Any) -> None:
         try:
@@ -32,7 +33,7 @@ class Mingle(mingle.Mingle):  # type: ignore[misc]
     def send_hello(self, consumer: Any) -> Any:
         """On a connection of its own, because waiting for replies handles all messages of a connection."""
         with consumer.connection_for_read() as connection:
-            inspect = consumer.app.control.inspect(timeout=1.0, connection=connection)
+            inspect = consumer.app.control.inspect(connection=connection, **self.patience)
             replies = inspect.hello(consumer.hostname, consumer.controller.state.revoked._data) or {}
         return {name: reply for name, reply in replies.items() if name != consumer.hostname}
 
