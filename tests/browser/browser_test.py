@@ -39,8 +39,12 @@ class Page:
         self.browser.get(f"{self.cluster.url(node)}/#/{route}")
 
     def text(self, selector="body"):
-        return self.browser.execute_script(
-            "return [...document.querySelectorAll(arguments[0])].map((found) => found.innerText).join('\\n')", selector)
+        """Each look also checks the whole page, attributes included, for an object that was turned into text."""
+        text, slip = self.browser.execute_script(r"""
+            return [[...document.querySelectorAll(arguments[0])].map((found) => found.innerText).join("\n"),
+                    document.documentElement.outerHTML.match(/.{0,60}\[object \w+\].{0,60}/)?.[0]];""", selector)
+        assert not slip, f"the page shows an object: {slip}"
+        return text
 
     def wait_for(self, text, selector="body"):
         wait_until(f"{text!r} in {selector}", lambda: text in self.text(selector))
@@ -316,7 +320,7 @@ def on_the_page(shared_page, test):
     except Exception:
         page.cluster.keep, picture = True, page.cluster.folder / f"{test.func.__name__}.png"
         page.browser.save_screenshot(str(picture))
-        print(f"{page.text()[:2000]}\nsee {picture}")
+        print(f"{page.browser.find_element('tag name', 'body').text[:2000]}\nsee {picture}")
         raise
 
 

@@ -47,6 +47,17 @@ def a_set_is_followed_to_its_end(page, cluster):
     page.wait_for("fila-set-done", "dl.mono")
 
 
+def a_failed_attempt_shows_its_last_progress(page, cluster):
+    post(cluster, "queues/films/tasks:batch", tasks=[{"task_id": "one"}])
+    held = lease(cluster, "films")
+    post(cluster, "queues/films/tasks:extend", lease_duration="600s",
+         leases=[held | {"progress": {"done": 3, "total": 10, "note": "cutting"}}])
+    post(cluster, "queues/films/tasks:nack", leases=[held], reject=True)
+    page.open("queues/films/tasks/one")
+    wait_until("the progress", lambda: "last progress: 3 of 10, cutting" in " ".join(page.text(".life").split()))
+    assert page.browser.execute_script("return document.querySelector('.life .done').style.width") == "30%"
+
+
 def many_sets_are_read_in_parts(page, cluster):
     for number in range(110):
         post(cluster, "sets", name=f"many-{number:03}", task={})
@@ -118,5 +129,6 @@ def a_token_shows_only_its_sets(page, _):
         page.browser.get_log("browser")  # it has the refusals to show this token the whole cluster
 
 
-TESTS = (a_set_is_followed_to_its_end, many_sets_are_read_in_parts, a_schedule_shows_its_skipped_ticks_and_is_paused,
-         a_queue_has_rates_and_a_limit_per_group, a_token_shows_only_its_sets)
+TESTS = (a_set_is_followed_to_its_end, a_failed_attempt_shows_its_last_progress, many_sets_are_read_in_parts,
+         a_schedule_shows_its_skipped_ticks_and_is_paused, a_queue_has_rates_and_a_limit_per_group,
+         a_token_shows_only_its_sets)

@@ -97,7 +97,7 @@ function life(task, attempts) {
                                      `after ${between(attempt.lease_time, attempt.end_time)}${
                                          attempt.worker_id ? ` at ${attempt.worker_id}` : ""}`),
                                  el("p", {class: "reason"}, reasonOf(attempt)),
-                                 attempt.progress && el("p", {}, `last progress: ${taskProgress(attempt.progress)}`)))),
+                                 attempt.progress && el("p", {}, "last progress: ", taskProgress(attempt.progress))))),
       running &&
           step("running", "run", `Attempt ${task.attempt} is running`, null,
               task.worker_id && el("p", {}, `at ${task.worker_id}`),
