@@ -108,8 +108,6 @@ uint64_t Worker::left_leased() const {
   return left_leased_;
 }
 
-uint64_t Worker::held() const { return leases_->size(); }
-
 bool Worker::Ended() const { return stopping_ && polls_.empty() && ready_.empty() && running_ == 0 && unsettled_ == 0; }
 
 void Worker::LeaveUnsettled() {

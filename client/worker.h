@@ -182,12 +182,12 @@ class Worker {
   uint64_t given_back() const { return returned(); }  // its name in release ffd9fe8
   // Tasks that could not be returned. They are delivered again when their leases expire.
   uint64_t left_leased() const;
-  // Tasks that the worker has now: waiting, running, or being settled.
-  uint64_t held() const;
   // Abandoned handlers that are still running.
   uint64_t abandoned() const;
 
  private:
+  friend struct WorkerTestPeer;
+
   using Lock = std::unique_lock<std::mutex>;
   using TimePoint = std::chrono::steady_clock::time_point;
 

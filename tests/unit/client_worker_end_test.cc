@@ -12,6 +12,12 @@
 #include "common/proto_time.h"
 
 namespace fila::client {
+
+struct WorkerTestPeer {
+  // Of the tasks that are waiting, running, or being settled.
+  static size_t LeasesOf(const Worker& worker) { return worker.leases_->size(); }
+};
+
 namespace {
 
 using ::testing::Contains;
@@ -126,7 +132,7 @@ TEST_F(WorkerEnd, NothingIsKeptOfTasksThatHaveEnded) {
   EXPECT_TRUE(worker.Wait().ok());
   for (const v1::LeasedTask& task : tasks) Report(task, "too late");
   EXPECT_EQ(worker.handled(), kTasks);
-  EXPECT_EQ(worker.held(), 0U);
+  EXPECT_EQ(WorkerTestPeer::LeasesOf(worker), 0U);
 }
 
 TEST_F(WorkerEnd, AfterTheGracePeriodAllTasksGoBack) {
@@ -143,7 +149,7 @@ TEST_F(WorkerEnd, AfterTheGracePeriodAllTasksGoBack) {
   worker.Stop();
   EXPECT_TRUE(worker.Wait().ok());
   EXPECT_EQ(worker.abandoned(), 1U);
-  EXPECT_EQ(worker.held(), 0U);
+  EXPECT_EQ(WorkerTestPeer::LeasesOf(worker), 0U);
   const auto look = cluster_.Look();
   EXPECT_THAT(cluster_.nacked,
               UnorderedElementsAre("obedient: the worker was stopped", "deaf: the worker was stopped"));
