@@ -45,7 +45,7 @@ source scripts/configure.sh
 # shellcheck source=scripts/tools.sh
 source scripts/tools.sh
 readonly logs=$PWD/build/test-logs log_tail_lines=60 ci=${CI:-}
-passed=0 failed=0 skipped=0 go_tools_job=''
+passed=0 failed=0 skipped=0 go_tools_job='' early_build_job=''
 jobs=$(nproc)
 
 # count PATTERN: matching lines of the current log.
@@ -139,21 +139,28 @@ install_packages() {
   fila_install "${packages[@]}" && fila_install_offered "${offered[@]}" && fila_unpack_servers
 }
 
-# build PRESET TARGETS…: configures if need be; without targets builds everything.
-build() {
-  local preset=$1 options=(FILA_TESTS:BOOL=ON) option
-  shift
-  [[ $ci != true ]] || options+=(FILA_WERROR:BOOL=ON)
-  for option in "${options[@]}"; do
-    fila_configured "$preset" && grep -qsxF "$option" "build/$preset/CMakeCache.txt" && continue
-    fila_configure "$preset" "${options[@]/#/-D}" || return
-  done
-  ninja -C "build/$preset" -j "$jobs" "$@"
-}
-
 build_stage() {
   fila_configured "$1" || echo "compiling $1 for the first time takes many minutes; its progress is in $logs"
-  stage build "build $*" build "$@"
+  stage build "build $*" fila_build_for_tests "$jobs" "$@"
+}
+
+# Gives the node with the address sanitizer a head start, in the time in which tests wait.
+start_early_build() {
+  scripts/when-idle.sh bash -c 'trap exit TERM; source scripts/packages.sh && source scripts/configure.sh &&
+    fila_build_for_tests 1 asan filad' >"$logs/early-build.log" 2>&1 </dev/null &
+  early_build_job=$!
+}
+
+# The build's own stage does the rest with all processors, and reports errors.
+stop_early_build() {
+  [[ -n $early_build_job ]] || return 0
+  if kill -- "-$early_build_job"; then
+    echo 0 >"/proc/$early_build_job/autogroup"  # on a busy machine, it would get no time to end
+  else
+    kill "$early_build_job"  # it may have no session yet
+  fi 2>/dev/null
+  wait "$early_build_job"
+  early_build_job=''
 }
 
 # With the lowest priority, so that the build uses the time in which tests wait. A newcomer's --quick does without the tools.
@@ -181,7 +188,7 @@ prepare() {
       -) ;;
       go-tools) finish_go_tools ;;
       base-image) ! docker version >/dev/null 2>&1 || stage build 'base image' docker/make-base.sh ;;
-      *) build_stage ${need//[:,]/ } ;;
+      *) stop_early_build; build_stage ${need//[:,]/ } ;;
     esac || return
   done
 }
@@ -211,12 +218,13 @@ kubernetes() {
 
 # Ctrl-C ends the run, not one stage of it.
 trap 'exit 130' INT TERM
-trap '[[ $go_tools_job != [0-9]* ]] || kill "$go_tools_job" 2>/dev/null' EXIT
+trap 'stop_early_build; [[ $go_tools_job != [0-9]* ]] || kill "$go_tools_job" 2>/dev/null' EXIT
 mkdir -p "$logs"
 fila_find_tools
 [[ -n $built ]] || { stage build packages install_packages && build_stage release; } || finish
 mapfile -t rows < <(chosen_suites)
 [[ ${rows[*]} != *go-tools* ]] || start_go_tools
+[[ ${rows[*]:1} != *asan:filad* ]] || start_early_build
 for row in "${rows[@]}"; do
   read -r suite _ needs command <<<"$row"
   prepare "$needs" && stage tests "$suite" eval "$command"

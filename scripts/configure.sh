@@ -16,6 +16,18 @@ fila_configure() {
   return 1
 }
 
+# fila_build_for_tests JOBS PRESET TARGET…: configures if need be; without targets builds everything.
+fila_build_for_tests() {
+  local at_once=$1 preset=$2 options=(FILA_TESTS:BOOL=ON) option
+  shift 2
+  [[ ${CI:-} != true ]] || options+=(FILA_WERROR:BOOL=ON)
+  for option in "${options[@]}"; do
+    fila_configured "$preset" && grep -qsxF "$option" "build/$preset/CMakeCache.txt" && continue
+    fila_configure "$preset" "${options[@]/#/-D}" || return
+  done
+  ninja -C "build/$preset" -j "$at_once" "$@"
+}
+
 # Builds filad and fila; installs and configures what is missing.
 fila_build_programs() {
   local processor_minutes=10 processors

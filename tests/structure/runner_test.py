@@ -16,6 +16,14 @@ from harness import TOP, main
 
 PASSES = "echo '[       OK ] A.B (1 ms)'"
 SKIPS = "skip A.C 'it needs a moon'"
+# With one job, it notes its arguments, and works until it is stopped. Otherwise it passes only after that has ended.
+NINJA = """#!/bin/bash
+[[ $4 == 1 && ! -e early ]] || { [[ -e early.stopped ]]; exit; }
+trap 'trap "" TERM; python3 -c pass; touch early.stopped; exit 1' TERM
+echo "$*" >early
+timeout --foreground 120 tail -f /dev/null & wait
+"""
+AWAITS_EARLY_BUILD = f"timeout 120 sh -c 'until [ -s early ]; do sleep 0.05; done' && {PASSES}"
 SUITE = """
 import threading, unittest
 from harness import main
@@ -42,11 +50,18 @@ class Runner(unittest.TestCase):
             tree = pathlib.Path(folder)
             shutil.copy(TOP / "run-tests.sh", tree)
             shutil.copytree(TOP / "scripts", tree / "scripts")
+            idle = tree / "scripts/when-idle.sh"  # with the normal priority, because a busy machine has no idle time
+            idle.write_text(idle.read_text().replace(" 19 ", " 0 ").replace("--idle", "--other"))
             (tree / "made/bin").mkdir(parents=True)
             (tree / "tests").mkdir()
             (tree / "tests/suites.txt").write_text("\n".join(rows) + "\n")
-            done = subprocess.run([tree / "run-tests.sh", "--built", "made", *arguments], env={**os.environ, "CI": ci},
+            for name, script in (("cmake", "#!/bin/sh\n"), ("ninja", NINJA)):
+                (tree / "made/bin" / name).write_text(script)
+                (tree / "made/bin" / name).chmod(0o755)
+            done = subprocess.run([tree / "run-tests.sh", "--built", "made", *arguments],
+                                  env={**os.environ, "CI": ci, "PATH": f"{tree}/made/bin:{os.environ['PATH']}"},
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+            self.early = {file.name: file.read_text() for file in tree.glob("early*")}
         return done.returncode, done.stdout
 
     def test_a_larger_run_includes_the_smaller_ones(self):
@@ -71,6 +86,24 @@ class Runner(unittest.TestCase):
 
     def test_an_unknown_suite_is_a_wrong_option(self):
         self.assertEqual(self.run_with([f"a quick - {PASSES}"], "b")[0], 2)
+
+    def test_the_sanitized_node_is_built_in_the_background_until_a_suite_needs_it(self):
+        code, said = self.run_with([f"a quick - {AWAITS_EARLY_BUILD}", f"b quick asan:filad {PASSES}"])
+        self.assertEqual((code, said.splitlines()[-1]), (0, "2 passed, 0 failed"), said)
+        self.assertEqual(self.early["early"], "-C build/asan -j 1 filad\n")
+
+    def test_an_interrupted_run_stops_the_early_build(self):
+        code, said = self.run_with([f"a quick - {AWAITS_EARLY_BUILD} && kill $$", f"b quick asan:filad {PASSES}"])
+        self.assertEqual((code, sorted(self.early)), (130, ["early", "early.stopped"]), said)
+
+    def test_idle_work_has_the_lowest_priority_also_among_sessions(self):
+        own = list(pathlib.Path("/proc/self").glob("autogroup"))  # not every kernel has these
+        before = [file.read_text() for file in own]
+        stat, *groups = subprocess.check_output([TOP / "scripts/when-idle.sh", "cat", "/proc/self/stat", *own],
+                                                text=True).splitlines()
+        self.assertEqual(int(stat.split()[40]), os.SCHED_IDLE)
+        self.assertEqual([group.split()[-1] for group in groups], ["19"] * len(own))
+        self.assertEqual([file.read_text() for file in own], before)
 
     def test_a_missing_package_is_noticed_by_a_script_that_stops_at_errors(self):
         script = "source scripts/packages.sh; cat <(fila_missing_packages no-such-package)"
