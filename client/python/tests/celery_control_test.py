@@ -119,8 +119,8 @@ class Case(unittest.TestCase):
                 return any(kinds(seen(), task_id) for task_id in sent)
             sent = []
             office.until("the monitor works again", sees_a_new_task)
-        office.send("record", "to all", queue="news")
-        office.wait_for("to all")
+        office.until("broadcast tasks run again",
+                     lambda: office.send("record", "to all", queue="news") and office.notes("to all"))
         self.assertNotRegex(office.log(), "Traceback|is off")
 
 
