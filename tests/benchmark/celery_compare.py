@@ -2,7 +2,8 @@
 """Measures Celery on three nodes of Fila beside Celery on a quorum queue of three RabbitMQ nodes with confirm_publish.
 
 Each round publishes tasks one by one with delay(), and then drains them with a prefork worker of two processes and
-acks_late. The brokers take turns. It prints tasks per second: the median, and the range of the rounds.
+acks_late. It drains without events, with events (-E) that nobody listens to, and with a monitor that counts them.
+The brokers take turns. It prints the median and the range of the rounds.
 
 Needs a build, Celery 5.5 or later, and RabbitMQ: on Debian 13, python3-celery, python3-grpcio and rabbitmq-server. It
 starts its own nodes on 127.0.0.1, and deletes their data at the end.
@@ -11,6 +12,7 @@ starts its own nodes on 127.0.0.1, and deletes their data at the end.
 import argparse
 import collections
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -35,6 +37,8 @@ NODES = (1, 2, 3)
 SECONDS_MAX = 600
 LOADS = ((1, 4), (8, 64))  # producers, and the worker's prefetch multiplier; 4 is Celery's default
 PRODUCERS_MOST = max(producers for producers, _ in LOADS)
+NO_EVENTS, UNHEARD, MONITORED = "no events", "events, no monitor", "events and a monitor"
+EVENTS_PER_TASK = 3  # received, started, succeeded
 
 
 def wait_on(condition: Callable[[], object], process: subprocess.Popen, what: str) -> None:
@@ -66,7 +70,8 @@ class Rabbitmq:
 
     def __init__(self, stack: contextlib.ExitStack, folder: pathlib.Path, port: int) -> None:
         self.url = f"amqp://127.0.0.1:{port + 1}"
-        (folder / "rabbitmq.conf").write_text("".join(
+        # Celery's queues for remote control and events are of a kind that RabbitMQ 4.3 refuses by default.
+        (folder / "rabbitmq.conf").write_text("deprecated_features.permit.transient_nonexcl_queues = true\n" + "".join(
             f"cluster_formation.classic_config.nodes.{node} = celery{node}@localhost\n" for node in NODES))
         cookie = folder / ".erlang.cookie"  # otherwise the nodes race to make it
         cookie.touch(0o600)
@@ -96,30 +101,56 @@ class Rabbitmq:
         return subprocess.check_output(command, env=self._environment, timeout=SECONDS_MAX)
 
 
-def measure(url: str, queue: str, folder: pathlib.Path, tasks: int, load: tuple[int, int]) -> dict[str, float]:
-    producers, multiplier = load
-    rate = folder / "rate"
-    rate.write_text("")
-    environment = {**os.environ, "PYTHONPATH": f"{TOP / 'client/python'}:{HERE}", "COMPARE_BROKER": url,
-                   "COMPARE_QUEUE": queue, "COMPARE_RATE": str(rate), "PYTHONWARNINGS": "ignore"}
-    published = subprocess.check_output([sys.executable, str(HERE / "celery_tasks.py"), str(producers), str(tasks)],
-                                        env=environment)
-    with running([sys.executable, "-m", "celery", "-A", "celery_tasks", "worker", "--loglevel=ERROR", "--concurrency=2",
-                  f"--prefetch-multiplier={multiplier}", "--without-gossip", "--without-mingle", "--without-heartbeat"],
-                 environment) as worker:
-        wait_on(rate.read_text, worker, "the worker has handled all tasks")
-        worker.terminate()
-        worker.wait(SECONDS_MAX)
-    return {f"publish, producers: {producers}": float(published),
-            f"drain, prefetch multiplier: {multiplier}": float(rate.read_text())}
+class Measurement:
+    """One backlog in a queue of its own. The programs of celery_tasks.py write their results to files."""
+
+    def __init__(self, url: str, queue: str, folder: pathlib.Path, tasks: int) -> None:
+        self._tasks, self._folder = tasks, pathlib.Path(tempfile.mkdtemp(dir=folder))
+        self._environment = {**os.environ, "PYTHONPATH": f"{TOP / 'client/python'}:{HERE}", "PYTHONWARNINGS": "ignore",
+                             "COMPARE_BROKER": url, "COMPARE_QUEUE": queue, "COMPARE_RESULTS": str(self._folder)}
+
+    def take(self, producers: int, multiplier: int, events: str) -> dict[str, float]:
+        """The figures, by their rows in the table."""
+        if events != NO_EVENTS:
+            producers = PRODUCERS_MOST  # producers send no events, so they only have to fill the queue
+        with self._python("celery_tasks", "publish", str(producers), str(self._tasks)) as publisher:
+            published = self._result("published", publisher)
+        figures = {f"tasks/s published, producers: {producers}": published} if events == NO_EVENTS else {}
+        with contextlib.ExitStack() as stack:
+            if events == MONITORED:
+                monitor = stack.enter_context(self._python("celery_tasks", "monitor"))
+                self._result("listening", monitor)
+            figures[f"tasks/s drained, prefetch multiplier {multiplier}, {events}"] = self._drain(multiplier, events)
+            if events == MONITORED:
+                monitor.terminate()
+                share = self._result("events", monitor) / (EVENTS_PER_TASK * self._tasks)
+                figures[f"events received per 1,000, prefetch multiplier {multiplier}"] = 1000 * share
+        return figures
+
+    def _drain(self, multiplier: int, events: str) -> float:
+        with self._python("celery", "-A", "celery_tasks", "worker", "--loglevel=ERROR", "--concurrency=2",
+                          f"--prefetch-multiplier={multiplier}", "--without-mingle",
+                          *([] if events == NO_EVENTS else ["-E"])) as worker:
+            rate = self._result("drained", worker)
+            worker.terminate()
+            worker.wait(SECONDS_MAX)
+        return rate
+
+    def _python(self, *arguments: str) -> contextlib.AbstractContextManager[subprocess.Popen]:
+        return running([sys.executable, "-m", *arguments], self._environment)
+
+    def _result(self, name: str, process: subprocess.Popen) -> float:
+        file = self._folder / name
+        wait_on(lambda: file.exists() and file.read_text(), process, f"{file} is written")
+        return float(file.read_text())
 
 
 def print_table(rates: dict[str, dict[str, list[float]]]) -> None:
     def spread(values: list[float], digits: int) -> str:
         return "{:,.{n}f} ({:,.{n}f}-{:,.{n}f})".format(statistics.median(values), min(values), max(values), n=digits)
 
-    print("| tasks/s | Fila | RabbitMQ | ratio |\n|---|---|---|---|")
-    for row, of in sorted(rates.items()):
+    print("| | Fila | RabbitMQ | ratio |\n|---|---|---|---|")
+    for row, of in sorted(rates.items(), key=lambda item: item[0].partition(",")[0], reverse=True):
         ratios = [ours / theirs for ours, theirs in zip(of["fila"], of["rabbitmq"])]
         print(f"| {row} | {spread(of['fila'], 0)} | {spread(of['rabbitmq'], 0)} | {spread(ratios, 2)} |")
 
@@ -154,10 +185,10 @@ def main() -> None:
         cluster = stack.enter_context(Cluster(NODES, folder=folder, ports=ports, handover_seconds=None))
         brokers = [("fila", f"fila://{cluster.servers}"), ("rabbitmq", rabbitmq.url)]
         for number in range(options.rounds):
-            for load in LOADS:
-                queue = f"tasks-{number}-{load[0]}"
+            for load, events in itertools.product(LOADS, (NO_EVENTS, UNHEARD, MONITORED)):
+                queue = f"tasks-{secrets.token_hex(4)}"
                 for name, url in brokers[::-1] if number % 2 else brokers:
-                    for row, rate in measure(url, queue, folder, options.tasks, load).items():
+                    for row, rate in Measurement(url, queue, folder, options.tasks).take(*load, events).items():
                         rates[row][name].append(rate)
                         print(f"round {number + 1}, {name}, {row}: {rate:,.0f}", file=sys.stderr)
         rabbitmq.check_replicas(queue)
