@@ -171,6 +171,16 @@ class Commands(Case):
         self.assertIn("mingle: sync with 1 nodes", office.log()[-8000:])
         self.assertTrue(set(office.ask("new", "revoked")) == {task.id, *many})
 
+    def test_show_no_token(self):
+        office = self.office(token="secret-option")
+        url = f"fila://:secret-url@{CLUSTER.servers}"
+        office.settings["broker_url"] = f"{url};{url}?lease=60"
+        office.hire("one", "--pool=solo")
+        office.await_ready("one")
+        self.assertIn(CLUSTER.address(1), office.ask("one", "stats")["broker"]["hostname"])
+        for command in "stats", "conf", "report":
+            self.assertNotRegex(str(office.ask("one", command)), "secret-(url|option)")
+
     def test_stay_within_their_prefix(self):
         staging = self.office(control_exchange="Orders")
         staging.app.control.revoke("of staging")

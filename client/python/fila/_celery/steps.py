@@ -6,9 +6,10 @@ from typing import Any
 
 from celery import bootsteps
 from celery.concurrency.thread import TaskPool
-from celery.worker.consumer import Control, Events, mingle
+from celery.worker.consumer import Connection, Control, Events, mingle
 from kombu.exceptions import OperationalError
 
+from fila._celery import broker
 from fila._celery.broadcast_channel import CONTROL_FAILED
 from fila._celery.link import log
 
@@ -28,7 +29,7 @@ class Mingle(mingle.Mingle):  # type: ignore[misc]
         try:
             self.sync(consumer)
         except OperationalError as error:
-            log.info("mingle: skipped, because %s", str(error).removeprefix(CONTROL_FAILED))
+            log.info("mingle: skipped: %s", str(error).removeprefix(CONTROL_FAILED))
 
     def send_hello(self, consumer: Any) -> Any:
         """On a connection of its own, because waiting for replies handles all messages of a connection."""
@@ -47,3 +48,20 @@ class UnbufferedEvents(bootsteps.StartStopStep):  # type: ignore[misc]
         is_fila = consumer.connection.transport.driver_type == "fila"
         if is_fila and consumer.event_dispatcher and isinstance(consumer.pool, TaskPool):
             consumer.event_dispatcher.buffer_group = frozenset()
+
+
+class HiddenToken(bootsteps.StartStopStep):  # type: ignore[misc]
+    """Replaces the broker in `inspect stats`. Celery hides only a password that kombu has parsed out of the URL."""
+
+    requires = (Connection,)
+
+    def info(self, consumer: Any) -> Any:
+        if not consumer.connection or consumer.connection.transport.driver_type != "fila":
+            return None
+        shown = consumer.connection.info()
+        del shown["password"]
+        shown["hostname"] = broker.describe(shown["hostname"] or "", "**")
+        shown["alternates"] = [broker.describe(url, "**") for url in shown["alternates"]]
+        shown["transport_options"] = {name: "**" if name == "token" else value
+                                      for name, value in shown["transport_options"].items()}
+        return {"broker": shown}
