@@ -97,7 +97,7 @@ class Calls:
                 if not failure.retry or time.monotonic() + seconds + LEAST_SECONDS > deadline:
                     raise self._final(failure, maybe_done, time.monotonic() - began) from None
                 if not warned and time.monotonic() > began + wait + 1.0:
-                    log.warning("waiting: %s", error)
+                    log.warning("waiting for Fila's nodes: %s", error)
                     warned = True
                 yield Pause(seconds)
                 pause = min(pause * 1.5, PAUSE_MOST)

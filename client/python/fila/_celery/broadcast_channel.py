@@ -24,7 +24,7 @@ from fila._celery.message import TASK_ID, Raw, from_payload, to_payload
 from fila._ids import new_id
 
 TAG = "broadcast:"  # begins a delivery tag; no queue's name has a colon
-CONTROL_FAILED = "remote control (inspect, control, revoke) has failed, because "
+CONTROL_FAILED = "remote control (inspect, control, revoke) has failed: "
 UNSETTLED_MOST = 10_000  # the prefetch limit does not apply, because nothing holds the rest
 
 _tags = itertools.count()
