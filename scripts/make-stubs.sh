@@ -33,7 +33,7 @@ cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/.."
 # shellcheck source=scripts/packages.sh
 source scripts/packages.sh
 readonly protos=(fila/v1/queue.proto fila/v1/admin.proto fila/v1/cluster.proto)
-readonly python_protos=("${protos[@]}" fila/v1/schedule.proto fila/v1/set.proto fila/v1/broadcast.proto)
+readonly python_protos=("${protos[@]}" fila/v1/{schedule,set,broadcast,worker}.proto)
 readonly imports=(-I protos -I protos/third_party)
 
 # Python has one registry of messages per process, and googleapis-common-protos registers google/rpc/status.proto there too.
@@ -76,7 +76,7 @@ PYTHON
 
 go_stubs() {
   local out=${directory:-client/go/filapb} path=${1:-fila.example/fila/filapb} options proto
-  local -r services=(fila/v1/{admin,broadcast,cluster,queue,schedule,set}.proto)
+  local -r services=(fila/v1/{admin,broadcast,cluster,queue,schedule,set,worker}.proto)
   command -v go >/dev/null || fail "Go is missing; install version 1.24 or later from https://go.dev/dl"
   export GOBIN=$PWD/.cache/bin
   go install google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.5

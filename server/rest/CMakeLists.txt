@@ -1,6 +1,7 @@
 # The protos with their comments, as an object file.
 set(PROTOS ${PROJECT_SOURCE_DIR}/protos)
-set(PUBLIC_PROTOS fila/v1/queue.proto fila/v1/admin.proto fila/v1/cluster.proto fila/v1/schedule.proto fila/v1/set.proto)
+set(PUBLIC_PROTOS fila/v1/queue.proto fila/v1/admin.proto fila/v1/cluster.proto fila/v1/schedule.proto fila/v1/set.proto
+  fila/v1/worker.proto)
 list(TRANSFORM PUBLIC_PROTOS PREPEND ${PROTOS}/ OUTPUT_VARIABLE PUBLIC_PROTO_FILES)
 add_custom_command(
   OUTPUT public_api.o

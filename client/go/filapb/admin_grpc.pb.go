@@ -31,6 +31,7 @@ const (
 	AdminService_ListQueues_FullMethodName    = "/fila.v1.AdminService/ListQueues"
 	AdminService_GetTask_FullMethodName       = "/fila.v1.AdminService/GetTask"
 	AdminService_ListTasks_FullMethodName     = "/fila.v1.AdminService/ListTasks"
+	AdminService_ListGroups_FullMethodName    = "/fila.v1.AdminService/ListGroups"
 	AdminService_CancelTasks_FullMethodName   = "/fila.v1.AdminService/CancelTasks"
 	AdminService_ReleaseTasks_FullMethodName  = "/fila.v1.AdminService/ReleaseTasks"
 	AdminService_RunTasks_FullMethodName      = "/fila.v1.AdminService/RunTasks"
@@ -72,6 +73,8 @@ type AdminServiceClient interface {
 	// Lists unfinished tasks in the order in which they were added, also with their payloads. This is no delivery and
 	// no attempt.
 	ListTasks(ctx context.Context, in *ListTasksRequest, opts ...grpc.CallOption) (*ListTasksResponse, error)
+	// Lists the groups of a queue that have the most tasks.
+	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
 	// Cancels tasks in any state. A cancelled task is never delivered again, and the ack of a worker that has it gets
 	// STALE_LEASE. Like a finished task, it keeps its id until the dedup window ends.
 	CancelTasks(ctx context.Context, in *CancelTasksRequest, opts ...grpc.CallOption) (*CancelTasksResponse, error)
@@ -194,6 +197,16 @@ func (c *adminServiceClient) ListTasks(ctx context.Context, in *ListTasksRequest
 	return out, nil
 }
 
+func (c *adminServiceClient) ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListGroupsResponse)
+	err := c.cc.Invoke(ctx, AdminService_ListGroups_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminServiceClient) CancelTasks(ctx context.Context, in *CancelTasksRequest, opts ...grpc.CallOption) (*CancelTasksResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CancelTasksResponse)
@@ -269,6 +282,8 @@ type AdminServiceServer interface {
 	// Lists unfinished tasks in the order in which they were added, also with their payloads. This is no delivery and
 	// no attempt.
 	ListTasks(context.Context, *ListTasksRequest) (*ListTasksResponse, error)
+	// Lists the groups of a queue that have the most tasks.
+	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
 	// Cancels tasks in any state. A cancelled task is never delivered again, and the ack of a worker that has it gets
 	// STALE_LEASE. Like a finished task, it keeps its id until the dedup window ends.
 	CancelTasks(context.Context, *CancelTasksRequest) (*CancelTasksResponse, error)
@@ -320,6 +335,9 @@ func (UnimplementedAdminServiceServer) GetTask(context.Context, *GetTaskRequest)
 }
 func (UnimplementedAdminServiceServer) ListTasks(context.Context, *ListTasksRequest) (*ListTasksResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListTasks not implemented")
+}
+func (UnimplementedAdminServiceServer) ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ListGroups not implemented")
 }
 func (UnimplementedAdminServiceServer) CancelTasks(context.Context, *CancelTasksRequest) (*CancelTasksResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method CancelTasks not implemented")
@@ -534,6 +552,24 @@ func _AdminService_ListTasks_Handler(srv interface{}, ctx context.Context, dec f
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_ListGroups_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListGroupsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).ListGroups(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_ListGroups_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).ListGroups(ctx, req.(*ListGroupsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_CancelTasks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(CancelTasksRequest)
 	if err := dec(in); err != nil {
@@ -652,6 +688,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListTasks",
 			Handler:    _AdminService_ListTasks_Handler,
+		},
+		{
+			MethodName: "ListGroups",
+			Handler:    _AdminService_ListGroups_Handler,
 		},
 		{
 			MethodName: "CancelTasks",

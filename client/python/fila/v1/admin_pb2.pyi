@@ -26,6 +26,18 @@ TASK_STATE_DELAYED: TaskState
 TASK_STATE_LEASED: TaskState
 TASK_STATE_READY: TaskState
 TASK_STATE_UNSPECIFIED: TaskState
+WAIT_KIND_DELAY: WaitKind
+WAIT_KIND_GROUP_LIMIT: WaitKind
+WAIT_KIND_GROUP_ORDER: WaitKind
+WAIT_KIND_NO_WORKER: WaitKind
+WAIT_KIND_PAUSE: WaitKind
+WAIT_KIND_PRIORITY: WaitKind
+WAIT_KIND_QUEUE_LIMIT: WaitKind
+WAIT_KIND_RATE: WaitKind
+WAIT_KIND_RETRY: WaitKind
+WAIT_KIND_SUSPECT: WaitKind
+WAIT_KIND_UNSPECIFIED: WaitKind
+WAIT_KIND_WORKERS_BUSY: WaitKind
 
 class Attempt(_message.Message):
     __slots__ = ["attempt", "end", "end_time", "lease_time", "progress", "reason", "worker_id"]
@@ -44,6 +56,14 @@ class Attempt(_message.Message):
     reason: str
     worker_id: str
     def __init__(self, attempt: _Optional[int] = ..., worker_id: _Optional[str] = ..., lease_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end: _Optional[_Union[AttemptEnd, str]] = ..., reason: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ...) -> None: ...
+
+class BlockingTask(_message.Message):
+    __slots__ = ["task_id", "worker_id"]
+    TASK_ID_FIELD_NUMBER: _ClassVar[int]
+    WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    task_id: str
+    worker_id: str
+    def __init__(self, task_id: _Optional[str] = ..., worker_id: _Optional[str] = ...) -> None: ...
 
 class CancelTasksRequest(_message.Message):
     __slots__ = ["queue", "selection"]
@@ -102,32 +122,40 @@ class GetQueueStatsRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ...) -> None: ...
 
 class GetQueueStatsResponse(_message.Message):
-    __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "enqueues_paused", "index", "leased", "oldest_age", "queue", "ready", "settings"]
+    __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "demand", "enqueues_paused", "index", "leased", "oldest_age", "oldest_task_id", "queue", "ready", "settings", "waits_for", "workers"]
     ADDED_FIELD_NUMBER: _ClassVar[int]
     BYTES_FIELD_NUMBER: _ClassVar[int]
     DEAD_FIELD_NUMBER: _ClassVar[int]
     DELAYED_FIELD_NUMBER: _ClassVar[int]
     DELIVERIES_PAUSED_FIELD_NUMBER: _ClassVar[int]
+    DEMAND_FIELD_NUMBER: _ClassVar[int]
     ENQUEUES_PAUSED_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     LEASED_FIELD_NUMBER: _ClassVar[int]
     OLDEST_AGE_FIELD_NUMBER: _ClassVar[int]
+    OLDEST_TASK_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     READY_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    WAITS_FOR_FIELD_NUMBER: _ClassVar[int]
+    WORKERS_FIELD_NUMBER: _ClassVar[int]
     added: int
     bytes: int
     dead: int
     delayed: int
     deliveries_paused: bool
+    demand: int
     enqueues_paused: bool
     index: int
     leased: int
     oldest_age: _duration_pb2.Duration
+    oldest_task_id: str
     queue: str
     ready: int
     settings: QueueSettings
-    def __init__(self, queue: _Optional[str] = ..., ready: _Optional[int] = ..., leased: _Optional[int] = ..., delayed: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., index: _Optional[int] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., deliveries_paused: bool = ..., enqueues_paused: bool = ..., bytes: _Optional[int] = ..., added: _Optional[int] = ...) -> None: ...
+    waits_for: _containers.RepeatedCompositeFieldContainer[WaitReason]
+    workers: int
+    def __init__(self, queue: _Optional[str] = ..., ready: _Optional[int] = ..., leased: _Optional[int] = ..., delayed: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., index: _Optional[int] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., deliveries_paused: bool = ..., enqueues_paused: bool = ..., bytes: _Optional[int] = ..., added: _Optional[int] = ..., demand: _Optional[int] = ..., workers: _Optional[int] = ..., oldest_task_id: _Optional[str] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ...) -> None: ...
 
 class GetTaskRequest(_message.Message):
     __slots__ = ["consistency", "queue", "task_id"]
@@ -140,7 +168,7 @@ class GetTaskRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ...) -> None: ...
 
 class GetTaskResponse(_message.Message):
-    __slots__ = ["attempts", "headers", "index", "payload", "result", "result_problem", "task"]
+    __slots__ = ["attempts", "headers", "index", "payload", "result", "result_problem", "task", "traceparent", "tracestate"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -155,6 +183,8 @@ class GetTaskResponse(_message.Message):
     RESULT_FIELD_NUMBER: _ClassVar[int]
     RESULT_PROBLEM_FIELD_NUMBER: _ClassVar[int]
     TASK_FIELD_NUMBER: _ClassVar[int]
+    TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
+    TRACESTATE_FIELD_NUMBER: _ClassVar[int]
     attempts: _containers.RepeatedCompositeFieldContainer[Attempt]
     headers: _containers.ScalarMap[str, str]
     index: int
@@ -162,7 +192,41 @@ class GetTaskResponse(_message.Message):
     result: bytes
     result_problem: str
     task: Task
-    def __init__(self, task: _Optional[_Union[Task, _Mapping]] = ..., attempts: _Optional[_Iterable[_Union[Attempt, _Mapping]]] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., index: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ...) -> None: ...
+    traceparent: str
+    tracestate: str
+    def __init__(self, task: _Optional[_Union[Task, _Mapping]] = ..., attempts: _Optional[_Iterable[_Union[Attempt, _Mapping]]] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., index: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ...) -> None: ...
+
+class GroupSummary(_message.Message):
+    __slots__ = ["group", "in_progress", "ready", "tasks"]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    IN_PROGRESS_FIELD_NUMBER: _ClassVar[int]
+    READY_FIELD_NUMBER: _ClassVar[int]
+    TASKS_FIELD_NUMBER: _ClassVar[int]
+    group: str
+    in_progress: int
+    ready: int
+    tasks: int
+    def __init__(self, group: _Optional[str] = ..., tasks: _Optional[int] = ..., ready: _Optional[int] = ..., in_progress: _Optional[int] = ...) -> None: ...
+
+class ListGroupsRequest(_message.Message):
+    __slots__ = ["consistency", "max_groups", "queue"]
+    CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
+    MAX_GROUPS_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    consistency: ReadConsistency
+    max_groups: int
+    queue: str
+    def __init__(self, queue: _Optional[str] = ..., max_groups: _Optional[int] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ...) -> None: ...
+
+class ListGroupsResponse(_message.Message):
+    __slots__ = ["groups", "index", "total_groups"]
+    GROUPS_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    TOTAL_GROUPS_FIELD_NUMBER: _ClassVar[int]
+    groups: _containers.RepeatedCompositeFieldContainer[GroupSummary]
+    index: int
+    total_groups: int
+    def __init__(self, groups: _Optional[_Iterable[_Union[GroupSummary, _Mapping]]] = ..., total_groups: _Optional[int] = ..., index: _Optional[int] = ...) -> None: ...
 
 class ListQueuesRequest(_message.Message):
     __slots__ = ["consistency", "page_size", "page_token"]
@@ -185,7 +249,7 @@ class ListQueuesResponse(_message.Message):
     def __init__(self, queues: _Optional[_Iterable[_Union[QueueSummary, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
 class ListTasksRequest(_message.Message):
-    __slots__ = ["consistency", "filter", "page_size", "page_token", "queue", "state", "with_payload"]
+    __slots__ = ["consistency", "filter", "page_size", "page_token", "queue", "state", "with_payload", "with_preview"]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
     FILTER_FIELD_NUMBER: _ClassVar[int]
     PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
@@ -193,6 +257,7 @@ class ListTasksRequest(_message.Message):
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     WITH_PAYLOAD_FIELD_NUMBER: _ClassVar[int]
+    WITH_PREVIEW_FIELD_NUMBER: _ClassVar[int]
     consistency: ReadConsistency
     filter: TaskFilter
     page_size: int
@@ -200,7 +265,8 @@ class ListTasksRequest(_message.Message):
     queue: str
     state: TaskState
     with_payload: bool
-    def __init__(self, queue: _Optional[str] = ..., filter: _Optional[_Union[TaskFilter, _Mapping]] = ..., with_payload: bool = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., state: _Optional[_Union[TaskState, str]] = ...) -> None: ...
+    with_preview: bool
+    def __init__(self, queue: _Optional[str] = ..., filter: _Optional[_Union[TaskFilter, _Mapping]] = ..., with_payload: bool = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., state: _Optional[_Union[TaskState, str]] = ..., with_preview: bool = ...) -> None: ...
 
 class ListTasksResponse(_message.Message):
     __slots__ = ["index", "next_page_token", "tasks"]
@@ -213,7 +279,7 @@ class ListTasksResponse(_message.Message):
     def __init__(self, tasks: _Optional[_Iterable[_Union[ListedTask, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
 class ListedTask(_message.Message):
-    __slots__ = ["age", "attempt", "due_time", "enqueue_time", "headers", "last_attempt", "payload", "queue", "state", "task", "task_id", "worker_id"]
+    __slots__ = ["age", "attempt", "due_time", "enqueue_time", "headers", "last_attempt", "payload", "preview", "queue", "state", "task", "task_id", "worker_id"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -228,6 +294,7 @@ class ListedTask(_message.Message):
     HEADERS_FIELD_NUMBER: _ClassVar[int]
     LAST_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_FIELD_NUMBER: _ClassVar[int]
+    PREVIEW_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     TASK_FIELD_NUMBER: _ClassVar[int]
@@ -240,12 +307,13 @@ class ListedTask(_message.Message):
     headers: _containers.ScalarMap[str, str]
     last_attempt: Attempt
     payload: bytes
+    preview: PayloadPreview
     queue: str
     state: TaskState
     task: Task
     task_id: str
     worker_id: str
-    def __init__(self, task: _Optional[_Union[Task, _Mapping]] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., queue: _Optional[str] = ..., task_id: _Optional[str] = ..., state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_attempt: _Optional[_Union[Attempt, _Mapping]] = ...) -> None: ...
+    def __init__(self, task: _Optional[_Union[Task, _Mapping]] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., queue: _Optional[str] = ..., task_id: _Optional[str] = ..., state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_attempt: _Optional[_Union[Attempt, _Mapping]] = ..., preview: _Optional[_Union[PayloadPreview, _Mapping]] = ...) -> None: ...
 
 class PauseQueueRequest(_message.Message):
     __slots__ = ["deliveries", "enqueues", "queue"]
@@ -262,6 +330,14 @@ class PauseQueueResponse(_message.Message):
     INDEX_FIELD_NUMBER: _ClassVar[int]
     index: int
     def __init__(self, index: _Optional[int] = ...) -> None: ...
+
+class PayloadPreview(_message.Message):
+    __slots__ = ["payload_bytes", "text"]
+    PAYLOAD_BYTES_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    payload_bytes: int
+    text: str
+    def __init__(self, text: _Optional[str] = ..., payload_bytes: _Optional[int] = ...) -> None: ...
 
 class PurgeQueueRequest(_message.Message):
     __slots__ = ["queue", "request_id"]
@@ -314,30 +390,34 @@ class QueueSettings(_message.Message):
     def __init__(self, lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_attempts: _Optional[int] = ..., retry_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., retry_delay_max: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., dedup_window: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., default_ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., expired_tasks: _Optional[_Union[ExpiredTasks, str]] = ..., ordered_groups: bool = ..., dead_letter_retention: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_tasks: _Optional[int] = ..., max_bytes: _Optional[int] = ..., max_leased: _Optional[int] = ..., rate: _Optional[_Union[Rate, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_leased_per_group: _Optional[int] = ...) -> None: ...
 
 class QueueSummary(_message.Message):
-    __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "enqueues_paused", "leased", "oldest_age", "queue", "ready", "settings"]
+    __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "demand", "enqueues_paused", "leased", "oldest_age", "queue", "ready", "settings", "workers"]
     ADDED_FIELD_NUMBER: _ClassVar[int]
     BYTES_FIELD_NUMBER: _ClassVar[int]
     DEAD_FIELD_NUMBER: _ClassVar[int]
     DELAYED_FIELD_NUMBER: _ClassVar[int]
     DELIVERIES_PAUSED_FIELD_NUMBER: _ClassVar[int]
+    DEMAND_FIELD_NUMBER: _ClassVar[int]
     ENQUEUES_PAUSED_FIELD_NUMBER: _ClassVar[int]
     LEASED_FIELD_NUMBER: _ClassVar[int]
     OLDEST_AGE_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     READY_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    WORKERS_FIELD_NUMBER: _ClassVar[int]
     added: int
     bytes: int
     dead: int
     delayed: int
     deliveries_paused: bool
+    demand: int
     enqueues_paused: bool
     leased: int
     oldest_age: _duration_pb2.Duration
     queue: str
     ready: int
     settings: QueueSettings
-    def __init__(self, queue: _Optional[str] = ..., ready: _Optional[int] = ..., leased: _Optional[int] = ..., delayed: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., deliveries_paused: bool = ..., enqueues_paused: bool = ..., bytes: _Optional[int] = ..., added: _Optional[int] = ...) -> None: ...
+    workers: int
+    def __init__(self, queue: _Optional[str] = ..., ready: _Optional[int] = ..., leased: _Optional[int] = ..., delayed: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., deliveries_paused: bool = ..., enqueues_paused: bool = ..., bytes: _Optional[int] = ..., added: _Optional[int] = ..., demand: _Optional[int] = ..., workers: _Optional[int] = ...) -> None: ...
 
 class Rate(_message.Message):
     __slots__ = ["burst", "per_second"]
@@ -438,7 +518,7 @@ class RunTasksResponse(_message.Message):
     def __init__(self, started: _Optional[int] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
 class Task(_message.Message):
-    __slots__ = ["age", "attempt", "due_time", "enqueue_time", "expire_time", "group", "last_attempt", "priority", "progress", "queue", "set", "state", "task_id", "time_limit", "worker_id"]
+    __slots__ = ["age", "attempt", "due_time", "enqueue_time", "expire_time", "group", "last_attempt", "priority", "progress", "queue", "set", "state", "task_id", "time_limit", "waits_for", "worker_id"]
     AGE_FIELD_NUMBER: _ClassVar[int]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     DUE_TIME_FIELD_NUMBER: _ClassVar[int]
@@ -453,6 +533,7 @@ class Task(_message.Message):
     STATE_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
     TIME_LIMIT_FIELD_NUMBER: _ClassVar[int]
+    WAITS_FOR_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     age: _duration_pb2.Duration
     attempt: int
@@ -468,8 +549,9 @@ class Task(_message.Message):
     state: TaskState
     task_id: str
     time_limit: _duration_pb2.Duration
+    waits_for: _containers.RepeatedCompositeFieldContainer[WaitReason]
     worker_id: str
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_attempt: _Optional[_Union[Attempt, _Mapping]] = ..., priority: _Optional[int] = ..., group: _Optional[str] = ..., expire_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_attempt: _Optional[_Union[Attempt, _Mapping]] = ..., priority: _Optional[int] = ..., group: _Optional[str] = ..., expire_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ...) -> None: ...
 
 class TaskFilter(_message.Message):
     __slots__ = ["group", "headers", "max_age", "min_age", "priority", "states", "worker_id"]
@@ -536,10 +618,25 @@ class UpdateQueueResponse(_message.Message):
     settings: QueueSettings
     def __init__(self, settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., index: _Optional[int] = ...) -> None: ...
 
+class WaitReason(_message.Message):
+    __slots__ = ["blocking", "kind", "text", "until"]
+    BLOCKING_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    UNTIL_FIELD_NUMBER: _ClassVar[int]
+    blocking: _containers.RepeatedCompositeFieldContainer[BlockingTask]
+    kind: WaitKind
+    text: str
+    until: _timestamp_pb2.Timestamp
+    def __init__(self, kind: _Optional[_Union[WaitKind, str]] = ..., text: _Optional[str] = ..., until: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., blocking: _Optional[_Iterable[_Union[BlockingTask, _Mapping]]] = ...) -> None: ...
+
 class ReadConsistency(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
 
 class ExpiredTasks(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class WaitKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
 
 class TaskState(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):

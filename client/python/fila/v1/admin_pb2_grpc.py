@@ -67,6 +67,11 @@ class AdminServiceStub(object):
                 request_serializer=fila_dot_v1_dot_admin__pb2.ListTasksRequest.SerializeToString,
                 response_deserializer=fila_dot_v1_dot_admin__pb2.ListTasksResponse.FromString,
                 )
+        self.ListGroups = channel.unary_unary(
+                '/fila.v1.AdminService/ListGroups',
+                request_serializer=fila_dot_v1_dot_admin__pb2.ListGroupsRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_admin__pb2.ListGroupsResponse.FromString,
+                )
         self.CancelTasks = channel.unary_unary(
                 '/fila.v1.AdminService/CancelTasks',
                 request_serializer=fila_dot_v1_dot_admin__pb2.CancelTasksRequest.SerializeToString,
@@ -172,6 +177,13 @@ class AdminServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ListGroups(self, request, context):
+        """Lists the groups of a queue that have the most tasks.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def CancelTasks(self, request, context):
         """Cancels tasks in any state. A cancelled task is never delivered again, and the ack of a worker that has it gets
         STALE_LEASE. Like a finished task, it keeps its id until the dedup window ends.
@@ -256,6 +268,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.ListTasks,
                     request_deserializer=fila_dot_v1_dot_admin__pb2.ListTasksRequest.FromString,
                     response_serializer=fila_dot_v1_dot_admin__pb2.ListTasksResponse.SerializeToString,
+            ),
+            'ListGroups': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListGroups,
+                    request_deserializer=fila_dot_v1_dot_admin__pb2.ListGroupsRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_admin__pb2.ListGroupsResponse.SerializeToString,
             ),
             'CancelTasks': grpc.unary_unary_rpc_method_handler(
                     servicer.CancelTasks,
@@ -457,6 +474,23 @@ class AdminService(object):
         return grpc.experimental.unary_unary(request, target, '/fila.v1.AdminService/ListTasks',
             fila_dot_v1_dot_admin__pb2.ListTasksRequest.SerializeToString,
             fila_dot_v1_dot_admin__pb2.ListTasksResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def ListGroups(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.AdminService/ListGroups',
+            fila_dot_v1_dot_admin__pb2.ListGroupsRequest.SerializeToString,
+            fila_dot_v1_dot_admin__pb2.ListGroupsResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 

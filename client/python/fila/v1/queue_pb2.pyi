@@ -104,32 +104,36 @@ class ConsumeResponse(_message.Message):
     def __init__(self, tasks: _Optional[_Iterable[_Union[LeasedTask, _Mapping]]] = ..., begun: _Optional[int] = ..., ack: _Optional[_Union[AckResponse, _Mapping]] = ..., nack: _Optional[_Union[NackResponse, _Mapping]] = ..., extend: _Optional[_Union[ExtendLeaseResponse, _Mapping]] = ..., error: _Optional[_Union[_status_pb2.Status, _Mapping]] = ...) -> None: ...
 
 class ConsumeStart(_message.Message):
-    __slots__ = ["lease_duration", "queue", "return_unbegun", "worker_id"]
+    __slots__ = ["lease_duration", "queue", "return_unbegun", "worker_id", "worker_info"]
     LEASE_DURATION_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     RETURN_UNBEGUN_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    WORKER_INFO_FIELD_NUMBER: _ClassVar[int]
     lease_duration: _duration_pb2.Duration
     queue: str
     return_unbegun: bool
     worker_id: str
-    def __init__(self, queue: _Optional[str] = ..., worker_id: _Optional[str] = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., return_unbegun: bool = ...) -> None: ...
+    worker_info: WorkerInfo
+    def __init__(self, queue: _Optional[str] = ..., worker_id: _Optional[str] = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., return_unbegun: bool = ..., worker_info: _Optional[_Union[WorkerInfo, _Mapping]] = ...) -> None: ...
 
 class DequeueRequest(_message.Message):
-    __slots__ = ["lease_duration", "max_tasks", "queue", "request_id", "wait", "worker_id"]
+    __slots__ = ["lease_duration", "max_tasks", "queue", "request_id", "wait", "worker_id", "worker_info"]
     LEASE_DURATION_FIELD_NUMBER: _ClassVar[int]
     MAX_TASKS_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     WAIT_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    WORKER_INFO_FIELD_NUMBER: _ClassVar[int]
     lease_duration: _duration_pb2.Duration
     max_tasks: int
     queue: str
     request_id: str
     wait: _duration_pb2.Duration
     worker_id: str
-    def __init__(self, queue: _Optional[str] = ..., max_tasks: _Optional[int] = ..., wait: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., request_id: _Optional[str] = ...) -> None: ...
+    worker_info: WorkerInfo
+    def __init__(self, queue: _Optional[str] = ..., max_tasks: _Optional[int] = ..., wait: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., request_id: _Optional[str] = ..., worker_info: _Optional[_Union[WorkerInfo, _Mapping]] = ...) -> None: ...
 
 class DequeueResponse(_message.Message):
     __slots__ = ["tasks"]
@@ -208,14 +212,18 @@ class EnqueueStreamResult(_message.Message):
     def __init__(self, sequence: _Optional[int] = ..., position: _Optional[int] = ..., result: _Optional[_Union[EnqueueResult, _Mapping]] = ...) -> None: ...
 
 class ExtendLeaseRequest(_message.Message):
-    __slots__ = ["lease_duration", "leases", "queue"]
+    __slots__ = ["lease_duration", "leases", "queue", "worker_id", "worker_info"]
     LEASES_FIELD_NUMBER: _ClassVar[int]
     LEASE_DURATION_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
+    WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    WORKER_INFO_FIELD_NUMBER: _ClassVar[int]
     lease_duration: _duration_pb2.Duration
     leases: _containers.RepeatedCompositeFieldContainer[LeaseRef]
     queue: str
-    def __init__(self, queue: _Optional[str] = ..., leases: _Optional[_Iterable[_Union[LeaseRef, _Mapping]]] = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    worker_id: str
+    worker_info: WorkerInfo
+    def __init__(self, queue: _Optional[str] = ..., leases: _Optional[_Iterable[_Union[LeaseRef, _Mapping]]] = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., worker_info: _Optional[_Union[WorkerInfo, _Mapping]] = ...) -> None: ...
 
 class ExtendLeaseResponse(_message.Message):
     __slots__ = ["results"]
@@ -248,7 +256,7 @@ class LeaseRef(_message.Message):
     def __init__(self, task_id: _Optional[str] = ..., lease_token: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ...) -> None: ...
 
 class LeasedTask(_message.Message):
-    __slots__ = ["attempt", "enqueue_time", "headers", "lease_deadline", "lease_token", "payload", "queue", "set", "task_id", "time_limit"]
+    __slots__ = ["attempt", "enqueue_time", "headers", "lease_deadline", "lease_token", "payload", "queue", "set", "task_id", "time_limit", "traceparent", "tracestate"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -266,6 +274,8 @@ class LeasedTask(_message.Message):
     SET_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
     TIME_LIMIT_FIELD_NUMBER: _ClassVar[int]
+    TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
+    TRACESTATE_FIELD_NUMBER: _ClassVar[int]
     attempt: int
     enqueue_time: _timestamp_pb2.Timestamp
     headers: _containers.ScalarMap[str, str]
@@ -276,7 +286,9 @@ class LeasedTask(_message.Message):
     set: str
     task_id: str
     time_limit: _duration_pb2.Duration
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ...) -> None: ...
+    traceparent: str
+    tracestate: str
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ...) -> None: ...
 
 class NackRequest(_message.Message):
     __slots__ = ["delay", "leases", "not_begun", "queue", "reason", "reject"]
@@ -311,7 +323,7 @@ class NackResult(_message.Message):
     def __init__(self, task_id: _Optional[str] = ..., status: _Optional[_Union[AckStatus, str]] = ..., dead: bool = ...) -> None: ...
 
 class NewTask(_message.Message):
-    __slots__ = ["delay", "deliver_at", "group", "headers", "payload", "priority", "set", "task_id", "time_limit", "ttl"]
+    __slots__ = ["delay", "deliver_at", "group", "headers", "payload", "priority", "set", "task_id", "time_limit", "traceparent", "tracestate", "ttl"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -328,6 +340,8 @@ class NewTask(_message.Message):
     SET_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
     TIME_LIMIT_FIELD_NUMBER: _ClassVar[int]
+    TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
+    TRACESTATE_FIELD_NUMBER: _ClassVar[int]
     TTL_FIELD_NUMBER: _ClassVar[int]
     delay: _duration_pb2.Duration
     deliver_at: _timestamp_pb2.Timestamp
@@ -338,8 +352,10 @@ class NewTask(_message.Message):
     set: str
     task_id: str
     time_limit: _duration_pb2.Duration
+    traceparent: str
+    tracestate: str
     ttl: _duration_pb2.Duration
-    def __init__(self, task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., deliver_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., priority: _Optional[int] = ..., ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., group: _Optional[str] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ...) -> None: ...
+    def __init__(self, task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., deliver_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., priority: _Optional[int] = ..., ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., group: _Optional[str] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ...) -> None: ...
 
 class Progress(_message.Message):
     __slots__ = ["done", "note", "total"]
@@ -388,6 +404,14 @@ class WaitTaskResponse(_message.Message):
     result: bytes
     result_problem: str
     def __init__(self, end: _Optional[_Union[TaskEnd, str]] = ..., result: _Optional[bytes] = ..., reason: _Optional[str] = ..., result_problem: _Optional[str] = ...) -> None: ...
+
+class WorkerInfo(_message.Message):
+    __slots__ = ["host", "library"]
+    HOST_FIELD_NUMBER: _ClassVar[int]
+    LIBRARY_FIELD_NUMBER: _ClassVar[int]
+    host: str
+    library: str
+    def __init__(self, host: _Optional[str] = ..., library: _Optional[str] = ...) -> None: ...
 
 class FirstTaskState(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
