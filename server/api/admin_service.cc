@@ -71,6 +71,8 @@ grpc::Status ReadTask(Backend* backend, const std::string& queue, const std::str
   MoveContent(&details, response);
   response->set_result(std::move(*details.mutable_result()));
   response->set_result_problem(details.result_problem());
+  response->set_traceparent(details.traceparent());
+  response->set_tracestate(details.tracestate());
   response->set_index(page->index());
   return grpc::Status::OK;
 }

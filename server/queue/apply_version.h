@@ -26,7 +26,7 @@ namespace fila::queue {
 // 6: an entry has a budget, and puts off the commands beyond it; queues take turns to be swept; lanes that are blocked
 //    because their queue became ordered are parked; suspects behind many blocked ones are found; a task waits after a
 //    timeout; a failed attempt keeps its progress; a task knows when it became ready, and that it was dropped; ticks
-//    don't overlap the tasks of RunSchedule; queues can be temporary.
+//    don't overlap the tasks of RunSchedule; queues can be temporary; tasks have a trace context.
 inline constexpr uint32_t kApplyVersion = 6;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
@@ -60,6 +60,7 @@ inline constexpr uint32_t kApplyVersionOfReadyTimes = 6;
 inline constexpr uint32_t kApplyVersionOfNotedDrops = 6;
 inline constexpr uint32_t kApplyVersionOfCountedRuns = 6;
 inline constexpr uint32_t kApplyVersionOfTemporaryQueues = 6;
+inline constexpr uint32_t kApplyVersionOfTraces = 6;
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.
 inline constexpr uint32_t kApplyVersionKept = 5;
 constexpr uint8_t FormatOfKeptVersion(uint32_t version) { return static_cast<uint8_t>(version + 1); }

@@ -1,4 +1,6 @@
-// Writes and reads a task's headers and payload, as they are in its row.
+// Writes and reads a task's trace context, headers and payload, as they are in its row.
+//
+//   content = [kTraced traceparent tracestate] count {name value} payload
 #ifndef FILA_SERVER_QUEUE_CONTENT_H_
 #define FILA_SERVER_QUEUE_CONTENT_H_
 
@@ -6,13 +8,28 @@
 #include <string>
 #include <string_view>
 
+#include "server/queue/apply_version.h"
 #include "server/queue/enqueue_parser.h"
 #include "server/queue/rows.h"
 
 namespace fila::queue {
 
-inline void AppendContent(std::span<const HeaderView> headers, std::string_view payload, std::string* out) {
+// A padded zero, so no count starts with it.
+inline constexpr std::string_view kTraced("\x80\0", 2);
+
+// An older build ignores a trace context, so its version's rules must too.
+inline TraceView TraceOf(const TaskToAddView& task, uint32_t apply_version) {
+  return apply_version >= kApplyVersionOfTraces && !task.trace.parent.empty() ? task.trace : TraceView();
+}
+
+inline void AppendContent(const TraceView& trace, std::span<const HeaderView> headers, std::string_view payload,
+                          std::string* out) {
   RowWriter writer(out);
+  if (!trace.parent.empty()) {
+    out->append(kTraced);
+    writer.String(trace.parent);
+    writer.String(trace.state);
+  }
   writer.Varint(headers.size());
   for (const HeaderView& header : headers) {
     writer.String(header.name);
@@ -22,15 +39,34 @@ inline void AppendContent(std::span<const HeaderView> headers, std::string_view 
 }
 
 // The size that counts for limits.
-inline uint64_t ContentBytes(std::span<const HeaderView> headers, std::string_view payload) {
-  uint64_t bytes = payload.size();
+inline uint64_t ContentBytes(const TraceView& trace, std::span<const HeaderView> headers, std::string_view payload) {
+  uint64_t bytes = trace.parent.size() + trace.state.size() + payload.size();
   for (const HeaderView& header : headers) bytes += header.name.size() + header.value.size();
   return bytes;
+}
+
+// Removes the trace context from the start of `content`, and returns it.
+inline TraceView TakeTrace(std::string_view* content) {
+  if (!content->starts_with(kTraced)) return {};
+  RowReader reader(content->substr(kTraced.size()));
+  const TraceView trace = {.parent = reader.String(), .state = reader.String()};
+  *content = reader.rest();
+  return trace;
+}
+
+// Takes it into a LeasedTaskOutcome or TaskDetails.
+template <typename Task>
+void TakeTrace(std::string_view* content, Task* task) {
+  const TraceView trace = TakeTrace(content);
+  if (trace.parent.empty()) return;
+  task->set_traceparent(trace.parent.data(), trace.parent.size());
+  task->set_tracestate(trace.state.data(), trace.state.size());
 }
 
 // Calls `header(name, value)` for each header, and returns the payload.
 template <typename OnHeader>
 std::string_view ReadContent(std::string_view content, const OnHeader& header) {
+  TakeTrace(&content);
   RowReader reader(content);
   for (uint64_t left = reader.Varint(); left > 0; --left) {
     const std::string_view name = reader.String();

@@ -129,6 +129,12 @@ bool ReadTask(std::string_view in, EnqueueView* view) {
       case Tag(9, kBytes):
         task.set = reader->Text();
         return;
+      case Tag(10, kBytes):
+        task.trace.parent = reader->Text();
+        return;
+      case Tag(11, kBytes):
+        task.trace.state = reader->Text();
+        return;
       default:
         reader->Fail();
     }
@@ -221,7 +227,8 @@ void ViewEnqueue(const storage::v1::EnqueueCommand& command, EnqueueView* view) 
                            .ttl_us = task.ttl_us(),
                            .group = task.group(),
                            .time_limit_us = task.time_limit_us(),
-                           .set = task.set()});
+                           .set = task.set(),
+                           .trace = {.parent = task.traceparent(), .state = task.tracestate()}});
     for (const storage::v1::Header& header : task.headers()) view->headers.push_back({header.name(), header.value()});
   }
 }

@@ -20,6 +20,12 @@ struct HeaderView {
   std::string_view value;
 };
 
+// A task's trace context. Without a parent, there is none.
+struct TraceView {
+  std::string_view parent = {};
+  std::string_view state = {};
+};
+
 // A storage::v1::TaskToAdd. It has `headers_size` of the command's headers, starting at `headers_from`.
 struct TaskToAddView {
   std::string_view task_id;
@@ -32,6 +38,7 @@ struct TaskToAddView {
   std::string_view group = {};
   int64_t time_limit_us = 0;
   std::string_view set = {};
+  TraceView trace = {};
 };
 
 // A storage::v1::EnqueueCommand, as views into its bytes. Can be reused; both functions that fill it reset it first.

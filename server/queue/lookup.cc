@@ -37,11 +37,13 @@ std::string_view CompleteFollowUp(const Table& table, uint64_t set, std::string*
   if (!table.Get(SetNumberKey(RowKind::kFollowUp, set, key), &kept)) return {};
   std::vector<HeaderView> headers;
   const auto add = [&](std::string_view name, std::string_view value) { headers.push_back({name, value}); };
-  ReadContent(*bytes, add);
+  std::string_view own = *bytes;
+  const TraceView trace = TakeTrace(&own);
+  ReadContent(own, add);
   const std::string_view payload = ReadContent(kept, add);
   std::ranges::stable_sort(headers, {}, &HeaderView::name);
   std::string content;
-  AppendContent(headers, payload, &content);
+  AppendContent(trace, headers, payload, &content);
   *bytes = std::move(content);
   return *bytes;
 }

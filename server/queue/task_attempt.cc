@@ -162,7 +162,7 @@ void TaskMachine::Revive(CachedQueue* queue, std::string_view task_id, TaskRow* 
 
 bool TaskMachine::Move(CachedQueue* queue, std::string_view task_id, TaskRow* row,
                        const storage::v1::EnqueueCommand& to, int64_t delay_us) {
-  std::string content;
+  std::string content_bytes;
   std::string lane_bytes;
   const LaneRow lane = row->lane == 0 ? LaneRow() : ReadLane(row->lane, &lane_bytes);
   EnqueueView moved;
@@ -171,10 +171,11 @@ bool TaskMachine::Move(CachedQueue* queue, std::string_view task_id, TaskRow* ro
   moved.max_attempts = to.max_attempts();
   moved.tasks.push_back({.task_id = task_id, .delay_us = delay_us, .priority = lane.priority, .group = lane.group});
   moved.tasks[0].time_limit_us = row->time_limit_us;
-  moved.tasks[0].payload = ReadContent(FindContent(ledger_.table(), queue->row.number, *row, &key_, &content),
-                                       [&](std::string_view name, std::string_view value) {
-                                         moved.headers.push_back({name, value});
-                                       });
+  std::string_view content = FindContent(ledger_.table(), queue->row.number, *row, &key_, &content_bytes);
+  moved.tasks[0].trace = TakeTrace(&content);
+  moved.tasks[0].payload = ReadContent(content, [&](std::string_view name, std::string_view value) {
+    moved.headers.push_back({name, value});
+  });
   moved.tasks[0].headers_size = moved.headers.size();
   storage::v1::EnqueueOutcome added;
   Enqueue(moved, &added);

@@ -22,6 +22,7 @@ std::span<const HeaderView> HeadersOf(const EnqueueView& command, const TaskToAd
   return std::span<const HeaderView>(command.headers).subspan(task.headers_from, task.headers_size);
 }
 
+// Leaves out the trace context, because a repeat can come from another span.
 uint64_t ContentHash(const EnqueueView& command, const TaskToAddView& task) {
   uint64_t hash = task.headers_size;
   for (const HeaderView& header : HeadersOf(command, task)) hash = Hash64(header.value, Hash64(header.name, hash));
@@ -99,7 +100,8 @@ bool TaskMachine::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load
       refused[i] = storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN;
     } else if (queue != nullptr) {
       ++load->tasks;
-      load->bytes += static_cast<int64_t>(ContentBytes(HeadersOf(command, task), task.payload));
+      load->bytes +=
+          static_cast<int64_t>(ContentBytes(TraceOf(task, apply_version_), HeadersOf(command, task), task.payload));
       if (const auto why = WhyRefused(queue, command, task, *load)) {
         refused[i] = *why;
         full = full || *why == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL;
@@ -189,7 +191,7 @@ void TaskMachine::AddTask(CachedQueue* queue, const EnqueueView& command, uint32
   if (WantsSet(task, apply_version_) && !FindSetToJoin(task.set, command.call, &set.emplace())) {
     return AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN, nullptr);
   }
-  row.content_bytes = ContentBytes(HeadersOf(command, task), task.payload);
+  row.content_bytes = ContentBytes(TraceOf(task, apply_version_), HeadersOf(command, task), task.payload);
   const Load load{.tasks = 1, .bytes = static_cast<int64_t>(row.content_bytes)};
   if (const auto why = WhyRefused(queue, command, task, load)) return AddException(outcome, position, *why, nullptr);
   row.content_hash = hash;
@@ -214,12 +216,13 @@ void TaskMachine::AdmitTask(CachedQueue* queue, const EnqueueView& command, cons
 
 void TaskMachine::WriteTask(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, TaskRow* row) {
   const int64_t due_us = Later(now_us_, task.delay_us);
+  const TraceView trace = TraceOf(task, apply_version_);
   row->lane = LaneFor(queue, task.priority, task.group);
   row->in_line = due_us <= now_us_ && row->lane == 0;
   row->apart = row->content_bytes > kLineContentBytesMax || row->follow_up_of != 0;
   if (row->apart) {
     value_.clear();
-    AppendContent(HeadersOf(command, task), task.payload, &value_);
+    AppendContent(trace, HeadersOf(command, task), task.payload, &value_);
     ledger_.Put(SequenceKey(RowKind::kContent, queue->row.number, row->sequence, &key_), value_);
   }
   const int64_t ttl_us = task.ttl_us > 0 ? task.ttl_us : queue->settings.default_ttl_us();
@@ -234,7 +237,7 @@ void TaskMachine::WriteTask(CachedQueue* queue, const EnqueueView& command, cons
   }
   value_.clear();
   EncodeFirstRow(task.task_id, task_value_, &value_);
-  if (!row->apart) AppendContent(HeadersOf(command, task), task.payload, &value_);
+  if (!row->apart) AppendContent(trace, HeadersOf(command, task), task.payload, &value_);
   const RowKind kind = row->in_line ? RowKind::kLine : RowKind::kLater;
   ledger_.Put(SequenceKey(kind, queue->row.number, row->sequence, &key_), value_);
   ChangeLane(queue, row->lane, [](LaneRow* lane) { ++lane->tasks; });

@@ -27,7 +27,11 @@ using storage::v1::SetState;
 constexpr std::array<std::string_view, 3> kSetHeaders = {"fila-set", "fila-set-done", "fila-set-failed"};
 
 // Leaves out what depends on the call, or on the node that took it.
-uint64_t DefinitionHash(storage::v1::SetDefinition definition) {
+uint64_t DefinitionHash(storage::v1::SetDefinition definition, uint32_t apply_version) {
+  if (apply_version >= kApplyVersionOfTraces) {  // an older build hashes them as unknown fields
+    definition.mutable_follow_up()->mutable_tasks(0)->clear_traceparent();
+    definition.mutable_follow_up()->mutable_tasks(0)->clear_tracestate();
+  }
   definition.mutable_follow_up()->clear_call();
   definition.mutable_follow_up()->clear_dedup_window_us();
   definition.mutable_follow_up()->clear_max_attempts();
@@ -76,7 +80,7 @@ void TaskMachine::ChangeSet(const storage::v1::ChangeSetCommand& command, Comman
 void TaskMachine::OpenSet(const storage::v1::ChangeSetCommand& command, storage::v1::SetOutcome* outcome) {
   const storage::v1::SetDefinition& definition = command.open();
   if (definition.follow_up().tasks_size() != 1) return outcome->clear_status();
-  const uint64_t hash = DefinitionHash(definition);
+  const uint64_t hash = DefinitionHash(definition, apply_version_);
   SetState* set = outcome->mutable_set();
   if (FindSet(command.name(), set)) {
     if (set->definition_hash() != hash) outcome->set_status(storage::v1::SET_STATUS_DIFFERENT);
@@ -101,9 +105,9 @@ void TaskMachine::PutFollowUp(const SetState& set, storage::v1::EnqueueCommand f
     if (std::ranges::count(kSetHeaders, header.name()) == 0) headers.push_back({header.name(), header.value()});
   }
   value_.clear();
-  AppendContent(headers, task->payload(), &value_);
+  AppendContent({}, headers, task->payload(), &value_);
   ledger_.Put(SetNumberKey(RowKind::kFollowUp, set.number(), &key_), value_);
-  const uint64_t content_bytes = ContentBytes(headers, task->payload());
+  const uint64_t content_bytes = ContentBytes({}, headers, task->payload());
   task->clear_headers();
   task->clear_payload();
   follow_up.clear_call();
@@ -197,7 +201,7 @@ void TaskMachine::AddFollowUp(SetState* set) {
   TaskRow row;
   row.follow_up_of = set->number();
   row.content_hash = set->definition_hash();
-  row.content_bytes = kept.content_bytes + ContentBytes(enqueue_.headers, {});
+  row.content_bytes = kept.content_bytes + ContentBytes(TraceOf(task, apply_version_), enqueue_.headers, {});
   AdmitTask(queue, enqueue_, task, &row);
 }
 

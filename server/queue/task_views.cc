@@ -55,6 +55,7 @@ void FillAttempts(const Table& table, uint32_t queue, uint64_t sequence, size_t 
 }
 
 void FillContent(std::string_view content, storage::v1::TaskDetails* task) {
+  TakeTrace(&content, task);
   const std::string_view payload = ReadContent(content, [&](std::string_view name, std::string_view value) {
     storage::v1::Header* header = task->add_headers();
     header->set_name(name.data(), name.size());

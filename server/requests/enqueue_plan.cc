@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/trace_context.h"
 #include "common/uuid.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/requests/bounds.h"
@@ -16,6 +17,8 @@ namespace {
 
 // Version 0.2.0 would create an ordinary queue.
 constexpr Feature kTemporaryQueues = {.level = 3, .name = "Temporary queues", .since = "0.3.0"};
+// Version 0.2.0 would drop them.
+constexpr Feature kTraces = {.level = 3, .name = "Trace contexts", .since = "0.3.0"};
 
 // A task's position in its request. Used to name its fields in errors.
 struct TaskPlace {
@@ -85,6 +88,29 @@ Refusal CopyOrder(const v1::NewTask& task, TaskPlace place, storage::v1::TaskToA
   return std::nullopt;
 }
 
+Refusal CopyTrace(const v1::NewTask& task, TaskPlace place, const ApiSettings& settings, storage::v1::TaskToAdd* out) {
+  if (task.traceparent().empty()) {
+    if (task.tracestate().empty()) return std::nullopt;
+    return BadField(place.Field("tracestate"), "TRACESTATE_INVALID", "needs a traceparent");
+  }
+  if (!IsTraceparent(task.traceparent())) {
+    return BadField(place.Field("traceparent"), "TRACEPARENT_INVALID",
+                    "must be a W3C traceparent: 00-TRACE-SPAN-FLAGS, with 32, 16 and 2 lowercase hex digits, and no id "
+                    "of only zeros");
+  }
+  std::optional<std::string> state = FitTracestate(task.tracestate());
+  if (!state.has_value()) {
+    return BadField(place.Field("tracestate"), "TRACESTATE_INVALID",
+                    "must be a W3C tracestate: up to 32 entries such as vendor=value, separated by commas");
+  }
+  out->set_traceparent(task.traceparent());
+  out->set_tracestate(*std::move(state));
+  Refusal refusal = CheckFeature(kTraces, settings.oldest_member());
+  // By this, clients know that the task would be accepted without its context.
+  if (refusal) refusal->metadata.emplace_back("feature", "traces");
+  return refusal;
+}
+
 Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& settings, absl::Time now,
                  storage::v1::TaskToAdd* out) {
   if (!task.task_id().empty() && !IsTaskId(task.task_id())) return BadTaskId(place.Field("task_id"));
@@ -108,6 +134,7 @@ Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& se
     if (Refusal refusal = CheckFeature(kSets, settings.oldest_member())) return refusal;
     out->set_set(task.set());
   }
+  if (Refusal refusal = CopyTrace(task, place, settings, out)) return refusal;
   if (task.task_id().empty()) {
     MakeUuid(out->mutable_task_id());
   } else {

@@ -125,6 +125,9 @@ void FillDequeue(const std::string& queue, storage::v1::LeaseOutcome&& outcome, 
     *to->mutable_enqueue_time() = ToProto(absl::FromUnixMicros(from.enqueued_us()));
     if (from.time_limit_us() != 0) *to->mutable_time_limit() = ToProto(absl::Microseconds(from.time_limit_us()));
     if (!from.set().empty()) to->set_set(std::move(*from.mutable_set()));
+    if (from.traceparent().empty()) continue;
+    to->set_traceparent(std::move(*from.mutable_traceparent()));
+    to->set_tracestate(std::move(*from.mutable_tracestate()));
   }
 }
 

@@ -87,6 +87,10 @@ Refusal PlanSchedule(const v1::CreateScheduleRequest& request, const ApiSettings
     return BadField("schedule.missed", "MISSED_INVALID",
                     "must be MISSED_TICKS_SKIP (1), MISSED_TICKS_LATEST (2) or MISSED_TICKS_ALL (3)");
   }
+  if (!from.task().traceparent().empty() || !from.task().tracestate().empty()) {
+    return BadField("schedule.task.traceparent", "TRACE_NOT_ALLOWED",
+                    "must be empty, as must tracestate: every tick would join the same trace");
+  }
   storage::v1::Schedule* to = command->mutable_create();
   int64_t next_us = 0;
   if (Refusal refusal = CopyTimes(from, settings, now, to, &next_us)) return refusal;

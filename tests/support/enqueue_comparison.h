@@ -32,6 +32,8 @@ inline std::string Differences(const queue::EnqueueView& view, const storage::v1
     task.set_time_limit_us(from.time_limit_us);
     task.set_group(std::string(from.group));
     task.set_set(std::string(from.set));
+    task.set_traceparent(std::string(from.trace.parent));
+    task.set_tracestate(std::string(from.trace.state));
     for (const auto& [name, value] : std::span(view.headers).subspan(from.headers_from, from.headers_size)) {
       storage::v1::Header& header = *task.add_headers();
       header.set_name(std::string(name));
