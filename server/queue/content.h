@@ -1,6 +1,6 @@
 // Writes and reads a task's trace context, headers and payload, as they are in its row.
 //
-//   content = [kTraced traceparent tracestate] count {name value} payload
+//   content = [kTraced traceparent tracestate deferred] count {name value} payload
 #ifndef FILA_SERVER_QUEUE_CONTENT_H_
 #define FILA_SERVER_QUEUE_CONTENT_H_
 
@@ -19,7 +19,8 @@ inline constexpr std::string_view kTraced("\x80\0", 2);
 
 // An older build ignores a trace context, so its version's rules must too.
 inline TraceView TraceOf(const TaskToAddView& task, uint32_t apply_version) {
-  return apply_version >= kApplyVersionOfTraces && !task.trace.parent.empty() ? task.trace : TraceView();
+  if (task.trace.parent.empty() || apply_version < kApplyVersionOfTraces) return {};
+  return {.parent = task.trace.parent, .state = task.trace.state, .deferred = task.trace.deferred || task.delay_us > 0};
 }
 
 inline void AppendContent(const TraceView& trace, std::span<const HeaderView> headers, std::string_view payload,
@@ -29,6 +30,7 @@ inline void AppendContent(const TraceView& trace, std::span<const HeaderView> he
     out->append(kTraced);
     writer.String(trace.parent);
     writer.String(trace.state);
+    writer.Byte(trace.deferred ? 1 : 0);
   }
   writer.Varint(headers.size());
   for (const HeaderView& header : headers) {
@@ -49,18 +51,19 @@ inline uint64_t ContentBytes(const TraceView& trace, std::span<const HeaderView>
 inline TraceView TakeTrace(std::string_view* content) {
   if (!content->starts_with(kTraced)) return {};
   RowReader reader(content->substr(kTraced.size()));
-  const TraceView trace = {.parent = reader.String(), .state = reader.String()};
+  const TraceView trace = {.parent = reader.String(), .state = reader.String(), .deferred = reader.Byte() != 0};
   *content = reader.rest();
   return trace;
 }
 
-// Takes it into a LeasedTaskOutcome or TaskDetails.
+// Also copies it into a LeasedTaskOutcome or TaskDetails.
 template <typename Task>
-void TakeTrace(std::string_view* content, Task* task) {
+TraceView TakeTrace(std::string_view* content, Task* task) {
   const TraceView trace = TakeTrace(content);
-  if (trace.parent.empty()) return;
+  if (trace.parent.empty()) return trace;
   task->set_traceparent(trace.parent.data(), trace.parent.size());
   task->set_tracestate(trace.state.data(), trace.state.size());
+  return trace;
 }
 
 // Calls `header(name, value)` for each header, and returns the payload.

@@ -24,6 +24,7 @@ struct HeaderView {
 struct TraceView {
   std::string_view parent = {};
   std::string_view state = {};
+  bool deferred = false;  // as in fila.v1.LeasedTask; not a field of commands
 };
 
 // A storage::v1::TaskToAdd. It has `headers_size` of the command's headers, starting at `headers_from`.

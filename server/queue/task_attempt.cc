@@ -173,6 +173,7 @@ bool TaskMachine::Move(CachedQueue* queue, std::string_view task_id, TaskRow* ro
   moved.tasks[0].time_limit_us = row->time_limit_us;
   std::string_view content = FindContent(ledger_.table(), queue->row.number, *row, &key_, &content_bytes);
   moved.tasks[0].trace = TakeTrace(&content);
+  moved.tasks[0].trace.deferred = true;
   moved.tasks[0].payload = ReadContent(content, [&](std::string_view name, std::string_view value) {
     moved.headers.push_back({name, value});
   });

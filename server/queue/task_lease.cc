@@ -256,7 +256,7 @@ void TaskMachine::Answer(const CachedQueue& queue, std::string_view task_id, con
   task->set_enqueued_us(row.enqueued_us);
   if (apply_version_ >= kApplyVersionOfTimeLimits) task->set_time_limit_us(TimeLimit(queue, row));
   if (row.member_of != 0) task->set_set(FindSetName(ledger_.uncounted(), row.member_of));
-  TakeTrace(&content, task);
+  task->set_deferred(TakeTrace(&content, task).deferred);
   const std::string_view payload = ReadContent(content, [&](std::string_view name, std::string_view value) {
     storage::v1::Header* header = task->add_headers();
     header->set_name(name.data(), name.size());

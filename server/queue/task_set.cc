@@ -197,6 +197,7 @@ void TaskMachine::AddFollowUp(SetState* set) {
   enqueue_.headers = {{kSetHeaders[0], set->name()}, {kSetHeaders[1], done}, {kSetHeaders[2], failed}};
   TaskToAddView& task = enqueue_.tasks.front();
   task.task_id = set->task_id();
+  task.trace.deferred = true;
   task.headers_size = enqueue_.headers.size();
   TaskRow row;
   row.follow_up_of = set->number();

@@ -128,6 +128,7 @@ void FillDequeue(const std::string& queue, storage::v1::LeaseOutcome&& outcome, 
     if (from.traceparent().empty()) continue;
     to->set_traceparent(std::move(*from.mutable_traceparent()));
     to->set_tracestate(std::move(*from.mutable_tracestate()));
+    to->set_deferred(from.deferred());
   }
 }
 

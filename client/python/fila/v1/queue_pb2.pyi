@@ -256,7 +256,7 @@ class LeaseRef(_message.Message):
     def __init__(self, task_id: _Optional[str] = ..., lease_token: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ...) -> None: ...
 
 class LeasedTask(_message.Message):
-    __slots__ = ["attempt", "enqueue_time", "headers", "lease_deadline", "lease_token", "payload", "queue", "set", "task_id", "time_limit", "traceparent", "tracestate"]
+    __slots__ = ["attempt", "deferred", "enqueue_time", "headers", "lease_deadline", "lease_token", "payload", "queue", "set", "task_id", "time_limit", "traceparent", "tracestate"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -265,6 +265,7 @@ class LeasedTask(_message.Message):
         value: str
         def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
+    DEFERRED_FIELD_NUMBER: _ClassVar[int]
     ENQUEUE_TIME_FIELD_NUMBER: _ClassVar[int]
     HEADERS_FIELD_NUMBER: _ClassVar[int]
     LEASE_DEADLINE_FIELD_NUMBER: _ClassVar[int]
@@ -277,6 +278,7 @@ class LeasedTask(_message.Message):
     TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
     TRACESTATE_FIELD_NUMBER: _ClassVar[int]
     attempt: int
+    deferred: bool
     enqueue_time: _timestamp_pb2.Timestamp
     headers: _containers.ScalarMap[str, str]
     lease_deadline: _timestamp_pb2.Timestamp
@@ -288,7 +290,7 @@ class LeasedTask(_message.Message):
     time_limit: _duration_pb2.Duration
     traceparent: str
     tracestate: str
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., deferred: bool = ...) -> None: ...
 
 class NackRequest(_message.Message):
     __slots__ = ["delay", "leases", "not_begun", "queue", "reason", "reject"]
