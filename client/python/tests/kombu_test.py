@@ -194,11 +194,50 @@ class Messages(Case):
             for number in range(3):
                 queue.put(number)
             first = queue.get(timeout=PATIENCE_SECONDS)
-        wait_until("two are back", lambda: self.ready("q") == [2])
+        self.assertEqual(self.ready("q"), [2])
         queue = connection.SimpleQueue("q")
         queue.put(3)
         messages = [first, *(queue.get(timeout=PATIENCE_SECONDS) for _ in range(3))]
         self.assertEqual([message.payload for message in messages], [0, 1, 2, 3])
+
+    def test_come_by_priority_to_a_consumer_that_was_cancelled_before(self) -> None:
+        connection, messages = self.connection(), []
+        producer, consumer = connection.Producer(), connection.Consumer(Queue("q"), on_message=messages.append)
+        for priority in range(10):
+            producer.publish(priority, "q", priority=priority)
+            with consumer:
+                for _ in range(priority + 1):
+                    connection.drain_events(timeout=PATIENCE_SECONDS)
+            self.assertEqual([message.payload for message in messages], list(range(priority, -1, -1)))
+            while messages:
+                messages.pop().requeue()
+            self.assertEqual(self.ready("q"), [priority + 1])
+
+    def test_of_another_queue_outlast_a_cancel_in_order(self) -> None:
+        connection, got = self.connection(), []
+        producer = connection.Producer()
+        consumer = connection.Consumer([Queue(name) for name in ("a", "b", "kept")], on_message=got.append)
+        for number in range(3):
+            for name in "a", "b", "kept":
+                producer.publish(f"{name}{number}", name)
+        consumer.consume()
+        wait_until("the keeper has all", lambda: self.ready("a", "b", "kept") == [0, 0, 0])
+        for name in "a", "b":
+            consumer.cancel_by_queue(name)
+        self.assertEqual((self.ready("a", "b", "kept"), got), ([3, 3, 0], []))
+        producer.publish("kept3", "kept")
+        for _ in range(4):
+            connection.drain_events(timeout=PATIENCE_SECONDS)
+        self.assertEqual([message.payload for message in got], ["kept0", "kept1", "kept2", "kept3"])
+
+    def test_are_all_back_when_a_channel_closes_during_a_dequeue(self) -> None:
+        names = [f"q{number}" for number in range(20)]
+        with self.connection() as connection:
+            for name in names:
+                connection.Producer().publish("", name)
+            connection.Consumer([Queue(name) for name in names], on_message=lambda _: None).consume()
+            connection.drain_events(timeout=PATIENCE_SECONDS)
+        self.assertEqual(self.ready(*names), [1] * len(names))
 
     def test_come_by_priority_and_can_be_acked_together_or_recovered(self) -> None:
         queue = self.connection().SimpleQueue("q")

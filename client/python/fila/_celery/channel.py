@@ -196,10 +196,18 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         self._keeper().send(link.CONSUME, self.name(queue), unprefixed)
 
     def basic_cancel(self, consumer_tag: str) -> None:
+        """The program's next call must find the messages that it has not read. A worker's loop must not wait."""
+        if self._cancel(consumer_tag) and self.link and not self._serves_worker():
+            self.link.flush()
+
+    def _cancel(self, consumer_tag: str) -> bool:
+        """Whether it was the last consumer of its queue."""
         consumer = self._by_tag.pop(consumer_tag, None)
-        if consumer and self.link and not self._consumer_of(consumer.queue):
-            self._recalled.append(consumer.queue)
-            self.link.send(link.CANCEL, consumer.queue, set(self._unsettled))
+        if not consumer or not self.link or self._consumer_of(consumer.queue):
+            return False
+        self._recalled.append(consumer.queue)
+        self.link.send(link.CANCEL, consumer.queue, set(self._unsettled))
+        return True
 
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Any:
         lease = duration(self.connection.broker.lease)
@@ -271,7 +279,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             for worker in workers:  # under gevent, Celery before 5.5 forgets the acks of its last tasks
                 worker.perform_pending_operations()
             for tag in list(self._by_tag):  # or the keeper would take the returned tasks again
-                self.basic_cancel(tag)
+                self._cancel(tag)
             for tag, delivery in list(self._unsettled.items()):  # the keeper returns the others as not begun
                 if delivery.may_have_begun():
                     self._settle(tag, link.REQUEUE, "its consumer has stopped")

@@ -60,17 +60,10 @@ class WatchedLink(Link):
             except OSError:
                 self._kill()  # half a frame may have gone out
 
-    def receive(self) -> Tuple[Any, ...]:
-        try:
-            message = super().receive()
-        except (EOFError, OSError):
-            self._kill()
-            raise
-        if not self._heard:
-            self._heard, WatchedLink.failed_starts = True, 0
+    def flush(self) -> None:
+        if not self._heard and not self.inherited:  # it may hang as it starts
             self._socket.settimeout(self._seconds or None)
-        self._silence = 0.0
-        return message
+        super().flush()
 
     def look(self) -> None:
         """Call it every LOOK_SECONDS. Longer gaps don't count: the worker was not listening either."""
@@ -86,6 +79,18 @@ class WatchedLink(Link):
             self._kill()
             self._process.wait()
             WatchedLink.failed_starts += not self._heard
+
+    def _next_frame(self) -> Tuple[Any, ...]:
+        try:
+            message = super()._next_frame()
+        except (EOFError, OSError):
+            self._kill()
+            raise
+        if not self._heard:
+            self._heard, WatchedLink.failed_starts = True, 0
+            self._socket.settimeout(self._seconds or None)
+        self._silence = 0.0
+        return message
 
     def _kill(self) -> None:
         if not self.inherited:

@@ -15,7 +15,7 @@ import os
 import pickle
 import socket
 import time
-from typing import Any, Dict, List, Optional, Set, Tuple
+from typing import Any, Dict, Optional, Set, Tuple
 
 from fila import _settings, aio
 from fila._celery import leftovers, link
@@ -49,6 +49,7 @@ class Keeper:
         self._window = Window(self._leases, self._write)
         self._overdue = Overdue(broker.stuck, self._window.is_full, self._write)
         self._fetchers: Dict[str, "asyncio.Task[None]"] = {}  # by queue
+        self._cancelled: Set["asyncio.Task[None]"] = set()  # fetchers that still look for tasks to give back
         self._jobs: Set["asyncio.Task[None]"] = set()
         self._turn = asyncio.Lock()  # first come, first served, so queues with a backlog take turns
         self._in_line = 0  # for the turn
@@ -69,18 +70,23 @@ class Keeper:
             # A nack would use up the attempts of all tasks beside the one that kills the worker. After expired leases,
             # the cluster keeps them apart.
             verdict = ABANDON if self._broker.count_requeues else link.REQUEUE
-        fetchers = list(self._fetchers.values())
         for queue in list(self._fetchers):
             self._cancel(queue)
         for tag in list(self._window.delivered):
             self._window.settle(tag, verdict, "its Celery worker has died")
         try:
-            await asyncio.wait_for(self._finish(fetchers), self._broker.settings.timeout)
+            await asyncio.wait_for(self._all_returned(), self._broker.settings.timeout)
         except asyncio.TimeoutError:
             log.warning("no node answers, so %d tasks return only when their leases end", len(self._leases.held))
 
-    async def _finish(self, fetchers: List["asyncio.Task[None]"]) -> None:
-        await asyncio.gather(*fetchers, return_exceptions=True)
+    async def _flush(self, request_id: str) -> None:
+        with contextlib.suppress(asyncio.TimeoutError):  # the verdicts are still repeated
+            await asyncio.wait_for(self._all_returned(), self._broker.settings.timeout)
+        self._write(link.frame(link.FLUSH, request_id))
+
+    async def _all_returned(self) -> None:
+        if self._cancelled:
+            await asyncio.wait(self._cancelled)
         await self._leases.all_settled()
 
     def _obey(self, kind: int, *arguments: Any) -> bool:
@@ -94,6 +100,10 @@ class Keeper:
         elif kind == link.CANCEL:
             self._cancel(arguments[0])
             self._window.recall(*arguments)
+        elif kind == link.FLUSH:
+            self._start(self._flush(*arguments))
+        elif kind == link.WAKE:
+            self._write(link.frame(link.WAKE) * arguments[0])
         elif kind == link.HOLD:
             lease = self._hold(*arguments)
             self._window.delivered[lease.tag] = lease
@@ -108,7 +118,10 @@ class Keeper:
 
     def _cancel(self, queue: str) -> None:
         if queue in self._fetchers:
-            self._fetchers.pop(queue).cancel()
+            fetcher = self._fetchers.pop(queue)
+            fetcher.cancel()
+            self._cancelled.add(fetcher)
+            fetcher.add_done_callback(self._cancelled.discard)
             self._window.shed(lambda lease: lease.queue == queue)
 
     async def _keep_beating(self) -> None:

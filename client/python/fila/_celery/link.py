@@ -4,11 +4,14 @@ Each frame is a length and a pickled tuple. The worker's first one is (broker, t
 
     to the keeper    (CONSUME, queue, its name without the prefix)  (CANCEL, queue, tags seen)  (PREFETCH, count)
                      (HOLD, queue, task id, lease token, attempt)  (SETTLE, tag, verdict, reason)  (CLOSE,)
+                     (FLUSH, id)  (WAKE, how often)
     to the worker    (TASK, queue, task id, tag, attempt, payload)  (CANCEL, queue)  (LOG, level, text)  (WAKE,)
+                     (FLUSH, id)
 """
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import logging
 import os
@@ -22,8 +25,9 @@ from fila import _settings
 from fila._celery import spawn
 from fila._celery.broker import Broker
 from fila._child import EXIT_SECONDS
+from fila._ids import new_id
 
-CONSUME, CANCEL, PREFETCH, HOLD, SETTLE, CLOSE, TASK, LOG, WAKE = range(9)
+CONSUME, CANCEL, PREFETCH, HOLD, SETTLE, CLOSE, TASK, LOG, WAKE, FLUSH = range(10)
 ACK, REJECT, REQUEUE, UNBEGUN = "ack", "reject", "requeue", "unbegun"  # verdicts
 LENGTH_BYTES = 4
 
@@ -49,6 +53,8 @@ class Link:
         self._in_frame = False  # Celery 5.2 stops a worker with an exception from a signal handler, at any point
         self._close_seconds = broker.settings.timeout + EXIT_SECONDS  # the keeper first settles its last tasks
         self._sending = threading.RLock()  # Celery's signal handlers send too
+        self._receiving = threading.RLock()  # a program may cancel a consumer from another thread
+        self._postponed: "collections.deque[Tuple[Any, ...]]" = collections.deque()  # frames that flush() has read
         self._socket, self._process = spawn.keeper(shared=broker.of_worker)
         _links.add(self)
         self.send(broker, _settings.files, f"celery-{os.getpid()}@{socket.gethostname()}"[:128])
@@ -63,12 +69,30 @@ class Link:
 
     def receive(self) -> Tuple[Any, ...]:
         """The next frame. Raises EOFError or OSError if the keeper has ended."""
-        self._in_frame = True
-        message: Tuple[Any, ...] = pickle.loads(self._read(int.from_bytes(self._read(LENGTH_BYTES), "big")))
-        self._in_frame = False
-        if message[0] == LOG:
-            log.log(message[1], "%s", message[2])
-        return message
+        with self._receiving:
+            message = self._next_frame()
+            if not self._postponed:
+                return message
+            if message[0] != WAKE:
+                self._postponed.append(message)
+            return self._postponed.popleft()
+
+    def flush(self) -> None:
+        """Waits until the cluster has all verdicts, and the tasks of cancelled queues; at most for the broker's timeout.
+
+        Frames that come meanwhile stay for receive(). The keeper sends a WAKE for each, so the socket is readable.
+        """
+        with self._receiving, contextlib.suppress(EOFError, OSError):  # receive() reports that the keeper has ended
+            if self.inherited or self._in_frame:
+                return
+            request = FLUSH, new_id()
+            self.send(*request)
+            try:
+                while (message := self._next_frame()) != request:
+                    if message[0] != WAKE:
+                        self._postponed.append(message)
+            finally:
+                self.send(WAKE, len(self._postponed))
 
     def close(self) -> None:
         """Waits until the keeper has sent the last acks, and has given back all other tasks."""
@@ -82,6 +106,14 @@ class Link:
             while self._socket.recv(1 << 16):
                 pass
         self._process.wait()
+
+    def _next_frame(self) -> Tuple[Any, ...]:
+        self._in_frame = True
+        message: Tuple[Any, ...] = pickle.loads(self._read(int.from_bytes(self._read(LENGTH_BYTES), "big")))
+        self._in_frame = False
+        if message[0] == LOG:
+            log.log(message[1], "%s", message[2])
+        return message
 
     def _read(self, size: int) -> bytearray:
         data = bytearray()
