@@ -50,6 +50,8 @@ enum class PlantedBug : uint8_t {
   kFollowUpTooEarly,           // in the task state: a set finishes when it is empty, even if it is still open
   kGroupLimitIgnored,          // in the task state: more tasks of a group are leased than its queue allows
   kTicksOverlap,               // in the task state: a tick adds its task although it should wait for the previous one
+  kHoldUnsaid,                 // in a view: a task says nothing of the limit of its group
+  kHoldInvented,               // in a view: a task says that it waits for its queue's limit while a place is free
 };
 
 // True if `planted` is this bug. Always false in builds without planted bugs.

@@ -13,7 +13,7 @@ namespace {
 
 const std::vector<std::string>& Headings() {
   static const auto& headings =
-      *new std::vector<std::string>{"queue", "ready", "leased", "delayed", "dead", "oldest", "paused"};
+      *new std::vector<std::string>{"queue", "ready", "leased", "delayed", "dead", "oldest", "paused", "demand"};
   return headings;
 }
 
@@ -39,7 +39,8 @@ std::vector<std::string> Row(const Counts& counts) {
           absl::StrCat(counts.delayed()),
           absl::StrCat(counts.dead()),
           counts.ready() > 0 ? Age(counts.oldest_age()) : "-",
-          PausedIn(counts)};
+          PausedIn(counts),
+          absl::StrCat(counts.demand())};
 }
 
 int RunQueueList(const Common& common, Console& console) {

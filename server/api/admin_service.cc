@@ -26,6 +26,7 @@ void FillQueueStats(const QueueStats& stats, Message* message) {
   message->set_dead(stats.dead);
   message->set_bytes(stats.bytes);
   message->set_added(stats.added);
+  message->set_demand(stats.demand);
   *message->mutable_oldest_age() = ToProto(stats.oldest_age.value_or(absl::ZeroDuration()));
   message->set_deliveries_paused(stats.settings.deliveries_paused());
   message->set_enqueues_paused(stats.settings.enqueues_paused());

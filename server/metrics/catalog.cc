@@ -98,6 +98,12 @@ Samples QueueTasks(const Measured& node) {
   return samples;
 }
 
+Samples QueueDemands(const Measured& node) {
+  Samples samples;
+  for (const QueueReading& queue : node.reading.queues.shown) samples.push_back(Of(queue.demand, {queue.queue}));
+  return samples;
+}
+
 Samples QueueAges(const Measured& node) {
   Samples samples;
   for (const QueueReading& queue : node.reading.queues.shown) {
@@ -183,6 +189,11 @@ std::vector<Metric> TaskMetrics() {
       Metric("fila_tasks", Type::kGauge, {}, "Unacknowledged tasks in all queues.", Field<&Reading::tasks>),
       Metric("fila_queue_tasks", Type::kGauge, {"queue", "state"},
              "Tasks by queue and state, for the first 200 queues by name.", QueueTasks),
+      Metric(
+          "fila_queue_demand", Type::kGauge, {"queue"},
+          "For autoscalers: leased tasks, and ready ones that no pause or limit holds back, for the first 200 queues "
+          "by name.",
+          QueueDemands),
       Metric("fila_queue_oldest_task_age_seconds", Type::kGauge, {"queue"},
              "Longest time since a task became ready, by queue, for the first 200 queues by name; 0 if there is none.",
              QueueAges),

@@ -37,6 +37,7 @@ struct QueueReading {
   uint64_t leased = 0;
   uint64_t delayed = 0;
   uint64_t dead = 0;
+  uint64_t demand = 0;
   std::optional<absl::Duration> oldest_age;  // for how long a task has been ready, at most
 };
 

@@ -24,6 +24,8 @@ api::QueueStatsPage ToStats(store::QueuePage page, int64_t now_us) {
   api::QueueStatsPage stats;
   stats.next = std::move(page.next);
   stats.index = page.index;
+  stats.cluster_time_us = now_us;
+  stats.oldest = std::move(page.oldest);
   const auto since = [now_us](std::optional<int64_t> time_us) -> std::optional<absl::Duration> {
     if (!time_us.has_value()) return std::nullopt;
     return absl::Microseconds(std::max<int64_t>(now_us - *time_us, 0));
@@ -38,6 +40,7 @@ api::QueueStatsPage ToStats(store::QueuePage page, int64_t now_us) {
     queue.dead = view.counts.dead;
     queue.bytes = view.counts.bytes;
     queue.added = view.counts.added;
+    queue.demand = view.demand.At(now_us);
     queue.oldest_age = since(view.counts.oldest_ready_enqueued_us);
     queue.longest_wait = since(view.counts.longest_ready_us);
     queue.settings = std::move(view.counts.settings);

@@ -111,6 +111,7 @@ metrics::QueuesReading Node::ReadQueues() {
                             .leased = queue.leased,
                             .delayed = queue.delayed,
                             .dead = queue.dead,
+                            .demand = queue.demand,
                             .oldest_age = queue.longest_wait});
     }
     from = std::move(page->next);

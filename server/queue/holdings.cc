@@ -17,7 +17,8 @@ void Holdings::Add(uint32_t queue, const TaskRow& row) {
   if (worker == held.leases.end()) worker = held.leases.emplace(row.worker_id, 0).first;
   ++worker->second;
   if (row.lane != 0) ++in_lane_[row.lane];
-  if (row.suspicion != Suspicion::kNone) held.trials.emplace(row.worker_id, row.alone);
+  if (row.suspicion != Suspicion::kNone) held.trials.emplace(row.worker_id, Trial{row.sequence, row.alone});
+  held.places.insert(held.places.end(), {row.lane, row.sequence});
 }
 
 void Holdings::Remove(uint32_t queue, const TaskRow& row) {
@@ -25,6 +26,7 @@ void Holdings::Remove(uint32_t queue, const TaskRow& row) {
   CountDown(&held.leases, row.worker_id);
   if (row.lane != 0) CountDown(&in_lane_, row.lane);
   if (row.suspicion != Suspicion::kNone) held.trials.erase(std::string(row.worker_id));
+  held.places.erase({row.lane, row.sequence});
   if (held.leases.empty()) queues_.erase(queue);
 }
 
@@ -35,7 +37,12 @@ bool Holdings::HoldsAny(uint32_t queue, std::string_view worker_id) const {
 
 const Holdings::Trials& Holdings::TrialsOf(uint32_t queue) const {
   const auto held = queues_.find(queue);
-  return held == queues_.end() ? no_trials_ : held->second.trials;
+  return held == queues_.end() ? nothing_.trials : held->second.trials;
+}
+
+const Holdings::Places& Holdings::Leases(uint32_t queue) const {
+  const auto held = queues_.find(queue);
+  return held == queues_.end() ? nothing_.places : held->second.places;
 }
 
 }  // namespace fila::queue

@@ -7,7 +7,9 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "server/queue/rows.h"
 
@@ -16,8 +18,14 @@ namespace fila::queue {
 // Not thread-safe.
 class Holdings {
  public:
-  // By worker: whether it must have no other task beside its suspect.
-  using Trials = std::map<std::string, bool, std::less<>>;
+  // A leased suspect.
+  struct Trial {
+    uint64_t sequence = 0;
+    bool alone = false;  // its worker must have no other task
+  };
+  using Trials = std::map<std::string, Trial, std::less<>>;  // by worker
+  // The lane and the sequence of each leased task.
+  using Places = absl::btree_set<std::pair<uint32_t, uint64_t>>;
 
   // `row` is that of a leased task.
   void Add(uint32_t queue, const TaskRow& row);
@@ -30,16 +38,19 @@ class Holdings {
   }
   // The workers that hold a suspect of the queue.
   const Trials& TrialsOf(uint32_t queue) const;
+  // Only for views. Includes purged tasks until they are swept.
+  const Places& Leases(uint32_t queue) const;
 
  private:
   struct OfQueue {
     std::map<std::string, uint64_t, std::less<>> leases;  // by worker
     Trials trials;
+    Places places;
   };
 
   std::map<uint32_t, OfQueue> queues_;
   absl::flat_hash_map<uint32_t, uint64_t> in_lane_;
-  Trials no_trials_;
+  OfQueue nothing_;
 };
 
 }  // namespace fila::queue

@@ -95,6 +95,14 @@ bool FindTask(const Table& table, const QueueRow& queue, std::string_view task_i
   return true;
 }
 
+std::string FindTaskId(const Table& table, uint32_t queue, uint64_t sequence) {
+  std::string key;
+  std::string bytes;
+  const bool found = table.Get(SequenceKey(RowKind::kLater, queue, sequence, &key), &bytes) ||
+                     table.Get(SequenceKey(RowKind::kLine, queue, sequence, &key), &bytes);
+  return found ? std::string(RowReader(bytes).String()) : std::string();
+}
+
 std::string_view FindContent(const Table& table, uint32_t queue, const TaskRow& row, std::string* key,
                              std::string* bytes) {
   const RowKind kind = row.apart ? RowKind::kContent : row.in_line ? RowKind::kLine : RowKind::kLater;

@@ -33,6 +33,9 @@ inline bool IsRemoved(const QueueRow& queue, const TaskRow& row) {
   return row.state != TaskState::kEnded && row.sequence < queue.removed_below;
 }
 
+// The id of the task at this place, if it has not ended; otherwise empty.
+std::string FindTaskId(const Table& table, uint32_t queue, uint64_t sequence);
+
 // The headers and payload of a task that has not ended, for ReadContent. Empty if the table can't be read.
 std::string_view FindContent(const Table& table, uint32_t queue, const TaskRow& row, std::string* key,
                              std::string* bytes);

@@ -71,6 +71,7 @@ class ReadySearch {
   }
 
   void Note(const TaskRow& task) {
+    times_.oldest = std::min(times_.oldest, task.sequence);
     times_.enqueued_us = std::min(times_.enqueued_us.value_or(kNever), task.enqueued_us);
     times_.ready_us = std::min(times_.ready_us.value_or(kNever), std::max(task.enqueued_us, task.ready_us));
   }

@@ -17,10 +17,11 @@ namespace fila::queue {
 
 inline constexpr size_t kLateTasksSeenMax = 100;
 
-// In cluster time. Both are empty if no task is ready.
+// In cluster time. Both times are empty if no task is ready.
 struct ReadyTimes {
   std::optional<int64_t> enqueued_us;  // the earliest enqueue of a ready task
   std::optional<int64_t> ready_us;     // the earliest time since which a task has been ready
+  uint64_t oldest = kNoSequence;       // the place of the task with that enqueue
 };
 ReadyTimes FindReadyTimes(const Table& table, const QueueRow& queue);
 

@@ -102,6 +102,10 @@ uint32_t LaneOfSuspect(std::string_view suspect_key) {
   return RowReader(suspect_key.substr(suspect_key.size() - sizeof(uint32_t))).BigEndian32();
 }
 
+uint64_t SequenceOfSuspect(std::string_view suspect_key) {
+  return RowReader(suspect_key.substr(suspect_key.size() - sizeof(uint32_t) - sizeof(uint64_t))).BigEndian64();
+}
+
 void SuspectRange(const QueueRow& queue, std::string* from, std::string* to) {
   StartSuspectKey(queue.number, queue.removed_below, from);
   StartSuspectKey(queue.number, queue.removed_below + 1, to);

@@ -348,6 +348,7 @@ TaskRow DecodeTask(std::string_view bytes);
 // Suspects with fewer attempts come first, so that the innocent don't wait for the culprit's attempts.
 std::string_view SuspectKey(uint32_t queue, uint32_t priority, const TaskRow& row, std::string* key);
 uint32_t LaneOfSuspect(std::string_view suspect_key);
+uint64_t SequenceOfSuspect(std::string_view suspect_key);
 // The keys of the queue's suspects are in this range.
 void SuspectRange(const QueueRow& queue, std::string* from, std::string* to);
 // The row of a task whose state is still the one in the line.

@@ -15,54 +15,13 @@ constexpr size_t kTurnsCountedMax = 16;
 
 }  // namespace
 
-bool TaskMachine::IsOrdered(const CachedQueue& queue, const LaneRow& lane) const {
-  return queue.settings.ordered_groups() && !lane.group.empty() && !Planted(PlantedBug::kGroupOverlaps);
-}
-
-uint32_t TaskMachine::GroupLimit(const CachedQueue& queue) const {
-  if (apply_version_ < kApplyVersionOfGroupLimits || Planted(PlantedBug::kGroupLimitIgnored)) return 0;
-  return queue.settings.max_leased_per_group();
-}
-
-bool TaskMachine::IsGroupBusy(const LaneRow& lane) {
-  if (lane.busy > 0) return true;
-  std::string bytes;
-  return std::ranges::any_of(lane_index_.Siblings(lane),
-                             [&](uint32_t other) { return ReadLane(other, &bytes).busy > 0; });
-}
-
-// A ready suspect keeps its slot. Otherwise the other tasks of its group, which pass it, would leave it none.
-std::optional<uint64_t> TaskMachine::RoomInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane) {
-  if (IsOrdered(queue, lane)) return IsGroupBusy(lane) ? 0 : 1;
-  const uint64_t limit = GroupLimit(queue);
-  if (limit == 0 || lane.group.empty()) return std::nullopt;
-  uint64_t used = holdings_.LeasedIn(number) + lane.suspects;
-  std::string bytes;
-  for (const uint32_t other : lane_index_.Siblings(lane)) {
-    used += holdings_.LeasedIn(other) + ReadLane(other, &bytes).suspects;
-  }
-  return limit - std::min(limit, used);
-}
-
-// Two tasks of an ordered group can be suspects, or one of them leased, if it was not ordered when they were leased.
-bool TaskMachine::HasRoomForSuspect(const CachedQueue& queue, uint32_t number) {
-  if (number == 0) return true;
-  std::string bytes;
-  const LaneRow lane = ReadLane(number, &bytes);
-  const uint64_t limit = IsOrdered(queue, lane) ? 1 : GroupLimit(queue);
-  if (limit == 0 || lane.group.empty()) return true;
-  uint64_t leased = holdings_.LeasedIn(number);
-  for (const uint32_t other : lane_index_.Siblings(lane)) leased += holdings_.LeasedIn(other);
-  return leased < limit;
-}
-
 void TaskMachine::ParkLane(CachedQueue* queue, uint32_t number) {
   queues_.Touch(queue);
   ChangeLane(queue, number, [](LaneRow* lane) { lane->turn = kParked; });
 }
 
 void TaskMachine::NoteGroupLimit(CachedQueue* queue, uint32_t before) {
-  const uint32_t limit = GroupLimit(*queue);
+  const uint32_t limit = rules_.GroupLimit(*queue);
   const bool raised = before != 0 && (limit == 0 || limit > before);
   if (raised) PlanWaking(queue);
 }
@@ -91,7 +50,7 @@ bool TaskMachine::WakeLanes(CachedQueue* queue) {
 uint64_t TaskMachine::OthersDeliverable(const CachedQueue& queue) {
   const QueueRow& row = queue.row;
   const uint64_t all = row.ready - row.suspects;
-  const bool limited = queue.settings.ordered_groups() || GroupLimit(queue) != 0;
+  const bool limited = queue.settings.ordered_groups() || rules_.GroupLimit(queue) != 0;
   if (!limited || row.laned == 0 || row.wake_before != 0) return all;
   std::vector<Turn> turns;
   for (uint32_t priority = 0; priority <= kPriorityMax; ++priority) {
@@ -102,7 +61,7 @@ uint64_t TaskMachine::OthersDeliverable(const CachedQueue& queue) {
   std::string bytes;
   for (const Turn& turn : turns) {
     const LaneRow lane = ReadLane(turn.lane, &bytes);
-    tasks += std::min(lane.ready, RoomInGroup(queue, turn.lane, lane).value_or(lane.ready));
+    tasks += std::min(lane.ready, rules_.RoomInGroup(queue, turn.lane, lane).value_or(lane.ready));
   }
   return tasks;
 }

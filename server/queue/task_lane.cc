@@ -1,7 +1,6 @@
 // Lanes, which hold the tasks with a priority or group, and tasks that are too old to be delivered.
 #include <algorithm>
 
-#include "common/invariant.h"
 #include "server/queue/task_machine.h"
 
 namespace fila::queue {
@@ -30,17 +29,11 @@ uint32_t TaskMachine::NewLaneNumber() {
   }
 }
 
-LaneRow TaskMachine::ReadLane(uint32_t number, std::string* bytes) {
-  const bool known = ledger_.Get(NumberKey(RowKind::kLane, number, &key_), bytes);
-  FILA_INVARIANT(known, "a task is in a lane that does not exist");
-  return DecodeLane(*bytes);
-}
-
 void TaskMachine::WriteLane(CachedQueue* queue, uint32_t number, const LaneRow& before, LaneRow* lane) {
-  const bool ordered = IsOrdered(*queue, *lane);
-  const bool blocked = ordered && IsGroupBusy(*lane);
+  const bool ordered = rules_.IsOrdered(*queue, *lane);
+  const bool blocked = ordered && rules_.IsGroupBusy(*lane);
   const bool less_busy = lane->busy < before.busy && !lane->group.empty();
-  const bool can_park = GroupLimit(*queue) != 0 || (ordered && apply_version_ >= kApplyVersionOfParkedOrder);
+  const bool can_park = rules_.GroupLimit(*queue) != 0 || (ordered && apply_version_ >= kApplyVersionOfParkedOrder);
   const bool unparks = less_busy && can_park;
   if (unparks && lane->turn > kParked) lane->turn = 0;
   GiveTurn(queue, number, before.turn, blocked, lane);

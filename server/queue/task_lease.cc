@@ -54,7 +54,7 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
   if (MustPutOff(*queue, command)) return outcome->set_put_off(true);
   if (RepeatLease(*queue, command, outcome)) return;
   const size_t tasks_max =
-      std::min({size_t{command.max_tasks()}, kLeaseTasksMax, static_cast<size_t>(Deliverable(*queue))});
+      std::min({size_t{command.max_tasks()}, kLeaseTasksMax, static_cast<size_t>(rules_.Deliverable(*queue, now_us_))});
   if (tasks_max == 0) return NoteReady(*queue);
 
   const uint64_t turn_before = queue->row.next_turn;

@@ -17,6 +17,7 @@
 #include "common/planted_bug.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/apply_version.h"
+#include "server/queue/delivery_rules.h"
 #include "server/queue/enqueue_parser.h"
 #include "server/queue/holdings.h"
 #include "server/queue/lane_heads.h"
@@ -109,6 +110,8 @@ class TaskMachine {
   const Work& work() const { return ledger_.work(); }
   // Ended tasks excluded.
   uint64_t task_count() const { return meta_.task_count; }
+  // For views of the same table.
+  const Holdings& holdings() const { return holdings_; }
 
  private:
   using Command = storage::v1::Command;
@@ -211,12 +214,8 @@ class TaskMachine {
   // To and from the index of ready suspects.
   void AddSuspect(CachedQueue* queue, std::string_view task_id, TaskRow* row);
   void RemoveSuspect(CachedQueue* queue, TaskRow* row);
-  bool NeedsWholeWorker(const CachedQueue& queue, const TaskRow& row) const;
   // A suspect is being leased.
   void BeginTrial(CachedQueue* queue, TaskRow* row);
-  bool HasRoomForTrial(const CachedQueue& queue) const;
-  bool IsFreeingWorker(const CachedQueue& queue) const;
-  Allowed AllowedFor(const CachedQueue& queue, std::string_view worker_id) const;
   void NoteLimitedWorkers(const CachedQueue& queue, ReadyCount* hint) const;
   std::optional<Candidate> FindSuspect(CachedQueue* queue);
   std::optional<Candidate> SearchSuspect(CachedQueue* queue);
@@ -239,10 +238,6 @@ class TaskMachine {
   void NoteReady(const CachedQueue& queue);
   // Whether this is too much for the queue.
   bool IsTooMuch(const CachedQueue& queue, const Load& load) const;
-  // How many tasks it can deliver now.
-  uint64_t Deliverable(const CachedQueue& queue) const;
-  // The deliveries that the queue's rate allows now, in billionths.
-  uint64_t Credit(const CachedQueue& queue) const;
   void SpendCredit(CachedQueue* queue, size_t deliveries);
 
   // task_lane.cc
@@ -258,7 +253,7 @@ class TaskMachine {
     change(&lane);
     WriteLane(queue, number, before, &lane);
   }
-  LaneRow ReadLane(uint32_t number, std::string* bytes);
+  LaneRow ReadLane(uint32_t number, std::string* bytes) { return rules_.ReadLane(number, bytes); }
   void WriteLane(CachedQueue* queue, uint32_t number, const LaneRow& before, LaneRow* lane);
   void PutLane(uint32_t number, const LaneRow& lane);
   void GiveTurn(CachedQueue* queue, uint32_t number, uint64_t turn_before, bool blocked, LaneRow* lane);
@@ -282,16 +277,6 @@ class TaskMachine {
 
   // task_group.cc
 
-  // Whether the tasks of the lane's group are processed one at a time.
-  bool IsOrdered(const CachedQueue& queue, const LaneRow& lane) const;
-  // How many tasks of a group can be leased at a time; 0: any number.
-  uint32_t GroupLimit(const CachedQueue& queue) const;
-  // Whether a task of the lane's group is leased, or waits for its retry.
-  bool IsGroupBusy(const LaneRow& lane);
-  // How many more tasks of the lane's group can be leased, suspects aside; nothing if there is no limit.
-  std::optional<uint64_t> RoomInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
-  // Whether a suspect of this lane can be leased.
-  bool HasRoomForSuspect(const CachedQueue& queue, uint32_t number);
   void ParkLane(CachedQueue* queue, uint32_t number);
   // Call this when the queue's settings have changed. `before`: its GroupLimit until then.
   void NoteGroupLimit(CachedQueue* queue, uint32_t before);
@@ -441,6 +426,7 @@ class TaskMachine {
   Holdings holdings_;
   LaneIndex lane_index_{&ledger_};
   LaneHeads lane_heads_{&ledger_};
+  DeliveryRules rules_{&ledger_, &lane_index_, &holdings_, &apply_version_, planted_bug_};
 
   // The entry that is being applied.
   int64_t now_us_ = 0;

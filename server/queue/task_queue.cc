@@ -97,7 +97,7 @@ void TaskMachine::ChangeSettings(CachedQueue* queue, const storage::v1::Configur
   if (apply_version_ >= kApplyVersionOfTimeLimits) LeaveOutNoLimit(stored.mutable_settings());
   if (static_cast<size_t>(calls.size()) >= kCallsKeptMax) calls.erase(calls.begin());
   calls.Add(command.call());
-  const uint32_t group_limit = GroupLimit(*queue);
+  const uint32_t group_limit = rules_.GroupLimit(*queue);
   const bool was_ordered = queue->settings.ordered_groups();
   queues_.ChangeSettings(queue, stored);
   NoteGroupLimit(queue, group_limit);

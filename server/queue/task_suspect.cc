@@ -16,8 +16,6 @@
 namespace fila::queue {
 namespace {
 
-// How many suspects of a queue are leased at a time. The hints name their workers.
-constexpr size_t kTrialsMax = 256;
 // How many suspects a dequeue looks at, to find one whose group has room.
 constexpr size_t kSuspectsSeenMax = 1000;
 
@@ -34,11 +32,6 @@ Suspects ReadSuspects(const Table& table, const QueueRow& queue, const std::stri
     return suspects.size() < suspects_max;
   });
   return suspects;
-}
-
-bool IsLastAttempt(const CachedQueue& queue, const TaskRow& row, uint32_t attempt) {
-  const uint32_t attempts_max = queue.settings.max_attempts();
-  return attempts_max != 0 && attempt - row.attempts_forgiven >= attempts_max;
 }
 
 }  // namespace
@@ -94,10 +87,6 @@ void TaskMachine::RemoveSuspect(CachedQueue* queue, TaskRow* row) {
   queue->row.suspect_search = {};
 }
 
-bool TaskMachine::NeedsWholeWorker(const CachedQueue& queue, const TaskRow& row) const {
-  return row.suspicion == Suspicion::kExpired && IsLastAttempt(queue, row, row.attempt + 1);
-}
-
 void TaskMachine::BeginTrial(CachedQueue* queue, TaskRow* row) {
   RemoveSuspect(queue, row);
   row->alone = NeedsWholeWorker(*queue, *row);
@@ -106,33 +95,16 @@ void TaskMachine::BeginTrial(CachedQueue* queue, TaskRow* row) {
   queue->row.others_next = true;
 }
 
-bool TaskMachine::HasRoomForTrial(const CachedQueue& queue) const {
-  return holdings_.TrialsOf(queue.row.number).size() < kTrialsMax;
-}
-
-bool TaskMachine::IsFreeingWorker(const CachedQueue& queue) const {
-  return queue.row.freed_worker.has_value() && holdings_.HoldsAny(queue.row.number, *queue.row.freed_worker);
-}
-
-Allowed TaskMachine::AllowedFor(const CachedQueue& queue, std::string_view worker_id) const {
-  if (Planted(PlantedBug::kSuspectsTogether)) return Allowed::kAll;
-  if (queue.row.freed_worker == worker_id && IsFreeingWorker(queue)) return Allowed::kNothing;
-  const Holdings::Trials& trials = holdings_.TrialsOf(queue.row.number);
-  const auto trial = trials.find(worker_id);
-  if (trial == trials.end()) return HasRoomForTrial(queue) ? Allowed::kAll : Allowed::kOthers;
-  return trial->second ? Allowed::kNothing : Allowed::kOthers;
-}
-
 void TaskMachine::NoteLimitedWorkers(const CachedQueue& queue, ReadyCount* hint) const {
-  if (!HasRoomForTrial(queue)) hint->ready = hint->others;
+  if (!rules_.HasRoomForTrial(queue)) hint->ready = hint->others;
   if (hint->ready == 0) return;
   for (const std::string& worker_id : queue.passed_over) {
     if (holdings_.HoldsAny(queue.row.number, worker_id)) hint->limited[worker_id] = Allowed::kOthers;
   }
-  for (const auto& [worker_id, alone] : holdings_.TrialsOf(queue.row.number)) {
-    hint->limited[worker_id] = alone ? Allowed::kNothing : Allowed::kOthers;
+  for (const auto& [worker_id, trial] : holdings_.TrialsOf(queue.row.number)) {
+    hint->limited[worker_id] = trial.alone ? Allowed::kNothing : Allowed::kOthers;
   }
-  if (IsFreeingWorker(queue)) hint->limited[*queue.row.freed_worker] = Allowed::kNothing;
+  if (rules_.IsFreeingWorker(queue)) hint->limited[*queue.row.freed_worker] = Allowed::kNothing;
 }
 
 std::optional<TaskMachine::Candidate> TaskMachine::FindSuspect(CachedQueue* queue) {
@@ -164,7 +136,7 @@ std::optional<TaskMachine::Candidate> TaskMachine::FirstWithRoom(const CachedQue
   std::set<uint32_t> tried;  // lanes
   for (const auto& [key, task_id] : suspects) {
     const uint32_t lane = LaneOfSuspect(key);
-    if (!tried.insert(lane).second || !HasRoomForSuspect(queue, lane)) continue;
+    if (!tried.insert(lane).second || !rules_.HasRoomForSuspect(queue, lane)) continue;
     Candidate task{.task_id = task_id};
     const bool known = ledger_.Get(TaskKey(queue.row.number, task.task_id, &key_), &task.task_bytes);
     FILA_INVARIANT(known, "a suspect's row outlived its task");
@@ -176,7 +148,7 @@ std::optional<TaskMachine::Candidate> TaskMachine::FirstWithRoom(const CachedQue
 
 std::vector<TaskMachine::Candidate> TaskMachine::FindForWorker(CachedQueue* queue, const std::string& worker_id,
                                                                size_t tasks_max) {
-  const Allowed allowed = AllowedFor(*queue, worker_id);
+  const Allowed allowed = rules_.AllowedFor(*queue, worker_id);
   if (allowed == Allowed::kNothing) {
     NoteReady(*queue);  // or the leader would take the queue for empty
     return {};
@@ -199,7 +171,7 @@ std::vector<TaskMachine::Candidate> TaskMachine::FindForWorker(CachedQueue* queu
   // The other tasks that are ready, if any, belong to busy groups.
   ReadyCount& hint = ready_[queue->name];
   hint.others = 0;
-  if (!HasRoomForTrial(*queue)) hint.ready = 0;
+  if (!rules_.HasRoomForTrial(*queue)) hint.ready = 0;
   return found;
 }
 
@@ -219,7 +191,7 @@ void TaskMachine::OfferSuspect(CachedQueue* queue, const std::string& worker_id,
   if (!found->empty() && (place != found->begin() || queue->row.others_next)) return;
   if (!holdings_.HoldsAny(queue->row.number, worker_id)) {
     found->assign(1, suspect);
-  } else if (!IsFreeingWorker(*queue)) {
+  } else if (!rules_.IsFreeingWorker(*queue)) {
     queues_.Touch(queue);
     queue->row.freed_worker = worker_id;
     found->clear();

@@ -34,7 +34,7 @@ std::vector<TaskMachine::Candidate> TaskMachine::FindText(CachedQueue* queue, co
 
 std::vector<TaskMachine::Candidate> TaskMachine::FindNamed(const CachedQueue& queue,
                                                            const storage::v1::LeaseCommand& command) {
-  if (AllowedFor(queue, command.worker_id()) == Allowed::kNothing) return {};
+  if (rules_.AllowedFor(queue, command.worker_id()) == Allowed::kNothing) return {};
   for (int i = 0; i < std::min(command.task_ids_size(), kNamedTasksMax); ++i) {
     TaskRow row;
     if (!FindTask(queue, command.task_ids(i), &row) || row.state != TaskState::kReady) continue;
@@ -51,7 +51,7 @@ std::vector<TaskMachine::Candidate> TaskMachine::FindNamed(const CachedQueue& qu
 }
 
 bool TaskMachine::WaitsAsSuspect(const CachedQueue& queue, const TaskRow& row, std::string_view worker_id) {
-  return AllowedFor(queue, worker_id) != Allowed::kAll || !HasRoomForSuspect(queue, row.lane) ||
+  return rules_.AllowedFor(queue, worker_id) != Allowed::kAll || !rules_.HasRoomForSuspect(queue, row.lane) ||
          (NeedsWholeWorker(queue, row) && holdings_.HoldsAny(queue.row.number, worker_id));
 }
 
@@ -60,13 +60,9 @@ bool TaskMachine::WaitsForItsGroup(const CachedQueue& queue, const TaskRow& row)
   if (row.lane == 0) return false;
   std::string bytes;
   const LaneRow lane = ReadLane(row.lane, &bytes);
-  if (RoomInGroup(queue, row.lane, lane) == uint64_t{0}) return true;
-  if (!IsOrdered(queue, lane)) return false;
-  std::string other_bytes;
-  for (const uint32_t number : lane_index_.Siblings(lane)) {
-    const LaneRow other = ReadLane(number, &other_bytes);
-    if (other.priority > lane.priority && other.ready > 0) return true;
-  }
+  if (rules_.RoomInGroup(queue, row.lane, lane) == uint64_t{0}) return true;
+  if (!rules_.IsOrdered(queue, lane)) return false;
+  if (rules_.LaneAhead(lane) != 0) return true;
   lane_heads_.Trim();
   LaneHeads::Cursor cursor{.lane = row.lane, .ready = lane.ready, .ready_from = lane.ready_from};
   const std::optional<LaneHeads::Row> first = lane_heads_.Next(&cursor, 1);

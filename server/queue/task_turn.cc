@@ -41,8 +41,8 @@ bool TaskMachine::AddLanes(const CachedQueue& queue, uint32_t priority, uint64_t
     LaneInTurn one{.turn = next.turn,
                    .left = lane.ready,
                    .cursor = {.lane = next.lane, .ready = lane.ready, .ready_from = lane.ready_from}};
-    if (const std::optional<uint64_t> room = RoomInGroup(queue, next.lane, lane)) {
-      const bool can_park = !IsOrdered(queue, lane) || apply_version_ >= kApplyVersionOfParkedOrder;
+    if (const std::optional<uint64_t> room = rules_.RoomInGroup(queue, next.lane, lane)) {
+      const bool can_park = !rules_.IsOrdered(queue, lane) || apply_version_ >= kApplyVersionOfParkedOrder;
       if (*room == 0 && can_park) choice->full.push_back(next.lane);
       one.room = &choice->room.try_emplace(std::string(lane.group), *room).first->second;
     }

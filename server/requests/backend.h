@@ -47,12 +47,15 @@ struct QueueStats {
   std::optional<absl::Duration> oldest_age;         // of the oldest ready task
   std::optional<absl::Duration> longest_wait = {};  // since a task became ready
   storage::v1::QueueSettings settings;
+  uint64_t demand = 0;  // for autoscalers
 };
 
 struct QueueStatsPage {
   std::vector<QueueStats> queues;
   std::string next;  // the queue that the next page starts with; empty on the last page
   LogIndex index = 0;
+  int64_t cluster_time_us = 0;
+  storage::v1::TaskDetails oldest = {};  // only from GetQueue: the id, state and holds of the oldest waiting task
 };
 
 // Number of logged events that a node keeps.

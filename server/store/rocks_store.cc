@@ -13,6 +13,7 @@
 #include "common/other_format.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/db.h"
+#include "server/queue/holds.h"
 #include "server/queue/lookup.h"
 #include "server/queue/rows.h"
 #include "server/queue/views.h"
@@ -406,6 +407,15 @@ QueuePage StartPage(const queue::Table& view) {
   return page;
 }
 
+std::optional<QueueView> ReadQueueView(const queue::Table& view, const queue::Holdings& holdings,
+                                       const std::string& queue) {
+  std::optional<queue::QueueCounts> counts = queue::ReadQueue(view, queue);
+  if (!counts.has_value()) return std::nullopt;
+  queue::Demand demand{.leased = counts->leased};
+  if (counts->ready > 0) demand = queue::ReadDemand(view, holdings, queue);
+  return QueueView{.queue = queue, .counts = *std::move(counts), .demand = demand};
+}
+
 absl::Status NoQueue(const std::string& queue) {
   return absl::NotFoundError(absl::StrCat("no queue named \"", queue, "\""));
 }
@@ -424,14 +434,15 @@ absl::Status RocksStore::View(const char* name, const std::string& queue, const 
 absl::StatusOr<QueuePage> RocksStore::GetQueue(const std::string& queue) {
   const std::unique_lock<std::mutex> lock = Lock();
   QueuePage page;
-  std::optional<queue::QueueCounts> counts;
+  std::optional<QueueView> view;
   const absl::Status status = View("queue", queue, [&] {
     page = StartPage(table_);
-    counts = queue::ReadQueue(table_, queue);
+    view = ReadQueueView(table_, machine_.holdings(), queue);
+    page.oldest = queue::ReadOldestWaiting(table_, machine_.holdings(), queue);
   });
   if (!status.ok()) return status;
-  if (!counts.has_value()) return NoQueue(queue);
-  page.queues.push_back({queue, *counts});
+  if (!view.has_value()) return NoQueue(queue);
+  page.queues.push_back(*std::move(view));
   return page;
 }
 
@@ -453,10 +464,10 @@ absl::StatusOr<QueuePage> RocksStore::ListQueues(const std::string& from, uint32
       lock = Lock();
       meter.Reset();
     }
-    std::optional<queue::QueueCounts> counts;
-    status = View("queue", names[next], [&] { counts = queue::ReadQueue(meter, names[next]); });
+    std::optional<QueueView> view;
+    status = View("queue", names[next], [&] { view = ReadQueueView(meter, machine_.holdings(), names[next]); });
     if (!status.ok()) break;
-    if (counts.has_value()) page.queues.push_back({names[next], *std::move(counts)});
+    if (view.has_value()) page.queues.push_back(*std::move(view));
   }
   if (!status.ok() && next == 0) {
     if (names.size() > 1) status.SetPayload(kQueueAfterUnreadable, absl::Cord(names[1]));
@@ -469,7 +480,10 @@ absl::StatusOr<QueuePage> RocksStore::ListQueues(const std::string& from, uint32
 absl::StatusOr<storage::v1::TaskPage> RocksStore::GetTask(const std::string& queue, const std::string& task_id) {
   const std::unique_lock<std::mutex> lock = Lock();
   std::optional<storage::v1::TaskPage> page;
-  const absl::Status status = View("task", queue, [&] { page = queue::ReadTask(table_, queue, task_id); });
+  const absl::Status status = View("task", queue, [&] {
+    page = queue::ReadTask(table_, queue, task_id);
+    if (page.has_value()) queue::AddHolds(table_, machine_.holdings(), queue, queue::kHoldersNamedMax, &*page);
+  });
   if (!status.ok()) return status;
   if (!page.has_value()) return NoQueue(queue);
   return *std::move(page);
@@ -492,7 +506,11 @@ absl::StatusOr<storage::v1::TaskPage> RocksStore::ListTasks(const storage::v1::T
 absl::StatusOr<storage::v1::TaskPage> RocksStore::ListSomeTasks(const storage::v1::TaskQuery& query) {
   const std::unique_lock<std::mutex> lock = Lock();
   std::optional<storage::v1::TaskPage> page;
-  const absl::Status status = View("tasks", query.queue(), [&] { page = queue::ReadTasks(table_, query); });
+  const absl::Status status = View("tasks", query.queue(), [&] {
+    page = queue::ReadTasks(table_, query);
+    if (!page.has_value() || !query.with_holds() || !query.task_ids().empty()) return;
+    queue::AddHolds(table_, machine_.holdings(), query.queue(), queue::kHoldersListedMax, &*page);
+  });
   if (!status.ok()) return status;
   if (!page.has_value()) return NoQueue(query.queue());
   return *std::move(page);

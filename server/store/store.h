@@ -15,6 +15,7 @@
 #include "common/configuration.h"
 #include "common/log_entry.h"
 #include "fila/storage/v1/task.pb.h"
+#include "server/queue/demand.h"
 #include "server/queue/outcome.h"
 #include "server/queue/task_machine.h"
 #include "server/queue/views.h"
@@ -43,6 +44,7 @@ struct LogTail {
 struct QueueView {
   std::string queue;
   queue::QueueCounts counts;
+  queue::Demand demand = {};
 };
 
 // A page of queues, and the log index of their state.
@@ -50,7 +52,8 @@ struct QueuePage {
   std::vector<QueueView> queues;  // sorted by name
   std::string next;               // the next page starts at this name; empty at the end
   LogIndex index = 0;
-  int64_t cluster_time_us = 0;  // of the entry at `index`
+  int64_t cluster_time_us = 0;           // of the entry at `index`
+  storage::v1::TaskDetails oldest = {};  // only from GetQueue: as from queue::ReadOldestWaiting
 };
 
 // How hard to try to free disk space. kLight, for a busy node, leaves small amounts alone.

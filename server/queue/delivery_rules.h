@@ -1,0 +1,85 @@
+// The rules that keep a ready task from a worker: pauses, limits, ordered groups and suspects (docs/PROTOCOL.md, rule
+// 18). TaskMachine decides deliveries by them, and views explain by the same rules why a task waits (holds.h).
+#ifndef FILA_SERVER_QUEUE_DELIVERY_RULES_H_
+#define FILA_SERVER_QUEUE_DELIVERY_RULES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "common/planted_bug.h"
+#include "server/queue/holdings.h"
+#include "server/queue/lane_index.h"
+#include "server/queue/ledger.h"
+#include "server/queue/outcome.h"
+#include "server/queue/queue_cache.h"
+#include "server/queue/rows.h"
+
+namespace fila::queue {
+
+// How many suspects of a queue are leased at a time. The hints name their workers.
+inline constexpr size_t kTrialsMax = 256;
+
+inline bool IsLastAttempt(const CachedQueue& queue, const TaskRow& row, uint32_t attempt) {
+  const uint32_t attempts_max = queue.settings.max_attempts();
+  return attempts_max != 0 && attempt - row.attempts_forgiven >= attempts_max;
+}
+
+// Whether the task's next attempt needs a worker that has no other task.
+inline bool NeedsWholeWorker(const CachedQueue& queue, const TaskRow& row) {
+  return row.suspicion == Suspicion::kExpired && IsLastAttempt(queue, row, row.attempt + 1);
+}
+
+// Only reads. Its reads count towards an entry's budget, so changing them needs a new apply version. Not thread-safe.
+class DeliveryRules {
+ public:
+  // All arguments outlive it.
+  DeliveryRules(const Ledger* ledger, LaneIndex* lanes, const Holdings* holdings, const uint32_t* apply_version,
+                PlantedBug bug)
+      : ledger_(ledger), lanes_(lanes), holdings_(holdings), apply_version_(apply_version), bug_(bug) {}
+
+  bool IsPaused(const CachedQueue& queue) const;
+  // How many more tasks of the queue can be leased; nothing if there is no limit.
+  std::optional<uint64_t> RoomInQueue(const CachedQueue& queue) const;
+  // How many ready tasks the pause and max_leased let out.
+  uint64_t Leasable(const CachedQueue& queue) const;
+  // The same with the rate.
+  uint64_t Deliverable(const CachedQueue& queue, int64_t now_us) const;
+
+  // The lane must exist. The row has a view into `bytes`.
+  LaneRow ReadLane(uint32_t number, std::string* bytes);
+  // Whether the tasks of the lane's group are processed one at a time.
+  bool IsOrdered(const CachedQueue& queue, const LaneRow& lane) const;
+  // How many tasks of a group can be leased at a time; 0: any number.
+  uint32_t GroupLimit(const CachedQueue& queue) const;
+  // Whether a task of the lane's group is leased, waits for its retry, or is a suspect.
+  bool IsGroupBusy(const LaneRow& lane);
+  // How many more tasks of the lane's group can be leased, suspects aside; nothing if there is no limit.
+  std::optional<uint64_t> RoomInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
+  // Whether a suspect of this lane can be leased.
+  bool HasRoomForSuspect(const CachedQueue& queue, uint32_t number);
+  // The next lane of the same group that has a higher priority and ready tasks; 0 if there is none.
+  uint32_t LaneAhead(const LaneRow& lane);
+
+  // Whether another suspect of the queue can be leased.
+  bool HasRoomForTrial(const CachedQueue& queue) const;
+  // Whether QueueRow::freed_worker still has tasks.
+  bool IsFreeingWorker(const CachedQueue& queue) const;
+  Allowed AllowedFor(const CachedQueue& queue, std::string_view worker_id) const;
+
+ private:
+  bool Planted(PlantedBug bug) const { return IsPlanted(bug, bug_); }
+
+  const Ledger* ledger_;
+  LaneIndex* lanes_;
+  const Holdings* holdings_;
+  const uint32_t* apply_version_;
+  PlantedBug bug_;
+  std::string key_;
+};
+
+}  // namespace fila::queue
+
+#endif  // FILA_SERVER_QUEUE_DELIVERY_RULES_H_
