@@ -138,6 +138,28 @@ class AQueueGoes(unittest.TestCase):
         SHARED.until("the worker has sent them", lambda: all(f"[{id}] succeeded" in SHARED.log() for id in tasks))
         client.await_no_queue()
 
+    def test_when_its_client_is_interrupted_while_its_keeper_starts_however_long_that_takes(self):
+        client = Caller(self, """
+            import signal, time, types
+            from fila import _child
+            from fila._celery.link import Link
+            signal.signal(signal.SIGINT, signal.default_int_handler)
+            _child._PROGRAM = _child._PROGRAM.replace("serve()", "import os; os.kill(os.getppid(), 2); serve()")
+            def close_slowly(link, close=Link.close):
+                close(link)
+                replies.time = types.SimpleNamespace(monotonic=lambda: time.monotonic() + replies.EXIT_SECONDS)
+            Link.close = close_slowly
+            result = gated.delay('interrupted')
+            try:
+                result.get()
+            except KeyboardInterrupt:
+                print(result.id)
+        """)
+        task = client.finish().strip()
+        SHARED.let_end("interrupted")
+        SHARED.until("the worker has sent it", lambda: f"[{task}] succeeded" in SHARED.log())
+        client.await_no_queue()
+
     def test_when_the_results_of_a_killed_client_expire(self):
         client, worker = Caller(self, "append.delay('a', 'b').get(); pause()"), open_shop(CLUSTER, result_expires=1)
         self.addCleanup(worker.close)

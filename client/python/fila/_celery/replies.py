@@ -60,14 +60,18 @@ class _OwnQueue:
     thread: int
     awaited: Dict[str, None] = dataclasses.field(default_factory=dict)  # Celery's ids, oldest first
 
-    def abandon(self, until: float) -> None:
+    def abandon(self, until: float) -> float:
+        """Returns `until`, later by the wait for the keeper. After an early Ctrl-C, that has to start before it ends."""
         self._empty(until)  # first, because stopping a keeper takes long if no node answers
         backend = self.backend()
-        if backend and backend.result_consumer._consumer and self.thread == threading.get_ident():
-            backend.result_consumer.stop()  # returns the replies that its keeper holds
+        if backend and backend.result_consumer._connection and self.thread == threading.get_ident():
+            began = time.monotonic()
+            backend.result_consumer._connection.close()  # returns the replies that its keeper holds
+            until += time.monotonic() - began
         with contextlib.suppress(errors.Denied, errors.UpgradeNeeded):
             self._decline(until)
         self._empty(until)
+        return until
 
     def _decline(self, until: float) -> None:
         markers = [_marker(self.name, _id_of_result(task)) for task in list(self.awaited)]
@@ -181,7 +185,7 @@ def _abandon_queues() -> None:
     until = time.monotonic() + EXIT_SECONDS
     try:
         for own in [] if _has_forked else list(_own.values()):
-            own.abandon(until)
+            until = own.abandon(until)
     except Exception as error:
         log.info("unread results stay until they expire: %s", error)
 
