@@ -13,9 +13,10 @@ from fila._worker import Worker, worker
 from fila.client import Client
 from fila.errors import (BatchFailed, Conflict, Denied, Error, Invalid, NotDone, NotFound, Refused, SetNotOpen,
                          TaskFailed, Unavailable, UpgradeNeeded, WorkerStuck)
+from fila.hooks import Enqueue, Hook
 from fila.sets import TaskSet
 from fila.tasks import Done, FinishedSet, NewTask, Receipt, Reject, Result, Retry, Task
 
-__all__ = ["BatchFailed", "Client", "Conflict", "Denied", "Done", "Error", "FinishedSet", "Invalid", "NewTask",
-           "NotDone", "NotFound", "Receipt", "Refused", "Reject", "Result", "Retry", "SetNotOpen", "Task", "TaskFailed",
-           "TaskSet", "Unavailable", "UpgradeNeeded", "Worker", "WorkerStuck", "worker"]
+__all__ = ["BatchFailed", "Client", "Conflict", "Denied", "Done", "Enqueue", "Error", "FinishedSet", "Hook", "Invalid",
+           "NewTask", "NotDone", "NotFound", "Receipt", "Refused", "Reject", "Result", "Retry", "SetNotOpen", "Task",
+           "TaskFailed", "TaskSet", "Unavailable", "UpgradeNeeded", "Worker", "WorkerStuck", "worker"]

@@ -10,7 +10,9 @@ from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple, Union
 from fila import _arguments
 from fila._ids import new_id
 from fila._steps import Pause, Steps
+from fila._traces import TraceFallback
 from fila.errors import BatchFailed, Error, Invalid, batch_stopped, failure_of
+from fila.hooks import Edit
 from fila.tasks import Receipt, new_task, receipt_of
 from fila.v1 import queue_pb2
 
@@ -38,10 +40,11 @@ class Batches:
     """One call of enqueue_many."""
 
     def __init__(self, call: Callable[[Any], Steps[Any]], queue: str, size: BatchSize, timeout: float,
-                 set: str = "") -> None:
+                 set: str, traces: TraceFallback) -> None:
         self._call = call
+        self._traces = traces
         self._set = _arguments.label("set", set)  # for tasks that name none
-        self._queue = _arguments.queue_name(queue)
+        self.queue = _arguments.queue_name(queue)
         self._size = size
         self._timeout = timeout
         self._receipts: List[Optional[Receipt]] = []  # one for each task that has been read
@@ -49,12 +52,12 @@ class Batches:
         self._began = False  # to send
         self._all_read = False
 
-    def add(self, tasks: Any) -> Steps[List[Receipt]]:
+    def add(self, tasks: Any, edit: Edit) -> Steps[List[Receipt]]:
         """A collection is encoded before anything is sent; an iterator is read batch by batch."""
         is_iterable = isinstance(tasks, Iterable) or hasattr(tasks, "__getitem__")
         if isinstance(tasks, (str, bytes, bytearray, memoryview, Mapping)) or not is_iterable:
             raise _arguments.wrong_type("tasks", "a list or an iterator of payloads", tasks)
-        items = self._read(tasks)
+        items = self._read(tasks, edit)
         try:
             for batch in self._cut(iter(list(items)) if isinstance(tasks, Sized) else items):
                 self._began = True
@@ -67,7 +70,7 @@ class Batches:
             raise BatchFailed(dict(sorted(self._errors.items())), self._receipts)
         return [receipt for receipt in self._receipts if receipt]
 
-    def _read(self, tasks: Any) -> Iterator[Item]:
+    def _read(self, tasks: Any, edit: Edit) -> Iterator[Item]:
         for position, task in enumerate(tasks):
             self._receipts.append(None)
             message = self._encode(position, task)
@@ -81,6 +84,7 @@ class Batches:
             message.task_id = message.task_id or new_id()
             if self._set and not message.set:
                 message.set = self._set
+            edit(message)
             yield position, message
         self._all_read = True
 
@@ -110,7 +114,7 @@ class Batches:
         """Sends again the tasks that are refused for the moment."""
         deadline, pause = time.monotonic() + self._timeout, PAUSE_SECONDS
         while batch:
-            request = queue_pb2.EnqueueBatchRequest(queue=self._queue, tasks=[task for _, task in batch])
+            request = queue_pb2.EnqueueBatchRequest(queue=self.queue, tasks=[task for _, task in batch])
             began = time.monotonic()
             try:
                 response = yield from self._call(request)
@@ -120,11 +124,11 @@ class Batches:
             again: List[Item] = []
             for (position, task), result in zip(batch, response.results):
                 if result.HasField("receipt"):
-                    self._receipts[position] = receipt_of(self._queue, result.receipt)
+                    self._receipts[position] = receipt_of(self.queue, result.receipt)
                     continue
                 failure = failure_of(result.error)
                 pause = max(pause, failure.error.retry_after or 0.0)
-                if failure.retry and time.monotonic() + pause < deadline:
+                if self._traces.drops(task, failure.error) or (failure.retry and time.monotonic() + pause < deadline):
                     again.append((position, task))
                 else:
                     self._errors[position] = _renumbered(position, failure.error)

@@ -12,13 +12,15 @@ import random
 import time
 from typing import Any, Iterable, List, Optional, Sequence, Set, Tuple
 
-from fila import _arguments
+from fila import _arguments, _hooked
 from fila._batches import Batches, BatchSize
 from fila._ids import new_id
 from fila._route import Route
 from fila._set_calls import SetCalls
 from fila._steps import Answer, Pause, Steps, Try, method_of
+from fila._traces import TraceFallback
 from fila.errors import Error, Failure, NotDone, TaskFailed
+from fila.hooks import Edit, Enqueue, Hook
 from fila.tasks import NewTask, Receipt, Result, Seconds, duration, receipt_of
 from fila.v1 import queue_pb2, schedule_pb2, set_pb2
 
@@ -57,10 +59,12 @@ def _identified(original: Any) -> Any:
 class Calls:
     """The calls of one client. Threads can share it."""
 
-    def __init__(self, servers: Sequence[str], timeout: float) -> None:
+    def __init__(self, servers: Sequence[str], timeout: float, hooks: Sequence[Hook] = ()) -> None:
         self.servers = frozenset(servers)
         self.timeout = timeout
-        self.sets = SetCalls(self.call)
+        self.hooks = hooks
+        self.sets = SetCalls(self.call, hooks)
+        self._traces = TraceFallback()
         self._route = Route(servers)
         self._batch_size = BatchSize(timeout)
         self._waits: Set[object] = set()
@@ -88,6 +92,8 @@ class Calls:
                 return answer.response, began if maybe_done else time.monotonic()
             except Failure as failure:
                 error = failure.error
+                if self._traces.drops(request, error):
+                    continue
                 if node and error.code in ("UNAVAILABLE", "DEADLINE_EXCEEDED"):
                     self._route.failed(node)
                 if failure.silent:
@@ -107,11 +113,18 @@ class Calls:
             task = task.payload
         request = queue_pb2.EnqueueRequest(queue=_arguments.queue_name(queue), task=task.message())
         _arguments.check_ranges(request.task)
-        response = yield from self.call(request)
+        request.task.task_id = request.task.task_id or new_id()
+
+        def send(edit: Edit) -> Steps[Any]:
+            edit(request.task)
+            return self.call(request)
+
+        response = yield from _hooked.enqueue(self.hooks, Enqueue(request.queue), send)
         return receipt_of(queue, response.receipt)
 
     def enqueue_many(self, queue: str, tasks: Iterable[object], set: str = "") -> Steps[List[Receipt]]:
-        return Batches(self.call, queue, self._batch_size, self.timeout, set).add(tasks)
+        batches = Batches(self.call, queue, self._batch_size, self.timeout, set, self._traces)
+        return _hooked.enqueue(self.hooks, Enqueue(batches.queue), lambda edit: batches.add(tasks, edit))
 
     def wait(self, receipt: Receipt, timeout: Optional[Seconds]) -> Steps[Result]:
         """The result of a task that may not have ended yet."""

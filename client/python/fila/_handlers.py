@@ -76,7 +76,7 @@ class Handlers:
         self._worker = worker
         self._on_begin = on_begin
         self._on_stuck = on_stuck
-        self._is_async = _is_async(worker.handler)
+        self._is_async = is_async(worker.handler)
         self._loop = asyncio.get_running_loop()
         self._waiting: "queue.Queue[Optional[Attempt]]" = new_queue()
         self._threads = 0
@@ -241,7 +241,7 @@ async def _await(attempt: Attempt, handler: Callable[[], Any]) -> Outcome:
         attempt.seconds += time.monotonic() - began
 
 
-def _is_async(handler: Any) -> bool:
+def is_async(handler: Any) -> bool:
     if isinstance(handler, Worker):
-        return _is_async(handler.handler)
+        return is_async(handler.handler)
     return inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(getattr(handler, "__call__", None))

@@ -20,7 +20,7 @@ from collections import deque
 from typing import (Any, Awaitable, Callable, Container, Deque, Dict, Iterable, List, Optional, Sequence, Set, Tuple,
                     TypeVar)
 
-from fila import _arguments, _calls, _signals
+from fila import _arguments, _calls, _hooked, _signals
 from fila._handlers import Attempt, Handlers, forget_traceback
 from fila._ids import new_id
 from fila._progress import Reporter
@@ -171,7 +171,7 @@ class _Shift:
 
     def __init__(self, carry_out: CarryOut, calls: _calls.Calls, worker: Worker, fail: Callable[[BaseException], None],
                  on_stuck: Callable[[WorkerStuck], None]) -> None:
-        self.handlers = Handlers(worker, gil_timer.start, on_stuck)
+        self.handlers = Handlers(_hooked.worker(calls.hooks, worker), gil_timer.start, on_stuck)
         self._fail = fail
         self._carry_out = carry_out
         self._calls = calls
@@ -283,7 +283,8 @@ class _Shift:
 
     def _leased(self, task: queue_pb2.LeasedTask, since: float) -> Task:
         leased = Task(task.queue, task.task_id, task.payload, dict(task.headers), task.attempt, task.lease_token,
-                      since + self._worker.lease, set=task.set)
+                      since + self._worker.lease, set=task.set, traceparent=task.traceparent,
+                      tracestate=task.tracestate, deferred=task.deferred)
         if task.HasField("time_limit"):
             leased.time_limit = limit = task.time_limit.ToMicroseconds() / 1e6
             leased.time_limit_at = time.monotonic() + limit  # so the cluster ends the attempt first

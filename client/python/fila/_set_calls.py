@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import time
-from typing import Any, Callable, List, Optional
+from typing import Any, Callable, List, Optional, Sequence
 
-from fila import _arguments
+from fila import _arguments, _hooked
 from fila._steps import Pause, Steps
 from fila.errors import Error, NotDone, NotFound, UpgradeNeeded
+from fila.hooks import Edit, Enqueue, Hook
 from fila.sets import TaskSet
 from fila.tasks import Receipt, Seconds, duration_option, new_task
 from fila.v1 import queue_pb2, set_pb2
@@ -37,7 +38,8 @@ def _set_named_in(request: Any) -> str:
 class SetCalls:
     """Threads can share it."""
 
-    def __init__(self, call: Callable[..., Steps[Any]]) -> None:
+    def __init__(self, call: Callable[..., Steps[Any]], hooks: Sequence[Hook]) -> None:
+        self._hooks = hooks
         self._call_node = call
         self._supported = False
 
@@ -63,7 +65,12 @@ class SetCalls:
         _arguments.check_ranges(request.task)
         if abandon_after is not None:
             request.abandon_after.CopyFrom(duration_option("abandon_after", abandon_after))
-        response = yield from self._call(request)
+
+        def send(edit: Edit) -> Steps[Any]:
+            edit(request.task)
+            return self._call(request)
+
+        response = yield from _hooked.enqueue(self._hooks, Enqueue(request.queue, follow_up=True), send)
         self._supported = True
         return _set_of(response.set)
 

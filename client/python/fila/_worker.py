@@ -22,6 +22,7 @@ RESULT_BYTES = 64 << 10
 FOLLOW_UPS_MOST = 1000
 RETRY_FIRST, RETRY_MOST = 0.1, 420.0  # 20 attempts span about an hour
 DEQUEUE_TASKS = 1000
+FOLLOW_UPS_REFUSED = "its follow-up tasks can't be added: "
 
 Handler = Callable[[Task], object]
 Settlement = Union[queue_pb2.AckRequest, queue_pb2.NackRequest, queue_pb2.CompleteAndEnqueueRequest]
@@ -142,18 +143,27 @@ def after_success(task: Task, value: object) -> Settlement:
         else:
             lease.result = result
     try:
-        following = _follow_ups(done.then)
+        following = encode_follow_ups(done.then)
     except Exception as error:
         return follow_ups_refused(task, error)
     if not following:
         return queue_pb2.AckRequest(queue=task.queue, leases=[lease])
+    for each in following:
+        if task.traceparent and not each.task.traceparent:
+            each.task.traceparent, each.task.tracestate = task.traceparent, task.tracestate
     request = queue_pb2.CompleteAndEnqueueRequest(queue=task.queue, lease=lease, follow_ups=following)
     if request.ByteSize() > _arguments.REQUEST_BYTES_MAX:
         return follow_ups_refused(task, ValueError(f"they are too large, with {request.ByteSize()} bytes in all"))
     return request
 
 
-def _follow_ups(then: Any) -> List[queue_pb2.EnqueueRequest]:
+class EncodedFollowUps(List[Any]):
+    """As Done.then, after hooks have seen them."""
+
+
+def encode_follow_ups(then: Any) -> List[queue_pb2.EnqueueRequest]:
+    if isinstance(then, EncodedFollowUps):
+        return then
     following: List[queue_pb2.EnqueueRequest] = []
     pairs = list(then or ())
     if len(pairs) > FOLLOW_UPS_MOST:
@@ -172,7 +182,7 @@ def _follow_ups(then: Any) -> List[queue_pb2.EnqueueRequest]:
 
 def follow_ups_refused(task: Task, error: Exception) -> queue_pb2.NackRequest:
     """Another attempt would repeat the work, and end in the same way."""
-    return _rejected(task, f"its follow-up tasks can't be added: {text_of(error)}")
+    return _rejected(task, FOLLOW_UPS_REFUSED + text_of(error))
 
 
 def after_failure(task: Task, error: BaseException) -> Settlement:

@@ -6,13 +6,14 @@ import asyncio
 import contextlib
 import copy
 from datetime import datetime
-from typing import Any, Callable, Iterable, List, Mapping, Optional, Set, TypeVar
+from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Set, Tuple, TypeVar
 
-from fila import _calls, _run, _settings
+from fila import _calls, _hooked, _run, _settings
 from fila._process import ProcessWire
 from fila._steps import Answer, Outcome, Pause, Steps
 from fila._watchdog import STUCK_SECONDS
 from fila.errors import Failure
+from fila.hooks import Hook
 from fila.sets import TaskSet
 from fila.tasks import Label, NewTask, Receipt, Result, Seconds
 
@@ -23,18 +24,19 @@ class Client:
     """As fila.Client, for any number of event loops. Use it as `async with fila.aio.Client() as client`."""
 
     def __init__(self, servers: _settings.Servers = None, *, timeout: float = 30.0, tls_ca: _settings.File = None,
-                 tls_cert: _settings.File = None, tls_key: _settings.File = None, token_file: _settings.File = None) -> None:
-        self._begin(_settings.Settings.of(servers, timeout, tls_ca, tls_cert, tls_key, token_file))
+                 tls_cert: _settings.File = None, tls_key: _settings.File = None, token_file: _settings.File = None,
+                 hooks: Sequence[Hook] = ()) -> None:
+        self._begin(_settings.Settings.of(servers, timeout, tls_ca, tls_cert, tls_key, token_file), _hooked.checked(hooks))
 
     @classmethod
-    def _of(cls, settings: _settings.Settings) -> Client:
+    def _of(cls, settings: _settings.Settings, hooks: Sequence[Hook] = ()) -> Client:
         client = cls.__new__(cls)
-        client._begin(settings)
+        client._begin(settings, hooks)
         return client
 
-    def _begin(self, settings: _settings.Settings) -> None:
+    def _begin(self, settings: _settings.Settings, hooks: Sequence[Hook]) -> None:
         self._settings = settings
-        self._calls = _calls.Calls(settings.servers, settings.timeout)
+        self._calls = _calls.Calls(settings.servers, settings.timeout, hooks)
         self._wire = ProcessWire(settings)
         self._runs: Set[_run.Run] = set()
 
@@ -108,11 +110,11 @@ class Client:
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
-    def __getstate__(self) -> _settings.Settings:
-        return self._settings
+    def __getstate__(self) -> Tuple[_settings.Settings, Sequence[Hook]]:
+        return self._settings, self._calls.hooks
 
-    def __setstate__(self, settings: _settings.Settings) -> None:
-        self._begin(settings)
+    def __setstate__(self, state: Tuple[_settings.Settings, Sequence[Hook]]) -> None:
+        self._begin(*(state if isinstance(state, tuple) else (state, ())))  # version 0.2.0 pickled only the settings
 
     async def _carry_out(self, steps: Steps[T]) -> T:
         try:

@@ -6,13 +6,14 @@ import asyncio
 import copy
 import time
 from datetime import datetime
-from typing import Any, Callable, Iterable, List, Mapping, Optional, Tuple, TypeVar
+from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Tuple, TypeVar
 
-from fila import _calls, _settings, aio
+from fila import _calls, _hooked, _settings, aio
 from fila._process import ProcessWire
 from fila._steps import Answer, Pause, Steps
 from fila._watchdog import STUCK_SECONDS
 from fila.errors import Failure
+from fila.hooks import Hook
 from fila.sets import TaskSet
 from fila.tasks import Label, NewTask, Receipt, Result, Seconds
 
@@ -27,14 +28,16 @@ class Client:
     """
 
     def __init__(self, servers: _settings.Servers = None, *, timeout: float = 30.0, tls_ca: _settings.File = None,
-                 tls_cert: _settings.File = None, tls_key: _settings.File = None, token_file: _settings.File = None) -> None:
+                 tls_cert: _settings.File = None, tls_key: _settings.File = None, token_file: _settings.File = None,
+                 hooks: Sequence[Hook] = ()) -> None:
         """One server is enough, the client learns the others. What is not given comes from FILA_SERVERS (otherwise, the nodes
-        of ./run-local.sh), FILA_CLIENT_TLS_CA, FILA_CLIENT_TLS_CERT, FILA_CLIENT_TLS_KEY and FILA_CLIENT_TOKEN_FILE."""
-        self._begin(_settings.Settings.of(servers, timeout, tls_ca, tls_cert, tls_key, token_file))
+        of ./run-local.sh), FILA_CLIENT_TLS_CA, FILA_CLIENT_TLS_CERT, FILA_CLIENT_TLS_KEY and FILA_CLIENT_TOKEN_FILE.
+        Hooks run around its enqueues and the handlers of its workers."""
+        self._begin(_settings.Settings.of(servers, timeout, tls_ca, tls_cert, tls_key, token_file), _hooked.checked(hooks))
 
-    def _begin(self, settings: _settings.Settings) -> None:
+    def _begin(self, settings: _settings.Settings, hooks: Sequence[Hook]) -> None:
         self._settings = settings
-        self._calls = _calls.Calls(settings.servers, settings.timeout)
+        self._calls = _calls.Calls(settings.servers, settings.timeout, hooks)
         self._wire = ProcessWire(settings)
         self._workers: List[aio.Client] = []
 
@@ -108,7 +111,7 @@ class Client:
 
     async def _run(self, workers: Tuple[Callable[..., object], ...], grace: Optional[Seconds],
                    stuck: Optional[Seconds]) -> None:
-        async with aio.Client._of(self._settings) as client:
+        async with aio.Client._of(self._settings, self._calls.hooks) as client:
             self._workers.append(client)
             try:
                 await client.run(*workers, grace=grace, stuck=stuck)
@@ -130,11 +133,11 @@ class Client:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def __getstate__(self) -> _settings.Settings:
-        return self._settings
+    def __getstate__(self) -> Tuple[_settings.Settings, Sequence[Hook]]:
+        return self._settings, self._calls.hooks
 
-    def __setstate__(self, settings: _settings.Settings) -> None:
-        self._begin(settings)
+    def __setstate__(self, state: Tuple[_settings.Settings, Sequence[Hook]]) -> None:
+        self._begin(*(state if isinstance(state, tuple) else (state, ())))  # version 0.2.0 pickled only the settings
 
     def _carry_out(self, steps: Steps[T]) -> T:
         try:

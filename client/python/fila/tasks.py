@@ -47,6 +47,8 @@ class NewTask(NoPayload):
     group: Label = ""  # groups take turns, such as "customer-17"
     time_limit: Optional[Seconds] = None  # an attempt that takes longer fails; None: the queue decides
     set: str = ""  # it becomes a member of this set (Client.open_set)
+    traceparent: str = ""  # a W3C trace context for the worker; fila.otel fills it in
+    tracestate: str = ""
 
     def message(self) -> queue_pb2.NewTask:
         """As it is sent. Raises TypeError or Invalid, with the name of the option."""
@@ -57,6 +59,9 @@ class NewTask(NoPayload):
             message.group = _arguments.label("group", self.group)
         if self.set != "":
             message.set = _arguments.label("set", self.set)
+        if self.traceparent or self.tracestate:
+            message.traceparent = _arguments.text("traceparent", self.traceparent or "")
+            message.tracestate = _arguments.text("tracestate", self.tracestate or "")
         if self.priority:
             priority = _arguments.whole("priority", self.priority)
             if not 0 <= priority < 1 << 32:
@@ -155,6 +160,9 @@ class Task(_Body):
     time_limit: Optional[float] = None  # seconds for this attempt
     time_limit_at: float = field(default=float("inf"), repr=False)  # by time.monotonic()
     set: str = ""  # of which it is a member
+    traceparent: str = ""  # the producer's W3C trace context; follow-ups without their own get it
+    tracestate: str = ""
+    deferred: bool = False  # with a traceparent: it was not due when its producer sent it
     _warned: bool = field(default=False, init=False, repr=False)  # the handler has seen that the lease is lost
     _progress: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)  # the last report
     _progress_sent: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)

@@ -552,7 +552,7 @@ class Runs(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(await asyncio.wait_for(asyncio.gather(*first, last), 10.0), [queue_pb2.ACK_STATUS_OK] * 3)
 
     async def test_take_a_ctrl_c_that_arrives_twice_for_one(self):
-        run = _run.Run(None, None, [fila.worker("mail")(lambda task: None)], None, signals=False)
+        run = _run.Run(None, _calls.Calls(NODES, 30.0), [fila.worker("mail")(lambda task: None)], None, signals=False)
         for at, hurried in ((100.0, False), (100.01, False), (101.0, True), (101.01, True)):
             with mock.patch("time.monotonic", lambda at=at: at):
                 run.on_signal(signal.SIGINT)

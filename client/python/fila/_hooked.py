@@ -1,0 +1,129 @@
+"""Runs a client's hooks. None of them can turn a failure into a success."""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import functools
+import inspect
+import logging
+import types
+from dataclasses import replace
+from typing import Any, Callable, ContextManager, Coroutine, Generator, Iterator, Sequence, Tuple
+
+from fila._handlers import is_async
+from fila._reasons import text_of
+from fila._steps import Steps, T
+from fila._worker import FOLLOW_UPS_REFUSED, EncodedFollowUps, Worker, encode_follow_ups
+from fila.hooks import Edit, Enqueue, Hook
+from fila.tasks import Done, Reject, Task
+from fila.v1 import queue_pb2
+
+log = logging.getLogger("fila")
+
+
+def checked(hooks: Sequence[Hook]) -> Tuple[Hook, ...]:
+    if not isinstance(hooks, (list, tuple)) or not all(isinstance(hook, Hook) for hook in hooks):
+        raise TypeError("hooks must be a list of fila.Hook objects")
+    return tuple(hooks)
+
+
+def enqueue(hooks: Sequence[Hook], call: Enqueue, steps: Callable[[Edit], Steps[T]]) -> Steps[T]:
+    """The steps, inside the hooks. They must pass each task to the function that they get."""
+    if not hooks:
+        return (yield from steps(lambda _: None))
+    with _around_enqueue(hooks, call) as edit:
+        return (yield from steps(edit))
+
+
+@contextlib.contextmanager
+def _around_enqueue(hooks: Sequence[Hook], call: Enqueue) -> Iterator[Edit]:
+    def leave(manager: ContextManager[object], *error: Any) -> bool:
+        try:
+            manager.__exit__(*error)
+        except Exception:
+            log.exception("a hook failed after an enqueue to queue %s", call.queue)
+        return False
+
+    def edit(task: queue_pb2.NewTask) -> None:
+        for each in filter(None, edits):
+            each(task)
+
+    call, edits = replace(call, queue=call.queue or "default"), []
+    with contextlib.ExitStack() as stack:
+        for hook in hooks:
+            manager = hook.around_enqueue(call)
+            edits.append(manager.__enter__())
+            stack.push(functools.partial(leave, manager))
+        yield edit
+
+
+def worker(hooks: Sequence[Hook], plain: Worker) -> Worker:
+    """The worker with the hooks around its handler."""
+    def leave(manager: ContextManager[object], *error: Any) -> bool:
+        manager.__exit__(*error)
+        return False
+
+    def begin(stack: contextlib.ExitStack, task: Task) -> object:
+        for hook in hooks:
+            manager = hook.around_handler(task)
+            manager.__enter__()
+            stack.push(functools.partial(leave, manager))
+        return plain.handler(task)
+
+    async def finish(stack: contextlib.ExitStack, value: Any) -> object:
+        with stack:
+            while inspect.isawaitable(value):
+                value = await value
+            return _with_follow_ups(hooks, value)
+
+    async def on_loop(task: Task) -> object:
+        with contextlib.ExitStack() as stack:
+            value = begin(stack, task)
+            return await finish(stack.pop_all(), value)
+
+    def on_thread(task: Task) -> object:
+        """A decorator can hide an `async def`. Then the hooks end on the event loop, with the same context variables."""
+        def call() -> object:
+            with contextlib.ExitStack() as stack:
+                value = begin(stack, task)
+                if inspect.isawaitable(value):
+                    return _within(context, finish(stack.pop_all(), value))
+                return _with_follow_ups(hooks, value)
+
+        context = contextvars.copy_context()
+        return context.run(call)
+
+    return replace(plain, handler=on_loop if is_async(plain.handler) else on_thread) if hooks else plain
+
+
+def _with_follow_ups(hooks: Sequence[Hook], value: object) -> object:
+    """What a handler has returned, after the hooks have seen its follow-up tasks."""
+    if not isinstance(value, Done):
+        return value
+    try:
+        requests = encode_follow_ups(value.then)
+    except Exception as error:
+        raise Reject(FOLLOW_UPS_REFUSED + text_of(error)) from None
+    for request in requests:
+        with _around_enqueue(hooks, Enqueue(request.queue, follow_up=True)) as edit:
+            edit(request.task)
+    return Done(value.result, EncodedFollowUps(requests))
+
+
+async def _within(context: contextvars.Context, coroutine: Coroutine[Any, Any, object]) -> object:
+    """Awaits the coroutine in that context. Only from Python 3.11 can an asyncio.Task be given one."""
+    @types.coroutine
+    def steps() -> Generator[Any, Any, object]:
+        resume: Callable[[], object] = functools.partial(coroutine.send, None)
+        while True:
+            try:
+                awaited = context.run(resume)
+            except StopIteration as end:
+                return end.value
+            try:
+                resume = functools.partial(coroutine.send, (yield awaited))
+            except BaseException as error:
+                resume = functools.partial(coroutine.throw, error)
+
+    return await steps()
