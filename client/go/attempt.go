@@ -78,10 +78,11 @@ func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 	d := &Delivery{
 		Queue: task.Queue, ID: task.TaskId, Payload: task.Payload, Headers: task.Headers, Attempt: int(task.Attempt),
 		EnqueuedAt: task.EnqueueTime.AsTime(), Set: task.Set, reports: task.reports,
+		Traceparent: task.Traceparent, Tracestate: task.Tracestate, Deferred: task.Deferred,
 	}
-	result, err := r.Handler(ctx, d)
+	result, followUps, err := r.runHandler(ctx, d)
 	if err == nil {
-		got.result, got.followUps = result, d.followUps
+		got.result, got.followUps = result, followUps
 	} else if err == ctx.Err() { // "context canceled" would explain nothing
 		got.failure = nackFor(task, context.Cause(ctx))
 	} else {

@@ -15,6 +15,7 @@ import (
 	"cmp"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -43,6 +44,8 @@ type Config struct {
 	Timeout time.Duration
 	// Gets a warning when calls have to wait, or when a task fails. Default: slog.Default().
 	Logger *slog.Logger
+	// Run around its enqueues and the handlers of its workers.
+	Hooks []Hook
 }
 
 // Client is a connection to a cluster. It is safe for concurrent use.
@@ -51,6 +54,7 @@ type Client struct {
 	api        filapb.QueueServiceClient
 	waits      chan struct{} // one element per open WaitTask
 	batchBytes atomic.Int64  // the most that the next EnqueueBatch call may have
+	hooks      []Hook
 }
 
 // Dial returns a client. It reads the files in config, but connects only when the first call needs it. So it succeeds
@@ -79,7 +83,7 @@ func Dial(config Config) (*Client, error) {
 		return nil, err
 	}
 	conn := &conn{cluster: cluster, timeout: cmp.Or(config.Timeout, 30*time.Second), logger: cmp.Or(config.Logger, slog.Default())}
-	client := &Client{conn: conn, api: filapb.NewQueueServiceClient(conn), waits: make(chan struct{}, waitsMax)}
+	client := &Client{conn: conn, api: filapb.NewQueueServiceClient(conn), waits: make(chan struct{}, waitsMax), hooks: slices.Clone(config.Hooks)}
 	client.batchBytes.Store(bytesOfFirstCall)
 	return client, nil
 }

@@ -32,11 +32,12 @@ const (
 // conn sends each call to the leader if possible, and repeats it until its outcome is known or its time is over. It
 // implements grpc.ClientConnInterface, so generated stubs can use it.
 type conn struct {
-	cluster    *cluster
-	timeout    time.Duration
-	logger     *slog.Logger
-	lastWarned atomic.Int64 // Unix time in nanoseconds
-	hasSets    atomic.Bool  // all nodes are known to support sets
+	cluster        *cluster
+	timeout        time.Duration
+	logger         *slog.Logger
+	lastWarned     atomic.Int64 // Unix time in nanoseconds
+	hasSets        atomic.Bool  // all nodes are known to support sets
+	warnedOfTraces atomic.Bool
 }
 
 // tryFor is a call option that replaces the client's timeout. An attempt that has begun gets the time to send its request.
@@ -66,6 +67,11 @@ func (c *conn) Invoke(ctx context.Context, method string, request, response any,
 		failure := c.attempt(ctx, wait, size, method, request, response, options)
 		if failure == nil {
 			return nil
+		}
+		if message, ok := request.(proto.Message); ok && failure.refusesTraces() {
+			if request = proto.Clone(message); c.dropTraces(ctx, failure, tasksIn(request)...) {
+				continue
+			}
 		}
 		unknown = failure.OutcomeUnknown || unknown && !failure.provesNothingDone()
 		failure.OutcomeUnknown = unknown

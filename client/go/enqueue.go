@@ -46,11 +46,14 @@ type Task struct {
 	TimeLimit time.Duration
 	// The task becomes a member of this set. If that does not exist or has finished, the error is ErrSetNotOpen.
 	Set string
+	// A W3C trace context for the worker. Package filaotel fills it in.
+	Traceparent, Tracestate string
 }
 
 func (t Task) message() *filapb.NewTask {
 	message := &filapb.NewTask{
 		TaskId: t.ID, Payload: t.Payload, Headers: t.Headers, Priority: uint32(t.Priority), Group: t.Group, Set: t.Set,
+		Traceparent: t.Traceparent, Tracestate: t.Tracestate,
 	}
 	if t.ID == "" {
 		message.TaskId = newID()
@@ -115,7 +118,11 @@ func receiptOf(message *filapb.Receipt) Receipt {
 
 // Enqueue adds a task. An empty queue name means "default".
 func (c *Client) Enqueue(ctx context.Context, queue string, task Task) (Receipt, error) {
-	response, err := c.api.Enqueue(ctx, &filapb.EnqueueRequest{Queue: queue, Task: task.message()})
+	var response *filapb.EnqueueResponse
+	err := c.aroundEnqueue(ctx, Enqueue{Queue: queue, Tasks: []Task{task}}, func(ctx context.Context, tasks []Task) (err error) {
+		response, err = c.api.Enqueue(ctx, &filapb.EnqueueRequest{Queue: queue, Task: tasks[0].message()})
+		return err
+	})
 	if err != nil {
 		return Receipt{}, err
 	}
@@ -147,6 +154,18 @@ func (e *BatchError) Unwrap() []error {
 // task, in order. If some tasks were not added, their receipts are empty, and the error is a *BatchError. The tasks keep
 // their order, unless a node refuses some for the moment.
 func (c *Client) EnqueueBatch(ctx context.Context, queue string, tasks []Task) ([]Receipt, error) {
+	var receipts []Receipt
+	err := c.aroundEnqueue(ctx, Enqueue{Queue: queue, Tasks: tasks}, func(ctx context.Context, tasks []Task) (err error) {
+		receipts, err = c.enqueueBatch(ctx, queue, tasks)
+		return err
+	})
+	if len(receipts) < len(tasks) { // a hook has refused them all
+		return make([]Receipt, len(tasks)), &BatchError{slices.Repeat([]error{err}, len(tasks))}
+	}
+	return receipts, err
+}
+
+func (c *Client) enqueueBatch(ctx context.Context, queue string, tasks []Task) ([]Receipt, error) {
 	b := batch{c, queue, make([]*filapb.NewTask, len(tasks)), make([]Receipt, len(tasks)), make([]error, len(tasks))}
 	for i, task := range tasks {
 		b.messages[i] = task.message()
@@ -215,7 +234,7 @@ func (b *batch) send(ctx context.Context, positions []int) error {
 			if refusal := response.Results[i].GetError(); refusal != nil {
 				failure := errorOf(status.ErrorProto(refusal))
 				b.errors[position] = failure
-				if failure.retry {
+				if failure.retry || b.client.conn.dropTraces(ctx, failure, b.messages[position]) {
 					refused, retryAfter = append(refused, position), max(retryAfter, min(failure.RetryAfter, retryAfterMax))
 				}
 			}

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"fila.example/fila/filapb"
 )
 
 // Handler does the work of a task, and returns its result, which can be nil. It must be safe to repeat: if a worker dies
@@ -63,8 +61,12 @@ type Delivery struct {
 	Attempt    int // 1 for the first delivery
 	EnqueuedAt time.Time
 	Set        string // of which it is a member
+	// The producer's W3C trace context, if any. Follow-ups without their own get it.
+	Traceparent, Tracestate string
+	// With a Traceparent: the task was not due when its producer sent it.
+	Deferred bool
 
-	followUps []*filapb.EnqueueRequest
+	followUps []Enqueue
 	reports   *reports
 }
 
@@ -72,5 +74,5 @@ type Delivery struct {
 // repeats a step. Up to 1,000 tasks can follow, with 4 MiB in total. If one of them can never be added, this task
 // becomes a dead letter at once.
 func (d *Delivery) Then(queue string, task Task) {
-	d.followUps = append(d.followUps, &filapb.EnqueueRequest{Queue: queue, Task: task.message()})
+	d.followUps = append(d.followUps, Enqueue{Queue: queue, Tasks: []Task{task}, FollowUp: true})
 }

@@ -64,7 +64,17 @@ func statusOf(set *filapb.TaskSet) SetStatus {
 }
 
 // OpenSet opens a set. Opening the same set again has no effect; if another one has the name, the error is ErrSetDiffers.
-func (c *Client) OpenSet(ctx context.Context, set Set) (SetStatus, error) {
+func (c *Client) OpenSet(ctx context.Context, set Set) (status SetStatus, err error) {
+	call := Enqueue{Queue: set.Queue, Tasks: []Task{set.FollowUp}, FollowUp: true}
+	err = c.aroundEnqueue(ctx, call, func(ctx context.Context, tasks []Task) (err error) {
+		set.FollowUp = tasks[0]
+		status, err = c.openSet(ctx, set)
+		return err
+	})
+	return status, err
+}
+
+func (c *Client) openSet(ctx context.Context, set Set) (SetStatus, error) {
 	request := &filapb.OpenSetRequest{Name: set.Name, Queue: set.Queue, Task: set.FollowUp.message()}
 	request.Task.TaskId = set.FollowUp.ID // no new one: the cluster names this task
 	if set.AbandonAfter != 0 {

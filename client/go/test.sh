@@ -51,6 +51,7 @@ report GoClient.FindsGo usable
 failed=0
 report GoClient.IsFormatted formatted || failed=1
 report GoClient.PassesVet go vet ./... || failed=1
+report GoClient.OpenTelemetryPassesVet go vet -C filaotel ./... || failed=1
 report GoClient.HasCurrentStubs current_stubs || failed=1
 go test -race -count 1 -timeout 180s -v . | from_go_test GoClient || failed=1
 exit "$failed"

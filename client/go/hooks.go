@@ -1,0 +1,118 @@
+package fila
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"fila.example/fila/filapb"
+)
+
+// Hook runs around a client's enqueues and the handlers of its workers. Either function can be nil. Each must call next,
+// and wait for it, or return an error. The first hook in Config.Hooks is the outermost. Package filaotel is an example.
+type Hook struct {
+	// Runs in the caller, once for each Enqueue, EnqueueBatch and OpenSet, and for each follow-up of a handler. An error
+	// instead of next makes the call fail. After next, its result stands, and another error is only logged.
+	AroundEnqueue func(ctx context.Context, call Enqueue, next func(context.Context) error) error
+	// An error or a panic counts as the handler's. The task is done only if the handler and all hooks return nil.
+	AroundHandler func(ctx context.Context, task *Delivery, next func(context.Context) error) error
+}
+
+// Enqueue is one call that adds tasks.
+type Enqueue struct {
+	Queue string
+	// Copies, which a hook can change before it calls next. They share their payloads with the caller. All but follow-ups
+	// have ids.
+	Tasks []Task
+	// The task follows a handler or a set: the cluster adds it later, after the hook has returned.
+	FollowUp bool
+}
+
+var errNextSkipped = errors.New("fila: a hook returned no error, but its next function did not finish")
+
+// aroundEnqueue calls send with the tasks as the hooks leave them.
+func (c *Client) aroundEnqueue(ctx context.Context, call Enqueue, send func(context.Context, []Task) error) error {
+	if len(c.hooks) == 0 {
+		return send(ctx, call.Tasks)
+	}
+	call.Queue, call.Tasks = cmp.Or(call.Queue, "default"), slices.Clone(call.Tasks)
+	for i := range call.Tasks {
+		task := &call.Tasks[i]
+		task.Headers = maps.Clone(task.Headers)
+		if task.ID == "" && !call.FollowUp {
+			task.ID = newID()
+		}
+	}
+	next := func(ctx context.Context) error { return send(ctx, call.Tasks) }
+	for _, hook := range slices.Backward(c.hooks) {
+		if hook.AroundEnqueue == nil {
+			continue
+		}
+		inner := next
+		next = func(ctx context.Context) error {
+			own, result := observe(inner, func(next func(context.Context) error) error { return hook.AroundEnqueue(ctx, call, next) })
+			if result == errNextSkipped {
+				return cmp.Or(own, result)
+			}
+			if own != nil && !errors.Is(own, result) {
+				c.conn.logger.ErrorContext(ctx, "fila: a hook failed after an enqueue", "queue", call.Queue, "error", own)
+			}
+			return result
+		}
+	}
+	return next(ctx)
+}
+
+// runHandler runs the handler inside the hooks, and returns its result and its follow-up tasks.
+func (r *run) runHandler(ctx context.Context, task *Delivery) (result []byte, followUps []*filapb.EnqueueRequest, err error) {
+	next := func(ctx context.Context) (err error) {
+		task.followUps = nil // a hook may call this twice
+		if result, err = r.Handler(ctx, task); err == nil {
+			followUps, err = r.Client.followUpsOf(ctx, task)
+		}
+		return err
+	}
+	for _, hook := range slices.Backward(r.Client.hooks) {
+		if hook.AroundHandler == nil {
+			continue
+		}
+		inner := next
+		next = func(ctx context.Context) error {
+			return cmp.Or(observe(inner, func(next func(context.Context) error) error { return hook.AroundHandler(ctx, task, next) }))
+		}
+	}
+	err = next(ctx)
+	return result, followUps, err
+}
+
+// observe runs a hook, and returns its error and that of inner. The second is errNextSkipped if inner did not return.
+func observe(inner func(context.Context) error, hook func(next func(context.Context) error) error) (own, result error) {
+	result = errNextSkipped
+	own = hook(func(ctx context.Context) error {
+		result = errNextSkipped // it can panic
+		result = inner(ctx)
+		return result
+	})
+	return own, result
+}
+
+// followUpsOf returns the requests for the tasks of Delivery.Then.
+func (c *Client) followUpsOf(ctx context.Context, done *Delivery) ([]*filapb.EnqueueRequest, error) {
+	requests := make([]*filapb.EnqueueRequest, len(done.followUps))
+	for i, call := range done.followUps {
+		err := c.aroundEnqueue(ctx, call, func(_ context.Context, tasks []Task) error {
+			task := tasks[0]
+			if task.Traceparent == "" {
+				task.Traceparent, task.Tracestate = done.Traceparent, done.Tracestate
+			}
+			requests[i] = &filapb.EnqueueRequest{Queue: call.Queue, Task: task.message()}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return requests, nil
+}

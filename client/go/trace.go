@@ -1,0 +1,41 @@
+package fila
+
+import (
+	"context"
+
+	"fila.example/fila/filapb"
+)
+
+// dropTraces removes the trace contexts of these tasks if they caused the failure, and reports whether it did. A cluster
+// refuses them while it is being upgraded, and tasks matter more. Every call tries its contexts first, so tracing
+// resumes when the upgrade is over.
+func (c *conn) dropTraces(ctx context.Context, failure *Error, tasks ...*filapb.NewTask) (dropped bool) {
+	if !failure.refusesTraces() {
+		return false
+	}
+	for _, task := range tasks {
+		if task.GetTraceparent() != "" {
+			task.Traceparent, task.Tracestate, dropped = "", "", true
+		}
+	}
+	if dropped && !c.warnedOfTraces.Swap(true) {
+		c.logger.WarnContext(ctx, "fila: tasks are added without their trace contexts until all nodes are upgraded")
+	}
+	return dropped
+}
+
+func (e *Error) refusesTraces() bool { return e.Metadata["feature"] == "traces" }
+
+func tasksIn(request any) (tasks []*filapb.NewTask) {
+	switch request := request.(type) {
+	case interface{ GetTask() *filapb.NewTask }:
+		return []*filapb.NewTask{request.GetTask()}
+	case *filapb.EnqueueBatchRequest:
+		return request.Tasks
+	case *filapb.CompleteAndEnqueueRequest:
+		for _, followUp := range request.FollowUps {
+			tasks = append(tasks, followUp.GetTask())
+		}
+	}
+	return tasks
+}
