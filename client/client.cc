@@ -321,6 +321,10 @@ absl::StatusOr<v1::ListSetsResponse> Client::ListSets(v1::ListSetsRequest reques
   return Make(*core_, Effect::kRead, StartListSets, std::move(request));
 }
 
+absl::StatusOr<v1::ListWorkersResponse> Client::ListWorkers(v1::ListWorkersRequest request) {
+  return Make(*core_, Effect::kRead, StartListWorkers, std::move(request));
+}
+
 absl::StatusOr<v1::DeleteSetResponse> Client::DeleteSet(v1::DeleteSetRequest request) {
   CallNotes notes;
   auto deleted = Make(*core_, Effect::kWrite, StartDeleteSet, std::move(request), &notes);

@@ -49,6 +49,7 @@
 #include "fila/v1/queue.pb.h"
 #include "fila/v1/schedule.pb.h"
 #include "fila/v1/set.pb.h"
+#include "fila/v1/worker.pb.h"
 
 namespace fila::client {
 
@@ -182,6 +183,8 @@ class Client {
   absl::StatusOr<v1::ListSetsResponse> ListSets(v1::ListSetsRequest request);
   // If a retry finds no set, this succeeds with index 0.
   absl::StatusOr<v1::DeleteSetResponse> DeleteSet(v1::DeleteSetRequest request);
+
+  absl::StatusOr<v1::ListWorkersResponse> ListWorkers(v1::ListWorkersRequest request);
 
   // Moves leadership to a node; if node_id is 0, to the best other one. Returns when that node leads.
   // FAILED_PRECONDITION means that it was not ready, and the leader has not changed.

@@ -21,6 +21,7 @@
 #include "fila/v1/queue.grpc.pb.h"
 #include "fila/v1/schedule.grpc.pb.h"
 #include "fila/v1/set.grpc.pb.h"
+#include "fila/v1/worker.grpc.pb.h"
 
 namespace fila::client {
 
@@ -31,12 +32,13 @@ enum class Load { kCall, kPoll };
 class Stubs {
  public:
   explicit Stubs(const std::shared_ptr<grpc::Channel>& channel)
-      : queue_(channel), admin_(channel), schedule_(channel), set_(channel), cluster_(channel) {}
+      : queue_(channel), admin_(channel), schedule_(channel), set_(channel), worker_(channel), cluster_(channel) {}
 
   v1::QueueService::Stub& queue() { return queue_; }
   v1::AdminService::Stub& admin() { return admin_; }
   v1::ScheduleService::Stub& schedule() { return schedule_; }
   v1::SetService::Stub& set() { return set_; }
+  v1::WorkerService::Stub& worker() { return worker_; }
   v1::ClusterService::Stub& cluster() { return cluster_; }
 
  private:
@@ -44,6 +46,7 @@ class Stubs {
   v1::AdminService::Stub admin_;
   v1::ScheduleService::Stub schedule_;
   v1::SetService::Stub set_;
+  v1::WorkerService::Stub worker_;
   v1::ClusterService::Stub cluster_;
 };
 

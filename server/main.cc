@@ -34,6 +34,7 @@
 #include "server/node/node.h"
 #include "server/node/state_transfer.h"
 #include "server/node/storage.h"
+#include "server/requests/worker_census.h"
 #include "server/rest/rest_api.h"
 #include "server/security/security.h"
 #include "server/service_reporter.h"
@@ -42,6 +43,7 @@
 #include "server/store/snapshot_file.h"
 #include "server/transport/mesh.h"
 #include "server/transport/relay.h"
+#include "server/transport/roll_call.h"
 #include "server/transport/server_settings.h"
 #include "server/transport/state_copy.h"
 
@@ -157,8 +159,8 @@ api::ApiServerOptions ServerOptions(const NodeConfig& config, const security::Se
 
 // Takes the port; null if it is turned off.
 absl::StatusOr<std::unique_ptr<gateway::Gateway>> ListenForJson(const NodeConfig& config,
-                                                                const security::Access* access,
-                                                                size_t connections_max) {
+                                                                const security::Access* access, size_t connections_max,
+                                                                std::shared_ptr<api::WorkerRegistry> workers) {
   if (config.json_port == 0) return nullptr;
   return gateway::Gateway::Listen({.host = config.host,
                                    .port = *config.json_port,
@@ -166,7 +168,8 @@ absl::StatusOr<std::unique_ptr<gateway::Gateway>> ListenForJson(const NodeConfig
                                    .settings = ApiSettings(config),
                                    .reply_hosts = config.json_reply_hosts,
                                    .access = access,
-                                   .connections_max = connections_max});
+                                   .connections_max = connections_max,
+                                   .workers = std::move(workers)});
 }
 
 // With tokens, a page elsewhere gains nothing by reaching the node, so any name will do.
@@ -228,6 +231,7 @@ struct Opened {
   std::unique_ptr<http::HttpServer> http;         // null: turned off
   std::unique_ptr<store::SnapshotFile> snapshot;  // to restore; null: none
   node::Storage storage;
+  std::shared_ptr<api::WorkerRegistry> workers;
 };
 
 bool RestoreFileIsGone(const NodeConfig& config) {
@@ -241,8 +245,9 @@ absl::StatusOr<Opened> Open(const NodeConfig& config, const connections::Wishes&
   if (absl::Status status = ListenForCalls(config).status(); !status.ok()) return status;
   absl::StatusOr<std::unique_ptr<security::Security>> security = security::Security::Open(SecurityOptions(config));
   if (!security.ok()) return security.status();
+  const auto workers = std::make_shared<api::WorkerRegistry>();
   absl::StatusOr<std::unique_ptr<gateway::Gateway>> json =
-      ListenForJson(config, (*security)->access(), shares.json_connections);
+      ListenForJson(config, (*security)->access(), shares.json_connections, workers);
   if (!json.ok()) return json.status();
   absl::StatusOr<std::unique_ptr<http::HttpServer>> http = ListenForHttp(config, shares.http_descriptors);
   if (!http.ok()) return http.status();
@@ -266,7 +271,8 @@ absl::StatusOr<Opened> Open(const NodeConfig& config, const connections::Wishes&
   }
   if (snapshot.ok() && *snapshot != nullptr) snapshot = migration::MigrateBackup(*std::move(snapshot), config.data_dir);
   if (!snapshot.ok()) return snapshot.status();
-  return Opened{*std::move(security), *std::move(json), *std::move(http), *std::move(snapshot), *std::move(storage)};
+  return Opened{*std::move(security), *std::move(json),    *std::move(http),
+                *std::move(snapshot), *std::move(storage), workers};
 }
 
 // A node and the parts around it, in the order in which they need each other.
@@ -310,6 +316,10 @@ class Process {
   const std::shared_ptr<api::BroadcastHub> broadcasts_ = std::make_shared<api::BroadcastHub>();
   const std::unique_ptr<transport::Relay> relay_ = transport::Relay::Make(
       mesh_options_, [this] { return node_.ClusterId(); }, std::bind_front(&api::BroadcastHub::Publish, broadcasts_));
+  const std::unique_ptr<transport::RollCall> roll_call_ = transport::RollCall::Make(
+      mesh_options_, [this] { return node_.ClusterId(); }, [this] { return opened_.workers->Report(); });
+  const std::shared_ptr<api::WorkerCensus> census_ = std::make_shared<api::WorkerCensus>(
+      &node_, opened_.workers.get(), std::bind_front(&transport::RollCall::Ask, roll_call_.get()));
   std::unique_ptr<api::ApiServer> server_;
   std::unique_ptr<rest::RestApi> rest_;  // null: turned off
   std::optional<Monitoring> monitoring_;
@@ -323,10 +333,14 @@ absl::Status Process::Start(size_t connections_max) {
   // A single node can have an auth file without certificates for peers, so it must give its state to nobody. The mesh
   // admits only known peers, and tells the others why.
   std::vector<grpc::Service*> for_peers = {mesh_->service()};
-  if (!config_.peers.empty()) for_peers.insert(for_peers.end(), {state_server_->service(), relay_->service()});
+  if (!config_.peers.empty()) {
+    for_peers.insert(for_peers.end(), {state_server_->service(), relay_->service(), roll_call_->service()});
+  }
   auto options = ServerOptions(config_, *opened_.security, *std::move(sockets), connections_max, std::move(for_peers));
   options.broadcasts = broadcasts_;
   options.relay = std::bind_front(&transport::Relay::Send, relay_.get());
+  options.workers = opened_.workers;
+  options.census = census_;
   options.settings.oldest_member = [this] { return node_.oldest_member(); };
   absl::StatusOr<std::unique_ptr<api::ApiServer>> server = api::ApiServer::Start(std::move(options), &node_);
   if (!server.ok()) return server.status();
@@ -344,6 +358,7 @@ absl::Status Process::Start(size_t connections_max) {
   node_.Start(mesh_.get(), [this] {
     server_->OnLeadershipChanged();
     dashboard_->OnLeadershipChanged();
+    census_->OnLeadershipChanged();
   });
   mesh_->Start();
   if (opened_.json != nullptr) opened_.json->Start(&node_);
@@ -386,6 +401,7 @@ void Process::Stop() {
   mesh_->Stop();
   state_server_->Stop();
   relay_->Stop();
+  roll_call_->Stop();
   server_->Shutdown(deadline);
   if (const absl::Status status = node_.Stop(); !status.ok()) node::EndByFault("store", status);
   LOG(INFO) << "node_stopped id=" << ToInt(config_.id);

@@ -43,8 +43,8 @@ class CommandLine {
                   absl::Hours(24));
     app_.footer(kCommandFooter);  // subcommands copy it when they are added
     for (const auto declare :
-         {DeclareEnqueue, DeclareWork, DeclareStatus, DeclareHealth, DeclareQueue, DeclareTask, DeclareSet,
-          DeclareSchedule, DeclareDlq, DeclareCluster, DeclareBench, DeclareInspect, DeclareCompletion}) {
+         {DeclareEnqueue, DeclareWork, DeclareStatus, DeclareHealth, DeclareQueue, DeclareWorker, DeclareTask,
+          DeclareSet, DeclareSchedule, DeclareDlq, DeclareCluster, DeclareBench, DeclareInspect, DeclareCompletion}) {
       declare(fila);
     }
     app_.footer("");

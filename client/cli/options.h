@@ -110,6 +110,7 @@ inline constexpr char kValueMark = '\0';  // no argument can contain it
 // Each is in the file of its command.
 void DeclareEnqueue(Command fila);
 void DeclareWork(Command fila);
+void DeclareWorker(Command fila);
 void DeclareStatus(Command fila);
 void DeclareHealth(Command fila);
 void DeclareQueue(Command fila);

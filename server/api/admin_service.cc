@@ -12,13 +12,14 @@
 #include "server/requests/bounds.h"
 #include "server/requests/queue_changes.h"
 #include "server/requests/replies.h"
+#include "server/requests/worker_census.h"
 
 namespace fila::api {
 namespace {
 
 // GetQueueStats and ListQueues share these fields.
 template <typename Message>
-void FillQueueStats(const QueueStats& stats, Message* message) {
+void FillQueueStats(const QueueStats& stats, const Roster& roster, Message* message) {
   message->set_queue(stats.queue);
   message->set_ready(stats.ready);
   message->set_leased(stats.leased);
@@ -27,26 +28,28 @@ void FillQueueStats(const QueueStats& stats, Message* message) {
   message->set_bytes(stats.bytes);
   message->set_added(stats.added);
   message->set_demand(stats.demand);
+  if (const auto attendance = roster.AttendanceOf(stats.queue)) message->set_workers(attendance->workers);
   *message->mutable_oldest_age() = ToProto(stats.oldest_age.value_or(absl::ZeroDuration()));
   message->set_deliveries_paused(stats.settings.deliveries_paused());
   message->set_enqueues_paused(stats.settings.enqueues_paused());
   FillSettings(stats.settings, message->mutable_settings());
 }
 
-grpc::Status ReadQueue(Backend* backend, const std::string& queue, v1::GetQueueStatsResponse* response) {
-  const absl::StatusOr<QueueStatsPage> page = backend->GetQueue(queue);
+grpc::Status ReadQueue(const ApiEnv& env, const std::string& queue, v1::GetQueueStatsResponse* response) {
+  const absl::StatusOr<QueueStatsPage> page = env.backend->GetQueue(queue);
   if (!page.ok()) return ReadError(page.status(), queue);
   if (page->queues.empty()) return ToGrpcStatus(QueueNotFound(queue));
-  FillQueueStats(page->queues.front(), response);
+  FillQueueStats(page->queues.front(), *env.census->Look(), response);
   response->set_index(page->index);
   return grpc::Status::OK;
 }
 
-grpc::Status ReadQueues(Backend* backend, const std::string& from, uint32_t queues_max,
+grpc::Status ReadQueues(const ApiEnv& env, const std::string& from, uint32_t queues_max,
                         v1::ListQueuesResponse* response) {
-  const absl::StatusOr<QueueStatsPage> page = backend->ListQueues(from, queues_max);
+  const absl::StatusOr<QueueStatsPage> page = env.backend->ListQueues(from, queues_max);
   if (!page.ok()) return ReadError(page.status(), from);
-  for (const QueueStats& stats : page->queues) FillQueueStats(stats, response->add_queues());
+  const std::shared_ptr<const Roster> roster = env.census->Look();
+  for (const QueueStats& stats : page->queues) FillQueueStats(stats, *roster, response->add_queues());
   response->set_next_page_token(page->next);
   response->set_index(page->index);
   return grpc::Status::OK;
@@ -206,16 +209,16 @@ grpc::Status FindDead(ApiEnv* env, const storage::v1::TaskQuery& query, const v1
 
 grpc::ServerUnaryReactor* GetQueueStats(const Arrival& arrival, const v1::GetQueueStatsRequest& request,
                                         std::string&& queue, v1::GetQueueStatsResponse* response) {
-  return ReadCall::Start(
-      arrival, request.consistency(),
-      [backend = arrival.env->backend, queue, response](std::string*) { return ReadQueue(backend, queue, response); });
+  return ReadCall::Start(arrival, request.consistency(), [env = arrival.env, queue, response](std::string*) {
+    return ReadQueue(*env, queue, response);
+  });
 }
 
 grpc::ServerUnaryReactor* ListQueues(const Arrival& arrival, const v1::ListQueuesRequest& request, uint32_t&& page_size,
                                      v1::ListQueuesResponse* response) {
   return ReadCall::StartView(arrival, request.consistency(), response,
-                             [backend = arrival.env->backend, &request, page_size, response](std::string*) {
-                               return ReadQueues(backend, request.page_token(), page_size, response);
+                             [env = arrival.env, &request, page_size, response](std::string*) {
+                               return ReadQueues(*env, request.page_token(), page_size, response);
                              });
 }
 

@@ -25,6 +25,9 @@
 
 namespace fila::api {
 
+class WorkerCensus;
+class WorkerRegistry;
+
 // Shared by all services and calls. Outlives them.
 struct ApiEnv {
   Backend* backend;
@@ -39,6 +42,8 @@ struct ApiEnv {
   LargeEnqueues large_enqueues{};
   std::shared_ptr<BroadcastHub> broadcasts = nullptr;
   BroadcastRelay relay = nullptr;
+  std::shared_ptr<WorkerRegistry> workers = nullptr;  // those that call this node
+  std::shared_ptr<WorkerCensus> census = nullptr;     // those of the cluster
 };
 
 // The metadata, deadline and caller of a new call.

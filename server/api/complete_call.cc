@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "server/api/worker_calls.h"
 #include "server/requests/replies.h"
 
 namespace fila::api {
@@ -29,6 +30,7 @@ grpc::Status WhyRefused(const storage::v1::CompleteOutcome& outcome, const std::
 
 grpc::ServerUnaryReactor* StartCompletion(const Arrival& arrival, const v1::CompleteAndEnqueueRequest& request,
                                           CompletionPlan&& plan, v1::CompleteAndEnqueueResponse* response) {
+  HearWorker(arrival, request.queue(), request.lease());
   auto answer = [&request, response,
                  task_ids = std::move(plan.task_ids)](const storage::v1::CommandResult& result) mutable {
     const storage::v1::CompleteOutcome& outcome = result.complete();

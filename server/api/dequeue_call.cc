@@ -2,16 +2,19 @@
 
 #include <utility>
 
+#include "server/api/worker_calls.h"
 #include "server/requests/replies.h"
 
 namespace fila::api {
 
-grpc::ServerUnaryReactor* DequeueCall::Start(const Arrival& arrival, const v1::DequeueRequest&, DequeuePlan&& plan,
-                                             v1::DequeueResponse* response) {
+grpc::ServerUnaryReactor* DequeueCall::Start(const Arrival& arrival, const v1::DequeueRequest& request,
+                                             DequeuePlan&& plan, v1::DequeueResponse* response) {
   ApiEnv* const env = arrival.env;
   auto call = std::make_shared<DequeueCall>(env, arrival.context, response);
   call->until_done_ = call;
   call->permit_ = arrival.permit;
+  call->visit_ = OpenVisit(env->workers.get(), *arrival.context, plan.lease, request.worker_info());
+  call->visit_.Ask();
   call->Submit(std::move(plan), arrival);
   // gRPC does not call OnDone before this function returns.
   if (env->access != nullptr) env->waiting.Add(call.get());
@@ -52,6 +55,7 @@ OutcomeSink::After DequeueCall::OnOutcome(uint64_t /*slot*/, CallOutcome&& outco
     if (leased) Release(outcome.result.lease());
     return After::kNothing;
   }
+  visit_.Answer(outcome.result.lease());
   StampMetadata(context_, env_->backend, observed_, outcome.lamport);
   if (outcome.end != CallEnd::kDone) {
     Finish(ToGrpcStatus(FromCallEnd(outcome.end)));
@@ -68,6 +72,7 @@ OutcomeSink::After DequeueCall::OnOutcome(uint64_t /*slot*/, CallOutcome&& outco
 void DequeueCall::OnDone() {
   if (env_->access != nullptr) env_->waiting.Remove(this);
   const std::shared_ptr<DequeueCall> keep = std::move(until_done_);
+  context_->IsCancelled() ? visit_.BreakOff() : visit_.End();
   if (response_->tasks().empty()) return;
   share_.reset();
   if (context_->IsCancelled()) ReleaseUndelivered();

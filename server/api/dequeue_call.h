@@ -10,6 +10,7 @@
 #include "server/api/call.h"
 #include "server/requests/paced_dequeue.h"
 #include "server/requests/validation.h"
+#include "server/requests/worker_registry.h"
 
 namespace fila::api {
 
@@ -51,6 +52,7 @@ class DequeueCall final : public grpc::ServerUnaryReactor,
   connections::Share share_;                    // of the response
   std::weak_ptr<PacedDequeue> dequeue_;         // set before OnCancel, which comes after the handler returns
   std::atomic<bool> finished_{false};
+  WorkerRegistry::Visit visit_;  // used by the outcome that finishes the call, then by OnDone
 };
 
 }  // namespace fila::api

@@ -175,6 +175,7 @@ void AddScheduleMethods(EntryService* service);
 void AddSetMethods(EntryService* service);
 void AddBroadcastMethods(EntryService* service);
 void AddClusterMethods(EntryService* service);
+void AddWorkerMethods(EntryService* service);
 
 }  // namespace fila::api
 

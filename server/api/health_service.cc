@@ -17,6 +17,7 @@ constexpr std::string_view kNodeServices[] = {"",
                                               "fila.v1.AdminService",
                                               "fila.v1.ScheduleService",
                                               "fila.v1.SetService",
+                                              "fila.v1.WorkerService",
                                               "fila.v1.BroadcastService",
                                               "fila.v1.ClusterService"};
 

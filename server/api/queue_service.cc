@@ -8,6 +8,8 @@
 #include "server/api/enqueue_stream_call.h"
 #include "server/api/entry.h"
 #include "server/api/wait_call.h"
+#include "server/api/worker_calls.h"
+#include "server/requests/bounds.h"
 #include "server/requests/replies.h"
 #include "server/requests/validation.h"
 
@@ -44,9 +46,19 @@ grpc::ServerUnaryReactor* EnqueueBatch(const Arrival& arrival, const v1::Enqueue
 template <typename Request, typename Response>
 grpc::ServerUnaryReactor* UpdateLeases(const Arrival& arrival, const Request& request, std::string&& command,
                                        Response* response) {
+  if constexpr (requires { request.worker_id(); }) {
+    HearWorker(arrival, request);
+  } else {
+    HearWorker(arrival, request.queue(), request.leases(0));
+  }
   return StartCommand(arrival, CommandClass::kFollowUp, std::move(command), [&request, response](const auto& result) {
     return FillLeaseUpdate(request, result.update(), response) ? grpc::Status::OK : ToGrpcStatus(Unreadable());
   });
+}
+
+Refusal PlanNamedExtend(const v1::ExtendLeaseRequest& request, const ApiSettings& settings, std::string* command) {
+  if (Refusal r = CheckName(request.worker_id(), kWorkerIdBytesMax, "worker_id", "WORKER_ID_INVALID")) return r;
+  return PlanExtend(request, settings, command);
 }
 
 // For the plans that need the wall clock.
@@ -65,7 +77,7 @@ void AddQueueMethods(EntryService* service) {
   service->BidiStream<ConsumeCall, v1::ConsumeRequest, v1::ConsumeResponse>("Consume");
   service->Unary("Ack", &PlanAck, &UpdateLeases<v1::AckRequest, v1::AckResponse>);
   service->Unary("Nack", &PlanNack, &UpdateLeases<v1::NackRequest, v1::NackResponse>);
-  service->Unary("ExtendLease", &PlanExtend, &UpdateLeases<v1::ExtendLeaseRequest, v1::ExtendLeaseResponse>);
+  service->Unary("ExtendLease", &PlanNamedExtend, &UpdateLeases<v1::ExtendLeaseRequest, v1::ExtendLeaseResponse>);
   service->Unary("CompleteAndEnqueue", &PlanCompletion, &StartCompletion);
   service->Unary("WaitTask", &PlanWait, &WaitCall::Start);
 }

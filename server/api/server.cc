@@ -12,6 +12,7 @@
 #include "server/api/entry.h"
 #include "server/api/health_service.h"
 #include "server/api/reflection_service.h"
+#include "server/requests/worker_census.h"
 
 namespace fila::api {
 namespace {
@@ -38,6 +39,7 @@ constexpr char kQueueService[] = "fila.v1.QueueService";
 constexpr char kAdminService[] = "fila.v1.AdminService";
 constexpr char kScheduleService[] = "fila.v1.ScheduleService";
 constexpr char kSetService[] = "fila.v1.SetService";
+constexpr char kWorkerService[] = "fila.v1.WorkerService";
 constexpr char kBroadcastService[] = "fila.v1.BroadcastService";
 constexpr char kClusterService[] = "fila.v1.ClusterService";
 
@@ -46,6 +48,7 @@ std::vector<std::string> PublicServices() {
           kAdminService,
           kScheduleService,
           kSetService,
+          kWorkerService,
           kBroadcastService,
           kClusterService,
           grpc::health::v1::Health::service_full_name(),
@@ -64,11 +67,14 @@ class GrpcApiServer final : public ApiServer {
              .retries = {},
              .access = options.access,
              .broadcasts = options.broadcasts,
-             .relay = options.relay},
+             .relay = options.relay,
+             .workers = options.workers,
+             .census = options.census},
         queue_(&env_, kQueueService),
         admin_(&env_, kAdminService),
         schedules_(&env_, kScheduleService),
         sets_(&env_, kSetService),
+        workers_(&env_, kWorkerService),
         broadcasts_(&env_, kBroadcastService),
         cluster_(&env_, kClusterService),
         health_(&env_),
@@ -79,6 +85,7 @@ class GrpcApiServer final : public ApiServer {
     AddAdminMethods(&admin_);
     AddScheduleMethods(&schedules_);
     AddSetMethods(&sets_);
+    AddWorkerMethods(&workers_);
     AddBroadcastMethods(&broadcasts_);
     AddClusterMethods(&cluster_);
   }
@@ -90,8 +97,8 @@ class GrpcApiServer final : public ApiServer {
     if (options.configure) options.configure(&builder);
     Configure(&builder);
     for (grpc::Service* service :
-         std::initializer_list<grpc::Service*>{&queue_, &admin_, &schedules_, &sets_, &broadcasts_, &cluster_, &health_,
-                                               reflection_v1_.get(), reflection_v1alpha_.get()}) {
+         std::initializer_list<grpc::Service*>{&queue_, &admin_, &schedules_, &sets_, &workers_, &broadcasts_,
+                                               &cluster_, &health_, reflection_v1_.get(), reflection_v1alpha_.get()}) {
       builder.RegisterService(service);
     }
     for (grpc::Service* service : options.extra_services) builder.RegisterService(service);
@@ -204,6 +211,7 @@ class GrpcApiServer final : public ApiServer {
   EntryService admin_;
   EntryService schedules_;
   EntryService sets_;
+  EntryService workers_;
   EntryService broadcasts_;
   EntryService cluster_;
   HealthService health_;
@@ -224,6 +232,10 @@ absl::StatusOr<std::unique_ptr<ApiServer>> ApiServer::Start(ApiServerOptions opt
   // Debian's Abseil checks for deadlocks whenever gRPC takes a lock. That costs a tenth of each call, and uses one
   // global lock.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  if (options.workers == nullptr) {
+    options.workers = std::make_shared<WorkerRegistry>();
+    options.census = std::make_shared<WorkerCensus>(backend, options.workers.get(), nullptr);
+  }
   auto server = std::make_unique<GrpcApiServer>(options, backend);
   if (absl::Status status = server->Serve(std::move(options)); !status.ok()) return status;
   return server;

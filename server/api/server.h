@@ -27,6 +27,9 @@ class Service;
 
 namespace fila::api {
 
+class WorkerCensus;
+class WorkerRegistry;
+
 struct ApiServerOptions {
   std::vector<ListeningSocket> sockets;  // at least one; served as soon as Start is called
   ApiSettings settings;
@@ -39,6 +42,9 @@ struct ApiServerOptions {
   const security::Access* access = nullptr;
   std::shared_ptr<BroadcastHub> broadcasts = std::make_shared<BroadcastHub>();
   BroadcastRelay relay = [](const auto&, auto*, const auto& done) { done(); };  // by default, there is no other node
+  // Set both or none. Without them, the server knows only the workers that call it.
+  std::shared_ptr<WorkerRegistry> workers = nullptr;
+  std::shared_ptr<WorkerCensus> census = nullptr;
   std::vector<grpc::Service*> extra_services;  // such as the service between nodes; outlive the server
   // Configures the server for the extra services. The API's own settings come later and override it. Can be empty.
   std::function<void(grpc::ServerBuilder*)> configure;

@@ -37,6 +37,7 @@ class AsioGateway final : public Gateway {
     env_.settings = options_.settings;
     env_.reply_hosts = options_.reply_hosts;
     env_.access = options_.access;
+    env_.workers = options_.workers != nullptr ? options_.workers : std::make_shared<api::WorkerRegistry>();
     env_.closed = [this](Session* session) { OnClosed(session); };
   }
   ~AsioGateway() override { Shutdown(absl::Now()); }

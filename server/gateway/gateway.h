@@ -21,6 +21,10 @@
 #include "server/requests/limits.h"
 #include "server/security/access.h"
 
+namespace fila::api {
+class WorkerRegistry;
+}
+
 namespace fila::gateway {
 
 // Connections served at the same time. Further ones wait in the kernel's queue; an address with too many gets an error.
@@ -38,6 +42,7 @@ struct GatewayOptions {
   const security::Access* access = nullptr;  // checks callers; null: everybody can do everything. Outlives this
   size_t connections_max = kConnectionsMax;
   size_t connections_per_address_max = kConnectionsPerAddressMax;
+  std::shared_ptr<api::WorkerRegistry> workers = nullptr;  // notes the clients that take tasks; can be null
 };
 
 // Thread-safe.

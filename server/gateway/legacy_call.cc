@@ -51,9 +51,10 @@ api::Refusal PlanCall(Request&& request, const api::ApiSettings& settings, absl:
       return std::nullopt;
     }
     case RequestType::kDequeue: {
+      call->worker_id = WorkerOf(request.source);
       v1::DequeueRequest dequeue;
       dequeue.set_max_tasks(1);
-      dequeue.set_worker_id(WorkerOf(request.source));
+      dequeue.set_worker_id(call->worker_id);
       api::DequeuePlan plan;
       if (api::Refusal refusal = api::PlanDequeue(dequeue, settings, &plan)) return refusal;
       call->lease = std::move(plan.lease);
@@ -63,7 +64,8 @@ api::Refusal PlanCall(Request&& request, const api::ApiSettings& settings, absl:
     case RequestType::kTaskAck:
       // No client waits for this, so it gets the full time limit, to survive a change of leaders.
       call->limit = settings.request_timeout;
-      return api::PlanAckByWorker(request.task_id, WorkerOf(request.source), &call->command);
+      call->worker_id = WorkerOf(request.source);
+      return api::PlanAckByWorker(request.task_id, call->worker_id, &call->command);
   }
   return api::Unreadable();
 }

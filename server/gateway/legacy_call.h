@@ -28,6 +28,7 @@ struct NodeCall {
   storage::v1::LeaseCommand lease;  // dequeue: asks for one task
   std::string task_id;              // enqueue: the given one, or a new one
   absl::Duration limit;             // for the call
+  std::string worker_id = {};       // dequeue, task_ack
 };
 
 // The worker id of a legacy client, "legacy-9001". It is the same on every node, so any node can take its acks.

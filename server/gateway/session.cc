@@ -232,6 +232,7 @@ void Session::Ask(NodeCall call) {
   ReadAhead();
   call_ = std::move(call);
   std::string command = std::exchange(call_.command, {});
+  if (call_.type != RequestType::kEnqueue) NoteWorker();
   switch (call_.type) {
     case RequestType::kEnqueue:
       ticket_ = env_->backend->SubmitCommand(CommandClass::kNewWork, std::move(command), call_.limit, observed_,
@@ -253,6 +254,15 @@ void Session::Ask(NodeCall call) {
   }
 }
 
+void Session::NoteWorker() {
+  const std::string address = from_.ToString();
+  const api::WorkerCall worker{
+      .queue = api::kDefaultQueue, .worker_id = call_.worker_id, .library = "legacy JSON", .address = address};
+  if (call_.type == RequestType::kTaskAck) return env_->workers->Hear(worker, absl::ZeroDuration());
+  visit_ = env_->workers->Open(worker);
+  visit_.Ask();
+}
+
 // The node can keep this callback longer than the gateway lives, so it must not own the session.
 api::Done Session::PostOutcome() {
   return [io = env_->io, weak = weak_from_this()](CallOutcome&& outcome) {
@@ -265,6 +275,8 @@ api::Done Session::PostOutcome() {
 void Session::OnOutcome(CallOutcome&& outcome) {
   if (stage_ != Stage::kCall) return;
   dequeue_.reset();
+  visit_.Answer(outcome.result.lease());
+  visit_.End();
   room_.reset();
   turn_.reset();
   if (outcome.result.lease().tasks_size() > 0) undo_ = ReleaseCommand(outcome.result.lease());
@@ -409,6 +421,7 @@ void Session::Close() {
   if (stage_ == Stage::kClosed) return;
   if (stage_ == Stage::kCall) dequeue_ != nullptr ? dequeue_->Cancel() : env_->backend->Cancel(ticket_);
   dequeue_.reset();
+  visit_.BreakOff();
   Enter(Stage::kClosed);
   DropInput();
   Error ignored;

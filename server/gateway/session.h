@@ -29,6 +29,7 @@
 #include "server/requests/backend.h"
 #include "server/requests/errors.h"
 #include "server/requests/limits.h"
+#include "server/requests/worker_registry.h"
 #include "server/security/access.h"
 
 namespace fila::gateway {
@@ -62,6 +63,7 @@ struct SessionEnv {
   std::shared_ptr<asio::io_context> io;
   asio::thread_pool* reader = nullptr;  // for calls that block on the disk
   api::Backend* backend = nullptr;
+  std::shared_ptr<api::WorkerRegistry> workers;
   NodeId self = kNoNode;
   api::ApiSettings settings;
   std::vector<IpRange> reply_hosts;
@@ -113,6 +115,7 @@ class Session : public std::enable_shared_from_this<Session> {
   // Checks whether the client has permission for the request.
   api::Refusal CheckPermission(const Request& request) const;
   void Ask(NodeCall call);
+  void NoteWorker();
   api::Done PostOutcome();
   void OnOutcome(CallOutcome&& outcome);
   void UndoLease();
@@ -159,6 +162,7 @@ class Session : public std::enable_shared_from_this<Session> {
   NodeCall call_;
   Ticket ticket_ = 0;                     // unless it is a dequeue
   std::shared_ptr<TextDequeue> dequeue_;  // null unless it is one
+  api::WorkerRegistry::Visit visit_;      // of that dequeue
   std::string undo_;                      // gives the task back if its reply can't be delivered; empty: none
   bool reply_there_ = false;
   asio::ip::tcp::endpoint reply_endpoint_;

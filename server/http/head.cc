@@ -65,6 +65,7 @@ Request RequestOf(const Head& head) {
   request.path = path_end == 0 ? "/" : std::string(target.substr(0, path_end));
   request.query = std::string(target.substr(std::min(path_end + 1, target.size())));
   request.authorization = std::string(head[Name::authorization]);
+  request.user_agent = std::string(head[Name::user_agent]);
   return request;
 }
 

@@ -23,6 +23,7 @@ struct Request {
   std::string certificate;    // PEM: the client's certificate, then its intermediate ones; can be empty
   std::string address;        // the client's IP address, without a port
   std::string body;
+  std::string user_agent = {};  // the header; can be empty
 };
 
 // How the request proves who sent it. Refers to the request's texts.

@@ -39,6 +39,8 @@ struct QueueReading {
   uint64_t dead = 0;
   uint64_t demand = 0;
   std::optional<absl::Duration> oldest_age;  // for how long a task has been ready, at most
+  bool temporary = false;
+  std::optional<uint32_t> workers = {};  // on all nodes; empty: not known
 };
 
 struct QueuesReading {

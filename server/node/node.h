@@ -116,6 +116,12 @@ class Node final : public api::Backend, public transport::PeerEvents {
   absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) override {
     return store_->ListSets(from, sets_max);
   }
+  absl::StatusOr<HolderPage> ListHolders(const std::string& from) override { return store_->ListHolders(from); }
+  absl::StatusOr<LeasePage> ListLeases(const std::string& queue, const std::string& from) override {
+    absl::StatusOr<LeasePage> page = store_->ListLeases(queue, from);
+    if (page.ok()) page->cluster_time_us = ClusterTimeUs(page->cluster_time_us);
+    return page;
+  }
 
   // transport::PeerEvents
   void OnPeerMessage(peer::v1::Envelope envelope) override;

@@ -112,7 +112,8 @@ metrics::QueuesReading Node::ReadQueues() {
                             .delayed = queue.delayed,
                             .dead = queue.dead,
                             .demand = queue.demand,
-                            .oldest_age = queue.longest_wait});
+                            .oldest_age = queue.longest_wait,
+                            .temporary = queue.settings.temporary()});
     }
     from = std::move(page->next);
   } while (!from.empty() && read.shown.size() + read.hidden < metrics::kQueuesCountedMax);

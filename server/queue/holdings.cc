@@ -45,4 +45,13 @@ const Holdings::Places& Holdings::Leases(uint32_t queue) const {
   return held == queues_.end() ? nothing_.places : held->second.places;
 }
 
+void Holdings::VisitHolders(uint32_t queue, std::string_view worker_id, const HolderVisitor& visit) const {
+  for (auto held = queues_.lower_bound(queue); held != queues_.end(); ++held) {
+    const auto& leases = held->second.leases;
+    for (auto at = leases.lower_bound(held->first == queue ? worker_id : ""); at != leases.end(); ++at) {
+      if (!visit(held->first, at->first, at->second)) return;
+    }
+  }
+}
+
 }  // namespace fila::queue

@@ -40,6 +40,9 @@ class Holdings {
   const Trials& TrialsOf(uint32_t queue) const;
   // Only for views. Includes purged tasks until they are swept.
   const Places& Leases(uint32_t queue) const;
+  // The same. Visits the workers by queue and id, from this one on, until the visitor returns false.
+  using HolderVisitor = std::function<bool(uint32_t queue, std::string_view worker_id, uint64_t leased)>;
+  void VisitHolders(uint32_t queue, std::string_view worker_id, const HolderVisitor& visit) const;
 
  private:
   struct OfQueue {

@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "common/call.h"
 #include "common/ids.h"
+#include "common/lease_pages.h"
 #include "fila/storage/v1/command.pb.h"
 #include "fila/storage/v1/schedule.pb.h"
 #include "fila/storage/v1/set.pb.h"
@@ -145,6 +146,9 @@ class Backend {
   virtual absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) = 0;
   // Returns tasks that have not ended, with ages at the current cluster time.
   virtual absl::StatusOr<storage::v1::TaskPage> ListTasks(storage::v1::TaskQuery query) = 0;
+  // Who holds leases, and the leases of one queue or, if that is empty, of all. See server/queue/lease_views.h.
+  virtual absl::StatusOr<HolderPage> ListHolders(const std::string& from) = 0;
+  virtual absl::StatusOr<LeasePage> ListLeases(const std::string& queue, const std::string& from) = 0;
 };
 
 }  // namespace fila::api

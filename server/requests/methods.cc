@@ -55,6 +55,8 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.SetService.DeleteSet", kEnqueue, kLaterQueue, kAudited, "DELETE", "/v1/sets/{name}"},
     {"fila.v1.SetService.CloseSet", kEnqueue, kLaterQueue, kQuiet, "POST", "/v1/sets/{name}:close", "*"},
 
+    {"fila.v1.WorkerService.ListWorkers", kMonitor, kAllQueues, kQuiet, "GET", "/v1/workers"},
+
     {"fila.v1.BroadcastService.Publish", security::Permission::kBroadcast, kQueue, kQuiet},
     {"fila.v1.BroadcastService.Listen", security::Permission::kListen, kQueue, kQuiet},
 

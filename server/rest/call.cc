@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "common/cut_text.h"
 #include "fila/v1/cluster.pb.h"
 #include "fila/v1/queue.pb.h"
 #include "google/protobuf/descriptor.h"
@@ -14,6 +15,7 @@
 #include "server/requests/authorization.h"
 #include "server/requests/limits.h"
 #include "server/requests/methods.h"
+#include "server/requests/worker_registry.h"
 
 namespace fila::rest {
 namespace {
@@ -56,6 +58,7 @@ void Call::Start(MessagePtr request, PayloadForm form) {
   if (!from_.authorization.empty()) context_.AddMetadata("authorization", from_.authorization);
   if (!from_.certificate.empty()) context_.AddMetadata(api::kForwardedCertificate, from_.certificate);
   context_.AddMetadata(api::kForwardedAddress, from_.address);
+  context_.AddMetadata(api::kForwardedAgent, std::string(CutText(from_.user_agent, api::kWorkerTextBytesMax)));
   bool own = false;
   grpc::GenericSerialize<grpc::ProtoBufferWriter, google::protobuf::Message>(*request_, &bytes_, &own);
   if (!Waits(method_)) request_.reset();

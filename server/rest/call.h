@@ -34,6 +34,7 @@ struct Credentials {
   std::string authorization;
   std::string certificate;
   std::string address;
+  std::string user_agent = {};
 };
 
 // A unary call, or one with a stream of responses, which become server-sent events. The steps follow each other, so

@@ -80,6 +80,7 @@ class GrpcRestApi final : public RestApi {
     Credentials credentials;
     if (access_ != nullptr) credentials = {std::move(from.authorization), std::move(from.certificate)};
     credentials.address = std::move(from.address);
+    credentials.user_agent = std::move(from.user_agent);
     std::make_shared<Call>(&env_, method, std::move(credentials), std::move(reply))->Start(*std::move(request), form);
   }
 

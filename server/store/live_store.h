@@ -71,6 +71,10 @@ class LiveStore final : public Store {
   absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) override {
     return Use(this)->ListSets(from, sets_max);
   }
+  absl::StatusOr<HolderPage> ListHolders(const std::string& from) override { return Use(this)->ListHolders(from); }
+  absl::StatusOr<LeasePage> ListLeases(const std::string& queue, const std::string& from) override {
+    return Use(this)->ListLeases(queue, from);
+  }
   absl::StatusOr<storage::v1::StateDigest> Digest(const std::atomic<bool>& stopping) override {
     return Use(this)->Digest(stopping);
   }

@@ -37,6 +37,8 @@ class LostStore final : public Store {
   absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string&, int) override { return why_; }
   absl::StatusOr<storage::v1::SchedulePage> DueSchedules(int64_t, int) override { return why_; }
   absl::StatusOr<storage::v1::SetPage> ListSets(const std::string&, int) override { return why_; }
+  absl::StatusOr<HolderPage> ListHolders(const std::string&) override { return why_; }
+  absl::StatusOr<LeasePage> ListLeases(const std::string&, const std::string&) override { return why_; }
   absl::Status VisitTasks(const queue::TaskVisitor&) override { return why_; }
   absl::StatusOr<storage::v1::StateDigest> Digest(const std::atomic<bool>&) override { return why_; }
   absl::StatusOr<std::unique_ptr<StateReader>> CopyState() override { return why_; }

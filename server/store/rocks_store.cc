@@ -14,6 +14,7 @@
 #include "rocksdb/convenience.h"
 #include "rocksdb/db.h"
 #include "server/queue/holds.h"
+#include "server/queue/lease_views.h"
 #include "server/queue/lookup.h"
 #include "server/queue/rows.h"
 #include "server/queue/views.h"
@@ -82,6 +83,12 @@ class RocksStore final : public Store {
   absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& from, int schedules_max) override;
   absl::StatusOr<storage::v1::SchedulePage> DueSchedules(int64_t until_us, int schedules_max) override;
   absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) override;
+  absl::StatusOr<HolderPage> ListHolders(const std::string& from) override {
+    return ReadPage("holders", [&] { return queue::ReadHolders(table_, machine_.holdings(), from); });
+  }
+  absl::StatusOr<LeasePage> ListLeases(const std::string& queue, const std::string& from) override {
+    return ReadPage("leases", [&] { return queue::ReadLeases(table_, queue, from); });
+  }
   uint64_t task_count() const override { return task_count_.load(std::memory_order_relaxed); }
   queue::RestoreState restore_state() const override { return restore_state_.load(std::memory_order_relaxed); }
   absl::Status VisitTasks(const queue::TaskVisitor& visit) override;
@@ -136,6 +143,15 @@ class RocksStore final : public Store {
   }
   // Runs a view of `table_`, and logs its failure. `queue`: the one that it reads, if any. The caller holds the lock.
   absl::Status View(const char* name, const std::string& queue, const std::function<void()>& view);
+  // The same for a view that returns a page. This takes the lock.
+  template <typename Read>
+  absl::StatusOr<std::invoke_result_t<Read>> ReadPage(const char* name, const Read& read) {
+    const std::unique_lock<std::mutex> lock = Lock();
+    std::invoke_result_t<Read> page;
+    const absl::Status status = View(name, "", [&] { page = read(); });
+    if (!status.ok()) return status;
+    return page;
+  }
   // Nothing is applied, read or written after this. The caller holds the lock.
   void Fail(absl::Status failure);
   absl::StatusOr<std::vector<queue::QueueRow>> ReadQueueRows();
@@ -517,28 +533,15 @@ absl::StatusOr<storage::v1::TaskPage> RocksStore::ListSomeTasks(const storage::v
 }
 
 absl::StatusOr<storage::v1::SchedulePage> RocksStore::ListSchedules(const std::string& from, int schedules_max) {
-  const std::unique_lock<std::mutex> lock = Lock();
-  storage::v1::SchedulePage page;
-  const absl::Status status = View("schedules", "", [&] { page = queue::ReadSchedules(table_, from, schedules_max); });
-  if (!status.ok()) return status;
-  return page;
+  return ReadPage("schedules", [&] { return queue::ReadSchedules(table_, from, schedules_max); });
 }
 
 absl::StatusOr<storage::v1::SchedulePage> RocksStore::DueSchedules(int64_t until_us, int schedules_max) {
-  const std::unique_lock<std::mutex> lock = Lock();
-  storage::v1::SchedulePage page;
-  const absl::Status status =
-      View("ticks", "", [&] { page = queue::ReadDueSchedules(table_, until_us, schedules_max); });
-  if (!status.ok()) return status;
-  return page;
+  return ReadPage("ticks", [&] { return queue::ReadDueSchedules(table_, until_us, schedules_max); });
 }
 
 absl::StatusOr<storage::v1::SetPage> RocksStore::ListSets(const std::string& from, int sets_max) {
-  const std::unique_lock<std::mutex> lock = Lock();
-  storage::v1::SetPage page;
-  const absl::Status status = View("sets", "", [&] { page = queue::ReadSets(table_, from, sets_max); });
-  if (!status.ok()) return status;
-  return page;
+  return ReadPage("sets", [&] { return queue::ReadSets(table_, from, sets_max); });
 }
 
 absl::Status RocksStore::VisitTasks(const queue::TaskVisitor& visit) {

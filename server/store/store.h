@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/configuration.h"
+#include "common/lease_pages.h"
 #include "common/log_entry.h"
 #include "fila/storage/v1/task.pb.h"
 #include "server/queue/demand.h"
@@ -105,6 +106,13 @@ class Store {
   // As ReadSets.
   virtual absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& /*from*/, int /*sets_max*/) {
     return absl::UnimplementedError("this store has no sets");
+  }
+  // As ReadHolders and ReadLeases.
+  virtual absl::StatusOr<HolderPage> ListHolders(const std::string& /*from*/) {
+    return absl::UnimplementedError("this store lists no leases");
+  }
+  virtual absl::StatusOr<LeasePage> ListLeases(const std::string& /*queue*/, const std::string& /*from*/) {
+    return absl::UnimplementedError("this store lists no leases");
   }
   virtual uint64_t task_count() const = 0;  // tasks that have not ended
   virtual queue::RestoreState restore_state() const { return queue::RestoreState::kNone; }

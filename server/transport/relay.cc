@@ -12,6 +12,7 @@
 
 #include "fila/peer/v1/relay.grpc.pb.h"
 #include "server/transport/peer_channel.h"
+#include "server/transport/peer_check.h"
 
 namespace fila::transport {
 namespace {
@@ -97,7 +98,8 @@ class GrpcRelay final : public Relay {
 
     grpc::ServerUnaryReactor* Relay(grpc::CallbackServerContext* context, const RelayRequest* request,
                                     RelayResponse* response) override {
-      const grpc::Status status = relay->CheckSender(*context, *request);
+      // The sender has checked its client's permission, so only a peer may call.
+      const grpc::Status status = CheckPeerCall(relay->options_, relay->cluster_id_(), *context, *request);
       if (status.ok()) *response->mutable_published() = relay->deliver_(request->publish());
       grpc::ServerUnaryReactor* const call = context->DefaultReactor();
       call->Finish(status);
@@ -129,21 +131,6 @@ class GrpcRelay final : public Relay {
       for (int i = 0; i < std::min(sums.size(), counts.size()); ++i) sums[i] += counts[i];
     }
     answered_.notify_all();
-  }
-
-  // The sender has checked its client's permission, so only a peer may call.
-  grpc::Status CheckSender(const grpc::CallbackServerContext& context, const RelayRequest& request) const {
-    const NodeId sender{request.node_id()};
-    if (options_.security != nullptr) {
-      const std::shared_ptr<const grpc::AuthContext> connection = context.auth_context();
-      const absl::StatusOr<NodeId> node =
-          options_.security->Identify(security::CertificateOf(*connection), security::Role::kClient);
-      if (!node.ok() || *node != sender) return {grpc::StatusCode::UNAUTHENTICATED, "not that node's certificate"};
-    }
-    const bool is_peer = std::any_of(options_.peers.begin(), options_.peers.end(),
-                                     [sender](const PeerAddress& peer) { return peer.id == sender; });
-    if (is_peer && NodeId{request.target_id()} == options_.self && request.cluster_id() == cluster_id_()) return {};
-    return {grpc::StatusCode::FAILED_PRECONDITION, "the call is meant for another node or cluster"};
   }
 
   const MeshOptions options_;

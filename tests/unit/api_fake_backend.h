@@ -166,6 +166,8 @@ class FakeBackend : public Backend {
     return page;
   }
   absl::StatusOr<storage::v1::SetPage> ListSets(const std::string&, int) override { return storage::v1::SetPage(); }
+  absl::StatusOr<HolderPage> ListHolders(const std::string&) override { return HolderPage(); }
+  absl::StatusOr<LeasePage> ListLeases(const std::string&, const std::string&) override { return LeasePage(); }
   // A task's place is its position, from 1. Of the query's filters, only ids and states count.
   absl::StatusOr<storage::v1::TaskPage> ListTasks(storage::v1::TaskQuery query) override {
     std::lock_guard lock(mutex_);

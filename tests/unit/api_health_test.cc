@@ -131,10 +131,11 @@ void ExpectPublicServicesOnly(const std::shared_ptr<grpc::Channel>& channel) {
   std::vector<std::string> names;
   const Response listed = reflection.Ask(request);
   for (const auto& service : listed.list_services_response().service()) names.push_back(service.name());
-  EXPECT_EQ(names, (std::vector<std::string>{
-                       "fila.v1.AdminService", "fila.v1.BroadcastService", "fila.v1.ClusterService",
-                       "fila.v1.QueueService", "fila.v1.ScheduleService", "fila.v1.SetService", "grpc.health.v1.Health",
-                       "grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection"}));
+  EXPECT_EQ(names,
+            (std::vector<std::string>{
+                "fila.v1.AdminService", "fila.v1.BroadcastService", "fila.v1.ClusterService", "fila.v1.QueueService",
+                "fila.v1.ScheduleService", "fila.v1.SetService", "fila.v1.WorkerService", "grpc.health.v1.Health",
+                "grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection"}));
   for (const std::string& name : names) {
     request.set_file_containing_symbol(name);
     EXPECT_GE(reflection.Ask(request).file_descriptor_response().file_descriptor_proto_size(), 1) << name;
