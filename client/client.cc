@@ -260,6 +260,10 @@ absl::StatusOr<v1::ListTasksResponse> Client::ListTasks(v1::ListTasksRequest req
   return Make(*core_, Effect::kRead, StartListTasks, std::move(request));
 }
 
+absl::StatusOr<v1::ListGroupsResponse> Client::ListGroups(v1::ListGroupsRequest request) {
+  return Make(*core_, Effect::kRead, StartListGroups, std::move(request));
+}
+
 absl::StatusOr<v1::CancelTasksResponse> Client::CancelTasks(v1::CancelTasksRequest request) {
   return Make(*core_, Effect::kWrite, StartCancelTasks, std::move(request));
 }

@@ -160,6 +160,7 @@ class Client {
   absl::StatusOr<v1::ListQueuesResponse> ListQueues(v1::ListQueuesRequest request);
   absl::StatusOr<v1::GetTaskResponse> GetTask(v1::GetTaskRequest request);
   absl::StatusOr<v1::ListTasksResponse> ListTasks(v1::ListTasksRequest request);
+  absl::StatusOr<v1::ListGroupsResponse> ListGroups(v1::ListGroupsRequest request);
   absl::StatusOr<v1::CancelTasksResponse> CancelTasks(v1::CancelTasksRequest request);
   absl::StatusOr<v1::ReleaseTasksResponse> ReleaseTasks(v1::ReleaseTasksRequest request);
   absl::StatusOr<v1::RunTasksResponse> RunTasks(v1::RunTasksRequest request);

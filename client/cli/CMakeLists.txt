@@ -1,6 +1,6 @@
 fila_layer(NAME fila_cli
   SOURCES app.cc options.cc arguments.cc bench.cc bench_library.cc bench_recorder.cc bench_report.cc bench_run.cc
-          bench_stubs.cc cluster.cc command.cc command_guard.cc completion.cc dlq.cc enqueue.cc events.cc
+          bench_stubs.cc cluster.cc command.cc command_guard.cc completion.cc dlq.cc enqueue.cc events.cc group.cc
           health.cc inspect.cc interruptible_input.cc json.cc output.cc node_disk.cc progress.cc queue.cc
           queue_change.cc schedule.cc shell.cc snapshot.cc status.cc stop_signals.cc suggest.cc table.cc task.cc task_printer.cc tasks.cc
           work.cc output_guard.cc bench_schedule.cc line_reader.cc saved_file.cc set.cc task_variables.cc

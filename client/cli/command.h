@@ -111,6 +111,8 @@ v1::NewTask ToTask(const TaskFields& fields, std::string payload);
 std::string SettingsTable(const v1::QueueSettings& settings);
 
 v1::TaskFilter FilterOf(const TasksSettings& settings);
+// The start of a task's payload, for a table.
+std::string PreviewCell(const v1::ListedTask& listed, const Console& console);
 
 // A task's state, such as "ready".
 std::string StateOf(const v1::Task& task);

@@ -23,9 +23,14 @@ struct DlqSettings {
 
 constexpr size_t kTasksPerCall = 1000;
 
-std::vector<std::string> Row(const v1::Task& task, const Console& console) {
-  return {ForOut(console, task.task_id()), Age(task.age()), absl::StrCat(task.attempt()),
-          ForOut(console, task.last_attempt().worker_id()), ForOut(console, HowItEnded(task.last_attempt()))};
+std::vector<std::string> Row(const v1::ListedTask& listed, const Console& console) {
+  const v1::Task& task = listed.task();
+  return {ForOut(console, task.task_id()),
+          Age(task.age()),
+          absl::StrCat(task.attempt()),
+          ForOut(console, task.last_attempt().worker_id()),
+          ForOut(console, HowItEnded(task.last_attempt())),
+          PreviewCell(listed, console)};
 }
 
 // Adds up the results of several calls. Only the last call knows how many tasks are still dead.
@@ -92,12 +97,13 @@ absl::Status RedriveFound(client::Client& client, const DlqSettings& settings, v
 
 int RunDlqList(const Common& common, const DlqSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
-  std::vector<std::vector<std::string>> rows = {{"task", "age", "attempts", "last worker", "last attempt"}};
+  std::vector<std::vector<std::string>> rows = {{"task", "age", "attempts", "last worker", "last attempt", "payload"}};
   v1::ListTasksRequest request;
   request.set_queue(settings.tasks.queue);
   *request.mutable_filter() = FilterOf(settings.tasks);
   request.mutable_filter()->add_states(v1::TASK_STATE_DEAD);
   request.set_page_size(kPageSize);
+  request.set_with_preview(common.format == Format::kPeople);
   do {
     const auto page = client.ListTasks(request);
     if (!page.ok()) return FailNamed(console, "dlq list", page.status());
@@ -105,13 +111,13 @@ int RunDlqList(const Common& common, const DlqSettings& settings, Console& conso
       if (common.format == Format::kJson) {
         console.out << Print(ToJson(listed.task())) << '\n';
       } else {
-        rows.push_back(Row(listed.task(), console));
+        rows.push_back(Row(listed, console));
       }
     }
     request.set_page_token(page->next_page_token());
   } while (!request.page_token().empty());
   if (common.format == Format::kPeople) {
-    console.out << (rows.size() == 1 ? std::string("no dead letters\n") : Table(rows));
+    console.out << (rows.size() == 1 ? std::string("no dead letters\n") : SparseTable(std::move(rows), 1));
   }
   console.out.flush();
   return kExitDone;

@@ -120,6 +120,7 @@ void DeclareTasks(Command task);
 void DeclareSet(Command fila);
 void DeclareSchedule(Command fila);
 void DeclareDlq(Command fila);
+void DeclareGroup(Command fila);
 void DeclareCluster(Command fila);
 void DeclareCanStop(Command cluster);
 void DeclareSnapshot(Command cluster);

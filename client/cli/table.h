@@ -16,6 +16,9 @@ enum class Numbers { kRight, kLeft };
 // in all columns except the first. A row is always one line: line breaks in a cell are escaped.
 std::string Table(std::vector<std::vector<std::string>> rows, Numbers numbers = Numbers::kRight);
 
+// The same, but leaves out each of the last `optional_columns` if it has only "-".
+std::string SparseTable(std::vector<std::vector<std::string>> rows, int optional_columns);
+
 // Formats an age briefly, such as "3.2s" or "5m10s".
 std::string Age(const google::protobuf::Duration& age);
 

@@ -19,8 +19,11 @@ namespace {
 
 constexpr size_t kPayloadShown = 60;
 
-std::string Beginning(const std::string& payload) {
-  return payload.size() <= kPayloadShown ? payload : payload.substr(0, kPayloadShown) + "...";
+// `text` is the start of a payload of `bytes`.
+std::string Beginning(const std::string& text, uint64_t bytes) {
+  size_t end = std::min(text.size(), kPayloadShown);
+  while (end > 0 && end < text.size() && (text[end] & 0xC0) == 0x80) --end;  // inside a character
+  return text.substr(0, end) + (end < bytes ? "..." : "");
 }
 
 std::vector<std::string> Row(const v1::ListedTask& listed, const TasksSettings& settings, const Console& console) {
@@ -28,21 +31,11 @@ std::vector<std::string> Row(const v1::ListedTask& listed, const TasksSettings& 
   std::vector<std::string> row = {ForOut(console, task.task_id()), StateOf(task), Age(task.age()),
                                   absl::StrCat(task.attempt()),
                                   task.worker_id().empty() ? "-" : ForOut(console, task.worker_id())};
-  if (settings.with_payload) row.push_back(ForOut(console, Beginning(listed.payload())));
+  if (settings.with_payload) row.push_back(ForOut(console, Beginning(listed.payload(), listed.payload().size())));
   row.push_back(task.set().empty() ? "-" : task.set());
   row.push_back(task.has_progress() ? ForOut(console, ProgressOf(task)) : "-");
+  row.push_back(PreviewCell(listed, console));
   return row;
-}
-
-// Leaves out the columns for sets and progress, which come last, unless a task has something in them.
-std::string TaskTable(std::vector<std::vector<std::string>> rows) {
-  const auto columns = std::ssize(rows.front());
-  for (const auto column : {columns - 1, columns - 2}) {
-    if (!std::all_of(rows.begin() + 1, rows.end(), [column](const auto& row) { return row.begin()[column] == "-"; }))
-      continue;
-    for (std::vector<std::string>& row : rows) row.erase(row.begin() + column);
-  }
-  return Table(std::move(rows));
 }
 
 nlohmann::ordered_json JsonOf(const v1::ListedTask& listed, const TasksSettings& settings) {
@@ -93,12 +86,13 @@ int RunTaskList(const Common& common, const TasksSettings& settings, Console& co
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {{"task", "state", "age", "attempts", "worker"}};
   if (settings.with_payload) rows.front().push_back("payload");
-  rows.front().insert(rows.front().end(), {"set", "progress"});
+  rows.front().insert(rows.front().end(), {"set", "progress", "payload"});
   uint64_t left = settings.limit == 0 ? std::numeric_limits<uint64_t>::max() : settings.limit;
   v1::ListTasksRequest request;
   request.set_queue(settings.queue);
   *request.mutable_filter() = FilterOf(settings);
   request.set_with_payload(settings.with_payload);
+  request.set_with_preview(common.format == Format::kPeople && !settings.with_payload);
   do {
     request.set_page_size(static_cast<uint32_t>(std::min<uint64_t>(left, kPageSize)));
     const auto page = client.ListTasks(request);
@@ -114,7 +108,7 @@ int RunTaskList(const Common& common, const TasksSettings& settings, Console& co
     request.set_page_token(page->next_page_token());
   } while (left > 0 && !request.page_token().empty());
   if (common.format == Format::kPeople) {
-    console.out << (rows.size() == 1 ? std::string("no tasks\n") : TaskTable(std::move(rows)));
+    console.out << (rows.size() == 1 ? std::string("no tasks\n") : SparseTable(std::move(rows), 3));
   }
   console.out.flush();
   if (!request.page_token().empty()) {
@@ -139,6 +133,13 @@ int RunTaskRun(const Common& common, const TasksSettings& settings, Console& con
 }
 
 }  // namespace
+
+std::string PreviewCell(const v1::ListedTask& listed, const Console& console) {
+  const v1::PayloadPreview& preview = listed.preview();
+  if (preview.payload_bytes() == 0) return "-";
+  if (preview.text().empty()) return absl::StrCat("(", preview.payload_bytes(), " bytes, not text)");
+  return ForOut(console, Beginning(preview.text(), preview.payload_bytes()));
+}
 
 v1::TaskFilter FilterOf(const TasksSettings& settings) {
   v1::TaskFilter filter;
@@ -193,7 +194,8 @@ void DeclareTasks(Command task) {
     return command;
   };
   const Command list = add_states(add("list", "show unfinished tasks, oldest first", RunTaskList));
-  list.Flag("--payload", to.with_payload, "show payloads, too; with --json also headers");
+  list.Flag("--payload", to.with_payload,
+            "show payloads even if they are not text; with --json: whole, and with headers");
   list.Number("--limit", to.limit, "show at most this many; 0: all [100]", 0, kAny);
   add_states(add_change("cancel", "cancel tasks: they are never delivered again", RunTaskCancel));
   add_change("release", "take tasks away from their workers; stop a hung worker first, or it gets them again",

@@ -10,6 +10,7 @@
 #include "server/api/read_call.h"
 #include "server/requests/admin_validation.h"
 #include "server/requests/bounds.h"
+#include "server/requests/preview.h"
 #include "server/requests/queue_changes.h"
 #include "server/requests/replies.h"
 #include "server/requests/worker_census.h"
@@ -94,7 +95,11 @@ grpc::Status ReadTasks(Backend* backend, const storage::v1::TaskQuery& query, Li
   for (storage::v1::TaskDetails& details : *page->mutable_tasks()) {
     v1::ListedTask* listed = response.add_tasks();
     FillTask(query.queue(), details, page->cluster_time_us(), listed->mutable_task());
-    MoveContent(&details, listed);
+    if (query.payload_bytes_max() != 0) {
+      listed->mutable_preview()->set_text(std::string(PreviewOf(details.payload())));
+      listed->mutable_preview()->set_payload_bytes(details.payload_bytes());
+    }
+    if (query.with_content()) MoveContent(&details, listed);
     answer_bytes += listed->ByteSizeLong() + kFrameBytes;
     if (shape == ListingShape::kOldNames) answer_bytes += listed->task().ByteSizeLong();
     if (answer_bytes <= kAnswerBytesMax || response.tasks_size() == 1) continue;
@@ -278,6 +283,7 @@ Refusal CheckOnly(const Request& request, const ApiSettings&, Plan* plan) {
 
 void AddAdminMethods(EntryService* service) {
   AddQueueChangeMethods(service);
+  AddGroupMethods(service);
   service->Unary("GetQueueStats", &CheckOnly<&CheckGetQueueStats>, &GetQueueStats);
   service->Unary("ListQueues", &CheckOnly<&CheckListQueues>, &ListQueues);
   service->Unary("GetTask", &CheckOnly<&CheckGetTask>, &GetTask);

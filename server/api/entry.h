@@ -167,10 +167,11 @@ class EntryService final : public MethodTable {
   ApiEnv* const env_;
 };
 
-// Each is in the file of its service. Those that change a queue as a whole belong to AdminService.
+// Each is in the file of its service. Those for groups and for changing a queue belong to AdminService.
 void AddQueueMethods(EntryService* service);
 void AddAdminMethods(EntryService* service);
 void AddQueueChangeMethods(EntryService* service);
+void AddGroupMethods(EntryService* service);
 void AddScheduleMethods(EntryService* service);
 void AddSetMethods(EntryService* service);
 void AddBroadcastMethods(EntryService* service);

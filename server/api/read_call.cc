@@ -17,6 +17,13 @@ grpc::ServerUnaryReactor* ReadCall::StartInParts(const Arrival& arrival, Read re
   return call->Begin(arrival, v1::READ_CONSISTENCY_LINEARIZABLE);
 }
 
+grpc::ServerUnaryReactor* ReadCall::StartInPages(const Arrival& arrival, v1::ReadConsistency consistency, Read read,
+                                                 std::function<bool()> more) {
+  auto* call = new ReadCall(arrival, std::move(read), nullptr);
+  call->more_ = std::move(more);
+  return call->Begin(arrival, consistency);
+}
+
 ReadCall* ReadCall::Begin(const Arrival& arrival, v1::ReadConsistency consistency) {
   if (consistency == v1::READ_CONSISTENCY_LOCAL) {
     PostRead(0);
@@ -47,9 +54,10 @@ void ReadCall::PostRead(uint64_t lamport) {
 }
 
 void ReadCall::ReadNow(uint64_t lamport) {
-  if (size_ && context_->IsCancelled()) return End(grpc::Status::CANCELLED, lamport);
+  if ((size_ || more_) && context_->IsCancelled()) return End(grpc::Status::CANCELLED, lamport);
   const grpc::Status status = ReadOrFail([&] { return read_(&command_); });
   if (!command_.empty()) return next_ ? SubmitInTurn(lamport) : Submit(lamport);
+  if (more_ && status.ok() && more_()) return PostRead(lamport);
   if (size_ && status.ok()) return EndView(lamport);
   End(status, lamport);
 }

@@ -35,6 +35,10 @@ class ReadCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
     return call->Begin(arrival, consistency);
   }
 
+  // For a small response that takes many reads. `read` runs again while `more` says so; other calls read in between.
+  static grpc::ServerUnaryReactor* StartInPages(const Arrival& arrival, v1::ReadConsistency consistency, Read read,
+                                                std::function<bool()> more);
+
   // For commands that copy up to kAnswerBytesMax of payloads each. They take turns in the budget for answers.
   // After each result, `next` turns the command into the following one, or clears it.
   using Next = std::function<void(const storage::v1::CommandResult& result, std::string* command)>;
@@ -71,6 +75,7 @@ class ReadCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
   const uint64_t observed_;       // the caller's Lamport time
   std::function<size_t()> size_;  // of a view's response
   std::function<void()> drop_;    // frees it
+  std::function<bool()> more_;
   Next next_;
   std::string command_;
   bool partly_done_ = false;

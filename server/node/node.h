@@ -113,6 +113,9 @@ class Node final : public api::Backend, public transport::PeerEvents {
   absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& from, int schedules_max) override {
     return store_->ListSchedules(from, schedules_max);
   }
+  absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& queue, const std::string& from) override {
+    return store_->ListGroups(queue, from);
+  }
   absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) override {
     return store_->ListSets(from, sets_max);
   }

@@ -64,6 +64,12 @@ void FillContent(std::string_view content, storage::v1::TaskDetails* task) {
   task->set_payload(payload.data(), payload.size());
 }
 
+void FillPayloadStart(std::string_view content, size_t bytes_max, storage::v1::TaskDetails* task) {
+  const std::string_view payload = ReadContent(content, [](auto, auto) {});
+  task->set_payload(payload.data(), std::min(payload.size(), bytes_max));
+  task->set_payload_bytes(payload.size());
+}
+
 // The lane of a task; empty if it has none.
 LaneRow LaneOf(const Table& table, const TaskRow& row, std::string* bytes) {
   std::string key;
@@ -171,7 +177,7 @@ class PageFiller {
   // `content`: empty if the caller does not have it.
   void Add(std::string_view task_id, const TaskRow& row, std::string_view content = {}) {
     if (!Matches(query_, row, now_us_) || !IsInLane(row)) return;
-    if (query_.with_content() || !query_.headers().empty()) {
+    if (query_.with_content() || query_.payload_bytes_max() != 0 || !query_.headers().empty()) {
       if (content.empty()) content = FindContent(table_, queue_.number, row, &key_, &content_);
       content_bytes_ += content.size();
       if (!HasHeaders(query_, content)) return;
@@ -180,6 +186,7 @@ class PageFiller {
     storage::v1::TaskDetails* task = page_->add_tasks();
     FillTask(table_, task_id, row, task);
     if (row.attempt > 0 || row.state == TaskState::kDead) FillAttempts(table_, queue_.number, row.sequence, 1, task);
+    if (query_.payload_bytes_max() != 0) FillPayloadStart(content, query_.payload_bytes_max(), task);
     if (query_.with_content()) FillContent(content, task);
   }
 

@@ -11,6 +11,7 @@
 #include "common/uuid.h"
 #include "server/requests/bounds.h"
 #include "server/requests/enqueue_plan.h"
+#include "server/requests/preview.h"
 
 namespace fila::api {
 namespace {
@@ -157,7 +158,20 @@ Refusal PlanListTasks(const v1::ListTasksRequest& request, storage::v1::TaskQuer
   query->set_queue(QueueOrDefault(request.queue()));
   query->set_max_tasks(request.page_size() == 0 ? kPageSizeDefault : request.page_size());
   query->set_with_content(request.with_payload());
+  if (request.with_preview()) query->set_payload_bytes_max(kPreviewBytes + 1);
   return std::nullopt;
+}
+
+Refusal PlanListGroups(const v1::ListGroupsRequest& request, const ApiSettings&, v1::ListGroupsRequest* plan) {
+  if (Refusal refusal = CheckQueue(request.queue())) return refusal;
+  if (request.max_groups() > kPageSizeMax) {
+    return BadField("max_groups", "MAX_GROUPS_OUT_OF_RANGE",
+                    absl::StrCat("must be 0-1,000, not ", request.max_groups()));
+  }
+  *plan = request;
+  plan->set_queue(QueueOrDefault(request.queue()));
+  if (request.max_groups() == 0) plan->set_max_groups(kPageSizeDefault);
+  return CheckConsistency(request.consistency());
 }
 
 Refusal PlanSelection(const std::string& queue, const v1::TaskSelection& selection, storage::v1::TaskQuery* query) {

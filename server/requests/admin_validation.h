@@ -30,6 +30,8 @@ Refusal CheckListQueues(const v1::ListQueuesRequest& request, uint32_t* page_siz
 Refusal CheckGetTask(const v1::GetTaskRequest& request, std::string* queue);
 
 Refusal PlanListTasks(const v1::ListTasksRequest& request, storage::v1::TaskQuery* query);
+// The plan is the request with its defaults filled in.
+Refusal PlanListGroups(const v1::ListGroupsRequest& request, const ApiSettings& settings, v1::ListGroupsRequest* plan);
 
 // Plans one step of a call that changes the chosen tasks.
 Refusal PlanSelection(const std::string& queue, const v1::TaskSelection& selection, storage::v1::TaskQuery* query);

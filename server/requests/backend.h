@@ -144,6 +144,8 @@ class Backend {
   virtual absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& from, int schedules_max) = 0;
   // The same for sets.
   virtual absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) = 0;
+  // Returns a page of groups by name, starting at `from`.
+  virtual absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& queue, const std::string& from) = 0;
   // Returns tasks that have not ended, with ages at the current cluster time.
   virtual absl::StatusOr<storage::v1::TaskPage> ListTasks(storage::v1::TaskQuery query) = 0;
   // Who holds leases, and the leases of one queue or, if that is empty, of all. See server/queue/lease_views.h.

@@ -68,6 +68,9 @@ class LiveStore final : public Store {
   absl::StatusOr<storage::v1::SchedulePage> DueSchedules(int64_t until_us, int schedules_max) override {
     return Use(this)->DueSchedules(until_us, schedules_max);
   }
+  absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& queue, const std::string& from) override {
+    return Use(this)->ListGroups(queue, from);
+  }
   absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) override {
     return Use(this)->ListSets(from, sets_max);
   }

@@ -13,6 +13,7 @@
 #include "common/other_format.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/db.h"
+#include "server/queue/group_views.h"
 #include "server/queue/holds.h"
 #include "server/queue/lease_views.h"
 #include "server/queue/lookup.h"
@@ -82,6 +83,7 @@ class RocksStore final : public Store {
   absl::StatusOr<storage::v1::TaskPage> ListTasks(const storage::v1::TaskQuery& query) override;
   absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& from, int schedules_max) override;
   absl::StatusOr<storage::v1::SchedulePage> DueSchedules(int64_t until_us, int schedules_max) override;
+  absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& queue, const std::string& from) override;
   absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) override;
   absl::StatusOr<HolderPage> ListHolders(const std::string& from) override {
     return ReadPage("holders", [&] { return queue::ReadHolders(table_, machine_.holdings(), from); });
@@ -529,6 +531,15 @@ absl::StatusOr<storage::v1::TaskPage> RocksStore::ListSomeTasks(const storage::v
   });
   if (!status.ok()) return status;
   if (!page.has_value()) return NoQueue(query.queue());
+  return *std::move(page);
+}
+
+absl::StatusOr<storage::v1::GroupPage> RocksStore::ListGroups(const std::string& queue, const std::string& from) {
+  const std::unique_lock<std::mutex> lock = Lock();
+  std::optional<storage::v1::GroupPage> page;
+  const absl::Status status = View("groups", queue, [&] { page = queue::ReadGroups(table_, queue, from); });
+  if (!status.ok()) return status;
+  if (!page.has_value()) return NoQueue(queue);
   return *std::move(page);
 }
 

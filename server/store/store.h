@@ -103,6 +103,10 @@ class Store {
   virtual absl::StatusOr<storage::v1::SchedulePage> DueSchedules(int64_t /*until_us*/, int /*schedules_max*/) {
     return absl::UnimplementedError("this store has no schedules");
   }
+  // As ReadGroups. NOT_FOUND: there is no such queue.
+  virtual absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& /*queue*/, const std::string& /*from*/) {
+    return absl::UnimplementedError("this store has no groups");
+  }
   // As ReadSets.
   virtual absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& /*from*/, int /*sets_max*/) {
     return absl::UnimplementedError("this store has no sets");

@@ -49,6 +49,7 @@ CASES = {
     "GetQueueStats": [Case(MAIL, "monitor:mail")],
     "GetTask": [Case(MAIL | {"task_id": "one"}, "admin:mail")],
     "ListTasks": [Case(MAIL, "admin:mail")],
+    "ListGroups": [Case(MAIL, "admin:mail")],
     "CreateQueue": [Case(MAIL | {"settings": {"max_attempts": 77}}, "admin:mail", True, Code.ALREADY_EXISTS)],
     "UpdateQueue": [Case(MAIL | {"settings": {"max_attempts": 5}, "update_mask": "maxAttempts"}, "admin:mail", True)],
     "PauseQueue": [Case(MAIL | {"deliveries": True}, "admin:mail", True)],

@@ -165,6 +165,9 @@ class FakeBackend : public Backend {
     }
     return page;
   }
+  absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string&, const std::string&) override {
+    return storage::v1::GroupPage();
+  }
   absl::StatusOr<storage::v1::SetPage> ListSets(const std::string&, int) override { return storage::v1::SetPage(); }
   absl::StatusOr<HolderPage> ListHolders(const std::string&) override { return HolderPage(); }
   absl::StatusOr<LeasePage> ListLeases(const std::string&, const std::string&) override { return LeasePage(); }

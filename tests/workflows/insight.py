@@ -22,7 +22,7 @@ class Insight(Case):
         c.settle("extend", task, lease_duration=LONG_LEASE)
         self.assertEqual(c.task("slow", "one")["progress"], {"done": "3", "total": "10", "note": "x" + "é" * 127})
         self.assertRegex(c.fila("task", "get", "--queue", "slow", "one"), r"\nprogress +3/10 xé+\n")
-        self.assertRegex(c.fila("task", "list", "--queue", "slow"), r"worker +progress\none .* 3/10 xé+\n")
+        self.assertRegex(c.fila("task", "list", "--queue", "slow"), r"worker +progress.*\none .* 3/10 xé+\b")
         c.settle("nack", task)
         c.lease("slow")
         c.call("queues/slow/tasks:extend", {"leases": [report]})

@@ -9,6 +9,7 @@ from failures import Failures  # noqa: F401
 from harness import main
 from insight import Insight  # noqa: F401
 from limits import Limits  # noqa: F401
+from listings import Groups, Previews  # noqa: F401
 from sets import Sets, SetsAndFaults  # noqa: F401
 
 if __name__ == "__main__":

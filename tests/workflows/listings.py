@@ -1,0 +1,80 @@
+"""What lists show: the start of each payload, and a queue's groups."""
+
+import base64
+
+from harness.cluster import Refused
+from stage import Case
+
+
+class Previews(Case):
+    def previews(self, queue, *payloads):
+        """Adds the payloads, and returns the (text, size) that the pages list for them."""
+        for payload in payloads:
+            self.cluster.call(f"queues/{queue}/tasks", {"payload_base64": base64.b64encode(payload).decode()})
+        listed, token = [], ""
+        while True:
+            page = self.cluster.call(f"queues/{queue}/tasks?with_preview=true&page_token={token}", node=1)
+            listed += page["tasks"]
+            if not (token := page["next_page_token"]):
+                break
+        self.assertEqual([task.get("payload", "") for task in listed], [""] * len(payloads))
+        return [(task["preview"]["text"], int(task["preview"]["payload_bytes"])) for task in listed]
+
+    def test_text_is_cut_between_characters(self):
+        self.assertEqual(
+            self.previews("texts", b"", b'{"to":\t"<ana>"}\r\n', b"x" * 200, b"x" * 201, ("x" + "😀" * 60).encode()),
+            [("", 0), ('{"to":\t"<ana>"}\r\n', 17), ("x" * 200, 200), ("x" * 200, 201), ("x" + "😀" * 49, 241)])
+
+    def test_other_bytes_show_only_their_size(self):
+        self.assertEqual(self.previews("bytes", b"\xff\xd8\xff", b"\x08\x01\x12\x03abc", b"\x80" * 300, b"ab\xc3"),
+                         [("", 3), ("", 7), ("", 300), ("", 3)])
+
+    def test_large_payloads_are_all_listed(self):
+        self.assertEqual(self.previews("large", *[b"y" * 900_000] * 5), [("y" * 200, 900_000)] * 5)
+
+    def test_a_preview_leaves_the_whole_payload_as_it_is(self):
+        self.cluster.fila("enqueue", "--queue", "both", "z" * 300)
+        [task] = self.cluster.call("queues/both/tasks?with_preview=true&with_payload=true")["tasks"]
+        self.assertEqual((task["payload"], task["preview"]["text"]), ("z" * 300, "z" * 200))
+
+    def test_the_command_line_shows_them(self):
+        c = self.cluster
+        self.previews("shown", b"to ana\nhello", b"\xff\xd8", ("x" + "é" * 50).encode())
+        self.assertRegex(c.fila("task", "list", "--queue", "shown"),
+                         r"payload\n.* to ana\\nhello\n.* \(2 bytes, not text\)\n.* xé{29}\.\.\.\n$")
+        self.assertNotIn("preview", c.json("task", "list", "--queue", "shown")[0])
+        c.settle("nack", c.lease("shown")[0], reject=True)
+        self.assertRegex(c.fila("dlq", "list", "shown"), r"payload\n.* to ana\\nhello\n$")
+
+
+class Groups(Case):
+    def add(self, queue, tasks):
+        for at in range(0, len(tasks), 1000):
+            self.cluster.call(f"queues/{queue}/tasks:batch", {"tasks": tasks[at:at + 1000], "atomic": True})
+
+    def test_a_group_is_counted_over_all_priorities_and_states(self):
+        c = self.cluster
+        self.add("mixed", [{"group": "ana", "priority": 9}] * 3 + [{"group": "ana"}, {"group": "ana", "delay": "3600s"}]
+                 + [{"group": "bob", "priority": 1}] * 2 + [{"priority": 2}, {}])
+        _, failed, dead = c.lease("mixed", 3)
+        c.settle("nack", failed, delay="3600s")
+        c.settle("nack", dead, reject=True)
+        self.assertEqual(c.json("group", "list", "mixed"), [{"group": "ana", "tasks": 5, "ready": 1, "in_progress": 2},
+                                                           {"group": "bob", "tasks": 2, "ready": 2, "in_progress": 0}])
+        self.assertRegex(c.fila("group", "list", "mixed"), r"^group +tasks +ready +in progress\nana +5 +1 +2\nbob ")
+        c.call("queues/mixed:purge", {})
+        self.assertEqual(c.fila("group", "list", "mixed"), "no groups\n")
+
+    def test_the_fullest_are_found_behind_thousands_of_others(self):
+        tasks = [{"group": f"g{number:04}", "priority": number % 3} for number in range(3500)]
+        self.add("many", tasks + [{"group": "g3499", "priority": 5}] * 2 + [{"group": "g1000", "priority": 7}])
+        listed = self.cluster.call("queues/many/groups?max_groups=4")
+        self.assertEqual([(group["group"], group["tasks"]) for group in listed["groups"]],
+                         [("g3499", "3"), ("g1000", "2"), ("g0000", "1"), ("g0001", "1")])
+        self.assertEqual(listed["total_groups"], "3500")
+
+    def test_bad_requests_say_what_is_wrong(self):
+        with self.assertRaisesRegex(Refused, "QUEUE_NOT_FOUND"):
+            self.cluster.call("queues/nowhere/groups")
+        with self.assertRaisesRegex(Refused, "max_groups.*0-1,000"):
+            self.cluster.call("queues/nowhere/groups?max_groups=1001")
