@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/worker_info.h"
 #include "common/proto_time.h"
 
 namespace fila::client {
@@ -175,6 +176,8 @@ std::vector<v1::ExtendLeaseRequest> LeaseKeeper::LeasesToExtend() {
     lease.reported = false;
     if (requests.empty() || requests.back().leases_size() == kExtensionsOfCallMax) {
       requests.emplace_back().set_queue(options_.queue);
+      requests.back().set_worker_id(options_.worker_id);
+      *requests.back().mutable_worker_info() = OwnWorkerInfo();
       *requests.back().mutable_lease_duration() = ToProto(options_.lease_duration);
     }
     v1::LeaseRef* ref = requests.back().add_leases();

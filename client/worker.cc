@@ -3,13 +3,13 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "client/handler_thread.h"
 #include "client/lease_keeper.h"
 #include "client/settler.h"
+#include "client/worker_info.h"
 #include "common/proto_time.h"
 
 namespace fila::client {
@@ -28,9 +28,7 @@ constexpr absl::Duration kPrefetchPause = absl::Minutes(1);  // after prefetched
 // workers without one for the same.
 WorkerOptions WithName(WorkerOptions options) {
   if (!options.worker_id.empty()) return options;
-  std::array<char, 64> host{};
-  if (gethostname(host.data(), host.size() - 1) != 0) host[0] = '\0';
-  options.worker_id = absl::StrCat(host.data(), "-", getpid());
+  options.worker_id = absl::StrCat(OwnWorkerInfo().host(), "-", getpid());
   return options;
 }
 
@@ -142,6 +140,7 @@ v1::DequeueRequest Worker::MakePoll(uint32_t tasks) const {
   request.set_queue(options_.queue);
   request.set_max_tasks(tasks);
   request.set_worker_id(options_.worker_id);
+  *request.mutable_worker_info() = OwnWorkerInfo();
   *request.mutable_lease_duration() = ToProto(options_.lease_duration);
   if (!polls_.empty()) return request;  // one waiting dequeue is enough
   absl::Duration wait = options_.wait;

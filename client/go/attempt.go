@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"fila.example/fila/filapb"
-	"google.golang.org/protobuf/types/known/durationpb"
 )
 
 const overtimeMax = 5 * time.Second // a handler that runs this long after its context has ended is worth a warning
@@ -121,9 +120,7 @@ func (r *run) await(ctx context.Context, task attempt, ended <-chan outcome) out
 // keepLease extends a lease whenever a third of it is over, and earlier to report progress. It returns nil when ctx ends,
 // and an error when the lease is lost.
 func (r *run) keepLease(ctx context.Context, task attempt, expiry time.Time) error {
-	request := &filapb.ExtendLeaseRequest{
-		Queue: r.Queue, Leases: []*filapb.LeaseRef{leaseOf(task.LeasedTask)}, LeaseDuration: durationpb.New(r.Lease),
-	}
+	request := r.extension(leaseOf(task.LeasedTask))
 	next := expiry.Add(-r.Lease * 2 / 3)
 	fresh, nextReport := task.reports.fresh, reportTime(ctx, firstReportAfter)
 	for {

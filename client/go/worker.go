@@ -83,6 +83,7 @@ type run struct {
 	graceOver context.Context // ends when the handlers have to stop; the parent of their contexts
 	abandoned context.Context // ends when the worker no longer waits for handlers that were told to stop
 	api       filapb.QueueServiceClient
+	info      *filapb.WorkerInfo
 	logger    *slog.Logger
 	acker     *acker
 	places    *places
@@ -93,12 +94,12 @@ func newRun(w Worker) *run {
 	w.Concurrency = max(w.Concurrency, 1)
 	w.Lease = cmp.Or(w.Lease, 30*time.Second)
 	w.StuckAfter = cmp.Or(w.StuckAfter, 30*time.Second)
+	info := newWorkerInfo()
 	if w.Name == "" {
-		host, _ := os.Hostname()
-		w.Name = fmt.Sprintf("%s-%d", host, os.Getpid())
+		w.Name = fmt.Sprintf("%s-%d", info.Host, os.Getpid())
 	}
 	return &run{
-		Worker: w, api: w.Client.api, logger: w.Client.conn.logger.With("queue", cmp.Or(w.Queue, "default")),
+		Worker: w, api: w.Client.api, info: info, logger: w.Client.conn.logger.With("queue", cmp.Or(w.Queue, "default")),
 		acker: newAcker(w.Client.api, w.Queue), places: newPlaces(), unsettled: make(chan struct{}, unsettledMax),
 	}
 }
@@ -142,7 +143,7 @@ func (r *run) takeTasks() error {
 func (r *run) dequeue(tasksMax int) ([]*filapb.LeasedTask, time.Time, error) {
 	request := &filapb.DequeueRequest{
 		Queue: r.Queue, MaxTasks: uint32(tasksMax), WorkerId: r.Name, LeaseDuration: durationpb.New(r.Lease),
-		Wait: durationpb.New(min(dequeueWaitMax, r.Lease/3)),
+		Wait: durationpb.New(min(dequeueWaitMax, r.Lease/3)), WorkerInfo: r.info,
 	}
 	for r.stop.Err() == nil {
 		request.RequestId = rand.Text() // a repeat with the same id returns the same leases
@@ -174,12 +175,18 @@ func (r *run) dequeue(tasksMax int) ([]*filapb.LeasedTask, time.Time, error) {
 	return nil, time.Time{}, nil
 }
 
+// extension names the worker, so that it stays in the list of workers while it is too busy to ask for tasks.
+func (r *run) extension(leases ...*filapb.LeaseRef) *filapb.ExtendLeaseRequest {
+	return &filapb.ExtendLeaseRequest{
+		Queue: r.Queue, Leases: leases, LeaseDuration: durationpb.New(r.Lease), WorkerId: r.Name, WorkerInfo: r.info,
+	}
+}
+
 // renew extends the leases of tasks that have arrived late, and returns those that the worker still has.
 func (r *run) renew(tasks []*filapb.LeasedTask) (live []*filapb.LeasedTask) {
 	ctx, cancel := context.WithTimeout(r.stop, r.Lease*2/3)
 	defer cancel()
-	request := &filapb.ExtendLeaseRequest{Queue: r.Queue, Leases: leasesOf(tasks), LeaseDuration: durationpb.New(r.Lease)}
-	response, err := r.api.ExtendLease(ctx, request)
+	response, err := r.api.ExtendLease(ctx, r.extension(leasesOf(tasks)...))
 	if err != nil {
 		r.giveBack(tasks)
 	}

@@ -12,7 +12,6 @@ import math
 import os
 import random
 import signal
-import socket
 import threading
 import time
 import weakref
@@ -29,6 +28,7 @@ from fila._steps import Steps
 from fila._watchdog import STUCK_SECONDS, Watchdog, gil_timer
 from fila._worker import (Settlement, Worker, after_failure, after_success, follow_ups_refused, lease_of,
                           lease_with_progress, retry_delay, returned, tasks_wanted, worker_of)
+from fila._worker_info import worker_info
 from fila.errors import Error, SetNotOpen, WorkerStuck
 from fila.tasks import Reject, Retry, Seconds, Task, duration
 from fila.v1 import queue_pb2
@@ -176,7 +176,8 @@ class _Shift:
         self._carry_out = carry_out
         self._calls = calls
         self._worker = worker
-        self._name = f"{socket.gethostname()}-{os.getpid()}"[:128]
+        self._info = worker_info("fila-python")
+        self._name = f"{self._info.host}-{os.getpid()}"[:128]
         self._reserve = Reserve(worker)
         self._acks = _Acks(worker.queue, self._settle)
         self._changed = asyncio.Event()
@@ -230,7 +231,7 @@ class _Shift:
         """Leases tasks, and begins them."""
         request = queue_pb2.DequeueRequest(
             queue=self._worker.queue, max_tasks=wanted, wait=duration(_calls.WAIT_SECONDS),
-            lease_duration=duration(self._worker.lease), worker_id=self._name, request_id=new_id())
+            lease_duration=duration(self._worker.lease), worker_id=self._name, worker_info=self._info, request_id=new_id())
         call = asyncio.ensure_future(self._carry_out(self._calls.timed_call(request, wait=_calls.WAIT_SECONDS)))
         call.add_done_callback(lambda _: self._changed.set())
         while not call.done() and not self._stopping:
@@ -455,8 +456,9 @@ class _Shift:
         while left:
             part, left = left[:CALL_LEASES], left[CALL_LEASES:]
             began = time.monotonic()
-            request = queue_pb2.ExtendLeaseRequest(queue=self._worker.queue, leases=[lease(task) for task in part],
-                                                   lease_duration=duration(self._worker.lease))
+            request = queue_pb2.ExtendLeaseRequest(
+                queue=self._worker.queue, leases=[lease(task) for task in part],
+                lease_duration=duration(self._worker.lease), worker_id=self._name, worker_info=self._info)
             try:
                 response = await self._carry_out(self._calls.call(request, timeout=max(self._worker.lease / 3, CALL_SECONDS)))
             except Error as error:

@@ -8,7 +8,7 @@ from typing import Any, Callable, Dict, Generator, NamedTuple, Tuple, TypeVar, U
 
 from google.protobuf import descriptor_pb2
 
-from fila.v1 import admin_pb2, broadcast_pb2, cluster_pb2, queue_pb2, schedule_pb2, set_pb2
+from fila.v1 import admin_pb2, broadcast_pb2, cluster_pb2, queue_pb2, schedule_pb2, set_pb2, worker_pb2
 
 T = TypeVar("T")
 
@@ -62,7 +62,7 @@ def _methods(*modules: ModuleType) -> Dict[str, Tuple[str, Any]]:
         if not _streams(method)}
 
 
-_METHODS = _methods(queue_pb2, admin_pb2, cluster_pb2, schedule_pb2, set_pb2, broadcast_pb2)
+_METHODS = _methods(queue_pb2, admin_pb2, cluster_pb2, schedule_pb2, set_pb2, broadcast_pb2, worker_pb2)
 
 
 def method_of(request: Any) -> Tuple[str, Any]:

@@ -26,6 +26,7 @@ from fila._celery.link import log
 from fila._celery.overdue import Overdue
 from fila._celery.window import Window
 from fila._ids import new_id
+from fila._worker_info import worker_info
 from fila.errors import Error
 from fila.tasks import duration
 from fila.v1 import queue_pb2
@@ -43,9 +44,10 @@ class Keeper:
     def __init__(self, broker: Broker, name: str, writer: asyncio.StreamWriter) -> None:
         self._broker = broker
         self._name = name
+        self._info = worker_info("fila-celery")
         self._writer = writer
         self._client = aio.Client._of(broker.settings)
-        self._leases = Leases(self._client, broker)
+        self._leases = Leases(self._client, broker, name, self._info)
         self._window = Window(self._leases, self._write)
         self._overdue = Overdue(broker.stuck, self._window.is_full, self._write)
         self._fetchers: Dict[str, "asyncio.Task[None]"] = {}  # by queue
@@ -161,7 +163,8 @@ class Keeper:
     async def _fetch(self, queue: str, count: int, wait: float) -> int:
         """How many tasks it got. It repeats the same request, which returns the tasks of a lost answer."""
         request = queue_pb2.DequeueRequest(queue=queue, max_tasks=count, wait=duration(wait), worker_id=self._name,
-                                           lease_duration=duration(self._broker.lease), request_id=new_id())
+                                           lease_duration=duration(self._broker.lease), request_id=new_id(),
+                                           worker_info=self._info)
         began = time.monotonic()
         try:
             response = await self._insist(request)

@@ -47,10 +47,12 @@ class Lease:
 class Leases:
     """For one event loop, on which run() must run."""
 
-    def __init__(self, client: aio.Client, broker: Broker) -> None:
+    def __init__(self, client: aio.Client, broker: Broker, name: str, info: queue_pb2.WorkerInfo) -> None:
         self.held: Set[Lease] = set()  # until the cluster has confirmed their verdicts
         self._client = client
         self._broker = broker
+        self._name = name
+        self._info = info
         self._seconds = broker.lease
         self._decided: "asyncio.Queue[Lease]" = asyncio.Queue()
 
@@ -105,7 +107,8 @@ class Leases:
         began = time.monotonic()
         try:
             response = await self._client.call(queue_pb2.ExtendLeaseRequest(
-                queue=batch[0].queue, leases=_references(batch), lease_duration=duration(self._seconds)))
+                queue=batch[0].queue, leases=_references(batch), lease_duration=duration(self._seconds),
+                worker_id=self._name, worker_info=self._info))
         except Error as error:
             return log.warning("%d leases of queue %s were not extended: %s", len(batch), batch[0].queue, error)
         for lease, result in zip(batch, response.results):
