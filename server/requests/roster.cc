@@ -16,6 +16,15 @@ bool HasOpenCall(const Sighting& seen) {
 
 bool IsPresent(const Sighting& seen) { return HasOpenCall(seen) || seen.presence() == peer::v1::PRESENCE_RECENT; }
 
+// It has tasks and asks for none. So it can be silent in its other queues without having left them.
+bool IsBusy(const Roster::Seats& seats) {
+  const auto holds = [](const auto& seat) {
+    return seat.second.leased > 0 && seat.second.seen.presence() != peer::v1::PRESENCE_LEFT;
+  };
+  const auto waits = [](const auto& seat) { return seat.second.seen.presence() == peer::v1::PRESENCE_WAITING; };
+  return std::ranges::any_of(seats, holds) && std::ranges::none_of(seats, waits);
+}
+
 }  // namespace
 
 void MergeSighting(const Sighting& from, Sighting* to) {
@@ -59,7 +68,10 @@ void Roster::Finish(const std::vector<LeaseHolder>& holders) {
   }
   for (auto worker = workers_.begin(); worker != workers_.end();) {
     Seats& seats = worker->second;
-    std::erase_if(seats, [](const auto& seat) { return seat.second.leased == 0 && !IsPresent(seat.second.seen); });
+    std::erase_if(seats, [busy = IsBusy(seats)](const auto& seat) {
+      const Sighting& seen = seat.second.seen;
+      return seat.second.leased == 0 && !IsPresent(seen) && !(busy && seen.presence() == peer::v1::PRESENCE_SILENT);
+    });
     for (const auto& [queue, seat] : seats) CountSeat(queue, seat);
     worker = seats.empty() ? workers_.erase(worker) : std::next(worker);
   }

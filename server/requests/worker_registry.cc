@@ -96,6 +96,8 @@ WorkerRegistry::Visit WorkerRegistry::Open(const WorkerCall& call) {
   const std::lock_guard lock(mutex_);
   visit.entry_ = &Note(call, now);
   ++visit.entry_->visits;
+  visit.entry_->asked = now;
+  visit.entry_->busy_until = absl::InfinitePast();
   return visit;
 }
 
@@ -103,6 +105,7 @@ void WorkerRegistry::Hear(const WorkerCall& call, absl::Duration lease) {
   const absl::Time now = clock_();
   const std::lock_guard lock(mutex_);
   Entry& entry = Note(call, now);
+  entry.busy_until = now + lease;
   entry.lease = std::max(entry.lease, lease);
 }
 
@@ -131,6 +134,23 @@ peer::v1::RollCallResponse WorkerRegistry::Report() {
     if (entry.asking == 0 && now > entry.heard) sighting.set_silent_us(absl::ToInt64Microseconds(now - entry.heard));
   }
   return report;
+}
+
+WorkerRegistry::BusySince WorkerRegistry::FindBusy(absl::Time now) const {
+  BusySince busy;
+  for (const auto& [key, entry] : entries_) {
+    if (entry.busy_until > now && !entry.left) busy.emplace(entry.seen.worker_id(), entry.asked);
+  }
+  for (const auto& [key, entry] : entries_) {
+    const auto since = busy.find(entry.seen.worker_id());
+    if (since != busy.end()) since->second = std::max(since->second, entry.asking > 0 ? now : entry.asked);
+  }
+  return busy;
+}
+
+bool WorkerRegistry::IsBusyElsewhere(const Entry& entry, const BusySince& busy) {
+  const auto since = busy.find(entry.seen.worker_id());
+  return !entry.left && since != busy.end() && since->second < entry.heard + kWorkerLinger;
 }
 
 peer::v1::Presence WorkerRegistry::PresenceOf(const Entry& entry, absl::Time now) {
@@ -185,10 +205,11 @@ WorkerRegistry::Entries::iterator WorkerRegistry::Erase(Entries::iterator entry)
 }
 
 void WorkerRegistry::ForgetOld(absl::Time now) {
+  const BusySince busy = FindBusy(now);
   for (auto at = entries_.begin(); at != entries_.end();) {
     const Entry& entry = at->second;
     const bool old = entry.visits == 0 && now - entry.heard >= entry.lease + kWorkerLinger;
-    at = old ? Erase(at) : std::next(at);
+    at = old && !IsBusyElsewhere(entry, busy) ? Erase(at) : std::next(at);
   }
 }
 

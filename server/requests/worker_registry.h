@@ -98,18 +98,26 @@ class WorkerRegistry {
     uint32_t asking = 0;
     bool left = false;
     absl::Time heard;
-    absl::Duration lease;     // for so long after that, it may hold tasks
-    uint64_t last_token = 0;  // of its last delivery; 0: it is not in `deliveries_`
+    absl::Time asked = absl::InfinitePast();       // for tasks
+    absl::Time busy_until = absl::InfinitePast();  // the end of a lease that it has extended by name since then
+    absl::Duration lease;                          // for so long after that, it may hold tasks
+    uint64_t last_token = 0;                       // of its last delivery; 0: it is not in `deliveries_`
     uint64_t first_token = 0;
   };
   using Entries = std::unordered_map<std::string, Entry>;
 
+  // By worker id: when a worker that is now busy last asked any queue for tasks.
+  using BusySince = std::unordered_map<std::string, absl::Time>;
+
+  // Whether the worker stopped asking this queue only because it has no room for more tasks.
+  static bool IsBusyElsewhere(const Entry& entry, const BusySince& busy);
   static peer::v1::Presence PresenceOf(const Entry& entry, absl::Time now);
 
   // The caller of these holds the lock.
   Entry& Note(const WorkerCall& call, absl::Time now);
   void NoteDelivery(const storage::v1::LeaseOutcome& leases, Entry* entry);
   Entries::iterator Erase(Entries::iterator entry);
+  BusySince FindBusy(absl::Time now) const;
   void ForgetOld(absl::Time now);
   void MakeRoom(absl::Time now);
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "server/queue/group_views.h"
+#include "server/queue/lease_views.h"
 #include "server/queue/lookup.h"
 #include "server/queue/views.h"
 #include "server/replica/options.h"
@@ -77,6 +78,8 @@ void RunViews(CountedMachine* machine) {
   machine->View("view of queues", [](const Table& table) { FindQueueNames(table, "", 100); });
   machine->View("view of a task", [](const Table& table) { ReadTask(table, "q", Numbered(0)); });
   machine->View("view of groups", [](const Table& table) { ReadGroups(table, "q", ""); });
+  machine->View("view of leases", [](const Table& table) { ReadLeases(table, "", ""); });
+  machine->View("view of holders", [&](const Table& table) { ReadHolders(table, machine->holdings(), ""); });
   machine->View("view of sets", [](const Table& table) { ReadSets(table, "", 100); });
   machine->View("view of schedules", [](const Table& table) { ReadSchedules(table, Numbered(9), 100); });
   machine->View("view of due schedules", [](const Table& table) { ReadDueSchedules(table, kNever, 10); });

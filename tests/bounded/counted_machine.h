@@ -34,6 +34,7 @@ class CountedMachine {
   // For lookups. A scan would teach the table where deleted rows are, and so hide their cost.
   const Table& table() const { return meter_; }
   const Costs& costs() const { return costs_; }
+  const Holdings& holdings() const { return machine_.holdings(); }
 
  private:
   void Count(const std::string& name, const Work& bound, const std::function<void()>& step);
