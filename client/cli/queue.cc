@@ -12,8 +12,8 @@ namespace fila::cli {
 namespace {
 
 const std::vector<std::string>& Headings() {
-  static const auto& headings =
-      *new std::vector<std::string>{"queue", "ready", "leased", "delayed", "dead", "oldest", "paused", "demand"};
+  static const auto& headings = *new std::vector<std::string>{"queue",  "ready",  "leased", "delayed", "dead",
+                                                              "oldest", "paused", "demand", "workers"};
   return headings;
 }
 
@@ -40,7 +40,8 @@ std::vector<std::string> Row(const Counts& counts) {
           absl::StrCat(counts.dead()),
           counts.ready() > 0 ? Age(counts.oldest_age()) : "-",
           PausedIn(counts),
-          absl::StrCat(counts.demand())};
+          absl::StrCat(counts.demand()),
+          counts.has_workers() ? absl::StrCat(counts.workers()) : "?"};
 }
 
 int RunQueueList(const Common& common, Console& console) {

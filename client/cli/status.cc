@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "client/cli/arguments.h"
@@ -168,22 +169,41 @@ std::string GrowthOf(const v1::QueueSummary& queue, const Seen& seen, const Seen
   return "-";
 }
 
+// A pause leaves no demand beyond the leased tasks.
+bool LacksWorkers(const v1::QueueSummary& queue) {
+  return queue.has_workers() && queue.workers() == 0 && queue.demand() > queue.leased();
+}
+
+std::string WorkerAdviceOf(const v1::ListQueuesResponse& queues, const Console& console) {
+  constexpr size_t kNamesMax = 5;
+  std::vector<std::string> names;
+  for (const v1::QueueSummary& queue : queues.queues()) {
+    if (LacksWorkers(queue)) names.push_back(queue.queue());
+  }
+  if (names.empty()) return "";
+  const std::string more = names.size() > kNamesMax ? absl::StrCat(" and ", names.size() - kNamesMax, " more") : "";
+  names.resize(std::min(names.size(), kNamesMax));
+  const std::string advice = absl::StrCat("ready tasks, but no worker: ", absl::StrJoin(names, ", "), more);
+  return Painter(console).Line(advice, Ink::kYellow) + "\n";
+}
+
 // The queues, as far as the answering node has applied the log. `before`: an earlier look, or null.
 std::string QueuesOf(const Seen& seen, const Seen* before, const Console& console) {
   const v1::ListQueuesResponse& queues = *seen.queues;
   if (queues.queues().empty()) return "no queues yet\n";
-  std::vector<std::vector<std::string>> rows = {{"queue", "ready", "leased", "delayed", "dead", "oldest"}};
+  std::vector<std::vector<std::string>> rows = {{"queue", "ready", "leased", "delayed", "dead", "oldest", "workers"}};
   if (before != nullptr) rows[0].push_back("growth");
   std::vector<Ink> inks;
   for (const v1::QueueSummary& queue : queues.queues()) {
     const bool paused = queue.deliveries_paused() || queue.enqueues_paused();
     rows.push_back({absl::StrCat(queue.queue(), paused ? " (paused)" : ""), absl::StrCat(queue.ready()),
                     absl::StrCat(queue.leased()), absl::StrCat(queue.delayed()), absl::StrCat(queue.dead()),
-                    queue.ready() > 0 ? Age(queue.oldest_age()) : "-"});
+                    queue.ready() > 0 ? Age(queue.oldest_age()) : "-",
+                    queue.has_workers() ? absl::StrCat(queue.workers()) : "?"});
     if (before != nullptr) rows.back().push_back(GrowthOf(queue, seen, *before));
-    inks.push_back(queue.dead() > 0 ? Ink::kYellow : Ink::kPlain);
+    inks.push_back(queue.dead() > 0 || LacksWorkers(queue) ? Ink::kYellow : Ink::kPlain);
   }
-  std::string text = Painter(console).Table(std::move(rows), inks);
+  std::string text = Painter(console).Table(std::move(rows), inks) + WorkerAdviceOf(queues, console);
   if (!queues.next_page_token().empty()) absl::StrAppend(&text, "(more: fila queue list)\n");
   const uint64_t newest = NewestOf(seen.status);
   if (newest > queues.index() + kLagShownMin) {
