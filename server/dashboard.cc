@@ -13,7 +13,6 @@
 #include "absl/time/clock.h"
 #include "common/logged_view.h"
 #include "common/version.h"
-#include "server/monitoring.h"
 #include "server/web/assets.h"
 #include "server/web/origin.h"
 
@@ -61,8 +60,7 @@ Dashboard::Dashboard(DashboardOptions options, node::Node* node, const transport
 
 http::Handlers Dashboard::handlers() {
   http::Handlers handlers = web::Assets([this] { return Origins(); });
-  handlers.emplace("/web/state", http::Page([this](const http::Request& request) {
-                     if (auto refusal = RefuseMonitor(options_.access, request)) return *std::move(refusal);
+  handlers.emplace("/web/state", http::Page([this](const http::Request&) {
                      return http::Response{.content_type = "application/json",
                                            .body = State(),
                                            .headers = {{"Cache-Control", "no-store"}}};

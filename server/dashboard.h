@@ -13,7 +13,6 @@
 
 #include "server/http/message.h"
 #include "server/node/node.h"
-#include "server/security/access.h"
 #include "server/transport/mesh.h"
 #include "server/web/history.h"
 
@@ -23,7 +22,6 @@ struct DashboardOptions {
   NodeId self = kNoNode;
   std::string page_url;  // of this node
   std::string data_dir;
-  const security::Access* access = nullptr;  // null: everybody can look; outlives the dashboard
 };
 
 // Thread-safe.

@@ -35,6 +35,7 @@
 #include "server/node/state_transfer.h"
 #include "server/node/storage.h"
 #include "server/requests/worker_census.h"
+#include "server/rest/page_entry.h"
 #include "server/rest/rest_api.h"
 #include "server/security/security.h"
 #include "server/service_reporter.h"
@@ -350,10 +351,7 @@ absl::Status Process::Start(size_t connections_max) {
   if (connections_max < config_.connections_max) {
     LOG(WARNING) << "connections_limited to=" << connections_max << " reason=\"the limit of open files is too low\"";
   }
-  dashboard_.emplace(DashboardOptions{.self = config_.id,
-                                      .page_url = PageUrl(config_),
-                                      .data_dir = config_.data_dir,
-                                      .access = opened_.security->access()},
+  dashboard_.emplace(DashboardOptions{.self = config_.id, .page_url = PageUrl(config_), .data_dir = config_.data_dir},
                      &node_, mesh_.get());
   node_.Start(mesh_.get(), [this] {
     server_->OnLeadershipChanged();
@@ -369,7 +367,8 @@ absl::Status Process::Start(size_t connections_max) {
                                 opened_.http->connections_max() / 4 * 3 + 1, config_.request_timeout);
     handlers.merge(rest_->handlers());
     handlers.merge(dashboard_->handlers());
-    opened_.http->Start(std::move(handlers), [this](const std::string& origin) { return dashboard_->Trusts(origin); });
+    opened_.http->Start(rest::BehindEntry(std::move(handlers), opened_.security->access()),
+                        [this](const std::string& origin) { return dashboard_->Trusts(origin); });
   }
   opened_.security->Watch([this] {
     mesh_->Recheck();

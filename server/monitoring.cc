@@ -8,41 +8,22 @@
 #include "common/version.h"
 #include "server/metrics/text.h"
 #include "server/node/clock.h"
-#include "server/requests/authorization.h"
 #include "server/requests/errors.h"
-#include "server/security/refusal_log.h"
 
 namespace fila {
 namespace {
 
-constexpr int kUnauthorized = 401;
-constexpr int kForbidden = 403;
 constexpr int kUnavailable = 503;
 
 }  // namespace
 
-std::optional<http::Response> RefuseMonitor(const security::Access* access, const http::Request& request) {
-  if (access == nullptr) return std::nullopt;
-  const absl::StatusOr<security::Caller> caller = access->Authenticate(http::ProofOf(request));
-  if (!caller.ok()) {
-    security::LogRefusedLogin("http", request.address, caller.status().message());
-    return http::Response{.status = kUnauthorized,
-                          .body = absl::StrCat(caller.status().message(), "\n"),
-                          .headers = {{"WWW-Authenticate", "Bearer"}}};
-  }
-  const auto denied = api::AuthorizeEverywhere(*caller, security::Permission::kMonitor);
-  if (!denied) return std::nullopt;
-  return http::Response{.status = kForbidden, .body = denied->message + "\n"};
-}
-
 http::Handlers Monitoring::handlers() {
-  return {{"/metrics", http::Page([this](const http::Request& request) { return Metrics(request); })},
+  return {{"/metrics", http::Page([this](const http::Request&) { return Metrics(); })},
           {"/healthz", http::Page([this](const http::Request&) { return Health(); })},
           {"/readyz", http::Page([this](const http::Request&) { return Readiness(); })}};
 }
 
-http::Response Monitoring::Metrics(const http::Request& request) {
-  if (auto refusal = RefuseMonitor(security_.access(), request)) return *std::move(refusal);
+http::Response Monitoring::Metrics() {
   const auto done = absl::MakeCleanup([this] { --scrapes_; });
   if (++scrapes_ > kScrapesMax)
     return {.status = kUnavailable, .body = "too many requests for metrics; try again later\n"};

@@ -5,7 +5,6 @@
 
 #include <atomic>
 #include <mutex>
-#include <optional>
 #include <string>
 
 #include "absl/time/time.h"
@@ -21,9 +20,6 @@ inline constexpr absl::Duration kMetricsAgeMax = absl::Milliseconds(500);
 // Scrapes at the same time. Further ones are refused, so that a hanging disk leaves some threads free for /healthz.
 inline constexpr int kScrapesMax = 2;
 
-// The response for callers who can't monitor the node; empty: they can. `access` null: everybody can.
-std::optional<http::Response> RefuseMonitor(const security::Access* access, const http::Request& request);
-
 // Thread-safe.
 class Monitoring {
  public:
@@ -36,7 +32,7 @@ class Monitoring {
   void Leave() { leaving_.store(true); }
 
  private:
-  http::Response Metrics(const http::Request& request);
+  http::Response Metrics();
   http::Response Health() const;
   http::Response Readiness() const;
   std::string Render();

@@ -43,20 +43,18 @@ auto VisitUpdate(v1::ConsumeRequest* message, const Visit& visit) {
 
 }  // namespace
 
-ConsumeCall* ConsumeCall::Start(const Arrival& arrival) {
-  auto call = std::make_shared<ConsumeCall>(arrival.env, arrival.context);
+ConsumeCall* ConsumeCall::Start(StreamGate gate) {
+  auto call = std::make_shared<ConsumeCall>(std::move(gate));
   call->until_done_ = call;
-  call->Begin(arrival);
+  call->Begin();
   return call.get();
 }
 
-void ConsumeCall::Begin(const Arrival& arrival) {
-  observed_ = arrival.lamport;
-  permit_ = arrival.permit;
+void ConsumeCall::Begin() {
   StartSendInitialMetadata();
   reading_ = true;
   StartRead(&in_);
-  env_->streams.Add(this);
+  gate_.streams().Add(this);
 }
 
 // Messages, on gRPC's threads, one at a time
@@ -94,8 +92,8 @@ Refusal ConsumeCall::TakeStart() {
   request.set_worker_id(in_.start().worker_id());
   if (in_.start().has_lease_duration()) *request.mutable_lease_duration() = in_.start().lease_duration();
   DequeuePlan plan;
-  if (Refusal refusal = PlanDequeue(request, env_->settings, &plan)) return refusal;
-  if (Refusal refusal = permit_.Check(plan.lease.queue())) return refusal;
+  if (Refusal refusal = PlanDequeue(request, gate_.settings(), &plan)) return refusal;
+  if (Refusal refusal = gate_.Admit(plan.lease.queue(), &node_)) return refusal;
   lease_ = std::move(plan.lease);
   return_unbegun_ = in_.start().return_unbegun();
   bytes_limited_ = in_.credit_bytes() > 0;
@@ -134,7 +132,7 @@ Refusal ConsumeCall::PlanUpdate(std::string* command) {
   if (*queue != lease_.queue()) {
     return BadField("queue", "QUEUE_OF_ANOTHER_STREAM", "must be empty, or the queue of the stream");
   }
-  return PlanStreamUpdate(in_, env_->settings, command);
+  return PlanStreamUpdate(in_, gate_.settings(), command);
 }
 
 // An update that is refused gets an error as its answer, and one without leases an empty answer. The stream goes on.
@@ -157,10 +155,10 @@ void ConsumeCall::TakeUpdate() {
     kept->Add()->set_task_id(std::string(CutText(lease.task_id(), kTaskIdBytesMax)));
   }
   updated_leases_ += LeasesOf(update.request);
-  env_->backend->SubmitCommand(
-      CommandClass::kFollowUp, std::move(command), env_->settings.request_timeout, observed_,
+  node_->SubmitCommand(
+      CommandClass::kFollowUp, std::move(command), gate_.settings().request_timeout, observed_,
       [self = shared_from_this(), number](CallOutcome&& outcome) {
-        self->env_->replier.Post([self, number, outcome = std::move(outcome)] { self->OnUpdated(number, outcome); });
+        self->gate_.replier().Post([self, number, outcome = std::move(outcome)] { self->OnUpdated(number, outcome); });
       });
 }
 
@@ -206,14 +204,13 @@ void ConsumeCall::Lease() {
   if (bytes_limited_) lease.set_max_bytes(std::min(lease.max_bytes(), static_cast<uint64_t>(bytes_left_)));
   leasing_ = true;
   const WaitTimes times{.wait = wait,
-                        .remaining = std::min(until_deadline - kReplyMargin, wait + env_->settings.request_timeout)};
+                        .remaining = std::min(until_deadline - kReplyMargin, wait + gate_.settings().request_timeout)};
   const auto done = [self = shared_from_this()](CallOutcome&& outcome, connections::Share share) {
-    self->env_->replier.Post([self, outcome = std::move(outcome), share = std::move(share)]() mutable {
+    self->gate_.replier().Post([self, outcome = std::move(outcome), share = std::move(share)]() mutable {
       self->OnLeased(std::move(outcome), std::move(share));
     });
   };
-  dequeue_ =
-      PacedDequeue::Start(env_->backend, env_->settings.request_timeout, std::move(lease), times, observed_, done);
+  dequeue_ = PacedDequeue::Start(node_, gate_.settings().request_timeout, std::move(lease), times, observed_, done);
 }
 
 void ConsumeCall::OnLeased(CallOutcome&& outcome, connections::Share share) {
@@ -261,8 +258,8 @@ void ConsumeCall::ReturnUnbegun() {
       *command.mutable_release()->add_leases() = std::move(unbegun_[next++]);
     }
     // If this fails, the leases expire by themselves.
-    env_->backend->SubmitCommand(CommandClass::kFollowUp, command.SerializeAsString(), env_->settings.request_timeout,
-                                 0, [](CallOutcome&&) {});
+    node_->SubmitCommand(CommandClass::kFollowUp, command.SerializeAsString(), gate_.settings().request_timeout, 0,
+                         [](CallOutcome&&) {});
   }
   unbegun_.resize(std::min(kept, unbegun_.size()));
 }
@@ -363,8 +360,8 @@ void ConsumeCall::Recheck() {
   {
     std::lock_guard lock(mutex_);
     if (finished_) return;
-    const Refusal refusal = permit_.Renew(
-        env_->access, lease_.queue().empty() ? std::nullopt : std::optional<std::string_view>(lease_.queue()));
+    const Refusal refusal =
+        gate_.Renew(lease_.queue().empty() ? std::nullopt : std::optional<std::string_view>(lease_.queue()));
     if (!refusal) return;
     // The stream should have ended after an earlier check, but a client that reads nothing keeps it open.
     if (ending_) return context_->TryCancel();
@@ -374,7 +371,7 @@ void ConsumeCall::Recheck() {
 }
 
 void ConsumeCall::OnDone() {
-  env_->streams.Remove(this);
+  gate_.streams().Remove(this);
   const std::shared_ptr<ConsumeCall> keep = std::move(until_done_);
   std::lock_guard lock(mutex_);
   ReturnUnbegun();

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "fila/v1/queue.pb.h"
-#include "server/api/call.h"
+#include "server/api/stream_gate.h"
 #include "server/requests/paced_dequeue.h"
 
 namespace fila::api {
@@ -27,9 +27,9 @@ class ConsumeCall final : public grpc::ServerBidiReactor<v1::ConsumeRequest, v1:
                           public Drainable,
                           public std::enable_shared_from_this<ConsumeCall> {
  public:
-  static ConsumeCall* Start(const Arrival& arrival);
+  static ConsumeCall* Start(StreamGate gate);
 
-  ConsumeCall(ApiEnv* env, grpc::CallbackServerContext* context) : env_(env), context_(context) {}
+  explicit ConsumeCall(StreamGate gate) : gate_(std::move(gate)) {}
 
  private:
   struct Update {
@@ -39,7 +39,7 @@ class ConsumeCall final : public grpc::ServerBidiReactor<v1::ConsumeRequest, v1:
     bool answered = false;
   };
 
-  void Begin(const Arrival& arrival);
+  void Begin();
   // These handle one message.
   Refusal Take();
   Refusal TakeStart();
@@ -72,16 +72,16 @@ class ConsumeCall final : public grpc::ServerBidiReactor<v1::ConsumeRequest, v1:
   void Drain() override;
   void Recheck() override;
 
-  ApiEnv* const env_;
-  grpc::CallbackServerContext* const context_;
-  uint64_t observed_ = 0;                    // the caller's Lamport time
-  std::shared_ptr<ConsumeCall> until_done_;  // gRPC's reference
+  StreamGate gate_;  // Admit and Renew need mutex_
+  grpc::CallbackServerContext* const context_ = gate_.context();
+  const uint64_t observed_ = gate_.lamport();  // the caller's Lamport time
+  std::shared_ptr<ConsumeCall> until_done_;    // gRPC's reference
 
   v1::ConsumeRequest in_;    // used by one read at a time, until the next StartRead
   v1::ConsumeResponse out_;  // used by one write at a time, until the next StartWrite
 
-  std::mutex mutex_;  // guards everything below
-  Permit permit_;
+  std::mutex mutex_;                 // guards everything below
+  Backend* node_ = nullptr;          // from the first message on
   storage::v1::LeaseCommand lease_;  // without its limits; has no queue before the first message
   bool return_unbegun_ = false;
   uint64_t credit_ = 0;

@@ -17,37 +17,35 @@ constexpr size_t kBytesKept = 64 << 10;
 
 }  // namespace
 
-EnqueueStreamCall* EnqueueStreamCall::Start(const Arrival& arrival) {
-  auto* call = new EnqueueStreamCall(arrival.env, arrival.context);
-  call->Begin(arrival);
+EnqueueStreamCall* EnqueueStreamCall::Start(StreamGate gate) {
+  auto* call = new EnqueueStreamCall(std::move(gate));
+  call->Begin();
   return call;
 }
 
-void EnqueueStreamCall::Begin(const Arrival& arrival) {
-  observed_ = arrival.lamport;
-  permit_ = arrival.permit;
+void EnqueueStreamCall::Begin() {
   StartSendInitialMetadata();
   reading_ = true;
   refs_.fetch_add(1, std::memory_order_relaxed);
   ReadInTurn();
-  env_->streams.Add(this);
+  gate_.streams().Add(this);
 }
 
 // Reading and checking, on gRPC's threads or those of LargeEnqueues, one message at a time
 
 // The caller has taken a reference for it.
 void EnqueueStreamCall::ReadInTurn() {
-  env_->large_enqueues.Admit(peer_, LargeEnqueues::Kind::kStream, env_->settings.request_timeout,
-                             [this](LargeEnqueues::Upload upload) {
-                               {
-                                 std::lock_guard lock(mutex_);
-                                 if (!finished_) {
-                                   upload_ = std::move(upload);
-                                   StartRead(&bytes_);
+  gate_.large_enqueues().Admit(peer_, LargeEnqueues::Kind::kStream, gate_.settings().request_timeout,
+                               [this](LargeEnqueues::Upload upload) {
+                                 {
+                                   std::lock_guard lock(mutex_);
+                                   if (!finished_) {
+                                     upload_ = std::move(upload);
+                                     StartRead(&bytes_);
+                                   }
                                  }
-                               }
-                               Unref();
-                             });
+                                 Unref();
+                               });
 }
 
 void EnqueueStreamCall::OnReadDone(bool ok) {
@@ -55,9 +53,9 @@ void EnqueueStreamCall::OnReadDone(bool ok) {
   was_large_ = size > kLargeEnqueueBytes;
   connections::Share room;
   if (upload_.has_value()) {
-    room = env_->large_enqueues.Arrived(*std::exchange(upload_, std::nullopt), size);
+    room = gate_.large_enqueues().Arrived(*std::exchange(upload_, std::nullopt), size);
   } else if (was_large_) {
-    room = env_->large_enqueues.Arrived(env_->large_enqueues.Unasked(peer_), size);
+    room = gate_.large_enqueues().Arrived(gate_.large_enqueues().Unasked(peer_), size);
   }
   bool ended = false;
   {
@@ -77,7 +75,7 @@ void EnqueueStreamCall::OnReadDone(bool ok) {
     Take(remaining - absl::FromChrono(std::chrono::steady_clock::now() - began), overloaded, std::move(turn));
     Unref();
   };
-  env_->large_enqueues.AwaitTurn(size, room == nullptr ? absl::ZeroDuration() : remaining, go);
+  gate_.large_enqueues().AwaitTurn(size, room == nullptr ? absl::ZeroDuration() : remaining, go);
 }
 
 void EnqueueStreamCall::Take(absl::Duration remaining, const Refusal& overloaded, connections::Share turn) {
@@ -87,11 +85,12 @@ void EnqueueStreamCall::Take(absl::Duration remaining, const Refusal& overloaded
   if (!last_sequence_ && in_.per_task()) task_ids_ = TaskIds::kKeep;
   if (const Refusal refusal = CheckSequence()) return Refuse(*refusal);
   EnqueuePlan plan;
-  const Refusal invalid = PlanEnqueueMessage(in_, env_->settings, absl::Now(), task_ids_, &plan);
+  const Refusal invalid = PlanEnqueueMessage(in_, gate_.settings(), absl::Now(), task_ids_, &plan);
   // The tasks of an invalid message fail, and the stream goes on, unless they are too many for one response.
   if (invalid && in_.tasks_size() > kTasksPerRequestMax) return Refuse(*invalid);
-  const Refusal denied = invalid ? invalid : CheckPermission();
-  Submit(std::move(plan), denied ? denied : overloaded, remaining, std::move(turn));
+  Backend* node = nullptr;
+  const Refusal denied = invalid ? invalid : Admit(&node);
+  Submit(node, std::move(plan), denied ? denied : overloaded, remaining, std::move(turn));
   Advance();
 }
 
@@ -104,10 +103,9 @@ Refusal EnqueueStreamCall::CheckSequence() {
   return std::nullopt;
 }
 
-Refusal EnqueueStreamCall::CheckPermission() {
-  if (env_->access == nullptr) return std::nullopt;
+Refusal EnqueueStreamCall::Admit(Backend** node) {
   std::lock_guard lock(mutex_);
-  return permit_.Check(in_.queue());
+  return gate_.Admit(in_.queue(), node);
 }
 
 void EnqueueStreamCall::Refuse(const Error& error) {
@@ -120,7 +118,7 @@ void EnqueueStreamCall::Refuse(const Error& error) {
   Advance();
 }
 
-void EnqueueStreamCall::Submit(EnqueuePlan plan, const Refusal& denied, absl::Duration remaining,
+void EnqueueStreamCall::Submit(Backend* node, EnqueuePlan plan, const Refusal& denied, absl::Duration remaining,
                                connections::Share turn) {
   const size_t refused = denied ? static_cast<size_t>(in_.tasks_size()) : plan.refused.size();
   Slot slot{.sequence = in_.sequence(),
@@ -156,15 +154,15 @@ void EnqueueStreamCall::Submit(EnqueuePlan plan, const Refusal& denied, absl::Du
   }
   if (!submit) return;
   refs_.fetch_add(1, std::memory_order_relaxed);
-  env_->backend->SubmitCommand(
+  node->SubmitCommand(
       CommandClass::kNewWork, std::move(command), remaining, observed_,
-      [this, number](CallOutcome&& outcome) { env_->replier.Push(this, number, std::move(outcome)); });
+      [this, number](CallOutcome&& outcome) { gate_.replier().Push(this, number, std::move(outcome)); });
   std::lock_guard lock(mutex_);
   reading_ = false;
 }
 
 absl::Duration EnqueueStreamCall::Remaining() const {
-  return std::min(UntilDeadline(*context_), env_->settings.request_timeout) - kReplyMargin;
+  return std::min(UntilDeadline(*context_), gate_.settings().request_timeout) - kReplyMargin;
 }
 
 // Answering, on the replier's thread
@@ -177,7 +175,7 @@ OutcomeSink::After EnqueueStreamCall::OnOutcome(uint64_t number, CallOutcome&& o
     slot.answered = true;
     slot.turn = nullptr;
   }
-  if (outcome.end == CallEnd::kDone) env_->retries.OnFinished(absl::Now());
+  if (outcome.end == CallEnd::kDone) gate_.retries().OnFinished(absl::Now());
   if (std::exchange(flush_asked_, true)) {
     Unref();
     return After::kNothing;
@@ -192,7 +190,7 @@ void EnqueueStreamCall::OnFlush() {
 }
 
 void EnqueueStreamCall::Answer(Slot* slot, const CallOutcome& outcome) const {
-  if (outcome.end != CallEnd::kDone) return AddFailures(EnqueueError(env_, outcome.end), slot);
+  if (outcome.end != CallEnd::kDone) return AddFailures(gate_.EnqueueError(outcome.end), slot);
   const bool submitted = slot->detail == nullptr || slot->detail->plan.refused.size() < slot->tasks;
   if (submitted && !outcome.result.has_enqueue()) return AddFailures(Unreadable(), slot);
   if (slot->detail == nullptr && outcome.result.enqueue().exceptions().empty()) return;
@@ -318,7 +316,7 @@ void EnqueueStreamCall::Recheck() {
   {
     std::lock_guard lock(mutex_);
     if (finished_) return;
-    const Refusal refusal = permit_.Renew(env_->access, std::nullopt);
+    const Refusal refusal = gate_.Renew(std::nullopt);
     if (!refusal) return;
     // The caller was notified at an earlier check, but the stream is still open. A client that reads no answers could
     // keep it open forever.
@@ -330,7 +328,7 @@ void EnqueueStreamCall::Recheck() {
 }
 
 void EnqueueStreamCall::OnDone() {
-  env_->streams.Remove(this);
+  gate_.streams().Remove(this);
   Unref();
 }
 

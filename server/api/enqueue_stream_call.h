@@ -10,10 +10,11 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "fila/v1/queue.pb.h"
-#include "server/api/call.h"
+#include "server/api/stream_gate.h"
 #include "server/requests/enqueue_plan.h"
 
 namespace fila::api {
@@ -28,7 +29,7 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
                                 public OutcomeSink,
                                 public Drainable {
  public:
-  static EnqueueStreamCall* Start(const Arrival& arrival);
+  static EnqueueStreamCall* Start(StreamGate gate);
 
  private:
   // For answers per task. Most messages don't need it.
@@ -46,18 +47,20 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
     connections::Share turn = nullptr;  // until it is answered
   };
 
-  EnqueueStreamCall(ApiEnv* env, grpc::CallbackServerContext* context) : env_(env), context_(context) {}
+  explicit EnqueueStreamCall(StreamGate gate) : gate_(std::move(gate)) {}
   ~EnqueueStreamCall() = default;
 
-  void Begin(const Arrival& arrival);
+  void Begin();
   // Reads the first message, or one after a large one, when LargeEnqueues allows it.
   void ReadInTurn();
   Refusal CheckSequence();
-  // Checks the caller's permission to enqueue to the message's queue.
-  Refusal CheckPermission();
+  // Checks the caller's permission to enqueue to the message's queue, and sets `*node` if it has that.
+  Refusal Admit(Backend** node);
   // Parses the message, checks it, and submits it.
   void Take(absl::Duration remaining, const Refusal& overloaded, connections::Share turn);
-  void Submit(EnqueuePlan plan, const Refusal& denied, absl::Duration remaining, connections::Share turn);
+  // `node` can be null if the message is denied.
+  void Submit(Backend* node, EnqueuePlan plan, const Refusal& denied, absl::Duration remaining,
+              connections::Share turn);
   absl::Duration Remaining() const;
   void Refuse(const Error& error);
   void Answer(Slot* slot, const CallOutcome& outcome) const;
@@ -80,10 +83,10 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   void Recheck() override;
   void Unref();
 
-  ApiEnv* const env_;
-  grpc::CallbackServerContext* const context_;
+  StreamGate gate_;  // Admit and Renew need mutex_
+  grpc::CallbackServerContext* const context_ = gate_.context();
   const std::string peer_ = PeerOf(*context_);
-  uint64_t observed_ = 0;          // the caller's Lamport time
+  const uint64_t observed_ = gate_.lamport();  // the caller's Lamport time
   std::atomic<uint64_t> refs_{1};  // one for gRPC, one per expected outcome, one each for an expected flush or turn
 
   // Used by one read at a time, until the next StartRead.
@@ -100,8 +103,7 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   // Used by one write at a time, until the next StartWrite.
   v1::EnqueueStreamResponse out_;
 
-  std::mutex mutex_;
-  Permit permit_;            // this and everything below is guarded by mutex_
+  std::mutex mutex_;         // guards everything below
   std::deque<Slot> slots_;   // in the order in which the messages arrived
   uint64_t first_slot_ = 0;  // the number of slots_.front()
   size_t slot_bytes_ = 0;

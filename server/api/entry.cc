@@ -69,6 +69,16 @@ std::string CallerAddress(const grpc::CallbackServerContext& context) {
   return address ? address->ToString() : text;
 }
 
+EntryService::Door EntryService::DoorOf(const char* method, Deadline deadline) const {
+  Door door = LaterDoorOf(method, deadline);
+  if (door.rule != nullptr && IsCheckedLater(door.rule->scope)) door.rule = nullptr;
+  return door;
+}
+
+EntryService::Door EntryService::LaterDoorOf(const char* method, Deadline deadline) const {
+  return {env_, RuleOf(name() + "." + method), deadline};
+}
+
 EntryService::BytesHandler EntryService::RefusalOfLarge(const Door& door) {
   return [door](Context* context, const grpc::ByteBuffer*, grpc::ByteBuffer*) {
     Arrival arrival;

@@ -1,5 +1,8 @@
 // The one way into the services of fila.v1. Every call notes its arrival, checks its request, is authorized by the
 // table in server/requests/methods.h, and is refused at the first step that fails. Only then does its handler run.
+//
+// Some calls learn their queue later (IsCheckedLater). Their handlers get no Arrival, and so no way to the node that
+// skips the check. If such a method is added with Unary or ServerStream, all its calls are refused.
 #ifndef FILA_SERVER_API_ENTRY_H_
 #define FILA_SERVER_API_ENTRY_H_
 
@@ -12,6 +15,9 @@
 
 #include "server/api/call.h"
 #include "server/api/method_table.h"
+#include "server/api/read_call.h"
+#include "server/api/stored.h"
+#include "server/api/stream_gate.h"
 #include "server/requests/audit_text.h"
 #include "server/requests/enqueue_plan.h"
 
@@ -41,20 +47,62 @@ class EntryService final : public MethodTable {
   void Unary(const char* method, Planner<Request, Plan> planner,
              grpc::ServerUnaryReactor* (*handler)(const Arrival&, const Request&, Plan&&, Response*),
              Deadline deadline = Deadline::kChecked) {
-    const Door door = DoorOf(method, deadline);
-    const auto enter = [=](Context* context, const Request* request, Response* response) {
-      Arrival arrival;
-      Plan plan{};
-      if (const Refusal refusal = Enter(door, context, *request, planner, &plan, &arrival)) {
-        return Refuse(arrival, *refusal);
-      }
-      return handler(arrival, *request, std::move(plan), response);
+    AddThrough<Request, Plan, Response>(method, DoorOf(method, deadline), planner, handler);
+  }
+
+  // The next three are for schedules and sets. The entry reads them as in stored.h, and the handlers get only those
+  // that the caller may use. They run on the thread for blocking reads, except for `answer`.
+
+  // `fill` gets a page with only the one that the request names.
+  template <typename Request, typename Page, typename Response>
+  void GetStored(const char* method, Planner<Request, NoPlan> planner, void (*fill)(const Page&, Response*)) {
+    const auto start = [fill](const Arrival& arrival, const Request& request, NoPlan&&, Response* response) {
+      return ReadCall::Start(arrival, request.consistency(), [arrival, &request, fill, response](std::string*) {
+        Page page;
+        grpc::Status status = Stored<Page>::Find(arrival.env->backend, arrival.permit, request.name(), &page);
+        if (status.ok()) fill(page, response);
+        return status;
+      });
     };
-    if constexpr (std::is_same_v<Plan, EnqueuePlan> || requires(Request request) { request.follow_ups(); }) {
-      AddUnaryInTurns<Request, Response>(method, enter, &env_->large_enqueues, RefusalOfLarge(door));
-    } else {
-      AddUnary<Request, Response>(method, enter);
-    }
+    AddThrough<Request, NoPlan, Response>(method, LaterDoorOf(method, Deadline::kChecked), planner, start);
+  }
+
+  // The plan is the size of the page.
+  template <typename Request, typename Size, typename Page, typename Response>
+  void ListStored(const char* method, Planner<Request, Size> planner, void (*fill)(const Page&, Response*)) {
+    const auto start = [fill](const Arrival& arrival, const Request& request, Size&& size, Response* response) {
+      const auto read = [arrival, &request, size = static_cast<int>(size), fill, response](std::string*) {
+        Page page;
+        const std::string& from = request.page_token();
+        grpc::Status status = Stored<Page>::List(arrival.env->backend, arrival.permit, from, size, &page);
+        if (status.ok()) fill(page, response);
+        return status;
+      };
+      return ReadCall::StartView(arrival, request.consistency(), response, read);
+    };
+    AddThrough<Request, Size, Response>(method, LaterDoorOf(method, Deadline::kChecked), planner, start);
+  }
+
+  // `make` gets a page with only the one that the request names, and makes the command. `answer` gets its result.
+  template <typename Request, typename Plan, typename Page, typename Response>
+  void ChangeStored(const char* method, Planner<Request, Plan> planner,
+                    grpc::Status (*make)(const Page&, const Plan&, storage::v1::Command*),
+                    grpc::Status (*answer)(const Request&, const Plan&, const storage::v1::CommandResult&, Response*)) {
+    const auto start = [make, answer](const Arrival& arrival, const Request& request, Plan&& plan, Response* response) {
+      const auto read = [arrival, &request, plan, make](std::string* made) {
+        Page page;
+        storage::v1::Command command;
+        grpc::Status status = Stored<Page>::FindToChange(arrival.env->backend, arrival.permit, request.name(), &page);
+        if (status.ok()) status = make(page, plan, &command);
+        if (status.ok()) *made = command.SerializeAsString();
+        return status;
+      };
+      const auto reply = [&request, plan, answer, response](const storage::v1::CommandResult& result) {
+        return answer(request, plan, result, response);
+      };
+      return ReadCall::Start(arrival, v1::READ_CONSISTENCY_LINEARIZABLE, read, reply);
+    };
+    AddThrough<Request, Plan, Response>(method, LaterDoorOf(method, Deadline::kChecked), planner, start);
   }
 
   // A stream of responses to one request. `Call::Start` is the handler.
@@ -67,11 +115,11 @@ class EntryService final : public MethodTable {
                                        });
   }
 
-  // Streams in both directions. The call checks its permit for each queue that a message names.
+  // Streams in both directions. `Call::Start` is the handler, and gets a StreamGate.
   template <typename Call, typename Request, typename Response>
   void BidiStream(const char* method) {
     using Reactor = grpc::ServerBidiReactor<Request, Response>;
-    AddBidiStream<Request, Response>(method, [door = DoorOf(method, Deadline::kIgnored)](Context* context) {
+    AddBidiStream<Request, Response>(method, [door = LaterDoorOf(method, Deadline::kIgnored)](Context* context) {
       return Open<Reactor, Call>(door, context, NoPlan());
     });
   }
@@ -90,11 +138,31 @@ class EntryService final : public MethodTable {
     void OnDone() override { delete this; }
   };
 
-  Door DoorOf(const char* method, Deadline deadline) const { return {env_, RuleOf(name() + "." + method), deadline}; }
+  // For a handler that gets the node. It has no rule, and so admits nobody, if the method's scope IsCheckedLater.
+  Door DoorOf(const char* method, Deadline deadline) const;
+  // For the other handlers.
+  Door LaterDoorOf(const char* method, Deadline deadline) const;
   // Answers the large enqueues that find no room; see large_enqueues.h.
   static BytesHandler RefusalOfLarge(const Door& door);
   // Reads the call's metadata. Refuses unknown callers, and calls whose deadline is too near.
   static Refusal Arrive(const Door& door, Context* context, Arrival* arrival);
+
+  template <typename Request, typename Plan, typename Response, typename Start>
+  void AddThrough(const char* method, const Door& door, Planner<Request, Plan> planner, Start start) {
+    const auto enter = [=](Context* context, const Request* request, Response* response) {
+      Arrival arrival;
+      Plan plan{};
+      if (const Refusal refusal = Enter(door, context, *request, planner, &plan, &arrival)) {
+        return Refuse(arrival, *refusal);
+      }
+      return start(arrival, *request, std::move(plan), response);
+    };
+    if constexpr (std::is_same_v<Plan, EnqueuePlan> || requires(Request request) { request.follow_ups(); }) {
+      AddUnaryInTurns<Request, Response>(method, enter, &env_->large_enqueues, RefusalOfLarge(door));
+    } else {
+      AddUnary<Request, Response>(method, enter);
+    }
+  }
 
   template <typename Request, typename Plan>
   static Refusal Enter(const Door& door, Context* context, const Request& request, Planner<Request, Plan> planner,
@@ -112,7 +180,7 @@ class EntryService final : public MethodTable {
       return denied;
     }
     if constexpr (std::is_base_of_v<google::protobuf::Message, Request>) {
-      if (permit.audited() && door.rule->scope != Scope::kLaterQueue && !IsDryRun(request)) {
+      if (permit.audited() && !IsCheckedLater(door.rule->scope) && !IsDryRun(request)) {
         permit.Log(queue, AuditText(request));
       }
     }
@@ -126,8 +194,8 @@ class EntryService final : public MethodTable {
     const Refusal refusal = Enter(door, context, request, nullptr, &plan, &arrival);
     StampMetadata(context, door.env->backend, arrival.lamport, 0);
     if (refusal) return new RefusedStream<Reactor>(*refusal);
-    if constexpr (requires { Call::Start(arrival); }) {
-      return Call::Start(arrival);
+    if constexpr (std::is_same_v<Request, NoPlan>) {
+      return Call::Start(StreamGate(std::move(arrival)));
     } else {
       return Call::Start(arrival, request);
     }

@@ -1,11 +1,9 @@
 // fila.v1.ScheduleService.
-#include <functional>
 #include <string>
 #include <utility>
 
 #include "absl/time/clock.h"
 #include "common/proto_time.h"
-#include "common/quoted.h"
 #include "common/uuid.h"
 #include "server/api/entry.h"
 #include "server/api/read_call.h"
@@ -17,6 +15,7 @@
 namespace fila::api {
 namespace {
 
+using storage::v1::SchedulePage;
 using storage::v1::ScheduleState;
 
 template <typename Response>
@@ -42,51 +41,6 @@ grpc::Status Answer(const std::string& name, const storage::v1::CommandResult& r
   }
 }
 
-// Finds the schedule, and checks that the caller may administer its queue.
-grpc::Status Find(Backend* backend, const Permit& permit, const std::string& name, ScheduleState* schedule) {
-  absl::StatusOr<storage::v1::SchedulePage> page = backend->ListSchedules(name, 1);
-  if (!page.ok()) return ReadError(page.status(), "");
-  if (page->schedules().empty() || page->schedules(0).name() != name) return ToGrpcStatus(ScheduleNotFound(name));
-  schedule->Swap(page->mutable_schedules(0));
-  const Refusal refusal = permit.Check(schedule->schedule().enqueue().queue());
-  if (!refusal) return grpc::Status::OK;
-  permit.LogDenied(schedule->schedule().enqueue().queue());
-  return ToGrpcStatus(*refusal);
-}
-
-// Makes the command for a schedule that exists.
-using Make = std::function<grpc::Status(const ScheduleState& schedule, storage::v1::Command* command)>;
-
-grpc::ServerUnaryReactor* UseSchedule(const Arrival& arrival, const std::string& name, Make make,
-                                      ReadCall::Reply reply) {
-  auto read = [backend = arrival.env->backend, permit = arrival.permit, name,
-               make = std::move(make)](std::string* command) {
-    ScheduleState schedule;
-    storage::v1::Command made;
-    if (grpc::Status status = Find(backend, permit, name, &schedule); !status.ok()) return status;
-    permit.Log(schedule.schedule().enqueue().queue(), " name=" + Quoted(name));
-    if (grpc::Status status = make(schedule, &made); !status.ok()) return status;
-    *command = made.SerializeAsString();
-    return grpc::Status::OK;
-  };
-  return ReadCall::Start(arrival, v1::READ_CONSISTENCY_LINEARIZABLE, std::move(read), std::move(reply));
-}
-
-// The same for a command that changes the schedule. `change` says how.
-template <typename Response>
-grpc::ServerUnaryReactor* ChangeSchedule(
-    const Arrival& arrival, const std::string& name, Response* response,
-    std::function<grpc::Status(const ScheduleState&, storage::v1::ChangeScheduleCommand*)> change) {
-  return UseSchedule(
-      arrival, name,
-      [change = std::move(change)](const ScheduleState& schedule, storage::v1::Command* command) {
-        command->mutable_change_schedule()->set_name(schedule.name());
-        command->mutable_change_schedule()->set_request_id(MakeUuid());
-        return change(schedule, command->mutable_change_schedule());
-      },
-      [name, response](storage::v1::CommandResult&& result) { return Answer(name, result, response); });
-}
-
 grpc::ServerUnaryReactor* CreateSchedule(const Arrival& arrival, const v1::CreateScheduleRequest& request,
                                          storage::v1::Command&& command, v1::CreateScheduleResponse* response) {
   const auto answer = [&request, response](const auto& result) {
@@ -94,78 +48,71 @@ grpc::ServerUnaryReactor* CreateSchedule(const Arrival& arrival, const v1::Creat
   };
   if (!request.replace()) return StartCommand(arrival, CommandClass::kFollowUp, command.SerializeAsString(), answer);
   const auto read = [backend = arrival.env->backend, permit = arrival.permit, command](std::string* made) mutable {
-    ScheduleState schedule;
-    const grpc::Status status = Find(backend, permit, command.change_schedule().name(), &schedule);
+    SchedulePage found;
+    const grpc::Status status = Stored<SchedulePage>::Find(backend, permit, command.change_schedule().name(), &found);
     if (!status.ok() && status.error_code() != grpc::StatusCode::NOT_FOUND) return status;
-    command.mutable_change_schedule()->set_replaces(schedule.schedule().enqueue().queue());
+    command.mutable_change_schedule()->set_replaces(status.ok() ? found.schedules(0).schedule().enqueue().queue() : "");
     *made = command.SerializeAsString();
     return grpc::Status::OK;
   };
   return ReadCall::Start(arrival, v1::READ_CONSISTENCY_LINEARIZABLE, read, answer);
 }
 
-grpc::ServerUnaryReactor* ListSchedules(const Arrival& arrival, const v1::ListSchedulesRequest& request,
-                                        int&& page_size, v1::ListSchedulesResponse* response) {
-  const auto read = [backend = arrival.env->backend, permit = arrival.permit, &request, page_size,
-                     response](std::string*) {
-    const absl::StatusOr<storage::v1::SchedulePage> page = backend->ListSchedules(request.page_token(), page_size);
-    if (!page.ok()) return ReadError(page.status(), "");
-    for (const ScheduleState& schedule : page->schedules()) {
-      if (!permit.Check(schedule.schedule().enqueue().queue())) FillSchedule(schedule, response->add_schedules());
-    }
-    response->set_next_page_token(page->next());
-    response->set_index(page->index());
-    return grpc::Status::OK;
-  };
-  return ReadCall::StartView(arrival, request.consistency(), response, read);
+void ListSchedules(const SchedulePage& page, v1::ListSchedulesResponse* response) {
+  for (const ScheduleState& schedule : page.schedules()) FillSchedule(schedule, response->add_schedules());
+  response->set_next_page_token(page.next());
+  response->set_index(page.index());
 }
 
-grpc::ServerUnaryReactor* PauseSchedule(const Arrival& arrival, const v1::PauseScheduleRequest& request, NoPlan&&,
-                                        v1::PauseScheduleResponse* response) {
-  return ChangeSchedule(arrival, request.name(), response, [](const ScheduleState&, auto* command) {
-    command->set_pause(true);
-    return grpc::Status::OK;
-  });
+storage::v1::ChangeScheduleCommand* BeginChange(const SchedulePage& found, storage::v1::Command* command) {
+  storage::v1::ChangeScheduleCommand* change = command->mutable_change_schedule();
+  change->set_name(found.schedules(0).name());
+  change->set_request_id(MakeUuid());
+  return change;
 }
 
-grpc::ServerUnaryReactor* ResumeSchedule(const Arrival& arrival, const v1::ResumeScheduleRequest& request, NoPlan&&,
-                                         v1::ResumeScheduleResponse* response) {
-  return ChangeSchedule(arrival, request.name(), response, [](const ScheduleState& schedule, auto* command) {
-    const absl::StatusOr<absl::Time> next = schedules::NextTick(schedule.schedule(), absl::Now());
-    if (!next.ok()) {
-      return ToGrpcStatus({.code = grpc::StatusCode::FAILED_PRECONDITION,
-                           .reason = "TIME_ZONE_UNKNOWN",
-                           .message = "This node does not know the schedule's time zone: install tzdata there."});
-    }
-    command->set_resume(true);
-    command->set_next_us(absl::ToUnixMicros(*next));
-    return grpc::Status::OK;
-  });
+template <typename Request, typename Response>
+grpc::Status AnswerChange(const Request& request, const NoPlan&, const storage::v1::CommandResult& result,
+                          Response* response) {
+  return Answer(request.name(), result, response);
 }
 
-grpc::ServerUnaryReactor* DeleteSchedule(const Arrival& arrival, const v1::DeleteScheduleRequest& request, NoPlan&&,
-                                         v1::DeleteScheduleResponse* response) {
-  return ChangeSchedule(arrival, request.name(), response, [](const ScheduleState&, auto* command) {
-    command->set_remove(true);
-    return grpc::Status::OK;
-  });
+grpc::Status PauseSchedule(const SchedulePage& found, const NoPlan&, storage::v1::Command* command) {
+  BeginChange(found, command)->set_pause(true);
+  return grpc::Status::OK;
 }
 
-grpc::ServerUnaryReactor* RunSchedule(const Arrival& arrival, const v1::RunScheduleRequest& request,
-                                      std::string&& task_id, v1::RunScheduleResponse* response) {
-  return UseSchedule(
-      arrival, request.name(),
-      [task_id](const ScheduleState& schedule, storage::v1::Command* command) {
-        *command->mutable_enqueue() = schedule.schedule().enqueue();
-        command->mutable_enqueue()->mutable_tasks(0)->set_task_id(task_id);
-        command->mutable_enqueue()->set_call(static_cast<uint32_t>(RandomNumber()));
-        if (schedule.schedule().skip_overlap()) command->mutable_enqueue()->set_run_of(schedule.name());
-        return grpc::Status::OK;
-      },
-      [task_id, response](storage::v1::CommandResult&& result) {
-        const std::optional<Error> error = FillReceipt(result.enqueue(), task_id, response->mutable_receipt());
-        return error ? ToGrpcStatus(*error) : grpc::Status::OK;
-      });
+grpc::Status ResumeSchedule(const SchedulePage& found, const NoPlan&, storage::v1::Command* command) {
+  const absl::StatusOr<absl::Time> next = schedules::NextTick(found.schedules(0).schedule(), absl::Now());
+  if (!next.ok()) {
+    return ToGrpcStatus({.code = grpc::StatusCode::FAILED_PRECONDITION,
+                         .reason = "TIME_ZONE_UNKNOWN",
+                         .message = "This node does not know the schedule's time zone: install tzdata there."});
+  }
+  storage::v1::ChangeScheduleCommand* change = BeginChange(found, command);
+  change->set_resume(true);
+  change->set_next_us(absl::ToUnixMicros(*next));
+  return grpc::Status::OK;
+}
+
+grpc::Status DeleteSchedule(const SchedulePage& found, const NoPlan&, storage::v1::Command* command) {
+  BeginChange(found, command)->set_remove(true);
+  return grpc::Status::OK;
+}
+
+grpc::Status RunSchedule(const SchedulePage& found, const std::string& task_id, storage::v1::Command* command) {
+  const ScheduleState& schedule = found.schedules(0);
+  *command->mutable_enqueue() = schedule.schedule().enqueue();
+  command->mutable_enqueue()->mutable_tasks(0)->set_task_id(task_id);
+  command->mutable_enqueue()->set_call(static_cast<uint32_t>(RandomNumber()));
+  if (schedule.schedule().skip_overlap()) command->mutable_enqueue()->set_run_of(schedule.name());
+  return grpc::Status::OK;
+}
+
+grpc::Status AnswerRun(const v1::RunScheduleRequest&, const std::string& task_id,
+                       const storage::v1::CommandResult& result, v1::RunScheduleResponse* response) {
+  const std::optional<Error> error = FillReceipt(result.enqueue(), task_id, response->mutable_receipt());
+  return error ? ToGrpcStatus(*error) : grpc::Status::OK;
 }
 
 }  // namespace
@@ -178,11 +125,14 @@ void AddScheduleMethods(EntryService* service) {
     return CheckScheduleName(request.name(), "name");
   };
   service->Unary("CreateSchedule", plan, &CreateSchedule);
-  service->Unary("ListSchedules", &PlanListSchedules, &ListSchedules);
-  service->Unary("PauseSchedule", check_name, &PauseSchedule);
-  service->Unary("ResumeSchedule", check_name, &ResumeSchedule);
-  service->Unary("DeleteSchedule", check_name, &DeleteSchedule);
-  service->Unary("RunSchedule", &PlanRunSchedule, &RunSchedule);
+  service->ListStored<v1::ListSchedulesRequest, int>("ListSchedules", &PlanListSchedules, &ListSchedules);
+  service->ChangeStored("PauseSchedule", check_name, &PauseSchedule,
+                        &AnswerChange<v1::PauseScheduleRequest, v1::PauseScheduleResponse>);
+  service->ChangeStored("ResumeSchedule", check_name, &ResumeSchedule,
+                        &AnswerChange<v1::ResumeScheduleRequest, v1::ResumeScheduleResponse>);
+  service->ChangeStored("DeleteSchedule", check_name, &DeleteSchedule,
+                        &AnswerChange<v1::DeleteScheduleRequest, v1::DeleteScheduleResponse>);
+  service->ChangeStored("RunSchedule", &PlanRunSchedule, &RunSchedule, &AnswerRun);
 }
 
 }  // namespace fila::api

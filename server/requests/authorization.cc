@@ -31,16 +31,16 @@ absl::string_view NameOf(Permission permission) {
   return "";
 }
 
-Error Denied(const Caller& caller, Permission permission, const std::string& queue) {
+// Without a queue, the message says `instead`.
+Error Denied(const Caller& caller, Permission permission, const std::string& queue, const char* instead = "") {
   const char* const kind =
       permission == Permission::kBroadcast || permission == Permission::kListen ? "channel" : "queue";
-  return {
-      .code = grpc::StatusCode::PERMISSION_DENIED,
-      .reason = "PERMISSION_DENIED",
-      .message = absl::StrCat("The caller ", Quoted(caller.name()), " lacks the permission \"", NameOf(permission),
-                              "\" for ", queue.empty() ? "all queues" : absl::StrCat("the ", kind, " ", Quoted(queue)),
-                              "; the node's auth file can grant it."),
-      .metadata = {{"caller", caller.name()}, {"permission", std::string(NameOf(permission))}, {kind, queue}}};
+  return {.code = grpc::StatusCode::PERMISSION_DENIED,
+          .reason = "PERMISSION_DENIED",
+          .message = absl::StrCat("The caller ", Quoted(caller.name()), " lacks the permission \"", NameOf(permission),
+                                  "\" for ", queue.empty() ? instead : absl::StrCat("the ", kind, " ", Quoted(queue)),
+                                  "; the node's auth file can grant it."),
+          .metadata = {{"caller", caller.name()}, {"permission", std::string(NameOf(permission))}, {kind, queue}}};
 }
 
 }  // namespace
@@ -56,7 +56,13 @@ Refusal Authorize(const Caller& caller, Permission permission, std::string_view 
 Refusal AuthorizeEverywhere(const Caller& caller, Permission permission) {
   if (caller.MayEverywhere(permission)) return std::nullopt;
   if (permission == Permission::kMonitor && caller.MayEverywhere(Permission::kAdmin)) return std::nullopt;
-  return Denied(caller, permission, "");
+  return Denied(caller, permission, "", "all queues");
+}
+
+Refusal AuthorizeSomewhere(const Caller& caller, Permission permission) {
+  if (caller.MaySomewhere(permission)) return std::nullopt;
+  if (permission == Permission::kMonitor && caller.MaySomewhere(Permission::kAdmin)) return std::nullopt;
+  return Denied(caller, permission, "", "any queue");
 }
 
 Error Unauthenticated(const absl::Status& status) {

@@ -21,6 +21,9 @@ Refusal Authorize(const security::Caller& caller, security::Permission permissio
 // The same for calls that affect all queues or the cluster.
 Refusal AuthorizeEverywhere(const security::Caller& caller, security::Permission permission);
 
+// Fails if the caller has the permission for no queue at all.
+Refusal AuthorizeSomewhere(const security::Caller& caller, security::Permission permission);
+
 // The error for a caller that `security::Access` rejects.
 Error Unauthenticated(const absl::Status& status);
 

@@ -9,7 +9,9 @@ constexpr auto kAdmin = security::Permission::kAdmin;
 constexpr auto kMonitor = security::Permission::kMonitor;
 constexpr auto kQueue = Scope::kQueue;
 constexpr auto kLaterQueue = Scope::kLaterQueue;
+constexpr auto kEachQueue = Scope::kEachQueue;
 constexpr auto kAllQueues = Scope::kAllQueues;
+constexpr auto kPublic = Scope::kPublic;
 constexpr auto kQuiet = Audit::kQuiet;
 constexpr auto kAudited = Audit::kAudited;
 
@@ -23,7 +25,7 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.QueueService.CompleteAndEnqueue", kDequeue, kQueue, kQuiet, "POST", "/v1/queues/{queue}/tasks:complete",
      "*"},
     {"fila.v1.QueueService.WaitTask", kEnqueue, kQueue, kQuiet, "POST", "/v1/queues/{queue}/tasks:wait", "*"},
-    {"fila.v1.QueueService.EnqueueStream", kEnqueue, kLaterQueue, kQuiet},
+    {"fila.v1.QueueService.EnqueueStream", kEnqueue, kEachQueue, kQuiet},
     {"fila.v1.QueueService.Consume", kDequeue, kLaterQueue, kQuiet},
 
     {"fila.v1.AdminService.ListQueues", kMonitor, kAllQueues, kQuiet, "GET", "/v1/queues"},
@@ -42,7 +44,7 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.AdminService.RunTasks", kAdmin, kQueue, kAudited, "POST", "/v1/queues/{queue}/tasks:run", "*"},
     {"fila.v1.AdminService.RedriveTasks", kAdmin, kQueue, kAudited, "POST", "/v1/queues/{queue}/tasks:redrive", "*"},
 
-    {"fila.v1.ScheduleService.ListSchedules", kAdmin, kLaterQueue, kQuiet, "GET", "/v1/schedules"},
+    {"fila.v1.ScheduleService.ListSchedules", kAdmin, kEachQueue, kQuiet, "GET", "/v1/schedules"},
     {"fila.v1.ScheduleService.CreateSchedule", kAdmin, kQueue, kAudited, "POST", "/v1/schedules", "schedule"},
     {"fila.v1.ScheduleService.DeleteSchedule", kAdmin, kLaterQueue, kAudited, "DELETE", "/v1/schedules/{name}"},
     {"fila.v1.ScheduleService.PauseSchedule", kAdmin, kLaterQueue, kAudited, "POST", "/v1/schedules/{name}:pause", "*"},
@@ -50,13 +52,13 @@ constexpr MethodRule kMethodRules[] = {
      "*"},
     {"fila.v1.ScheduleService.RunSchedule", kAdmin, kLaterQueue, kAudited, "POST", "/v1/schedules/{name}:run", "*"},
 
-    {"fila.v1.SetService.ListSets", kEnqueue, kLaterQueue, kQuiet, "GET", "/v1/sets"},
+    {"fila.v1.SetService.ListSets", kEnqueue, kEachQueue, kQuiet, "GET", "/v1/sets"},
     {"fila.v1.SetService.OpenSet", kEnqueue, kQueue, kQuiet, "POST", "/v1/sets", "*"},
     {"fila.v1.SetService.GetSet", kEnqueue, kLaterQueue, kQuiet, "GET", "/v1/sets/{name}"},
     {"fila.v1.SetService.DeleteSet", kEnqueue, kLaterQueue, kAudited, "DELETE", "/v1/sets/{name}"},
     {"fila.v1.SetService.CloseSet", kEnqueue, kLaterQueue, kQuiet, "POST", "/v1/sets/{name}:close", "*"},
 
-    {"fila.v1.WorkerService.ListWorkers", kMonitor, kAllQueues, kQuiet, "GET", "/v1/workers"},
+    {"fila.v1.WorkerService.ListWorkers", kMonitor, Scope::kQueueOrAll, kQuiet, "GET", "/v1/workers"},
 
     {"fila.v1.BroadcastService.Publish", security::Permission::kBroadcast, kQueue, kQuiet},
     {"fila.v1.BroadcastService.Listen", security::Permission::kListen, kQueue, kQuiet},
@@ -70,6 +72,25 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.ClusterService.CreateSnapshot", kAdmin, kAllQueues, kAudited},
 };
 
+// A star stands for the start of a path.
+constexpr MethodRule kPageRules[] = {
+    {"/metrics", kMonitor, kAllQueues, kQuiet},
+    {"/web/state", kMonitor, kAllQueues, kQuiet},
+
+    {"/healthz", std::nullopt, kPublic, kQuiet},
+    {"/readyz", std::nullopt, kPublic, kQuiet},
+
+    // The routes of the methods, which have rows of their own.
+    {"/v1/", std::nullopt, kPublic, kQuiet},
+    {"/v1/openapi.json", std::nullopt, kPublic, kQuiet},
+
+    // The files of the web page.
+    {"/", std::nullopt, kPublic, kQuiet},
+    {"*.js", std::nullopt, kPublic, kQuiet},
+    {"*.css", std::nullopt, kPublic, kQuiet},
+    {"*.svg", std::nullopt, kPublic, kQuiet},
+};
+
 }  // namespace
 
 absl::Span<const MethodRule> MethodRules() { return kMethodRules; }
@@ -77,6 +98,13 @@ absl::Span<const MethodRule> MethodRules() { return kMethodRules; }
 const MethodRule* RuleOf(std::string_view method) {
   for (const MethodRule& rule : kMethodRules) {
     if (rule.method == method) return &rule;
+  }
+  return nullptr;
+}
+
+const MethodRule* RuleOfPage(std::string_view path) {
+  for (const MethodRule& rule : kPageRules) {
+    if (rule.method.starts_with('*') ? path.ends_with(rule.method.substr(1)) : path == rule.method) return &rule;
   }
   return nullptr;
 }

@@ -24,8 +24,16 @@ Refusal Permit::Check(std::optional<std::string_view> queue) const {
                  .message = "This is a bug in Fila: no rule says who can call this method. Please report it."};
   }
   if (!rule->permission) return std::nullopt;
-  if (rule->scope == Scope::kAllQueues) return AuthorizeEverywhere(caller, *rule->permission);
-  return queue ? Authorize(caller, *rule->permission, *queue) : std::nullopt;
+  const bool names_none = queue.value_or("").empty();
+  if (rule->scope == Scope::kAllQueues || (rule->scope == Scope::kQueueOrAll && names_none)) {
+    return AuthorizeEverywhere(caller, *rule->permission);
+  }
+  if (queue) return Authorize(caller, *rule->permission, *queue);
+  return rule->scope == Scope::kEachQueue ? std::nullopt : AuthorizeSomewhere(caller, *rule->permission);
+}
+
+bool Permit::CoversAnyQueue() const {
+  return rule != nullptr && (!rule->permission || !AuthorizeSomewhere(caller, *rule->permission));
 }
 
 Refusal Permit::Renew(const security::Access* access, std::optional<std::string_view> queue) {

@@ -17,10 +17,12 @@ struct Permit {
   security::Caller caller = {};
   std::string address = {};  // the caller's; only for audited methods and denied calls
 
-  // `queue` is absent if the call has not named one. With Scope::kLaterQueue, call this again for each that it names.
+  // `queue` is absent if the call has not named one. If its scope IsCheckedLater, call this again for each queue.
   Refusal Check(std::optional<std::string_view> queue) const;
   // The same during a long call, with the newest files of `access`, which can be null.
   Refusal Renew(const security::Access* access, std::optional<std::string_view> queue);
+  // Whether the caller has the method's permission for at least one queue.
+  bool CoversAnyQueue() const;
   bool audited() const { return rule != nullptr && rule->audit == Audit::kAudited; }
   // Logs the call if its method is audited. Without a queue, it concerns all of them. `details` is as from AuditText.
   void Log(std::optional<std::string_view> queue, std::string_view details) const;

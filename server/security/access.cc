@@ -67,6 +67,10 @@ bool Caller::MayEverywhere(Permission permission) const {
   return entry_ == nullptr || entry_->queues[static_cast<size_t>(permission)].all();
 }
 
+bool Caller::MaySomewhere(Permission permission) const {
+  return entry_ == nullptr || !entry_->queues[static_cast<size_t>(permission)].empty();
+}
+
 Access::Access(const Options& options, std::shared_ptr<const AuthTable> table, WatchedFile file)
     : options_(options), file_(std::move(file)), table_(std::move(table)) {}
 

@@ -37,6 +37,8 @@ class Caller {
   // Whether the caller has `permission` for all queues, including future ones. Calls about the whole cluster need
   // kAdmin for all queues.
   bool MayEverywhere(Permission permission) const;
+  // Whether the caller has `permission` for at least one queue, which need not exist.
+  bool MaySomewhere(Permission permission) const;
 
  private:
   friend class Access;

@@ -36,6 +36,7 @@ class QueuePatterns {
   void Add(absl::string_view pattern);
   bool Match(absl::string_view queue) const;
   bool all() const { return all_; }
+  bool empty() const { return !all_ && names_.empty() && prefixes_.empty(); }
 
  private:
   std::set<std::string, std::less<>> names_;

@@ -211,6 +211,36 @@ class Permissions(unittest.TestCase):
     def test_http_admits_only_callers_with_the_permission(self):
         self.check_every_caller(self.over_http)
 
+    def test_every_page_admits_only_its_callers(self):
+        """A 404 lists all pages. Those that are not named here need `monitor`."""
+        pages = self.send("GET", "/absent", None, None)[1].split(":")[1].split()
+        self.assertLessEqual({"/metrics", "/web/state", "/healthz", "/app.js"}, set(pages))
+        for page in set(pages) - {"/v1/"}:
+            if re.fullmatch(r"/|/healthz|/readyz|/v1/openapi\.json|/\w+\.(js|css|svg)", page):
+                self.assertEqual(self.send("GET", page, None, None)[0], 200, page)
+                continue
+            for caller in STRANGERS + CALLERS:
+                expected = 401 if caller in STRANGERS else 200 if has(caller, "monitor:*") else 403
+                self.assertEqual(self.send("GET", page, None, caller)[0], expected, f"{page} by {caller}")
+            self.assertEqual(self.send("POST", page, "", None)[0], 405, page)
+
+    def test_only_callers_with_some_queue_learn_that_a_name_is_free(self):
+        for name in ("PauseSchedule", "ResumeSchedule", "RunSchedule", "DeleteSchedule", "GetSet", "CloseSet",
+                     "DeleteSet"):
+            some = CASES[name][0].needs.replace("mail", "other")
+            for call in (self.over_grpc, self.over_http):
+                self.assertEqual(call(name, {"name": "absent"}, some), Code.NOT_FOUND, name)
+                self.assertEqual(call(name, {"name": "absent"}, "dequeue:*"), Code.PERMISSION_DENIED, name)
+
+    def test_a_stream_without_messages_is_refused_only_to_a_worker_without_queues(self):
+        def end_of(name, caller):
+            call = self.channel.stream_stream(f"/fila.v1.QueueService/{name}")
+            return call(iter([]), PATIENCE_SECONDS, [("authorization", f"Bearer {token_of(caller)}")]).code()
+        self.assertEqual(end_of("Consume", "dequeue:other"), Code.OK)
+        self.assertEqual(end_of("Consume", "enqueue:*"), Code.PERMISSION_DENIED)
+        self.assertEqual(end_of("EnqueueStream", "enqueue:other"), Code.OK)
+        self.assertEqual(end_of("EnqueueStream", "dequeue:*"), Code.OK)
+
     def test_a_schedule_of_another_queue_cannot_be_replaced(self):
         self.prepare()
         request = {"schedule": SCHEDULE["schedule"] | {"queue": "other"}, "replace": True}
