@@ -16,6 +16,7 @@
 #include "absl/strings/str_split.h"
 #include "common/version.h"
 #include "fila/v1/broadcast.grpc.pb.h"
+#include "fila/v1/worker.grpc.pb.h"
 #include "tests/chaos/clients.h"
 #include "tests/chaos/ledger.h"
 #include "tests/integration/cluster.h"
@@ -332,6 +333,44 @@ TEST(FromAae15b6, BroadcastsAndTemporaryQueuesWaitForTheLastNode) {
   EXPECT_TRUE(WaitUntil(kPatience, [&] {
     return !absl::StrContains(cluster.Ask(3, {"queue", "list"}).out, "replies");
   }));
+  cluster.ExpectSameStates();
+}
+
+// An old node does not report its workers. So until the last one is upgraded, nobody may say that a queue has none.
+TEST(FromAae15b6, TracesAndWorkersWaitForTheLastNode) {
+  MixedCluster cluster(Release("RELEASE_aae15b6"));
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  ASSERT_TRUE(cluster.api(1).Enqueue("idle", "old", "hello").ok());
+  const std::string parent = "00-11111111111111112222222222222222-3333333333333333-01";
+  for (const int id : {3, 2, 1}) {
+    cluster.Replace(id, ThisBuild());
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    cluster.ExpectVersions();
+    const grpc::StatusCode expected = id == 1 ? grpc::OK : grpc::FAILED_PRECONDITION;
+    v1::EnqueueRequest traced;
+    traced.set_queue("traced");
+    traced.mutable_task()->set_traceparent(parent);
+    v1::EnqueueResponse enqueued;
+    v1::ListWorkersResponse workers;
+    grpc::ClientContext enqueueing, listing;
+    EXPECT_EQ(cluster.api(3).queue().Enqueue(&enqueueing, traced, &enqueued).error_code(), expected);
+    EXPECT_EQ(v1::WorkerService::NewStub(cluster.api(3).channel())->ListWorkers(&listing, {}, &workers).error_code(),
+              expected);
+    // What one node can answer alone works at once.
+    EXPECT_THAT(cluster.Ask(3, {"task", "list", "--queue", "idle"}).out, HasSubstr("hello"));
+    EXPECT_EQ(cluster.Ask(3, {"group", "list", "idle"}).out, "no groups\n");
+    v1::GetQueueStatsResponse stats;
+    ASSERT_TRUE(WaitUntil(kPatience, [&] {
+      return cluster.api(3).Stats("idle", &stats).ok() && (id != 1 || stats.waits_for_size() > 0);
+    }));
+    EXPECT_EQ(stats.demand(), 1U);
+    EXPECT_EQ(stats.has_workers(), id == 1);
+    EXPECT_EQ(stats.waits_for_size(), id == 1 ? 1 : 0);
+  }
+  std::vector<v1::LeasedTask> tasks;
+  ASSERT_TRUE(cluster.api(2).Dequeue(Ask("traced", 5, absl::Seconds(5)), &tasks).ok());
+  ASSERT_EQ(tasks.size(), 1U);
+  EXPECT_EQ(tasks[0].traceparent(), parent);
   cluster.ExpectSameStates();
 }
 

@@ -10,6 +10,7 @@
 #include "fila/v1/cluster.pb.h"
 #include "fila/v1/schedule.pb.h"
 #include "fila/v1/set.pb.h"
+#include "fila/v1/worker.pb.h"
 #include "grpc/health/v1/health.pb.h"
 #include "grpc/reflection/v1/reflection.pb.h"
 #include "grpc/reflection/v1alpha/reflection.pb.h"
@@ -32,6 +33,8 @@ constexpr auto kExemptions = std::to_array<Exemption>({
     {".CreateSchedule.schedule.task.task_id", "each tick has its own id"},
     {".CreateSchedule.schedule.task.deliver_at", "each tick has its own time"},
     {".CreateSchedule.schedule.task.set", "a schedule outlives any set"},
+    {".CreateSchedule.schedule.task.traceparent", "ticks don't belong to their creator's trace"},
+    {".CreateSchedule.schedule.task.tracestate", "ticks don't belong to their creator's trace"},
     {".OpenSet.task.task_id", "the set chooses the id"},
     {".OpenSet.task.deliver_at", "nobody knows when the set finishes"},
     {".OpenSet.task.set", "a follow-up task is no member"},
@@ -84,8 +87,8 @@ std::vector<const google::protobuf::ServiceDescriptor*> PublicServices() {
   std::vector<const google::protobuf::ServiceDescriptor*> services;
   for (const Descriptor* type :
        {v1::NewTask::descriptor(), v1::Task::descriptor(), v1::Schedule::descriptor(), v1::Member::descriptor(),
-        v1::TaskSet::descriptor(), v1::Broadcast::descriptor(), grpc::health::v1::HealthCheckRequest::descriptor(),
-        grpc::reflection::v1::ServiceResponse::descriptor(),
+        v1::TaskSet::descriptor(), v1::Broadcast::descriptor(), v1::HeldTask::descriptor(),
+        grpc::health::v1::HealthCheckRequest::descriptor(), grpc::reflection::v1::ServiceResponse::descriptor(),
         grpc::reflection::v1alpha::ServiceResponse::descriptor()}) {
     for (int i = 0; i < type->file()->service_count(); ++i) services.push_back(type->file()->service(i));
   }

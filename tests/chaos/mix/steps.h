@@ -23,6 +23,7 @@ std::vector<Step> TaskSteps();
 std::vector<Step> LimitSteps();
 std::vector<Step> AdminSteps();
 std::vector<Step> SetSteps();
+std::vector<Step> InsightSteps();
 // These move many megabytes, so they run less often.
 std::vector<Step> HeavySteps();
 std::vector<Step> ClusterSteps();
