@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/cut_text.h"
+#include "server/api/worker_calls.h"
 #include "server/requests/bounds.h"
 #include "server/requests/replies.h"
 #include "server/requests/validation.h"
@@ -73,6 +74,7 @@ void ConsumeCall::OnReadDone(bool ok) {
 }
 
 Refusal ConsumeCall::Take() {
+  visit_.Hear();
   if (Refusal refusal = TakeStart()) return refusal;
   if (Refusal refusal = TakeBegun()) return refusal;
   if (Refusal refusal = TakeCredit()) return refusal;
@@ -95,6 +97,7 @@ Refusal ConsumeCall::TakeStart() {
   if (Refusal refusal = PlanDequeue(request, gate_.settings(), &plan)) return refusal;
   if (Refusal refusal = gate_.Admit(plan.lease.queue(), &node_)) return refusal;
   lease_ = std::move(plan.lease);
+  visit_ = OpenVisit(gate_.workers(), *context_, lease_, in_.start().worker_info());
   return_unbegun_ = in_.start().return_unbegun();
   bytes_limited_ = in_.credit_bytes() > 0;
   return std::nullopt;
@@ -203,6 +206,7 @@ void ConsumeCall::Lease() {
   lease.set_max_bytes(LeaseBytesMax(lease.max_tasks()));
   if (bytes_limited_) lease.set_max_bytes(std::min(lease.max_bytes(), static_cast<uint64_t>(bytes_left_)));
   leasing_ = true;
+  visit_.Ask();
   const WaitTimes times{.wait = wait,
                         .remaining = std::min(until_deadline - kReplyMargin, wait + gate_.settings().request_timeout)};
   const auto done = [self = shared_from_this()](CallOutcome&& outcome, connections::Share share) {
@@ -217,6 +221,7 @@ void ConsumeCall::OnLeased(CallOutcome&& outcome, connections::Share share) {
   {
     std::lock_guard lock(mutex_);
     leasing_ = false;
+    visit_.Answer(outcome.result.lease());
     if (share != nullptr && !ending_) {
       share->WhenTooSlow([this] { context_->TryCancel(); });
       tasks_share_ = std::move(share);
@@ -374,6 +379,8 @@ void ConsumeCall::OnDone() {
   gate_.streams().Remove(this);
   const std::shared_ptr<ConsumeCall> keep = std::move(until_done_);
   std::lock_guard lock(mutex_);
+  // After any other end, the worker is expected to open a new stream.
+  end_.ok() || end_.error_code() == grpc::StatusCode::CANCELLED ? visit_.BreakOff() : visit_.End();
   ReturnUnbegun();
 }
 

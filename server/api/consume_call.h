@@ -14,6 +14,7 @@
 #include "fila/v1/queue.pb.h"
 #include "server/api/stream_gate.h"
 #include "server/requests/paced_dequeue.h"
+#include "server/requests/worker_registry.h"
 
 namespace fila::api {
 
@@ -83,6 +84,7 @@ class ConsumeCall final : public grpc::ServerBidiReactor<v1::ConsumeRequest, v1:
   std::mutex mutex_;                 // guards everything below
   Backend* node_ = nullptr;          // from the first message on
   storage::v1::LeaseCommand lease_;  // without its limits; has no queue before the first message
+  WorkerRegistry::Visit visit_;
   bool return_unbegun_ = false;
   uint64_t credit_ = 0;
   bool bytes_limited_ = false;

@@ -35,6 +35,7 @@ class StreamGate {
   StreamRegistry& streams() const { return arrival_.env->streams; }
   RetryPacer& retries() const { return arrival_.env->retries; }
   LargeEnqueues& large_enqueues() const { return arrival_.env->large_enqueues; }
+  WorkerRegistry* workers() const { return arrival_.env->workers.get(); }
   Error EnqueueError(CallEnd end) const { return api::EnqueueError(arrival_.env, end); }
 
  private:

@@ -173,23 +173,23 @@ func (x *HeldTask) GetProgress() *TaskProgress {
 // A worker. What is not known of it is empty.
 type WorkerSummary struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in its calls.
+	// As in its calls. Several workers can have none.
 	WorkerId string `protobuf:"bytes,1,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// The name of its machine or pod.
 	Host string `protobuf:"bytes,2,opt,name=host,proto3" json:"host,omitempty"`
-	// Its client library and version.
+	// Its client library and version or, without WorkerInfo, its user agent.
 	Library string `protobuf:"bytes,3,opt,name=library,proto3" json:"library,omitempty"`
 	// The IP address from which it last called.
 	Address string `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
-	// The queues that it takes tasks from, by name.
+	// The queues that it takes tasks from, by name; up to 100.
 	Queues []string `protobuf:"bytes,5,rep,name=queues,proto3" json:"queues,omitempty"`
 	// It asks for a task now.
 	Waiting bool `protobuf:"varint,6,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	// How long ago it was last heard; 0 while it waits.
+	// How long ago it was last heard; 0 while it waits. Absent if only its leases are known.
 	LastHeard *durationpb.Duration `protobuf:"bytes,7,opt,name=last_heard,json=lastHeard,proto3" json:"last_heard,omitempty"`
 	// How many tasks it holds.
 	Leased uint64 `protobuf:"varint,8,opt,name=leased,proto3" json:"leased,omitempty"`
-	// Up to 10 of them.
+	// Up to 10 of them, and only of queues that the caller administers.
 	Tasks         []*HeldTask `protobuf:"bytes,9,rep,name=tasks,proto3" json:"tasks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
