@@ -90,6 +90,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a task has been ready for {{ $value }} s and nobody took it"
+      # A pause leaves no demand beyond the leased tasks. Five minutes let an autoscaler start the first worker.
+      - alert: FilaQueueHasNoWorker
+        expr: >-
+          max by (job, namespace, cluster, queue) (fila_queue_demand - ignoring (state) fila_queue_tasks{state="leased"}) > 0
+          and max by (job, namespace, cluster, queue) (fila_queue_workers) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "queue {{ $labels.queue }} has ready tasks and no worker (fila worker list)"
       - alert: FilaTasksDie
         expr: max by (job, namespace, cluster) (increase(fila_tasks_dead_total[15m])) > 0
         labels: {severity: warning}

@@ -360,7 +360,7 @@ absl::Status Process::Start(size_t connections_max) {
   });
   mesh_->Start();
   if (opened_.json != nullptr) opened_.json->Start(&node_);
-  monitoring_.emplace(&node_, server_.get(), opened_.security.get());
+  monitoring_.emplace(&node_, server_.get(), opened_.security.get(), census_.get());
   if (opened_.http != nullptr) {
     http::Handlers handlers = monitoring_->handlers();
     rest_ = rest::RestApi::Make(server_->InProcessChannel(), opened_.security->access(),

@@ -9,6 +9,7 @@
 #include "server/metrics/text.h"
 #include "server/node/clock.h"
 #include "server/requests/errors.h"
+#include "server/requests/worker_census.h"
 
 namespace fila {
 namespace {
@@ -38,6 +39,10 @@ http::Response Monitoring::Metrics() {
 std::string Monitoring::Render() {
   metrics::Reading reading = node_.Read();
   reading.version = Version();
+  const std::shared_ptr<const api::Roster> roster = census_.Look();
+  for (metrics::QueueReading& queue : reading.queues.shown) {
+    if (const auto attendance = roster->AttendanceOf(queue.queue)) queue.workers = attendance->workers;
+  }
   reading.streams_open = server_.open_streams();
   reading.rejections = api::SentErrors().Read();
   const connections::ConnectionsReading read = server_.connections();

@@ -24,8 +24,8 @@ inline constexpr int kScrapesMax = 2;
 class Monitoring {
  public:
   // All pointers outlive this.
-  Monitoring(node::Node* node, api::ApiServer* server, const security::Security* security)
-      : node_(*node), server_(*server), security_(*security) {}
+  Monitoring(node::Node* node, api::ApiServer* server, const security::Security* security, api::WorkerCensus* census)
+      : node_(*node), server_(*server), security_(*security), census_(*census) {}
 
   http::Handlers handlers();
   // From now on, /readyz says that the node is stopping.
@@ -40,6 +40,7 @@ class Monitoring {
   node::Node& node_;
   api::ApiServer& server_;
   const security::Security& security_;
+  api::WorkerCensus& census_;
   std::atomic<bool> leaving_{false};
   std::atomic<int> scrapes_{0};
   std::mutex mutex_;  // held while the metrics are rendered

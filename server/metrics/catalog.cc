@@ -104,6 +104,15 @@ Samples QueueDemands(const Measured& node) {
   return samples;
 }
 
+// Nobody is expected to work on a temporary queue all the time.
+Samples QueueWorkers(const Measured& node) {
+  Samples samples;
+  for (const QueueReading& queue : node.reading.queues.shown) {
+    if (queue.workers.has_value() && !queue.temporary) samples.push_back(Of(uint64_t{*queue.workers}, {queue.queue}));
+  }
+  return samples;
+}
+
 Samples QueueAges(const Measured& node) {
   Samples samples;
   for (const QueueReading& queue : node.reading.queues.shown) {
@@ -194,6 +203,8 @@ std::vector<Metric> TaskMetrics() {
           "For autoscalers: leased tasks, and ready ones that no pause or limit holds back, for the first 200 queues "
           "by name.",
           QueueDemands),
+      Metric("fila_queue_workers", Type::kGauge, {"queue"},
+             "Workers of a queue on all nodes, for the first 200 queues by name, except temporary ones.", QueueWorkers),
       Metric("fila_queue_oldest_task_age_seconds", Type::kGauge, {"queue"},
              "Longest time since a task became ready, by queue, for the first 200 queues by name; 0 if there is none.",
              QueueAges),

@@ -78,10 +78,22 @@ def every_alert_rule_can_be_evaluated(cluster):
 
 
 def alerts_tell_a_working_cluster_from_a_broken_one(cluster):
-    expected = {"FilaTasksDie", "FilaDiskLow"}  # there is a dead letter; and the disk of the machine may be full
+    # There are a dead letter and tasks without a worker; and the disk of the machine may be full.
+    expected = {"FilaTasksDie", "FilaQueueHasNoWorker", "FilaDiskLow"}
     assert cluster.alerts() <= expected, cluster.alerts()
     cluster.kill(1)
     wait_until("an alert says that a node is down", lambda: "FilaNodeDown" in cluster.alerts())
+
+
+def an_alert_names_the_queue_without_a_worker(cluster):
+    cluster.fila("queue", "create", "paused")
+    cluster.fila("queue", "pause", "paused")
+    for queue in ("paused", "unattended"):
+        cluster.fila("enqueue", "--queue", queue, "hello")
+    alerts = 'ALERTS{{alertname="FilaQueueHasNoWorker", queue="{}"}}'
+    wait_until("the alert is pending", lambda: cluster.query(alerts.format("unattended")))
+    assert not cluster.query(alerts.format("paused"))
+    output_of("promtool", "test", "rules", TOP / "tests/observe/no_worker.yml")
 
 
 def alerts_keep_clusters_apart(_):
@@ -92,8 +104,8 @@ def alerts_find_the_pods_of_kubernetes(_):
     output_of("promtool", "test", "rules", TOP / "tests/observe/kubernetes.yml")
 
 
-TESTS = (every_panel_has_data, every_alert_rule_can_be_evaluated, alerts_tell_a_working_cluster_from_a_broken_one,
-         alerts_keep_clusters_apart, alerts_find_the_pods_of_kubernetes)
+TESTS = (every_panel_has_data, every_alert_rule_can_be_evaluated, an_alert_names_the_queue_without_a_worker,
+         alerts_tell_a_working_cluster_from_a_broken_one, alerts_keep_clusters_apart, alerts_find_the_pods_of_kubernetes)
 
 if __name__ == "__main__":
     with contextlib.ExitStack() as stack:
