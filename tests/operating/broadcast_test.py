@@ -199,7 +199,7 @@ class Access(Nodes):
     def test_a_single_node_serves_nobody_as_a_peer(self):
         """It needs no certificates for peers, so it could not tell them from callers who avoid its auth file."""
         self.begin(Cluster((1,)).guard(self.token, caller("ana", self.token, **self.RIGHTS)))
-        for method in "RelayService/Relay", "StateService/CopyState":
+        for method in "RelayService/Relay", "RollCallService/RollCall", "StateService/CopyState":
             with self.refused(Code.UNIMPLEMENTED, ""):
                 self.call_as_peer(method, b"")
 
@@ -217,6 +217,9 @@ class Access(Nodes):
         forged = broadcast_pb2.PublishRequest(channel="news", messages=[{"payload": b"forged"}]).SerializeToString()
         with self.refused(Code.UNAUTHENTICATED, "certificate"):
             self.call_as_peer("RelayService/Relay", b"\x22%c%s" % (len(forged), forged))
+        with self.refused(Code.UNAUTHENTICATED, "certificate"):
+            self.call_as_peer("RollCallService/RollCall", b"")
+        wait_until("the nodes answer each other", lambda: cluster.call("workers")["missing_nodes"] == [])
         self.assertEqual(self.publish(2, b"real"), [1])
         self.assertEqual(stream.until(b"real"), [b"real"])
 

@@ -73,6 +73,7 @@ CASES = {
     "GetSet": [Case(ALBUM, "enqueue:mail")],
     "ListSets": [Case({}, "enqueue:mail")],
     "DeleteSet": [Case(ALBUM, "enqueue:mail", True)],
+    "ListWorkers": [Case({}, "monitor:*"), Case(MAIL, "monitor:mail")],
     "Publish": [Case({"channel": "mail", "messages": [{}]}, "broadcast:mail")],
     "Listen": [Case({"channel": "mail"}, "listen:mail")],
     "GetClusterStatus": [Case({}, "")],
