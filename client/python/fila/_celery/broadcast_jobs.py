@@ -60,7 +60,7 @@ logging.getLogger("fila").addFilter(lambda record: record.threadName != THREAD_N
 def shared_client(settings: Settings) -> Client:
     """kombu makes many connections, and they can share a client: threads and forks are safe with it."""
     client = Client.__new__(Client)
-    client._begin(settings)
+    client._begin(settings, hooks=())
     return client
 
 
