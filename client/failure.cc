@@ -15,6 +15,7 @@ namespace {
 
 constexpr char kUnknownOutcome[] = "fila/outcome-unknown";
 constexpr char kSetNotOpen[] = "fila/set-not-open";
+constexpr char kTraceRefused[] = "fila/trace-refused";
 constexpr char kNobodyAnswers[] = "nobody answers at ";
 constexpr absl::Duration kRetryAfterMax = absl::Seconds(1);
 constexpr absl::Duration kShown = absl::Milliseconds(1);  // precision of times in messages
@@ -24,6 +25,7 @@ struct Details {
   bool queue_full = false;
   bool wrong_cluster = false;
   bool set_not_open = false;
+  bool trace_refused = false;
   bool has_retry = false;
   absl::Duration retry_after = absl::ZeroDuration();
 };
@@ -38,6 +40,8 @@ Details Read(const google::rpc::Status& status) {
       details.queue_full = details.from_fila && info.reason() == "QUEUE_FULL";
       details.wrong_cluster = details.from_fila && info.reason() == "WRONG_CLUSTER";
       details.set_not_open = details.from_fila && info.reason() == "SET_NOT_OPEN";
+      const auto feature = info.metadata().find("feature");
+      details.trace_refused = details.from_fila && feature != info.metadata().end() && feature->second == "traces";
     } else if (any.UnpackTo(&retry)) {
       details.has_retry = true;
       details.retry_after = std::clamp(FromProto(retry.retry_delay()), absl::ZeroDuration(), kRetryAfterMax);
@@ -50,6 +54,7 @@ Failure Classify(int code, std::string_view message, const Details& details) {
   Failure failure;
   failure.status = absl::Status(static_cast<absl::StatusCode>(code), absl::string_view(message.data(), message.size()));
   if (details.set_not_open) failure.status.SetPayload(kSetNotOpen, absl::Cord("1"));
+  if (details.trace_refused) failure.status.SetPayload(kTraceRefused, absl::Cord("1"));
   failure.retry_after = details.retry_after;
   failure.queue_full = details.queue_full;
   failure.wrong_cluster = details.wrong_cluster;
@@ -124,6 +129,8 @@ bool NobodyAnswers(const absl::Status& status) { return absl::StrContains(status
 
 bool IsSetNotOpen(const absl::Status& status) { return status.GetPayload(kSetNotOpen).has_value(); }
 
+bool IsTraceRefused(const absl::Status& status) { return status.GetPayload(kTraceRefused).has_value(); }
+
 absl::Status ClientClosed() { return absl::CancelledError("the client was closed"); }
 
 absl::Status NotTaken(absl::Duration timeout, const std::string& problem) {
@@ -133,8 +140,10 @@ absl::Status NotTaken(absl::Duration timeout, const std::string& problem) {
 }
 
 absl::Status EarlierTryUnanswered(const absl::Status& last, const std::string& problem) {
-  return absl::Status(last.code(), absl::StrCat("an earlier attempt got no answer, and the later ones failed",
+  absl::Status status(last.code(), absl::StrCat("an earlier attempt got no answer, and the later ones failed",
                                                 problem.empty() ? "" : "; ", problem));
+  if (IsTraceRefused(last)) status.SetPayload(kTraceRefused, absl::Cord("1"));
+  return status;
 }
 
 absl::Status FinalStatus(const Failure& last, bool earlier_maybe_done) {

@@ -29,6 +29,8 @@ Failure Classify(const google::rpc::Status& status);
 
 // Whether a task was refused because its set is missing or finished. Errors that can pass have the same status code.
 bool IsSetNotOpen(const absl::Status& status);
+// Whether a task was refused only because a node is too old for its trace context.
+bool IsTraceRefused(const absl::Status& status);
 
 // Says why the node at `address` did not answer, for people. Uses plain words if nothing listens there or the name does
 // not resolve, otherwise gRPC's message. NobodyAnswers (client.h) recognizes these two cases.

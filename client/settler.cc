@@ -43,6 +43,9 @@ std::string WhyUnsendable(const v1::CompleteAndEnqueueRequest& request) {
         IsUtf8(request.follow_ups(i).queue()) && IsUtf8(task.task_id()) && IsUtf8(task.group()) && IsUtf8(task.set());
     for (const auto& [name, value] : task.headers()) text = text && IsUtf8(name) && IsUtf8(value);
     if (!text) return absl::StrCat("follow_ups[", i, "]: queue, id, group, set and headers must be UTF-8");
+    if (!IsUtf8(task.traceparent()) || !IsUtf8(task.tracestate())) {
+      return absl::StrCat("follow_ups[", i, "]: the trace context must be ASCII");
+    }
   }
   return "";
 }

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <deque>
 #include <istream>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <ostream>
@@ -12,6 +13,7 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/cli/caller_trace.h"
 #include "client/cli/interruptible_input.h"
 #include "client/cli/json.h"
 #include "client/cli/line_reader.h"
@@ -124,6 +126,7 @@ class OrderedSender {
         settings_(settings),
         console_(console),
         progress_(console, "enqueue", total),
+        trace_(console),
         client_(OptionsOf(common)) {}
 
   // Sends a task. Returns false, without sending it, if stdout can't be written: nobody would see the receipt.
@@ -132,18 +135,20 @@ class OrderedSender {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [&] {
       const size_t in_flight = bytes_ + slots_.size() * kBytesBesidePayload;
-      return slots_.size() < kWindowTasks && (slots_.empty() || in_flight + bytes <= window_bytes_);
+      return slots_.empty() ||
+             (slots_.size() < kWindowTasks && in_flight + bytes <= window_bytes_ && first_ >= resent_until_);
     });
     if (!output_.ok()) return false;
     bytes_ += bytes;
     const uint64_t number = first_ + slots_.size();
     v1::NewTask task = MakeTask(settings_, std::move(payload));
     slots_.push_back({.bytes = bytes, .task_id = task.task_id(), .result = std::nullopt});
+    if (trace_.active()) {
+      slots_.back().untraced = std::make_unique<v1::NewTask>(task);
+      trace_.Stamp(&task);
+    }
     lock.unlock();
-    const absl::Status accepted = client_.EnqueueAsync(
-        settings_.queue, std::move(task),
-        [this, number](absl::StatusOr<client::Enqueued> result) { Put(number, std::move(result)); });
-    if (!accepted.ok()) Put(number, accepted);
+    Submit(number, std::move(task));
     return true;
   }
 
@@ -194,7 +199,15 @@ class OrderedSender {
     std::string task_id;
     std::optional<absl::StatusOr<client::Enqueued>> result;
     std::chrono::steady_clock::time_point sent_at = std::chrono::steady_clock::now();
+    std::unique_ptr<v1::NewTask> untraced = nullptr;  // to send if its trace context is refused
   };
+
+  void Submit(uint64_t number, v1::NewTask task) {
+    const absl::Status accepted = client_.EnqueueAsync(
+        settings_.queue, std::move(task),
+        [this, number](absl::StatusOr<client::Enqueued> result) { Put(number, std::move(result)); });
+    if (!accepted.ok()) Put(number, accepted);
+  }
 
   // A task's timeout runs while it waits behind others. So send only as much ahead as the link carries well within it.
   void AdaptWindow(const Slot& confirmed) {
@@ -205,7 +218,13 @@ class OrderedSender {
   }
 
   void Put(uint64_t number, absl::StatusOr<client::Enqueued> result) {
-    std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
+    if (slots_[number - first_].untraced != nullptr && trace_.Refused(result.status())) {
+      const std::unique_ptr<v1::NewTask> task = std::move(slots_[number - first_].untraced);
+      resent_until_ = first_ + slots_.size();
+      lock.unlock();
+      return Submit(number, std::move(*task));
+    }
     slots_[number - first_].result = std::move(result);
     if (number != first_) return;
     while (!slots_.empty() && slots_.front().result.has_value()) {
@@ -255,7 +274,8 @@ class OrderedSender {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<Slot> slots_;
-  uint64_t first_ = 1;  // number of the task in the first slot
+  uint64_t first_ = 1;         // number of the task in the first slot
+  uint64_t resent_until_ = 0;  // new tasks wait for those before this number, so that they don't overtake them
   size_t bytes_ = 0;
   size_t window_bytes_ = kWindowBytesFirst;
   uint64_t failed_ = 0;
@@ -263,6 +283,7 @@ class OrderedSender {
   absl::Status output_;   // the result of writing to stdout
   int exit_code_ = kExitDone;
   Progress progress_;
+  CallerTrace trace_;
   client::Client client_;  // last, because its callbacks use the other members
 };
 
@@ -370,7 +391,7 @@ int SendOne(const Common& common, const EnqueueSettings& settings, std::string p
   *request.add_tasks() = MakeTask(settings, std::move(payload));
   const std::string advice = RepeatAdvice(request.tasks(0).task_id());
   const size_t payload_bytes = request.tasks(0).payload().size();
-  client->EnqueueBatchAsync(std::move(request), [&](absl::StatusOr<std::vector<absl::StatusOr<client::Enqueued>>> all) {
+  const auto on_answer = [&](absl::StatusOr<std::vector<absl::StatusOr<client::Enqueued>>> all) {
     std::lock_guard lock(mutex);
     if (all.ok()) {
       result = std::move(all->front());
@@ -378,10 +399,14 @@ int SendOne(const Common& common, const EnqueueSettings& settings, std::string p
       result = all.status();
     }
     changed.notify_all();
-  });
-  {
+  };
+  for (CallerTrace trace(console);;) {
+    trace.Stamp(request.mutable_tasks(0));
+    client->EnqueueBatchAsync(request, on_answer);
     std::unique_lock lock(mutex);
     changed.wait(lock, [&] { return stopped || result.has_value(); });
+    if (stopped || !trace.Refused(result->status())) break;
+    result.reset();
   }
   client = nullptr;  // ends the call if it is unfinished; its status then says whether it was sent
   std::lock_guard lock(mutex);

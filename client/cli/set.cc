@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
+#include "client/cli/caller_trace.h"
 #include "client/cli/options.h"
 #include "client/cli/output.h"
 #include "client/cli/report.h"
@@ -63,8 +64,13 @@ int RunSetOpen(const Common& common, const SetSettings& settings, Console& conso
   *request.mutable_task() = ToTask(settings.task, *payload);
   *request.mutable_abandon_after() = ToProto(settings.abandon_after);
   client::Client client(OptionsOf(common));
-  return Report<v1::OpenSetResponse>(common, console, "set open", client.OpenSet(std::move(request)),
-                                     SetSummary<v1::OpenSetResponse>);
+  CallerTrace trace(console);
+  absl::StatusOr<v1::OpenSetResponse> opened;
+  do {
+    trace.Stamp(request.mutable_task());
+    opened = client.OpenSet(request);
+  } while (trace.Refused(opened.status()));
+  return Report<v1::OpenSetResponse>(common, console, "set open", opened, SetSummary<v1::OpenSetResponse>);
 }
 
 int RunSetClose(const Common& common, const SetSettings& settings, Console& console) {

@@ -220,7 +220,8 @@ std::vector<char*> EnvironmentWith(std::vector<std::string>& added) {
     const std::string_view entry = *one;
     const std::string_view name = entry.substr(0, entry.find('=') + 1);
     const bool replaced = std::ranges::any_of(added, [name](const std::string& own) { return own.starts_with(name); });
-    if (!replaced && !name.starts_with(kHeaderPrefix)) environment.push_back(*one);
+    const bool of_task = name.starts_with(kHeaderPrefix) || name == "TRACEPARENT=" || name == "TRACESTATE=";
+    if (!replaced && !of_task) environment.push_back(*one);
   }
   environment.push_back(nullptr);
   return environment;

@@ -46,6 +46,8 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   for (const auto& [name, value] : got.headers()) {
     facts.push_back({"header", ForOut(console, absl::StrCat(name, "=", value))});
   }
+  if (!got.traceparent().empty()) facts.push_back({"traceparent", ForOut(console, got.traceparent())});
+  if (!got.tracestate().empty()) facts.push_back({"tracestate", ForOut(console, got.tracestate())});
   if (!task.worker_id().empty()) facts.push_back({"worker", ForOut(console, task.worker_id())});
   if (task.has_progress()) facts.push_back({"progress", ForOut(console, ProgressOf(task))});
   if (task.has_due_time()) {

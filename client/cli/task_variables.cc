@@ -20,6 +20,8 @@ Shell::Variables VariablesOf(const v1::LeasedTask& task) {
                                                   {"FILA_ATTEMPT", absl::StrCat(task.attempt())},
                                                   {"FILA_SET", task.set()},
                                                   {"FILA_HEADERS", Print(nlohmann::ordered_json(headers))}};
+  if (!task.traceparent().empty()) variables["TRACEPARENT"] = task.traceparent();
+  if (!task.tracestate().empty()) variables["TRACESTATE"] = task.tracestate();
   for (const auto& [name, value] : headers) {
     if (value.find('\0') != std::string::npos) continue;
     std::string variable(kHeaderPrefix);

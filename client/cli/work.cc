@@ -193,7 +193,7 @@ class TaskHandler {
       return BecomeUnusable(absl::StrCat("the command can't be run (", problem, ")"));
     }
     command_ran_ = true;
-    if (problem.empty()) return Succeed(std::move(end.output));
+    if (problem.empty()) return Succeed(task, std::move(end.output));
     return {.kind = Verdict::Kind::kNack,
             .reason = absl::StrCat("the command ", problem),
             .delay = client::RetryDelay(task.attempt()),
@@ -210,7 +210,7 @@ class TaskHandler {
   size_t OutputMax() const { return settings_.then.empty() ? client::kResultBytesMax : kPayloadMax; }
 
   // The command's output is the result of the task, or the next task.
-  Verdict Succeed(std::string output) const {
+  Verdict Succeed(const v1::LeasedTask& task, std::string output) const {
     const bool too_long = output.size() > OutputMax();
     Verdict verdict;
     if (settings_.then.empty()) {
@@ -227,6 +227,8 @@ class TaskHandler {
     v1::EnqueueRequest& next = verdict.follow_ups.emplace_back();
     next.set_queue(settings_.then);
     next.mutable_task()->set_payload(std::move(output));
+    next.mutable_task()->set_traceparent(task.traceparent());
+    next.mutable_task()->set_tracestate(task.tracestate());
     return verdict;
   }
 
@@ -376,9 +378,9 @@ void DeclareWork(Command fila) {
   const Option exec = work.Text(
       "--exec", to.command,
       "run this shell command for each task, with the payload on its stdin and FILA_TASK_ID, FILA_QUEUE, FILA_ATTEMPT, "
-      "FILA_SET, FILA_HEADER_<NAME> and FILA_HEADERS (JSON) in its environment; it reports progress with: echo 3/10 a "
-      "note > $FILA_PROGRESS; exit code 0 acknowledges the task, 65 rejects it for good, any other returns it for a "
-      "retry",
+      "FILA_SET, FILA_HEADER_<NAME>, FILA_HEADERS (JSON), TRACEPARENT and TRACESTATE in its environment; it reports "
+      "progress with: echo 3/10 a note > $FILA_PROGRESS; exit code 0 acknowledges the task, 65 rejects it for good, "
+      "any other returns it for a retry",
       CommandProblem);
   work.Queue("--then", to.then,
              "with --exec: add the command's output as a task to this queue, if and only if its own task is done")
