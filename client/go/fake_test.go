@@ -253,7 +253,7 @@ func (n *node) lease(request *filapb.DequeueRequest) []*filapb.LeasedTask {
 		task.token, task.expires = n.tokens, time.Now().Add(request.LeaseDuration.AsDuration())
 		leased = append(leased, &filapb.LeasedTask{Queue: task.queue, TaskId: task.new.TaskId, Payload: task.new.Payload,
 			Headers: task.new.Headers, Attempt: task.attempt, LeaseToken: task.token, EnqueueTime: timestamppb.Now(),
-			TimeLimit: task.new.TimeLimit})
+			TimeLimit: task.new.TimeLimit, Traceparent: task.new.Traceparent, Tracestate: task.new.Tracestate})
 	}
 	if len(leased) > 0 {
 		n.polls[request.RequestId] = leased

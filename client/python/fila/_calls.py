@@ -64,7 +64,7 @@ class Calls:
         self.timeout = timeout
         self.hooks = hooks
         self.sets = SetCalls(self.call, hooks)
-        self._traces = TraceFallback()
+        self.traces = TraceFallback()
         self._route = Route(servers)
         self._batch_size = BatchSize(timeout)
         self._waits: Set[object] = set()
@@ -92,7 +92,7 @@ class Calls:
                 return answer.response, began if maybe_done else time.monotonic()
             except Failure as failure:
                 error = failure.error
-                if self._traces.drops(request, error):
+                if self.traces.drops(request, error):
                     continue
                 if node and error.code in ("UNAVAILABLE", "DEADLINE_EXCEEDED"):
                     self._route.failed(node)
@@ -123,7 +123,7 @@ class Calls:
         return receipt_of(queue, response.receipt)
 
     def enqueue_many(self, queue: str, tasks: Iterable[object], set: str = "") -> Steps[List[Receipt]]:
-        batches = Batches(self.call, queue, self._batch_size, self.timeout, set, self._traces)
+        batches = Batches(self.call, queue, self._batch_size, self.timeout, set, self.traces)
         return _hooked.enqueue(self.hooks, Enqueue(batches.queue), lambda edit: batches.add(tasks, edit))
 
     def wait(self, receipt: Receipt, timeout: Optional[Seconds]) -> Steps[Result]:

@@ -112,6 +112,7 @@ class Client:
     async def _run(self, workers: Tuple[Callable[..., object], ...], grace: Optional[Seconds],
                    stuck: Optional[Seconds]) -> None:
         async with aio.Client._of(self._settings, self._calls.hooks) as client:
+            client._calls.traces = self._calls.traces  # one warning for both
             self._workers.append(client)
             try:
                 await client.run(*workers, grace=grace, stuck=stuck)
