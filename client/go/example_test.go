@@ -169,6 +169,20 @@ func ExampleClient_OpenSet() {
 	}
 }
 
+func ExampleHook() {
+	timer := fila.Hook{AroundHandler: func(ctx context.Context, task *fila.Delivery, next func(context.Context) error) error {
+		began := time.Now()
+		err := next(ctx)
+		log.Println(task.ID, "took", time.Since(began))
+		return err
+	}}
+	client, err := fila.Dial(fila.Config{Hooks: []fila.Hook{timer}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+}
+
 func ExampleClient_Conn() {
 	ctx := context.Background()
 	client, err := fila.Dial(fila.Config{})

@@ -29,7 +29,7 @@ sys.path.append(f"{sys.path[0]}/..")
 from harness import TOP, Failed, Skipped, is_free, run
 
 DOCUMENTS = {"README.md": ("Transcript.Readme", ()), "docs/QUEUES.md": ("Transcript.Queues", ()),
-             "docs/PYTHON.md": ("Transcript.Python", ()),
+             "docs/PYTHON.md": ("Transcript.Python", ()), "docs/TRACING.md": ("Transcript.Tracing", ()),
              "docs/API.md": ("Transcript.EveryCallWithGrpcurl", ("grpcurl", "ghz")),
              "docs/HTTP.md": ("Transcript.HttpWithCurl", ("curl",))}
 SECONDS_MAX = 120
