@@ -121,6 +121,16 @@ Samples QueueAges(const Measured& node) {
   return samples;
 }
 
+template <auto QueueReading::*field>
+Samples QueueTimes(const Measured& node) {
+  Samples samples;
+  for (const QueueReading& queue : node.reading.queues.shown) {
+    const std::optional<Distribution>& times = queue.*field;
+    if (times.has_value()) samples.push_back({.labels = {queue.queue}, .value = 0, .distribution = *times});
+  }
+  return samples;
+}
+
 Samples Returns(const Measured& node) {
   const Instruments& counted = node.instruments;
   return {Of(counted.nacked.value(), {"nacked"}), Of(counted.expired.value(), {"expired"}),
@@ -136,6 +146,7 @@ Samples Certificates(const Measured& node) {
 }
 
 constexpr double kNanosecond = 1e-9;
+constexpr double kMillisecond = 1e-3;
 
 // The catalog, with one function per topic. tests/structure reads the names, types and labels of the metrics from here.
 
@@ -208,6 +219,12 @@ std::vector<Metric> TaskMetrics() {
       Metric("fila_queue_oldest_task_age_seconds", Type::kGauge, {"queue"},
              "Longest time since a task became ready, by queue, for the first 200 queues by name; 0 if there is none.",
              QueueAges),
+      Metric("fila_queue_task_wait_seconds", Type::kHistogram, {"queue"},
+             "Time from a task becoming ready to its lease, for the first 200 queues by name, except temporary ones.",
+             QueueTimes<&QueueReading::waited>, kMillisecond),
+      Metric("fila_queue_task_run_seconds", Type::kHistogram, {"queue"},
+             "Time from a lease to its ack, nack, expiry or time limit, for the same queues as the waits.",
+             QueueTimes<&QueueReading::ran>, kMillisecond),
       Metric("fila_oldest_task_age_seconds", Type::kGauge, {},
              "Longest time since a task became ready, in the first 10,000 queues by name; 0 if there is none.",
              [](const Measured& node) {

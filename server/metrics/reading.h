@@ -41,6 +41,10 @@ struct QueueReading {
   std::optional<absl::Duration> oldest_age;  // for how long a task has been ready, at most
   bool temporary = false;
   std::optional<uint32_t> workers = {};  // on all nodes; empty: not known
+  uint32_t number = 0;
+  // In milliseconds, as in task_times.h. Empty for a temporary queue.
+  std::optional<Distribution> waited = {};
+  std::optional<Distribution> ran = {};
 };
 
 struct QueuesReading {

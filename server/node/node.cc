@@ -320,7 +320,10 @@ std::string Node::ClusterId() const { return published_.cluster_id(); }
 
 void Node::OnApplied(replica::Applied applied, uint64_t bytes) {
   housekeeper_.OnApplied(bytes);
-  if (!replaying_) Count(applied.hints.counts);
+  if (!replaying_) {
+    Count(applied.hints.counts);
+    times_.Add(applied.hints.times);
+  }
   replaying_ = applied.state.index < recovered_last_;
   if (!recovery_announced_ && applied.state.index >= recovered_commit_) {
     recovery_announced_ = true;

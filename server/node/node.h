@@ -25,6 +25,7 @@
 #include "server/metrics/instruments.h"
 #include "server/metrics/reading.h"
 #include "server/metrics/task_rates.h"
+#include "server/metrics/task_times.h"
 #include "server/node/applier.h"
 #include "server/node/event_hub.h"
 #include "server/node/housekeeper.h"
@@ -164,6 +165,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
 
   metrics::Instruments instruments_;
   metrics::TaskRates rates_{&instruments_};
+  metrics::TaskTimes times_;
   EventHub events_;
   Inbox inbox_;
   Published published_;

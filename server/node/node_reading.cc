@@ -90,6 +90,7 @@ metrics::Reading Node::Read() {
 // A queue that can't be read counts as hidden, and any other failure ends the list. The store logs both.
 metrics::QueuesReading Node::ReadQueues() {
   metrics::QueuesReading read;
+  const uint64_t reading = times_.BeginReading();
   std::string from;
   do {
     absl::StatusOr<api::QueueStatsPage> page = ListQueues(from, kQueuesPerReadMax);
@@ -113,10 +114,12 @@ metrics::QueuesReading Node::ReadQueues() {
                             .dead = queue.dead,
                             .demand = queue.demand,
                             .oldest_age = queue.longest_wait,
-                            .temporary = queue.settings.temporary()});
+                            .temporary = queue.settings.temporary(),
+                            .number = queue.number});
     }
     from = std::move(page->next);
   } while (!from.empty() && read.shown.size() + read.hidden < metrics::kQueuesCountedMax);
+  times_.Read(reading, read.shown);
   return read;
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/ids.h"
+#include "common/task_time.h"
 #include "fila/storage/v1/command.pb.h"
 
 namespace fila::queue {
@@ -91,6 +92,7 @@ struct Hints {
   std::vector<DeadTask> dead;          // by expired leases or nacks, in order
   TaskCounts counts;
   std::vector<VerifyStep> verify;
+  std::vector<TaskTime> times = {};  // for the metrics; without those of temporary queues
 };
 
 }  // namespace fila::queue

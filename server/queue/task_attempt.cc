@@ -15,6 +15,7 @@ namespace fila::queue {
 
 void TaskMachine::EndAttempt(CachedQueue* queue, std::string_view task_id, TaskRow* row, const EndOfAttempt& how) {
   RememberAttempt(*queue, *row, how);
+  NoteTime(*queue, TaskPhase::kRan, row->leased_us);
   const bool dies = Blame(queue, how.end, *row) || how.reject;
   DropLease(queue, row);
   switch (how.end) {

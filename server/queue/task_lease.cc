@@ -220,6 +220,7 @@ void TaskMachine::LeaseTask(CachedQueue* queue, const Candidate& candidate, Task
   --queue->row.ready;
   ++queue->row.leased;
   ++counts_.leased;
+  NoteTime(*queue, TaskPhase::kWaited, std::max(row->enqueued_us, row->ready_us));
   row->state = TaskState::kLeased;
   row->last_end = LeaseEnd::kNone;
   if (IsOfFirstRelease(apply_version_) || Planted(PlantedBug::kNackForgottenByNextLease)) row->nacked.clear();

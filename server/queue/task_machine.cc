@@ -182,6 +182,19 @@ void TaskMachine::FinishEntry(const EntryHeader& header) {
   ledger_.PutUnhashed(KindKey(RowKind::kMeta, &key_), value_);
 }
 
+void TaskMachine::NoteTime(const CachedQueue& queue, TaskPhase phase, int64_t since_us) {
+  if (since_us == 0 || queue.settings.temporary()) return;
+  const TaskTime time{.queue = queue.row.number,
+                      .phase = phase,
+                      .duration_us = static_cast<uint64_t>(std::max<int64_t>(now_us_ - since_us, 0))};
+  TaskTime* last = times_.empty() ? nullptr : &times_.back();
+  if (last != nullptr && last->queue == time.queue && last->phase == phase && last->duration_us == time.duration_us) {
+    ++last->tasks;
+  } else {
+    times_.push_back(time);
+  }
+}
+
 Hints TaskMachine::TakeHints() {
   Hints hints;
   for (auto& [queue, ready] : ready_) hints.ready.push_back(std::move(ready));
@@ -194,6 +207,7 @@ Hints TaskMachine::TakeHints() {
   hints.dead = std::move(dead_);
   hints.counts = std::exchange(counts_, {});
   hints.verify = std::exchange(verify_, {});
+  hints.times = std::exchange(times_, {});
   ready_.clear();
   requeued_.clear();
   dead_.clear();

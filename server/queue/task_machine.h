@@ -142,6 +142,8 @@ class TaskMachine {
   void KeepVersion(uint32_t version);
   void ApplyCommand(const Command& command, CommandResult* result);
   void FinishEntry(const EntryHeader& header);
+  // Adds to Hints::times. `since_us` is 0 if the row is too old to have that time.
+  void NoteTime(const CachedQueue& queue, TaskPhase phase, int64_t since_us);
   // Returns false if there is no such task. The row's views are valid until the next call.
   bool FindTask(const CachedQueue& queue, std::string_view task_id, TaskRow* row) {
     return FindTaskIn(ledger_.table(), queue, task_id, row);
@@ -455,6 +457,7 @@ class TaskMachine {
   std::vector<DeadTask> dead_;
   std::vector<VerifyStep> verify_;
   TaskCounts counts_;
+  std::vector<TaskTime> times_;
 };
 
 }  // namespace fila::queue

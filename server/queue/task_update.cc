@@ -96,6 +96,7 @@ void TaskMachine::Ack(const storage::v1::AckCommand& command, storage::v1::Lease
   UpdateEach(
       command, LeaseEnd::kAcked,
       [this](CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row) {
+        NoteTime(*queue, TaskPhase::kRan, row->leased_us);
         DropLease(queue, row);
         if (!IsOfFirstRelease(apply_version_)) row->worker_id = lease.worker_id();
         row->result = lease.result();

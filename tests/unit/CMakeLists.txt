@@ -7,6 +7,8 @@ set_source_files_properties(settings_test.cc PROPERTIES COMPILE_DEFINITIONS FILA
 # These use the same short names for other nodes and times.
 set_source_files_properties(algorithms_test.cc preemption_limit_test.cc ricart_agrawala_test.cc routing_test.cc
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# This one includes the entry, whose names the other tests of the API use for their own helpers.
+set_source_files_properties(api_entry_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # Optimising the tests themselves would double their compile time; the code under test is optimised all the same. Not
 # with the thread sanitizer: without inlining, the tests would share functions with gRPC's libraries, which are not
 # instrumented, so it would report false races.
