@@ -1,0 +1,118 @@
+#!/usr/bin/python3
+"""Follows docker/kubernetes/keda.yaml on real nodes: asks as KEDA's metrics-api scaler does, and runs the worker."""
+
+import contextlib
+import json
+import signal
+import ssl
+import subprocess
+import sys
+import unittest
+import urllib.parse
+from typing import Any
+
+import yaml
+
+sys.path.append(f"{sys.path[0]}/..")
+
+from harness import FILA, PATIENCE_SECONDS, TOP, http, main, output_of, wait_until
+from harness.cluster import Cluster, caller
+
+TEXT = (TOP / "docker/kubernetes/keda.yaml").read_text()
+
+
+def by_kind(text: str) -> dict[str, Any]:
+    """The first object of each kind."""
+    return {document["kind"]: document for document in reversed(list(yaml.safe_load_all(text)))}
+
+
+PLAIN, SECURE = by_kind(TEXT), by_kind(TEXT.replace("# secure: ", ""))
+NODES = by_kind((TOP / "docker/kubernetes/fila.yaml").read_text())
+SCALER = PLAIN["ScaledObject"]["spec"]["triggers"][0]["metadata"]
+URL = urllib.parse.urlsplit(SCALER["url"])
+POD = PLAIN["Deployment"]["spec"]["template"]["spec"]
+COMMAND = POD["containers"][0]["command"]
+
+
+def flag(name: str) -> str:
+    return str(COMMAND[COMMAND.index(name) + 1])
+
+
+QUEUE = flag("--queue")
+
+
+def ask(cluster: Cluster, token: str = "", tls: ssl.SSLContext | None = None) -> int | str:
+    """The number that KEDA gets from node 1, or the status that it takes for an error."""
+    url = f"{'https' if tls else URL.scheme}://127.0.0.1:{cluster.http_port(1)}{URL.path}"
+    status, text = http(url, headers={"Host": URL.netloc, "User-Agent": "Go-http-client/1.1"}, token=token,
+                        **({"context": tls} if tls else {}))
+    return int(json.loads(text)[SCALER["valueLocation"]]) if status == 200 else f"status {status}"
+
+
+class Keda(unittest.TestCase):
+    def test_the_objects_refer_to_each_other_and_to_the_nodes(self) -> None:
+        service, policy = NODES["Service"], PLAIN["NetworkPolicy"]["spec"]
+        name, ports = service["metadata"]["name"], {port["name"]: port["port"] for port in service["spec"]["ports"]}
+        self.assertEqual(URL.netloc, f"{name}.default.svc:{ports['http']}")
+        self.assertIn({"name": "FILA_SERVERS", "value": f"{name}:{ports['grpc']}"}, POD["containers"][0]["env"])
+        self.assertEqual(policy["podSelector"]["matchLabels"], service["spec"]["selector"])
+        self.assertEqual(policy["ingress"][0]["ports"], [{"port": ports["http"]}])
+        self.assertEqual(PLAIN["ScaledObject"]["spec"]["scaleTargetRef"]["name"], PLAIN["Deployment"]["metadata"]["name"])
+        self.assertEqual(SCALER["targetValue"], flag("--parallel"))
+        self.assertGreater(POD["terminationGracePeriodSeconds"], int(flag("--grace").removesuffix("s")))
+
+    def test_the_number_follows_the_work_down_to_zero(self) -> None:
+        cluster = self.enterContext(Cluster((1,)))
+        self.assertEqual(ask(cluster), "status 404")
+        cluster.fila("queue", "create", QUEUE)
+        self.assertEqual(ask(cluster), 0)
+        cluster.fila("enqueue", "--queue", QUEUE, text="hello\n" * 9)
+        self.assertEqual(ask(cluster), 9)
+        lease = cluster.call(f"queues/{QUEUE}/tasks:dequeue", {"lease_duration": "3600s"})["tasks"][0]
+        self.assertEqual(ask(cluster), 9, "a running task needs its worker")
+        cluster.call(f"queues/{QUEUE}:pause", {"deliveries": True})
+        self.assertEqual(ask(cluster), 1, "a paused queue needs no new workers")
+        cluster.call(f"queues/{QUEUE}:resume", {"deliveries": True})
+        cluster.call(f"queues/{QUEUE}/tasks:ack", {"leases": [{name: lease[name] for name in ("task_id", "lease_token")}]})
+
+        worker = self.enterContext(subprocess.Popen([FILA, *COMMAND[1:]], env=cluster.environment,
+                                                    stdout=subprocess.DEVNULL))
+        self.addCleanup(worker.kill)
+        wait_until("the worker has done all tasks", lambda: ask(cluster) == 0)
+        worker.send_signal(signal.SIGTERM)
+        self.assertEqual(worker.wait(PATIENCE_SECONDS), 0)
+
+    def test_without_a_leader_the_answer_is_an_error_and_not_zero(self) -> None:
+        cluster = self.enterContext(Cluster(flags=("--request_timeout", "2s")))  # the wait for a leader
+        cluster.fila("queue", "create", QUEUE)
+        wait_until("node 1 answers", lambda: ask(cluster) == 0)
+        cluster.kill(2)
+        cluster.kill(3)
+        self.assertIn(ask(cluster), ("status 503", "status 504"))
+
+    def test_the_secure_variant_sends_what_a_guarded_node_needs(self) -> None:
+        trigger, authentication = SECURE["ScaledObject"]["spec"]["triggers"][0], SECURE["TriggerAuthentication"]
+        self.assertEqual(trigger["authenticationRef"]["name"], authentication["metadata"]["name"])
+        self.assertEqual(trigger["metadata"]["authModes"], "bearer,tls")
+        cluster = Cluster((1,)).guard("secret", caller("keda", "secret", monitor=True))
+        self.addCleanup(cluster.close)
+        pki = cluster.folder
+        for words in (("ca", pki), ("node", pki, "1", "127.0.0.1"), ("client", pki, "keda")):
+            output_of(TOP / "scripts/make-certificates.sh", *words)
+        secret = {entry["parameter"]: pki / entry["key"] for entry in authentication["spec"]["secretTargetRef"]}
+        tls = ssl.create_default_context(cafile=secret["ca"])
+        tls.load_cert_chain(secret["cert"], secret["key"])
+        cluster.start(1, "--tls_cert", pki / "node-1.pem", "--tls_key", pki / "node-1.key", "--tls_ca", pki / "ca.pem",
+                      "--tls_client_auth", "require")
+
+        def is_admitted() -> bool:
+            cluster.check_running()
+            with contextlib.suppress(ConnectionError):  # it does not listen yet
+                return ask(cluster, secret["token"].read_text(), tls) == "status 404"
+            return False
+        wait_until("the node looks for the queue", is_admitted)
+        self.assertEqual(ask(cluster, tls=tls), "status 401")
+
+
+if __name__ == "__main__":
+    main(jobs=4)
