@@ -19,8 +19,8 @@ class CallerTrace {
   bool active() const { return !parent_.empty(); }
   // Gives `task` the context, or none after a refusal.
   void Stamp(v1::NewTask* task) const;
-  // Whether a task failed only because the cluster takes no contexts yet. Then stamp it again, and send it again. Says so
-  // on stderr, once.
+  // Whether a task failed only because the cluster takes no contexts yet. If so, stamp it and send it again.
+  // Warns on stderr, once.
   bool Refused(const absl::Status& failure);
 
  private:

@@ -11,7 +11,7 @@ from harness.cluster import Cluster, Refused
 
 import fila
 import grpc
-from fila.v1 import admin_pb2, queue_pb2, queue_pb2_grpc
+from fila.v1 import queue_pb2, queue_pb2_grpc
 from upgrading import Upgrading
 
 PARENT = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
@@ -48,7 +48,8 @@ class Api(unittest.TestCase):
         list(stub.EnqueueStream(iter([queue_pb2.EnqueueStreamRequest(queue="ways", tasks=[task])])))
         cluster.call("queues/ways/tasks:batch", {"tasks": [{"task_id": "é", "payload_text": "x" * 5000, **TRACE}]})
         first, = take(cluster, "ways")
-        cluster.call("queues/ways/tasks:complete", {"lease": lease_of(first), "follow_ups": [{"queue": "ways", "task": TRACE}]})
+        cluster.call("queues/ways/tasks:complete",
+                     {"lease": lease_of(first), "follow_ups": [{"queue": "ways", "task": TRACE}]})
         cluster.call("sets", {"name": "ways", "queue": "ways", "task": {"headers": {"a": "b"}, **TRACE}})
         cluster.call("sets/ways:close", {})
         start = queue_pb2.ConsumeRequest(start=queue_pb2.ConsumeStart(queue="ways"), credit=5)
@@ -78,8 +79,9 @@ class Api(unittest.TestCase):
         parent, state = "01" + PARENT[2:] + "-" + "x" * 200, ",".join(f"k{n:02}=" + "v" * 52 for n in range(32))
         headers = {f"{n:02}" + "n" * 126: "v" * 128 for n in range(12)}
         with fila.Client(cluster.servers) as client:
-            client.enqueue_many("large", [fila.NewTask(bytes(300), headers=headers, traceparent=parent, tracestate=state)] * 1000)
-            self.assertEqual(client.call(admin_pb2.GetQueueStatsRequest(queue="large")).bytes, 1000 * (300 + 3072 + 256 + 512))
+            task = fila.NewTask(bytes(300), headers=headers, traceparent=parent, tracestate=state)
+            client.enqueue_many("large", [task] * 1000)
+        self.assertEqual(int(cluster.call("queues/large")["bytes"]), 1000 * (300 + 3072 + 256 + 512))
         stub = queue_pb2_grpc.QueueServiceStub(self.enterContext(grpc.insecure_channel(cluster.servers)))
         tasks = stub.Dequeue(queue_pb2.DequeueRequest(queue="large", max_tasks=1000)).tasks
         self.assertIn(len(tasks), range(700, 1000))
@@ -144,23 +146,24 @@ class Command(unittest.TestCase):
     def test_work_gives_commands_and_follow_ups_only_the_context_of_their_task(self):
         traces = [TRACE, NONE | {"traceparent": PARENT}, NONE]
         cluster.call("queues/out/tasks:batch", {"tasks": traces})
-        self.fila({"TRACEPARENT": OTHER, "TRACESTATE": "worker=1"}, "work", "--queue", "out", "--count", "3", "--then", "next",
-                  "--exec", 'printf %s "${TRACEPARENT-unset}|${TRACESTATE-unset}"')
+        self.fila({"TRACEPARENT": OTHER, "TRACESTATE": "worker=1"}, "work", "--queue", "out", "--count", "3",
+                  "--then", "next", "--exec", 'printf %s "${TRACEPARENT-unset}|${TRACESTATE-unset}"')
         tasks = cluster.json("work", "--queue", "next", "--count", "3")
-        self.assertEqual([task["payload"] for task in tasks], ["|".join(TRACE.values()), f"{PARENT}|unset", "unset|unset"])
+        self.assertEqual([task["payload"] for task in tasks],
+                         ["|".join(TRACE.values()), f"{PARENT}|unset", "unset|unset"])
         self.assertEqual(list(map(context_of, tasks)), traces)
 
     def test_an_upgrade_breaks_no_script(self):
         lines = [str(number) for number in range(6000)]  # more than are sent ahead
         with Upgrading(cluster.servers) as proxy:
             variables = VARIABLES | {"FILA_SERVERS": proxy.address}
-            for arguments, text in ((("enqueue", "first"), ""), (("enqueue",), "\n".join(lines)), (("set", "open", "old"), "")):
-                said = self.fila(variables, *arguments, "--queue", "old", text=text)
+            for command, text in ("enqueue first", ""), ("enqueue", "\n".join(lines)), ("set open old", ""):
+                said = self.fila(variables, *command.split(), "--queue", "old", text=text)
                 self.assertEqual(said.count("fila: TRACEPARENT is left out until all nodes are upgraded"), 1)
         with fila.Client(cluster.servers) as client:
             request = queue_pb2.DequeueRequest(queue="old", max_tasks=1000, lease_duration={"seconds": 3600})
             tasks = [task for _ in range(8) for task in client.call(request).tasks]
-        self.assertTrue([task.payload.decode() for task in tasks] == ["first", *lines], "each is added once, and in order")
+        self.assertTrue([task.payload.decode() for task in tasks] == ["first", *lines], "once each, and in order")
         self.assertEqual({task.traceparent for task in tasks}, {""})
 
 

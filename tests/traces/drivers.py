@@ -57,15 +57,15 @@ class Go:
     """`log` is that of the last run."""
 
     def __init__(self, folder):
-        options = {"cwd": TOP / "tests/traces/go", "env": os.environ | {"GOTOOLCHAIN": "local"}, "seconds": FETCH_SECONDS}
+        options = {"cwd": TOP / "tests/traces/go", "env": os.environ | {"GOTOOLCHAIN": "local"}}
         if not shutil.which("go"):
             raise Skipped("Go is not installed")
         self._program, self.log = folder / "driver", ""
-        output_of("go", "build", "-o", self._program, ".", **options)
+        output_of("go", "build", "-o", self._program, ".", seconds=FETCH_SECONDS, **options)
 
     def run(self, servers, *steps, child=False):
-        done = subprocess.run([self._program], input=json.dumps({"steps": steps, "child": child}), text=True, check=False,
-                              capture_output=True, env={"FILA_SERVERS": servers}, timeout=PATIENCE_SECONDS)
+        done = subprocess.run([self._program], input=json.dumps({"steps": steps, "child": child}), text=True,
+                              capture_output=True, env={"FILA_SERVERS": servers}, timeout=PATIENCE_SECONDS, check=False)
         self.log = done.stderr
         assert done.returncode == 0, self.log
         return [Span(**json.loads(line)) for line in done.stdout.splitlines()]
@@ -116,7 +116,9 @@ class Python:
         tasks = [fila.NewTask(task.get("payload"), id=task.get("id", ""), delay=task.get("delay", 0),
                               time_limit=task.get("limit"), traceparent=task.get("traceparent", ""))
                  for task in step["tasks"]]
-        return client.enqueue(step["queue"], *tasks) if len(tasks) == 1 else client.enqueue_many(step["queue"], iter(tasks))
+        if len(tasks) == 1:
+            return client.enqueue(step["queue"], *tasks)
+        return client.enqueue_many(step["queue"], iter(tasks))
 
     def finish(self, call):
         """Waits for a call of the client."""
@@ -166,5 +168,5 @@ def _describe(span):
         return f"{context.trace_id:032x}-{context.span_id:016x}" if context else ""
 
     links = {id_of(link.context): link.context.trace_state.to_header() for link in span.links}
-    return Span(span.name, span.kind.name.lower(), id_of(span.context), id_of(span.parent), links, dict(span.attributes),
-                span.status.status_code.name.lower(), span.status.description or "")
+    return Span(span.name, span.kind.name.lower(), id_of(span.context), id_of(span.parent), links,
+                dict(span.attributes), span.status.status_code.name.lower(), span.status.description or "")

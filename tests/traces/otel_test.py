@@ -62,10 +62,11 @@ class Stories:
         self.assertEqual(step.parent, attempt.id)
         self.assertEqual((sent.status, attempt.status), ("unset", "unset"))
         common = {"messaging.system": "fila", "messaging.destination.name": self.queue, "messaging.message.id": "7"}
-        self.assertEqual(sent.attributes, common | {"messaging.operation.name": "send", "messaging.operation.type": "send"})
+        self.assertEqual(sent.attributes, common | {
+            "messaging.operation.name": "send", "messaging.operation.type": "send"})
         self.assertEqual(attempt.attributes, common | {
-            "messaging.operation.name": "process", "messaging.operation.type": "process", "messaging.message.body.size": 5,
-            "messaging.fila.attempt": 1})
+            "messaging.operation.name": "process", "messaging.operation.type": "process",
+            "messaging.message.body.size": 5, "messaging.fila.attempt": 1})
 
     def test_a_failure_marks_its_attempt_and_a_retry_has_a_new_trace(self):
         spans = self.play(send(self.queue, {"id": "a", "payload": "fail"}, {"id": "b", "payload": "crash"}),

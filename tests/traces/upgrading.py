@@ -1,6 +1,6 @@
 """A proxy that makes a node refuse trace contexts, as it does while another node has version 0.2.0.
 
-It spoils each context on the way in, so that the real node refuses the right tasks, and changes the reason on the way out.
+It spoils each context, so that the real node refuses the right tasks, and then changes the reason in the answer.
 tests/unit/trace_context_test.cc checks that a node's own refusal looks like this.
 """
 

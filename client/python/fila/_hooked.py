@@ -75,21 +75,24 @@ def worker(hooks: Sequence[Hook], plain: Worker) -> Worker:
         with stack:
             while inspect.isawaitable(value):
                 value = await value
-            return _with_follow_ups(hooks, value)
+            value = _with_follow_ups(hooks, value)
+        return value
 
     async def on_loop(task: Task) -> object:
         with contextlib.ExitStack() as stack:
             value = begin(stack, task)
-            return await finish(stack.pop_all(), value)
+            entered = stack.pop_all()
+        return await finish(entered, value)
 
     def on_thread(task: Task) -> object:
-        """A decorator can hide an `async def`. Then the hooks end on the event loop, with the same context variables."""
+        """A decorator can hide an `async def`. Then the hooks end on the event loop, in the same context."""
         def call() -> object:
             with contextlib.ExitStack() as stack:
                 value = begin(stack, task)
                 if inspect.isawaitable(value):
                     return _within(context, finish(stack.pop_all(), value))
-                return _with_follow_ups(hooks, value)
+                value = _with_follow_ups(hooks, value)
+            return value
 
         context = contextvars.copy_context()
         return context.run(call)

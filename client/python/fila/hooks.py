@@ -21,9 +21,9 @@ class Enqueue:
 
 
 class Hook:
-    """Override either function, usually with @contextlib.contextmanager. The first hook of a client is the outermost.
+    """Override either function, usually with @contextlib.contextmanager. A client's first hook is the outermost.
 
-    A hook sees the exception of what it surrounds, but can't suppress it. It must not block if it runs on an event loop.
+    A hook sees the exception of what it surrounds, but can't suppress it. On an event loop, it must not block.
     """
 
     def around_enqueue(self, call: Enqueue) -> ContextManager[Optional[Edit]]:
@@ -35,5 +35,5 @@ class Hook:
         return contextlib.nullcontext()
 
     def around_handler(self, task: Task) -> ContextManager[object]:
-        """Runs in the handler's thread or coroutine. An exception counts as the handler's, so the task is tried again."""
+        """Runs in the handler's thread or coroutine. If it raises, the attempt fails and the task is tried again."""
         return contextlib.nullcontext()

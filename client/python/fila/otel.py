@@ -24,11 +24,12 @@ _W3C = TraceContextTextMapPropagator()  # not the program's propagator: nodes ta
 class Tracing(Hook):
     """Makes a span for each call that adds tasks, and one for each attempt.
 
-    An attempt starts its own trace, with a link to the producer's span. With first_attempt_as_child, the first attempt of
-    a task without a delay joins the producer's trace instead. Without a provider, it uses the global one.
+    An attempt starts its own trace, with a link to the producer's span. With first_attempt_as_child, the first
+    attempt of a task without a delay joins the producer's trace instead. Without a provider, it uses the global one.
     """
 
-    def __init__(self, provider: Optional[trace.TracerProvider] = None, *, first_attempt_as_child: bool = False) -> None:
+    def __init__(self, provider: Optional[trace.TracerProvider] = None, *,
+                 first_attempt_as_child: bool = False) -> None:
         self._provider = provider
         self._first_attempt_as_child = first_attempt_as_child
         self._tracer = trace.get_tracer("fila", tracer_provider=provider)
@@ -43,6 +44,7 @@ class Tracing(Hook):
             yield functools.partial(_stamp, _carrier())
             return
         count, task_id = 0, ""
+        carrier: Dict[str, str] = {}
 
         def edit(task: queue_pb2.NewTask) -> None:
             nonlocal count, task_id
@@ -55,8 +57,10 @@ class Tracing(Hook):
             try:
                 yield edit
             finally:
-                span.set_attributes({"messaging.message.id": task_id} if count == 1
-                                    else {"messaging.batch.message_count": count})
+                if count == 1:
+                    span.set_attribute("messaging.message.id", task_id)
+                else:
+                    span.set_attribute("messaging.batch.message_count", count)
 
     @contextlib.contextmanager
     def around_handler(self, task: Task) -> Iterator[None]:

@@ -78,7 +78,8 @@ class Hooks(unittest.TestCase):
         pickle.loads(pickle.dumps(client)).enqueue_many("next", ["b", "c"])
         client.open_set("set", "next")
         client.close_set("set")
-        self.assertEqual([task["headers"]["via"] for task in cluster.json("work", "--queue", "next", "--count", "4")], ["12"] * 4)
+        tasks = cluster.json("work", "--queue", "next", "--count", "4")
+        self.assertEqual([task["headers"]["via"] for task in tasks], ["12"] * 4)
 
     def test_a_failure_before_an_enqueue_reaches_the_caller_and_a_later_one_does_not(self):
         client = self.client(Recorder(faults=["before enqueue", "after enqueue"]))
