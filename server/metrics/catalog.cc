@@ -209,11 +209,9 @@ std::vector<Metric> TaskMetrics() {
       Metric("fila_tasks", Type::kGauge, {}, "Unacknowledged tasks in all queues.", Field<&Reading::tasks>),
       Metric("fila_queue_tasks", Type::kGauge, {"queue", "state"},
              "Tasks by queue and state, for the first 200 queues by name.", QueueTasks),
-      Metric(
-          "fila_queue_demand", Type::kGauge, {"queue"},
-          "For autoscalers: leased tasks, and ready ones that no pause or limit holds back, for the first 200 queues "
-          "by name.",
-          QueueDemands),
+      Metric("fila_queue_demand", Type::kGauge, {"queue"},
+             "Leased tasks, and ready ones that no pause or limit holds back, for the first 200 queues by name.",
+             QueueDemands),
       Metric("fila_queue_workers", Type::kGauge, {"queue"},
              "Workers of a queue on all nodes, for the first 200 queues by name, except temporary ones.", QueueWorkers),
       Metric("fila_queue_oldest_task_age_seconds", Type::kGauge, {"queue"},

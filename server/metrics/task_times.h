@@ -24,7 +24,7 @@ class TaskTimes {
  public:
   void Add(std::span<const TaskTime> times);
 
-  // Call this before listing the queues, and pass the result to Read. It spares the queues that are newer than the list.
+  // Call this before listing the queues, and pass the result to Read. It spares queues that are newer than the list.
   uint64_t BeginReading();
   // Fills in the times of the queues, except for temporary ones, and forgets all others.
   void Read(uint64_t reading, std::span<QueueReading> shown);
