@@ -4,7 +4,9 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/json.h"
 #include "client/cli/options.h"
+#include "client/cli/output.h"
 #include "client/cli/table.h"
+#include "client/cli/task.h"
 #include "common/proto_time.h"
 #include "nlohmann/json.hpp"
 
@@ -63,6 +65,15 @@ int RunQueueList(const Common& common, Console& console) {
   return kExitDone;
 }
 
+// Empty if nothing holds the oldest task back.
+std::string OldestTable(const v1::GetQueueStatsResponse& stats, Console& console) {
+  std::vector<std::vector<std::string>> rows = WaitRows(stats.waits_for(), console);
+  if (rows.empty()) return "";
+  const std::string id = stats.oldest_task_id().empty() ? "-" : ForOut(console, stats.oldest_task_id());
+  rows.insert(rows.begin(), {"oldest task", id});
+  return Table(rows, Numbers::kLeft) + "\n";
+}
+
 int RunQueueStats(const Common& common, const std::string& queue, Console& console) {
   client::Client client(OptionsOf(common));
   v1::GetQueueStatsRequest request;
@@ -73,7 +84,7 @@ int RunQueueStats(const Common& common, const std::string& queue, Console& conso
     console.out << Print(ToJson(*stats)) << std::endl;
   } else {
     console.out << Table({Headings(), Row(*stats)}) << "with " << stats->bytes() << " bytes of payloads and headers\n\n"
-                << SettingsTable(stats->settings()) << std::flush;
+                << OldestTable(*stats, console) << SettingsTable(stats->settings()) << std::flush;
   }
   return kExitDone;
 }
@@ -111,7 +122,7 @@ void DeclareQueue(Command fila) {
   auto& name = fila.New<std::string>();
   const Command queue = fila.Group("queue", "show and change queues");
   queue.Add("list", "show all queues", RunQueueList);
-  queue.Add("stats", "show one queue with its settings", name, RunQueueStats)
+  queue.Add("stats", "show one queue, what its oldest task waits for, and its settings", name, RunQueueStats)
       .Queue("--queue,queue", name, "queue [default]");
   DeclareQueueChanges(queue);
 }

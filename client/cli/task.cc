@@ -1,9 +1,12 @@
 // `fila task get`: shows a task with its attempts.
+#include "client/cli/task.h"
+
 #include <algorithm>
 #include <ostream>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "client/cli/json.h"
 #include "client/cli/options.h"
@@ -53,6 +56,7 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   if (task.has_due_time()) {
     facts.push_back({task.state() == v1::TASK_STATE_LEASED ? "leased until" : "ready at", Shown(task.due_time())});
   }
+  for (auto& row : WaitRows(task.waits_for(), console)) facts.push_back(std::move(row));
   console.out << Table(facts, Numbers::kLeft);
   if (!got.attempts().empty()) {
     std::vector<std::vector<std::string>> rows = {{"attempt", "worker", "leased", "took", "end"}};
@@ -97,6 +101,18 @@ std::string StateOf(const v1::Task& task) {
 
 std::string ProgressOf(const v1::Task& task) { return Shown(task.progress()); }
 
+std::vector<std::vector<std::string>> WaitRows(const google::protobuf::RepeatedPtrField<v1::WaitReason>& reasons,
+                                               Console& console) {
+  std::vector<std::vector<std::string>> rows;
+  for (const v1::WaitReason& reason : reasons) {
+    const std::string name = v1::WaitKind_IsValid(reason.kind()) ? v1::WaitKind_Name(reason.kind()) : "other";
+    std::string kind = absl::StrReplaceAll(absl::AsciiStrToLower(absl::StripPrefix(name, "WAIT_KIND_")), {{"_", " "}});
+    if (reason.has_until()) absl::StrAppend(&kind, ", until ", Shown(reason.until()));
+    rows.push_back({"waits for", absl::StrCat(kind, ": ", ForOut(console, reason.text()))});
+  }
+  return rows;
+}
+
 std::string HowItEnded(const v1::Attempt& attempt) {
   switch (attempt.end()) {
     case v1::ATTEMPT_END_EXPIRED:
@@ -115,7 +131,7 @@ std::string HowItEnded(const v1::Attempt& attempt) {
 void DeclareTask(Command fila) {
   auto& to = fila.New<TaskSettings>();
   const Command task = fila.Group("task", "show and change tasks");
-  const Command get = task.Add("get", "show a task with its payload and attempts", to, RunTaskGet);
+  const Command get = task.Add("get", "show a task: what it waits for, its attempts and its payload", to, RunTaskGet);
   get.Queue("--queue", to.queue, "queue [default]");
   get.Text("--task-id,task-id", to.task_id, "id of the task", TaskIdProblem).Required();
   DeclareTasks(task);

@@ -13,6 +13,7 @@
 #include "server/requests/preview.h"
 #include "server/requests/queue_changes.h"
 #include "server/requests/replies.h"
+#include "server/requests/wait_reasons.h"
 #include "server/requests/worker_census.h"
 
 namespace fila::api {
@@ -36,11 +37,16 @@ void FillQueueStats(const QueueStats& stats, const Roster& roster, Message* mess
   FillSettings(stats.settings, message->mutable_settings());
 }
 
-grpc::Status ReadQueue(const ApiEnv& env, const std::string& queue, v1::GetQueueStatsResponse* response) {
+grpc::Status ReadQueue(const ApiEnv& env, const std::string& queue, Ids ids, v1::GetQueueStatsResponse* response) {
   const absl::StatusOr<QueueStatsPage> page = env.backend->GetQueue(queue);
   if (!page.ok()) return ReadError(page.status(), queue);
   if (page->queues.empty()) return ToGrpcStatus(QueueNotFound(queue));
-  FillQueueStats(page->queues.front(), *env.census->Look(), response);
+  const std::shared_ptr<const Roster> roster = env.census->Look();
+  FillQueueStats(page->queues.front(), *roster, response);
+  if (ids == Ids::kShown) response->set_oldest_task_id(page->oldest.task_id());
+  *response->mutable_waits_for() = WaitReasonsOf(
+      page->oldest,
+      {.queue = queue, .now_us = page->cluster_time_us, .attendance = roster->AttendanceOf(queue), .ids = ids});
   response->set_index(page->index);
   return grpc::Status::OK;
 }
@@ -65,13 +71,21 @@ void MoveContent(storage::v1::TaskDetails* details, Message* message) {
   }
 }
 
-grpc::Status ReadTask(Backend* backend, const std::string& queue, const std::string& task_id,
+// Other nodes are asked for their workers only if a task waits.
+WaitContext WaitContextOf(const ApiEnv& env, const std::string& queue, const storage::v1::TaskPage& page) {
+  WaitContext context{.queue = queue, .now_us = page.cluster_time_us()};
+  if (std::ranges::any_of(page.tasks(), IsWaiting)) context.attendance = env.census->AttendanceOf(queue);
+  return context;
+}
+
+grpc::Status ReadTask(const ApiEnv& env, const std::string& queue, const std::string& task_id,
                       v1::GetTaskResponse* response) {
-  absl::StatusOr<storage::v1::TaskPage> page = backend->GetTask(queue, task_id);
+  absl::StatusOr<storage::v1::TaskPage> page = env.backend->GetTask(queue, task_id);
   if (!page.ok()) return ReadError(page.status(), queue);
   if (page->tasks().empty()) return ToGrpcStatus(TaskNotFound(queue, task_id));
   storage::v1::TaskDetails& details = *page->mutable_tasks(0);
   FillTask(queue, details, page->cluster_time_us(), response->mutable_task());
+  *response->mutable_task()->mutable_waits_for() = WaitReasonsOf(details, WaitContextOf(env, queue, *page));
   for (const storage::v1::AttemptDetails& attempt : details.attempts()) FillAttempt(attempt, response->add_attempts());
   MoveContent(&details, response);
   response->set_result(std::move(*details.mutable_result()));
@@ -85,16 +99,18 @@ grpc::Status ReadTask(Backend* backend, const std::string& queue, const std::str
 // The token for the next page; empty on the last one.
 std::string TokenOf(uint64_t next) { return next == 0 ? "" : absl::StrCat(next); }
 
-grpc::Status ReadTasks(Backend* backend, const storage::v1::TaskQuery& query, ListingShape shape,
+grpc::Status ReadTasks(const ApiEnv& env, const storage::v1::TaskQuery& query, ListingShape shape,
                        grpc::ByteBuffer* bytes) {
-  absl::StatusOr<storage::v1::TaskPage> page = backend->ListTasks(query);
+  absl::StatusOr<storage::v1::TaskPage> page = env.backend->ListTasks(query);
   if (!page.ok()) return ReadError(page.status(), query.queue());
+  const WaitContext waiting = WaitContextOf(env, query.queue(), *page);
   v1::ListTasksResponse response;
   constexpr size_t kFrameBytes = 64;  // more than a task's frame, or than the fields beside the tasks
   size_t answer_bytes = kFrameBytes;
   for (storage::v1::TaskDetails& details : *page->mutable_tasks()) {
     v1::ListedTask* listed = response.add_tasks();
     FillTask(query.queue(), details, page->cluster_time_us(), listed->mutable_task());
+    *listed->mutable_task()->mutable_waits_for() = WaitReasonsOf(details, waiting);
     if (query.payload_bytes_max() != 0) {
       listed->mutable_preview()->set_text(std::string(PreviewOf(details.payload())));
       listed->mutable_preview()->set_payload_bytes(details.payload_bytes());
@@ -214,8 +230,10 @@ grpc::Status FindDead(ApiEnv* env, const storage::v1::TaskQuery& query, const v1
 
 grpc::ServerUnaryReactor* GetQueueStats(const Arrival& arrival, const v1::GetQueueStatsRequest& request,
                                         std::string&& queue, v1::GetQueueStatsResponse* response) {
-  return ReadCall::Start(arrival, request.consistency(), [env = arrival.env, queue, response](std::string*) {
-    return ReadQueue(*env, queue, response);
+  const bool monitors_only = Authorize(arrival.permit.caller, security::Permission::kAdmin, queue).has_value();
+  const Ids ids = monitors_only ? Ids::kHidden : Ids::kShown;
+  return ReadCall::Start(arrival, request.consistency(), [env = arrival.env, queue, ids, response](std::string*) {
+    return ReadQueue(*env, queue, ids, response);
   });
 }
 
@@ -230,8 +248,8 @@ grpc::ServerUnaryReactor* ListQueues(const Arrival& arrival, const v1::ListQueue
 grpc::ServerUnaryReactor* GetTask(const Arrival& arrival, const v1::GetTaskRequest& request, std::string&& queue,
                                   v1::GetTaskResponse* response) {
   return ReadCall::StartView(arrival, request.consistency(), response,
-                             [backend = arrival.env->backend, &request, queue, response](std::string*) {
-                               return ReadTask(backend, queue, request.task_id(), response);
+                             [env = arrival.env, &request, queue, response](std::string*) {
+                               return ReadTask(*env, queue, request.task_id(), response);
                              });
 }
 
@@ -249,10 +267,9 @@ Refusal PlanListing(const grpc::ByteBuffer& bytes, const ApiSettings&, ListingPl
 
 grpc::ServerUnaryReactor* ListTasks(const Arrival& arrival, const grpc::ByteBuffer&, ListingPlan&& plan,
                                     grpc::ByteBuffer* response) {
-  return ReadCall::StartView(arrival, plan.request.consistency(), response,
-                             [backend = arrival.env->backend, plan, response](std::string*) {
-                               return ReadTasks(backend, plan.query, plan.shape, response);
-                             });
+  return ReadCall::StartView(
+      arrival, plan.request.consistency(), response,
+      [env = arrival.env, plan, response](std::string*) { return ReadTasks(*env, plan.query, plan.shape, response); });
 }
 
 struct RedrivePlan {

@@ -1,7 +1,7 @@
 // Says what keeps a waiting task from being delivered, by the rules that decide deliveries (delivery_rules.h). Pure.
 //
-// If a ready task has no holds, any worker that asks gets a task: this one, or one whose turn comes first. A task is
-// never delivered while it has a hold that is for all workers. The simulator checks both.
+// If a dequeue gets nothing, every ready task of its queue has a hold. A dequeue of one task never gets one that has a
+// hold for its worker. The simulator checks both (docs/PROTOCOL.md, invariant 21).
 #ifndef FILA_SERVER_QUEUE_HOLDS_H_
 #define FILA_SERVER_QUEUE_HOLDS_H_
 

@@ -158,6 +158,7 @@ Refusal PlanListTasks(const v1::ListTasksRequest& request, storage::v1::TaskQuer
   query->set_queue(QueueOrDefault(request.queue()));
   query->set_max_tasks(request.page_size() == 0 ? kPageSizeDefault : request.page_size());
   query->set_with_content(request.with_payload());
+  query->set_with_holds(true);
   if (request.with_preview()) query->set_payload_bytes_max(kPreviewBytes + 1);
   return std::nullopt;
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Sets, limits per group, skipped ticks and progress on real nodes, through `fila`, HTTP and gRPC. Needs a build."""
+"""Sets, limits per group, skipped ticks, progress and wait reasons on real nodes. Needs a build."""
 
 import sys
 
@@ -11,6 +11,7 @@ from insight import Insight  # noqa: F401
 from limits import Limits  # noqa: F401
 from listings import Groups, Previews  # noqa: F401
 from sets import Sets, SetsAndFaults  # noqa: F401
+from waiting import Waiting  # noqa: F401
 
 if __name__ == "__main__":
     main()

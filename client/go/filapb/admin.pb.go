@@ -1310,7 +1310,8 @@ type WaitReason struct {
 	Text string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
 	// When it ends, in cluster time, if that is known.
 	Until *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3" json:"until,omitempty"`
-	// The tasks that hold the places of a limit, at most 10; or the task of an ordered group that must end first.
+	// The tasks in its way: those that hold the places of a limit, must end first in an ordered group, are running as
+	// suspects, or come next with a higher priority. At most 10, and in ListTasks at most 3.
 	Blocking      []*BlockingTask `protobuf:"bytes,4,rep,name=blocking,proto3" json:"blocking,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1456,13 +1457,15 @@ type GetQueueStatsResponse struct {
 	Bytes uint64 `protobuf:"varint,11,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	// How many tasks were ever added to the queue. Two readings give its rates.
 	Added uint64 `protobuf:"varint,12,opt,name=added,proto3" json:"added,omitempty"`
-	// For autoscalers: the leased tasks, and the ready ones that no pause or limit holds back.
+	// For autoscalers: the leased tasks, and the ready ones that no pause, limit or ordered group holds back, as far as
+	// the rate allows in the next 30 s. Never too low; it can be too high with suspects, or with over 1,000 groups.
 	Demand uint64 `protobuf:"varint,13,opt,name=demand,proto3" json:"demand,omitempty"`
 	// How many workers take tasks from it. Absent if that is not known.
 	Workers *uint32 `protobuf:"varint,14,opt,name=workers,proto3,oneof" json:"workers,omitempty"`
 	// The waiting task that `waits_for` is about: the oldest ready one or, if none is ready, the oldest delayed one.
+	// The search is bounded, so it can find a later task, or no delayed one. Empty unless the caller has `admin`.
 	OldestTaskId string `protobuf:"bytes,15,opt,name=oldest_task_id,json=oldestTaskId,proto3" json:"oldest_task_id,omitempty"`
-	// As in Task.
+	// As in Task. It names tasks and workers only to a caller with `admin`.
 	WaitsFor      []*WaitReason `protobuf:"bytes,16,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2092,6 +2095,7 @@ type Task struct {
 	// What its worker last reported, if it is leased.
 	Progress *TaskProgress `protobuf:"bytes,15,opt,name=progress,proto3" json:"progress,omitempty"`
 	// All that keeps a ready or delayed task from running, the most important first. Empty if nothing does.
+	// While the node can't know all workers, no reason is about them.
 	WaitsFor      []*WaitReason `protobuf:"bytes,16,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

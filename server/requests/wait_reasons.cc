@@ -1,0 +1,163 @@
+#include "server/requests/wait_reasons.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "common/proto_time.h"
+
+namespace fila::api {
+namespace {
+
+using storage::v1::Hold;
+
+// A sentence names fewer tasks than `blocking` can have.
+constexpr int kTasksInSentenceMax = 3;
+
+constexpr char kIsSuspect[] = "It is a suspect: its last attempt may have killed a worker. ";
+
+std::string Counted(uint64_t count, const char* noun) { return absl::StrCat(count, " ", noun, count == 1 ? "" : "s"); }
+
+std::string DoingOf(const Hold::Holder& holder) {
+  if (holder.state() == storage::v1::TASK_STATE_DELAYED) return "waits for its retry";
+  if (holder.state() == storage::v1::TASK_STATE_READY) {
+    return holder.suspect() ? "is a suspect and waits for a worker" : "is ahead of it";
+  }
+  return holder.worker_id().empty() ? "is running" : "is running on worker " + holder.worker_id();
+}
+
+// A sentence about the holders, after a space. Empty if none can be named.
+std::string HoldersIn(const Hold& hold, Ids ids) {
+  if (ids == Ids::kHidden || hold.holders().empty()) return "";
+  std::vector<std::string> parts;
+  for (int i = 0; i < std::min(hold.holders_size(), kTasksInSentenceMax); ++i) {
+    const Hold::Holder& holder = hold.holders(i);
+    parts.push_back(absl::StrCat(i == 0 ? " Task " : "task ", holder.task_id(), " ", DoingOf(holder)));
+  }
+  if (hold.holder_count() > parts.size())
+    parts.push_back(absl::StrCat("and ", hold.holder_count() - parts.size(), " more"));
+  return absl::StrJoin(parts, "; ") + ".";
+}
+
+std::string OrderText(const Hold& hold, Ids ids) {
+  const std::string holders = HoldersIn(hold, ids);
+  return "Its group is ordered, so it runs one task at a time." +
+         (holders.empty() ? " Another task must end first." : holders);
+}
+
+std::string FreedText(const Hold& hold, Ids ids) {
+  const bool named = ids == Ids::kShown && !hold.holders().empty() && !hold.holders(0).worker_id().empty();
+  return absl::StrCat(
+      named ? "Worker " + hold.holders(0).worker_id() : "One worker",
+      " gets no new tasks until it has finished its own, because a suspect (a task that may have killed "
+      "a worker) needs a worker to itself. Other workers can take this task.");
+}
+
+std::pair<v1::WaitKind, std::string> KindAndText(const Hold& hold, const WaitContext& context) {
+  const std::string holders = HoldersIn(hold, context.ids);
+  switch (hold.kind()) {
+    case Hold::KIND_PAUSE:
+      return {v1::WAIT_KIND_PAUSE,
+              absl::StrCat("Deliveries are paused. Resume them with: fila queue resume ", context.queue)};
+    case Hold::KIND_DELAY:
+      return {v1::WAIT_KIND_DELAY, "It is delayed. `fila task run` ends the delay now."};
+    case Hold::KIND_RETRY:
+      return {v1::WAIT_KIND_RETRY,
+              "Its last attempt failed, and it waits for its retry. `fila task run` retries it now."};
+    case Hold::KIND_GROUP_ORDER:
+      return {v1::WAIT_KIND_GROUP_ORDER, OrderText(hold, context.ids)};
+    case Hold::KIND_FORMER_ORDER:
+      return {
+          v1::WAIT_KIND_GROUP_ORDER,
+          "Its group was stopped while groups were ordered, and goes on when a task that had begun ends." + holders};
+    case Hold::KIND_GROUP_LIMIT:
+      return {v1::WAIT_KIND_GROUP_LIMIT,
+              absl::StrCat("Its group has reached its limit of ", Counted(hold.value(), "task"),
+                           " at a time (--max-leased-per-group).", holders)};
+    case Hold::KIND_QUEUE_LIMIT:
+      return {v1::WAIT_KIND_QUEUE_LIMIT,
+              absl::StrCat("The queue has reached its limit of ", Counted(hold.value(), "task"),
+                           " at a time (--max-leased).", holders)};
+    case Hold::KIND_RATE:
+      return {v1::WAIT_KIND_RATE, absl::StrCat("The queue has reached its rate of ",
+                                               static_cast<double>(hold.value()) / 1000, " per second (--rate).")};
+    case Hold::KIND_SUSPECTS_MAX:
+      return {v1::WAIT_KIND_SUSPECT,
+              absl::StrCat(kIsSuspect, "A queue runs at most ", hold.value(), " suspects at a time.", holders)};
+    case Hold::KIND_PRIORITY:
+      return {v1::WAIT_KIND_PRIORITY, absl::StrCat("Tasks with priority ", hold.value(), " come first.", holders)};
+    case Hold::KIND_LAST_ATTEMPT:
+      return {
+          v1::WAIT_KIND_SUSPECT,
+          absl::StrCat(kIsSuspect, "For its final attempt, it needs a worker that has no other task of this queue.")};
+    case Hold::KIND_ONE_SUSPECT_EACH:
+      return {v1::WAIT_KIND_SUSPECT, absl::StrCat(kIsSuspect, "It needs a worker that has no other suspect.", holders)};
+    case Hold::KIND_WORKER_TAKEN:
+      return {
+          v1::WAIT_KIND_SUSPECT,
+          "A worker gets no other task during the final attempt of a suspect (a task that may have killed a worker). "
+          "Other workers can take this task." +
+              holders};
+    case Hold::KIND_WORKER_FREED:
+      return {v1::WAIT_KIND_SUSPECT, FreedText(hold, context.ids)};
+    default:
+      return {v1::WAIT_KIND_UNSPECIFIED, ""};
+  }
+}
+
+using Reasons = google::protobuf::RepeatedPtrField<v1::WaitReason>;
+
+v1::WaitReason* AddReason(v1::WaitKind kind, std::string text, Reasons* reasons) {
+  v1::WaitReason* reason = reasons->Add();
+  reason->set_kind(kind);
+  reason->set_text(std::move(text));
+  return reason;
+}
+
+void AddHold(const Hold& hold, const WaitContext& context, Reasons* reasons) {
+  // Credit grows while nothing is applied. But a task is delayed until an entry says otherwise.
+  if (hold.kind() == Hold::KIND_RATE && hold.until_us() <= context.now_us) return;
+  const bool about_worker = hold.kind() == Hold::KIND_WORKER_TAKEN || hold.kind() == Hold::KIND_WORKER_FREED;
+  if (about_worker && context.attendance.has_value() && context.attendance->waiting == 0) return;  // it asks for none
+  auto [kind, text] = KindAndText(hold, context);
+  v1::WaitReason* reason = AddReason(kind, std::move(text), reasons);
+  if (hold.until_us() != 0) *reason->mutable_until() = ToProto(absl::FromUnixMicros(hold.until_us()));
+  for (const Hold::Holder& holder : hold.holders()) {
+    if (context.ids == Ids::kHidden || holder.task_id().empty()) continue;
+    v1::BlockingTask* blocking = reason->add_blocking();
+    blocking->set_task_id(holder.task_id());
+    blocking->set_worker_id(holder.worker_id());
+  }
+}
+
+void AddWorkers(const storage::v1::TaskDetails& task, const Attendance& attendance, Reasons* reasons) {
+  if (attendance.workers == 0) {
+    AddReason(v1::WAIT_KIND_NO_WORKER,
+              "No worker takes tasks from this queue. Start one, or check which queue your workers name.", reasons);
+  } else if (attendance.waiting == 0 && task.state() == storage::v1::TASK_STATE_READY) {
+    const std::string busy = attendance.workers == 1 ? "The queue's only worker is busy."
+                                                     : absl::StrCat("All ", attendance.workers, " workers are busy.");
+    AddReason(v1::WAIT_KIND_WORKERS_BUSY, busy + (reasons->empty() ? " More workers would shorten the wait." : ""),
+              reasons);
+  }
+}
+
+}  // namespace
+
+// First what stops the task whatever the workers do, then the workers, then what only matters if there are some.
+Reasons WaitReasonsOf(const storage::v1::TaskDetails& task, const WaitContext& context) {
+  Reasons reasons;
+  if (!IsWaiting(task)) return reasons;
+  for (const Hold& hold : task.holds()) {
+    if (hold.kind() < Hold::KIND_PRIORITY) AddHold(hold, context, &reasons);
+  }
+  if (context.attendance.has_value()) AddWorkers(task, *context.attendance, &reasons);
+  for (const Hold& hold : task.holds()) {
+    if (hold.kind() >= Hold::KIND_PRIORITY) AddHold(hold, context, &reasons);
+  }
+  return reasons;
+}
+
+}  // namespace fila::api
