@@ -11,7 +11,9 @@
 #include <string>
 #include <vector>
 
+#include "server/queue/demand.h"
 #include "server/queue/group_views.h"
+#include "server/queue/holds.h"
 #include "server/queue/lease_views.h"
 #include "server/queue/lookup.h"
 #include "server/queue/views.h"
@@ -74,7 +76,18 @@ Command ChangeOf(const FieldDescriptor* setting, uint32_t value) {
 }
 
 void RunViews(CountedMachine* machine) {
-  machine->View("view of the queue", [](const Table& table) { ReadQueue(table, "q"); });
+  machine->View("view of the queue", [&](const Table& table) {
+    ReadQueue(table, "q");
+    ReadDemand(table, machine->holdings(), "q");
+    ReadOldestWaiting(table, machine->holdings(), "q");
+  });
+  machine->View("view of holds", [&](const Table& table) {
+    storage::v1::TaskQuery query;
+    query.set_queue("q");
+    query.set_max_tasks(1000);
+    auto page = ReadTasks(table, query);
+    if (page.has_value()) AddHolds(table, machine->holdings(), "q", kHoldersListedMax, &*page);
+  });
   machine->View("view of queues", [](const Table& table) { FindQueueNames(table, "", 100); });
   machine->View("view of a task", [](const Table& table) { ReadTask(table, "q", Numbered(0)); });
   machine->View("view of groups", [](const Table& table) { ReadGroups(table, "q", ""); });
@@ -169,6 +182,32 @@ TEST(CommandMaker, EachKindOfCommandChangesSomeState) {
     }
   }
   EXPECT_EQ(effective, all) << "teach CommandMaker::Aim the fields of the missing kinds";
+}
+
+// Half of the other leases are in another queue, and half in other groups.
+TEST(Holders, AreFoundAmongAHundredThousandLeases) {
+  DiskTable disk;
+  CountedMachine machine(&disk.table(), &disk);
+  for (int first = 0; first < 100'000; first += 1000) {
+    const std::string queue = first % 2000 == 0 ? "q" : "elsewhere";
+    std::vector<storage::v1::TaskToAdd> tasks;
+    for (int i = first; i < first + 1000; ++i) tasks.emplace_back(Task(Numbered(i))).set_group(Numbered(i % 10));
+    machine.Run("building the state", {EnqueueTasks(tasks, queue), LeaseUpTo(1000, "", "other", kWindowUs, queue)});
+  }
+  std::vector<storage::v1::TaskToAdd> tasks = {Task("holder"), Task("waiter")};
+  for (storage::v1::TaskToAdd& task : tasks) task.set_group("mine");
+  const auto limit = [](const char* name, uint32_t value) {
+    return ChangeOf(storage::v1::QueueSettings::descriptor()->FindFieldByName(name), value);
+  };
+  machine.Run("the limits",
+              {EnqueueTasks(tasks), LeaseUpTo(1), limit("max_leased_per_group", 1), limit("max_leased", 50'001)});
+  storage::v1::TaskDetails task;
+  machine.View("view", [&](const Table& table) { task = ReadOldestWaiting(table, machine.holdings(), "q"); });
+  ASSERT_EQ(task.holds_size(), 2);
+  EXPECT_EQ(task.holds(0).holders().at(0).task_id(), "holder");
+  EXPECT_EQ(task.holds(1).holders_size(), kHoldersNamedMax);
+  EXPECT_EQ(task.holds(1).holder_count(), 50'001U);
+  EXPECT_LE(machine.costs().at("view").rows, kChance.rows);
 }
 
 class WorkIsBounded : public ::testing::TestWithParam<std::string> {};

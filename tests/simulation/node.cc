@@ -9,6 +9,7 @@
 #include "server/queue/views.h"
 #include "server/replica/damaged_state.h"
 #include "server/schedules/ticks.h"
+#include "tests/simulation/hold_check.h"
 #include "tests/simulation/world.h"
 
 namespace fila::sim {
@@ -577,6 +578,7 @@ void Node::Apply(const replica::ApplyEntry& entry, std::vector<queue::EntryResul
   if (first) {
     oracle.Committed(entry.entry, result.results);
     oracle.CheckCounts(store_->table());
+    CheckHolds(store_->table(), entry.entry, world_->profile().options.planted_bug);
   }
   if (entry.results_wanted) results->push_back(std::move(result));
 }

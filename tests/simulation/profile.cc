@@ -424,6 +424,8 @@ const std::vector<NamedBug>& AllBugs() {
       {"follow_up_too_early", 3, 300, "a set adds its follow-up task once", PlantedBug::kFollowUpTooEarly, {}, UseSets},
       {"group_limit_ignored", 3, 300, "no group has more leases", PlantedBug::kGroupLimitIgnored, {}, LimitGroups},
       {"ticks_overlap", 3, 300, "no tick overlaps", PlantedBug::kTicksOverlap, {}, OperateOften},
+      {"hold_unsaid", 3, 300, "21 a task that nothing holds back", PlantedBug::kHoldUnsaid, {}, LimitGroups},
+      {"hold_invented", 3, 300, "21 a task that is held back", PlantedBug::kHoldInvented, {}, OperateOften},
       // Sabotage from outside.
       {"promise_not_synced", 3, 100, "3 synced before said", {}, Sabotage::kPromiseNotSynced},
       {"prepare_not_synced", 3, 100, "3 synced before said", {}, Sabotage::kPrepareNotSynced},
