@@ -78,7 +78,7 @@ class Link:
             return self._postponed.popleft()
 
     def flush(self) -> None:
-        """Waits until the cluster has all verdicts, and the tasks of cancelled queues; at most for the broker's timeout.
+        """Waits until the cluster has all verdicts and the tasks of cancelled queues, or for the broker's timeout.
 
         Frames that come meanwhile stay for receive(). The keeper sends a WAKE for each, so the socket is readable.
         """

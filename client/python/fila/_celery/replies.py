@@ -61,7 +61,7 @@ class _OwnQueue:
     awaited: Dict[str, None] = dataclasses.field(default_factory=dict)  # Celery's ids, oldest first
 
     def abandon(self, until: float) -> float:
-        """Returns `until`, later by the wait for the keeper. After an early Ctrl-C, that has to start before it ends."""
+        """Returns `until`, later by the wait for the keeper. After an early Ctrl-C, that must first start."""
         self._empty(until)  # first, because stopping a keeper takes long if no node answers
         backend = self.backend()
         if backend and backend.result_consumer._connection and self.thread == threading.get_ident():
