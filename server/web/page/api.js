@@ -9,6 +9,9 @@ export class Refused extends Error {
   constructor(http, status) {
     super(status.message || `HTTP ${http}`);
     this.http = http;
+    const info = status.details?.find((detail) => detail.reason);
+    this.reason = info?.reason;
+    this.metadata = info?.metadata ?? {};
   }
 }
 
@@ -65,9 +68,9 @@ function address(node, path, query = {}) {
   return url;
 }
 
-// Calls one node, and no other.
-export async function callNode(node, method, path, {query, body, signal} = {}) {
-  const limit = AbortSignal.timeout(method === "GET" ? READ_MILLISECONDS : WRITE_MILLISECONDS);
+// Calls one node, and no other. `milliseconds` replaces the usual time limit.
+export async function callNode(node, method, path, {query, body, signal, milliseconds} = {}) {
+  const limit = AbortSignal.timeout(milliseconds ?? (method === "GET" ? READ_MILLISECONDS : WRITE_MILLISECONDS));
   const response = await fetch(address(node, path, query), {
     method,
     headers: body ? {...headers(), "Content-Type": "application/json"} : headers(),
@@ -94,8 +97,8 @@ export async function call(method, path, options = {}) {
 }
 
 // Reads what the node has, with or without a leader.
-export const read = (path, query, signal) =>
-    call("GET", path, {query: {...query, consistency: "READ_CONSISTENCY_LOCAL"}, signal});
+export const read = (path, query, signal, milliseconds) =>
+    call("GET", path, {query: {...query, consistency: "READ_CONSISTENCY_LOCAL"}, signal, milliseconds});
 
 export const queuePath = (queue, rest = "") => `/v1/queues/${encodeURIComponent(queue)}${rest}`;
 

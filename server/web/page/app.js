@@ -12,12 +12,13 @@ import {queueTable} from "./queues.js";
 import {scheduleTable} from "./schedules.js";
 import {oneSet, setTable} from "./sets.js";
 import {task} from "./task.js";
+import {oneWorker, workerTable} from "./workers.js";
 
 const THEME = "fila-theme";
 const RELOADED_FOR = "fila-reloaded-for";
 const LINKS = [
   ["#/", "Overview", "1"], ["#/queues", "Queues", "2"], ["#/protocol", "Protocol", "3"], ["#/sets", "Sets", "4"],
-  ["#/schedules", "Schedules", "5"]
+  ["#/schedules", "Schedules", "5"], ["#/workers", "Workers", "6"]
 ];
 const KEYS = [
   ...LINKS.map(([, name, key]) => [key, name]),
@@ -53,6 +54,7 @@ function route() {
   if (first === "protocol") return [protocol, parameters];
   if (first === "schedules" && !name) return [scheduleTable, {}];
   if (first === "sets" && !tasks) return name ? [oneSet, {id: name}] : [setTable, {}];
+  if (first === "workers" && !tasks) return name ? [oneWorker, {id: name}] : [workerTable, {query: parameters.query}];
   if (first !== "queues" || (tasks && tasks !== "tasks")) return [missing, {}];
   return [parameters.id ? task : name ? queue : queueTable, parameters];
 }

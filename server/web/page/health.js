@@ -3,6 +3,7 @@
 import {way} from "./api.js";
 import {cluster, stateOf} from "./cluster.js";
 import {ago, count, counted, duration} from "./format.js";
+import {startAWorker} from "./waiting.js";
 
 const DISK_SHARE_MIN = 0.1;
 const IDLE_SECONDS_MAX = 30;  // a task that waits this long while nobody works on its queue
@@ -50,13 +51,14 @@ function nodeProblems({members, leader_id: leader}) {
 }
 
 // The problem of one queue or several, with a link to it. `title` gets its name, or their number.
-function problemOf(some, {level, title, text, sort}) {
+function problemOf(some, {level, title, text, advice, sort}) {
   if (!some.length) return [];
   const one = some.length === 1 && some[0].name;
   return [{
     level,
     title: title(one || `${count(some.length)} queues`),
     text,
+    advice,
     href: one ? `#/queues/${encodeURIComponent(one)}` : `#/queues?sort=${sort}`,
   }];
 }
@@ -71,15 +73,23 @@ function waitGrows() {
 }
 
 function queueProblems(all) {
-  // If such a queue gets shorter, somebody works on it after all.
-  const alone =
-      all.filter((queue) => queue.oldest > IDLE_SECONDS_MAX && !queue.leased && !queue.stopped && queue.growth >= 0);
+  const stranded = all.filter((queue) => queue.stranded).sort((one, other) => other.ready - one.ready);
+  // These have workers that do something else, or nobody knows. If one gets shorter, somebody works on it after all.
+  const alone = all.filter((queue) => !queue.stranded && queue.oldest > IDLE_SECONDS_MAX && !queue.leased &&
+          !queue.stopped && queue.growth >= 0);
   const slow = waitGrows() ? all.filter((queue) => queue.oldest > WAIT_SECONDS_MAX && queue.leased) : [];
   const dead = all.filter((queue) => queue.dead > 0);
   const paused = all.filter((queue) => queue.stopped || queue.closed);
   const waiting = (some) => `${counted(sum(some, "ready"), "task")} ready, the oldest for ${
       duration(Math.max(0, ...some.map((queue) => queue.oldest)))}.`;
   return [
+    ...problemOf(stranded, {
+      level: "warn",
+      title: (where) => `No worker takes tasks from ${where}`,
+      text: waiting(stranded) + (stranded.length > 1 ? ` The fullest is ${stranded[0].name}.` : ""),
+      advice: stranded.length > 0 && startAWorker(stranded[0].name),
+      sort: "stranded",
+    }),
     ...problemOf(alone, {
       level: "warn",
       title: (where) => `Nobody works on ${where}`,
@@ -104,7 +114,7 @@ function queueProblems(all) {
 
 const ORDER = ["bad", "warn", "note"];
 
-// { level, title, text, more }: the worst problem, and the others as a list. `queues` can be undefined.
+// { level, title, text, advice, more }: the worst problem, and the others as a list. `queues` can be undefined.
 export function health(queues) {
   if (way.tokenMissing) return {level: "bad", title: "This cluster asks for a token", text: "", more: []};
   const {status, failure, failedSince} = cluster;

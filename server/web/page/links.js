@@ -1,10 +1,16 @@
-// Links to the views of a queue, a task and a set.
+// Links to the views of a queue, a task, a set and a worker.
 
 import {el} from "./dom.js";
 
-const queueAddress = (name) => `#/queues/${encodeURIComponent(name)}`;
+export const queueAddress = (name) => `#/queues/${encodeURIComponent(name)}`;
+const taskAddress = (queue, id) => `${queueAddress(queue)}/tasks/${encodeURIComponent(id)}`;
 export const setAddress = (name) => `#/sets/${encodeURIComponent(name)}`;
+export const workersAddress = (queue) => (queue ? `#/workers?${new URLSearchParams({queue})}` : "#/workers");
 
 export const queueLink = (name) => el("a", {href: queueAddress(name)}, name);
-export const taskLink = (queue, id) => el("a", {href: `${queueAddress(queue)}/tasks/${encodeURIComponent(id)}`}, id);
+export const taskLink = (queue, id) => el("a", {href: taskAddress(queue, id)}, id);
+// For narrow cells. Generated ids begin with the time, so they differ at the end.
+export const shortTaskLink = (queue, id) => el("a", {class: "mono", href: taskAddress(queue, id), title: id},
+    /^[0-9a-f]{8}-[0-9a-f-]{27}$/.test(id) ? `…${id.slice(-8)}` : id);
 export const setLink = (name) => el("a", {href: setAddress(name)}, name);
+export const workerLink = (id) => (id ? el("a", {href: `#/workers/${encodeURIComponent(id)}`}, id) : "without an id");

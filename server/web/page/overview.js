@@ -16,13 +16,13 @@ const LAG_SHOWN = 100;  // a busy follower is always some entries behind
 function verdict(result) {
   return el("section", {class: `verdict ${result.level}`, "aria-live": "polite"},
       el("h1", {}, result.href ? el("a", {href: result.href}, result.title) : result.title),
-      result.text && el("p", {}, result.text),
+      result.text && el("p", {}, result.text), result.advice,
       result.more.length > 0 &&
           el("ul", {},
               result.more.map(
                   (problem) => el("li", {class: problem.level},
                       problem.href ? el("a", {href: problem.href}, problem.title) : el("b", {}, problem.title),
-                      problem.text && ` ${problem.text}`))));
+                      problem.text && ` ${problem.text}`, problem.advice))));
 }
 
 function condition(member, leader) {

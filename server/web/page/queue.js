@@ -1,17 +1,23 @@
-// One queue: its tasks by state, why they fail, and what can be done about it.
+// One queue: its tasks by state, what they wait for, why they fail, and what can be done about it.
 
 import {CHANGES_OF, changeTasks, deleteQueue, pauseQueue, purgeQueue, resumeQueue, verbOf} from "./actions.js";
 import {queuePath, read} from "./api.js";
 import {el, render} from "./dom.js";
 import {readFailures} from "./failures.js";
 import {bytes, count, counted, duration, rate, seconds} from "./format.js";
+import {groupsOf} from "./groups.js";
+import {taskLink} from "./links.js";
 import {repeat, restAfter} from "./live.js";
 import {ratesOf} from "./rates.js";
 import {changeSettings, settingList} from "./settings.js";
 import {filterOf, parametersOf, problemOf} from "./task_filter.js";
+import {GroupStart, readTasks} from "./task_list.js";
 import {failureTable, taskTable} from "./task_tables.js";
+import {waitBox} from "./waiting.js";
+import {queueWorkers, readWorkers} from "./worker_table.js";
 
 const PAGE_TASKS = 25;
+const WORKERS_SHOWN = 5;
 const REFRESH_MILLISECONDS = 3_000;
 const STATES = ["ready", "leased", "delayed", "dead"];
 const MEANINGS = {
@@ -35,26 +41,37 @@ class QueueView {
   #failuresOf = "";  // what they were read for
   #problem = null;
   #wanted = PAGE_TASKS;
+  #explained = false;
+  #arriving;
+  #groups;
+  #groupStart;    // of the group that the reader filters by
+  #workers = {};  // { list, problem }
+  #admin;         // whether the reader has this permission here; undefined until a node has said so
 
   constructor(main, name, query, signal) {
     Object.assign(this, {main, name, query, signal});
-    this.refresh = repeat(() => this.#read(), (took) => restAfter(took, REFRESH_MILLISECONDS), signal);
+    this.#arriving = query.has("group") || query.has("worker");
+    this.#groups = groupsOf(name, () => this.#draw());
+    const pause = (took) => (this.#groupStart?.searching && !this.#problem ? 0 : restAfter(took, REFRESH_MILLISECONDS));
+    this.refresh = repeat(() => this.#read(), pause, signal);
+    // On its own, because it waits for nodes that are down.
+    repeat(() => this.#readWorkers(), (took) => restAfter(took, REFRESH_MILLISECONDS), signal);
     this.#draw();
   }
 
   // Without a choice, shows where people should look first.
   get #state() {
     const first = STATES.find((state) => Number(this.#stats?.[state]));
-    return this.query.get("state") ?? (Number(this.#stats?.dead) ? "dead" : first ?? "ready");
+    return this.query.get("state") ?? this.#groupStart?.state ??
+        (Number(this.#stats?.dead) ? "dead" : first ?? "ready");
   }
 
   async #read() {
     try {
       this.#stats = await read(queuePath(this.name), {}, this.signal);
       this.#rates = ratesOf(this.#stats, this.#rates);
-      const parameters = parametersOf(filterOf(this.query));
-      await this.#readTasks(parameters);
-      await this.#readFailures();
+      // The node would log each refusal.
+      if (this.#admin !== false) await this.#readAsAdmin();
       this.#problem = null;
     } catch (error) {
       this.#problem = error;
@@ -62,20 +79,37 @@ class QueueView {
     this.#draw();
   }
 
-  async #readTasks(parameters) {
-    const chosen = this.#state;
+  async #readAsAdmin() {
+    try {
+      await this.#readTasks();
+      this.#admin = true;
+      this.#groups.countIfDue();
+      await this.#readFailures();
+    } catch (error) {
+      if (error.http !== 403) throw error;
+      this.#admin = false;
+    }
+  }
+
+  async #readTasks() {
     const asked = String(this.query);
-    const state = `TASK_STATE_${chosen.toUpperCase()}`;
-    const tasks = [];
-    let next = "";
-    do {
-      const size = Math.min(this.#wanted - tasks.length, 1000);
-      const query = {...parameters, "filter.states": state, page_size: size, page_token: next};
-      const answer = await read(queuePath(this.name, "/tasks"), query, this.signal);
-      tasks.push(...(answer.tasks ?? []));
-      next = answer.next_page_token;
-    } while (next && tasks.length && tasks.length < this.#wanted);
-    if (chosen === this.#state && asked === String(this.query)) this.#page = {tasks, next};
+    const filter = filterOf(this.query);
+    if (filter.group !== this.#groupStart?.group)
+      this.#groupStart = filter.group && new GroupStart(this.name, filter.group);
+    const start = this.#groupStart;
+    await start?.search(this.signal);
+    if (start?.searching) return;
+    const state = this.#state;
+    const which = {parameters: parametersOf(filter), state, wanted: this.#wanted, from: start?.from};
+    const page = await readTasks(this.name, which, this.signal);
+    if (state === this.#state && asked === String(this.query)) this.#page = page;
+  }
+
+  async #readWorkers() {
+    if (this.#workers.problem?.http === 403) return;
+    this.#workers = await readWorkers({queue: this.name, wanted: WORKERS_SHOWN},
+        this.signal).then((list) => ({list}), (problem) => ({problem}));
+    this.#draw();
   }
 
   // Reading all dead letters is work for the node, so this happens only when there are others than before.
@@ -122,13 +156,14 @@ class QueueView {
             `${counted(total, "task")}, ${bytes(stats.bytes)}`,
             Number(stats.ready) > 0 && `, the oldest waits for ${duration(seconds(stats.oldest_age))}`,
             added + ended > 0 && `; ${rate(added)} added and ${rate(ended)} ended per second`),
-        el("span", {class: "actions"},
-            stats.deliveries_paused || stats.enqueues_paused
-                ? this.#button("Resume", () => resumeQueue(name), "")
-                : this.#button("Pause", () => pauseQueue(name, "deliveries"), ""),
-            !stats.enqueues_paused && this.#button("Refuse new tasks", () => pauseQueue(name, "enqueues")),
-            total > 0 && this.#button("Purge", () => purgeQueue(name, total)),
-            el("button", {class: "quiet", onclick: remove}, "Delete")));
+        this.#admin !== false &&
+            el("span", {class: "actions"},
+                stats.deliveries_paused || stats.enqueues_paused
+                    ? this.#button("Resume", () => resumeQueue(name), "")
+                    : this.#button("Pause", () => pauseQueue(name, "deliveries"), ""),
+                !stats.enqueues_paused && this.#button("Refuse new tasks", () => pauseQueue(name, "enqueues")),
+                total > 0 && this.#button("Purge", () => purgeQueue(name, total)),
+                el("button", {class: "quiet", onclick: remove}, "Delete")));
   }
 
   #tabs() {
@@ -180,29 +215,60 @@ class QueueView {
             (kind) => this.#button(`${verbOf(kind)} all`, change(kind), kind === "cancel" ? "quiet" : "")));
   }
 
+  #why() {
+    const {waits_for: reasons, oldest_task_id: id, ready} = this.#stats;
+    // Once the box is there, it stays. In a busy queue it would come and go, and move all that is below it.
+    if (!reasons?.length)
+      return this.#explained &&
+          el("div", {class: "why", "data-key": "why"}, "Nothing is known to hold a task back now.");
+    this.#explained = true;
+    const task = id && el("span", {class: "mono oldest"}, taskLink(this.name, id));
+    return waitBox(reasons, this.name, [`Why the oldest ${Number(ready) ? "ready" : "delayed"} task waits `, task]);
+  }
+
+  #tasks() {
+    if (this.#admin === false) {
+      return el("section", {"data-key": "tasks"}, el("h2", {}, "Tasks"),
+          el("p", {class: "empty"},
+              "To see the tasks and groups of this queue, you need the permission admin for it."));
+    }
+    const page = this.#page;
+    const group = this.query.get("group");
+    const more = () => {
+      this.#wanted += 2 * PAGE_TASKS;
+      this.refresh();
+    };
+    return el("section", {"data-key": "tasks"},
+        el("header", {class: "title"},
+            el("h2", {}, `${this.#state} tasks`, group && el("small", {}, `of the group ${group}`)),
+            page?.tasks.length > 0 && this.#bulk()),
+        this.#filters(), taskTable(page, this.name, this.#state),
+        page?.next && el("p", {class: "follow"}, el("button", {onclick: more}, "Show more")));
+  }
+
   #draw() {
     if (this.signal.aborted) return;
     const stats = this.#stats;
-    const page = this.#page;
     if (!stats) {
       const text = this.#problem?.message ?? "Reading …";
       return render(
           this.main, el("header", {class: "title"}, el("h1", {}, this.name)), el("p", {class: "empty"}, text));
     }
-    const more = () => {
-      this.#wanted += 2 * PAGE_TASKS;
-      this.refresh();
-    };
+    const groups = {chosen: this.query.get("group"), expected: this.#page?.tasks.some(({task}) => task.group)};
     render(this.main, this.#header(STATES.reduce((sum, state) => sum + Number(stats[state] ?? 0), 0)),
-        this.#problem && el("p", {class: "problem", "data-key": "problem"}, this.#problem.message), this.#tabs(),
-        failureTable(this.#failures, this.name, this.refresh),
-        el("section", {"data-key": "tasks"},
-            el("header", {class: "title"}, el("h2", {}, `${this.#state} tasks`),
-                page?.tasks.length > 0 && this.#bulk()),
-            this.#filters(), taskTable(page, this.name, this.#state),
-            page?.next && el("p", {class: "follow"}, el("button", {onclick: more}, "Show more"))),
+        this.#problem && el("p", {class: "problem", "data-key": "problem"}, this.#problem.message), this.#why(),
+        this.#tabs(), failureTable(this.#failures, this.name, this.refresh),
+        el("div", {class: "pair", "data-key": "pair"}, queueWorkers(this.name, stats, this.#workers),
+            this.#groups.section(groups)),
+        this.#tasks(),
         el("section", {"data-key": "settings"}, el("h2", {}, "Settings"), settingList(stats.settings),
-            el("p", {}, this.#button("Change settings", () => changeSettings(this.name, stats.settings), ""))));
+            this.#admin !== false &&
+                el("p", {}, this.#button("Change settings", () => changeSettings(this.name, stats.settings), ""))));
+    // A link to the tasks of a group or a worker must show them, and they are further down.
+    if (this.#arriving && this.#page) {
+      this.#arriving = false;
+      this.main.querySelector("section[data-key=tasks]").scrollIntoView();
+    }
   }
 }
 

@@ -29,6 +29,8 @@ function summary(queue, before, now) {
     dead,
     open,
     oldest: ready ? seconds(queue.oldest_age) : 0,
+    workers: queue.workers,                                                 // undefined if that is not known
+    stranded: queue.workers === 0 && !queue.deliveries_paused ? ready : 0,  // tasks that only lack a worker
     rates,
     added: rates.added,
     ended: rates.ended,

@@ -25,6 +25,7 @@ const COLUMNS = [
     hint: "Tasks added minus tasks finished, per second",
     show: (value) => (Math.abs(value) < 0.005 ? "–" : `${value < 0 ? "−" : "+"}${rate(Math.abs(value))}/s`)
   },
+  {key: "workers", name: "Workers", show: (value) => (value === undefined ? "–" : count(value)), look: "wide"},
 ];
 
 const address = (name) => `#/queues/${encodeURIComponent(name)}`;
@@ -41,7 +42,7 @@ function row(queue, index, refresh) {
   };
   return el("tr", {"data-key": queue.name, "aria-rowindex": index + 2},
       el("th", {scope: "row"}, el("a", {href: address(queue.name), title: queue.name}, queue.name),
-          state(queue) && el("span", {class: "tag"}, state(queue))),
+          (state(queue) || queue.stranded > 0) && el("span", {class: "tag"}, state(queue) || "no worker")),
       COLUMNS.slice(1).map(({key, show, look = ""}) => el("td", {
         class: `number ${look}${key === "dead" && queue.dead ? " bad" : ""}${queue[key] ? "" : " zero"}`,
       },

@@ -5,34 +5,13 @@ import {queuePath, read, readTask} from "./api.js";
 import {el, render} from "./dom.js";
 import {reasonOf} from "./failures.js";
 import {ago, bytes, content, count, counted, duration, indented, moment, seconds, until} from "./format.js";
-import {setLink} from "./links.js";
+import {setLink, workerLink} from "./links.js";
 import {repeat} from "./live.js";
 import {taskProgress} from "./progress.js";
+import {waitBox} from "./waiting.js";
 
 const REFRESH_MILLISECONDS = 2_000;
 const between = (start, end) => duration(Math.max(0, (Date.parse(end) - Date.parse(start)) / 1000));
-
-// Why a ready task is not delivered: the first cause that explains it.
-function whyReady(task, stats) {
-  const {settings = {}} = stats;
-  const leased = Number(stats.leased ?? 0);
-  if (stats.deliveries_paused) return "Its queue is paused. It runs after somebody resumes the queue.";
-  if (settings.max_leased && leased >= settings.max_leased) {
-    return `Workers have ${counted(leased, "task")} of this queue, and the queue allows no more at a time.`;
-  }
-  if (settings.ordered_groups && task.group && leased)
-    return `It waits for its turn. Tasks of the group ${task.group} run one at a time, in order.`;
-  if (settings.max_leased_per_group && task.group && leased >= settings.max_leased_per_group) {
-    return `It waits for its turn. Workers can have ${counted(settings.max_leased_per_group, "task")} of the group ${
-        task.group} at a time.`;
-  }
-  if (task.last_attempt?.end === "ATTEMPT_END_EXPIRED" && leased)
-    return "Its lease expired, so it waits for a worker that has no other such task.";
-  if (!leased) return "It can run now, but no worker takes tasks from this queue.";
-  if (settings.rate?.per_second)
-    return `It waits for its turn. The queue delivers ${count(settings.rate.per_second)} per second.`;
-  return "It waits for its turn: the workers are busy with other tasks.";
-}
 
 // How often it failed. A redriven task can have more attempts than its queue allows: then the number would confuse.
 function failed({attempt}, {settings}) {
@@ -40,15 +19,14 @@ function failed({attempt}, {settings}) {
   return settings?.max_attempts && attempt > settings.max_attempts ? "It failed" : `It failed ${count(attempt)} times`;
 }
 
-// One sentence that answers "why is it not running?", and how good that is.
+// One sentence that answers "why is it not running?", and how good that is. For a task without `waits_for`.
 function why(task, stats, attempts) {
   const last = attempts.at(-1);
   switch (task.state) {
     case "TASK_STATE_LEASED":
       return [
-        "run",
-        `It is running${task.worker_id ? ` at ${task.worker_id}` : ""}. Its lease ends in ${
-            until(task.due_time)} unless the worker extends it.`
+        "run", "It is running", task.worker_id && [" at ", workerLink(task.worker_id)],
+        `. Its lease ends in ${until(task.due_time)} unless the worker extends it.`
       ];
     case "TASK_STATE_DELAYED":
       return [
@@ -68,7 +46,7 @@ function why(task, stats, attempts) {
     case "TASK_STATE_CANCELLED":
       return ["note", "It was cancelled, and is never delivered again."];
     default:
-      return ["wait", whyReady(task, stats)];
+      return ["wait", "It is ready, and nothing is known to hold it back."];
   }
 }
 
@@ -100,7 +78,7 @@ function life(task, attempts) {
                                  attempt.progress && el("p", {}, "last progress: ", taskProgress(attempt.progress))))),
       running &&
           step("running", "run", `Attempt ${task.attempt} is running`, null,
-              task.worker_id && el("p", {}, `at ${task.worker_id}`),
+              task.worker_id && el("p", {}, "at ", workerLink(task.worker_id)),
               task.progress && el("p", {class: "reason"}, taskProgress(task.progress))),
       task.state === "TASK_STATE_DELAYED" && step("delayed", "wait", "Ready again", task.due_time),
       task.state === "TASK_STATE_READY" && step("ready", "wait", "Ready", null),
@@ -114,12 +92,15 @@ function carried(title, base64) {
       el("pre", {class: "payload", tabindex: "0"}, kind === "JSON" ? indented(text) : text));
 }
 
-function facts(task, headers) {
+function facts({task, headers = {}, traceparent}) {
+  // The W3C's form is VERSION-TRACE-PARENT-FLAGS.
+  const trace = traceparent && el("span", {class: "mono trace", title: traceparent}, traceparent.split("-")[1]);
   const rows = [
     ["Attempts", count(task.attempt)], ["In the queue for", task.age && duration(seconds(task.age))],
     ["Priority", task.priority], ["Group", task.group], ["Set", task.set && setLink(task.set)],
     ["Time limit", task.time_limit && duration(seconds(task.time_limit))],
-    [task.state === "TASK_STATE_DEAD" ? "Dropped" : "Too late", task.expire_time && moment(task.expire_time)]
+    [task.state === "TASK_STATE_DEAD" ? "Dropped" : "Too late", task.expire_time && moment(task.expire_time)],
+    ["Trace id", trace]
   ].filter(([, value]) => value);
   return [
     el("dl", {class: "settings"}, rows.map(([name, value]) => el("div", {}, el("dt", {}, name), el("dd", {}, value)))),
@@ -138,7 +119,9 @@ export const task = {
     const back = el("p", {class: "back"}, el("a", {href: `#/queues/${encodeURIComponent(queue)}`}, queue));
     const title = () => el("h1", {class: "mono"}, id);
     render(main, back.cloneNode(true), title(), el("p", {class: "empty"}, "Reading …"));
+    let denied = false;
     const refresh = repeat(async () => {
+      if (denied) return;  // the node would log each refusal
       let answer, stats;
       try {
         [answer, stats] = await Promise.all([
@@ -146,12 +129,16 @@ export const task = {
           read(queuePath(queue), {}, signal),
         ]);
       } catch (error) {
-        if (!signal.aborted) render(main, back.cloneNode(true), title(), el("p", {class: "problem"}, error.message));
+        denied = error.http === 403;
+        const problem = denied
+            ? el("p", {class: "empty"}, "To see this task, you need the permission admin for its queue.")
+            : el("p", {class: "problem"}, error.message);
+        if (!signal.aborted) render(main, back.cloneNode(true), title(), problem);
         return;
       }
       if (signal.aborted) return;
-      const {task: shown, attempts = [], headers = {}} = answer;
-      const [level, sentence] = why(shown, stats, attempts);
+      const {task: shown, attempts = []} = answer;
+      const [level, ...sentence] = why(shown, stats, attempts);
       const change = (kind) => async () => (await changeTasks(kind, queue, {ids: [id]}, "this task")) && refresh();
       render(main, back.cloneNode(true),
           el("header", {class: "title"}, title(),
@@ -159,9 +146,10 @@ export const task = {
                   (CHANGES_OF[shown.state.replace("TASK_STATE_", "").toLowerCase()] ?? [])
                       .map((kind) => el("button", {class: kind === "cancel" ? "quiet" : "", onclick: change(kind)},
                                labelOf(kind, "task"))))),
-          el("p", {class: `why ${level}`, role: "status"}, sentence),
+          shown.waits_for?.length ? waitBox(shown.waits_for, queue)
+                                  : el("p", {class: `why ${level}`, role: "status"}, sentence),
           el("div", {class: "pair"}, el("section", {}, el("h2", {}, "What happened"), life(shown, attempts)),
-              el("div", {}, el("section", {}, el("h2", {}, "Details"), facts(shown, headers)),
+              el("div", {}, el("section", {}, el("h2", {}, "Details"), facts(answer)),
                   carried("Payload", answer.payload), carried("Result", answer.result),
                   answer.result_problem &&
                       el("p", {class: "problem"}, `The result is missing or incomplete: ${answer.result_problem}`))));

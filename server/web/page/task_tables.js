@@ -3,33 +3,72 @@
 import {changeTasks, labelOf} from "./actions.js";
 import {el} from "./dom.js";
 import {DEAD_READ_MAX, reasonOf} from "./failures.js";
-import {ago, count, counted, duration, moment, seconds, until} from "./format.js";
+import {ago, bytes, count, counted, duration, isReadable, moment, seconds, until} from "./format.js";
+import {taskLink, workerLink} from "./links.js";
 import {progressText, taskProgress} from "./progress.js";
+import {waitCell} from "./waiting.js";
 
 // The column that matters most in each state: its name, and what it has for a task.
 const TIMES = {
-  ready: ["Waits for", (task) => duration(seconds(task.age))],
+  ready: ["Age", (task) => duration(seconds(task.age))],
   leased: ["Lease ends in", (task) => until(task.due_time)],
   delayed: ["Ready in", (task) => until(task.due_time)],
   dead: ["Failed", (task) => (task.last_attempt ? ago(task.last_attempt.end_time) : "–")],
 };
 
-function taskRow({task}, queue, state, {grouped, reporting}) {
-  const href = `#/queues/${encodeURIComponent(queue)}/tasks/${encodeURIComponent(task.task_id)}`;
-  const detail = state === "leased" ? task.worker_id : task.last_attempt && reasonOf(task.last_attempt);
+const detail = (name, text, content = text) =>
+    el("td", {class: "detail", "data-name": name, title: text || undefined}, text ? content : "–");
+
+function payloadCell({text, payload_bytes: size} = {}) {
+  if (!Number(size)) return el("td", {class: "detail zero"}, size ? "empty" : "–");
+  if (!text || !isReadable(text)) return el("td", {class: "detail zero", title: "Not text"}, `${bytes(size)}, binary`);
+  const start = new TextEncoder().encode(text).length < Number(size) ? `${text}…` : text;
+  return el("td", {class: "detail preview mono", title: `${bytes(size)}: ${start}`}, start);
+}
+
+// These columns appear if a listed task has something for them.
+const DETAILS = [
+  {name: "Payload", has: ({preview}) => preview, cell: ({preview}) => payloadCell(preview)},
+  {
+    name: "Waits for",
+    has: ({task}) => task.waits_for?.length,
+    cell: ({task}, queue) => waitCell(task.waits_for, queue),
+  },
+  {
+    name: "Worker",
+    has: ({task}) => task.worker_id,
+    cell: ({task}) => detail("Worker", task.worker_id, workerLink(task.worker_id)),
+  },
+  {
+    name: "Last failure",
+    has: ({task}) => task.last_attempt && task.state !== "TASK_STATE_LEASED",
+    cell: ({task}) => detail("Last failure", task.last_attempt && reasonOf(task.last_attempt)),
+  },
+  {
+    name: "Progress",
+    has: ({task}) => task.progress,
+    cell: ({task: {progress}}) =>
+        detail("Progress", progress && progressText(progress), progress && taskProgress(progress)),
+  },
+  {
+    name: "Group",
+    look: "group",
+    has: ({task}) => task.group,
+    cell: ({task}) => detail("Group", task.group),
+  },
+];
+
+function taskRow(listed, queue, state, details) {
+  const {task} = listed;
   return el("tr", {"data-key": task.task_id},
-      el("th", {scope: "row", class: "mono"}, el("a", {href, title: task.task_id}, task.task_id)),
+      el("th", {scope: "row", class: "mono", title: task.task_id}, taskLink(queue, task.task_id)),
       el("td", {
         class: "number",
         "data-name": TIMES[state][0],
         title: task.enqueue_time && `Added ${moment(task.enqueue_time)}`,
       },
           TIMES[state][1](task)),
-      el("td", {class: "number"}, count(task.attempt)), el("td", {class: "detail", title: detail}, detail || "–"),
-      reporting &&
-          el("td", {class: "detail", title: task.progress && progressText(task.progress)},
-              task.progress ? taskProgress(task.progress) : "–"),
-      grouped && el("td", {class: "wide"}, task.group || "–"));
+      el("td", {class: "number"}, count(task.attempt)), details.map(({cell}) => cell(listed, queue)));
 }
 
 // `page`: { tasks, next }, or undefined while it is read.
@@ -38,17 +77,14 @@ export function taskTable(page, queue, state) {
   if (!page.tasks.length)
     return el("p", {class: "empty"},
         page.next ? "None among the first tasks. There are more to look at." : "No task matches.");
-  const grouped = page.tasks.some((listed) => listed.task.group);
-  const reporting = page.tasks.some((listed) => listed.task.progress);
+  const details = DETAILS.filter(({has}) => page.tasks.some(has));
   return el("table", {class: "tasks"},
       el("thead", {},
           el("tr", {}, el("th", {scope: "col", class: "id"}, "Task"),
               el("th", {scope: "col", class: "number time"}, TIMES[state][0]),
               el("th", {scope: "col", class: "number attempt"}, "Attempt"),
-              el("th", {scope: "col"}, state === "leased" ? "Worker" : "Last failure"),
-              reporting && el("th", {scope: "col"}, "Progress"),
-              grouped && el("th", {scope: "col", class: "group wide"}, "Group"))),
-      el("tbody", {}, page.tasks.map((listed) => taskRow(listed, queue, state, {grouped, reporting}))));
+              details.map(({name, look}) => el("th", {scope: "col", class: look}, name)))),
+      el("tbody", {}, page.tasks.map((listed) => taskRow(listed, queue, state, details))));
 }
 
 // A row for each group of dead letters. `after` is called when one has been redriven or cancelled.

@@ -1,0 +1,54 @@
+// Reads the tasks that a queue's view lists. A node looks at up to 1,000 tasks per call, so a search takes many calls.
+
+import {queuePath, read, Refused} from "./api.js";
+
+const PAGE_TASKS_MAX = 1000;
+const SEARCH_CALLS_MAX = 100;  // between two rests
+
+async function readPage(queue, query, signal) {
+  const path = queuePath(queue, "/tasks");
+  try {
+    return await read(path, {...query, with_preview: true}, signal);
+  } catch (error) {
+    // During an upgrade, the page can end up with a node that has no previews.
+    if (error instanceof Refused && error.message.includes("with_preview")) return read(path, query, signal);
+    throw error;
+  }
+}
+
+// Returns { tasks, next } with up to `wanted` tasks, from the page `from` on. It makes no more than `wanted` calls.
+export async function readTasks(queue, {parameters, state, wanted, from = ""}, signal) {
+  const filter = {...parameters, "filter.states": `TASK_STATE_${state.toUpperCase()}`};
+  const tasks = [];
+  let next = from;
+  for (let calls = 0; calls < wanted && tasks.length < wanted; calls += 1) {
+    const size = Math.min(wanted - tasks.length, PAGE_TASKS_MAX);
+    const answer = await readPage(queue, {...filter, page_size: size, page_token: next}, signal);
+    tasks.push(...(answer.tasks ?? []));
+    next = answer.next_page_token;
+    if (!next) break;
+  }
+  return {tasks, next};
+}
+
+// Finds where the tasks of a group begin. No task joins a group before that place, so it is looked for only once.
+export class GroupStart {
+  from = "";  // the page of its oldest task, or how far the search is
+  state;      // of that task, when it was found
+  searching = true;
+
+  constructor(queue, group) {
+    Object.assign(this, {queue, group});
+  }
+
+  // Goes on with the search, unless it has ended.
+  async search(signal) {
+    for (let calls = 0; this.searching && calls < SEARCH_CALLS_MAX; calls += 1) {
+      const query = {"filter.group": this.group, page_size: 1, page_token: this.from};
+      const {tasks: [first] = [], next_page_token: next} = await read(queuePath(this.queue, "/tasks"), query, signal);
+      this.state = first?.task.state.replace("TASK_STATE_", "").toLowerCase();
+      this.searching = !first && Boolean(next);
+      if (this.searching) this.from = next;
+    }
+  }
+}

@@ -1,0 +1,66 @@
+// What a waiting task waits for, and what to do about it. The nodes decide that; the page only adds links and advice.
+
+import {filaCommand, option} from "./commands.js";
+import {el} from "./dom.js";
+import {moment, until} from "./format.js";
+import {shortTaskLink, taskLink, workerLink, workersAddress} from "./links.js";
+
+// For lists, which have no room for a sentence.
+const LABELS = {
+  WAIT_KIND_NO_WORKER: "A worker: there is none",
+  WAIT_KIND_WORKERS_BUSY: "A free worker",
+  WAIT_KIND_PAUSE: "The end of the pause",
+  WAIT_KIND_RATE: "The queue's rate",
+  WAIT_KIND_QUEUE_LIMIT: "The queue's limit",
+  WAIT_KIND_GROUP_LIMIT: "Its group's limit",
+  WAIT_KIND_GROUP_ORDER: "Its turn in the group",
+  WAIT_KIND_DELAY: "Its delay",
+  WAIT_KIND_RETRY: "Its retry",
+  WAIT_KIND_SUSPECT: "A rule for suspects",
+  WAIT_KIND_PRIORITY: "Higher priorities",
+};
+
+// These don't end until somebody acts.
+const isStuck = ({kind}) => kind === "WAIT_KIND_NO_WORKER" || kind === "WAIT_KIND_PAUSE";
+
+// The command has a gap that a shell refuses. Any runnable example would use up the reader's real tasks.
+export const startAWorker = (queue) => el("p", {class: "advice"}, "Run a worker with a client library, or with ",
+    el("code", {}, `${filaCommand(["work", ...option("--queue", queue), "--count", "0"])} --exec <your command>`), ". ",
+    el("a", {href: workersAddress()}, "See the workers of other queues"));
+
+// The nodes put commands between backticks.
+const withCommands = (text) =>
+    text.split(/`(fila [a-z ]+)`/).map((part, index) => (index % 2 ? el("code", {}, part) : part));
+
+const at = (worker) => worker && [" at ", workerLink(worker)];
+
+function explained(reason, queue) {
+  const {kind, text, until: end, blocking = []} = reason;
+  return el("li", {}, el("p", {}, withCommands(text)),
+      end && el("p", {class: "advice"}, el("time", {datetime: end, title: moment(end)}, `${until(end)} to go`)),
+      blocking.length > 0 &&
+          el("ul", {class: "advice blocking"},
+              blocking.map((task) => el("li", {}, el("span", {class: "mono"}, taskLink(queue, task.task_id)),
+                               at(task.worker_id)))),
+      kind === "WAIT_KIND_NO_WORKER" && startAWorker(queue),
+      kind === "WAIT_KIND_WORKERS_BUSY" &&
+          el("p", {class: "advice"}, el("a", {href: workersAddress(queue)}, "See what they work on")));
+}
+
+// The box that answers "why is it not running?". `heading` is optional.
+export const waitBox = (reasons, queue, heading) =>
+    el("div", {class: `why ${reasons.some(isStuck) ? "warn" : "wait"}`, "data-key": "why"},
+        heading && el("p", {class: "advice"}, heading),
+        el("ul", {class: "reasons"}, reasons.map((reason) => explained(reason, queue))));
+
+// The same for a row of a list: the most important reason, and how many more there are.
+export function waitCell(reasons, queue) {
+  if (!reasons?.length) return el("td", {class: "detail"}, "–");
+  const [first] = reasons;
+  const [blocker, ...others] = first.blocking ?? [];
+  return el("td", {class: "detail waits", "data-name": "Waits for", title: reasons.map(({text}) => text).join("\n")},
+      el("span", {class: isStuck(first) && "stuck"}, LABELS[first.kind] ?? first.text),
+      reasons.length > 1 && ` and ${reasons.length - 1} more`,
+      blocker &&
+          el("small", {}, shortTaskLink(queue, blocker.task_id), at(blocker.worker_id), others.length > 0 && ", …"));
+}
