@@ -1,6 +1,7 @@
 """Browser tests of why tasks wait, and of workers, groups and previews. browser_test.py runs them."""
 
 import base64
+import urllib.parse
 
 from harness import wait_until
 from harness.cluster import Cluster, caller
@@ -32,9 +33,8 @@ def assert_no_markup(page):
 
 def calls_to(page, path):
     """How often the page has called this path."""
-    return page.browser.execute_script("""
-        return performance.getEntriesByType("resource").filter(({name}) => new URL(name).pathname === arguments[0]).length;
-        """, path)
+    urls = page.browser.execute_script("return performance.getEntriesByType('resource').map((entry) => entry.name)")
+    return [urllib.parse.urlsplit(url).path for url in urls].count(path)
 
 
 def a_newcomer_learns_that_a_worker_is_missing(page, _):
@@ -71,14 +71,15 @@ def a_waiting_task_leads_to_the_worker_that_blocks_it(page, cluster):
     page.open("queues/videos?state=delayed")
     page.wait_for("Its delay", ".tasks")
     page.open("queues/videos")
-    wait_for_lines(page, ".why .blocking", f"{MARKUP} at {MARKUP}")
+    wait_for_lines(page, ".blocking a", MARKUP, MARKUP)
     page.wait_for("The queue's limit", ".tasks")
     page.wait_for(f"{MARKUP} at {MARKUP}", ".tasks")
     page.wait_for("demand: 1 task", ".crew h2")
     assert_no_markup(page)
     page.click("next", ".tasks a")
     wait_for_lines(page, ".trace", TRACE_ID)
-    page.wait_for(cluster.call("queues/videos/tasks/next")["task"]["waits_for"][0]["text"], ".why")
+    said = cluster.call("queues/videos/tasks/next")["task"]["waits_for"][0]["text"]
+    wait_until("the node's words", lambda: page.text(".reasons li:first-child").split() == said.split())
     page.click(MARKUP, ".blocking .mono a")
     page.wait_for("It is running at", ".why")
     page.click(MARKUP, ".why a")
@@ -133,6 +134,8 @@ def a_group_leads_to_its_tasks(page, cluster):
     page.click(MARKUP, ".groups a")
     wait_for_lines(page, ".tasks tbody th", "x", "y")
     assert_no_markup(page)
+    page.click("ready", ".states button")
+    page.wait_for("No task matches.", "main")
     add(cluster, "shops", [{"group": "new"}])
     page.click("Count again")
     page.wait_for("4 groups", ".groups h2")
@@ -156,7 +159,7 @@ def a_monitor_sees_no_errors(page, _):
         page.wait_for("1 task", ".settings")
         assert (calls_to(page, "/v1/queues/mail/tasks"), calls_to(page, "/v1/queues/mail/groups")) == (1, 0)
         for route, sign in (("queues/mail/tasks/b", "you need the permission admin"), ("workers", "postman"),
-                            ("", "Everything is all right")):
+                            ("sets", "No set"), ("schedules", "No schedule"), ("", "Everything is all right")):
             page.browser.execute_script("location.hash = '#/' + arguments[0]", route)
             page.wait_for(sign, "main")
             assert not page.text(".problem"), route

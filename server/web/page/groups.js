@@ -50,7 +50,8 @@ class Groups {
 
   #table(groups, chosen) {
     const row = ({group, tasks, ready, in_progress: inProgress}) => {
-      const href = `${queueAddress(this.queue)}?${new URLSearchParams({group})}`;
+      const href =
+          `${queueAddress(this.queue)}?${new URLSearchParams({group, ...(Number(ready) && {state: "ready"})})}`;
       return el("tr", {"data-key": group},
           el("th", {scope: "row"}, el("a", {href, title: group, "aria-current": group === chosen && "true"}, group)),
           [tasks, ready, inProgress].map(

@@ -180,6 +180,14 @@ class QueueView {
     return el("div", {class: "tabs", role: "group", "aria-label": "State"}, STATES.map(tab));
   }
 
+  // The tabs are out of sight after a link to a group, and their counts are those of the whole queue.
+  #states() {
+    const button = (state) => el("button",
+        {class: "quiet", "aria-pressed": String(state === this.#state), onclick: () => this.#choose("state", state)},
+        state);
+    return el("span", {class: "states", role: "group", "aria-label": "State in this group"}, STATES.map(button));
+  }
+
   #filters() {
     const open = ({target: {value}}) => {
       const id = encodeURIComponent(value.trim());
@@ -241,7 +249,7 @@ class QueueView {
     return el("section", {"data-key": "tasks"},
         el("header", {class: "title"},
             el("h2", {}, `${this.#state} tasks`, group && el("small", {}, `of the group ${group}`)),
-            page?.tasks.length > 0 && this.#bulk()),
+            group && this.#states(), page?.tasks.length > 0 && this.#bulk()),
         this.#filters(), taskTable(page, this.name, this.#state),
         page?.next && el("p", {class: "follow"}, el("button", {onclick: more}, "Show more")));
   }

@@ -23,25 +23,53 @@ const LABELS = {
 // These don't end until somebody acts.
 const isStuck = ({kind}) => kind === "WAIT_KIND_NO_WORKER" || kind === "WAIT_KIND_PAUSE";
 
+// A line must not break between the dashes of an option.
+const command = (text) => el(
+    "code", {}, text.split(/(--\w+)/).map((part, index) => (index % 2 ? el("span", {class: "option"}, part) : part)));
+
 // The command has a gap that a shell refuses. Any runnable example would use up the reader's real tasks.
 export const startAWorker = (queue) => el("p", {class: "advice"}, "Run a worker with a client library, or with ",
-    el("code", {}, `${filaCommand(["work", ...option("--queue", queue), "--count", "0"])} --exec <your command>`), ". ",
+    command(`${filaCommand(["work", ...option("--queue", queue), "--count", "0"])} --exec <your command>`), ". ",
     el("a", {href: workersAddress()}, "See the workers of other queues"));
 
 // The nodes put commands between backticks.
 const withCommands = (text) =>
     text.split(/`(fila [a-z ]+)`/).map((part, index) => (index % 2 ? el("code", {}, part) : part));
 
+const monoLink = (queue, id) => el("span", {class: "mono"}, taskLink(queue, id));
 const at = (worker) => worker && [" at ", workerLink(worker)];
 
+// Splits a reason's text where it begins to name tasks, and turns the names into links. The wording is the node's, so
+// the tasks that are not found in it are returned as `others`.
+function linked({text, blocking = []}, queue) {
+  const parts = [];
+  const others = [];
+  let rest = text;
+  const link = (noun, name, element) => {
+    const start = rest.indexOf(`${noun} ${name}`);
+    if (start < 0) return false;
+    parts.push(rest.slice(0, start), `${noun} `, element);
+    rest = rest.slice(start + `${noun} ${name}`.length);
+    return true;
+  };
+  for (const task of blocking) {
+    const {task_id: id, worker_id: worker} = task;
+    if (others.length || !link(parts.length ? "task" : "Task", id, monoLink(queue, id)))
+      others.push(task);
+    else if (worker)
+      link("worker", worker, workerLink(worker));
+  }
+  const [sentence, ...holders] = [...parts, rest];
+  return {sentence, holders, others};
+}
+
 function explained(reason, queue) {
-  const {kind, text, until: end, blocking = []} = reason;
-  return el("li", {}, el("p", {}, withCommands(text)),
+  const {kind, until: end} = reason;
+  const {sentence, holders, others} = linked(reason, queue);
+  return el("li", {}, el("p", {}, withCommands(sentence)),
+      holders.length > 0 && el("p", {class: "advice blocking"}, holders),
       end && el("p", {class: "advice"}, el("time", {datetime: end, title: moment(end)}, `${until(end)} to go`)),
-      blocking.length > 0 &&
-          el("ul", {class: "advice blocking"},
-              blocking.map((task) => el("li", {}, el("span", {class: "mono"}, taskLink(queue, task.task_id)),
-                               at(task.worker_id)))),
+      others.map((task) => el("p", {class: "advice blocking"}, monoLink(queue, task.task_id), at(task.worker_id))),
       kind === "WAIT_KIND_NO_WORKER" && startAWorker(queue),
       kind === "WAIT_KIND_WORKERS_BUSY" &&
           el("p", {class: "advice"}, el("a", {href: workersAddress(queue)}, "See what they work on")));

@@ -2,14 +2,14 @@
 
 import {call} from "./api.js";
 import {el} from "./dom.js";
-import {count, counted, duration, seconds} from "./format.js";
+import {ago, count, counted, seconds} from "./format.js";
 import {queueLink, shortTaskLink, workerLink, workersAddress} from "./links.js";
 import {progressText, taskProgress} from "./progress.js";
 
 const PAGE_WORKERS_MAX = 1000;
 const LINES_MAX = 3;  // queues or tasks in a row; the worker's own view has more
 
-// Returns { workers, total, missing } with up to `wanted` workers by id. It stops early after a page with the id `last`.
+// Returns { workers, total, missing } with up to `wanted` workers by id. It stops at a page with the id `last`.
 export async function readWorkers({queue, wanted, last}, signal) {
   const workers = [];
   const missing = new Set();
@@ -43,9 +43,7 @@ export const missingNodes = (ids) => ids.length > 0 &&
 // "now", "12 s ago"
 export function lastHeard(worker) {
   if (worker.waiting) return "now";
-  if (!worker.last_heard) return "–";
-  const passed = Math.floor(seconds(worker.last_heard));
-  return passed < 2 ? "just now" : `${duration(passed)} ago`;
+  return worker.last_heard ? ago(Date.now() - 1000 * seconds(worker.last_heard)) : "–";
 }
 
 export const doing = ({leased, waiting}) => (Number(leased) ? counted(leased, "task") : waiting ? "idle" : "no task");

@@ -12,7 +12,7 @@ const WORKERS_READ_MAX = 10_000;
 const PAUSE_MILLISECONDS = 2_000;
 const PAUSE_PER_WORKER_MILLISECONDS = 3;
 
-// Keeps { list, problem } up to date. Each call makes all nodes work, so it asks the less often the more workers it reads.
+// Keeps { list, problem } up to date. Each call makes all nodes work, so it rests longer after more workers.
 function watchWorkers(which, listener, signal) {
   const found = {};
   const least = () => Math.max(PAUSE_MILLISECONDS, (found.list?.workers.length ?? 0) * PAUSE_PER_WORKER_MILLISECONDS);
