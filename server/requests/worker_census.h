@@ -1,5 +1,5 @@
-// The workers of the whole cluster: those that call any node, and those that hold leases. The other nodes are asked only
-// when somebody looks.
+// The workers of the whole cluster: those that call any node, and those that hold leases. The other nodes are asked
+// only when somebody looks.
 #ifndef FILA_SERVER_REQUESTS_WORKER_CENSUS_H_
 #define FILA_SERVER_REQUESTS_WORKER_CENSUS_H_
 

@@ -5,6 +5,7 @@ tests/behaviour checks what each library says about its workers, and tests/unit 
 """
 
 import json
+import os
 import queue
 import signal
 import socket
@@ -193,6 +194,18 @@ class Workers(unittest.TestCase):
         seen = self.listed(query="queue=mail")["both"]
         self.assertEqual([task["task_id"] for task in seen["tasks"]], ["secret-mail"])
         self.assertNotIn("payroll", json.dumps(seen))
+
+    def test_a_terminal_obeys_nothing_that_a_worker_says(self):
+        cluster = self.begin(Cluster((1,)))
+        cluster.add("mail", "first")
+        request = {"lease_duration": "3600s", "worker_info": {"host": "a\x1b[2J", "library": "b\nc"}}
+        cluster.call("queues/mail/tasks:dequeue", request)
+        self.until_listed("")
+        screen, terminal = os.openpty()
+        with open(screen, "rb", buffering=0) as shown, open(terminal, "wb") as output:
+            subprocess.run([FILA, "worker", "list"], env=cluster.environment, stdout=output, check=True)
+            self.assertRegex(shown.readline() + shown.readline(), rb"\n\(no id\) +a\\x1b\[2J +b\\nc +mail +1 ")
+        self.assertEqual(cluster.fila("__complete", "worker", "list", "m"), "mail\t0 ready\n")
 
     def test_bad_requests_are_refused(self):
         cluster = self.begin(Cluster((1,)))

@@ -25,7 +25,8 @@ from kombu.exceptions import OperationalError
 
 import fila
 from fila._celery.broker import Broker, queue_name
-from fila.v1 import admin_pb2, cluster_pb2
+from fila._worker_info import VERSION
+from fila.v1 import admin_pb2, cluster_pb2, worker_pb2
 
 CLUSTER = Cluster(handover_seconds=None)
 CLIENT = CLUSTER.client
@@ -121,6 +122,13 @@ class Workers(Case):
 
     def test_keep_their_leases_during_a_warm_shutdown(self):
         self.check_warm_shutdown()
+
+    def test_are_listed_once_with_all_their_queues(self):
+        def listed():
+            workers = CLIENT.call(worker_pb2.ListWorkersRequest()).workers
+            return [worker for worker in workers if {queue_name(SHARED.queue), "videos", "foreign"} == set(worker.queues)]
+        [worker] = SHARED.until("it is listed", listed)
+        self.assertEqual((worker.host, worker.library), (socket.gethostname(), f"fila-celery/{VERSION}"))
 
     def test_publish_from_replaced_children(self):
         self.check_replaced_children()
