@@ -15,7 +15,8 @@ def workers_of(queue):
 def assert_described(worker, queue):
     version = queue.node.call("cluster")["members"][0]["version"]
     assert re.fullmatch(rf"fila-(cpp|go|python)/{re.escape(version)}", worker["library"]), worker
-    assert (worker["host"], worker["address"], worker["queues"]) == (socket.gethostname(), "127.0.0.1", [queue.name]), worker
+    assert (worker["host"], worker["address"]) == (socket.gethostname(), "127.0.0.1"), worker
+    assert worker["queues"] == [queue.name], worker
 
 
 @scenario()

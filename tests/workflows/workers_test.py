@@ -99,7 +99,8 @@ class Workers(unittest.TestCase):
         for node in cluster.ids:
             self.assertLessEqual({"", "stream"}, self.listed(node, "queue=mail").keys())
             self.assertNotIn("legacy-9001", self.listed(node, "queue=mail"))
-            wait_until("the metric has them", lambda n=node: (cluster.metric(n, 'fila_queue_workers{queue="mail"}') or 0) >= 2)
+            wait_until("the metric has them",
+                       lambda node=node: (cluster.metric(node, 'fila_queue_workers{queue="mail"}') or 0) >= 2)
         stream.cancel()
         wait_until("the stream's worker is gone", lambda: "stream" not in self.listed())
         self.assertEqual(cluster.call("queues/mail")["index"], before)
@@ -164,7 +165,8 @@ class Workers(unittest.TestCase):
 
         def all_wait_or_hold():
             for number, name in enumerate(names):
-                if name not in calls or calls[name].done() and (calls[name].exception() or not calls[name].result().tasks):
+                call = calls.get(name)
+                if call is None or call.done() and (call.exception() or not call.result().tasks):
                     calls[name] = stubs[number % 3].Dequeue.future(queue_pb2.DequeueRequest(
                         queue="mail", worker_id=name, request_id=name, wait={"seconds": 60}, lease_duration=HOUR))
             return cluster.fila("worker", "list").endswith("\n1000 workers, 600 waiting; 400 tasks leased\n")
@@ -205,7 +207,7 @@ class Workers(unittest.TestCase):
         with open(screen, "rb", buffering=0) as shown, open(terminal, "wb") as output:
             subprocess.run([FILA, "worker", "list"], env=cluster.environment, stdout=output, check=True)
             self.assertRegex(shown.readline() + shown.readline(), rb"\n\(no id\) +a\\x1b\[2J +b\\nc +mail +1 ")
-        self.assertEqual(cluster.fila("__complete", "worker", "list", "m"), "mail\t0 ready\n")
+        self.assertEqual(cluster.run("__complete", "worker", "list", "m").stdout, "mail\t0 ready\n")
 
     def test_bad_requests_are_refused(self):
         cluster = self.begin(Cluster((1,)))

@@ -126,7 +126,8 @@ class Workers(Case):
     def test_are_listed_once_with_all_their_queues(self):
         def listed():
             workers = CLIENT.call(worker_pb2.ListWorkersRequest()).workers
-            return [worker for worker in workers if {queue_name(SHARED.queue), "videos", "foreign"} == set(worker.queues)]
+            queues = {queue_name(SHARED.queue), "videos", "foreign"}
+            return [worker for worker in workers if set(worker.queues) == queues]
         [worker] = SHARED.until("it is listed", listed)
         self.assertEqual((worker.host, worker.library), (socket.gethostname(), f"fila-celery/{VERSION}"))
 
