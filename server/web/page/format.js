@@ -86,15 +86,13 @@ export function bytes(number) {
   return `${value.toFixed(value < 9.95 && units[0] !== "B" ? 1 : 0)} ${units[0]}`;
 }
 
-// Binary data can be valid UTF-8 too.
-export const isReadable = (text) => !/[\u0000-\u0008\u000e-\u001f]/.test(text);
-
 // What base64 stands for: its text if that is readable, else its first bytes in hexadecimal.
 export function content(base64) {
   const raw = Uint8Array.from(atob(base64 ?? ""), (character) => character.charCodeAt(0));
   try {
     const text = new TextDecoder("utf-8", {fatal: true, ignoreBOM: true}).decode(raw);
-    if (isReadable(text)) return {size: raw.length, text, kind: isJson(text) ? "JSON" : "text"};
+    if (!/[\u0000-\u0008\u000e-\u001f]/.test(text))
+      return {size: raw.length, text, kind: isJson(text) ? "JSON" : "text"};
   } catch {
     // Not UTF-8.
   }

@@ -3,7 +3,7 @@
 import {changeTasks, labelOf} from "./actions.js";
 import {el} from "./dom.js";
 import {DEAD_READ_MAX, reasonOf} from "./failures.js";
-import {ago, bytes, count, counted, duration, isReadable, moment, seconds, until} from "./format.js";
+import {ago, bytes, count, counted, duration, moment, seconds, until} from "./format.js";
 import {taskLink, workerLink} from "./links.js";
 import {progressText, taskProgress} from "./progress.js";
 import {waitCell} from "./waiting.js";
@@ -21,7 +21,7 @@ const detail = (name, text, content = text) =>
 
 function payloadCell({text, payload_bytes: size} = {}) {
   if (!Number(size)) return el("td", {class: "detail zero"}, size ? "empty" : "–");
-  if (!text || !isReadable(text)) return el("td", {class: "detail zero", title: "Not text"}, `${bytes(size)}, binary`);
+  if (!text) return el("td", {class: "detail zero", title: "Not text"}, `${bytes(size)}, binary`);
   const start = new TextEncoder().encode(text).length < Number(size) ? `${text}…` : text;
   return el("td", {class: "detail preview mono", title: `${bytes(size)}: ${start}`}, start);
 }
