@@ -57,7 +57,8 @@ class Keda(unittest.TestCase):
         self.assertIn({"name": "FILA_SERVERS", "value": f"{name}:{ports['grpc']}"}, POD["containers"][0]["env"])
         self.assertEqual(policy["podSelector"]["matchLabels"], service["spec"]["selector"])
         self.assertEqual(policy["ingress"][0]["ports"], [{"port": ports["http"]}])
-        self.assertEqual(PLAIN["ScaledObject"]["spec"]["scaleTargetRef"]["name"], PLAIN["Deployment"]["metadata"]["name"])
+        target = PLAIN["ScaledObject"]["spec"]["scaleTargetRef"]
+        self.assertEqual(target["name"], PLAIN["Deployment"]["metadata"]["name"])
         self.assertEqual(SCALER["targetValue"], flag("--parallel"))
         self.assertGreater(POD["terminationGracePeriodSeconds"], int(flag("--grace").removesuffix("s")))
 
@@ -73,7 +74,8 @@ class Keda(unittest.TestCase):
         cluster.call(f"queues/{QUEUE}:pause", {"deliveries": True})
         self.assertEqual(ask(cluster), 1, "a paused queue needs no new workers")
         cluster.call(f"queues/{QUEUE}:resume", {"deliveries": True})
-        cluster.call(f"queues/{QUEUE}/tasks:ack", {"leases": [{name: lease[name] for name in ("task_id", "lease_token")}]})
+        held = {name: lease[name] for name in ("task_id", "lease_token")}
+        cluster.call(f"queues/{QUEUE}/tasks:ack", {"leases": [held]})
 
         worker = self.enterContext(subprocess.Popen([FILA, *COMMAND[1:]], env=cluster.environment,
                                                     stdout=subprocess.DEVNULL))

@@ -71,6 +71,27 @@ func theFileDecodesStrictly() error {
 	return err
 }
 
+// KEDA's own kinds are left to keda_test.py.
+func theWorkersDecodeStrictly() error {
+	text, err := os.ReadFile(filepath.Join(top, "docker/kubernetes/keda.yaml"))
+	if err != nil {
+		return err
+	}
+	missing := map[string]any{"apps/v1/Deployment": &apps.Deployment{}, "networking.k8s.io/v1/NetworkPolicy": &network.NetworkPolicy{}}
+	for _, document := range bytes.Split(text, []byte("\n---\n")) {
+		var kind meta.TypeMeta
+		err = errors.Join(err, yaml.Unmarshal(document, &kind))
+		if name := kind.APIVersion + "/" + kind.Kind; missing[name] != nil {
+			err = errors.Join(err, yaml.UnmarshalStrict(document, missing[name]))
+			delete(missing, name)
+		}
+	}
+	for name := range missing {
+		err = errors.Join(err, fmt.Errorf("there is no %s", name))
+	}
+	return err
+}
+
 func selectorsFindThePods() error {
 	found, err := read()
 	if err != nil {
@@ -191,6 +212,7 @@ func main() {
 		run  func() error
 	}{
 		{"TheFileDecodesStrictly", theFileDecodesStrictly},
+		{"TheWorkersDecodeStrictly", theWorkersDecodeStrictly},
 		{"SelectorsFindThePods", selectorsFindThePods},
 		{"ReferencesLeadSomewhere", referencesLeadSomewhere},
 		{"FiladTakesTheSettingsOfEachPod", filadTakesTheSettingsOfEachPod},

@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""The histograms of how long tasks waited and ran, on real nodes. Expected times come from the tasks' own timestamps."""
+"""The histograms of how long tasks waited and ran, on real nodes. They must match the tasks' own timestamps."""
 
 import datetime
 import re
 import sys
 import unittest
+import uuid
 from typing import Any
 
 sys.path.append(f"{sys.path[0]}/..")
@@ -22,11 +23,13 @@ def seconds(timestamp: str) -> float:
 
 
 class Timed(Cluster):
+    """Its calls have ids, so that a repeat after an election changes nothing."""
+
     def add(self, queue: str, **task: str) -> None:
-        self.call(f"queues/{queue}/tasks", task or {"payload": "aGk="})
+        self.call(f"queues/{queue}/tasks", {"task_id": str(uuid.uuid4())} | task)
 
     def lease(self, queue: str, duration: int = HOUR) -> Task:
-        request = {"lease_duration": f"{duration}s", "wait": "1s"}
+        request = {"lease_duration": f"{duration}s", "wait": "1s", "worker_id": "test", "request_id": str(uuid.uuid4())}
         return dict(wait_until("a task comes", lambda: self.call(f"queues/{queue}/tasks:dequeue", request)["tasks"])[0])
 
     def end(self, queue: str, how: str, task: Task, **fields: object) -> None:
@@ -35,7 +38,8 @@ class Timed(Cluster):
 
     def series(self, node: int, queue: str) -> dict[str, float]:
         """By name and bound, such as "fila_queue_task_run_seconds_bucket 2.5"."""
-        found = re.findall(rf'^(fila_queue_task_\w+){{queue="{queue}"(?:,le="(.+)")?}} (\S+)$', self.get(node, "/metrics"), re.M)
+        line = rf'(?m)^(fila_queue_task_\w+){{queue="{queue}"(?:,le="(.+)")?}} (\S+)$'
+        found = re.findall(line, self.get(node, "/metrics"))
         return {f"{name} {bound}".strip(): float(value) for name, bound, value in found}
 
     def counted(self, node: int, queue: str, waits: int, runs: int) -> dict[str, float]:
