@@ -3,7 +3,7 @@
 #include <optional>
 #include <string>
 
-#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "server/queue/delivery_view.h"
 
 namespace fila::queue {
@@ -14,21 +14,22 @@ uint64_t FreeInLanes(DeliveryView* view) {
   const CachedQueue& queue = view->queue();
   const bool ordered = queue.settings.ordered_groups() || queue.settings.groups_were_ordered();
   if (!ordered && view->rules().GroupLimit(queue) == 0) return queue.row.laned;
-  absl::flat_hash_map<std::string, uint64_t> rooms;  // by group, because its priorities share the limit
+  absl::flat_hash_set<std::string> groups;
   uint64_t free = 0;
   uint64_t held = 0;
+  std::string bytes;
   const bool saw_all = view->VisitTurns([&](uint32_t, const LaneRow& lane, std::optional<uint64_t> room) {
-    uint64_t tasks = lane.ready;
-    if (room.has_value()) {
-      uint64_t& left = rooms.try_emplace(std::string(lane.group), *room).first->second;
-      tasks = std::min(tasks, left);
-      left -= tasks;
-    }
+    if (!groups.emplace(lane.group).second) return true;
+    uint64_t ready = lane.ready;  // of the whole group, because its priorities share the limit
+    for (const uint32_t other : view->lanes().Siblings(lane)) ready += view->rules().ReadLane(other, &bytes).ready;
+    const uint64_t tasks = std::min(ready, room.value_or(ready));
     free += tasks;
-    held += lane.ready - tasks;
+    held += ready - tasks;
     return true;
   });
-  return saw_all ? free : queue.row.laned - held;
+  // A lane that was stopped while the queue was ordered has no turn, but gets one when its suspect is leased.
+  const bool may_wake = ordered && !queue.settings.ordered_groups() && queue.row.suspects > 0;
+  return saw_all && !may_wake ? free : queue.row.laned - held;
 }
 
 }  // namespace

@@ -24,7 +24,8 @@ struct Demand {
   TokenBucket rate = {};
 };
 
-// Never too low. It can be too high if the queue has ready suspects, or more limited groups than DeliveryView visits.
+// Never too low. It can be too high if the queue has ready suspects, more limited groups than DeliveryView visits, or
+// groups that were stopped while it was ordered.
 // `holdings` are those of the state machine that wrote `table`. All zero if there is no such queue.
 Demand ReadDemand(const Table& table, const Holdings& holdings, std::string_view queue);
 

@@ -81,13 +81,6 @@ void RunViews(CountedMachine* machine) {
     ReadDemand(table, machine->holdings(), "q");
     ReadOldestWaiting(table, machine->holdings(), "q");
   });
-  machine->View("view of holds", [&](const Table& table) {
-    storage::v1::TaskQuery query;
-    query.set_queue("q");
-    query.set_max_tasks(1000);
-    auto page = ReadTasks(table, query);
-    if (page.has_value()) AddHolds(table, machine->holdings(), "q", kHoldersListedMax, &*page);
-  });
   machine->View("view of queues", [](const Table& table) { FindQueueNames(table, "", 100); });
   machine->View("view of a task", [](const Table& table) { ReadTask(table, "q", Numbered(0)); });
   machine->View("view of groups", [](const Table& table) { ReadGroups(table, "q", ""); });
@@ -102,8 +95,10 @@ void RunViews(CountedMachine* machine) {
     query.set_queue("q");
     query.set_max_tasks(100);
     query.add_states(state);
-    machine->View("view of " + storage::v1::TaskState_Name(state),
-                  [&](const Table& table) { ReadTasks(table, query); });
+    machine->View("view of " + storage::v1::TaskState_Name(state), [&](const Table& table) {
+      auto page = ReadTasks(table, query);
+      if (page.has_value()) AddHolds(table, machine->holdings(), "q", kHoldersListedMax, &*page);
+    });
   }
 }
 

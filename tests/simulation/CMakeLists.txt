@@ -17,5 +17,5 @@ add_library(fila_simulator STATIC
 target_link_libraries(fila_simulator PUBLIC fila_planted_replica fila_journal fila_schedules)
 
 add_executable(simulation_tests main.cc history_test.cc protocol_checks_test.cc queue_oracle_test.cc
-               simulation_test.cc)
+               simulation_test.cc hold_check_test.cc)
 target_link_libraries(simulation_tests PRIVATE fila_simulator fila_allocator GTest::gmock GTest::gtest)

@@ -43,8 +43,10 @@ class HoldProbe {
   void Check(const std::string& name) {
     queue_ = name;
     const queue::Demand demand = queue::ReadDemand(table_, machine_.holdings(), queue_);
-    const bool exact = queue::FindQueue(table_, queue_).value().suspects == 0;
     Look();
+    const storage::v1::QueueSettings settings = queue::ReadQueue(table_, queue_).value().settings;
+    const bool exact = queue::FindQueue(table_, queue_).value().suspects == 0 &&
+                       (settings.ordered_groups() || !settings.groups_were_ordered());
     uint64_t delivered = 0;
     for (int i = 0; i < kDequeuesMax; ++i) {
       const std::optional<std::string> busy = i % 2 == 0 ? BusyWorker(i / 2) : std::nullopt;

@@ -325,8 +325,9 @@ TEST_F(TaskHold, AQueueSpeaksOfItsOldestReadyTaskOrElseOfItsOldestDelayedOne) {
 }
 
 TEST_F(TaskHold, AQueueWhoseDelayedTaskIsHardToFindStillShowsItsOwnHolds) {
-  AddMany("running", kWaitersSeenMax, 0);
+  AddMany("running", kWaitersSeenMax + 1, 0);
   Take(kWaitersSeenMax);
+  TakeOne();
   Add("late", "", 0, 2 * kLongUs);
   Pause();
   EXPECT_EQ(Oldest().task_id(), "late");
@@ -384,6 +385,28 @@ TEST_F(TaskDemand, FollowsTheLimitOfGroupsBeforeAnyDequeueHasSeenIt) {
   EXPECT_EQ(Wanted(), 6U);
   LimitGroups(5);
   EXPECT_EQ(Wanted(), 15U);
+}
+
+TEST_F(TaskDemand, CountsAStoppedGroupThatGoesOnWithItsSuspect) {
+  AddMany("t", 3, 1);
+  Order(true);
+  TakeOne();
+  ExpireLeases();
+  Order(false);
+  EXPECT_EQ(Wanted(), 3U);
+  TakeOne();
+  EXPECT_THAT(Ids(Take(5)), SizeIs(2));
+}
+
+TEST_F(TaskDemand, CountsAStoppedGroupThatGoesOnWithAnotherPriority) {
+  AddMany("t", 3, 1);
+  Order(true);
+  TakeOne();
+  Order(false);
+  Add("urgent", "g0", 5);
+  EXPECT_EQ(Wanted(), 4U);
+  TakeOne();
+  EXPECT_THAT(Ids(Take(5)), SizeIs(2));
 }
 
 TEST_F(TaskDemand, IsTooHighRatherThanTooLowWithVeryManyGroups) {

@@ -1,0 +1,118 @@
+// CheckHolds on one state machine, without a cluster. Settings change far more often here than in a simulated world,
+// so groups are often stopped, parked or woken while they have leases, retries and suspects.
+#include "tests/simulation/hold_check.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "server/queue/views.h"
+#include "tests/simulation/random.h"
+#include "tests/simulation/violation.h"
+#include "tests/unit/machine_helper.h"
+
+namespace fila::sim {
+namespace {
+
+namespace build = queue::testing;
+
+// Applies random commands to one small queue.
+class RestlessQueue {
+ public:
+  explicit RestlessQueue(uint64_t seed) : random_(seed) {}
+
+  // Throws Violation.
+  void Step() {
+    now_us_ += random_.Chance(0.12) ? SpanBelow(3) : kMillisecond;
+    const Entry entry = log_.Batch(now_us_, {NextCommand()});
+    const queue::EntryResult result = machine_.Apply(entry, queue::Results::kWanted);
+    for (const auto& task : result.results.at(0).lease().tasks()) leases_.push_back(task);
+    CheckHolds(table_, entry, PlantedBug::kNone);
+  }
+
+ private:
+  uint32_t Below(uint64_t end) { return static_cast<uint32_t>(random_.Below(end)); }
+  Micros SpanBelow(uint64_t seconds) { return Below(seconds * 1000) * kMillisecond; }
+
+  build::Command NextCommand() {
+    const uint32_t kind = Below(20);
+    if (kind < 4 || added_ == 0) return AddTask();
+    if (kind < 10 || leases_.empty()) {
+      const std::string worker_id = absl::StrCat("w", Below(3));
+      const Micros duration = kSecond + SpanBelow(5);
+      return build::LeaseUpTo(1 + Below(3), "", worker_id, duration);
+    }
+    if (kind < 15) return EndLease();
+    return kind == 15 ? Operate() : ChangeSetting();
+  }
+
+  build::Command AddTask() {
+    storage::v1::TaskToAdd task = build::Task(absl::StrCat("t", added_++));
+    if (random_.Chance(0.2)) task.set_delay_us(SpanBelow(4));
+    if (random_.Chance(0.8)) task.set_group(random_.Chance(0.5) ? "g" : "h");
+    if (random_.Chance(0.3)) task.set_priority(Below(3));
+    return build::EnqueueTasks({task});
+  }
+
+  build::Command EndLease() {
+    const auto& task = leases_.at(leases_.size() - 1 - Below(std::min<size_t>(leases_.size(), 5)));
+    if (random_.Chance(0.4)) return build::Ack(task.task_id(), task.token());
+    if (random_.Chance(0.3)) return build::Release(task.task_id(), task.token());
+    return build::Nack(task.task_id(), task.token(), random_.Chance(0.5) ? SpanBelow(5) : 0);
+  }
+
+  build::Command Operate() {
+    build::Command command;
+    const storage::v1::TaskPage page = queue::ReadTask(table_, "q", absl::StrCat("t", Below(added_))).value();
+    if (random_.Chance(0.04)) {
+      command.mutable_purge_queue()->set_queue("q");
+    } else if (page.tasks().empty() || random_.Chance(0.3)) {
+      command.mutable_redrive()->set_queue("q");
+      command.mutable_redrive()->set_max_tasks(2);
+    } else {
+      command.mutable_cancel()->set_queue("q");
+      storage::v1::SeenTask* seen = command.mutable_cancel()->add_tasks();
+      seen->set_task_id(page.tasks(0).task_id());
+      seen->set_place(page.tasks(0).place());
+    }
+    return command;
+  }
+
+  build::Command ChangeSetting() {
+    build::Command command;
+    command.mutable_configure_queue()->set_queue("q");
+    command.mutable_configure_queue()->set_call(++changes_);
+    storage::v1::QueueSettings* settings = command.mutable_configure_queue()->mutable_settings();
+    const uint32_t kind = Below(8);
+    if (kind < 2) settings->set_ordered_groups(random_.Chance(0.5));
+    if (kind == 2 || kind == 3) settings->set_max_leased_per_group(Below(4));
+    if (kind == 4) settings->set_max_leased(random_.Chance(0.5) ? Below(5) : 0);
+    if (kind == 5) settings->set_max_attempts(random_.Chance(0.5) ? 2 + Below(2) : 0);
+    if (kind == 6) settings->set_deliveries_per_1000s(random_.Chance(0.3) ? 2000 : 0);
+    if (kind == 7) settings->set_deliveries_paused(random_.Chance(0.12));
+    settings->set_burst(2);
+    return command;
+  }
+
+  Random random_;
+  queue::MapTable table_;
+  queue::TaskMachine machine_{&table_};
+  build::Log log_;
+  Micros now_us_ = build::kStartUs;
+  uint32_t added_ = 0;
+  uint32_t changes_ = 0;
+  std::vector<storage::v1::LeasedTaskOutcome> leases_;  // also those that have ended
+};
+
+TEST(HoldCheck, TasksSayWhatDequeuesDoWhileSettingsKeepChanging) {
+  for (uint64_t seed = 0; seed < 1000; ++seed) {
+    RestlessQueue queue(seed);
+    for (int step = 0; step < 160; ++step) ASSERT_NO_THROW(queue.Step()) << "seed " << seed;
+  }
+}
+
+}  // namespace
+}  // namespace fila::sim
