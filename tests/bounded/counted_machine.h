@@ -35,7 +35,6 @@ class CountedMachine {
   const Table& table() const { return meter_; }
   const Holdings& holdings() const { return machine_.holdings(); }
   const Costs& costs() const { return costs_; }
-  const Holdings& holdings() const { return machine_.holdings(); }
 
  private:
   void Count(const std::string& name, const Work& bound, const std::function<void()>& step);
