@@ -50,7 +50,7 @@ TEST(RestRoutes, EveryCallHasOneRouteButStreamsOfRequests) {
   std::multiset<std::string> routed;
   for (const Route& route : Routes()) routed.emplace(route.method);
   std::multiset<std::string> expected;
-  for (const char* file : {"queue", "admin", "schedule", "set", "cluster"}) {
+  for (const char* file : {"queue", "admin", "schedule", "set", "worker", "cluster"}) {
     const auto* protos =
         google::protobuf::DescriptorPool::generated_pool()->FindFileByName(absl::StrCat("fila/v1/", file, ".proto"));
     ASSERT_NE(protos, nullptr);
