@@ -138,7 +138,7 @@ Holders::Places& Holders::Suspects() {
 // Among the delayed tasks of all queues.
 Holders::Delayed& Holders::DueFirst() {
   if (due_first_.has_value()) return *due_first_;
-  Delayed& delayed = due_first_.emplace();
+  Delayed& delayed = due_first_.emplace(Delayed{});
   const QueueRow& queue = view_->queue().row;
   std::string from;
   std::string to;

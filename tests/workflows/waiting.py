@@ -20,7 +20,8 @@ class Waiting(Case):
         super().setUpClass()
         cls.cluster.add("probe", "one")
         for node in cls.cluster.ids:  # at first, nodes don't know each other's versions or workers
-            wait_until(f"node {node} knows the workers", lambda: cls.cluster.call("queues/probe", node=node)["waits_for"])
+            wait_until(f"node {node} knows the workers",
+                       lambda: cls.cluster.call("queues/probe", node=node)["waits_for"])
 
     def take(self, queue, worker, lease=LONG_LEASE, most=1):
         request = {"worker_id": worker, "max_tasks": most, "lease_duration": lease, "request_id": str(uuid.uuid4())}
@@ -85,7 +86,7 @@ class Waiting(Case):
         self.assertIn("rate of 0.001 per second", self.reasons("slow", "b")[0]["text"])
         self.assertEqual(self.demand("slow"), 0)
 
-    def test_a_rate_that_has_recovered_holds_nothing_although_nothing_was_written(self):
+    def test_a_rate_that_has_recovered_holds_nothing(self):
         c = self.cluster
         c.fila("queue", "create", "quick", "--rate", "5", "--burst", "1")
         c.add("quick", "a")
