@@ -42,7 +42,7 @@ std::vector<std::string> Row(const Counts& counts) {
           absl::StrCat(counts.dead()),
           counts.ready() > 0 ? Age(counts.oldest_age()) : "-",
           PausedIn(counts),
-          absl::StrCat(counts.demand()),
+          counts.has_demand() ? absl::StrCat(counts.demand()) : "?",
           counts.has_workers() ? absl::StrCat(counts.workers()) : "?"};
 }
 

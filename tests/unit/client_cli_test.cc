@@ -584,7 +584,7 @@ TEST(InterruptibleInput, ReadsToTheEndAndThrowsIfItCantRead) {
 
 TEST_F(CliTest, QueuesAndStatusAreTablesOrJson) {
   Fila({"enqueue", "--payload", "x"});
-  EXPECT_EQ(Lines(Fila({"queue", "list"}).out)[1], "default      1       0        0     0  0s      -            0  ?");
+  EXPECT_EQ(Lines(Fila({"queue", "list"}).out)[1], "default      1       0        0     0  0s      -       ?       ?");
   EXPECT_EQ(Json::parse(Fila({"queue", "stats", "--json"}).out)["ready"], 1);
   EXPECT_EQ(Fila({"queue", "stats", "--queue", "absent"}).code, kExitNothing);
   const Json status = Json::parse(Fila({"status", "--json"}).out);
@@ -708,7 +708,7 @@ TEST(Json, HasProtoNamesDefaultsAndNumbers) {
   stats.mutable_oldest_age()->set_seconds(3);
   EXPECT_EQ(Print(ToJson(stats)),
             R"({"queue":"","ready":0,"leased":0,"delayed":0,"dead":0,"oldest_age":"3s","index":0,)"
-            R"("deliveries_paused":false,"enqueues_paused":false,"bytes":0,"added":0,"demand":0,"oldest_task_id":"",)"
+            R"("deliveries_paused":false,"enqueues_paused":false,"bytes":0,"added":0,"oldest_task_id":"",)"
             R"("waits_for":[]})");
 }
 
