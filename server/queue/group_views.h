@@ -12,7 +12,7 @@
 namespace fila::queue {
 
 // With ten priorities in each group, a page reads twenty times as many rows.
-inline constexpr size_t kGroupsPerPage = 1000;
+inline constexpr size_t kGroupsPerPage = 500;
 
 // The groups that have tasks, by name, starting at `from`. Returns nothing if there is no such queue.
 std::optional<storage::v1::GroupPage> ReadGroups(const Table& table, std::string_view queue, std::string_view from);
