@@ -10,7 +10,7 @@ class Previews(Case):
     def previews(self, queue, *payloads):
         """Adds the payloads, and returns the (text, size) that the pages list for them."""
         for payload in payloads:
-            self.cluster.call(f"queues/{queue}/tasks", {"payload_base64": base64.b64encode(payload).decode()})
+            self.cluster.call(f"queues/{queue}/tasks", {"payload": base64.b64encode(payload).decode()})
         listed, token = [], ""
         while True:
             page = self.cluster.call(f"queues/{queue}/tasks?with_preview=true&page_token={token}", node=1)
@@ -34,8 +34,8 @@ class Previews(Case):
 
     def test_a_preview_leaves_the_whole_payload_as_it_is(self):
         self.cluster.fila("enqueue", "--queue", "both", "z" * 300)
-        [task] = self.cluster.call("queues/both/tasks?with_preview=true&with_payload=true")["tasks"]
-        self.assertEqual((task["payload"], task["preview"]["text"]), ("z" * 300, "z" * 200))
+        [task] = self.cluster.call("queues/both/tasks?with_preview=true&with_payload=true&payloads=text")["tasks"]
+        self.assertEqual((task["payload_text"], task["preview"]["text"]), ("z" * 300, "z" * 200))
 
     def test_the_command_line_shows_them(self):
         c = self.cluster

@@ -32,7 +32,7 @@ class Sets(SetCase):
         c.fila("enqueue", "--queue", "large", "--set", "album", "--task-id", "c", "c")
         c.fila("enqueue", "--queue", "large", "--set", "album", "--task-id", "c", "c")
         self.assertRegex(c.fila("task", "get", "--queue", "large", "c"), r"\nset +album\n")
-        self.assertRegex(c.fila("task", "list", "--queue", "large"), r"worker +set\nc .* album\n")
+        self.assertRegex(c.fila("task", "list", "--queue", "large"), r"worker +set +payload\nc .* album +c\n")
         c.settle("ack", *c.lease("small"))
         self.assertEqual(c.fila("set", "close", "album"), "closed: 1 pending, 2 done, 0 failed\n")
         waiting = self.start("set", "wait", "album")
