@@ -25,7 +25,7 @@ uint64_t WaitsOf(TaskTimes* times, uint32_t queue) {
   return std::accumulate(counts.begin(), counts.end(), uint64_t{0});
 }
 
-TEST(TaskTimes, ABoundBelongsToItsBucketAndTheNextMicrosecondDoesNot) {
+TEST(TimeHistograms, ABoundBelongsToItsBucketAndTheNextMicrosecondDoesNot) {
   TaskTimes times;
   times.Add(std::vector<TaskTime>{{.queue = 1, .duration_us = 5'000, .tasks = 3},
                                   {.queue = 2, .duration_us = 7},
@@ -37,7 +37,7 @@ TEST(TaskTimes, ABoundBelongsToItsBucketAndTheNextMicrosecondDoesNot) {
   EXPECT_EQ(read.ran.value().counts.back(), 1U);
 }
 
-TEST(TaskTimes, AReadingForgetsTheQueuesThatItDoesNotShow) {
+TEST(TimeHistograms, AReadingForgetsTheQueuesThatItDoesNotShow) {
   TaskTimes times;
   AddWait(&times, 1);
   AddWait(&times, 2);
@@ -46,7 +46,7 @@ TEST(TaskTimes, AReadingForgetsTheQueuesThatItDoesNotShow) {
   EXPECT_EQ(WaitsOf(&times, 2), 0U);
 }
 
-TEST(TaskTimes, AQueueThatIsNewerThanTheListKeepsItsTimes) {
+TEST(TimeHistograms, AQueueThatIsNewerThanTheListKeepsItsTimes) {
   TaskTimes times;
   const uint64_t reading = times.BeginReading();
   AddWait(&times, 2);
@@ -54,7 +54,7 @@ TEST(TaskTimes, AQueueThatIsNewerThanTheListKeepsItsTimes) {
   EXPECT_EQ(WaitsOf(&times, 2), 1U);
 }
 
-TEST(TaskTimes, ManyQueuesNeitherFillTheMemoryNorDisplaceOneThatIsShown) {
+TEST(TimeHistograms, ManyQueuesNeitherFillTheMemoryNorDisplaceOneThatIsShown) {
   TaskTimes times;
   const auto flood = [&times] {
     for (uint32_t queue = 100; queue < 100 + kQueuesCountedMax; ++queue) AddWait(&times, queue);
