@@ -61,7 +61,7 @@ class Groups {
     return el("table", {class: "brief"},
         el("thead", {},
             el("tr", {}, el("th", {scope: "col"}, "Group"), head("Tasks", "Dead letters included"), head("Ready"),
-                head("Begun", "Leased, or waiting for a retry"))),
+                head("In progress", "Leased, or waiting for a retry"))),
         el("tbody", {}, groups.map(row)));
   }
 

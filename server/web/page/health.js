@@ -77,7 +77,9 @@ function queueProblems(all) {
   // These have workers that do something else, or nobody knows. If one gets shorter, somebody works on it after all.
   const alone = all.filter((queue) => !queue.stranded && queue.oldest > IDLE_SECONDS_MAX && !queue.leased &&
           !queue.stopped && queue.growth >= 0);
-  const slow = waitGrows() ? all.filter((queue) => queue.oldest > WAIT_SECONDS_MAX && queue.leased) : [];
+  const late = waitGrows() ? all.filter((queue) => queue.oldest > WAIT_SECONDS_MAX && queue.leased) : [];
+  const slow = late.filter((queue) => !queue.heldBack);
+  const limited = late.filter((queue) => queue.heldBack && !queue.stopped);
   const dead = all.filter((queue) => queue.dead > 0);
   const paused = all.filter((queue) => queue.stopped || queue.closed);
   const waiting = (some) => `${counted(sum(some, "ready"), "task")} ready, the oldest for ${
@@ -100,6 +102,12 @@ function queueProblems(all) {
       level: "warn",
       title: (where) => `Workers can't keep up with ${where}`,
       text: waiting(slow),
+      sort: "oldest",
+    }),
+    ...problemOf(limited, {
+      level: "warn",
+      title: (where) => `A limit holds back tasks in ${where}`,
+      text: waiting(limited),
       sort: "oldest",
     }),
     ...problemOf(dead, {

@@ -31,6 +31,7 @@ function summary(queue, before, now) {
     oldest: ready ? seconds(queue.oldest_age) : 0,
     workers: queue.workers,                                                 // undefined if that is not known
     stranded: queue.workers === 0 && !queue.deliveries_paused ? ready : 0,  // tasks that only lack a worker
+    heldBack: Number(queue.demand ?? Infinity) < ready + leased,            // more workers would not get them all
     rates,
     added: rates.added,
     ended: rates.ended,

@@ -34,7 +34,7 @@ export const startAWorker = (queue) => el("p", {class: "advice"}, "Run a worker 
 
 // The nodes put commands between backticks.
 const withCommands = (text) =>
-    text.split(/`(fila [a-z ]+)`/).map((part, index) => (index % 2 ? el("code", {}, part) : part));
+    text.split(/`(fila [^`]+)`/).map((part, index) => (index % 2 ? el("code", {}, part) : part));
 
 const monoLink = (queue, id) => el("span", {class: "mono"}, taskLink(queue, id));
 const at = (worker) => worker && [" at ", workerLink(worker)];
