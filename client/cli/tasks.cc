@@ -137,7 +137,7 @@ int RunTaskRun(const Common& common, const TasksSettings& settings, Console& con
 std::string PreviewCell(const v1::ListedTask& listed, const Console& console) {
   const v1::PayloadPreview& preview = listed.preview();
   if (preview.payload_bytes() == 0) return "-";
-  if (preview.text().empty()) return absl::StrCat("(", preview.payload_bytes(), " bytes, not text)");
+  if (preview.text().empty()) return absl::StrCat("(", preview.payload_bytes(), " B, not text)");
   return ForOut(console, Beginning(preview.text(), preview.payload_bytes()));
 }
 

@@ -84,7 +84,8 @@ void Roster::CountSeat(const std::string& queue, const Seat& seat) {
     if (unnamed != unnamed_.end() && unnamed->second.any_present) return;  // probably the leases are theirs
   }
   Attendance& attendance = queues_[queue];
-  ++attendance.workers;
+  const int64_t silent_us = seat.seen.silent_us();
+  attendance.silent_us = attendance.workers++ == 0 ? silent_us : std::min(attendance.silent_us, silent_us);
   if (seat.seen.presence() == peer::v1::PRESENCE_WAITING) ++attendance.waiting;
 }
 

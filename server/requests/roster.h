@@ -19,7 +19,8 @@ namespace fila::api {
 struct Attendance {
   // Those that ask for tasks, called a short time ago, or hold tasks and are not known to have left.
   uint32_t workers = 0;
-  uint32_t waiting = 0;  // of those, the ones that ask for a task now
+  uint32_t waiting = 0;   // of those, the ones that ask for a task now
+  int64_t silent_us = 0;  // since any of them was heard; 0 if that is not known
 
   friend bool operator==(const Attendance&, const Attendance&) = default;
 };

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/proto_time.h"
@@ -15,6 +17,9 @@ using storage::v1::Hold;
 
 // A sentence names fewer tasks than `blocking` can have.
 constexpr int kTasksInSentenceMax = 3;
+
+// After this silence, a worker is not simply between two calls.
+constexpr int64_t kNotableSilenceSeconds = 2;
 
 constexpr char kIsSuspect[] = "It is a suspect: its last attempt may have killed a worker. ";
 
@@ -55,17 +60,25 @@ std::string FreedText(const Hold& hold, Ids ids) {
       "a worker) needs a worker to itself. Other workers can take this task.");
 }
 
-std::pair<v1::WaitKind, std::string> KindAndText(const Hold& hold, const WaitContext& context) {
+// Leaves out an id that a shell would need quoted.
+std::string RunCommand(const std::string& task_id, const WaitContext& context) {
+  const auto is_plain = [](char c) { return absl::ascii_isalnum(c) || absl::StrContains("-_.:@/", c); };
+  const bool named = context.ids == Ids::kShown && !task_id.starts_with('-') && std::ranges::all_of(task_id, is_plain);
+  return absl::StrCat("`fila task run --queue ", context.queue, " ", named ? task_id : "ID", "`");
+}
+
+std::pair<v1::WaitKind, std::string> KindAndText(const std::string& task_id, const Hold& hold,
+                                                 const WaitContext& context) {
   const std::string holders = HoldersIn(hold, context.ids);
   switch (hold.kind()) {
     case Hold::KIND_PAUSE:
       return {v1::WAIT_KIND_PAUSE,
               absl::StrCat("Deliveries are paused. Resume them with: fila queue resume ", context.queue)};
     case Hold::KIND_DELAY:
-      return {v1::WAIT_KIND_DELAY, "It is delayed. `fila task run` ends the delay now."};
+      return {v1::WAIT_KIND_DELAY, "It is delayed. " + RunCommand(task_id, context) + " ends the delay now."};
     case Hold::KIND_RETRY:
-      return {v1::WAIT_KIND_RETRY,
-              "Its last attempt failed, and it waits for its retry. `fila task run` retries it now."};
+      return {v1::WAIT_KIND_RETRY, "Its last attempt failed, and it waits for its retry. " +
+                                       RunCommand(task_id, context) + " retries it now."};
     case Hold::KIND_GROUP_ORDER:
       return {v1::WAIT_KIND_GROUP_ORDER, OrderText(hold, context.ids)};
     case Hold::KIND_FORMER_ORDER:
@@ -116,12 +129,12 @@ v1::WaitReason* AddReason(v1::WaitKind kind, std::string text, Reasons* reasons)
   return reason;
 }
 
-void AddHold(const Hold& hold, const WaitContext& context, Reasons* reasons) {
+void AddHold(const std::string& task_id, const Hold& hold, const WaitContext& context, Reasons* reasons) {
   // Credit grows while nothing is applied. But a task is delayed until an entry says otherwise.
   if (hold.kind() == Hold::KIND_RATE && hold.until_us() <= context.now_us) return;
   const bool about_worker = hold.kind() == Hold::KIND_WORKER_TAKEN || hold.kind() == Hold::KIND_WORKER_FREED;
   if (about_worker && context.attendance.has_value() && context.attendance->waiting == 0) return;  // it asks for none
-  auto [kind, text] = KindAndText(hold, context);
+  auto [kind, text] = KindAndText(task_id, hold, context);
   v1::WaitReason* reason = AddReason(kind, std::move(text), reasons);
   if (hold.until_us() != 0) *reason->mutable_until() = ToProto(absl::FromUnixMicros(hold.until_us()));
   for (const Hold::Holder& holder : hold.holders()) {
@@ -132,6 +145,14 @@ void AddHold(const Hold& hold, const WaitContext& context, Reasons* reasons) {
   }
 }
 
+// A node can't tell a busy worker from one that has died, until its lease ends.
+std::string SilenceOf(const Attendance& attendance) {
+  const int64_t seconds = attendance.silent_us / 1'000'000;
+  if (seconds < kNotableSilenceSeconds) return "";
+  return attendance.workers == 1 ? absl::StrCat(" Or it has stopped: it was last heard ", seconds, " s ago.")
+                                 : absl::StrCat(" Or they have stopped: none was heard for ", seconds, " s.");
+}
+
 void AddWorkers(const storage::v1::TaskDetails& task, const Attendance& attendance, Reasons* reasons) {
   if (attendance.workers == 0) {
     AddReason(v1::WAIT_KIND_NO_WORKER,
@@ -139,8 +160,8 @@ void AddWorkers(const storage::v1::TaskDetails& task, const Attendance& attendan
   } else if (attendance.waiting == 0 && task.state() == storage::v1::TASK_STATE_READY) {
     const std::string busy = attendance.workers == 1 ? "The queue's only worker is busy."
                                                      : absl::StrCat("All ", attendance.workers, " workers are busy.");
-    AddReason(v1::WAIT_KIND_WORKERS_BUSY, busy + (reasons->empty() ? " More workers would shorten the wait." : ""),
-              reasons);
+    const char* const advice = reasons->empty() ? " More workers would shorten the wait." : "";
+    AddReason(v1::WAIT_KIND_WORKERS_BUSY, absl::StrCat(busy, SilenceOf(attendance), advice), reasons);
   }
 }
 
@@ -151,11 +172,11 @@ Reasons WaitReasonsOf(const storage::v1::TaskDetails& task, const WaitContext& c
   Reasons reasons;
   if (!IsWaiting(task)) return reasons;
   for (const Hold& hold : task.holds()) {
-    if (hold.kind() < Hold::KIND_PRIORITY) AddHold(hold, context, &reasons);
+    if (hold.kind() < Hold::KIND_PRIORITY) AddHold(task.task_id(), hold, context, &reasons);
   }
   if (context.attendance.has_value()) AddWorkers(task, *context.attendance, &reasons);
   for (const Hold& hold : task.holds()) {
-    if (hold.kind() >= Hold::KIND_PRIORITY) AddHold(hold, context, &reasons);
+    if (hold.kind() >= Hold::KIND_PRIORITY) AddHold(task.task_id(), hold, context, &reasons);
   }
   return reasons;
 }

@@ -73,6 +73,25 @@ TEST_F(WaitReasons, LimitsComeBeforeWorkersAndThenMoreWorkersAreNotAdvised) {
   EXPECT_EQ(WaitReasonsOf(task_, context_).at(1).text(), "All 3 workers are busy.");
 }
 
+TEST_F(WaitReasons, ASilentWorkerMayHaveStopped) {
+  context_.attendance = Attendance{.workers = 1, .silent_us = 13'400'000};
+  EXPECT_THAT(First().text(), HasSubstr("is busy. Or it has stopped: it was last heard 13 s ago."));
+}
+
+TEST_F(WaitReasons, ASuggestedCommandNamesTheTaskOnlyIfThatIsSafeToType) {
+  context_.queue = "mail";
+  Add(Hold::KIND_DELAY);
+  task_.set_task_id("order-17");
+  EXPECT_THAT(First().text(), HasSubstr("`fila task run --queue mail order-17`"));
+  context_.ids = Ids::kHidden;
+  EXPECT_THAT(First().text(), HasSubstr("`fila task run --queue mail ID`"));
+  context_.ids = Ids::kShown;
+  for (const char* id : {"a; b", "--all"}) {
+    task_.set_task_id(id);
+    EXPECT_THAT(First().text(), HasSubstr("`fila task run --queue mail ID`"));
+  }
+}
+
 TEST_F(WaitReasons, ARateEndsWithoutAnEntryButADelayDoesNot) {
   Add(Hold::KIND_DELAY)->set_until_us(1001);
   Add(Hold::KIND_RATE)->set_until_us(1001);

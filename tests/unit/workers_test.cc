@@ -63,7 +63,9 @@ class Workers : public ::testing::Test {
   // These pass enough time for a new count.
   std::optional<Attendance> Of(std::string_view queue) {
     now_ += kRosterAgeMax;
-    return census_.AttendanceOf(queue);
+    std::optional<Attendance> counts = census_.AttendanceOf(queue);
+    if (counts.has_value()) counts->silent_us = 0;
+    return counts;
   }
   v1::ListWorkersResponse List(const WorkerQuery& query = {}) {
     now_ += kRosterAgeMax;
@@ -152,6 +154,14 @@ TEST_F(Workers, AnAckShowsThatTheWorkerOfItsTokenIsAlive) {
   const v1::ListWorkersResponse page = List();
   ASSERT_EQ(page.workers_size(), 1);
   EXPECT_EQ(page.workers(0).worker_id(), "ana");
+}
+
+TEST_F(Workers, AQueueIsAsSilentAsTheWorkerThatWasHeardLast) {
+  Poll(own_, kAna);
+  now_ += absl::Seconds(4);
+  Poll(own_, {.queue = "q", .worker_id = "bob"});
+  now_ += absl::Seconds(3);
+  EXPECT_EQ(census_.AttendanceOf("q"), (Attendance{.workers = 2, .silent_us = 3'000'000}));
 }
 
 TEST_F(Workers, OneThatIsBusyWithOneQueueStaysAWorkerOfItsOthers) {

@@ -41,7 +41,7 @@ class Previews(Case):
         c = self.cluster
         self.previews("shown", b"to ana\nhello", b"\xff\xd8", ("x" + "é" * 50).encode())
         self.assertRegex(c.fila("task", "list", "--queue", "shown"),
-                         r"payload\n.* to ana\\nhello\n.* \(2 bytes, not text\)\n.* xé{29}\.\.\.\n$")
+                         r"payload\n.* to ana\\nhello\n.* \(2 B, not text\)\n.* xé{29}\.\.\.\n$")
         self.assertNotIn("preview", c.json("task", "list", "--queue", "shown")[0])
         c.settle("nack", c.lease("shown")[0], reject=True)
         self.assertRegex(c.fila("dlq", "list", "shown"), r"payload\n.* to ana\\nhello\n$")
