@@ -11,8 +11,8 @@
 
 namespace fila::queue {
 
-// With ten priorities in each group, a page reads twenty times as many rows.
-inline constexpr size_t kGroupsPerPage = 500;
+// Small, because each group can stand behind a hundred deleted ones that the store has not yet noted as a gap.
+inline constexpr size_t kGroupsPerPage = 50;
 
 // The groups that have tasks, by name, starting at `from`. Returns nothing if there is no such queue.
 std::optional<storage::v1::GroupPage> ReadGroups(const Table& table, std::string_view queue, std::string_view from);

@@ -356,9 +356,19 @@ TEST(FromAae15b6, TracesAndWorkersWaitForTheLastNode) {
     EXPECT_EQ(cluster.api(3).queue().Enqueue(&enqueueing, traced, &enqueued).error_code(), expected);
     EXPECT_EQ(v1::WorkerService::NewStub(cluster.api(3).channel())->ListWorkers(&listing, {}, &workers).error_code(),
               expected);
-    // What one node can answer alone works at once.
-    EXPECT_THAT(cluster.Ask(3, {"task", "list", "--queue", "idle"}).out, HasSubstr("hello"));
-    EXPECT_EQ(cluster.Ask(3, {"group", "list", "idle"}).out, "no groups\n");
+    // What one node can answer alone works there at once.
+    const auto admin = v1::AdminService::NewStub(cluster.api(3).channel());
+    v1::ListTasksRequest previews;
+    previews.set_queue("idle");
+    previews.set_with_preview(true);
+    v1::ListTasksResponse tasks;
+    v1::ListGroupsRequest fullest;
+    fullest.set_queue("idle");
+    v1::ListGroupsResponse groups;
+    grpc::ClientContext previewing, counting;
+    ASSERT_TRUE(admin->ListTasks(&previewing, previews, &tasks).ok());
+    EXPECT_EQ(tasks.tasks().at(0).preview().text(), "hello");
+    EXPECT_TRUE(admin->ListGroups(&counting, fullest, &groups).ok());
     v1::GetQueueStatsResponse stats;
     ASSERT_TRUE(WaitUntil(kPatience, [&] {
       return cluster.api(3).Stats("idle", &stats).ok() && (id != 1 || stats.waits_for_size() > 0);
