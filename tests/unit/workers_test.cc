@@ -240,7 +240,8 @@ TEST_F(Workers, PagesOfTheLargestWorkersFitIntoAnAnswer) {
     const std::string id = absl::StrCat(std::string(124, 'w'), i);
     backend_.holders.push_back({queue, id, 11});
     for (char task = 'a'; task <= 'k'; ++task) {
-      HeldLease& lease = backend_.leases.emplace_back(queue, id, std::string(128, task), UINT32_MAX, INT32_MIN);
+      HeldLease& lease =
+          backend_.leases.emplace_back(HeldLease{queue, id, std::string(128, task), UINT32_MAX, INT32_MIN});
       lease.progress.emplace().set_note(std::string(256, 'n'));
       lease.progress->set_done(UINT64_MAX);
       lease.progress->set_total(UINT64_MAX);
