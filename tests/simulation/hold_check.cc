@@ -42,6 +42,7 @@ class HoldProbe {
 
   void Check(const std::string& name) {
     queue_ = name;
+    std::ignore = Lease("", 0);  // an entry ends what is overdue, such as the leases that a restore has just brought
     const queue::Demand demand = queue::ReadDemand(table_, machine_.holdings(), queue_);
     Look();
     const storage::v1::QueueSettings settings = queue::ReadQueue(table_, queue_).value().settings;
