@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "server/journal/format.h"
 #include "server/journal/journal.h"
@@ -23,10 +24,10 @@ constexpr char kMarker[] = "a payload that nobody else has";
 constexpr size_t kAround = 256;  // reaches both copies of a small entry's identity
 
 // The segments of a node's journal that contain the marker.
-std::vector<std::string> SegmentsWithMarker(const std::string& data_dir) {
+std::vector<std::string> SegmentsWithMarker(const std::string& data_dir, const std::string& marker = kMarker) {
   std::vector<std::string> found;
   for (const auto& entry : std::filesystem::directory_iterator(data_dir + "/journal")) {
-    if (ReadFile(entry.path().string()).find(kMarker) != std::string::npos) found.push_back(entry.path().string());
+    if (ReadFile(entry.path().string()).find(marker) != std::string::npos) found.push_back(entry.path().string());
   }
   return found;
 }
@@ -46,11 +47,16 @@ void DamageMarker(const std::string& data_dir, size_t around) {
 void EnqueueTasksAndKillAll(Cluster* cluster) {
   cluster->StartAll();
   ASSERT_NE(cluster->WaitForLeader(), 0);
-  ASSERT_TRUE(cluster->api(1).Enqueue("", "before", std::string(2000, 'b')).ok());
-  ASSERT_TRUE(cluster->api(1).Enqueue("", "marked", kMarker).ok());
-  ASSERT_TRUE(cluster->api(1).Enqueue("", "after", std::string(2000, 'a')).ok());
-  const auto has_it = [&](int id) { return !SegmentsWithMarker(cluster->data_dir(id)).empty(); };
-  for (int id = 1; id <= cluster->size(); ++id) ASSERT_TRUE(WaitUntil(kPatience, [&] { return has_it(id); }));
+  const std::pair<const char*, std::string> tasks[] = {
+      {"before", std::string(2000, 'b')}, {"marked", kMarker}, {"after", std::string(2000, 'a')}};
+  for (const auto& task : tasks) {
+    ASSERT_TRUE(cluster->api(1).Enqueue("", task.first, task.second).ok());
+    // A node that lags would write two tasks into one frame, whose tables are then far from the marker.
+    for (int id = 1; id <= cluster->size(); ++id) {
+      ASSERT_TRUE(
+          WaitUntil(kPatience, [&] { return !SegmentsWithMarker(cluster->data_dir(id), task.second).empty(); }));
+    }
+  }
   cluster->KillAll();
 }
 
