@@ -1,4 +1,4 @@
-// Who holds leases, as read from the task state in parts. Plain values.
+// Pages of leases and of the workers that hold them, read from the task state. Plain values.
 #ifndef FILA_COMMON_LEASE_PAGES_H_
 #define FILA_COMMON_LEASE_PAGES_H_
 

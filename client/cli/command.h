@@ -117,8 +117,8 @@ std::string PreviewCell(const v1::ListedTask& listed, const Console& console);
 // A task's state, such as "ready".
 std::string StateOf(const v1::Task& task);
 
-// What the task's worker has reported, such as "3/10 resizing". Not escaped.
-std::string ProgressOf(const v1::Task& task);
+// What a worker has reported, such as "3/10 resizing". Not escaped.
+std::string ProgressOf(const v1::TaskProgress& progress);
 
 // Says how an attempt ended, such as "returned: no such file" or "lease expired"; "-" if there was none.
 std::string HowItEnded(const v1::Attempt& attempt);

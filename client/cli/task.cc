@@ -27,12 +27,6 @@ std::string Shown(const google::protobuf::Timestamp& time) {
   return absl::FormatTime("%Y-%m-%d %H:%M:%E3S UTC", FromProto(time), absl::UTCTimeZone());
 }
 
-std::string Shown(const v1::TaskProgress& progress) {
-  if (progress.done() == 0 && progress.total() == 0 && !progress.note().empty()) return progress.note();
-  return absl::StrCat(progress.done(), progress.total() == 0 ? "" : absl::StrCat("/", progress.total()),
-                      progress.note().empty() ? "" : " ", progress.note());
-}
-
 void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   const v1::Task& task = got.task();
   std::vector<std::vector<std::string>> facts = {{"task", ForOut(console, task.task_id())}, {"queue", task.queue()}};
@@ -52,7 +46,7 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   if (!got.traceparent().empty()) facts.push_back({"traceparent", ForOut(console, got.traceparent())});
   if (!got.tracestate().empty()) facts.push_back({"tracestate", ForOut(console, got.tracestate())});
   if (!task.worker_id().empty()) facts.push_back({"worker", ForOut(console, task.worker_id())});
-  if (task.has_progress()) facts.push_back({"progress", ForOut(console, ProgressOf(task))});
+  if (task.has_progress()) facts.push_back({"progress", ForOut(console, ProgressOf(task.progress()))});
   if (task.has_due_time()) {
     facts.push_back({task.state() == v1::TASK_STATE_LEASED ? "leased until" : "ready at", Shown(task.due_time())});
   }
@@ -67,7 +61,8 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
       rows.push_back({absl::StrCat(attempt.attempt()), ForOut(console, attempt.worker_id()),
                       Shown(attempt.lease_time()), absl::FormatDuration(absl::Trunc(took, absl::Milliseconds(1))),
                       ForOut(console, HowItEnded(attempt))});
-      if (reported) rows.back().push_back(attempt.has_progress() ? ForOut(console, Shown(attempt.progress())) : "-");
+      if (reported)
+        rows.back().push_back(attempt.has_progress() ? ForOut(console, ProgressOf(attempt.progress())) : "-");
     }
     console.out << '\n' << Table(rows);
   }
@@ -99,7 +94,11 @@ std::string StateOf(const v1::Task& task) {
   return absl::AsciiStrToLower(absl::StripPrefix(name, "TASK_STATE_"));
 }
 
-std::string ProgressOf(const v1::Task& task) { return Shown(task.progress()); }
+std::string ProgressOf(const v1::TaskProgress& progress) {
+  if (progress.done() == 0 && progress.total() == 0 && !progress.note().empty()) return progress.note();
+  return absl::StrCat(progress.done(), progress.total() == 0 ? "" : absl::StrCat("/", progress.total()),
+                      progress.note().empty() ? "" : " ", progress.note());
+}
 
 std::vector<std::vector<std::string>> WaitRows(const google::protobuf::RepeatedPtrField<v1::WaitReason>& reasons,
                                                Console& console) {

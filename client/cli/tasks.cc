@@ -11,6 +11,7 @@
 #include "client/cli/options.h"
 #include "client/cli/output.h"
 #include "client/cli/table.h"
+#include "common/cut_text.h"
 #include "common/proto_time.h"
 #include "nlohmann/json.hpp"
 
@@ -21,9 +22,8 @@ constexpr size_t kPayloadShown = 60;
 
 // `text` is the start of a payload of `bytes`.
 std::string Beginning(const std::string& text, uint64_t bytes) {
-  size_t end = std::min(text.size(), kPayloadShown);
-  while (end > 0 && end < text.size() && (text[end] & 0xC0) == 0x80) --end;  // inside a character
-  return text.substr(0, end) + (end < bytes ? "..." : "");
+  const std::string shown(CutText(text, kPayloadShown));
+  return shown.size() < bytes ? shown + "..." : shown;
 }
 
 std::vector<std::string> Row(const v1::ListedTask& listed, const TasksSettings& settings, const Console& console) {
@@ -33,7 +33,7 @@ std::vector<std::string> Row(const v1::ListedTask& listed, const TasksSettings& 
                                   task.worker_id().empty() ? "-" : ForOut(console, task.worker_id())};
   if (settings.with_payload) row.push_back(ForOut(console, Beginning(listed.payload(), listed.payload().size())));
   row.push_back(task.set().empty() ? "-" : task.set());
-  row.push_back(task.has_progress() ? ForOut(console, ProgressOf(task)) : "-");
+  row.push_back(task.has_progress() ? ForOut(console, ProgressOf(task.progress())) : "-");
   row.push_back(PreviewCell(listed, console));
   return row;
 }

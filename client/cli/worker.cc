@@ -48,10 +48,7 @@ std::string HeardCell(const v1::WorkerSummary& worker) {
 }
 
 std::string ProgressCell(const Console& console, const v1::HeldTask& held) {
-  if (!held.has_progress()) return "-";
-  v1::Task task;
-  *task.mutable_progress() = held.progress();
-  return WorkerCell(console, ProgressOf(task));
+  return held.has_progress() ? WorkerCell(console, ProgressOf(held.progress())) : "-";
 }
 
 void AddWorkerRow(const Console& console, const v1::WorkerSummary& worker, WorkerRows* rows) {

@@ -46,12 +46,7 @@ HeldLease LeaseOf(const std::string& queue, std::string_view task_id, const Task
                   .attempt = row.attempt,
                   .leased_us = row.leased_us,
                   .progress = std::nullopt};
-  if (row.progress.has_value()) {
-    storage::v1::Progress& progress = lease.progress.emplace();
-    progress.set_done(row.progress->done);
-    progress.set_total(row.progress->total);
-    progress.set_note(std::string(row.progress->note));
-  }
+  if (row.progress.has_value()) FillProgress(*row.progress, &lease.progress.emplace());
   return lease;
 }
 

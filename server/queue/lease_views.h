@@ -1,5 +1,5 @@
-// Reads who holds leases. Pure. `from` is empty, or the `next` of the previous page. A page can be short or even empty
-// although there is more.
+// Lists leases and the workers that hold them. Pure. `from` is empty, or the `next` of the previous page. A page can be
+// short or even empty although there is more.
 #ifndef FILA_SERVER_QUEUE_LEASE_VIEWS_H_
 #define FILA_SERVER_QUEUE_LEASE_VIEWS_H_
 

@@ -28,12 +28,6 @@ storage::v1::AttemptEnd ToProto(AttemptEnd end) {
   return storage::v1::ATTEMPT_END_UNSPECIFIED;
 }
 
-void FillProgress(const ProgressRow& row, storage::v1::Progress* progress) {
-  progress->set_done(row.done);
-  progress->set_total(row.total);
-  progress->set_note(row.note.data(), row.note.size());
-}
-
 void FillAttempts(const Table& table, uint32_t queue, uint64_t sequence, size_t attempts_max,
                   storage::v1::TaskDetails* task) {
   std::string key;
@@ -210,6 +204,12 @@ class PageFiller {
 };
 
 }  // namespace
+
+void FillProgress(const ProgressRow& row, storage::v1::Progress* progress) {
+  progress->set_done(row.done);
+  progress->set_total(row.total);
+  progress->set_note(row.note.data(), row.note.size());
+}
 
 storage::v1::TaskState StateOf(const TaskRow& row) {
   switch (row.state) {

@@ -46,6 +46,7 @@ storage::v1::SchedulePage ReadDueSchedules(const Table& table, int64_t until_us,
 storage::v1::SetPage ReadSets(const Table& table, std::string_view from, int sets_max);
 
 storage::v1::TaskState StateOf(const TaskRow& row);
+void FillProgress(const ProgressRow& row, storage::v1::Progress* progress);
 
 // A task, for VisitTasks. The views are valid during the call only.
 struct TaskView {

@@ -16,15 +16,6 @@
 namespace fila::api {
 namespace {
 
-Refusal CheckPageSize(uint32_t page_size) {
-  if (page_size <= kPageSizeMax) return std::nullopt;
-  return BadField("page_size", "PAGE_SIZE_OUT_OF_RANGE", "must be 1-1,000; 0 means 100");
-}
-
-Error BadPageToken(std::string field) {
-  return BadField(std::move(field), "PAGE_TOKEN_INVALID", "must be empty or the next_page_token of an answer");
-}
-
 // The token of a page of tasks is the place of its first one.
 Refusal ReadPageToken(const std::string& token, std::string field, storage::v1::TaskQuery* query) {
   const std::optional<uint64_t> from = ParseNumber(token, std::numeric_limits<uint64_t>::max());
@@ -110,6 +101,15 @@ storage::v1::Command RedriveOf(const v1::RedriveTasksRequest& request, const Api
 }
 
 }  // namespace
+
+Refusal CheckPageSize(uint32_t page_size) {
+  if (page_size <= kPageSizeMax) return std::nullopt;
+  return BadField("page_size", "PAGE_SIZE_OUT_OF_RANGE", "must be 1-1,000; 0 means 100");
+}
+
+Error BadPageToken(std::string field) {
+  return BadField(std::move(field), "PAGE_TOKEN_INVALID", "must be empty or the next_page_token of an answer");
+}
 
 bool IsEmpty(const v1::TaskFilter& filter) {
   return filter.states().empty() && filter.headers().empty() && filter.worker_id().empty() &&

@@ -17,6 +17,8 @@ namespace fila::api {
 bool IsEmpty(const v1::TaskFilter& filter);
 
 Refusal CheckConsistency(v1::ReadConsistency consistency);
+Refusal CheckPageSize(uint32_t page_size);
+Error BadPageToken(std::string field);
 // For a page of queues or sets. Sets `page_size` to `asked`, or the default.
 Refusal CheckPageOfNames(uint32_t asked, const std::string& token, v1::ReadConsistency consistency,
                          uint32_t* page_size);

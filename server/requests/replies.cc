@@ -22,13 +22,13 @@ std::optional<Error> RefusalByQueue(const EnqueueException& exception) {
   return std::nullopt;
 }
 
+}  // namespace
+
 void FillProgress(const storage::v1::Progress& from, v1::TaskProgress* to) {
   to->set_done(from.done());
   to->set_total(from.total());
   to->set_note(from.note());
 }
-
-}  // namespace
 
 EnqueueAnswers::EnqueueAnswers(const storage::v1::EnqueueOutcome& outcome)
     : outcome_(outcome), epoch_(ToString(Epoch{outcome.round(), NodeId{outcome.node()}})) {}

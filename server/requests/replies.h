@@ -62,6 +62,8 @@ bool FillLeaseUpdate(const v1::NackRequest& request, const storage::v1::LeaseUpd
 bool FillLeaseUpdate(const v1::ExtendLeaseRequest& request, const storage::v1::LeaseUpdateOutcome& outcome,
                      v1::ExtendLeaseResponse* response);
 
+void FillProgress(const storage::v1::Progress& from, v1::TaskProgress* to);
+
 }  // namespace fila::api
 
 #endif  // FILA_SERVER_REQUESTS_REPLIES_H_

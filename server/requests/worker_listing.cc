@@ -6,7 +6,9 @@
 
 #include "absl/strings/escaping.h"
 #include "common/proto_time.h"
+#include "server/requests/admin_validation.h"
 #include "server/requests/bounds.h"
+#include "server/requests/replies.h"
 
 namespace fila::api {
 namespace {
@@ -49,22 +51,15 @@ void AddHeldTask(const HeldLease& lease, int64_t now_us, v1::WorkerSummary* work
   task->set_task_id(lease.task_id);
   task->set_attempt(lease.attempt);
   *task->mutable_held_for() = ToProto(absl::Microseconds(std::max<int64_t>(now_us - lease.leased_us, 0)));
-  if (!lease.progress.has_value()) return;
-  task->mutable_progress()->set_done(lease.progress->done());
-  task->mutable_progress()->set_total(lease.progress->total());
-  task->mutable_progress()->set_note(lease.progress->note());
+  if (lease.progress.has_value()) FillProgress(*lease.progress, task->mutable_progress());
 }
 
 }  // namespace
 
 Refusal PlanListWorkers(const v1::ListWorkersRequest& request, const ApiSettings&, WorkerQuery* query) {
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
-  if (request.page_size() > kPageSizeMax) {
-    return BadField("page_size", "PAGE_SIZE_OUT_OF_RANGE", "must be 1-1,000; 0 means 100");
-  }
-  if (!absl::WebSafeBase64Unescape(request.page_token(), &query->from)) {
-    return BadField("page_token", "PAGE_TOKEN_INVALID", "must be empty or the next_page_token of an answer");
-  }
+  if (Refusal refusal = CheckPageSize(request.page_size())) return refusal;
+  if (!absl::WebSafeBase64Unescape(request.page_token(), &query->from)) return BadPageToken("page_token");
   query->queue = request.queue();
   if (request.page_size() != 0) query->page_size = request.page_size();
   return std::nullopt;
