@@ -52,6 +52,12 @@ enum class PlantedBug : uint8_t {
   kTicksOverlap,               // in the task state: a tick adds its task although it should wait for the previous one
   kHoldUnsaid,                 // in a view: a task says nothing of the limit of its group
   kHoldInvented,               // in a view: a task says that it waits for its queue's limit while a place is free
+  kSnoozeUsesAttempt,          // in the task state: a snooze counts as an attempt
+  kGroupRateIgnored,           // in the task state: a group gets tasks faster than it may
+  kGroupNeverWoken,            // in the task state: a group stays parked when its hold has ended
+  kReplacementLosesPlace,      // in the task state: a task that replaces another goes to the end of the queue
+  kStartedTaskReplaced,        // in the task state: a task is replaced although it was delivered
+  kRedrivenNotCounted,         // in the task state: a redriven member stays failed, whatever its set asks for
 };
 
 // True if `planted` is this bug. Always false in builds without planted bugs.

@@ -26,7 +26,8 @@ namespace fila::queue {
 // 6: an entry has a budget, and puts off the commands beyond it; queues take turns to be swept; lanes that are blocked
 //    because their queue became ordered are parked; suspects behind many blocked ones are found; a task waits after a
 //    timeout; a failed attempt keeps its progress; a task knows when it became ready, and that it was dropped; ticks
-//    don't overlap the tasks of RunSchedule; queues can be temporary; tasks have a trace context.
+//    don't overlap the tasks of RunSchedule; queues can be temporary; tasks have a trace context; tasks can be
+//    snoozed and replaced; groups have rates and settings; sets nest, and can count redriven members.
 inline constexpr uint32_t kApplyVersion = 6;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
@@ -61,6 +62,10 @@ inline constexpr uint32_t kApplyVersionOfNotedDrops = 6;
 inline constexpr uint32_t kApplyVersionOfCountedRuns = 6;
 inline constexpr uint32_t kApplyVersionOfTemporaryQueues = 6;
 inline constexpr uint32_t kApplyVersionOfTraces = 6;
+inline constexpr uint32_t kApplyVersionOfSnoozes = 6;
+inline constexpr uint32_t kApplyVersionOfGroupGates = 6;
+inline constexpr uint32_t kApplyVersionOfReplaceKeys = 6;
+inline constexpr uint32_t kApplyVersionOfComposedSets = 6;
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.
 inline constexpr uint32_t kApplyVersionKept = 5;
 constexpr uint8_t FormatOfKeptVersion(uint32_t version) { return static_cast<uint8_t>(version + 1); }

@@ -71,6 +71,8 @@ struct TaskCounts {
   uint64_t too_late = 0;   // not delivered before they expired, or dropped as dead letters
   uint64_t refused = 0;    // not added, because their queue was paused or full
   uint64_t scheduled = 0;  // added by schedules
+  uint64_t snoozed = 0;
+  uint64_t replaced = 0;  // by a newer task with the same key
 
   friend bool operator==(const TaskCounts&, const TaskCounts&) = default;
 };
