@@ -32,6 +32,7 @@ const (
 	AdminService_GetTask_FullMethodName       = "/fila.v1.AdminService/GetTask"
 	AdminService_ListTasks_FullMethodName     = "/fila.v1.AdminService/ListTasks"
 	AdminService_ListGroups_FullMethodName    = "/fila.v1.AdminService/ListGroups"
+	AdminService_UpdateGroup_FullMethodName   = "/fila.v1.AdminService/UpdateGroup"
 	AdminService_CancelTasks_FullMethodName   = "/fila.v1.AdminService/CancelTasks"
 	AdminService_ReleaseTasks_FullMethodName  = "/fila.v1.AdminService/ReleaseTasks"
 	AdminService_RunTasks_FullMethodName      = "/fila.v1.AdminService/RunTasks"
@@ -75,6 +76,9 @@ type AdminServiceClient interface {
 	ListTasks(ctx context.Context, in *ListTasksRequest, opts ...grpc.CallOption) (*ListTasksResponse, error)
 	// Lists the groups of a queue that have the most tasks.
 	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
+	// Gives one group a rate or limit of its own, or pauses or resumes it. The group need not have tasks. Its settings
+	// stay until they are reset or the queue is deleted.
+	UpdateGroup(ctx context.Context, in *UpdateGroupRequest, opts ...grpc.CallOption) (*UpdateGroupResponse, error)
 	// Cancels tasks in any state. A cancelled task is never delivered again, and the ack of a worker that has it gets
 	// STALE_LEASE. Like a finished task, it keeps its id until the dedup window ends.
 	CancelTasks(ctx context.Context, in *CancelTasksRequest, opts ...grpc.CallOption) (*CancelTasksResponse, error)
@@ -207,6 +211,16 @@ func (c *adminServiceClient) ListGroups(ctx context.Context, in *ListGroupsReque
 	return out, nil
 }
 
+func (c *adminServiceClient) UpdateGroup(ctx context.Context, in *UpdateGroupRequest, opts ...grpc.CallOption) (*UpdateGroupResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UpdateGroupResponse)
+	err := c.cc.Invoke(ctx, AdminService_UpdateGroup_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminServiceClient) CancelTasks(ctx context.Context, in *CancelTasksRequest, opts ...grpc.CallOption) (*CancelTasksResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CancelTasksResponse)
@@ -284,6 +298,9 @@ type AdminServiceServer interface {
 	ListTasks(context.Context, *ListTasksRequest) (*ListTasksResponse, error)
 	// Lists the groups of a queue that have the most tasks.
 	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
+	// Gives one group a rate or limit of its own, or pauses or resumes it. The group need not have tasks. Its settings
+	// stay until they are reset or the queue is deleted.
+	UpdateGroup(context.Context, *UpdateGroupRequest) (*UpdateGroupResponse, error)
 	// Cancels tasks in any state. A cancelled task is never delivered again, and the ack of a worker that has it gets
 	// STALE_LEASE. Like a finished task, it keeps its id until the dedup window ends.
 	CancelTasks(context.Context, *CancelTasksRequest) (*CancelTasksResponse, error)
@@ -338,6 +355,9 @@ func (UnimplementedAdminServiceServer) ListTasks(context.Context, *ListTasksRequ
 }
 func (UnimplementedAdminServiceServer) ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListGroups not implemented")
+}
+func (UnimplementedAdminServiceServer) UpdateGroup(context.Context, *UpdateGroupRequest) (*UpdateGroupResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method UpdateGroup not implemented")
 }
 func (UnimplementedAdminServiceServer) CancelTasks(context.Context, *CancelTasksRequest) (*CancelTasksResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method CancelTasks not implemented")
@@ -570,6 +590,24 @@ func _AdminService_ListGroups_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_UpdateGroup_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpdateGroupRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).UpdateGroup(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_UpdateGroup_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).UpdateGroup(ctx, req.(*UpdateGroupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_CancelTasks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(CancelTasksRequest)
 	if err := dec(in); err != nil {
@@ -692,6 +730,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListGroups",
 			Handler:    _AdminService_ListGroups_Handler,
+		},
+		{
+			MethodName: "UpdateGroup",
+			Handler:    _AdminService_UpdateGroup_Handler,
 		},
 		{
 			MethodName: "CancelTasks",

@@ -29,12 +29,16 @@ TASK_STATE_UNSPECIFIED: TaskState
 WAIT_KIND_DELAY: WaitKind
 WAIT_KIND_GROUP_LIMIT: WaitKind
 WAIT_KIND_GROUP_ORDER: WaitKind
+WAIT_KIND_GROUP_PAUSE: WaitKind
+WAIT_KIND_GROUP_RATE: WaitKind
+WAIT_KIND_GROUP_SNOOZE: WaitKind
 WAIT_KIND_NO_WORKER: WaitKind
 WAIT_KIND_PAUSE: WaitKind
 WAIT_KIND_PRIORITY: WaitKind
 WAIT_KIND_QUEUE_LIMIT: WaitKind
 WAIT_KIND_RATE: WaitKind
 WAIT_KIND_RETRY: WaitKind
+WAIT_KIND_SNOOZE: WaitKind
 WAIT_KIND_SUSPECT: WaitKind
 WAIT_KIND_UNSPECIFIED: WaitKind
 WAIT_KIND_WORKERS_BUSY: WaitKind
@@ -196,27 +200,45 @@ class GetTaskResponse(_message.Message):
     tracestate: str
     def __init__(self, task: _Optional[_Union[Task, _Mapping]] = ..., attempts: _Optional[_Iterable[_Union[Attempt, _Mapping]]] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., index: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ...) -> None: ...
 
+class GroupSettings(_message.Message):
+    __slots__ = ["max_leased", "paused", "rate"]
+    MAX_LEASED_FIELD_NUMBER: _ClassVar[int]
+    PAUSED_FIELD_NUMBER: _ClassVar[int]
+    RATE_FIELD_NUMBER: _ClassVar[int]
+    max_leased: int
+    paused: bool
+    rate: Rate
+    def __init__(self, rate: _Optional[_Union[Rate, _Mapping]] = ..., max_leased: _Optional[int] = ..., paused: bool = ...) -> None: ...
+
 class GroupSummary(_message.Message):
-    __slots__ = ["group", "in_progress", "ready", "tasks"]
+    __slots__ = ["group", "in_progress", "ready", "settings", "tasks", "waits_for"]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     IN_PROGRESS_FIELD_NUMBER: _ClassVar[int]
     READY_FIELD_NUMBER: _ClassVar[int]
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
     TASKS_FIELD_NUMBER: _ClassVar[int]
+    WAITS_FOR_FIELD_NUMBER: _ClassVar[int]
     group: str
     in_progress: int
     ready: int
+    settings: GroupSettings
     tasks: int
-    def __init__(self, group: _Optional[str] = ..., tasks: _Optional[int] = ..., ready: _Optional[int] = ..., in_progress: _Optional[int] = ...) -> None: ...
+    waits_for: _containers.RepeatedCompositeFieldContainer[WaitReason]
+    def __init__(self, group: _Optional[str] = ..., tasks: _Optional[int] = ..., ready: _Optional[int] = ..., in_progress: _Optional[int] = ..., settings: _Optional[_Union[GroupSettings, _Mapping]] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ...) -> None: ...
 
 class ListGroupsRequest(_message.Message):
-    __slots__ = ["consistency", "max_groups", "queue"]
+    __slots__ = ["consistency", "group", "max_groups", "only_restricted", "queue"]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
     MAX_GROUPS_FIELD_NUMBER: _ClassVar[int]
+    ONLY_RESTRICTED_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     consistency: ReadConsistency
+    group: str
     max_groups: int
+    only_restricted: bool
     queue: str
-    def __init__(self, queue: _Optional[str] = ..., max_groups: _Optional[int] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., max_groups: _Optional[int] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., group: _Optional[str] = ..., only_restricted: bool = ...) -> None: ...
 
 class ListGroupsResponse(_message.Message):
     __slots__ = ["groups", "index", "total_groups"]
@@ -356,7 +378,7 @@ class PurgeQueueResponse(_message.Message):
     def __init__(self, cancelled: _Optional[int] = ..., index: _Optional[int] = ...) -> None: ...
 
 class QueueSettings(_message.Message):
-    __slots__ = ["dead_letter_retention", "dedup_window", "default_ttl", "expired_tasks", "lease_duration", "max_attempts", "max_bytes", "max_leased", "max_leased_per_group", "max_tasks", "ordered_groups", "rate", "retry_delay", "retry_delay_max", "time_limit"]
+    __slots__ = ["dead_letter_retention", "dedup_window", "default_ttl", "expired_tasks", "lease_duration", "max_attempts", "max_bytes", "max_leased", "max_leased_per_group", "max_tasks", "ordered_groups", "rate", "rate_per_group", "retry_delay", "retry_delay_max", "time_limit"]
     DEAD_LETTER_RETENTION_FIELD_NUMBER: _ClassVar[int]
     DEDUP_WINDOW_FIELD_NUMBER: _ClassVar[int]
     DEFAULT_TTL_FIELD_NUMBER: _ClassVar[int]
@@ -369,6 +391,7 @@ class QueueSettings(_message.Message):
     MAX_TASKS_FIELD_NUMBER: _ClassVar[int]
     ORDERED_GROUPS_FIELD_NUMBER: _ClassVar[int]
     RATE_FIELD_NUMBER: _ClassVar[int]
+    RATE_PER_GROUP_FIELD_NUMBER: _ClassVar[int]
     RETRY_DELAY_FIELD_NUMBER: _ClassVar[int]
     RETRY_DELAY_MAX_FIELD_NUMBER: _ClassVar[int]
     TIME_LIMIT_FIELD_NUMBER: _ClassVar[int]
@@ -384,10 +407,11 @@ class QueueSettings(_message.Message):
     max_tasks: int
     ordered_groups: bool
     rate: Rate
+    rate_per_group: Rate
     retry_delay: _duration_pb2.Duration
     retry_delay_max: _duration_pb2.Duration
     time_limit: _duration_pb2.Duration
-    def __init__(self, lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_attempts: _Optional[int] = ..., retry_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., retry_delay_max: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., dedup_window: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., default_ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., expired_tasks: _Optional[_Union[ExpiredTasks, str]] = ..., ordered_groups: bool = ..., dead_letter_retention: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_tasks: _Optional[int] = ..., max_bytes: _Optional[int] = ..., max_leased: _Optional[int] = ..., rate: _Optional[_Union[Rate, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_leased_per_group: _Optional[int] = ...) -> None: ...
+    def __init__(self, lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_attempts: _Optional[int] = ..., retry_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., retry_delay_max: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., dedup_window: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., default_ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., expired_tasks: _Optional[_Union[ExpiredTasks, str]] = ..., ordered_groups: bool = ..., dead_letter_retention: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_tasks: _Optional[int] = ..., max_bytes: _Optional[int] = ..., max_leased: _Optional[int] = ..., rate: _Optional[_Union[Rate, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_leased_per_group: _Optional[int] = ..., rate_per_group: _Optional[_Union[Rate, _Mapping]] = ...) -> None: ...
 
 class QueueSummary(_message.Message):
     __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "demand", "enqueues_paused", "leased", "oldest_age", "queue", "ready", "settings", "workers"]
@@ -518,7 +542,7 @@ class RunTasksResponse(_message.Message):
     def __init__(self, started: _Optional[int] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
 class Task(_message.Message):
-    __slots__ = ["age", "attempt", "due_time", "enqueue_time", "expire_time", "group", "last_attempt", "priority", "progress", "queue", "set", "state", "task_id", "time_limit", "waits_for", "worker_id"]
+    __slots__ = ["age", "attempt", "due_time", "enqueue_time", "expire_time", "group", "last_attempt", "priority", "progress", "queue", "replace_key", "replaced_by", "set", "snooze_reason", "snoozes", "state", "task_id", "time_limit", "waits_for", "worker_id"]
     AGE_FIELD_NUMBER: _ClassVar[int]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     DUE_TIME_FIELD_NUMBER: _ClassVar[int]
@@ -529,7 +553,11 @@ class Task(_message.Message):
     PRIORITY_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
+    REPLACED_BY_FIELD_NUMBER: _ClassVar[int]
+    REPLACE_KEY_FIELD_NUMBER: _ClassVar[int]
     SET_FIELD_NUMBER: _ClassVar[int]
+    SNOOZES_FIELD_NUMBER: _ClassVar[int]
+    SNOOZE_REASON_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
     TIME_LIMIT_FIELD_NUMBER: _ClassVar[int]
@@ -545,13 +573,17 @@ class Task(_message.Message):
     priority: int
     progress: TaskProgress
     queue: str
+    replace_key: str
+    replaced_by: str
     set: str
+    snooze_reason: str
+    snoozes: int
     state: TaskState
     task_id: str
     time_limit: _duration_pb2.Duration
     waits_for: _containers.RepeatedCompositeFieldContainer[WaitReason]
     worker_id: str
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_attempt: _Optional[_Union[Attempt, _Mapping]] = ..., priority: _Optional[int] = ..., group: _Optional[str] = ..., expire_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_attempt: _Optional[_Union[Attempt, _Mapping]] = ..., priority: _Optional[int] = ..., group: _Optional[str] = ..., expire_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ..., snoozes: _Optional[int] = ..., snooze_reason: _Optional[str] = ..., replace_key: _Optional[str] = ..., replaced_by: _Optional[str] = ...) -> None: ...
 
 class TaskFilter(_message.Message):
     __slots__ = ["group", "headers", "max_age", "min_age", "priority", "states", "worker_id"]
@@ -599,6 +631,26 @@ class TaskSelection(_message.Message):
     page_token: str
     task_ids: _containers.RepeatedScalarFieldContainer[str]
     def __init__(self, task_ids: _Optional[_Iterable[str]] = ..., filter: _Optional[_Union[TaskFilter, _Mapping]] = ..., page_token: _Optional[str] = ..., dry_run: bool = ...) -> None: ...
+
+class UpdateGroupRequest(_message.Message):
+    __slots__ = ["group", "queue", "settings", "update_mask"]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    UPDATE_MASK_FIELD_NUMBER: _ClassVar[int]
+    group: str
+    queue: str
+    settings: GroupSettings
+    update_mask: _field_mask_pb2.FieldMask
+    def __init__(self, queue: _Optional[str] = ..., group: _Optional[str] = ..., settings: _Optional[_Union[GroupSettings, _Mapping]] = ..., update_mask: _Optional[_Union[_field_mask_pb2.FieldMask, _Mapping]] = ...) -> None: ...
+
+class UpdateGroupResponse(_message.Message):
+    __slots__ = ["index", "settings"]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    index: int
+    settings: GroupSettings
+    def __init__(self, settings: _Optional[_Union[GroupSettings, _Mapping]] = ..., index: _Optional[int] = ...) -> None: ...
 
 class UpdateQueueRequest(_message.Message):
     __slots__ = ["queue", "settings", "update_mask"]

@@ -72,6 +72,11 @@ class AdminServiceStub(object):
                 request_serializer=fila_dot_v1_dot_admin__pb2.ListGroupsRequest.SerializeToString,
                 response_deserializer=fila_dot_v1_dot_admin__pb2.ListGroupsResponse.FromString,
                 )
+        self.UpdateGroup = channel.unary_unary(
+                '/fila.v1.AdminService/UpdateGroup',
+                request_serializer=fila_dot_v1_dot_admin__pb2.UpdateGroupRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_admin__pb2.UpdateGroupResponse.FromString,
+                )
         self.CancelTasks = channel.unary_unary(
                 '/fila.v1.AdminService/CancelTasks',
                 request_serializer=fila_dot_v1_dot_admin__pb2.CancelTasksRequest.SerializeToString,
@@ -184,6 +189,14 @@ class AdminServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def UpdateGroup(self, request, context):
+        """Gives one group a rate or limit of its own, or pauses or resumes it. The group need not have tasks. Its settings
+        stay until they are reset or the queue is deleted.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def CancelTasks(self, request, context):
         """Cancels tasks in any state. A cancelled task is never delivered again, and the ack of a worker that has it gets
         STALE_LEASE. Like a finished task, it keeps its id until the dedup window ends.
@@ -273,6 +286,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.ListGroups,
                     request_deserializer=fila_dot_v1_dot_admin__pb2.ListGroupsRequest.FromString,
                     response_serializer=fila_dot_v1_dot_admin__pb2.ListGroupsResponse.SerializeToString,
+            ),
+            'UpdateGroup': grpc.unary_unary_rpc_method_handler(
+                    servicer.UpdateGroup,
+                    request_deserializer=fila_dot_v1_dot_admin__pb2.UpdateGroupRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_admin__pb2.UpdateGroupResponse.SerializeToString,
             ),
             'CancelTasks': grpc.unary_unary_rpc_method_handler(
                     servicer.CancelTasks,
@@ -491,6 +509,23 @@ class AdminService(object):
         return grpc.experimental.unary_unary(request, target, '/fila.v1.AdminService/ListGroups',
             fila_dot_v1_dot_admin__pb2.ListGroupsRequest.SerializeToString,
             fila_dot_v1_dot_admin__pb2.ListGroupsResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def UpdateGroup(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.AdminService/UpdateGroup',
+            fila_dot_v1_dot_admin__pb2.UpdateGroupRequest.SerializeToString,
+            fila_dot_v1_dot_admin__pb2.UpdateGroupResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 

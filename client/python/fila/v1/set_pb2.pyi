@@ -76,16 +76,18 @@ class ListSetsResponse(_message.Message):
     def __init__(self, sets: _Optional[_Iterable[_Union[TaskSet, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
 class OpenSetRequest(_message.Message):
-    __slots__ = ["abandon_after", "name", "queue", "task"]
+    __slots__ = ["abandon_after", "count_redriven", "name", "queue", "task"]
     ABANDON_AFTER_FIELD_NUMBER: _ClassVar[int]
+    COUNT_REDRIVEN_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     TASK_FIELD_NUMBER: _ClassVar[int]
     abandon_after: _duration_pb2.Duration
+    count_redriven: bool
     name: str
     queue: str
     task: _queue_pb2.NewTask
-    def __init__(self, name: _Optional[str] = ..., queue: _Optional[str] = ..., task: _Optional[_Union[_queue_pb2.NewTask, _Mapping]] = ..., abandon_after: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., queue: _Optional[str] = ..., task: _Optional[_Union[_queue_pb2.NewTask, _Mapping]] = ..., abandon_after: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., count_redriven: bool = ...) -> None: ...
 
 class OpenSetResponse(_message.Message):
     __slots__ = ["index", "set"]
@@ -96,24 +98,28 @@ class OpenSetResponse(_message.Message):
     def __init__(self, set: _Optional[_Union[TaskSet, _Mapping]] = ..., index: _Optional[int] = ...) -> None: ...
 
 class TaskSet(_message.Message):
-    __slots__ = ["abandon_after", "done", "failed", "name", "pending", "queue", "state", "task_id"]
+    __slots__ = ["abandon_after", "count_redriven", "done", "failed", "name", "parent", "pending", "queue", "state", "task_id"]
     ABANDON_AFTER_FIELD_NUMBER: _ClassVar[int]
+    COUNT_REDRIVEN_FIELD_NUMBER: _ClassVar[int]
     DONE_FIELD_NUMBER: _ClassVar[int]
     FAILED_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
+    PARENT_FIELD_NUMBER: _ClassVar[int]
     PENDING_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
     abandon_after: _duration_pb2.Duration
+    count_redriven: bool
     done: int
     failed: int
     name: str
+    parent: str
     pending: int
     queue: str
     state: SetState
     task_id: str
-    def __init__(self, name: _Optional[str] = ..., state: _Optional[_Union[SetState, str]] = ..., pending: _Optional[int] = ..., done: _Optional[int] = ..., failed: _Optional[int] = ..., queue: _Optional[str] = ..., task_id: _Optional[str] = ..., abandon_after: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., state: _Optional[_Union[SetState, str]] = ..., pending: _Optional[int] = ..., done: _Optional[int] = ..., failed: _Optional[int] = ..., queue: _Optional[str] = ..., task_id: _Optional[str] = ..., abandon_after: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., parent: _Optional[str] = ..., count_redriven: bool = ...) -> None: ...
 
 class SetState(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
