@@ -5,4 +5,5 @@ fila_layer(NAME fila_queue
           holdings.cc task_suspect.cc shifted_row.cc task_set.cc lane_heads.cc lane_index.cc task_group.cc task_turn.cc
           task_text.cc task_budget.cc task_sweep.cc row_keys.cc ready_times.cc task_temporary.cc lease_views.cc
           delivery_rules.cc delivery_view.cc demand.cc holders.cc holds.cc
+          debouncer.cc group_gates.cc group_row.cc set_book.cc snoozer.cc
   LINK fila_common fila_messages absl::flat_hash_map absl::node_hash_map)

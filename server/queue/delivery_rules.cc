@@ -41,16 +41,47 @@ uint32_t DeliveryRules::GroupLimit(const CachedQueue& queue) const {
   return queue.settings.max_leased_per_group();
 }
 
+uint32_t DeliveryRules::GroupLimit(const CachedQueue& queue, std::string_view group) {
+  if (queue.row.groups == 0) return GroupLimit(queue);
+  const GroupRow row = ReadGroup(queue, group);
+  return row.settings.has_max_leased() ? row.settings.max_leased() : GroupLimit(queue);
+}
+
+DeliveryRate DeliveryRules::GroupRate(const CachedQueue& queue) const {
+  if (*apply_version_ < kApplyVersionOfGroupGates) return {};
+  return {.per_1000s = queue.settings.group_deliveries_per_1000s(), .burst = queue.settings.group_burst()};
+}
+
+DeliveryRate DeliveryRules::GroupRate(const CachedQueue& queue, const GroupRow& group) const {
+  if (!group.settings.has_deliveries_per_1000s()) return GroupRate(queue);
+  return {.per_1000s = group.settings.deliveries_per_1000s(), .burst = group.settings.burst()};
+}
+
+GroupRow DeliveryRules::ReadGroup(const CachedQueue& queue, std::string_view group) {
+  if (queue.row.groups == 0 || group.empty()) return {};
+  return ledger_->Get(NameKey(RowKind::kGroup, queue.row.number, group, &key_), &value_) ? DecodeGroup(value_)
+                                                                                         : GroupRow();
+}
+
 bool DeliveryRules::IsGroupBusy(const LaneRow& lane) {
   if (lane.busy > 0) return true;
   std::string bytes;
   return std::ranges::any_of(lanes_->Siblings(lane), [&](uint32_t other) { return ReadLane(other, &bytes).busy > 0; });
 }
 
-// A ready suspect keeps its slot. Otherwise the other tasks of its group, which pass it, would leave it none.
 std::optional<uint64_t> DeliveryRules::RoomInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane) {
+  if (!HasGates(queue) || lane.group.empty()) return PlacesInGroup(queue, number, lane);
+  const GroupRow group = ReadGroup(queue, lane.group);
+  if (group.closed()) return 0;
+  // An open group has room even if a lower burst has yet to close it. Nothing would wake a lane that is parked for that.
+  const uint64_t allowed = std::max<uint64_t>(1, group.bucket.At(*now_us_, GroupRate(queue, group)).Allows(*now_us_));
+  return std::min(allowed, PlacesInGroup(queue, number, lane).value_or(allowed));
+}
+
+// A ready suspect keeps its slot. Otherwise the other tasks of its group, which pass it, would leave it none.
+std::optional<uint64_t> DeliveryRules::PlacesInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane) {
   if (IsOrdered(queue, lane)) return IsGroupBusy(lane) ? 0 : 1;
-  const uint64_t limit = GroupLimit(queue);
+  const uint64_t limit = GroupLimit(queue, lane.group);
   if (limit == 0 || lane.group.empty()) return std::nullopt;
   uint64_t used = holdings_->LeasedIn(number) + lane.suspects;
   std::string bytes;
@@ -60,12 +91,16 @@ std::optional<uint64_t> DeliveryRules::RoomInGroup(const CachedQueue& queue, uin
   return limit - std::min(limit, used);
 }
 
-// Two tasks of an ordered group can be suspects, or one of them leased, if it was not ordered when they were leased.
 bool DeliveryRules::HasRoomForSuspect(const CachedQueue& queue, uint32_t number) {
   if (number == 0) return true;
   std::string bytes;
   const LaneRow lane = ReadLane(number, &bytes);
-  const uint64_t limit = IsOrdered(queue, lane) ? 1 : GroupLimit(queue);
+  return !IsClosed(queue, lane.group) && HasPlaceForSuspect(queue, number, lane);
+}
+
+// Two tasks of an ordered group can be suspects, or one of them leased, if it was not ordered when they were leased.
+bool DeliveryRules::HasPlaceForSuspect(const CachedQueue& queue, uint32_t number, const LaneRow& lane) {
+  const uint64_t limit = IsOrdered(queue, lane) ? 1 : GroupLimit(queue, lane.group);
   if (limit == 0 || lane.group.empty()) return true;
   uint64_t leased = holdings_->LeasedIn(number);
   for (const uint32_t other : lanes_->Siblings(lane)) leased += holdings_->LeasedIn(other);

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "common/planted_bug.h"
+#include "server/queue/group_row.h"
 #include "server/queue/holdings.h"
 #include "server/queue/lane_index.h"
 #include "server/queue/ledger.h"
@@ -37,8 +38,13 @@ class DeliveryRules {
  public:
   // All arguments outlive it.
   DeliveryRules(const Ledger* ledger, LaneIndex* lanes, const Holdings* holdings, const uint32_t* apply_version,
-                PlantedBug bug)
-      : ledger_(ledger), lanes_(lanes), holdings_(holdings), apply_version_(apply_version), bug_(bug) {}
+                const int64_t* now_us, PlantedBug bug)
+      : ledger_(ledger),
+        lanes_(lanes),
+        holdings_(holdings),
+        apply_version_(apply_version),
+        now_us_(now_us),
+        bug_(bug) {}
 
   bool IsPaused(const CachedQueue& queue) const;
   // How many more tasks of the queue can be leased; nothing if there is no limit.
@@ -54,12 +60,26 @@ class DeliveryRules {
   bool IsOrdered(const CachedQueue& queue, const LaneRow& lane) const;
   // How many tasks of a group can be leased at a time; 0: any number.
   uint32_t GroupLimit(const CachedQueue& queue) const;
+  // The same for one group, which may have a limit of its own.
+  uint32_t GroupLimit(const CachedQueue& queue, std::string_view group);
+  // The rate of each group, and that of one which may have its own.
+  DeliveryRate GroupRate(const CachedQueue& queue) const;
+  DeliveryRate GroupRate(const CachedQueue& queue, const GroupRow& group) const;
+  // Whether any group of the queue has a rate, a snooze or settings (group_gates.h).
+  bool HasGates(const CachedQueue& queue) const { return queue.row.groups != 0 || GroupRate(queue).per_1000s != 0; }
+  GroupRow ReadGroup(const CachedQueue& queue, std::string_view group);
+  bool IsClosed(const CachedQueue& queue, std::string_view group) {
+    return queue.row.groups != 0 && ReadGroup(queue, group).closed();
+  }
   // Whether a task of the lane's group is leased, waits for its retry, or is a suspect.
   bool IsGroupBusy(const LaneRow& lane);
   // How many more tasks of the lane's group can be leased, suspects aside; nothing if there is no limit.
   std::optional<uint64_t> RoomInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
   // Whether a suspect of this lane can be leased.
   bool HasRoomForSuspect(const CachedQueue& queue, uint32_t number);
+  // The last two by the group's order and limit alone, whatever its rate is, and even if it is closed.
+  std::optional<uint64_t> PlacesInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
+  bool HasPlaceForSuspect(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
   // The next lane of the same group that has a higher priority and ready tasks; 0 if there is none.
   uint32_t LaneAhead(const LaneRow& lane);
 
@@ -76,8 +96,10 @@ class DeliveryRules {
   LaneIndex* lanes_;
   const Holdings* holdings_;
   const uint32_t* apply_version_;
+  const int64_t* now_us_;
   PlantedBug bug_;
   std::string key_;
+  std::string value_;
 };
 
 }  // namespace fila::queue

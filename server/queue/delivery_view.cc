@@ -19,7 +19,7 @@ DeliveryView::DeliveryView(const Table& table, const Holdings& holdings, std::st
   if (meter_.Get(KindKey(RowKind::kMeta, &key), &bytes)) meta_ = DecodeMeta(bytes);
 }
 
-bool DeliveryView::VisitTurns(const TurnVisitor& visit) {
+bool DeliveryView::VisitLanes(uint64_t parked_before, const TurnVisitor& visit) {
   const QueueRow& row = queue_->row;
   if (row.laned == 0) return true;
   const uint64_t rows_end = work().rows + kTurnRowsVisitedMax;
@@ -36,8 +36,8 @@ bool DeliveryView::VisitTurns(const TurnVisitor& visit) {
       turns = lanes_.Next(row.lanes, priority, turns.empty() ? 0 : turns.back().turn + 1, kTurnsAtOnce);
       if (!std::ranges::all_of(turns, visit_turn)) return false;
     } while (turns.size() == kTurnsAtOnce);
-    if (row.wake_before == 0) continue;
-    turns = lanes_.Parked(row.lanes, priority, row.wake_before, kTurnsVisitedMax + 1);
+    if (parked_before == 0) continue;
+    turns = lanes_.Parked(row.lanes, priority, parked_before, kTurnsVisitedMax + 1);
     if (!std::ranges::all_of(turns, visit_turn)) return false;
   }
   return true;

@@ -41,7 +41,9 @@ class DeliveryView {
   // Visits such lanes, higher priorities first, until the visitor returns false. `room` is as from RoomInGroup. Returns
   // whether it has visited all.
   using TurnVisitor = std::function<bool(uint32_t number, const LaneRow& lane, std::optional<uint64_t> room)>;
-  bool VisitTurns(const TurnVisitor& visit);
+  bool VisitTurns(const TurnVisitor& visit) { return VisitLanes(queue_->row.wake_before, visit); }
+  // The same with all lanes that were parked before this turn.
+  bool VisitLanes(uint64_t parked_before, const TurnVisitor& visit);
 
  private:
   Meter meter_;
@@ -50,7 +52,8 @@ class DeliveryView {
   Ledger ledger_{&meter_};
   LaneIndex lanes_{&ledger_};
   QueueCache queues_{&ledger_};
-  DeliveryRules rules_{&ledger_, &lanes_, &holdings_, &meta_.kept_version, PlantedBug::kNone};
+  DeliveryRules rules_{&ledger_,         &lanes_, &holdings_, &meta_.kept_version, &meta_.applied.cluster_time_us,
+                       PlantedBug::kNone};
   const CachedQueue* queue_;
 };
 

@@ -25,7 +25,7 @@ struct Demand {
 };
 
 // Never too low. It can be too high if the queue has ready suspects, more limited groups than DeliveryView visits, or
-// groups that were stopped while it was ordered.
+// groups that were stopped while it was ordered, and by the bursts of groups.
 // `holdings` are those of the state machine that wrote `table`. All zero if there is no such queue.
 Demand ReadDemand(const Table& table, const Holdings& holdings, std::string_view queue);
 

@@ -135,6 +135,12 @@ bool ReadTask(std::string_view in, EnqueueView* view) {
       case Tag(11, kBytes):
         task.trace.state = reader->Text();
         return;
+      case Tag(12, kBytes):
+        task.replace_key = reader->Text();
+        return;
+      case Tag(13, kVarint):
+        task.max_delay_us = static_cast<int64_t>(reader->Varint());
+        return;
       default:
         reader->Fail();
     }
@@ -228,7 +234,9 @@ void ViewEnqueue(const storage::v1::EnqueueCommand& command, EnqueueView* view) 
                            .group = task.group(),
                            .time_limit_us = task.time_limit_us(),
                            .set = task.set(),
-                           .trace = {.parent = task.traceparent(), .state = task.tracestate()}});
+                           .trace = {.parent = task.traceparent(), .state = task.tracestate()},
+                           .replace_key = task.replace_key(),
+                           .max_delay_us = task.max_delay_us()});
     for (const storage::v1::Header& header : task.headers()) view->headers.push_back({header.name(), header.value()});
   }
 }

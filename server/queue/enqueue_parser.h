@@ -15,6 +15,8 @@
 
 namespace fila::queue {
 
+struct TaskRow;
+
 struct HeaderView {
   std::string_view name;
   std::string_view value;
@@ -40,6 +42,9 @@ struct TaskToAddView {
   int64_t time_limit_us = 0;
   std::string_view set = {};
   TraceView trace = {};
+  std::string_view replace_key = {};
+  int64_t max_delay_us = 0;
+  const TaskRow* redriven = nullptr;  // what it was in another queue; not a field of commands
 };
 
 // A storage::v1::EnqueueCommand, as views into its bytes. Can be reused; both functions that fill it reset it first.

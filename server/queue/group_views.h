@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "fila/storage/v1/task.pb.h"
+#include "server/queue/holdings.h"
 #include "server/queue/table.h"
 
 namespace fila::queue {
@@ -14,8 +15,10 @@ namespace fila::queue {
 // Small, because each group can stand behind a hundred deleted ones that the store has not yet noted as a gap.
 inline constexpr size_t kGroupsPerPage = 50;
 
-// The groups that have tasks, by name, starting at `from`. Returns nothing if there is no such queue.
-std::optional<storage::v1::GroupPage> ReadGroups(const Table& table, std::string_view queue, std::string_view from);
+// The groups that have tasks, settings or a snooze, by name, starting at `from`. A page can be short or empty although
+// there are more. Returns nothing if there is no such queue.
+std::optional<storage::v1::GroupPage> ReadGroups(const Table& table, const Holdings& holdings, std::string_view queue,
+                                                 std::string_view from);
 
 }  // namespace fila::queue
 

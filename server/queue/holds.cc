@@ -26,6 +26,11 @@ Hold HoldOf(Hold::Kind kind, uint64_t value = 0, int64_t until_us = 0) {
   return hold;
 }
 
+Hold::Kind KindOfDelay(const TaskRow& row) {
+  if (row.last_end == LeaseEnd::kSnoozed) return Hold::KIND_SNOOZE;
+  return IsRetry(row) ? Hold::KIND_RETRY : Hold::KIND_DELAY;
+}
+
 // Explains the tasks of one queue. What they have in common is read once.
 class Explainer {
  public:
@@ -45,8 +50,11 @@ class Explainer {
     const bool ready = row.state == TaskState::kReady;
     const bool suspect = row.suspicion != Suspicion::kNone;
     if (rules_.IsPaused(queue_)) add(HoldOf(Hold::KIND_PAUSE));
-    if (!ready) add(HoldOf(IsRetry(row) ? Hold::KIND_RETRY : Hold::KIND_DELAY, 0, row.due_us));
+    if (!ready) add(HoldOf(KindOfDelay(row), 0, row.due_us));
     Lane& lane = LaneOf(row.lane);
+    for (const Hold& hold : lane.closed_by) {
+      if (hold.until_us() == 0 || hold.until_us() > row.due_us) add(hold);
+    }
     if (!lane.row.group.empty()) add(ByGroup(row, lane));
     add(queue_limit_);
     const int64_t next_us = TokenBucket(queue_).NextUs(view_->meta().applied.cluster_time_us);
@@ -66,6 +74,7 @@ class Explainer {
     uint32_t number = 0;
     std::string bytes;  // `row` has a view into them
     LaneRow row;
+    std::vector<Hold> closed_by;
     // The hold by its group: for suspects, and for other tasks. No kind: there is none.
     std::optional<Hold> of_suspects;
     std::optional<Hold> of_others;
@@ -76,7 +85,9 @@ class Explainer {
     const auto [known, added] = lanes_.try_emplace(number);
     Lane& lane = known->second;
     lane.number = number;
-    if (added && number != 0) lane.row = rules_.ReadLane(number, &lane.bytes);
+    if (!added || number == 0) return lane;
+    lane.row = rules_.ReadLane(number, &lane.bytes);
+    lane.closed_by = HoldsOfGroup(view_, rules_.ReadGroup(queue_, lane.row.group));
     return lane;
   }
 
@@ -93,15 +104,16 @@ class Explainer {
   }
 
   Hold ForSuspects(const Lane& lane) {
-    if (rules_.HasRoomForSuspect(queue_, lane.number)) return {};
-    Hold hold = rules_.IsOrdered(queue_, lane.row) ? HoldOf(Hold::KIND_GROUP_ORDER)
-                                                   : HoldOf(Hold::KIND_GROUP_LIMIT, rules_.GroupLimit(queue_));
+    if (rules_.HasPlaceForSuspect(queue_, lane.number, lane.row)) return {};
+    Hold hold = rules_.IsOrdered(queue_, lane.row)
+                    ? HoldOf(Hold::KIND_GROUP_ORDER)
+                    : HoldOf(Hold::KIND_GROUP_LIMIT, rules_.GroupLimit(queue_, lane.row.group));
     holders_.AddGroup(lane.number, lane.row, Holding::kLeases, &hold);
     return hold;
   }
 
   Hold ForOthers(Lane& lane) {
-    const bool full = rules_.RoomInGroup(queue_, lane.number, lane.row) == uint64_t{0};
+    const bool full = rules_.PlacesInGroup(queue_, lane.number, lane.row) == uint64_t{0};
     Hold hold;
     if (rules_.IsOrdered(queue_, lane.row)) {
       hold = HoldOf(Hold::KIND_GROUP_ORDER);
@@ -112,9 +124,9 @@ class Explainer {
         holders_.AddTask(lane.first, &hold);
       }
     } else if (full) {
-      hold = HoldOf(Hold::KIND_GROUP_LIMIT, rules_.GroupLimit(queue_));
+      hold = HoldOf(Hold::KIND_GROUP_LIMIT, rules_.GroupLimit(queue_, lane.row.group));
       holders_.AddGroup(lane.number, lane.row, Holding::kSuspects, &hold);
-    } else if (!view_->HasTurn(lane.row) && queue_.settings.groups_were_ordered()) {
+    } else if (!view_->HasTurn(lane.row) && lane.closed_by.empty() && queue_.settings.groups_were_ordered()) {
       hold = HoldOf(Hold::KIND_FORMER_ORDER);
       holders_.AddGroup(lane.number, lane.row, Holding::kRetries, &hold);
     }
@@ -191,6 +203,17 @@ TaskRow RowOfNewTask(const TaskDetails& task, DeliveryView* view) {
 }
 
 }  // namespace
+
+std::vector<Hold> HoldsOfGroup(DeliveryView* view, const GroupRow& group) {
+  std::vector<Hold> holds;
+  if (group.settings.paused()) holds.push_back(HoldOf(Hold::KIND_GROUP_PAUSE));
+  if (group.snoozed_until_us != 0) holds.push_back(HoldOf(Hold::KIND_GROUP_SNOOZE, 0, group.snoozed_until_us));
+  if (group.next_us() > group.snoozed_until_us) {
+    holds.push_back(
+        HoldOf(Hold::KIND_GROUP_RATE, view->rules().GroupRate(view->queue(), group).per_1000s, group.next_us()));
+  }
+  return holds;
+}
 
 void AddHolds(const Table& table, const Holdings& holdings, std::string_view queue, int holders_max,
               storage::v1::TaskPage* page, PlantedBug bug) {

@@ -7,9 +7,11 @@
 
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include "common/planted_bug.h"
 #include "fila/storage/v1/task.pb.h"
+#include "server/queue/delivery_view.h"
 #include "server/queue/holdings.h"
 #include "server/queue/table.h"
 
@@ -20,6 +22,9 @@ inline constexpr int kHoldersNamedMax = 10;
 inline constexpr int kHoldersListedMax = 3;
 // A page of tasks ends once its holds have taken this many rows.
 inline constexpr uint64_t kHoldRowsMax = 16'000;
+
+// What has closed a group: its pause, snooze and rate.
+std::vector<storage::v1::Hold> HoldsOfGroup(DeliveryView* view, const GroupRow& group);
 
 // In both functions, `holdings` are those of the state machine that wrote `table`.
 

@@ -43,11 +43,18 @@ void LaneIndex::Remember(uint32_t number) {
 }
 
 std::vector<uint32_t> LaneIndex::Siblings(const LaneRow& lane) {
-  const Priorities priorities = PrioritiesOf(lane.lanes).reset(lane.priority);
+  return FindAll(lane.lanes, PrioritiesOf(lane.lanes).reset(lane.priority), lane.group);
+}
+
+std::vector<uint32_t> LaneIndex::OfGroup(uint32_t lanes, std::string_view group) {
+  return FindAll(lanes, PrioritiesOf(lanes), group);
+}
+
+std::vector<uint32_t> LaneIndex::FindAll(uint32_t lanes, Priorities priorities, std::string_view group) {
   std::vector<uint32_t> numbers;
   for (uint32_t priority = 0; priority <= kPriorityMax; ++priority) {
     if (!priorities[priority]) continue;
-    const uint32_t number = Find({.lanes = lane.lanes, .priority = priority, .group = lane.group});
+    const uint32_t number = Find({.lanes = lanes, .priority = priority, .group = group});
     if (number != 0) numbers.push_back(number);
   }
   return numbers;

@@ -18,7 +18,8 @@
 
 namespace fila::queue {
 
-// Turns above this are parked: their lanes wait until their group is below its limit. No dequeue reads past them.
+// Turns above this are parked: their lanes wait until their group is open and below its limit. No dequeue reads past
+// them.
 inline constexpr uint64_t kParked = uint64_t{1} << 63;
 
 struct Turn {
@@ -38,6 +39,8 @@ class LaneIndex {
   void Remove(const LaneRow& lane);
   // The lanes of the same group with other priorities, lowest first.
   std::vector<uint32_t> Siblings(const LaneRow& lane);
+  // All lanes of a group, in the same order.
+  std::vector<uint32_t> OfGroup(uint32_t lanes, std::string_view group);
 
   void AddTurn(const LaneRow& lane, Turn turn);
   void RemoveTurn(const LaneRow& lane, uint64_t turn);
@@ -57,6 +60,7 @@ class LaneIndex {
 
   OfQueue& Of(uint32_t lanes);
   Priorities PrioritiesOf(uint32_t lanes);
+  std::vector<uint32_t> FindAll(uint32_t lanes, Priorities priorities, std::string_view group);
   // `key_` is the lane's name.
   void Remember(uint32_t number);
   // Reads from `key_` to `end_key_`.

@@ -39,7 +39,8 @@ struct CachedQueue {
   bool changed = false;  // since the last WriteChanged
   // To forget later: tasks that this entry ended, requests whose outcomes it stored, and tasks that it refused.
   std::vector<std::string> ended;
-  std::vector<std::string> removed;  // earlier, with all other tasks of the queue
+  std::vector<std::string> ended_keyed;  // those with a replace_key
+  std::vector<std::string> removed;      // earlier, with all other tasks of the queue
   std::vector<std::string> outcomes;
   std::vector<std::string> refused;
 };

@@ -44,15 +44,18 @@ ProgressRow ReadProgress(RowReader* reader) {
 
 bool HasReadyTime(const TaskRow& row) { return row.state == TaskState::kReady && row.ready_us != 0; }
 
+// These follow the newer fields, in the same way.
+bool HasRareFields(const TaskRow& row) { return row.snoozes != 0 || !row.replace_key.empty() || row.failed_in != 0; }
+
 // The fields of format 6 and later come last, and only if one is set.
 bool HasNewerFields(const QueueRow& row) {
   return row.added != 0 || row.suspects != 0 || row.silence_us != 0 || row.others_next || row.wake_before != 0 ||
-         row.look_us != 0;
+         row.look_us != 0 || row.groups != 0;
 }
 bool HasNewerFields(const TaskRow& row) {
   return row.time_limit_us != 0 || row.at_time_limit || row.suspicion != Suspicion::kNone ||
          !row.result_problem.empty() || row.member_of != 0 || row.follow_up_of != 0 || row.progress.has_value() ||
-         HasReadyTime(row) || row.dropped;
+         HasReadyTime(row) || row.dropped || HasRareFields(row);
 }
 
 void WriteNewerFields(const TaskRow& row, RowWriter* writer) {
@@ -70,6 +73,12 @@ void WriteNewerFields(const TaskRow& row, RowWriter* writer) {
   }
   if (row.progress.has_value()) WriteProgress(*row.progress, writer);
   if (HasReadyTime(row)) writer->Varint(static_cast<uint64_t>(row.ready_us));
+  if (!HasRareFields(row)) return;
+  writer->Varint(row.failed_in);
+  writer->Varint(row.snoozes);
+  writer->String(row.snooze_reason);
+  writer->String(row.replace_key);
+  writer->String(row.replaced_by);
 }
 
 void ReadNewerFields(RowReader* reader, TaskRow* row) {
@@ -87,6 +96,12 @@ void ReadNewerFields(RowReader* reader, TaskRow* row) {
   if ((flags & 0x20U) != 0) row->progress = ReadProgress(reader);
   if ((flags & 0x40U) != 0) row->ready_us = static_cast<int64_t>(reader->Varint());
   row->dropped = (flags & 0x80U) != 0;
+  if (reader->empty()) return;
+  row->failed_in = reader->Varint();
+  row->snoozes = static_cast<uint32_t>(reader->Varint());
+  row->snooze_reason = reader->String();
+  row->replace_key = reader->String();
+  row->replaced_by = reader->String();
 }
 
 }  // namespace
@@ -115,6 +130,7 @@ void Encode(const MetaRow& row, std::string* out) {
   writer.Varint(row.kept_version);
   writer.Varint(row.sweeps);
   writer.Varint(row.sweep_from);
+  if (row.group_due_us != kNever) writer.Varint(static_cast<uint64_t>(row.group_due_us));
 }
 
 MetaRow DecodeMeta(std::string_view bytes) {
@@ -148,6 +164,7 @@ MetaRow DecodeMeta(std::string_view bytes) {
   row.kept_version = static_cast<uint32_t>(reader.Varint());
   row.sweeps = reader.Varint();
   row.sweep_from = static_cast<uint32_t>(reader.Varint());
+  if (!reader.empty()) row.group_due_us = static_cast<int64_t>(reader.Varint());
   return row;
 }
 
@@ -205,9 +222,12 @@ void Encode(const QueueRow& row, std::string* out) {
   writer.Varint(row.suspects);
   writer.Varint(static_cast<uint64_t>(row.silence_us));
   writer.Byte(static_cast<uint8_t>((row.others_next ? 1U : 0U) | (row.freed_worker.has_value() ? 2U : 0U) |
-                                   (row.look_us != 0 ? 4U : 0U)));
+                                   (row.look_us != 0 ? 4U : 0U) | (row.groups != 0 ? 8U : 0U) |
+                                   (row.review_from.has_value() ? 0x10U : 0U)));
   if (row.freed_worker.has_value()) writer.String(*row.freed_worker);
   if (row.look_us != 0) writer.Varint(static_cast<uint64_t>(row.look_us));
+  if (row.groups != 0) writer.Varint(row.groups);
+  if (row.review_from.has_value()) writer.String(*row.review_from);
   const bool searched = !row.suspect_search.from.empty();
   if (row.added != 0 || row.wake_before != 0 || searched) writer.Varint(row.added);
   if (row.wake_before != 0 || searched) writer.Varint(row.wake_before);
@@ -249,6 +269,8 @@ QueueRow DecodeQueue(std::string_view bytes) {
   row.others_next = (flags & 1U) != 0;
   if ((flags & 2U) != 0) row.freed_worker = std::string(reader.String());
   if ((flags & 4U) != 0) row.look_us = static_cast<int64_t>(reader.Varint());
+  if ((flags & 8U) != 0) row.groups = reader.Varint();
+  if ((flags & 0x10U) != 0) row.review_from = std::string(reader.String());
   if (!reader.empty()) row.added = reader.Varint();
   if (!reader.empty()) row.wake_before = reader.Varint();
   if (!reader.empty()) row.suspect_search = {.from = std::string(reader.String()), .blocked = reader.Varint()};

@@ -1,8 +1,9 @@
 // The rows of the task state: keys and values.
 //
 // A key starts with a byte for its kind. Numbers follow in big-endian, so that they sort correctly. Names come last, so
-// that no two keys collide. Queues have a replicated number, and tasks a sequence number; neither is ever used again.
-// Lanes come and go so often that their numbers are used again.
+// that no two keys collide. Queues have a replicated number, and tasks a sequence number; neither is ever used again,
+// except that a task inherits the number of one that it replaces. Lanes come and go so often that their numbers are
+// used again.
 //
 //   M                        counters, and how far the log is applied
 //   C                        the newest configuration: who the members are
@@ -15,7 +16,7 @@
 //                            moves the queue's head past this row, and it stays until the task ends
 //   R queue sequence         a task that is ready again, or ready after a delay. With a lane's number instead of the
 //                            queue's: a ready task of that lane, perhaps with a copy of its first state
-//   W queue sequence         a task that was delayed at first, or is in a lane, with its content
+//   W queue sequence         a task that was delayed at first, has a key or is in a lane, with its content
 //   P queue sequence         the content of a task that is too long for F and W
 //   A queue sequence         how a task's attempts ended; only if one ended without an ack
 //   Z queue sequence         a dead task
@@ -25,6 +26,9 @@
 //   J lanes priority group   its number. `lanes` is a number for all lanes of a queue; a purge gives it a new one
 //   I lanes priority turn    a lane that can deliver a task; the lowest turn of the highest priority is next. Parked
 //                            lanes come last (lane_index.h)
+//   g queue group            a group that has settings of its own, is snoozed, or has used some of its rate
+//   h look-time queue group  when such a group opens, or may be forgotten
+//   k queue key              the task that a new one with this key replaces
 //   L deadline token         a lease
 //   D due-time sequence      a delayed task
 //   E due-time sequence      a task that must not be delivered later, or a dead one that is dropped then. Without a
@@ -34,7 +38,7 @@
 //   s name                   a set: its counts
 //   n number                 its name, and its follow-up task without the content. Members know only the number
 //   c number                 the content of its follow-up task. It belongs to that task once the set has finished
-//   w queue                  it has rows of removed tasks, which must be swept
+//   w queue                  it has rows of removed tasks to sweep, or groups to review
 //   O                        how far a snapshot is restored
 //   B queue request          the outcome of a redrive or purge, for repeats; without a queue: of a schedule or set
 //   Y queue task-id          the call whose task was refused. Without a queue: a call and the set that refused it
@@ -92,6 +96,9 @@ enum class RowKind : char {
   kSetNumber = 'n',
   kFollowUp = 'c',
   kSweep = 'w',
+  kGroup = 'g',
+  kGroupDue = 'h',
+  kReplaceable = 'k',
 };
 
 // Whether the state machine or a view scans rows of this kind. Others are only looked up by key, except by VisitTasks.
@@ -112,6 +119,8 @@ constexpr bool IsScanned(char kind) {
     case RowKind::kSchedule:
     case RowKind::kTickDue:
     case RowKind::kSet:
+    case RowKind::kGroup:
+    case RowKind::kGroupDue:
     case RowKind::kSweep:
       return true;
     default:
@@ -137,6 +146,8 @@ constexpr bool IsPutOnce(char kind) {
     case RowKind::kRequest:
     case RowKind::kSetNumber:
     case RowKind::kFollowUp:
+    case RowKind::kGroupDue:
+    case RowKind::kReplaceable:
     case RowKind::kSweep:
       return true;
     default:
@@ -188,7 +199,7 @@ inline bool IsDeletedQueue(std::string_view name) { return !name.empty() && name
 // For kQueueName, kSettings, kLane and kSweep.
 std::string_view NumberKey(RowKind kind, uint32_t queue, std::string* key);
 std::string_view LaneNameKey(uint32_t lanes, uint32_t priority, std::string_view group, std::string* key);
-// For kTask, kOutcome and kRefusal.
+// For kTask, kOutcome, kRefusal, kGroup and kReplaceable.
 std::string_view NameKey(RowKind kind, uint32_t queue, std::string_view name, std::string* key);
 std::string_view TaskKey(uint32_t queue, std::string_view task_id, std::string* key);
 // For kLine, kReturned, kLater, kContent, kAttempts and kDead.
@@ -219,6 +230,7 @@ struct MetaRow {
   uint32_t kept_version = 0;       // the newest that a batch has named, if that is kApplyVersionKept or later
   uint64_t sweeps = 0;             // rows of kind kSweep
   uint32_t sweep_from = 0;         // the first of them from this queue on is next
+  int64_t group_due_us = kNever;   // no row of kind kGroupDue is earlier
 
   // Rows of kind kForgetDue before this are never read again. During a restore, they come before these counters.
   int64_t forgotten_until_us() const { return next_queue == 1 ? 0 : forget_due_us; }
@@ -263,7 +275,9 @@ struct QueueRow {
   uint64_t added = 0;                       // tasks, since kApplyVersionOfAddedCounts
   uint64_t wake_before = 0;                 // lanes parked before this turn waited for a lower limit; 0: none
   SuspectSearch suspect_search;
-  int64_t look_us = 0;  // temporary: the time of its newest row of kind kForgetDue
+  int64_t look_us = 0;                     // temporary: the time of its newest row of kind kForgetDue
+  uint64_t groups = 0;                     // rows of kind kGroup
+  std::optional<std::string> review_from;  // those from this group on have not seen its newest rate, or its deletion
 
   // Ready tasks without priority and group, except suspects.
   uint64_t plain_ready() const { return ready - laned - suspects; }
@@ -274,7 +288,15 @@ QueueRow DecodeQueue(std::string_view bytes);
 
 enum class TaskState : uint8_t { kReady = 0, kLeased = 1, kDelayed = 2, kEnded = 3, kDead = 4 };
 // How the last lease ended, or the task.
-enum class LeaseEnd : uint8_t { kNone = 0, kAcked = 1, kNacked = 2, kReleased = 3, kExpired = 4, kCancelled = 5 };
+enum class LeaseEnd : uint8_t {
+  kNone = 0,
+  kAcked = 1,
+  kNacked = 2,
+  kReleased = 3,
+  kExpired = 4,
+  kCancelled = 5,
+  kSnoozed = 6
+};
 
 // Tasks with a priority or group are in a lane. They have no rows in the line, so that the line needs no gaps.
 struct LaneRow {
@@ -333,15 +355,20 @@ struct TaskRow {
   // Sets, by number; 0: none.
   uint64_t member_of = 0;     // until it ends or dies. The set may be gone
   uint64_t follow_up_of = 0;  // its row of kind kContent has only the headers that this set added
+  uint64_t failed_in = 0;     // dead: the set that counts it again if it is redriven
+  uint32_t snoozes = 0;
+  std::string snooze_reason;  // the last one
+  std::string replace_key;
   // Views into the decoded bytes, or into the command.
   std::string_view worker_id;       // leased: who has it; ended: who acked it by name
   std::string_view request_id;      // leased
   std::string_view result;          // acked: what the worker produced
   std::string_view result_problem;  // acked: why that is missing or incomplete
+  std::string_view replaced_by;     // cancelled: the task that took its place
   // Leased: what the worker last reported.
   std::optional<ProgressRow> progress;
 };
-// Whether a delayed task failed before, and was not redriven since.
+// Whether a delayed task failed or was snoozed before, and was not redriven since.
 inline bool IsRetry(const TaskRow& row) { return row.token != 0 && row.last_end != LeaseEnd::kNone; }
 void Encode(const TaskRow& row, std::string* out);
 TaskRow DecodeTask(std::string_view bytes);

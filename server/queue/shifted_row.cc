@@ -7,6 +7,7 @@
 
 #include "fila/storage/v1/set.pb.h"
 #include "server/queue/cluster_span.h"
+#include "server/queue/group_row.h"
 #include "server/queue/rows.h"
 
 namespace fila::queue {
@@ -22,13 +23,20 @@ void ShiftTimes(int64_t shift_us, std::initializer_list<int64_t*> times) {
 
 void ShiftMeta(std::string_view value, int64_t shift_us, std::string* out) {
   MetaRow row = DecodeMeta(value);
-  ShiftTimes(shift_us, {&row.lease_floor_us, &row.delay_due_us, &row.forget_due_us, &row.expiry_due_us});
+  ShiftTimes(shift_us,
+             {&row.lease_floor_us, &row.delay_due_us, &row.forget_due_us, &row.expiry_due_us, &row.group_due_us});
   Encode(row, out);
 }
 
 void ShiftQueue(std::string_view value, int64_t shift_us, std::string* out) {
   QueueRow row = DecodeQueue(value);
   ShiftTimes(shift_us, {&row.removed_us, &row.refusals_until_us, &row.credit_us, &row.silence_us, &row.look_us});
+  Encode(row, out);
+}
+
+void ShiftGroup(std::string_view value, int64_t shift_us, std::string* out) {
+  GroupRow row = DecodeGroup(value);
+  ShiftTimes(shift_us, {&row.written_us, &row.snoozed_until_us, &row.look_us});
   Encode(row, out);
 }
 
@@ -74,6 +82,7 @@ void ShiftDueKey(std::string_view key, int64_t shift_us, std::string* out) {
   auto due_us = static_cast<int64_t>(reader.BigEndian64());
   ShiftTimes(shift_us, {&due_us});
   DueKey(kind, due_us, reader.BigEndian64(), out);
+  out->append(reader.rest());
 }
 
 }  // namespace
@@ -102,6 +111,10 @@ ShiftedRow ShiftRow(std::string_view key, std::string_view value, int64_t shift_
     case RowKind::kSet:
       ShiftSet(value, shift_us, &row.value);
       break;
+    case RowKind::kGroup:
+      ShiftGroup(value, shift_us, &row.value);
+      break;
+    case RowKind::kGroupDue:
     case RowKind::kLeaseDue:
     case RowKind::kDelayDue:
     case RowKind::kExpiryDue:

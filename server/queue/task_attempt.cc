@@ -67,7 +67,9 @@ void TaskMachine::RememberAttempt(const CachedQueue& queue, const TaskRow& row, 
 }
 
 void TaskMachine::MarkDead(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
-  LeaveSet(row, row->last_end);
+  const uint64_t set = std::exchange(row->member_of, 0);
+  if (sets_.Leave(set, row->last_end)) row->failed_in = set;
+  debouncer_.Withdraw(*queue, task_id, *row);
   ClearExpiry(row);
   const int64_t retention_us = queue->settings.dead_retention_us();
   if (retention_us > 0) SetExpiry(*queue, task_id, Later(now_us_, retention_us), row);
@@ -155,6 +157,7 @@ void TaskMachine::Revive(CachedQueue* queue, std::string_view task_id, TaskRow* 
   ClearExpiry(row);
   if (row->attempt == 0) ledger_.Delete(SequenceKey(RowKind::kAttempts, queue->row.number, row->sequence, &key_));
   row->attempts_forgiven = row->attempt;
+  row->member_of = sets_.Rejoin(std::exchange(row->failed_in, 0));
   ++counts_.redriven;
   if (due_us <= now_us_) return MakeReady(queue, task_id, row);
   if (apply_version_ >= kApplyVersionOfSlowRedrives) row->last_end = LeaseEnd::kNone;
@@ -172,6 +175,7 @@ bool TaskMachine::Move(CachedQueue* queue, std::string_view task_id, TaskRow* ro
   moved.max_attempts = to.max_attempts();
   moved.tasks.push_back({.task_id = task_id, .delay_us = delay_us, .priority = lane.priority, .group = lane.group});
   moved.tasks[0].time_limit_us = row->time_limit_us;
+  moved.tasks[0].redriven = row;
   std::string_view content = FindContent(ledger_.table(), queue->row.number, *row, &key_, &content_bytes);
   moved.tasks[0].trace = TakeTrace(&content);
   moved.tasks[0].trace.deferred = true;
@@ -185,6 +189,7 @@ bool TaskMachine::Move(CachedQueue* queue, std::string_view task_id, TaskRow* ro
   LeaveState(queue, row);
   --meta_.task_count;
   ++counts_.redriven;
+  row->replace_key.clear();  // or its id would be kept
   EndTask(queue, task_id, row, LeaseEnd::kCancelled);
   // Its id is free here, so that it can come back.
   if (!queue->ended.empty() && queue->ended.back() == task_id) queue->ended.pop_back();

@@ -1,5 +1,6 @@
 // Operators cancel tasks, or run delayed ones at once (docs/PROTOCOL.md, Tasks).
 #include <algorithm>
+#include <utility>
 
 #include "server/queue/lookup.h"
 #include "server/queue/task_machine.h"
@@ -16,7 +17,7 @@ void TaskMachine::Cancel(const storage::v1::CancelCommand& command, storage::v1:
     if (!FindTask(*queue, seen.task_id(), &row) || row.sequence != seen.place()) continue;
     if (row.state == TaskState::kEnded) {
       // Usually by the same command: it is in the log twice if the leader died before it answered.
-      if (row.last_end == LeaseEnd::kCancelled) outcome->set_changed(outcome->changed() + 1);
+      if (row.last_end == LeaseEnd::kCancelled && row.replaced_by.empty()) outcome->set_changed(outcome->changed() + 1);
       continue;
     }
     if (!states.empty() && std::find(states.begin(), states.end(), StateOf(row)) == states.end()) continue;
@@ -80,7 +81,8 @@ void TaskMachine::LeaveState(CachedQueue* queue, TaskRow* row) {
 void TaskMachine::EndTask(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end) {
   const uint32_t number = queue->row.number;
   queue->row.bytes -= row->content_bytes;
-  LeaveSet(row, end);
+  sets_.Leave(std::exchange(row->member_of, 0), end);
+  debouncer_.Withdraw(*queue, task_id, *row);
   ClearExpiry(row);
   ChangeLane(queue, row->lane, [](LaneRow* lane) { --lane->tasks; });
   const RowKind first_row = row->in_line ? RowKind::kLine : RowKind::kLater;
@@ -92,7 +94,8 @@ void TaskMachine::EndTask(CachedQueue* queue, std::string_view task_id, TaskRow*
   if (row->attempt > attempts_without_rows || row->last_end == LeaseEnd::kExpired) {
     ledger_.Delete(SequenceKey(RowKind::kAttempts, number, row->sequence, &key_));
   }
-  if (queue->settings.dedup_window_us() == 0 || queue->deleted()) {
+  const bool keyed = !row->replace_key.empty() && !IsRemoved(queue->row, *row);
+  if ((queue->settings.dedup_window_us() == 0 && !keyed) || queue->deleted()) {
     return ledger_.Delete(TaskKey(number, task_id, &key_));
   }
   row->state = TaskState::kEnded;
@@ -102,9 +105,11 @@ void TaskMachine::EndTask(CachedQueue* queue, std::string_view task_id, TaskRow*
   row->in_line = false;
   row->apart = false;
   row->follow_up_of = 0;
+  row->failed_in = 0;
+  row->snooze_reason.clear();
   row->suspicion = Suspicion::kNone;
   PutTask(*queue, task_id, *row);
-  queue->ended.emplace_back(task_id);
+  (keyed ? queue->ended_keyed : queue->ended).emplace_back(task_id);
 }
 
 }  // namespace fila::queue

@@ -48,6 +48,7 @@ void TaskMachine::HandleDue() {
   left -= EndDelays(left);
   left -= ExpireTasks(left);
   ForgetEnded(left, now_us_);
+  gates_.HandleDue();
   Sweep();
 }
 
@@ -108,7 +109,7 @@ int TaskMachine::ExpireTasks(int rows_max) {
   for (const auto& [key, value] : due.rows) {
     const TaskName name = DecodeTaskName(value);
     if (name.queue == kNoQueue) {
-      LookAtSet(name.task_id);
+      sets_.Look(name.task_id);
       continue;
     }
     CachedQueue* queue = queues_.Find(name.queue);
@@ -154,6 +155,7 @@ void TaskMachine::ScheduleForgetting() {
   for (CachedQueue* queue : queues_.changed()) {
     const int64_t window_us = queue->settings.dedup_window_us() / (Planted(PlantedBug::kDedupWindowCutShort) ? 2 : 1);
     ForgetLater(queue->row.number, RowKind::kTask, window_us, &queue->ended, &group);
+    ForgetLater(queue->row.number, RowKind::kTask, std::max(window_us, kKeyedIdKeptUs), &queue->ended_keyed, &group);
     const int64_t removed_window_us = queue->ids_taken_until_us(queue->row.removed_us) - now_us_;
     ForgetLater(queue->row.number, RowKind::kTask, removed_window_us, &queue->removed, &group);
     ForgetLater(queue->row.number, RowKind::kOutcome, kOutcomeKeptUs, &queue->outcomes, &group);

@@ -99,9 +99,7 @@ bool TaskMachine::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load
     } else if (WantsSet(task, apply_version_) && !FindSetToJoin(task.set, command.call, &set)) {
       refused[i] = storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN;
     } else if (queue != nullptr) {
-      ++load->tasks;
-      load->bytes +=
-          static_cast<int64_t>(ContentBytes(TraceOf(task, apply_version_), HeadersOf(command, task), task.payload));
+      AddLoad(*queue, task, ContentBytes(TraceOf(task, apply_version_), HeadersOf(command, task), task.payload), load);
       if (const auto why = WhyRefused(queue, command, task, *load)) {
         refused[i] = *why;
         full = full || *why == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL;
@@ -192,10 +190,15 @@ void TaskMachine::AddTask(CachedQueue* queue, const EnqueueView& command, uint32
     return AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN, nullptr);
   }
   row.content_bytes = ContentBytes(TraceOf(task, apply_version_), HeadersOf(command, task), task.payload);
-  const Load load{.tasks = 1, .bytes = static_cast<int64_t>(row.content_bytes)};
+  Load load;
+  AddLoad(*queue, task, row.content_bytes, &load);
   if (const auto why = WhyRefused(queue, command, task, load)) return AddException(outcome, position, *why, nullptr);
   row.content_hash = hash;
-  if (set.has_value()) JoinSet(&*set, &row);
+  if (set.has_value()) row.member_of = sets_.Join(&*set);
+  if (task.redriven != nullptr) {
+    row.member_of = sets_.Rejoin(task.redriven->failed_in);
+    row.replace_key = task.redriven->replace_key;
+  }
   AdmitTask(queue, command, task, &row);
 }
 
@@ -211,14 +214,15 @@ void TaskMachine::AdmitTask(CachedQueue* queue, const EnqueueView& command, cons
   queues_.Touch(queue);
   queue->row.bytes += row->content_bytes;
   if (apply_version_ >= kApplyVersionOfAddedCounts) ++queue->row.added;
-  WriteTask(queue, command, task, row);
+  if (!debouncer_.Handles(task)) return WriteTask(queue, command, task, row, Later(now_us_, task.delay_us));
+  debouncer_.Add(queue, task, row, [&](int64_t due_us) { WriteTask(queue, command, task, row, due_us); });
 }
 
-void TaskMachine::WriteTask(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, TaskRow* row) {
-  const int64_t due_us = Later(now_us_, task.delay_us);
+void TaskMachine::WriteTask(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, TaskRow* row,
+                            int64_t due_us) {
   const TraceView trace = TraceOf(task, apply_version_);
   row->lane = LaneFor(queue, task.priority, task.group);
-  row->in_line = due_us <= now_us_ && row->lane == 0;
+  row->in_line = due_us <= now_us_ && row->lane == 0 && row->replace_key.empty();  // its place may be behind the head
   row->apart = row->content_bytes > kLineContentBytesMax || row->follow_up_of != 0;
   if (row->apart) {
     value_.clear();

@@ -15,6 +15,14 @@ constexpr size_t kTurnsCountedMax = 16;
 
 }  // namespace
 
+void TaskMachine::ConfigureGroup(const storage::v1::ConfigureGroupCommand& command, CommandResult* result) {
+  if (apply_version_ < kApplyVersionOfGroupGates) return;
+  if (FindOutcome(kNoQueue, command.request_id(), CommandResult::kQueue, result)) return;
+  result->mutable_queue()->set_index(index_);
+  gates_.Configure(command, result->mutable_queue());
+  KeepOutcome(kNoQueue, command.request_id(), *result, &outcomes_);
+}
+
 void TaskMachine::ParkLane(CachedQueue* queue, uint32_t number) {
   queues_.Touch(queue);
   ChangeLane(queue, number, [](LaneRow* lane) { lane->turn = kParked; });
@@ -50,7 +58,7 @@ bool TaskMachine::WakeLanes(CachedQueue* queue) {
 uint64_t TaskMachine::OthersDeliverable(const CachedQueue& queue) {
   const QueueRow& row = queue.row;
   const uint64_t all = row.ready - row.suspects;
-  const bool limited = queue.settings.ordered_groups() || rules_.GroupLimit(queue) != 0;
+  const bool limited = queue.settings.ordered_groups() || rules_.GroupLimit(queue) != 0 || rules_.HasGates(queue);
   if (!limited || row.laned == 0 || row.wake_before != 0) return all;
   std::vector<Turn> turns;
   for (uint32_t priority = 0; priority <= kPriorityMax; ++priority) {

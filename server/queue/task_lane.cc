@@ -33,8 +33,8 @@ void TaskMachine::WriteLane(CachedQueue* queue, uint32_t number, const LaneRow& 
   const bool ordered = rules_.IsOrdered(*queue, *lane);
   const bool blocked = ordered && rules_.IsGroupBusy(*lane);
   const bool less_busy = lane->busy < before.busy && !lane->group.empty();
-  const bool can_park = rules_.GroupLimit(*queue) != 0 || (ordered && apply_version_ >= kApplyVersionOfParkedOrder);
-  const bool unparks = less_busy && can_park;
+  const bool unparks = less_busy && (rules_.GroupLimit(*queue, lane->group) != 0 ||
+                                     (ordered && apply_version_ >= kApplyVersionOfParkedOrder));
   if (unparks && lane->turn > kParked) lane->turn = 0;
   GiveTurn(queue, number, before.turn, blocked, lane);
   if (lane->tasks > 0) {
@@ -59,12 +59,14 @@ void TaskMachine::WriteLane(CachedQueue* queue, uint32_t number, const LaneRow& 
   }
 }
 
-// A lane that can deliver a task has a turn. It gets the last one if its `turn` is 0, and a parked one if kParked.
+// A lane that can deliver a task has a turn. It gets the last one if its `turn` is 0, and a parked one if that is
+// kParked or its group is closed.
 void TaskMachine::GiveTurn(CachedQueue* queue, uint32_t number, uint64_t turn_before, bool blocked, LaneRow* lane) {
   const bool removed = lane->lanes != queue->row.lanes;
   const bool can_deliver = lane->ready > 0 && (!blocked || lane->turn == kParked) && !removed;
   if (can_deliver && lane->turn != 0 && lane->turn != kParked) return;
   if (turn_before != 0) lane_index_.RemoveTurn(*lane, turn_before);
+  if (can_deliver && lane->turn == 0 && rules_.IsClosed(*queue, lane->group)) lane->turn = kParked;
   lane->turn = can_deliver ? lane->turn + queue->row.next_turn++ : 0;
   if (can_deliver) lane_index_.AddTurn(*lane, {.turn = lane->turn, .lane = number});
 }

@@ -87,6 +87,7 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
       EndTooLate(queue, candidate.task_id, &row);
       continue;
     }
+    if (!gates_.Pass(queue, row.lane)) continue;  // a suspect is chosen apart, so there can be one task too many
     LeaseTask(queue, candidate, &row, command);
     leased_bytes_ += row.content_bytes;
     leases.push_back({candidate.task_id, row.token});
@@ -215,6 +216,7 @@ void TaskMachine::LeaseTask(CachedQueue* queue, const Candidate& candidate, Task
                             const storage::v1::LeaseCommand& command) {
   queues_.Touch(queue);
   queue->row.others_next = false;
+  if (!Planted(PlantedBug::kStartedTaskReplaced)) debouncer_.Withdraw(*queue, candidate.task_id, *row);
   TakeReady(queue, candidate, row);
   if (row->lane == 0 && queue->row.lanes != 0) queue->row.turn = queue->row.next_turn++;
   --queue->row.ready;
@@ -252,6 +254,7 @@ void TaskMachine::Answer(const CachedQueue& queue, std::string_view task_id, con
   storage::v1::LeasedTaskOutcome* task = outcome->add_tasks();
   task->set_task_id(task_id.data(), task_id.size());
   task->set_attempt(row.attempt);
+  task->set_snoozes(row.snoozes);
   task->set_token(row.token);
   task->set_deadline_us(row.due_us);
   task->set_enqueued_us(row.enqueued_us);

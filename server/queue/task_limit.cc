@@ -7,13 +7,27 @@
 
 namespace fila::queue {
 
+void TaskMachine::AddLoad(const CachedQueue& queue, const TaskToAddView& task, uint64_t bytes, Load* load) {
+  if (queue.settings.max_tasks() == 0 && queue.settings.max_bytes() == 0) return;
+  std::optional<uint64_t> freed;
+  if (debouncer_.Handles(task)) {
+    const auto [earlier, is_first] = load->keyed.try_emplace(task.replace_key);
+    freed = is_first ? debouncer_.BytesOfWaiting(queue, task.replace_key) : earlier->second;
+    earlier->second = bytes;
+  }
+  load->needs_place = !freed.has_value();
+  load->needs_room = !freed.has_value() || bytes > *freed;
+  load->tasks += load->needs_place ? 1 : 0;
+  load->bytes += static_cast<int64_t>(bytes - freed.value_or(0));
+}
+
 bool TaskMachine::IsTooMuch(const CachedQueue& queue, const Load& load) const {
   const storage::v1::QueueSettings& limits = queue.settings;
   const uint64_t tasks = queue.row.tasks() + static_cast<uint64_t>(load.tasks);
   const uint64_t bytes = queue.row.bytes + static_cast<uint64_t>(load.bytes);
   const uint64_t one_more = Planted(PlantedBug::kQueueOverflows) ? 1 : 0;
-  return (limits.max_tasks() != 0 && tasks > limits.max_tasks() + one_more) ||
-         (limits.max_bytes() != 0 && bytes > limits.max_bytes());
+  return (load.needs_place && limits.max_tasks() != 0 && tasks > limits.max_tasks() + one_more) ||
+         (load.needs_room && limits.max_bytes() != 0 && bytes > limits.max_bytes());
 }
 
 void TaskMachine::NoteReady(const CachedQueue& queue) {

@@ -136,6 +136,8 @@ void TaskMachine::ApplyCommand(const Command& command, CommandResult* result) {
       return RunDelayed(command.run(), result->mutable_tasks());
     case Command::kConfigureQueue:
       return ConfigureQueue(command.configure_queue(), result->mutable_queue());
+    case Command::kConfigureGroup:
+      return ConfigureGroup(command.configure_group(), result);
     case Command::kPurgeQueue:
       return PurgeQueue(command.purge_queue(), result);
     case Command::kDeleteQueue:
@@ -198,7 +200,8 @@ void TaskMachine::NoteTime(const CachedQueue& queue, TaskPhase phase, int64_t si
 Hints TaskMachine::TakeHints() {
   Hints hints;
   for (auto& [queue, ready] : ready_) hints.ready.push_back(std::move(ready));
-  int64_t due_us = std::min({meta_.delay_due_us, meta_.forget_due_us, meta_.expiry_due_us, NextSweepUs()});
+  int64_t due_us =
+      std::min({meta_.delay_due_us, meta_.forget_due_us, meta_.expiry_due_us, meta_.group_due_us, NextSweepUs()});
   if (deadlines_.earliest_us() != kNever) {
     due_us = std::min(due_us, std::max(deadlines_.earliest_us(), meta_.lease_floor_us));
   }

@@ -17,16 +17,21 @@
 #include "common/planted_bug.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/apply_version.h"
+#include "server/queue/debouncer.h"
 #include "server/queue/delivery_rules.h"
 #include "server/queue/enqueue_parser.h"
+#include "server/queue/group_gates.h"
 #include "server/queue/holdings.h"
 #include "server/queue/lane_heads.h"
 #include "server/queue/lane_index.h"
 #include "server/queue/lease_deadlines.h"
 #include "server/queue/ledger.h"
+#include "server/queue/machine_parts.h"
 #include "server/queue/outcome.h"
 #include "server/queue/queue_cache.h"
 #include "server/queue/rows.h"
+#include "server/queue/set_book.h"
+#include "server/queue/snoozer.h"
 #include "server/queue/table.h"
 
 namespace fila::queue {
@@ -76,11 +81,11 @@ struct QueueCounts {
 //                 └──Redrive── dead <────────┘ at the queue's max_attempts
 //
 // A task keeps its place: when it returns, it is ahead of all tasks that were enqueued after it, unless it waits as a
-// suspect (task_suspect.cc). Each lease is an attempt, unless Release undoes it. After a redrive, attempt numbers
+// suspect (task_suspect.cc). Each lease is an attempt, unless Release or a snooze undoes it. After a redrive, attempt numbers
 // continue, but the limit counts from zero. Cancel ends a task in any state, and a purge ends all tasks of its queue.
 //
 // Not thread-safe. The table must be empty, or contain only what this class has written.
-class TaskMachine {
+class TaskMachine final : private TaskMoves {
  public:
   explicit TaskMachine(Table* table, PlantedBug bug = PlantedBug::kNone);
   TaskMachine(const TaskMachine&) = delete;
@@ -110,6 +115,7 @@ class TaskMachine {
   const Work& work() const { return ledger_.work(); }
   // Ended tasks excluded.
   uint64_t task_count() const { return meta_.task_count; }
+  uint32_t kept_version() const { return meta_.kept_version; }
   // For views of the same table.
   const Holdings& holdings() const { return holdings_; }
 
@@ -130,6 +136,10 @@ class TaskMachine {
   struct Load {
     int64_t tasks = 0;
     int64_t bytes = 0;
+    // The limits that the newest task must fit. A replacement needs no place, and no room unless it is larger.
+    bool needs_place = true;
+    bool needs_room = true;
+    std::map<std::string_view, uint64_t> keyed = {};  // the size of the newest task with each key
   };
 
   // task_machine.cc
@@ -187,7 +197,8 @@ class TaskMachine {
   void AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, storage::v1::EnqueueOutcome* outcome);
   // Adds a task that nothing stands against. `row` has its content's size and hash, and its sets.
   void AdmitTask(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, TaskRow* row);
-  void WriteTask(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, TaskRow* row);
+  void WriteTask(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, TaskRow* row,
+                 int64_t due_us);
 
   // task_lease.cc
   void Lease(const storage::v1::LeaseCommand& command, storage::v1::LeaseOutcome* outcome);
@@ -238,6 +249,8 @@ class TaskMachine {
 
   // task_limit.cc
   void NoteReady(const CachedQueue& queue);
+  // Adds a new task of this size, less the one that it replaces.
+  void AddLoad(const CachedQueue& queue, const TaskToAddView& task, uint64_t bytes, Load* load);
   // Whether this is too much for the queue.
   bool IsTooMuch(const CachedQueue& queue, const Load& load) const;
   void SpendCredit(CachedQueue* queue, size_t deliveries);
@@ -254,6 +267,9 @@ class TaskMachine {
     const LaneRow before = lane;
     change(&lane);
     WriteLane(queue, number, before, &lane);
+  }
+  void EditLane(CachedQueue* queue, uint32_t number, const std::function<void(LaneRow*)>& change) override {
+    ChangeLane(queue, number, change);
   }
   LaneRow ReadLane(uint32_t number, std::string* bytes) { return rules_.ReadLane(number, bytes); }
   void WriteLane(CachedQueue* queue, uint32_t number, const LaneRow& before, LaneRow* lane);
@@ -279,6 +295,7 @@ class TaskMachine {
 
   // task_group.cc
 
+  void ConfigureGroup(const storage::v1::ConfigureGroupCommand& command, CommandResult* result);
   void ParkLane(CachedQueue* queue, uint32_t number);
   // Call this when the queue's settings have changed. `before`: its GroupLimit until then.
   void NoteGroupLimit(CachedQueue* queue, uint32_t before);
@@ -308,7 +325,7 @@ class TaskMachine {
   void PutRequestState(const CachedQueue& queue, std::string_view worker_id, std::string_view request_id,
                        const RequestStateRow& row);
   // Returns the task to its old place in the queue, at once or at `due_us`.
-  void ReturnToQueue(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us);
+  void ReturnToQueue(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us) override;
   void MakeReady(CachedQueue* queue, std::string_view task_id, TaskRow* row);
   void MakeDelayed(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us);
 
@@ -337,9 +354,9 @@ class TaskMachine {
   void Cancel(const storage::v1::CancelCommand& command, storage::v1::TasksOutcome* outcome);
   void RunDelayed(const storage::v1::RunCommand& command, storage::v1::TasksOutcome* outcome);
   // Takes a task out of its state, for another one.
-  void LeaveState(CachedQueue* queue, TaskRow* row);
+  void LeaveState(CachedQueue* queue, TaskRow* row) override;
   // Deletes what the task needed to be delivered, and remembers its id until the dedup window ends.
-  void EndTask(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end);
+  void EndTask(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end) override;
 
   // task_queue.cc
 
@@ -403,20 +420,10 @@ class TaskMachine {
   void PutFollowUp(const storage::v1::SetState& set, storage::v1::EnqueueCommand follow_up);
   // Returns false if the set takes no members, or has refused those of this call before.
   bool FindSetToJoin(std::string_view name, uint32_t call, storage::v1::SetState* set);
-  void JoinSet(storage::v1::SetState* set, TaskRow* row);
-  // Counts the task in its set, if it has one: as done if it was acked, else as failed.
-  void LeaveSet(TaskRow* row, LeaseEnd end);
   // Finishes the sets whose last member has ended. Only call this between commands.
   void FinishSets();
   void FinishSet(storage::v1::SetState* set);
   void AddFollowUp(storage::v1::SetState* set);
-  // Forgets the set if its time has come.
-  void LookAtSet(std::string_view name);
-  void ForgetSet(storage::v1::SetState* set);
-  // Moves the set's due row to its `forget_us`.
-  void PlanLook(storage::v1::SetState* set);
-  bool FindSet(std::string_view name, storage::v1::SetState* set);
-  void PutSet(const storage::v1::SetState& set);
 
   const PlantedBug planted_bug_;
   Ledger ledger_;
@@ -428,7 +435,21 @@ class TaskMachine {
   Holdings holdings_;
   LaneIndex lane_index_{&ledger_};
   LaneHeads lane_heads_{&ledger_};
-  DeliveryRules rules_{&ledger_, &lane_index_, &holdings_, &apply_version_, planted_bug_};
+  DeliveryRules rules_{&ledger_, &lane_index_, &holdings_, &apply_version_, &now_us_, planted_bug_};
+  const MachineParts parts_{.moves = this,
+                            .ledger = &ledger_,
+                            .meta = &meta_,
+                            .queues = &queues_,
+                            .lanes = &lane_index_,
+                            .rules = &rules_,
+                            .counts = &counts_,
+                            .now_us = &now_us_,
+                            .apply_version = &apply_version_,
+                            .bug = planted_bug_};
+  GroupGates gates_{parts_};
+  Snoozer snoozer_{parts_, &gates_};
+  Debouncer debouncer_{parts_};
+  SetBook sets_{parts_};
 
   // The entry that is being applied.
   int64_t now_us_ = 0;
@@ -441,7 +462,6 @@ class TaskMachine {
   uint64_t leased_bytes_ = 0;
   std::vector<std::string> outcomes_;      // of changes to schedules and sets, to forget later
   std::vector<std::string> set_refusals_;  // the same
-  std::vector<std::string> emptied_sets_;  // for FinishSets
 
   // Reused for all entries, to avoid an allocation per task.
   std::vector<std::string_view> commands_;

@@ -16,6 +16,8 @@ constexpr size_t kCallsKeptMax = 8;
 void LeaveOutNoLimit(QueueSettings* settings) {
   if (settings->time_limit_us() == 0) settings->clear_time_limit_us();
   if (settings->max_leased_per_group() == 0) settings->clear_max_leased_per_group();
+  if (settings->group_deliveries_per_1000s() == 0) settings->clear_group_deliveries_per_1000s();
+  if (settings->group_burst() == 0) settings->clear_group_burst();
 }
 
 // Sets all fields that version 0.1.0 has, so that equal settings have equal bytes.
@@ -98,12 +100,14 @@ void TaskMachine::ChangeSettings(CachedQueue* queue, const storage::v1::Configur
   if (static_cast<size_t>(calls.size()) >= kCallsKeptMax) calls.erase(calls.begin());
   calls.Add(command.call());
   const uint32_t group_limit = rules_.GroupLimit(*queue);
+  const DeliveryRate group_rate = rules_.GroupRate(*queue);
   const bool was_ordered = queue->settings.ordered_groups();
   queues_.ChangeSettings(queue, stored);
   NoteGroupLimit(queue, group_limit);
   if (was_ordered && !queue->settings.ordered_groups() && apply_version_ >= kApplyVersionOfParkedOrder) {
     PlanWaking(queue);
   }
+  if (rules_.GroupRate(*queue) != group_rate && !gates_.BeginReview(queue)) PlanSweep(queue->row.number);
   queue->row.suspect_search.blocked = 0;
 }
 
@@ -133,6 +137,7 @@ void TaskMachine::DeleteQueue(const storage::v1::DeleteQueueCommand& command, Qu
   outcome->set_removed(queue->row.tasks());
   RemoveAll(queue);
   FreeName(queue, DeletedQueueName(queue->row.number));
+  gates_.BeginReview(queue);  // the sweep goes on with it
 }
 
 void TaskMachine::FreeName(CachedQueue* queue, std::string hidden_name) {

@@ -7,7 +7,6 @@
 // and the task refers to that row.
 #include <algorithm>
 #include <array>
-#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -38,16 +37,6 @@ uint64_t DefinitionHash(storage::v1::SetDefinition definition, uint32_t apply_ve
   return Hash64(definition.SerializeAsString(), 0);
 }
 
-// Tasks have due rows of the same kind, under their sequence numbers, which never get this high.
-std::string_view LookKey(const SetState& set, std::string* key) {
-  return DueKey(RowKind::kExpiryDue, set.look_us(), set.number() | uint64_t{1} << 63, key);
-}
-
-// The due row stays where it is, and LookAtSet moves it. That saves each member two writes.
-void NoteActivity(int64_t now_us, SetState* set) {
-  if (!set->closed()) set->set_forget_us(Later(now_us, std::max<int64_t>(set->abandon_after_us(), 1)));
-}
-
 }  // namespace
 
 void TaskMachine::ChangeSet(const storage::v1::ChangeSetCommand& command, CommandResult* result) {
@@ -61,18 +50,18 @@ void TaskMachine::ChangeSet(const storage::v1::ChangeSetCommand& command, Comman
     return KeepOutcome(kNoQueue, command.request_id(), *result, &outcomes_);
   }
   SetState set;
-  const bool known = FindSet(command.name(), &set) && set.number() == command.number();
+  const bool known = sets_.Find(command.name(), &set) && set.number() == command.number();
   if (command.remove()) {
-    if (known) ForgetSet(&set);  // otherwise an earlier copy of the command did it
+    if (known) sets_.Forget(&set);  // otherwise an earlier copy of the command did it
     return;
   }
   if (!known) return outcome->set_status(storage::v1::SET_STATUS_NOT_FOUND);
   if (command.close() && !set.closed()) {
     set.set_closed(true);
     set.set_forget_us(0);
-    PlanLook(&set);
+    sets_.PlanLook(&set);
     if (set.pending() == 0) FinishSet(&set);
-    PutSet(set);
+    sets_.Put(set);
   }
   *outcome->mutable_set() = std::move(set);
 }
@@ -82,9 +71,18 @@ void TaskMachine::OpenSet(const storage::v1::ChangeSetCommand& command, storage:
   if (definition.follow_up().tasks_size() != 1) return outcome->clear_status();
   const uint64_t hash = DefinitionHash(definition, apply_version_);
   SetState* set = outcome->mutable_set();
-  if (FindSet(command.name(), set)) {
+  if (sets_.Find(command.name(), set)) {
     if (set->definition_hash() != hash) outcome->set_status(storage::v1::SET_STATUS_DIFFERENT);
     return;
+  }
+  if (apply_version_ >= kApplyVersionOfComposedSets) {
+    if (const std::string& name = definition.follow_up().tasks(0).set(); !name.empty()) {
+      SetState parent;
+      if (!FindSetToJoin(name, 0, &parent)) return outcome->set_status(storage::v1::SET_STATUS_PARENT_NOT_OPEN);
+      set->set_parent(name);
+      set->set_parent_number(sets_.Join(&parent));
+    }
+    set->set_count_redriven(definition.count_redriven());
   }
   set->set_name(command.name());
   set->set_number(meta_.next_token++);
@@ -92,9 +90,7 @@ void TaskMachine::OpenSet(const storage::v1::ChangeSetCommand& command, storage:
   set->set_task_id(absl::StrCat("set:", set->name(), ":", set->number()));
   set->set_abandon_after_us(definition.abandon_after_us());
   set->set_definition_hash(hash);
-  NoteActivity(now_us_, set);
-  PlanLook(set);
-  PutSet(*set);
+  sets_.Open(set);
   PutFollowUp(*set, definition.follow_up());
 }
 
@@ -119,7 +115,7 @@ void TaskMachine::PutFollowUp(const SetState& set, storage::v1::EnqueueCommand f
 
 // The caller learns of a refusal, so a late copy of its command must not join a set that was opened since.
 bool TaskMachine::FindSetToJoin(std::string_view name, uint32_t call, SetState* set) {
-  const bool takes_members = FindSet(name, set) && !set->finished();
+  const bool takes_members = sets_.Find(name, set) && !set->finished();
   if (call == 0) return takes_members;
   std::string refusal(name);
   RowWriter(&refusal).BigEndian32(call);
@@ -130,39 +126,13 @@ bool TaskMachine::FindSetToJoin(std::string_view name, uint32_t call, SetState* 
   return false;
 }
 
-void TaskMachine::JoinSet(SetState* set, TaskRow* row) {
-  row->member_of = set->number();
-  set->set_pending(set->pending() + 1);
-  NoteActivity(now_us_, set);
-  PutSet(*set);
-}
-
-void TaskMachine::LeaveSet(TaskRow* row, LeaseEnd end) {
-  if (row->member_of == 0) return;
-  const std::string name = FindSetName(ledger_.table(), std::exchange(row->member_of, 0));
-  if (name.empty()) return;
-  SetState set;
-  const bool known = FindSet(name, &set);
-  FILA_INVARIANT(known && set.pending() > 0, "a set has more members than it counts");
-  set.set_pending(set.pending() - 1);
-  if (end == LeaseEnd::kAcked) {
-    set.set_done(set.done() + 1);
-  } else {
-    set.set_failed(set.failed() + 1);
-  }
-  NoteActivity(now_us_, &set);
-  PutSet(set);
-  if (set.pending() == 0 && (set.closed() || Planted(PlantedBug::kFollowUpTooEarly))) emptied_sets_.push_back(name);
-}
-
 void TaskMachine::FinishSets() {
-  if (emptied_sets_.empty()) return;
-  for (const std::string& name : std::exchange(emptied_sets_, {})) {
+  for (const std::string& name : sets_.TakeEmptied()) {
     SetState set;
     // The same command may have added new members.
-    if (!FindSet(name, &set) || set.pending() > 0 || set.finished()) continue;
+    if (!sets_.Find(name, &set) || set.pending() > 0 || set.finished()) continue;
     FinishSet(&set);
-    PutSet(set);
+    sets_.Put(set);
   }
 }
 
@@ -170,7 +140,7 @@ void TaskMachine::FinishSet(SetState* set) {
   AddFollowUp(set);
   set->set_finished(true);
   set->set_forget_us(Later(now_us_, kFinishedSetKeptUs));
-  PlanLook(set);
+  sets_.PlanLook(set);
 }
 
 void TaskMachine::AddFollowUp(SetState* set) {
@@ -201,46 +171,10 @@ void TaskMachine::AddFollowUp(SetState* set) {
   task.headers_size = enqueue_.headers.size();
   TaskRow row;
   row.follow_up_of = set->number();
+  row.member_of = set->parent_number();
   row.content_hash = set->definition_hash();
   row.content_bytes = kept.content_bytes + ContentBytes(TraceOf(task, apply_version_), enqueue_.headers, {});
   AdmitTask(queue, enqueue_, task, &row);
-}
-
-void TaskMachine::LookAtSet(std::string_view name) {
-  SetState set;
-  const bool known = FindSet(name, &set);
-  FILA_INVARIANT(known, "a due row outlived its set");
-  if (set.forget_us() <= now_us_) return ForgetSet(&set);
-  PlanLook(&set);
-  PutSet(set);
-}
-
-// Its members keep its number, which no other set gets.
-void TaskMachine::ForgetSet(SetState* set) {
-  set->set_forget_us(0);
-  PlanLook(set);
-  ledger_.Delete(SetKey(set->name(), &key_));
-  ledger_.Delete(SetNumberKey(RowKind::kSetNumber, set->number(), &key_));
-  if (!set->finished()) ledger_.Delete(SetNumberKey(RowKind::kFollowUp, set->number(), &key_));
-}
-
-void TaskMachine::PlanLook(SetState* set) {
-  if (set->look_us() != 0) ledger_.Delete(LookKey(*set, &key_));
-  set->set_look_us(set->forget_us());
-  if (set->look_us() == 0) return;
-  value_.clear();
-  Encode(TaskName{kNoQueue, set->name()}, &value_);
-  ledger_.Put(LookKey(*set, &key_), value_);
-  meta_.expiry_due_us = std::min(meta_.expiry_due_us, set->look_us());
-}
-
-bool TaskMachine::FindSet(std::string_view name, SetState* set) {
-  return ledger_.Get(SetKey(name, &key_), &value_) && set->ParseFromString(value_);
-}
-
-void TaskMachine::PutSet(const SetState& set) {
-  std::ignore = set.SerializeToString(&value_);
-  ledger_.Put(SetKey(set.name(), &key_), value_);
 }
 
 }  // namespace fila::queue

@@ -75,14 +75,18 @@ bool TaskMachine::SweepQueue(uint32_t number) {
   CachedQueue* queue = queues_.Find(number);
   QueueRow& row = queue->row;
   queues_.Touch(queue);
+  ledger_.CountRows(kSweepSearchRows);
+  const bool reviewed = gates_.Review(queue);
+  // A queue that is here only for its groups must keep its `oldest`.
+  if (row.oldest > row.removed_below && !queue->deleted() && apply_version_ >= kApplyVersionOfGroupGates)
+    return reviewed;
   const uint64_t part =
       apply_version_ >= kApplyVersionOfLargeSweeps ? (row.removed_below - row.oldest) / kSweepPart : 0;
   const uint64_t to = std::min(row.removed_below, row.oldest + std::clamp(part, kSweepPlacesMin, kSweepPlacesMax));
   const PlacedTasks placed = FindPlaced(ledger_.table(), row.number, {.from = row.oldest, .to = to}, kSweepTasks);
-  ledger_.CountRows(kSweepSearchRows);
   for (const PlacedTask& task : placed.tasks) DeleteRemoved(queue, task.task_id);
   row.oldest = placed.next;
-  if (row.oldest < row.removed_below) return false;
+  if (row.oldest < row.removed_below || !reviewed) return false;
   if (queue->deleted()) queues_.Forget(queue);
   return true;
 }

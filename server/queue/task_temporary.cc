@@ -19,7 +19,8 @@ constexpr int64_t kLookPeriodUs = 3'000'000;
 constexpr uint64_t kLookKeysFrom = uint64_t{1} << 63;
 
 bool MayGo(const CachedQueue& queue) {
-  return queue.settings.temporary() && queue.row.tasks() == 0 && (!queue.deleted() || queue.dormant());
+  return queue.settings.temporary() && queue.row.tasks() == 0 && queue.row.groups == 0 &&
+         (!queue.deleted() || queue.dormant());
 }
 
 }  // namespace

@@ -58,6 +58,7 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
       return UpdateEach(
           command.nack(), LeaseEnd::kNacked,
           [&](CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row) {
+            if (snoozer_.Handles(command.nack())) return snoozer_.Snooze(queue, lease.task_id(), row, command.nack());
             NoteProgress(lease, row);
             EndAttempt(queue, lease.task_id(), row,
                        {.end = AttemptEnd::kNacked,

@@ -87,6 +87,9 @@ void FillTask(const Table& table, std::string_view task_id, const TaskRow& row, 
   task->set_token(row.token);
   task->set_time_limit_us(row.time_limit_us);
   task->set_content_bytes(row.content_bytes);
+  task->set_snoozes(row.snoozes);
+  if (row.snoozes != 0 && row.state != TaskState::kEnded) task->set_snooze_reason(row.snooze_reason);
+  if (!row.replace_key.empty()) task->set_replace_key(row.replace_key);
   if (row.state != TaskState::kEnded) task->set_set(FindSetName(table, row.member_of));
   if (row.state != TaskState::kLeased) return;
   task->set_worker_id(row.worker_id.data(), row.worker_id.size());
@@ -241,6 +244,7 @@ std::optional<storage::v1::TaskPage> ReadTask(const Table& table, std::string_vi
     task->set_result(row.result.data(), row.result.size());
     task->set_result_problem(row.result_problem.data(), row.result_problem.size());
     task->set_too_late(row.dropped);
+    task->set_replaced_by(row.replaced_by.data(), row.replaced_by.size());
     return page;
   }
   FillAttempts(table, of->number, row.sequence, kAttemptsKeptMax, task);

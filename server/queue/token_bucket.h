@@ -1,4 +1,4 @@
-// The rate of a queue, as a token bucket (Turner, "New Directions in Communications", 1986) by cluster time.
+// The rate of a queue or group, as a token bucket (Turner, "New Directions in Communications", 1986) by cluster time.
 #ifndef FILA_SERVER_QUEUE_TOKEN_BUCKET_H_
 #define FILA_SERVER_QUEUE_TOKEN_BUCKET_H_
 
@@ -11,6 +11,13 @@
 
 namespace fila::queue {
 
+struct DeliveryRate {
+  friend bool operator==(const DeliveryRate&, const DeliveryRate&) = default;
+
+  uint32_t per_1000s = 0;  // 0: no limit
+  uint32_t burst = 0;
+};
+
 // A plain value. The default has no limit.
 class TokenBucket {
  public:
@@ -20,6 +27,32 @@ class TokenBucket {
         full_(queue.settings.burst() * kDelivery),
         credit_(std::min(queue.row.credit, full_)),
         credit_us_(queue.row.credit_us) {}
+  // Reads what Write has written. `at_us` is the time that was given to At.
+  TokenBucket(RowReader* reader, int64_t at_us)
+      : per_us_(reader->Varint()), full_(reader->Varint() * kDelivery), credit_(reader->Varint()), credit_us_(at_us) {}
+
+  void Write(RowWriter* writer) const {
+    writer->Varint(per_us_);
+    writer->Varint(full_ / kDelivery);
+    writer->Varint(credit_);
+  }
+
+  // The bucket at `now_us`, with this rate from then on. It lacks as much as before, so a change gives no new burst.
+  TokenBucket At(int64_t now_us, DeliveryRate rate) const {
+    TokenBucket next;
+    if (rate.per_1000s == 0) return next;
+    next.per_us_ = rate.per_1000s;
+    next.full_ = std::max(rate.burst, 1U) * kDelivery;
+    next.credit_ = next.full_ - (per_us_ == 0 ? 0 : std::min(next.full_, full_ - Credit(now_us)));
+    next.credit_us_ = now_us;
+    return next;
+  }
+  // Counts one delivery, at the time that was given to At.
+  void Take() { credit_ -= std::min(credit_, kDelivery); }
+  // When it is full again; 0 if it was at that time.
+  int64_t FullUs() const {
+    return credit_ == full_ ? 0 : Later(credit_us_, static_cast<int64_t>((full_ - credit_ - 1) / per_us_ + 1));
+  }
 
   // How many deliveries it allows at `now_us` and in the `span_us` after that.
   uint64_t Allows(int64_t now_us, int64_t span_us = 0) const {

@@ -26,6 +26,7 @@ bool HasQueue(std::string_view key) {
     case RowKind::kQueue:
     case RowKind::kSchedule:
     case RowKind::kTickDue:
+    case RowKind::kGroupDue:
     case RowKind::kRestore:
     case RowKind::kLeaseDue:
     case RowKind::kDelayDue:
@@ -101,6 +102,9 @@ std::string_view MeaningOf(std::string_view prefix) {
     case RowKind::kQueueName:
     case RowKind::kSettings:
       return "queues";
+    case RowKind::kGroup:
+    case RowKind::kGroupDue:
+      return "groups";
     case RowKind::kSchedule:
     case RowKind::kTickDue:
       return "schedules";

@@ -82,6 +82,7 @@ class LiveStore final : public Store {
     return Use(this)->Digest(stopping);
   }
   uint64_t task_count() const override { return Use(this)->task_count(); }
+  uint32_t kept_version() const override { return Use(this)->kept_version(); }
   queue::RestoreState restore_state() const override { return Use(this)->restore_state(); }
   absl::Status VisitTasks(const queue::TaskVisitor& visit) override { return Use(this)->VisitTasks(visit); }
   absl::StatusOr<std::unique_ptr<StateReader>> CopyState() override;

@@ -92,6 +92,7 @@ class RocksStore final : public Store {
     return ReadPage("leases", [&] { return queue::ReadLeases(table_, queue, from); });
   }
   uint64_t task_count() const override { return task_count_.load(std::memory_order_relaxed); }
+  uint32_t kept_version() const override { return kept_version_.load(std::memory_order_relaxed); }
   queue::RestoreState restore_state() const override { return restore_state_.load(std::memory_order_relaxed); }
   absl::Status VisitTasks(const queue::TaskVisitor& visit) override;
   absl::StatusOr<storage::v1::StateDigest> Digest(const std::atomic<bool>& stopping) override;
@@ -205,6 +206,7 @@ class RocksStore final : public Store {
   queue::AppliedState published_;
   Configuration configuration_;
   std::atomic<uint64_t> task_count_{0};
+  std::atomic<uint32_t> kept_version_{0};
   std::atomic<queue::RestoreState> restore_state_{queue::RestoreState::kNone};
 
   std::thread spiller_;
@@ -268,6 +270,7 @@ void RocksStore::Fail(absl::Status failure) {
 
 void RocksStore::Publish() {
   task_count_.store(machine_.task_count(), std::memory_order_relaxed);
+  kept_version_.store(machine_.kept_version(), std::memory_order_relaxed);
   restore_state_.store(machine_.restore_state(), std::memory_order_relaxed);
   const std::lock_guard<std::mutex> lock(published_mutex_);
   published_ = machine_.applied();
@@ -537,7 +540,8 @@ absl::StatusOr<storage::v1::TaskPage> RocksStore::ListSomeTasks(const storage::v
 absl::StatusOr<storage::v1::GroupPage> RocksStore::ListGroups(const std::string& queue, const std::string& from) {
   const std::unique_lock<std::mutex> lock = Lock();
   std::optional<storage::v1::GroupPage> page;
-  const absl::Status status = View("groups", queue, [&] { page = queue::ReadGroups(table_, queue, from); });
+  const absl::Status status =
+      View("groups", queue, [&] { page = queue::ReadGroups(table_, machine_.holdings(), queue, from); });
   if (!status.ok()) return status;
   if (!page.has_value()) return NoQueue(queue);
   return *std::move(page);

@@ -119,6 +119,8 @@ class Store {
     return absl::UnimplementedError("this store lists no leases");
   }
   virtual uint64_t task_count() const = 0;  // tasks that have not ended
+  // All later batches are applied with at least this version.
+  virtual uint32_t kept_version() const { return 0; }
   virtual queue::RestoreState restore_state() const { return queue::RestoreState::kNone; }
   // The id of the snapshot that was or is being restored; empty if there is none.
   virtual std::string restored_id() { return ""; }
