@@ -27,6 +27,10 @@ if(NOT TARGET protobuf::libprotobuf)
 endif()
 find_package(OpenSSL REQUIRED)
 if(FILA_PROGRAMS)
+  if(POLICY CMP0167)
+    cmake_policy(SET CMP0167 NEW)  # CMake 3.30 and later leave finding Boost to its own files
+  endif()
+  find_package(Boost 1.81 REQUIRED)  # only headers
   find_package(glog CONFIG REQUIRED)
   find_package(RocksDB CONFIG REQUIRED)
   find_package(CLI11 CONFIG REQUIRED)

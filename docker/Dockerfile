@@ -11,7 +11,7 @@ FROM debian:${DEBIAN_RELEASE}-slim AS runtime
 RUN apt-get -qq update \
  && DEBIAN_FRONTEND=noninteractive apt-get -qq -o Dpkg::Use-Pty=0 satisfy -y --no-install-recommends \
       'libabsl20220623 | libabsl20240722' libgoogle-glog0v6 libgrpc++1.51 libgrpc29 libisal2 libjemalloc2 \
-      libprometheus-cpp-core1.0 libprotobuf32 'librocksdb7.8 | librocksdb9.10' libtomlplusplus3 tzdata >/dev/null \
+      libprometheus-cpp-core1.0 libprotobuf32 'librocksdb7.8 | librocksdb9.10' libtomlplusplus3 ca-certificates tzdata >/dev/null \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/* /var/cache/ldconfig/* /var/log/*
 # A volume that is new takes the owner of the directory that it covers.
 RUN useradd --no-log-init --uid 10001 --user-group --no-create-home --home-dir /var/lib/fila --shell /usr/sbin/nologin fila \

@@ -26,6 +26,7 @@ class CommandGuard {
     int output;
     int errors;
     int reports;  // stays open under its own number, so it hides none that the user has passed on
+    int snooze;   // the same
   };
 
   // Returns when the command has started.

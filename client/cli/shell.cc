@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -65,10 +66,22 @@ struct Pipes {
   Pipe errors;                        // its stderr
   Pipe reports;                       // FILA_PROGRESS
   int end = eventfd(0, EFD_CLOEXEC);  // only for the Relay: readable when the command has ended
+  // FILA_SNOOZE. A file, because it is only read after the end.
+  int snooze = memfd_create("snooze", MFD_CLOEXEC);
 
-  ~Pipes() { Pipe::Close(&end); }
-  bool valid() const { return input.valid() && output.valid() && errors.valid() && reports.valid() && end >= 0; }
+  ~Pipes() {
+    Pipe::Close(&end);
+    Pipe::Close(&snooze);
+  }
+  bool valid() const {
+    return input.valid() && output.valid() && errors.valid() && reports.valid() && end >= 0 && snooze >= 0;
+  }
 };
+
+std::string StartOfFile(int file) {
+  std::array<char, kReportBytes> bytes{};
+  return {bytes.data(), static_cast<size_t>(std::max<ssize_t>(pread(file, bytes.data(), bytes.size(), 0), 0))};
+}
 
 // Writes everything, or returns false.
 bool WriteAll(int to, std::string_view text) {
@@ -276,7 +289,8 @@ CommandEnd Shell::Run(std::string_view input, const Variables& variables, const 
                       const Show& report) {
   Pipes pipes;
   if (!pipes.valid()) return {Describe("be given its input", errno)};
-  std::vector<std::string> added = {absl::StrCat("FILA_PROGRESS=/dev/fd/", pipes.reports.write_end)};
+  std::vector<std::string> added = {absl::StrCat("FILA_PROGRESS=/dev/fd/", pipes.reports.write_end),
+                                    absl::StrCat("FILA_SNOOZE=/dev/fd/", pipes.snooze)};
   for (const auto& [name, value] : variables) added.push_back(absl::StrCat(name, "=", value));
   const std::vector<char*> environment = EnvironmentWith(added);
   std::string names[] = {"sh", "-c", command_};
@@ -286,7 +300,8 @@ CommandEnd Shell::Run(std::string_view input, const Variables& variables, const 
                       .input = pipes.input.read_end,
                       .output = pipes.output.write_end,
                       .errors = pipes.errors.write_end,
-                      .reports = pipes.reports.write_end});
+                      .reports = pipes.reports.write_end,
+                      .snooze = pipes.snooze});
   if (guard.error() != 0) return {Describe("be started", guard.error())};
   const std::stop_callback on_stop(stop, [&guard] { guard.Kill(); });
   const std::stop_callback on_end_all(end_all_.get_token(), [&guard] { guard.Kill(); });
@@ -301,7 +316,10 @@ CommandEnd Shell::Run(std::string_view input, const Variables& variables, const 
   const bool exited = WIFEXITED(*status);
   const int number = exited ? WEXITSTATUS(*status) : WTERMSIG(*status);
   if (exited && number == 0) {
-    return {.problem = "", .output = std::move(relay.kept()), .output_lost = relay.output_lost()};
+    return {.problem = "",
+            .output = std::move(relay.kept()),
+            .output_lost = relay.output_lost(),
+            .snooze = StartOfFile(pipes.snooze)};
   }
   const std::string errors = LastLines(relay.tail(), kReasonBytes);
   return {.problem = absl::StrCat(exited ? "exited with " : "was killed by signal ", number, errors.empty() ? "" : ": ",

@@ -34,6 +34,7 @@ struct CommandEnd {
   bool rejects = false;      // it exited with kExitReject
   std::string output = {};   // the first part of its stdout
   bool output_lost = false;  // where stdout goes, nobody takes it
+  std::string snooze = {};   // if it exited with 0: the start of what it wrote to the file in FILA_SNOOZE
 };
 
 // Thread-safe. Call IgnoreSigpipe first.

@@ -7,6 +7,9 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "client/cli/arguments.h"
 #include "client/cli/json.h"
 #include "common/number.h"
 #include "nlohmann/json.hpp"
@@ -18,6 +21,7 @@ Shell::Variables VariablesOf(const v1::LeasedTask& task) {
   std::map<std::string, std::string> variables = {{"FILA_TASK_ID", task.task_id()},
                                                   {"FILA_QUEUE", task.queue()},
                                                   {"FILA_ATTEMPT", absl::StrCat(task.attempt())},
+                                                  {"FILA_SNOOZES", absl::StrCat(task.snoozes())},
                                                   {"FILA_SET", task.set()},
                                                   {"FILA_HEADERS", Print(nlohmann::ordered_json(headers))}};
   if (!task.traceparent().empty()) variables["TRACEPARENT"] = task.traceparent();
@@ -50,6 +54,22 @@ v1::Progress ParseProgress(std::string_view line) {
   }
   progress.set_note(std::string(absl::StripAsciiWhitespace(rest)));
   return progress;
+}
+
+client::Verdict ParseSnooze(const std::string& text, const v1::LeasedTask& task) {
+  const std::pair<std::string, std::string> parts =
+      absl::StrSplit(LastLines(text, text.size()), absl::MaxSplits(": ", 1));
+  absl::string_view time = absl::StripAsciiWhitespace(parts.first);
+  const bool whole_group = absl::ConsumePrefix(&time, "group ");
+  const char* const unit = ParseNumber(time, std::numeric_limits<uint64_t>::max()) ? "s" : "";
+  const absl::StatusOr<absl::Duration> delay = DurationIn(absl::StrCat(time, unit), absl::ZeroDuration(), kScheduleMax);
+  if (!delay.ok()) {
+    return {.kind = client::Verdict::Kind::kNack,
+            .reason = absl::StrCat("FILA_SNOOZE takes \"[group] DURATION[: REASON]\", but ", fila::Quoted(time), " ",
+                                   delay.status().message()),
+            .delay = client::RetryDelay(task.attempt())};
+  }
+  return {.kind = client::Verdict::Kind::kSnooze, .reason = parts.second, .delay = *delay, .whole_group = whole_group};
 }
 
 }  // namespace fila::cli

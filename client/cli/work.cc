@@ -1,19 +1,23 @@
-// `fila work`: takes tasks, prints them or runs a command for each, and acknowledges them.
+// `fila work`: takes tasks, prints them, posts them or runs a command for each, and acknowledges them.
 #include <algorithm>
 #include <atomic>
 #include <cstdlib>
+#include <memory>
 #include <optional>
 #include <ostream>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
 #include "client/cli/options.h"
+#include "client/cli/outage.h"
 #include "client/cli/output.h"
 #include "client/cli/progress.h"
 #include "client/cli/shell.h"
 #include "client/cli/stop_signals.h"
 #include "client/cli/table.h"
+#include "client/cli/task_poster.h"
 #include "client/cli/task_printer.h"
 #include "client/cli/task_variables.h"
 #include "client/cli/turns.h"
@@ -33,10 +37,13 @@ struct WorkSettings {
   absl::Duration grace = -absl::InfiniteDuration();  // negative: none
   absl::Duration stuck_after = client::WorkerOptions().stuck_after;
   int parallel = 1;
-  std::optional<int> prefetch;  // unset: chosen for printing; 0 for a command
+  std::optional<int> prefetch;  // unset: chosen for printing; otherwise 0
   enum class After { kAck, kLeave } after = After::kAck;
   std::string command;  // empty: none
-  std::string then;     // with a command: the queue that gets its output as a task; empty: none
+  std::string then;     // the queue that gets the output or the answer as a task; empty: none
+  PostSettings post;
+
+  bool prints() const { return command.empty() && !post.given(); }
 };
 
 using client::Verdict;
@@ -76,9 +83,31 @@ class TaskHandler {
         settings.command, output, [this](std::string_view text) { progress_.Write(text); }, OutputMax() + 1);
   }
 
+  // Call this before the first task.
+  absl::Status Open() {
+    if (!settings_.post.given()) return absl::OkStatus();
+    auto poster = TaskPoster::Open(settings_.post, OutputMax() + 1);
+    if (!poster.ok()) return poster.status();
+    poster_ = *std::move(poster);
+    outage_.emplace(Outage::Options{.endpoint = settings_.post.url.authority,
+                                    .probe = [this](const std::stop_token& stop) { return poster_->Probe(stop); },
+                                    .show = [this](const std::string& line) { progress_.Write(line); },
+                                    .patience = waits_on() ? absl::InfiniteDuration() : settings_.wait});
+    return absl::OkStatus();
+  }
+
+  // Takes the worker's log. Report says all the rest in its own words.
+  void Log(const std::string& line) {
+    if (absl::StrContains(line, "a snooze needs")) progress_.Write(absl::StrCat("fila: ", line, "\n"));
+  }
+
   // Runs on the worker's threads.
   Verdict Handle(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
-    if (shell_.has_value()) return RunCommand(task, stop, worker);
+    if (!prints()) {
+      const Turns::Turn turn(turns_, task.task_id(), stop);
+      if (!turn.held()) return {.kind = Verdict::Kind::kNack};  // the worker sends no verdict after a stop
+      return shell_.has_value() ? RunCommand(task, stop, worker) : Post(task, stop, worker);
+    }
     const absl::Status shown = printer_.Begin(task);
     if (!shown.ok()) return {.kind = Verdict::Kind::kNack, .reason = std::string(shown.message())};
     const bool leave = settings_.after == WorkSettings::After::kLeave;
@@ -92,14 +121,16 @@ class TaskHandler {
   void Stop() {
     const size_t running = turns_.taken();
     if (!console_.err_is_terminal || running == 0) return;
-    progress_.Write(
-        absl::StrCat("fila: work: waiting for ", running, " running command(s); press Ctrl-C again to end them\n"));
+    progress_.Write(absl::StrCat("fila: work: waiting for ", running,
+                                 poster_ ? " open request(s)" : " running command(s)",
+                                 "; press Ctrl-C again to end them\n"));
   }
 
-  // Called at the second signal. Ends the commands, so that their tasks are returned.
+  // Called at the second signal. Ends the commands or requests, so that their tasks are returned.
   void Hurry() {
     hurried_ = true;
     if (shell_.has_value()) shell_->EndAll();
+    if (poster_) poster_->EndAll();
   }
 
   // Called for one task at a time.
@@ -107,6 +138,7 @@ class TaskHandler {
     const absl::StatusOr<v1::AckStatus>& status = settlement.status;
     const bool done = status.ok() && (*status == v1::ACK_STATUS_OK || *status == v1::ACK_STATUS_ALREADY_DONE);
     if (verdict.kind == Verdict::Kind::kNotBegun) {
+      if (verdict.reason.empty()) return Count(settings_.count > 0 ? kExitFailed : kExitDone);  // an outage
       if (unusable_) {
         unusable_reason_ = verdict.reason;
         return;
@@ -116,16 +148,18 @@ class TaskHandler {
       return Count(kExitFailed);
     }
     const bool nack = verdict.kind == Verdict::Kind::kNack;
-    const bool interrupted = shell_.has_value() && settlement.interruption != client::Interruption::kNone;
+    const bool snooze = verdict.kind == Verdict::Kind::kSnooze;
+    const bool interrupted = !prints() && settlement.interruption != client::Interruption::kNone;
     if ((done && nack) || interrupted) ++nacked_;
     const auto acked = verdict.kind == Verdict::Kind::kAck && done ? TaskPrinter::Acked::kYes : TaskPrinter::Acked::kNo;
     if (acked == TaskPrinter::Acked::kYes) ++acked_;
-    if (shell_.has_value()) {
+    if (!prints()) {
       if (common_.format == Format::kJson) {  // otherwise only the command writes to stdout
         progress_.Clear();
         printer_.Print(task, acked);
       }
       if (nack && !interrupted) ReportFailure(task, verdict, settlement.dead);
+      if (snooze && done) ReportSnooze(task, verdict);
       if (acked == TaskPrinter::Acked::kYes && !verdict.result_problem.empty()) {
         progress_.Write(absl::StrCat("fila: task ", task.task_id(), ": ", verdict.result_problem, "\n"));
       }
@@ -135,13 +169,14 @@ class TaskHandler {
     if (interrupted) {
       ReportInterruption(task, settlement.interruption);
     } else if (!done) {
-      ReportLostLease(task, nack, status);
+      ReportLostLease(task, nack || snooze, status);
     }
     if (show_progress_) progress_.Update(acked_ + nacked_, nacked_);
   }
 
   // Called when the worker has ended with the status `ended`. Returns the exit code. `stopped`: a signal came.
   int Finish(const absl::Status& ended, const client::Worker& worker, bool stopped) {
+    if (outage_.has_value() && outage_->Close() && !stopped) Count(kExitFailed);
     progress_.Clear();
     if (const absl::Status output = printer_.status(); !output.ok()) {
       console_.err << "fila: work: " << output.message()
@@ -167,32 +202,43 @@ class TaskHandler {
       return exit_code_ == kExitDone ? kExitStopped : exit_code_;
     }
     if (console_.err_is_terminal && settings_.count != 1 && handled > 0) SumUp();
-    const bool waits_on = settings_.when_empty == client::WorkerOptions::WhenEmpty::kWaitOn;
-    if (waits_on || exit_code_ != kExitDone || handled > 0) return exit_code_;
+    if (waits_on() || exit_code_ != kExitDone || handled > 0) return exit_code_;
     console_.err << "fila: no task was ready in queue " << QueueOf(settings_) << " within "
                  << absl::FormatDuration(settings_.wait) << std::endl;
     return kExitNothing;
   }
 
  private:
-  bool prints() const { return settings_.command.empty(); }
+  bool prints() const { return settings_.prints(); }
+  bool waits_on() const { return settings_.when_empty == client::WorkerOptions::WhenEmpty::kWaitOn; }
+
+  static Verdict Hurried() {
+    return {.kind = Verdict::Kind::kNack, .reason = "the worker was stopped", .delay = absl::ZeroDuration()};
+  }
+
+  Verdict Post(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
+    Verdict verdict = poster_->Post(task, stop);
+    if (verdict.kind == Verdict::Kind::kAck) return Succeed(task, std::move(verdict.result));
+    if (verdict.kind == Verdict::Kind::kNotBegun) {
+      if (!hurried_ && !stop.stop_requested()) outage_->Begin(verdict.reason, worker);
+      return {.kind = Verdict::Kind::kNotBegun};
+    }
+    return hurried_ ? Hurried() : verdict;
+  }
 
   Verdict RunCommand(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
-    const Turns::Turn turn(turns_, task.task_id(), stop);
-    if (!turn.held()) return {.kind = Verdict::Kind::kNack};  // the worker sends no verdict after a stop
     CommandEnd end = shell_->Run(task.payload(), VariablesOf(task), stop,
                                  [&](std::string_view line) { worker.ReportProgress(task, ParseProgress(line)); });
     const std::string& problem = end.problem;
     if (end.output_lost) return BecomeUnusable("the output of the command can't be written");
-    if (!problem.empty() && hurried_) {
-      return {.kind = Verdict::Kind::kNack, .reason = "the worker was stopped", .delay = absl::ZeroDuration()};
-    }
+    if (!problem.empty() && hurried_) return Hurried();
     // A misspelt command would turn the whole queue into dead letters. So stop if the first command can't be found. If
     // one ran before, only something inside the command was not found.
     if (!end.started && !command_ran_) {
       return BecomeUnusable(absl::StrCat("the command can't be run (", problem, ")"));
     }
     command_ran_ = true;
+    if (!end.snooze.empty()) return ParseSnooze(end.snooze, task);
     if (problem.empty()) return Succeed(task, std::move(end.output));
     return {.kind = Verdict::Kind::kNack,
             .reason = absl::StrCat("the command ", problem),
@@ -209,7 +255,7 @@ class TaskHandler {
   // The most that a task can have as its result, or as its payload.
   size_t OutputMax() const { return settings_.then.empty() ? client::kResultBytesMax : kPayloadMax; }
 
-  // The command's output is the result of the task, or the next task.
+  // The command's output, or the endpoint's answer, is the result of the task, or the next task.
   Verdict Succeed(const v1::LeasedTask& task, std::string output) const {
     const bool too_long = output.size() > OutputMax();
     Verdict verdict;
@@ -247,11 +293,18 @@ class TaskHandler {
     if (settings_.count > 0) Count(kExitFailed);
   }
 
+  void ReportSnooze(const v1::LeasedTask& task, const Verdict& verdict) {
+    progress_.Write(absl::StrCat("fila: task ", task.task_id(), " was snoozed for ",
+                                 absl::FormatDuration(verdict.delay), verdict.reason.empty() ? "" : ": ",
+                                 verdict.reason, "\n"));
+  }
+
   void ReportInterruption(const v1::LeasedTask& task, client::Interruption why) {
     const std::string what = why == client::Interruption::kTimedOut
                                  ? absl::StrCat(" timed out after ", absl::FormatDuration(FromProto(task.time_limit())))
                                  : " was cancelled or released, or its lease has expired";
-    progress_.Write(absl::StrCat("fila: task ", task.task_id(), what, "; its command was killed\n"));
+    progress_.Write(absl::StrCat("fila: task ", task.task_id(), what,
+                                 poster_ ? "; its connection was closed\n" : "; its command was killed\n"));
     if (settings_.count > 0) Count(kExitFailed);
   }
 
@@ -286,7 +339,9 @@ class TaskHandler {
   TaskPrinter printer_;
   Progress progress_;
   const bool show_progress_;
-  std::optional<Shell> shell_;  // empty: tasks are printed
+  std::optional<Shell> shell_;          // with --exec
+  std::unique_ptr<TaskPoster> poster_;  // with --post
+  std::optional<Outage> outage_;        // with --post
   Turns turns_;
   std::atomic<bool> hurried_{false};
   std::atomic<bool> command_ran_{false};
@@ -298,15 +353,15 @@ class TaskHandler {
   int exit_code_ = kExitDone;
 };
 
-client::WorkerOptions WorkerOptionsOf(const WorkSettings& settings) {
+client::WorkerOptions WorkerOptionsOf(const WorkSettings& settings, TaskHandler& handler) {
   client::WorkerOptions options{.queue = settings.queue,
                                 .worker_id = settings.worker_id,
                                 .lease_duration = settings.lease,
                                 .wait = settings.wait,
                                 .tasks_max = settings.count,
                                 .when_empty = settings.when_empty,
-                                .log = [](const std::string&) {}};  // TaskHandler::Report says the same
-  if (settings.command.empty()) {
+                                .log = [&handler](const std::string& line) { handler.Log(line); }};
+  if (settings.prints()) {
     // Only one thread prints.
     options.prefetch = settings.prefetch.value_or(settings.parallel > 1 ? kPrefetchOfMany : kPrefetchOfOne);
     options.dequeues = settings.parallel > 1 ? kDequeues : 1;
@@ -325,9 +380,13 @@ int RunWork(const Common& common, const WorkSettings& settings, Console& console
   std::atomic<bool> stopped{false};
   StopSignals signals;
   TaskHandler handler(common, settings, console);
+  if (const absl::Status opened = handler.Open(); !opened.ok()) {
+    console.err << "fila: " << opened.message() << " (fila work --help)" << std::endl;
+    return kExitWrongUse;
+  }
   client::Client client(OptionsOf(common));
   client::Worker worker(
-      client, WorkerOptionsOf(settings),
+      client, WorkerOptionsOf(settings, handler),
       [&](const v1::LeasedTask& task, const std::stop_token& stop) {
         Verdict verdict = handler.Handle(task, stop, worker);
         if (!handler.usable()) worker.Stop();
@@ -358,8 +417,8 @@ int RunWork(const Common& common, const WorkSettings& settings, Console& console
 
 void DeclareWork(Command fila) {
   auto& to = fila.New<WorkSettings>();
-  const Command work =
-      fila.Add("work", "take tasks, print them or run a command for each, and acknowledge them", to, RunWork);
+  const Command work = fila.Add(
+      "work", "take tasks, print them, post them or run a command for each, and acknowledge them", to, RunWork);
   work.Queue("--queue", to.queue, "queue [default]");
   work.Text("--id", to.worker_id, "name of this worker, shown by fila task get", WorkerIdProblem);
   work.Number("--count", to.count,
@@ -371,33 +430,36 @@ void DeclareWork(Command fila) {
                 absl::Hours(12));
   work.Number("--parallel", to.parallel, "tasks to handle at a time; with more than 1, their order can change [1]", 1,
               1000);
-  work.Number("--prefetch", to.prefetch, "tasks to hold in reserve, which other workers then can't get [0 with --exec]",
-              0, 10'000);
+  work.Number("--prefetch", to.prefetch,
+              "tasks to hold in reserve, which other workers then can't get [0 with --exec or --post]", 0, 10'000);
   const Option leave = work.Flag("--no-ack", to.after, WorkSettings::After::kLeave,
                                  "don't acknowledge; another worker gets the task when its lease ends");
   const Option exec = work.Text(
       "--exec", to.command,
       "run this shell command for each task, with the payload on its stdin and FILA_TASK_ID, FILA_QUEUE, FILA_ATTEMPT, "
-      "FILA_SET, FILA_HEADER_<NAME>, FILA_HEADERS (JSON), TRACEPARENT and TRACESTATE in its environment; it reports "
+      "FILA_SNOOZES, FILA_SET, FILA_HEADER_<NAME>, FILA_HEADERS (JSON), TRACEPARENT and TRACESTATE in its environment; "
+      "it reports "
       "progress with: echo 3/10 a note > $FILA_PROGRESS; exit code 0 acknowledges the task, 65 rejects it for good, "
-      "any other returns it for a retry",
+      "any other returns it for a retry; to snooze the task, it exits with 0 after: echo 60s: a reason > $FILA_SNOOZE "
+      "(or, for its whole group: echo group 60s)",
       CommandProblem);
-  work.Queue("--then", to.then,
-             "with --exec: add the command's output as a task to this queue, if and only if its own task is done")
-      .Needs(exec.Excludes(leave));
-  work.Duration(
-          "--grace", to.grace,
-          "with --exec: after Ctrl-C or SIGTERM, kill the commands that still run after this time, and return their "
-          "tasks [no limit]",
-          absl::ZeroDuration(), absl::Hours(24))
-      .Needs(exec);
+  DeclarePost(work, to.post).Excludes(exec.Excludes(leave)).Excludes(leave);
+  const Option then = work.Queue("--then", to.then,
+                                 "with --exec or --post: add the output or the answer as a task to this queue, if and "
+                                 "only if its own task is done");
+  const Option grace = work.Duration("--grace", to.grace,
+                                     "with --exec or --post: after Ctrl-C or SIGTERM, end the commands or requests "
+                                     "that still run after this time, and return their tasks [no limit]",
+                                     absl::ZeroDuration(), absl::Hours(24));
   work.Duration(
           "--stuck-after", to.stuck_after,
           "with --exec: exit with 1 if all commands should have ended this long ago, but can't be killed or can't "
           "write their output; 0: never",
           absl::ZeroDuration(), absl::Hours(24))
       .Needs(exec);
-  work.Check([&to, wait](const Console&) {
+  work.Check([&to, wait, then, grace](const Console&) {
+    if (to.prints() && then.given()) return "--then requires --exec or --post";
+    if (to.prints() && grace.given()) return "--grace requires --exec or --post";
     // A worker without a limit runs until it is stopped, unless --wait is given.
     if (to.count == 0 && !wait.given()) to.when_empty = client::WorkerOptions::WhenEmpty::kWaitOn;
     return "";
