@@ -1,9 +1,3 @@
-# Boost is header only.
-if(POLICY CMP0167)
-  cmake_policy(SET CMP0167 NEW)  # CMake 3.30 and later leave finding it to Boost's own files
-endif()
-find_package(Boost 1.81 REQUIRED)
-
 foreach(layer algorithms queue schedules journal replica store migration security transport connections requests api gateway metrics http rest web node settings)
   add_subdirectory(${layer})
 endforeach()
