@@ -2,7 +2,8 @@
 // that receives a call refuses it while it knows a member with a lower one.
 //
 // A member that was never heard does not count, so that a node that is down blocks nothing. A feature that changes what
-// a command does therefore needs an apply version as well (server/queue/apply_version.h).
+// a command does therefore needs an apply version as well (server/queue/apply_version.h). If ignoring it would break a
+// promise, it also waits for Upgrade::kComplete.
 #ifndef FILA_COMMON_FEATURES_H_
 #define FILA_COMMON_FEATURES_H_
 
@@ -33,6 +34,14 @@ inline constexpr uint32_t kFeatureLevel = 3;
 struct OldestMember {
   NodeId node = kNoNode;  // none is below this build
   uint32_t level = kFeatureLevel;
+};
+
+// Whether commands are applied by this build's rules. Here, a member that was never heard does count, unless the task
+// state shows that all have agreed before.
+enum class Upgrade : uint8_t {
+  kComplete,
+  kIncomplete,
+  kUnknown,  // this node must first find a leader and catch up
 };
 
 }  // namespace fila

@@ -343,6 +343,7 @@ absl::Status Process::Start(size_t connections_max) {
   options.workers = opened_.workers;
   options.census = census_;
   options.settings.oldest_member = [this] { return node_.oldest_member(); };
+  options.settings.upgrade = [this] { return node_.upgrade(); };
   absl::StatusOr<std::unique_ptr<api::ApiServer>> server = api::ApiServer::Start(std::move(options), &node_);
   if (!server.ok()) return server.status();
   server_ = *std::move(server);

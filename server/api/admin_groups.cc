@@ -2,11 +2,13 @@
 // the call counts all groups, a page at a time, and keeps the fullest.
 #include <algorithm>
 #include <memory>
-#include <utility>
+#include <string>
 
 #include "server/api/entry.h"
 #include "server/api/read_call.h"
 #include "server/requests/admin_validation.h"
+#include "server/requests/queue_changes.h"
+#include "server/requests/wait_reasons.h"
 
 namespace fila::api {
 namespace {
@@ -14,38 +16,46 @@ namespace {
 class GroupCount {
  public:
   GroupCount(Backend* backend, const v1::ListGroupsRequest& plan, v1::ListGroupsResponse* response)
-      : backend_(backend),
-        queue_(plan.queue()),
-        groups_max_(static_cast<int>(plan.max_groups())),
-        response_(response) {}
+      : backend_(backend), plan_(plan), response_(response), next_(plan.group()) {}
 
-  bool has_more() const { return !next_.empty(); }
+  // A single group is on the page that starts at its name.
+  bool has_more() const { return !next_.empty() && plan_.group().empty(); }
 
   grpc::Status ReadPage() {
-    absl::StatusOr<storage::v1::GroupPage> page = backend_->ListGroups(queue_, next_);
-    if (!page.ok()) return ReadError(page.status(), queue_);
-    if (next_.empty()) response_->set_index(page->index());
+    const absl::StatusOr<storage::v1::GroupPage> page = backend_->ListGroups(plan_.queue(), next_);
+    if (!page.ok()) return ReadError(page.status(), plan_.queue());
+    if (next_ == plan_.group()) response_->set_index(page->index());
     next_ = page->next();
-    response_->set_total_groups(response_->total_groups() + static_cast<uint64_t>(page->groups_size()));
-    auto& groups = *response_->mutable_groups();
-    for (storage::v1::GroupCounts& counts : *page->mutable_groups()) {
-      v1::GroupSummary* group = groups.Add();
-      group->set_group(std::move(*counts.mutable_group()));
-      group->set_tasks(counts.tasks());
-      group->set_ready(counts.ready());
-      group->set_in_progress(counts.in_progress());
+    for (const storage::v1::GroupCounts& counts : page->groups()) {
+      if (Matches(counts)) Add(counts);
     }
+    auto& groups = *response_->mutable_groups();
     // Groups arrive by name, and equal ones stay in that order.
     std::stable_sort(groups.pointer_begin(), groups.pointer_end(),
                      [](const v1::GroupSummary* a, const v1::GroupSummary* b) { return a->tasks() > b->tasks(); });
-    while (groups.size() > groups_max_) groups.RemoveLast();
+    while (groups.size() > static_cast<int>(plan_.max_groups())) groups.RemoveLast();
     return grpc::Status::OK;
   }
 
  private:
+  bool Matches(const storage::v1::GroupCounts& counts) const {
+    if (!plan_.group().empty() && counts.group() != plan_.group()) return false;
+    return !plan_.only_restricted() || counts.has_settings() || !counts.holds().empty();
+  }
+
+  void Add(const storage::v1::GroupCounts& counts) {
+    response_->set_total_groups(response_->total_groups() + 1);
+    v1::GroupSummary* group = response_->add_groups();
+    group->set_group(counts.group());
+    group->set_tasks(counts.tasks());
+    group->set_ready(counts.ready());
+    group->set_in_progress(counts.in_progress());
+    if (counts.has_settings()) FillSettings(counts.settings(), group->mutable_settings());
+    *group->mutable_waits_for() = WaitReasonsOf(counts, plan_.queue());
+  }
+
   Backend* const backend_;
-  const std::string queue_;
-  const int groups_max_;
+  const v1::ListGroupsRequest plan_;
   v1::ListGroupsResponse* const response_;
   std::string next_;
 };

@@ -1,4 +1,5 @@
-// The calls of fila.v1.AdminService that change a queue as a whole.
+// The calls of fila.v1.AdminService that change a queue as a whole, or one of its groups.
+#include <type_traits>
 #include <utility>
 
 #include "server/api/entry.h"
@@ -14,6 +15,9 @@ void Fill(const storage::v1::QueueOutcome& outcome, v1::CreateQueueResponse* res
 }
 void Fill(const storage::v1::QueueOutcome& outcome, v1::UpdateQueueResponse* response) {
   FillSettings(outcome.settings(), response->mutable_settings());
+}
+void Fill(const storage::v1::QueueOutcome& outcome, v1::UpdateGroupResponse* response) {
+  FillSettings(outcome.group(), response->mutable_settings());
 }
 void Fill(const storage::v1::QueueOutcome& outcome, v1::PurgeQueueResponse* response) {
   response->set_cancelled(outcome.removed());
@@ -35,7 +39,9 @@ grpc::Status Answer(const std::string& queue, const storage::v1::CommandResult& 
     case storage::v1::QUEUE_STATUS_NOT_EMPTY:
       return ToGrpcStatus(QueueNotEmpty(queue));
     default:
-      return ToGrpcStatus(Unreadable());
+      // The leader may hear of the last upgrade a moment after this node.
+      return ToGrpcStatus(std::is_same_v<Response, v1::UpdateGroupResponse> ? VersionUnknown(kGroupSettings)
+                                                                            : Unreadable());
   }
 }
 
@@ -86,6 +92,7 @@ void AddQueueChangeMethods(EntryService* service) {
   service->Unary("UpdateQueue", &PlanQueueChange, &ChangeQueue<v1::UpdateQueueRequest, v1::UpdateQueueResponse>);
   service->Unary("PauseQueue", &PlanQueueChange, &ChangeQueue<v1::PauseQueueRequest, v1::PauseQueueResponse>);
   service->Unary("ResumeQueue", &PlanQueueChange, &ChangeQueue<v1::ResumeQueueRequest, v1::ResumeQueueResponse>);
+  service->Unary("UpdateGroup", &PlanQueueChange, &ChangeQueue<v1::UpdateGroupRequest, v1::UpdateGroupResponse>);
   const auto plan = [](const auto& request, const ApiSettings&, auto* made) { return PlanQueueChange(request, made); };
   service->Unary("PurgeQueue", plan, &EmptyQueue<v1::PurgeQueueRequest, v1::PurgeQueueResponse>);
   service->Unary("DeleteQueue", plan, &EmptyQueue<v1::DeleteQueueRequest, v1::DeleteQueueResponse>);

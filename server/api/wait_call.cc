@@ -109,6 +109,8 @@ grpc::Status WaitCall::Read() {
   if (!cancelled && task->state() != storage::v1::TASK_STATE_ENDED) return grpc::Status::OK;  // added just now
   response_->set_end(cancelled ? v1::TASK_END_CANCELLED : v1::TASK_END_DONE);
   if (task->too_late()) response_->set_reason(kTooLateReason);
+  if (!task->replaced_by().empty()) response_->set_reason("replaced by task " + task->replaced_by());
+  response_->set_replaced_by(task->replaced_by());
   response_->set_result(std::move(*task->mutable_result()));
   response_->set_result_problem(task->result_problem());
   return grpc::Status::OK;

@@ -100,6 +100,8 @@ struct Instruments {
   Counter dead;
   Counter redriven;
   Counter cancelled;
+  Counter snoozed;
+  Counter replaced;
   Counter too_late;
   Counter refused;
   Counter scheduled;

@@ -10,6 +10,7 @@
 #include "common/quoted.h"
 #include "server/node/clock.h"
 #include "server/node/fault.h"
+#include "server/queue/apply_version.h"
 
 namespace fila::node {
 namespace {
@@ -76,6 +77,7 @@ Node::Node(HousekeeperOptions housekeeping, replica::Options options, replica::R
     recovery_announced_ = true;
   }
   NoteRestoreState();
+  NoteUpgrade();
 }
 
 void Node::Announce(std::string text) { events_.Publish({{.text = std::move(text)}}); }
@@ -251,6 +253,16 @@ bool Node::ready() const {
   return published_.leader().id != kNoNode && loop_.caught_up() && !store_unusable_ && restore_problem().empty();
 }
 
+Upgrade Node::upgrade() const {
+  if (state_upgraded_ || published_.all_upgraded()) return Upgrade::kComplete;
+  if (!ready()) return Upgrade::kUnknown;
+  return state_upgraded_ ? Upgrade::kComplete : Upgrade::kIncomplete;  // it may have caught up just now
+}
+
+void Node::NoteUpgrade() {
+  if (!state_upgraded_) state_upgraded_ = store_->kept_version() >= queue::kApplyVersion;
+}
+
 v1::GetClusterStatusResponse Node::ClusterStatus() const {
   v1::GetClusterStatusResponse status = loop_.ClusterStatus();
   published_.AddRefusals(&status);
@@ -331,6 +343,7 @@ void Node::OnApplied(replica::Applied applied, uint64_t bytes) {
   }
   verifier_.OnApplied(std::move(applied.hints.verify));
   NoteRestoreState();
+  NoteUpgrade();
   replica::Event event = std::move(applied);
   if (bytes > kRoundHereBytesMax || !loop_.TryHere(&event)) inbox_.PushOwn(std::move(event));
 }

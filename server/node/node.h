@@ -80,6 +80,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   bool alive() const;
   // Any thread; never blocks.
   OldestMember oldest_member() const { return published_.oldest_member(); }
+  Upgrade upgrade() const;
   // Adds an event of this process, `event key=value …`, to the protocol's events.
   void Announce(std::string text);
   // Takes no more calls, and waits for the answers to the current ones. DEADLINE_EXCEEDED: some still wait.
@@ -149,8 +150,9 @@ class Node final : public api::Backend, public transport::PeerEvents {
   void InstallState();
   // Passes damage of the current store on to the log and the replica.
   void WatchStore();
-  // Call this on the apply thread when the task state has changed.
+  // Call these on the apply thread when the task state has changed.
   void NoteRestoreState();
+  void NoteUpgrade();
   void StartJournal();
   void Count(const queue::TaskCounts& counts);
   metrics::QueuesReading ReadQueues();
@@ -185,7 +187,8 @@ class Node final : public api::Backend, public transport::PeerEvents {
   std::unique_ptr<Restorer> restorer_;  // null: there is no snapshot to restore
   std::atomic<bool> restoring_{false};
   std::atomic<bool> restore_refused_{false};
-  std::atomic<bool> half_restored_{false};  // the cluster has only a part of a snapshot
+  std::atomic<bool> half_restored_{false};   // the cluster has only a part of a snapshot
+  std::atomic<bool> state_upgraded_{false};  // a batch has named this build's apply version
   std::atomic<bool> store_unusable_{false};
   std::atomic<uint64_t> store_repairs_{0};
   JobThread reader_{"fila:read"};

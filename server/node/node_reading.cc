@@ -133,6 +133,8 @@ void Node::Count(const queue::TaskCounts& counts) {
   instruments_.dead.Add(counts.dead);
   instruments_.redriven.Add(counts.redriven);
   instruments_.cancelled.Add(counts.cancelled);
+  instruments_.snoozed.Add(counts.snoozed);
+  instruments_.replaced.Add(counts.replaced);
   instruments_.too_late.Add(counts.too_late);
   instruments_.refused.Add(counts.refused);
   instruments_.scheduled.Add(counts.scheduled);

@@ -29,6 +29,7 @@ void Node::InstallState() {
   store::Damage damage = store_->damage();
   if (const absl::Status status = states_->Install(); !status.ok()) EndByFault("store", status);
   NoteRestoreState();
+  NoteUpgrade();
   store_unusable_ = false;
   const queue::AppliedState state = store_->applied();
   if (damage.found()) {

@@ -7,6 +7,7 @@ namespace fila::node {
 bool Published::Update(const replica::View& view) {
   RaiseLamport(view.lamport);
   oldest_member_.store(view.oldest);
+  all_upgraded_.store(view.all_upgraded);
   std::lock_guard lock(mutex_);
   if (leader_.cluster_id != view.cluster_id) leader_.cluster_id = view.cluster_id;
   leader_.epoch = view.accepted;

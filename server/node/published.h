@@ -29,6 +29,7 @@ class Published {
   // The highest stamp seen here. The replica's next one must be above it.
   uint64_t lamport() const { return lamport_.load(); }
   OldestMember oldest_member() const { return oldest_member_.load(); }
+  bool all_upgraded() const { return all_upgraded_.load(); }
 
   // Says why the transport refuses a peer, for the cluster status. Empty: it no longer does.
   void SetRefusal(NodeId peer, const std::string& advice);
@@ -43,6 +44,7 @@ class Published {
   std::map<NodeId, std::string> refusals_;
   std::atomic<uint64_t> lamport_{0};
   std::atomic<OldestMember> oldest_member_{OldestMember{}};
+  std::atomic<bool> all_upgraded_{false};
 };
 
 }  // namespace fila::node

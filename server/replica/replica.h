@@ -61,6 +61,7 @@ struct View {
   ClusterClock clock;  // on the leader, cluster time itself; elsewhere, an estimate
   std::string cluster_id;
   OldestMember oldest;
+  bool all_upgraded = false;    // every member has reported this build's apply version, or a later one
   bool caught_up = false;       // has applied what the leader had committed a moment ago
   ClockPair remembered_clocks;  // as in the metadata
 };

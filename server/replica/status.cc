@@ -1,4 +1,6 @@
 // What a node shows of itself and of the others, to people and to tests.
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "common/proto_time.h"
 #include "common/version.h"
@@ -54,6 +56,10 @@ View Replica::Impl::view() const {
     if (peer.version.empty() || peer.feature_level >= view.oldest.level) continue;
     view.oldest = {.node = id, .level = peer.feature_level};
   }
+  // The leader names the version of a batch, and may never have heard a member that is gone.
+  view.all_upgraded = std::ranges::all_of(peers_, [this](const auto& peer) {
+    return peer.second.apply_version >= options_.apply_version && (Leading() || Reachable(peer.first));
+  });
   calls_.Describe(&view);
   return view;
 }

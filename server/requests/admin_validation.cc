@@ -169,6 +169,7 @@ Refusal PlanListGroups(const v1::ListGroupsRequest& request, const ApiSettings&,
     return BadField("max_groups", "MAX_GROUPS_OUT_OF_RANGE",
                     absl::StrCat("must be 0-1,000, not ", request.max_groups()));
   }
+  if (Refusal refusal = CheckName(request.group(), kGroupBytesMax, "group", "GROUP_INVALID")) return refusal;
   *plan = request;
   plan->set_queue(QueueOrDefault(request.queue()));
   if (request.max_groups() == 0) plan->set_max_groups(kPageSizeDefault);

@@ -60,6 +60,16 @@ Refusal CheckName(std::string_view text, size_t bytes_max, std::string_view fiel
                   absl::StrCat("must have at most ", bytes_max, " bytes and no control characters"));
 }
 
+Refusal CheckUpgraded(const Feature& feature, const ApiSettings& settings) {
+  if (Refusal refusal = CheckFeature(feature, settings.oldest_member())) return refusal;
+  const Upgrade upgrade = settings.upgrade();
+  if (upgrade == Upgrade::kComplete) return std::nullopt;
+  if (upgrade == Upgrade::kIncomplete) return VersionUnknown(feature);
+  Error error = FromCallEnd(CallEnd::kNoLeader);
+  error.message = "This node has not caught up with a leader yet; nothing was done. See `fila status`, then retry.";
+  return error;
+}
+
 Refusal CheckRequestBytes(size_t bytes, const ApiSettings& settings) {
   if (bytes <= settings.max_request_bytes) return std::nullopt;
   return BadField("request", "REQUEST_TOO_LARGE",

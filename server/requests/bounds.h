@@ -23,6 +23,17 @@ inline constexpr Feature kSets = {.level = kTimeLimits.level, .name = "Sets", .s
 inline constexpr Feature kGroupLimits = {.level = kSets.level, .name = "Limits per group", .since = kSets.since};
 inline constexpr Feature kSkippedTicks = {.level = kSets.level, .name = "Schedules that skip", .since = kSets.since};
 
+// Version 0.2.0 would ignore these, and so break their promises. Check them with CheckUpgraded.
+inline constexpr Feature kSnoozes = {.level = 3, .name = "Snoozes", .since = "0.3.0"};
+inline constexpr Feature kGroupRates = {.level = 3, .name = "Rates per group", .since = "0.3.0"};
+inline constexpr Feature kGroupSettings = {.level = 3, .name = "Settings of a group", .since = "0.3.0"};
+inline constexpr Feature kReplaceKeys = {.level = 3, .name = "Replace keys", .since = "0.3.0"};
+inline constexpr Feature kNestedSets = {.level = 3, .name = "Sets with a parent", .since = "0.3.0"};
+inline constexpr Feature kRedrivenMembers = {.level = 3, .name = "Sets that count redriven tasks", .since = "0.3.0"};
+
+// Like CheckFeature, but also refuses while a member's version is not known.
+Refusal CheckUpgraded(const Feature& feature, const ApiSettings& settings);
+
 // Checks the name of a queue. An empty name is allowed, and means kDefaultQueue.
 Refusal CheckQueue(const std::string& queue);
 // Returns `queue`, or kDefaultQueue if it is empty. The result lives as long as `queue`.

@@ -111,6 +111,25 @@ Refusal CopyTrace(const v1::NewTask& task, TaskPlace place, const ApiSettings& s
   return refusal;
 }
 
+Refusal CopyReplaceKey(const v1::NewTask& task, TaskPlace place, const ApiSettings& settings,
+                       storage::v1::TaskToAdd* out) {
+  if (task.replace_key().empty()) {
+    if (IsZero(task.max_delay())) return std::nullopt;
+    return BadField(place.Field("max_delay"), "MAX_DELAY_WITHOUT_REPLACE_KEY", "needs a replace_key");
+  }
+  const std::string field = place.Field("replace_key");
+  if (Refusal r = CheckName(task.replace_key(), kReplaceKeyBytesMax, field, "REPLACE_KEY_INVALID")) return r;
+  if (!task.set().empty()) {
+    return BadField(field, "REPLACE_KEY_WITH_SET",
+                    "can't be used with set, where a replaced task would count as failed");
+  }
+  const std::optional<int64_t> max_delay_us = ToDelay(task.max_delay());
+  if (!max_delay_us) return BadDelay(place.Field("max_delay"));
+  out->set_replace_key(task.replace_key());
+  out->set_max_delay_us(*max_delay_us);
+  return CheckUpgraded(kReplaceKeys, settings);
+}
+
 Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& settings, absl::Time now,
                  storage::v1::TaskToAdd* out) {
   if (!task.task_id().empty() && !IsTaskId(task.task_id())) return BadTaskId(place.Field("task_id"));
@@ -134,6 +153,7 @@ Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& se
     if (Refusal refusal = CheckFeature(kSets, settings.oldest_member())) return refusal;
     out->set_set(task.set());
   }
+  if (Refusal refusal = CopyReplaceKey(task, place, settings, out)) return refusal;
   if (Refusal refusal = CopyTrace(task, place, settings, out)) return refusal;
   if (task.task_id().empty()) {
     MakeUuid(out->mutable_task_id());
@@ -198,6 +218,11 @@ Refusal PlanTasks(const Request& request, const ApiSettings& settings, absl::Tim
   for (int position = 0; position < request.tasks_size(); ++position) {
     storage::v1::TaskToAdd* task = command->add_tasks();
     if (Refusal refusal = CopyTask(request.tasks(position), {.position = position}, settings, now, task)) {
+      // Clients retry the request, and later tasks must not pass this one.
+      if (refusal->code == grpc::StatusCode::UNAVAILABLE) {
+        *plan = {};
+        return refusal;
+      }
       command->mutable_tasks()->RemoveLast();
       plan->refused.push_back({.position = static_cast<uint32_t>(position), .error = *std::move(refusal)});
       continue;
@@ -237,7 +262,6 @@ Refusal FillLaterEnqueue(const std::string& queue, const v1::NewTask& task, cons
   if (!IsZero(task.deliver_at())) {
     return BadField("task.deliver_at", "DELIVER_AT_NOT_ALLOWED", "is not possible here; use \"delay\"");
   }
-  if (!task.set().empty()) return BadField("task.set", "SET_NOT_ALLOWED", "must be empty: this task can't join a set");
   size_t bytes = task.payload().size();
   for (const auto& [name, value] : task.headers()) bytes += name.size() + value.size();
   if (bytes > kScheduledBytesMax)

@@ -33,7 +33,7 @@ Error BadField(std::string field, std::string_view reason, std::string rule) {
 }
 
 Error InField(const std::string& outer, Error error) {
-  if (error.reason == "UPGRADE_NEEDED") return error;  // names no field
+  if (error.code != StatusCode::INVALID_ARGUMENT) return error;  // names no field
   error.message = absl::StrCat(outer, ".", error.message);
   for (auto& [name, value] : error.metadata) {
     if (name == "field") value = absl::StrCat(outer, ".", value);
@@ -165,7 +165,7 @@ Error SetNotFound(std::string_view name) {
 Error SetDiffers(std::string_view name) {
   return {.code = StatusCode::ALREADY_EXISTS,
           .reason = "SET_DIFFERS",
-          .message = "A set with this name exists, but with another follow-up task or abandon_after. Use another name.",
+          .message = "A set with this name exists, but with another follow-up task or other options. Use another name.",
           .metadata = {{"set", std::string(name)}}};
 }
 
@@ -175,6 +175,13 @@ Error SetNotOpen() {
       .reason = "SET_NOT_OPEN",
       .message =
           "The task's set does not exist or has finished, so the task was not added. `fila set list` shows all sets."};
+}
+
+Error ParentNotOpen() {
+  Error error = SetNotOpen();
+  error.message =
+      "The parent set does not exist or has finished, so no set was opened. `fila set list` shows all sets.";
+  return error;
 }
 
 Error QueueDiffers(std::string_view queue) {

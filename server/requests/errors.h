@@ -83,6 +83,7 @@ Error SetNotFound(std::string_view name);
 Error SetDiffers(std::string_view name);
 // A task names a set that does not exist or has finished.
 Error SetNotOpen();
+Error ParentNotOpen();
 
 // The queue accepts no new tasks.
 Error QueuePaused();

@@ -28,6 +28,7 @@ inline constexpr absl::Duration kTtlMax = absl::Hours(366 * 24);
 inline constexpr absl::Duration kTimeLimitMax = absl::Hours(366 * 24);
 inline constexpr uint32_t kPriorityMax = 9;
 inline constexpr size_t kGroupBytesMax = 128;
+inline constexpr size_t kReplaceKeyBytesMax = 128;
 inline constexpr absl::Duration kWaitMax = absl::Seconds(60);
 inline constexpr absl::Duration kLeaseDurationMin = absl::Seconds(1);
 inline constexpr absl::Duration kLeaseDurationMax = absl::Hours(12);
@@ -83,8 +84,9 @@ struct ApiSettings {
   // For queues that these calls create:
   absl::Duration dedup_window = absl::Minutes(10);
   uint32_t max_attempts = 20;
-  // Not a flag: decides which features calls can use at the moment. Any thread.
+  // Not flags: they decide which features calls can use at the moment. Any thread.
   std::function<OldestMember()> oldest_member = [] { return OldestMember{}; };
+  std::function<Upgrade()> upgrade = [] { return Upgrade::kComplete; };
 };
 
 }  // namespace fila::api

@@ -39,6 +39,8 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.AdminService.ListTasks", kAdmin, kQueue, kQuiet, "GET", "/v1/queues/{queue}/tasks"},
     {"fila.v1.AdminService.GetTask", kAdmin, kQueue, kQuiet, "GET", "/v1/queues/{queue}/tasks/{task_id}"},
     {"fila.v1.AdminService.ListGroups", kAdmin, kQueue, kQuiet, "GET", "/v1/queues/{queue}/groups"},
+    {"fila.v1.AdminService.UpdateGroup", kAdmin, kQueue, kAudited, "PATCH", "/v1/queues/{queue}/groups/{group}",
+     "settings"},
     {"fila.v1.AdminService.CancelTasks", kAdmin, kQueue, kAudited, "POST", "/v1/queues/{queue}/tasks:cancel", "*"},
     {"fila.v1.AdminService.ReleaseTasks", kAdmin, kQueue, kAudited, "POST", "/v1/queues/{queue}/tasks:release", "*"},
     {"fila.v1.AdminService.RunTasks", kAdmin, kQueue, kAudited, "POST", "/v1/queues/{queue}/tasks:run", "*"},

@@ -119,17 +119,47 @@ Refusal CopyMaxLeased(const v1::QueueSettings& from, const ApiSettings&, storage
   return std::nullopt;
 }
 
-Refusal CopyRate(const v1::QueueSettings& from, const ApiSettings&, storage::v1::QueueSettings* to) {
-  const double per_second = from.rate().per_second();
-  if (!IsRate(per_second)) return BadRate("settings.rate.per_second");
-  if (from.rate().burst() > kBurstMax) {
-    return BadField("settings.rate.burst", "BURST_OUT_OF_RANGE",
+// `Settings` are the stored ones of a queue or a group.
+template <typename Settings>
+Refusal StoreRate(const v1::Rate& rate, const std::string& field, Settings* to) {
+  if (!IsRate(rate.per_second())) return BadRate(field + ".per_second");
+  if (rate.burst() > kBurstMax) {
+    return BadField(field + ".burst", "BURST_OUT_OF_RANGE",
                     "must be 1-1,000,000; 0 means as many as in a tenth of a second");
   }
-  const auto per_1000s = static_cast<uint32_t>(std::llround(per_second * 1000));
-  const uint32_t burst = from.rate().burst() > 0 ? from.rate().burst() : std::max(per_1000s / 10'000, 1U);
+  const auto per_1000s = static_cast<uint32_t>(std::llround(rate.per_second() * 1000));
+  const uint32_t burst = rate.burst() > 0 ? rate.burst() : std::max(per_1000s / 10'000, 1U);
   to->set_deliveries_per_1000s(per_1000s);
   to->set_burst(per_1000s == 0 ? 0 : burst);
+  return std::nullopt;
+}
+
+void FillRate(uint32_t per_1000s, uint32_t burst, v1::Rate* to) {
+  to->set_per_second(per_1000s / 1000.0);
+  to->set_burst(burst);
+}
+
+Refusal CopyRate(const v1::QueueSettings& from, const ApiSettings&, storage::v1::QueueSettings* to) {
+  return StoreRate(from.rate(), "settings.rate", to);
+}
+
+// An older member would store even a 0, so this leaves it out. Only an update needs one: see ResetGroupRate.
+Refusal CopyGroupRate(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
+  storage::v1::GroupSettings each;
+  if (Refusal refusal = StoreRate(from.rate_per_group(), "settings.rate_per_group", &each)) return refusal;
+  if (each.deliveries_per_1000s() == 0) return std::nullopt;
+  to->set_group_deliveries_per_1000s(each.deliveries_per_1000s());
+  to->set_group_burst(each.burst());
+  return CheckUpgraded(kGroupRates, settings);
+}
+
+Refusal ResetGroupRate(const ApiSettings& settings, storage::v1::QueueSettings* to) {
+  if (Refusal refusal = CheckUpgraded(kGroupRates, settings)) {
+    // No queue has such a rate before the upgrade.
+    return refusal->code == grpc::StatusCode::UNAVAILABLE ? refusal : std::nullopt;
+  }
+  to->set_group_deliveries_per_1000s(0);
+  to->set_group_burst(0);
   return std::nullopt;
 }
 
@@ -173,6 +203,7 @@ constexpr std::array kSettings = {
     Setting{"time_limit", [](const v1::QueueSettings& s) { return s.has_time_limit(); }, CopyQueueTimeLimit},
     Setting{"max_leased_per_group", [](const v1::QueueSettings& s) { return s.has_max_leased_per_group(); },
             CopyGroupLimit},
+    Setting{"rate_per_group", [](const v1::QueueSettings& s) { return s.has_rate_per_group(); }, CopyGroupRate},
 };
 
 std::string SettingNames() {
@@ -180,6 +211,24 @@ std::string SettingNames() {
   for (const Setting& setting : kSettings)
     absl::StrAppend(&names, names.empty() ? "" : ", ", std::string(setting.name));
   return names;
+}
+
+std::vector<std::string> PathsOf(const google::protobuf::FieldMask& mask) {
+  std::vector<std::string> paths(mask.paths().begin(), mask.paths().end());
+  std::erase(paths, "");
+  return paths;
+}
+
+// Notes which settings the request changes.
+Refusal ChooseGroupSettings(const v1::UpdateGroupRequest& request, storage::v1::ConfigureGroupCommand* command) {
+  std::vector<std::string> paths = PathsOf(request.update_mask());
+  const bool masked = !paths.empty();
+  command->set_change_rate(masked ? std::erase(paths, "rate") > 0 : request.settings().has_rate());
+  command->set_change_limit(masked ? std::erase(paths, "max_leased") > 0 : request.settings().has_max_leased());
+  command->set_change_pause(masked ? std::erase(paths, "paused") > 0 : request.settings().has_paused());
+  if (!paths.empty()) return BadField("update_mask", "UPDATE_MASK_INVALID", "must name rate, max_leased, paused");
+  if (command->change_rate() || command->change_limit() || command->change_pause()) return std::nullopt;
+  return BadField("settings", "SETTINGS_EMPTY", "must have at least one of rate, max_leased, paused");
 }
 
 std::string Pausing(const std::string& queue, bool deliveries, bool enqueues, bool paused) {
@@ -218,8 +267,7 @@ Refusal PlanQueueChange(const v1::CreateQueueRequest& request, const ApiSettings
 
 Refusal PlanQueueChange(const v1::UpdateQueueRequest& request, const ApiSettings& settings, std::string* command) {
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
-  std::vector<std::string> paths(request.update_mask().paths().begin(), request.update_mask().paths().end());
-  std::erase(paths, "");
+  const std::vector<std::string> paths = PathsOf(request.update_mask());
   for (const std::string& path : paths) {
     const bool known = std::any_of(kSettings.begin(), kSettings.end(), [&](const auto& s) { return s.name == path; });
     if (!known) return BadField("update_mask", "UPDATE_MASK_INVALID", absl::StrCat("must name ", SettingNames()));
@@ -231,6 +279,9 @@ Refusal PlanQueueChange(const v1::UpdateQueueRequest& request, const ApiSettings
                                       : std::find(paths.begin(), paths.end(), setting.name) != paths.end();
     if (!chosen) continue;
     if (Refusal refusal = setting.copy(request.settings(), settings, configure->mutable_settings())) return refusal;
+    if (setting.copy == CopyGroupRate && !configure->settings().has_group_deliveries_per_1000s()) {
+      if (Refusal refusal = ResetGroupRate(settings, configure->mutable_settings())) return refusal;
+    }
   }
   if (!configure->has_settings()) {
     return BadField("settings", "SETTINGS_EMPTY", absl::StrCat("must have at least one of ", SettingNames()));
@@ -252,6 +303,27 @@ Refusal PlanQueueChange(const v1::ResumeQueueRequest& request, const ApiSettings
   const bool both = !request.deliveries() && !request.enqueues();
   *command = Pausing(request.queue(), both || request.deliveries(), both || request.enqueues(), false);
   return std::nullopt;
+}
+
+Refusal PlanQueueChange(const v1::UpdateGroupRequest& request, const ApiSettings& settings, std::string* command) {
+  if (Refusal refusal = CheckQueue(request.queue())) return refusal;
+  if (request.group().empty()) return BadField("group", "GROUP_INVALID", "must not be empty");
+  if (Refusal refusal = CheckName(request.group(), kGroupBytesMax, "group", "GROUP_INVALID")) return refusal;
+  Command made;
+  storage::v1::ConfigureGroupCommand* configure = made.mutable_configure_group();
+  if (Refusal refusal = ChooseGroupSettings(request, configure)) return refusal;
+  const v1::GroupSettings& from = request.settings();
+  storage::v1::GroupSettings* to = configure->mutable_settings();
+  if (configure->change_rate() && from.has_rate()) {
+    if (Refusal refusal = StoreRate(from.rate(), "settings.rate", to)) return refusal;
+  }
+  if (configure->change_limit() && from.has_max_leased()) to->set_max_leased(from.max_leased());
+  to->set_paused(configure->change_pause() && from.paused());
+  configure->set_queue(QueueOrDefault(request.queue()));
+  configure->set_group(request.group());
+  configure->set_request_id(MakeUuid());
+  *command = made.SerializeAsString();
+  return CheckUpgraded(kGroupSettings, settings);
 }
 
 Refusal PlanQueueChange(const v1::PurgeQueueRequest& request, storage::v1::Command* command) {
@@ -282,10 +354,16 @@ void FillSettings(const storage::v1::QueueSettings& from, v1::QueueSettings* to)
   to->set_max_tasks(from.max_tasks());
   to->set_max_bytes(from.max_bytes());
   to->set_max_leased(from.max_leased());
-  to->mutable_rate()->set_per_second(from.deliveries_per_1000s() / 1000.0);
-  to->mutable_rate()->set_burst(from.burst());
+  FillRate(from.deliveries_per_1000s(), from.burst(), to->mutable_rate());
+  FillRate(from.group_deliveries_per_1000s(), from.group_burst(), to->mutable_rate_per_group());
   to->set_max_leased_per_group(from.max_leased_per_group());
   *to->mutable_time_limit() = ToProto(absl::Microseconds(from.time_limit_us()));
+}
+
+void FillSettings(const storage::v1::GroupSettings& from, v1::GroupSettings* to) {
+  if (from.has_deliveries_per_1000s()) FillRate(from.deliveries_per_1000s(), from.burst(), to->mutable_rate());
+  if (from.has_max_leased()) to->set_max_leased(from.max_leased());
+  if (from.paused()) to->set_paused(true);
 }
 
 }  // namespace fila::api

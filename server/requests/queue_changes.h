@@ -1,4 +1,4 @@
-// Checks the requests that change a queue as a whole, and turns them into commands for the log. A queue's settings have
+// Checks the requests that change a queue or one of its groups, and turns them into commands for the log. A queue's settings have
 // the same rules in all of them. Pure, except that it generates ids. Thread-safe.
 #ifndef FILA_SERVER_REQUESTS_QUEUE_CHANGES_H_
 #define FILA_SERVER_REQUESTS_QUEUE_CHANGES_H_
@@ -17,6 +17,7 @@ Refusal PlanQueueChange(const v1::CreateQueueRequest& request, const ApiSettings
 Refusal PlanQueueChange(const v1::UpdateQueueRequest& request, const ApiSettings& settings, std::string* command);
 Refusal PlanQueueChange(const v1::PauseQueueRequest& request, const ApiSettings& settings, std::string* command);
 Refusal PlanQueueChange(const v1::ResumeQueueRequest& request, const ApiSettings& settings, std::string* command);
+Refusal PlanQueueChange(const v1::UpdateGroupRequest& request, const ApiSettings& settings, std::string* command);
 // These still lack the queue's number.
 Refusal PlanQueueChange(const v1::PurgeQueueRequest& request, storage::v1::Command* command);
 Refusal PlanQueueChange(const v1::DeleteQueueRequest& request, storage::v1::Command* command);
@@ -25,6 +26,7 @@ Refusal PlanQueueChange(const v1::DeleteQueueRequest& request, storage::v1::Comm
 Refusal CheckNamedQueue(const std::string& queue);
 
 void FillSettings(const storage::v1::QueueSettings& from, v1::QueueSettings* to);
+void FillSettings(const storage::v1::GroupSettings& from, v1::GroupSettings* to);
 
 }  // namespace fila::api
 

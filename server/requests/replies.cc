@@ -120,6 +120,7 @@ void FillDequeue(const std::string& queue, storage::v1::LeaseOutcome&& outcome, 
       (*to->mutable_headers())[header.name()] = std::move(*header.mutable_value());
     }
     to->set_attempt(from.attempt());
+    to->set_snoozes(from.snoozes());
     to->set_lease_token(from.token());
     *to->mutable_lease_deadline() = ToProto(absl::FromUnixMicros(from.deadline_us()));
     *to->mutable_enqueue_time() = ToProto(absl::FromUnixMicros(from.enqueued_us()));
@@ -168,6 +169,10 @@ void FillTask(const std::string& queue, const storage::v1::TaskDetails& details,
   if (details.expires_us() != 0) *task->mutable_expire_time() = ToProto(absl::FromUnixMicros(details.expires_us()));
   if (details.time_limit_us() != 0) *task->mutable_time_limit() = ToProto(absl::Microseconds(details.time_limit_us()));
   task->set_set(details.set());
+  task->set_snoozes(details.snoozes());
+  task->set_snooze_reason(details.snooze_reason());
+  task->set_replace_key(details.replace_key());
+  task->set_replaced_by(details.replaced_by());
   if (details.has_progress()) FillProgress(details.progress(), task->mutable_progress());
   const bool ended =
       details.state() == storage::v1::TASK_STATE_ENDED || details.state() == storage::v1::TASK_STATE_CANCELLED;

@@ -91,6 +91,9 @@ Refusal PlanSchedule(const v1::CreateScheduleRequest& request, const ApiSettings
     return BadField("schedule.task.traceparent", "TRACE_NOT_ALLOWED",
                     "must be empty, as must tracestate: every tick would join the same trace");
   }
+  if (!from.task().set().empty()) {
+    return BadField("schedule.task.set", "SET_NOT_ALLOWED", "must be empty: this task can't join a set");
+  }
   storage::v1::Schedule* to = command->mutable_create();
   int64_t next_us = 0;
   if (Refusal refusal = CopyTimes(from, settings, now, to, &next_us)) return refusal;
@@ -143,6 +146,8 @@ void FillSchedule(const storage::v1::ScheduleState& from, v1::ListedSchedule* to
   if (task.time_limit_us() > 0) *shown->mutable_time_limit() = ToProto(absl::Microseconds(task.time_limit_us()));
   shown->set_priority(task.priority());
   shown->set_group(task.group());
+  shown->set_replace_key(task.replace_key());
+  if (task.max_delay_us() > 0) *shown->mutable_max_delay() = ToProto(absl::Microseconds(task.max_delay_us()));
   to->set_paused(from.paused());
   if (from.next_us() != 0) *to->mutable_next_time() = ToProto(absl::FromUnixMicros(from.next_us()));
   if (from.last_us() != 0) *to->mutable_last_time() = ToProto(absl::FromUnixMicros(from.last_us()));

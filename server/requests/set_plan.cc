@@ -33,8 +33,11 @@ Refusal PlanOpenSet(const v1::OpenSetRequest& request, const ApiSettings& settin
   storage::v1::EnqueueCommand* follow_up = change->mutable_open()->mutable_follow_up();
   if (Refusal r = FillLaterEnqueue(request.queue(), request.task(), settings, absl::Now(), follow_up)) return r;
   change->mutable_open()->set_abandon_after_us(ToMicrosUp(*abandon_after));
+  change->mutable_open()->set_count_redriven(request.count_redriven());
   change->set_name(request.name());
   change->set_request_id(MakeUuid());
+  if (!request.task().set().empty()) return CheckUpgraded(kNestedSets, settings);
+  if (request.count_redriven()) return CheckUpgraded(kRedrivenMembers, settings);
   return CheckFeature(kSets, settings.oldest_member());
 }
 
@@ -48,6 +51,8 @@ void FillSet(const storage::v1::SetState& from, v1::TaskSet* to) {
   to->set_queue(from.queue());
   to->set_task_id(from.task_id());
   *to->mutable_abandon_after() = ToProto(absl::Microseconds(from.abandon_after_us()));
+  to->set_parent(from.parent());
+  to->set_count_redriven(from.count_redriven());
 }
 
 }  // namespace fila::api

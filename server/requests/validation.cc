@@ -118,6 +118,12 @@ Refusal FillRelease(const v1::NackRequest& request, const ApiSettings& settings,
 
 Refusal FillUpdate(const v1::NackRequest& request, const ApiSettings& settings, BadLeases bad,
                    storage::v1::Command* made) {
+  if (request.whole_group() && !request.snooze()) {
+    return BadField("whole_group", "WHOLE_GROUP_WITHOUT_SNOOZE", "needs snooze");
+  }
+  if (request.snooze() && (request.not_begun() || request.reject())) {
+    return BadField("snooze", "SNOOZE_WITH_REJECT_OR_NOT_BEGUN", "can't be used with reject or not_begun");
+  }
   if (request.not_begun()) return FillRelease(request, settings, bad, made);
   if (Refusal refusal = CopyLeaseUpdate(request, settings, bad, made->mutable_nack())) return refusal;
   const std::optional<int64_t> delay_us = ToDelay(request.delay());
@@ -128,7 +134,9 @@ Refusal FillUpdate(const v1::NackRequest& request, const ApiSettings& settings, 
   made->mutable_nack()->set_delay_us(*delay_us);
   made->mutable_nack()->set_reject(request.reject());
   made->mutable_nack()->set_reason(std::string(CutText(request.reason(), kReasonBytesMax)));
-  return std::nullopt;
+  made->mutable_nack()->set_snooze(request.snooze());
+  made->mutable_nack()->set_whole_group(request.whole_group());
+  return request.snooze() ? CheckUpgraded(kSnoozes, settings) : std::nullopt;
 }
 
 Refusal FillUpdate(const v1::ExtendLeaseRequest& request, const ApiSettings& settings, BadLeases bad,

@@ -60,35 +60,68 @@ std::string FreedText(const Hold& hold, Ids ids) {
       "a worker) needs a worker to itself. Other workers can take this task.");
 }
 
-// Leaves out an id that a shell would need quoted.
-std::string RunCommand(const std::string& task_id, const WaitContext& context) {
+// A task, or a whole group.
+struct Waiter {
+  std::string task_id;
+  std::string group;
+  const char* group_words = "Its group";  // begin a sentence about the group
+};
+
+// Leaves out a name that a shell would need quoted.
+std::string ArgumentFor(const std::string& name, const char* placeholder, Ids ids) {
   const auto is_plain = [](char c) { return absl::ascii_isalnum(c) || absl::StrContains("-_.:@/", c); };
-  const bool named = context.ids == Ids::kShown && !task_id.starts_with('-') && std::ranges::all_of(task_id, is_plain);
-  return absl::StrCat("`fila task run --queue ", context.queue, " ", named ? task_id : "ID", "`");
+  const bool named = ids == Ids::kShown && !name.starts_with('-') && std::ranges::all_of(name, is_plain);
+  return named ? name : placeholder;
 }
 
-std::pair<v1::WaitKind, std::string> KindAndText(const std::string& task_id, const Hold& hold,
-                                                 const WaitContext& context) {
+std::string RunCommand(const Waiter& task, const WaitContext& context) {
+  return absl::StrCat("`fila task run --queue ", context.queue, " ", ArgumentFor(task.task_id, "ID", context.ids), "`");
+}
+
+// For the holds that a group shows too.
+std::pair<v1::WaitKind, std::string> GroupKindAndText(const Waiter& waiter, const Hold& hold,
+                                                      const WaitContext& context) {
+  const char* const group = waiter.group_words;
+  const std::string resume =
+      absl::StrCat("fila group resume ", context.queue, " ", ArgumentFor(waiter.group, "GROUP", context.ids));
+  switch (hold.kind()) {
+    case Hold::KIND_GROUP_PAUSE:
+      return {v1::WAIT_KIND_GROUP_PAUSE, absl::StrCat(group, " is paused. Resume it with: ", resume)};
+    case Hold::KIND_GROUP_SNOOZE:
+      return {v1::WAIT_KIND_GROUP_SNOOZE,
+              absl::StrCat(group, " was snoozed by a worker. `", resume, "` ends that now.")};
+    case Hold::KIND_GROUP_RATE:
+      return {v1::WAIT_KIND_GROUP_RATE,
+              absl::StrCat(group, " has reached its rate of ", static_cast<double>(hold.value()) / 1000,
+                           " per second (--rate-per-group, or its own).")};
+    case Hold::KIND_GROUP_LIMIT:
+      return {v1::WAIT_KIND_GROUP_LIMIT,
+              absl::StrCat(group, " has reached its limit of ", Counted(hold.value(), "task"),
+                           " at a time (--max-leased-per-group, or its own).", HoldersIn(hold, context.ids))};
+    default:
+      return {v1::WAIT_KIND_UNSPECIFIED, ""};
+  }
+}
+
+std::pair<v1::WaitKind, std::string> KindAndText(const Waiter& waiter, const Hold& hold, const WaitContext& context) {
   const std::string holders = HoldersIn(hold, context.ids);
   switch (hold.kind()) {
     case Hold::KIND_PAUSE:
       return {v1::WAIT_KIND_PAUSE,
               absl::StrCat("Deliveries are paused. Resume them with: fila queue resume ", context.queue)};
     case Hold::KIND_DELAY:
-      return {v1::WAIT_KIND_DELAY, "It is delayed. " + RunCommand(task_id, context) + " ends the delay now."};
+      return {v1::WAIT_KIND_DELAY, "It is delayed. " + RunCommand(waiter, context) + " ends the delay now."};
     case Hold::KIND_RETRY:
       return {v1::WAIT_KIND_RETRY, "Its last attempt failed, and it waits for its retry. " +
-                                       RunCommand(task_id, context) + " retries it now."};
+                                       RunCommand(waiter, context) + " retries it now."};
+    case Hold::KIND_SNOOZE:
+      return {v1::WAIT_KIND_SNOOZE, "A worker has snoozed it. " + RunCommand(waiter, context) + " ends that now."};
     case Hold::KIND_GROUP_ORDER:
       return {v1::WAIT_KIND_GROUP_ORDER, OrderText(hold, context.ids)};
     case Hold::KIND_FORMER_ORDER:
       return {
           v1::WAIT_KIND_GROUP_ORDER,
           "Its group was stopped while groups were ordered, and goes on when a task that had begun ends." + holders};
-    case Hold::KIND_GROUP_LIMIT:
-      return {v1::WAIT_KIND_GROUP_LIMIT,
-              absl::StrCat("Its group has reached its limit of ", Counted(hold.value(), "task"),
-                           " at a time (--max-leased-per-group).", holders)};
     case Hold::KIND_QUEUE_LIMIT:
       return {v1::WAIT_KIND_QUEUE_LIMIT,
               absl::StrCat("The queue has reached its limit of ", Counted(hold.value(), "task"),
@@ -116,7 +149,7 @@ std::pair<v1::WaitKind, std::string> KindAndText(const std::string& task_id, con
     case Hold::KIND_WORKER_FREED:
       return {v1::WAIT_KIND_SUSPECT, FreedText(hold, context.ids)};
     default:
-      return {v1::WAIT_KIND_UNSPECIFIED, ""};
+      return GroupKindAndText(waiter, hold, context);
   }
 }
 
@@ -129,12 +162,12 @@ v1::WaitReason* AddReason(v1::WaitKind kind, std::string text, Reasons* reasons)
   return reason;
 }
 
-void AddHold(const std::string& task_id, const Hold& hold, const WaitContext& context, Reasons* reasons) {
+void AddHold(const Waiter& waiter, const Hold& hold, const WaitContext& context, Reasons* reasons) {
   // Credit grows while nothing is applied. But a task is delayed until an entry says otherwise.
   if (hold.kind() == Hold::KIND_RATE && hold.until_us() <= context.now_us) return;
   const bool about_worker = hold.kind() == Hold::KIND_WORKER_TAKEN || hold.kind() == Hold::KIND_WORKER_FREED;
   if (about_worker && context.attendance.has_value() && context.attendance->waiting == 0) return;  // it asks for none
-  auto [kind, text] = KindAndText(task_id, hold, context);
+  auto [kind, text] = KindAndText(waiter, hold, context);
   v1::WaitReason* reason = AddReason(kind, std::move(text), reasons);
   if (hold.until_us() != 0) *reason->mutable_until() = ToProto(absl::FromUnixMicros(hold.until_us()));
   for (const Hold::Holder& holder : hold.holders()) {
@@ -165,19 +198,32 @@ void AddWorkers(const storage::v1::TaskDetails& task, const Attendance& attendan
   }
 }
 
+// Whether it only matters if the queue has workers.
+bool NeedsWorkers(const Hold& hold) {
+  return hold.kind() >= Hold::KIND_PRIORITY && hold.kind() <= Hold::KIND_WORKER_FREED;
+}
+
 }  // namespace
 
 // First what stops the task whatever the workers do, then the workers, then what only matters if there are some.
 Reasons WaitReasonsOf(const storage::v1::TaskDetails& task, const WaitContext& context) {
   Reasons reasons;
   if (!IsWaiting(task)) return reasons;
+  const Waiter waiter = {.task_id = task.task_id(), .group = task.group()};
   for (const Hold& hold : task.holds()) {
-    if (hold.kind() < Hold::KIND_PRIORITY) AddHold(task.task_id(), hold, context, &reasons);
+    if (!NeedsWorkers(hold)) AddHold(waiter, hold, context, &reasons);
   }
   if (context.attendance.has_value()) AddWorkers(task, *context.attendance, &reasons);
   for (const Hold& hold : task.holds()) {
-    if (hold.kind() >= Hold::KIND_PRIORITY) AddHold(task.task_id(), hold, context, &reasons);
+    if (NeedsWorkers(hold)) AddHold(waiter, hold, context, &reasons);
   }
+  return reasons;
+}
+
+Reasons WaitReasonsOf(const storage::v1::GroupCounts& group, const std::string& queue) {
+  Reasons reasons;
+  const Waiter waiter = {.group = group.group(), .group_words = "The group"};
+  for (const Hold& hold : group.holds()) AddHold(waiter, hold, {.queue = queue}, &reasons);
   return reasons;
 }
 

@@ -13,7 +13,7 @@
 
 namespace fila::api {
 
-// Whether the caller may see the ids of the queue's tasks and workers.
+// Whether the caller may see the ids of the queue's tasks, groups and workers.
 enum class Ids : uint8_t { kShown, kHidden };
 
 // What the waiting tasks of one answer have in common.
@@ -31,6 +31,9 @@ inline bool IsWaiting(const storage::v1::TaskDetails& task) {
 // The most important first. Empty unless the task is waiting.
 google::protobuf::RepeatedPtrField<v1::WaitReason> WaitReasonsOf(const storage::v1::TaskDetails& task,
                                                                  const WaitContext& context);
+// What holds a whole group of `queue`.
+google::protobuf::RepeatedPtrField<v1::WaitReason> WaitReasonsOf(const storage::v1::GroupCounts& group,
+                                                                 const std::string& queue);
 
 }  // namespace fila::api
 

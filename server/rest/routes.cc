@@ -6,9 +6,6 @@
 namespace fila::rest {
 namespace {
 
-// The ids of tasks are free text. In a path, they come last.
-constexpr std::string_view kFreeText = "task_id";
-
 // What the names in `pattern` stand for; empty: the path does not match.
 std::optional<std::map<std::string, std::string>> Fields(std::string_view pattern, std::string_view path) {
   std::map<std::string, std::string> fields;
@@ -24,7 +21,7 @@ std::optional<std::map<std::string, std::string>> Fields(std::string_view patter
     const size_t end = pattern.empty() ? path.size() : path.find(pattern[0]);
     const std::string_view value = path.substr(0, end);
     if (end == std::string_view::npos || value.empty()) return std::nullopt;
-    if (field != kFreeText && value.find_first_of("/:") != std::string_view::npos) return std::nullopt;
+    if (!IsFreeText(field) && value.find_first_of("/:") != std::string_view::npos) return std::nullopt;
     fields.emplace(field, Decode(value));
     path.remove_prefix(end);
   }

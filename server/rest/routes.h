@@ -17,6 +17,9 @@ using Route = api::MethodRule;
 // The methods that have a route, in the order of the documentation.
 absl::Span<const Route> Routes();
 
+// Whether a field can have any character. In a path, such a field comes last.
+inline bool IsFreeText(std::string_view field) { return field == "task_id" || field == "group"; }
+
 struct Match {
   const Route* route = nullptr;               // null: no route has this path and verb
   std::map<std::string, std::string> fields;  // from the path

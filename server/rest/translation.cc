@@ -170,7 +170,7 @@ absl::StatusOr<MessagePtr> ReadRequest(const Match& match, std::string_view quer
     if (!IsUtf8(value)) return absl::InvalidArgumentError(absl::StrCat("The path has a ", name, " that is not UTF-8"));
     const FieldDescriptor* const field = request->GetDescriptor()->FindFieldByName(name);
     const std::string given = request->GetReflection()->GetString(*request, field);
-    if (!given.empty() && name == "task_id" && value == kIdInQuery) continue;
+    if (!given.empty() && IsFreeText(name) && value == kIdInQuery) continue;
     if (!given.empty() && given != value)
       return absl::InvalidArgumentError(absl::StrCat("The path has another ", name, " than the rest of the request"));
     request->GetReflection()->SetString(request.get(), field, value);

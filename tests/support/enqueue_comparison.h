@@ -34,6 +34,8 @@ inline std::string Differences(const queue::EnqueueView& view, const storage::v1
     task.set_set(std::string(from.set));
     task.set_traceparent(std::string(from.trace.parent));
     task.set_tracestate(std::string(from.trace.state));
+    task.set_replace_key(std::string(from.replace_key));
+    task.set_max_delay_us(from.max_delay_us);
     for (const auto& [name, value] : std::span(view.headers).subspan(from.headers_from, from.headers_size)) {
       storage::v1::Header& header = *task.add_headers();
       header.set_name(std::string(name));
