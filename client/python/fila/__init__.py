@@ -15,8 +15,8 @@ from fila.errors import (BatchFailed, Conflict, Denied, Error, Invalid, NotDone,
                          TaskFailed, Unavailable, UpgradeNeeded, WorkerStuck)
 from fila.hooks import Enqueue, Hook
 from fila.sets import TaskSet
-from fila.tasks import Done, FinishedSet, NewTask, Receipt, Reject, Result, Retry, Task
+from fila.tasks import Done, FinishedSet, Later, NewTask, Receipt, Reject, Result, Retry, Task
 
 __all__ = ["BatchFailed", "Client", "Conflict", "Denied", "Done", "Enqueue", "Error", "FinishedSet", "Hook", "Invalid",
-           "NewTask", "NotDone", "NotFound", "Receipt", "Refused", "Reject", "Result", "Retry", "SetNotOpen", "Task",
-           "TaskFailed", "TaskSet", "Unavailable", "UpgradeNeeded", "Worker", "WorkerStuck", "worker"]
+           "Later", "NewTask", "NotDone", "NotFound", "Receipt", "Refused", "Reject", "Result", "Retry", "SetNotOpen",
+           "Task", "TaskFailed", "TaskSet", "Unavailable", "UpgradeNeeded", "Worker", "WorkerStuck", "worker"]

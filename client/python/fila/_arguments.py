@@ -42,7 +42,7 @@ def text(name: str, value: object) -> str:
 
 
 def label(name: str, value: object) -> str:
-    """An id or a group."""
+    """An id, a group or a key."""
     if isinstance(value, (UUID, numbers.Integral)) and not isinstance(value, bool):
         return str(value)
     return "" if value is None else text(name, value)
@@ -89,14 +89,16 @@ def seconds(name: str, value: object) -> float:
 
 def check_ranges(task: queue_pb2.NewTask) -> None:
     """In a batch, a task that fails this check fails alone."""
-    for name, value, reason in ("id", task.task_id, "TASK_ID_INVALID"), ("group", task.group, "GROUP_INVALID"):
-        if len(value.encode()) > NAME_BYTES_MAX or _CONTROL.search(value):
+    for name, value, reason in (("id", task.task_id, "TASK_ID_INVALID"), ("group", task.group, "GROUP_INVALID"),
+                                ("replace_key", task.replace_key, "REPLACE_KEY_INVALID")):
+        if value and (len(value.encode()) > NAME_BYTES_MAX or _CONTROL.search(value)):
             raise invalid(name, f"must have at most {NAME_BYTES_MAX} bytes, and no control characters", reason)
     if task.priority > PRIORITY_MAX:
         raise invalid("priority", f"must be from 0 to {PRIORITY_MAX}", "PRIORITY_OUT_OF_RANGE")
-    for name, least in ("delay", 0), ("ttl", 1), ("time_limit", 1):
+    for name, least in ("delay", 0), ("ttl", 1), ("time_limit", 1), ("max_delay", 0):
         if task.HasField(name) and not least <= getattr(task, name).ToMicroseconds() / 1e6 <= SECONDS_MAX:
-            raise invalid(name, f"must be from {least} s to 366 days", f"{name.upper()}_OUT_OF_RANGE")
+            reason = name.removeprefix("max_").upper() + "_OUT_OF_RANGE"
+            raise invalid(name, f"must be from {least} s to 366 days", reason)
     if task.ByteSize() > REQUEST_BYTES_MAX:
         raise invalid("payload", f"has {len(task.payload)} bytes; by default, nodes take up to 1 MiB",
                       "REQUEST_TOO_LARGE")

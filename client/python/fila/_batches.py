@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Iterable, Mapping, Sized
-from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple, Union
+from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple, Union
 
 from fila import _arguments
 from fila._ids import new_id
@@ -98,13 +98,17 @@ class Batches:
             return Invalid(str(error), code="INVALID_ARGUMENT")
 
     def _cut(self, items: Iterator[Item]) -> Iterator[List[Item]]:
+        """No batch has a key twice. If a node refused only the older task, its repeat would replace the newer one."""
         batch: List[Item] = []
+        keys: Set[str] = set()
         size = 0
         for item in items:
-            task_size = item[1].ByteSize()
-            if batch and (len(batch) == BATCH_TASKS or size + task_size > self._size.bytes):
+            task_size, key = item[1].ByteSize(), item[1].replace_key
+            if batch and (len(batch) == BATCH_TASKS or size + task_size > self._size.bytes or key in keys):
                 yield batch
-                batch, size = [], 0
+                batch, keys, size = [], set(), 0
+            if key:
+                keys.add(key)
             batch.append(item)
             size += task_size
         if batch:

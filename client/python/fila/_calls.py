@@ -142,6 +142,9 @@ class Calls:
                 return Result(response.result, response.result_problem)
             if response.end == queue_pb2.TASK_END_DEAD:
                 raise TaskFailed(f"task {receipt.task_id} failed for good: {response.reason}", reason="DEAD")
+            if response.replaced_by:
+                raise TaskFailed(f"task {receipt.task_id} was replaced by task {response.replaced_by}",
+                                 reason="CANCELLED", metadata={"replaced_by": response.replaced_by})
             if response.end == queue_pb2.TASK_END_CANCELLED:
                 why = f": {response.reason}" if response.reason else ""
                 raise TaskFailed(f"task {receipt.task_id} was cancelled{why}", reason="CANCELLED")

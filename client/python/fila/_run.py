@@ -29,8 +29,8 @@ from fila._watchdog import STUCK_SECONDS, Watchdog, gil_timer
 from fila._worker import (Settlement, Worker, after_failure, after_success, follow_ups_refused, lease_of,
                           lease_with_progress, retry_delay, returned, tasks_wanted, worker_of)
 from fila._worker_info import worker_info
-from fila.errors import Error, SetNotOpen, WorkerStuck
-from fila.tasks import Reject, Retry, Seconds, Task, duration
+from fila.errors import Error, SetNotOpen, UpgradeNeeded, WorkerStuck
+from fila.tasks import Later, Reject, Retry, Seconds, Task, duration
 from fila.v1 import queue_pb2
 
 CALL_SECONDS = 5.0  # for one call that settles tasks; it is repeated
@@ -186,6 +186,7 @@ class _Shift:
         self._held: Set[Task] = set()  # leases to extend
         self._ready: Deque[Task] = deque()  # no handler has begun them
         self._running: Dict[Task, Attempt] = {}
+        self._holding_groups: Set[Task] = set()  # they keep their places, or a dequeue could overtake their snoozes
         self._jobs: Set["asyncio.Future[None]"] = set()  # one per task, until it is settled
 
     async def work(self) -> None:
@@ -196,7 +197,8 @@ class _Shift:
         reporter.add_done_callback(self._check)
         try:
             while not self._stopping:
-                wanted = tasks_wanted(self._worker, len(self._ready) + len(self._running), self._reserve.size)
+                in_hand = len(self._ready) + len(self._running) + len(self._holding_groups)
+                wanted = tasks_wanted(self._worker, in_hand, self._reserve.size)
                 if wanted and len(self._jobs) < UNSETTLED_MOST:
                     await self._take(wanted)
                 else:
@@ -285,7 +287,7 @@ class _Shift:
     def _leased(self, task: queue_pb2.LeasedTask, since: float) -> Task:
         leased = Task(task.queue, task.task_id, task.payload, dict(task.headers), task.attempt, task.lease_token,
                       since + self._worker.lease, set=task.set, traceparent=task.traceparent,
-                      tracestate=task.tracestate, deferred=task.deferred)
+                      tracestate=task.tracestate, deferred=task.deferred, snoozes=task.snoozes)
         if task.HasField("time_limit"):
             leased.time_limit = limit = task.time_limit.ToMicroseconds() / 1e6
             leased.time_limit_at = time.monotonic() + limit  # so the cluster ends the attempt first
@@ -356,8 +358,11 @@ class _Shift:
             elif isinstance(settlement, queue_pb2.CompleteAndEnqueueRequest):
                 status = await self._complete(task, settlement)
             else:
+                if settlement.whole_group:
+                    self._holding_groups.add(task)
                 status = await self._return(task, settlement)
         finally:
+            self._holding_groups.discard(task)
             forget_traceback(error)
             self._held.discard(task)
         if status not in (queue_pb2.ACK_STATUS_OK, queue_pb2.ACK_STATUS_ALREADY_DONE):
@@ -375,6 +380,8 @@ class _Shift:
             return _logged(task, after_success(task, value))
         if isinstance(error, Reject):
             log.warning("task %s was rejected: %s", task.id, error)
+        elif isinstance(error, Later):
+            log.debug("task %s is snoozed: %s", task.id, error)
         elif isinstance(error, Retry):
             log.info("task %s is tried again after attempt %d: %s", task.id, task.attempt, error)
         else:
@@ -415,6 +422,11 @@ class _Shift:
             try:
                 return await self._carry_out(self._calls.call(request, timeout=_patience(request)))
             except Error as error:
+                if isinstance(error, UpgradeNeeded) and getattr(request, "snooze", False):
+                    log.warning("the snooze of task %s counts as an attempt: %s", request.leases[0].task_id, error)
+                    request.snooze = request.whole_group = False
+                    request.reason = request.reason or "snoozed"
+                    continue
                 if self._hurried or not error.temporary:
                     log.error("tasks of queue %s stay leased: %s", self._worker.queue, error)
                     return None

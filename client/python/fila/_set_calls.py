@@ -21,7 +21,7 @@ _STATES = {number: name.rpartition("_")[2].lower() for name, number in set_pb2.S
 
 def _set_of(message: set_pb2.TaskSet) -> TaskSet:
     return TaskSet(message.name, _STATES.get(message.state, ""), message.pending, message.done, message.failed,
-                   Receipt(message.queue, message.task_id))
+                   Receipt(message.queue, message.task_id), message.parent, message.count_redriven)
 
 
 def _set_named_in(request: Any) -> str:
@@ -59,9 +59,14 @@ class SetCalls:
                 return  # the request itself gets the fitting error
         self._supported = True
 
-    def open(self, name: str, queue: str, payload: object, abandon_after: Optional[Seconds]) -> Steps[TaskSet]:
+    def open(self, name: str, queue: str, payload: object, abandon_after: Optional[Seconds], parent: str,
+             count_redriven: bool) -> Steps[TaskSet]:
         request = set_pb2.OpenSetRequest(name=_arguments.label("name", name), queue=_arguments.queue_name(queue),
-                                         task=new_task(payload).message())
+                                         task=new_task(payload).message(), count_redriven=bool(count_redriven))
+        parent = _arguments.label("parent", parent) or request.task.set
+        if request.task.set not in ("", parent):
+            raise _arguments.invalid("parent", "differs from the set of the follow-up task")
+        request.task.set = parent
         _arguments.check_ranges(request.task)
         if abandon_after is not None:
             request.abandon_after.CopyFrom(duration_option("abandon_after", abandon_after))

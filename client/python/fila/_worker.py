@@ -15,7 +15,7 @@ from typing import Any, Callable, List, Optional, Union
 from fila import _arguments
 from fila._encoding import encode
 from fila._reasons import KEPT_BYTES, cut, text_of, with_traceback
-from fila.tasks import Done, Reject, Retry, Seconds, Task, duration, new_task
+from fila.tasks import Done, Later, Reject, Retry, Seconds, Task, duration, new_task
 from fila.v1 import queue_pb2
 
 RESULT_BYTES = 64 << 10
@@ -63,7 +63,8 @@ def worker(queue: str, *, concurrency: int = 1, prefetch: Optional[int] = None,
     """Makes a function the handler of a queue's tasks.
 
     Its return value is the task's result: bytes, str, or anything JSON, up to 64 KiB. An exception means that the task is
-    tried again, after 0.1 s to 7 minutes; Retry chooses another delay, and Reject gives up. Tasks can come twice.
+    tried again, after 0.1 s to 7 minutes; Retry chooses another delay, Later snoozes it, and Reject gives up. Tasks can
+    come twice.
 
     concurrency: how many tasks it handles at a time
     prefetch: how many more to hold in reserve, where other workers can't get them; by default, none unless tasks take
@@ -189,13 +190,21 @@ def after_failure(task: Task, error: BaseException) -> Settlement:
     """The request for a task whose handler raised `error`."""
     if isinstance(error, Reject):
         return _rejected(task, _reason(error))
-    delay = getattr(error, "delay", None) if isinstance(error, Retry) else None
-    reason = _reason(error) if isinstance(error, Retry) else with_traceback(error)
+    if isinstance(error, Later):
+        request = returned(task, text_of(error), _chosen_delay(task, error))
+        request.snooze, request.whole_group = True, bool(error.whole_group)
+        return request
+    if isinstance(error, Retry):
+        return returned(task, _reason(error), _chosen_delay(task, error))
+    return returned(task, with_traceback(error), retry_delay(task.attempt))
+
+
+def _chosen_delay(task: Task, error: Union[Later, Retry]) -> float:
     try:
-        seconds = retry_delay(task.attempt) if delay is None else _arguments.seconds("delay", delay)
-    except (TypeError, ValueError):  # a subclass of Retry can set anything
-        seconds = retry_delay(task.attempt)
-    return returned(task, reason, min(max(seconds, 0.0), _arguments.SECONDS_MAX))  # a time that has passed means "at once"
+        seconds = _arguments.seconds("delay", getattr(error, "delay", None))
+    except (TypeError, ValueError):  # there is none, or a subclass has set something else
+        return retry_delay(task.attempt)
+    return min(max(seconds, 0.0), _arguments.SECONDS_MAX)  # a time that has passed means "at once"
 
 
 def _reason(error: BaseException) -> str:

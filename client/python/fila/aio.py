@@ -42,9 +42,11 @@ class Client:
 
     async def enqueue(self, queue: str, payload: object, *, id: Label = "", headers: Optional[Mapping[str, str]] = None,
                       delay: Seconds = 0.0, at: Optional[datetime] = None, priority: int = 0, ttl: Optional[Seconds] = None,
-                      group: Label = "", time_limit: Optional[Seconds] = None, set: str = "") -> Receipt:
+                      group: Label = "", time_limit: Optional[Seconds] = None, set: str = "",
+                      replace_key: Label = "", max_delay: Optional[Seconds] = None) -> Receipt:
         """As fila.Client.enqueue."""
-        task = NewTask(payload, id, headers or {}, delay, at, priority, ttl, group, time_limit, set)
+        task = NewTask(payload, id, headers or {}, delay, at, priority, ttl, group, time_limit, set,
+                       replace_key=replace_key, max_delay=max_delay)
         return await self._carry_out(self._calls.enqueue(queue, task))
 
     async def enqueue_many(self, queue: str, tasks: Iterable[object], *, set: str = "") -> List[Receipt]:
@@ -55,10 +57,10 @@ class Client:
         """As fila.Client.wait."""
         return await self._carry_out(self._calls.wait(receipt, timeout))
 
-    async def open_set(self, name: str, queue: str, payload: object = None, *,
-                       abandon_after: Optional[Seconds] = None) -> TaskSet:
+    async def open_set(self, name: str, queue: str, payload: object = None, *, abandon_after: Optional[Seconds] = None,
+                       parent: str = "", count_redriven: bool = False) -> TaskSet:
         """As fila.Client.open_set."""
-        return await self._carry_out(self._calls.sets.open(name, queue, payload, abandon_after))
+        return await self._carry_out(self._calls.sets.open(name, queue, payload, abandon_after, parent, count_redriven))
 
     async def close_set(self, name: str) -> TaskSet:
         """As fila.Client.close_set."""

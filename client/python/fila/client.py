@@ -43,10 +43,12 @@ class Client:
 
     def enqueue(self, queue: str, payload: object, *, id: Label = "", headers: Optional[Mapping[str, str]] = None,
                 delay: Seconds = 0.0, at: Optional[datetime] = None, priority: int = 0, ttl: Optional[Seconds] = None,
-                group: Label = "", time_limit: Optional[Seconds] = None, set: str = "") -> Receipt:
+                group: Label = "", time_limit: Optional[Seconds] = None, set: str = "",
+                replace_key: Label = "", max_delay: Optional[Seconds] = None) -> Receipt:
         """Adds a task, and returns when a majority of the nodes has it on disk. The payload is bytes, str, or anything JSON.
         NewTask explains the options."""
-        task = NewTask(payload, id, headers or {}, delay, at, priority, ttl, group, time_limit, set)
+        task = NewTask(payload, id, headers or {}, delay, at, priority, ttl, group, time_limit, set,
+                       replace_key=replace_key, max_delay=max_delay)
         return self._carry_out(self._calls.enqueue(queue, task))
 
     def enqueue_many(self, queue: str, tasks: Iterable[object], *, set: str = "") -> List[Receipt]:
@@ -56,16 +58,19 @@ class Client:
         return self._carry_out(self._calls.enqueue_many(queue, tasks, set))
 
     def wait(self, receipt: Receipt, timeout: Optional[Seconds] = float("inf")) -> Result:
-        """Waits until a task has ended, and returns what its handler returned. Raises TaskFailed if it has failed for good, and
-        NotDone after `timeout` seconds. In another process, use Receipt(queue, task_id)."""
+        """Waits until a task has ended, and returns what its handler returned. Raises TaskFailed if it has failed for good or
+        was replaced, and NotDone after `timeout` seconds. In another process, use Receipt(queue, task_id)."""
         return self._carry_out(self._calls.wait(receipt, timeout))
 
-    def open_set(self, name: str, queue: str, payload: object = None, *,
-                 abandon_after: Optional[Seconds] = None) -> TaskSet:
+    def open_set(self, name: str, queue: str, payload: object = None, *, abandon_after: Optional[Seconds] = None,
+                 parent: str = "", count_redriven: bool = False) -> TaskSet:
         """Opens a set, which tasks join with set=name. When it is closed and its last member has ended, the payload or
         NewTask is added to the queue, exactly once. Opening the same set again has no effect. If it is never closed, it
-        is forgotten when nothing has happened to it for `abandon_after`, 7 days by default."""
-        return self._carry_out(self._calls.sets.open(name, queue, payload, abandon_after))
+        is forgotten when nothing has happened to it for `abandon_after`, 7 days by default.
+
+        With `parent`, that task is a pending member of another set from now on. With count_redriven, a dead member that
+        is redriven before the set has finished is pending again."""
+        return self._carry_out(self._calls.sets.open(name, queue, payload, abandon_after, parent, count_redriven))
 
     def close_set(self, name: str) -> TaskSet:
         """Lets the set finish once no member is pending. Until then it takes new members, so a member can add more."""

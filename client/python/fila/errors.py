@@ -101,7 +101,12 @@ def _batch_failed_and(kind: Any) -> Type[BatchFailed]:
 
 
 class TaskFailed(Error):
-    """The task has ended without a result: it is a dead letter, or it was cancelled."""
+    """The task has ended without a result: it is a dead letter, or it was cancelled or replaced."""
+
+    @property
+    def replaced_by(self) -> str:
+        """The id of the newer task with the same replace_key; empty if this one was not replaced."""
+        return self.metadata.get("replaced_by", "")
 
 
 class NotDone(Error):

@@ -35,5 +35,8 @@ class Hook:
         return contextlib.nullcontext()
 
     def around_handler(self, task: Task) -> ContextManager[object]:
-        """Runs in the handler's thread or coroutine. If it raises, the attempt fails and the task is tried again."""
+        """Runs in the handler's thread or coroutine. If it raises, the attempt fails and the task is tried again.
+
+        A snooze passes through it as fila.Later, which is no failure. A hook can raise that too.
+        """
         return contextlib.nullcontext()

@@ -15,7 +15,7 @@ from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapProp
 
 from fila.errors import Error
 from fila.hooks import Edit, Enqueue, Hook
-from fila.tasks import Task
+from fila.tasks import Later, Task
 from fila.v1 import queue_pb2
 
 _W3C = TraceContextTextMapPropagator()  # not the program's propagator: nodes take only this format
@@ -67,16 +67,18 @@ class Tracing(Hook):
         sent = _W3C.extract({"traceparent": task.traceparent, "tracestate": task.tracestate}, context.Context())
         producer = trace.get_current_span(sent).get_span_context()
         links: List[trace.Link] = [trace.Link(producer)] if producer.is_valid else []
-        is_child = self._first_attempt_as_child and task.attempt == 1 and not task.deferred
+        is_child = self._first_attempt_as_child and task.attempt == 1 and not task.deferred and not task.snoozes
         attributes = {**_attributes("process", task.queue), "messaging.message.id": task.id,
                       "messaging.message.body.size": len(task.payload), "messaging.fila.attempt": task.attempt}
         with _current(self._tracer.start_span(f"process {task.queue}", sent if is_child else context.Context(),
                                               trace.SpanKind.CONSUMER, attributes, links)) as span:
-            yield
-            if task.timed_out:
-                _fail(span, "timed_out", "the attempt timed out")
-            elif task.leased_until <= time.monotonic():  # asking lease_lost would make the worker drop the result
-                _fail(span, "lease_lost", "the lease of the task was lost")
+            try:
+                yield
+            finally:
+                if task.timed_out:
+                    _fail(span, "timed_out", "the attempt timed out")
+                elif task.leased_until <= time.monotonic():  # asking lease_lost would make the worker drop the result
+                    _fail(span, "lease_lost", "the lease of the task was lost")
 
 
 def _attributes(operation: str, queue: str) -> Dict[str, Any]:
@@ -90,6 +92,9 @@ def _current(span: trace.Span) -> Iterator[trace.Span]:
     with trace.use_span(span, end_on_exit=True, record_exception=False, set_status_on_exception=False):
         try:
             yield span
+        except Later:
+            span.set_attribute("messaging.fila.snoozed", True)
+            raise
         except BaseException as error:
             span.record_exception(error)
             reason = error.reason if isinstance(error, Error) else ""

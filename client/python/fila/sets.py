@@ -17,3 +17,5 @@ class TaskSet:
     done: int
     failed: int  # dead, cancelled, purged or expired
     follow_up: Receipt  # once the set has finished, Client.wait returns the result of this task
+    parent: str = ""  # the set of which the follow-up task is a member
+    count_redriven: bool = False

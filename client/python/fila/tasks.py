@@ -49,6 +49,8 @@ class NewTask(NoPayload):
     set: str = ""  # it becomes a member of this set (Client.open_set)
     traceparent: str = ""  # a W3C trace context for the worker; fila.otel fills it in
     tracestate: str = ""
+    replace_key: Label = ""  # it replaces the queue's task with this key, unless that was ever delivered
+    max_delay: Optional[Seconds] = None  # with replace_key: it is due at most this long after the first task was added
 
     def message(self) -> queue_pb2.NewTask:
         """As it is sent. Raises TypeError or Invalid, with the name of the option."""
@@ -79,6 +81,10 @@ class NewTask(NoPayload):
             message.ttl.CopyFrom(duration_option("ttl", self.ttl))
         if self.time_limit:
             message.time_limit.CopyFrom(duration_option("time_limit", self.time_limit))
+        if self.replace_key != "":
+            message.replace_key = _arguments.label("replace_key", self.replace_key)
+        if self.max_delay:
+            message.max_delay.CopyFrom(duration_option("max_delay", self.max_delay))
         return message
 
 
@@ -154,7 +160,7 @@ class Task(_Body):
     id: str
     payload: bytes = field(repr=False)
     headers: Dict[str, str] = field(default_factory=dict)
-    attempt: int = 1  # 1 for the first delivery, and one more for each later one
+    attempt: int = 1  # 1 for the first delivery, and one more for each later one; a snoozed one does not count
     lease_token: int = 0
     leased_until: float = float("inf")  # by time.monotonic()
     time_limit: Optional[float] = None  # seconds for this attempt
@@ -163,6 +169,7 @@ class Task(_Body):
     traceparent: str = ""  # the producer's W3C trace context; follow-ups without their own get it
     tracestate: str = ""
     deferred: bool = False  # with a traceparent: it was not due when its producer sent it
+    snoozes: int = 0  # how often it was snoozed (Later)
     _warned: bool = field(default=False, init=False, repr=False)  # the handler has seen that the lease is lost
     _progress: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)  # the last report
     _progress_sent: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)
@@ -216,6 +223,24 @@ class Retry(Exception):
         if delay is not None and _arguments.seconds("delay", delay) > _arguments.SECONDS_MAX:
             raise _arguments.invalid("delay", "must be at most 366 days")
         self.delay = delay
+
+
+class Later(Exception):
+    """Raised by a handler to snooze the task: it returns after exactly `delay`, and this attempt does not count. With
+    whole_group, the cluster delivers no other task of its group during that time either."""
+
+    whole_group = False
+
+    def __init__(self, delay: Seconds, reason: str = "", *, whole_group: bool = False) -> None:
+        super().__init__(reason)
+        if _arguments.seconds("delay", delay) > _arguments.SECONDS_MAX:
+            raise _arguments.invalid("delay", "must be at most 366 days")
+        self.delay = delay
+        self.whole_group = whole_group
+
+    def __reduce__(self) -> Tuple[Any, ...]:
+        """For process pools. By default, pickle would call __init__ with only the reason."""
+        return Exception.__new__, (type(self), *self.args), vars(self)
 
 
 class Reject(Exception):

@@ -1,0 +1,166 @@
+#!/usr/bin/python3
+"""What tests/behaviour does not cover of snoozes, replace keys and nested sets. Needs a build."""
+
+import asyncio
+import concurrent.futures
+import contextlib
+import multiprocessing
+import pickle
+import sys
+import unittest
+from datetime import timedelta
+
+sys.path.append(f"{sys.path[0]}/../../../tests")
+
+import logic_test
+from harness import PATIENCE_SECONDS, main
+from harness.cluster import Cluster
+
+import fila.aio
+from fila import _calls, _run, _worker
+from fila.v1 import admin_pb2, queue_pb2
+
+HOUR = 3600
+
+
+class Busy(fila.Later):
+    def __init__(self):
+        super().__init__(timedelta(hours=1), "HTTP 429", whole_group=True)
+
+
+def call_customer(task):
+    if task.text == "busy":
+        raise Busy()
+    if task.snoozes < 2:
+        raise fila.Later(0)
+    return [task.attempt, task.snoozes]
+
+
+class Customers(unittest.IsolatedAsyncioTestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.servers = cls.enterClassContext(Cluster(ids=(1,))).servers
+        cls.client = cls.enterClassContext(fila.Client(cls.servers))
+
+    async def work_until(self, receipt, handler, hooks=(), **options):
+        """Returns the result of that task."""
+        async with fila.aio.Client(self.servers, hooks=hooks) as client:
+            worker = fila.worker(receipt.queue, prefetch=0, **options)(handler)
+            run = asyncio.create_task(client.run(worker, signals=False, stuck=None))
+            try:
+                return await client.wait(receipt, PATIENCE_SECONDS)
+            finally:
+                client.stop()
+                await run
+
+    def task(self, receipt):
+        return self.client.call(admin_pb2.GetTaskRequest(queue=receipt.queue, task_id=receipt.task_id)).task
+
+    async def test_a_snooze_from_a_process_pool_holds_only_its_group(self):
+        busy, held, other = self.client.enqueue_many("pool", [
+            fila.NewTask("busy", group="ana"), fila.NewTask("", group="ana"), fila.NewTask("", group="rui")])
+        with concurrent.futures.ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
+            result = await self.work_until(other, lambda task: pool.submit(call_customer, task).result())
+        self.assertEqual(result.json(), [1, 2])
+        self.assertEqual((self.task(busy).snoozes, self.task(busy).snooze_reason), (1, "HTTP 429"))
+        self.assertIn(admin_pb2.WAIT_KIND_GROUP_SNOOZE, [reason.kind for reason in self.task(held).waits_for])
+
+    async def test_tasks_that_end_together_keep_their_own_verdicts(self):
+        errors = fila.Later(HOUR, "no"), fila.Retry("no", delay=HOUR), fila.Later(HOUR, "no", whole_group=True), None
+        receipts = self.client.enqueue_many("mixed", [fila.NewTask(number, group=number) for number in range(4)])
+        together = asyncio.Barrier(4)
+
+        async def handle(task):
+            await together.wait()
+            if errors[task.json()]:
+                raise errors[task.json()]
+
+        await self.work_until(receipts[-1], handle, concurrency=4)
+        self.assertEqual([(task.attempt, task.snoozes) for task in map(self.task, receipts[:3])],
+                         [(0, 1), (1, 0), (0, 1)])
+        held = self.client.call(admin_pb2.ListGroupsRequest(queue="mixed", only_restricted=True)).groups
+        self.assertEqual([each.group for each in held], ["2"])
+
+    async def test_a_hook_can_snooze(self):
+        class Gate(fila.Hook):
+            def around_handler(self, task):
+                return contextlib.nullcontext(call_customer(task))
+
+        result = await self.work_until(self.client.enqueue("gate", ""), lambda task: task.snoozes, [Gate()])
+        self.assertEqual(result.json(), 2)
+
+    async def test_a_wait_leads_to_the_follow_up_that_has_replaced_its_task(self):
+        async with fila.aio.Client(self.servers) as client:
+            old = await client.enqueue("index", "old", replace_key=0, delay=HOUR)
+        new = fila.NewTask("new", replace_key=0, delay=HOUR, max_delay=0.001)
+        await self.work_until(self.client.enqueue("edits", ""), lambda _: fila.Done(then=[("index", new)]))
+        with self.assertRaisesRegex(fila.TaskFailed, "was replaced by task") as raised:
+            self.client.wait(old, 0)
+        successor = fila.Receipt("index", pickle.loads(pickle.dumps(raised.exception)).replaced_by)
+        self.assertEqual((await self.work_until(successor, lambda task: task.text)).text, "new")
+
+    def test_wrong_options_are_named(self):
+        for name, options in (("replace_key", {"replace_key": "a\n"}), ("max_delay", {"max_delay": 1}),
+                              ("max_delay", {"replace_key": "a", "max_delay": -1}),
+                              ("replace_key", {"replace_key": "a", "set": "b"})):
+            self.assertRaisesRegex(fila.Invalid, name, self.client.enqueue, "wrong", "", **options)
+        self.assertRaisesRegex(fila.Invalid, "parent", self.client.open_set, "a", "q", fila.NewTask("", set="b"),
+                               parent="c")
+        self.assertRaises(fila.SetNotOpen, self.client.open_set, "a", "q", parent="missing")
+
+    async def test_a_set_is_a_member_of_its_parent(self):
+        self.client.open_set("year", "next")
+        async with fila.aio.Client(self.servers) as client:
+            may = await client.open_set("may", "next", parent="year", count_redriven=True)
+        self.assertEqual((may.parent, may.count_redriven, self.client.close_set("year").pending), ("year", True, 1))
+        self.assertEqual(self.client.open_set("may", "next", parent="year", count_redriven=True), may)
+
+
+class CustomersWithoutNodes(unittest.IsolatedAsyncioTestCase):
+    def setUp(self):
+        self.cluster = logic_test.Cluster()
+        self.calls = _calls.Calls(logic_test.NODES, timeout=30.0)
+
+    def test_a_refused_task_is_repeated_before_a_newer_one_with_its_key_is_sent(self):
+        full = queue_pb2.EnqueueResult(error=logic_test.status("RESOURCE_EXHAUSTED", "QUEUE_FULL", retry_after=0.5))
+        added = queue_pb2.EnqueueResult(receipt=queue_pb2.Receipt(task_id="x"))
+        self.cluster.answers = [queue_pb2.EnqueueBatchResponse(results=[full, added])]
+        tasks = [fila.NewTask("", id=name, replace_key=name[:-1]) for name in ("a1", "b1", "a2", "b2", "1", "2")]
+        self.cluster.carry_out(self.calls.enqueue_many("index", tasks))
+        self.assertEqual([[task.task_id for task in request.tasks] for _, request in self.cluster.asked],
+                         [["a1", "b1"], ["a1"], ["a2", "b2", "1", "2"]])
+
+    async def test_a_refused_snooze_becomes_a_retry_and_keeps_its_place_until_then(self):
+        async def carry_out(steps):
+            if len(self.cluster.asked) == 3:
+                run.stop()
+            if steps.gi_frame.f_locals["request"].DESCRIPTOR.name == "NackRequest":
+                for _ in range(20):  # a dequeue could overtake it
+                    await asyncio.sleep(0)
+            return self.cluster.carry_out(steps)
+
+        self.cluster.answers = [
+            queue_pb2.DequeueResponse(tasks=[queue_pb2.LeasedTask(task_id="1", payload=b"busy")]),
+            logic_test.status("FAILED_PRECONDITION", "UPGRADE_NEEDED"),
+            queue_pb2.NackResponse(results=[queue_pb2.NackResult(status=queue_pb2.ACK_STATUS_OK)]),
+            *[queue_pb2.DequeueResponse()] * 3]
+        self.cluster.now = asyncio.get_running_loop().time()
+        run = _run.Run(carry_out, self.calls, [fila.worker("q", prefetch=0)(call_customer)], None, False, None)
+        with self.assertLogs("fila", "WARNING") as logs:
+            await asyncio.wait_for(run.until_stopped(), PATIENCE_SECONDS)
+        self.assertEqual([(nack.snooze, nack.whole_group, nack.delay.seconds, nack.reason)
+                          for _, nack in self.cluster.asked[1:3]],
+                         [(True, True, HOUR, "HTTP 429"), (False, False, HOUR, "HTTP 429")])
+        self.assertRegex("\n".join(logs.output), "^.*the snooze of task 1 counts as an attempt.*$")
+
+    def test_a_snooze_checks_its_delay_and_can_be_pickled(self):
+        self.assertRaisesRegex(TypeError, "delay must be seconds", fila.Later, "HTTP 429")
+        for delay in float("nan"), timedelta(days=367):
+            self.assertRaisesRegex(fila.Invalid, "delay", fila.Later, delay)
+        for error, expected in (fila.Later(-5), (0, "", False)), (Busy(), (HOUR, "HTTP 429", True)):
+            nack = _worker.after_failure(fila.Task("q", "1", b""), pickle.loads(pickle.dumps(error)))
+            self.assertEqual((nack.delay.seconds, nack.reason, nack.whole_group), expected)
+
+
+if __name__ == "__main__":
+    main()
