@@ -46,7 +46,11 @@ func (r *run) handle(leased *filapb.LeasedTask, expiry time.Time) {
 	got := r.await(ctx, task, ended)
 	r.unsettled <- struct{}{}
 	defer func() { <-r.unsettled }()
-	r.places.add(usage{held: -1}) // the next handler can start while this task is settled
+	if got.failure.GetWholeGroup() {
+		defer r.places.add(usage{held: -1}) // or the next dequeue could overtake the snooze, and bring a task of that group
+	} else {
+		r.places.add(usage{held: -1}) // the next handler can start while this task is settled
+	}
 	switch {
 	case got.told == ErrStopped: // even without an error, the handler may have left its work unfinished
 		r.nack(ctx, task, &filapb.NackRequest{Reason: "the worker was stopped"})
@@ -77,7 +81,7 @@ func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 	d := &Delivery{
 		Queue: task.Queue, ID: task.TaskId, Payload: task.Payload, Headers: task.Headers, Attempt: int(task.Attempt),
 		EnqueuedAt: task.EnqueueTime.AsTime(), Set: task.Set, reports: task.reports,
-		Traceparent: task.Traceparent, Tracestate: task.Tracestate, Deferred: task.Deferred,
+		Traceparent: task.Traceparent, Tracestate: task.Tracestate, Deferred: task.Deferred, Snoozes: int(task.Snoozes),
 	}
 	result, followUps, err := r.runHandler(ctx, d)
 	if err == nil {

@@ -48,12 +48,17 @@ type Task struct {
 	Set string
 	// A W3C trace context for the worker. Package filaotel fills it in.
 	Traceparent, Tracestate string
+	// The task replaces the queue's task with this key, unless that was ever delivered. Can't be used with Set.
+	ReplaceKey string
+	// With ReplaceKey: the task is due at most this long after the first of the tasks that replaced each other was added.
+	// Default: no limit.
+	MaxDelay time.Duration
 }
 
 func (t Task) message() *filapb.NewTask {
 	message := &filapb.NewTask{
 		TaskId: t.ID, Payload: t.Payload, Headers: t.Headers, Priority: uint32(t.Priority), Group: t.Group, Set: t.Set,
-		Traceparent: t.Traceparent, Tracestate: t.Tracestate,
+		Traceparent: t.Traceparent, Tracestate: t.Tracestate, ReplaceKey: t.ReplaceKey,
 	}
 	if t.ID == "" {
 		message.TaskId = newID()
@@ -63,6 +68,9 @@ func (t Task) message() *filapb.NewTask {
 	}
 	if t.TimeLimit != 0 {
 		message.TimeLimit = durationpb.New(t.TimeLimit)
+	}
+	if t.MaxDelay != 0 {
+		message.MaxDelay = durationpb.New(t.MaxDelay)
 	}
 	switch {
 	case !t.At.IsZero():
@@ -97,7 +105,7 @@ const (
 	StateDelayed   State = "delayed"
 	StateDone      State = "done"
 	StateDead      State = "dead"      // it runs only if somebody redrives it
-	StateCancelled State = "cancelled" // or purged, or dropped: it will never run
+	StateCancelled State = "cancelled" // or replaced, purged or dropped: it will never run
 )
 
 var states = map[filapb.FirstTaskState]State{
@@ -152,7 +160,7 @@ func (e *BatchError) Unwrap() []error {
 
 // EnqueueBatch adds any number of tasks, and is much faster than one Enqueue after the other. It returns one receipt per
 // task, in order. If some tasks were not added, their receipts are empty, and the error is a *BatchError. The tasks keep
-// their order, unless a node refuses some for the moment.
+// their order, unless a node refuses some for the moment. Tasks with the same ReplaceKey always keep it.
 func (c *Client) EnqueueBatch(ctx context.Context, queue string, tasks []Task) ([]Receipt, error) {
 	var receipts []Receipt
 	err := c.aroundEnqueue(ctx, Enqueue{Queue: queue, Tasks: tasks}, func(ctx context.Context, tasks []Task) (err error) {
@@ -194,14 +202,20 @@ type batch struct {
 	errors   []error
 }
 
-// call returns the positions of the tasks that fit into one call, from the given one on: at least one.
+// call returns the positions of the tasks that fit into one call, from the given one on: at least one. No call has a
+// key twice. If a node refused only the older task, its repeat would replace the newer one.
 func (b *batch) call(first int) []int {
 	var positions []int
+	keys := map[string]bool{}
 	sizeMax := int(b.client.batchBytes.Load())
 	for i, size := first, 0; i < len(b.messages) && len(positions) < tasksOfCallMax; i++ {
 		size += proto.Size(b.messages[i]) + 8
-		if size > sizeMax && i > first {
+		key := b.messages[i].ReplaceKey
+		if size > sizeMax && i > first || keys[key] {
 			break
+		}
+		if key != "" {
+			keys[key] = true
 		}
 		positions = append(positions, i)
 	}

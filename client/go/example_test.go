@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -147,6 +148,39 @@ func ExampleDelivery_Then() {
 }
 
 func shrink(picture []byte) []byte { return picture[:len(picture)/2] }
+
+func ExampleSnoozeGroup() {
+	push := func(_ context.Context, task *fila.Delivery) ([]byte, error) {
+		if callCustomer(task.Payload) == http.StatusTooManyRequests {
+			return nil, fila.SnoozeGroup(time.Minute, "HTTP 429")
+		}
+		return nil, nil
+	}
+	_ = fila.Worker{Queue: "pushes", Handler: push}
+}
+
+func callCustomer([]byte) int { return http.StatusOK }
+
+func ExampleReplacedError() {
+	ctx := context.Background()
+	client, err := fila.Dial(fila.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+
+	task := fila.Task{Payload: []byte("draft 2"), ReplaceKey: "page-7", Delay: 5 * time.Second, MaxDelay: time.Minute}
+	receipt, err := client.Enqueue(ctx, "index", task)
+	if err != nil {
+		log.Fatal(err)
+	}
+	result, err := client.Wait(ctx, "index", receipt.TaskID)
+	var replaced *fila.ReplacedError
+	for errors.As(err, &replaced) {
+		result, err = client.Wait(ctx, "index", replaced.ReplacedBy)
+	}
+	fmt.Println(string(result), err)
+}
 
 func ExampleClient_OpenSet() {
 	ctx := context.Background()

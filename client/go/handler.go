@@ -15,7 +15,7 @@ import (
 // If it returns an error or panics, the task is delivered again after a delay: 0.1 s after the first attempt, and twice as
 // long after each further one, up to 7 minutes. Each delay is up to a quarter longer, at random. RetryAfter sets an exact
 // one. After the last attempt that the queue allows, 20 by default, the task becomes a dead letter. Reject makes it one at
-// once.
+// once. Snooze returns it without using an attempt.
 //
 // The context ends when the lease is lost or the time limit is over, because then another worker may have the task:
 // context.Cause returns ErrLeaseLost or ErrTimedOut. Return then; until you do, the handler counts against Concurrency. When
@@ -38,6 +38,36 @@ func RetryAfter(delay time.Duration, err error) error { return &retryError{orUnn
 
 // Reject returns an error with which a Handler says that the task can never succeed, whatever attempts are left.
 func Reject(err error) error { return &rejection{orUnnamed(err)} }
+
+// Snooze returns an error with which a Handler says that it is too early for the task. The task is delivered again after
+// exactly this delay, up to 366 days, and the attempt does not count. The reason can be empty.
+func Snooze(delay time.Duration, reason string) error { return &snooze{delay: delay, reason: reason} }
+
+// SnoozeGroup is like Snooze, but the cluster delivers no other task of the same group during the delay either.
+func SnoozeGroup(delay time.Duration, reason string) error {
+	return &snooze{delay: delay, reason: reason, wholeGroup: true}
+}
+
+// IsSnooze reports whether this error of a Handler snoozes its task. Hooks should not count that as a failure.
+func IsSnooze(err error) bool { return snoozeIn(err) != nil }
+
+// snoozeIn returns nil if there is none, or if Reject or RetryAfter overrules it.
+func snoozeIn(err error) (found *snooze) {
+	if !errors.As(err, &found) || errors.As(err, new(*rejection)) || errors.As(err, new(*retryError)) {
+		return nil
+	}
+	return found
+}
+
+type snooze struct {
+	delay      time.Duration
+	reason     string
+	wholeGroup bool
+}
+
+func (s *snooze) Error() string { return cmp.Or(s.reason, snoozedWithoutReason) }
+
+const snoozedWithoutReason = "snoozed"
 
 func orUnnamed(err error) error { return cmp.Or(err, errors.New("no reason given")) }
 
@@ -65,6 +95,8 @@ type Delivery struct {
 	Traceparent, Tracestate string
 	// With a Traceparent: the task was not due when its producer sent it.
 	Deferred bool
+	// How often it was snoozed. Those deliveries don't count in Attempt.
+	Snoozes int
 
 	followUps []Enqueue
 	reports   *reports

@@ -17,6 +17,7 @@ type Hook struct {
 	// instead of next makes the call fail. After next, its result stands, and another error is only logged.
 	AroundEnqueue func(ctx context.Context, call Enqueue, next func(context.Context) error) error
 	// An error or a panic counts as the handler's. The task is done only if the handler and all hooks return nil.
+	// IsSnooze tells a snooze from a failure.
 	AroundHandler func(ctx context.Context, task *Delivery, next func(context.Context) error) error
 }
 

@@ -1,6 +1,7 @@
 package fila
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -24,11 +25,16 @@ const (
 type Set struct {
 	// 1-80 lower-case letters, digits, dots, underscores and dashes.
 	Name string
-	// The follow-up task, without ID, At and Set, and its queue.
+	// The follow-up task, without ID and At, and its queue.
 	Queue    string
 	FollowUp Task
 	// If the set is never closed, it is forgotten when nothing has happened to it for this long. Default: 7 days.
 	AbandonAfter time.Duration
+	// The follow-up task is a pending member of this other set from now on. If that does not exist or has finished, the
+	// error is ErrSetNotOpen.
+	Parent string
+	// A dead member that is redriven before the set has finished is pending again.
+	CountRedriven bool
 }
 
 // SetState says how far a set is.
@@ -54,17 +60,25 @@ type SetStatus struct {
 	Pending, Done, Failed int64
 	// Its follow-up task. Once the set has finished, Client.Wait returns the result of this task.
 	Queue, TaskID string
+	// As in Set. Delivery.FinishedSet does not know CountRedriven.
+	Parent        string
+	CountRedriven bool
 }
 
 func statusOf(set *filapb.TaskSet) SetStatus {
 	return SetStatus{
 		Name: set.GetName(), State: setStates[set.GetState()], Queue: set.GetQueue(), TaskID: set.GetTaskId(),
 		Pending: int64(set.GetPending()), Done: int64(set.GetDone()), Failed: int64(set.GetFailed()),
+		Parent: set.GetParent(), CountRedriven: set.GetCountRedriven(),
 	}
 }
 
 // OpenSet opens a set. Opening the same set again has no effect; if another one has the name, the error is ErrSetDiffers.
 func (c *Client) OpenSet(ctx context.Context, set Set) (status SetStatus, err error) {
+	set.FollowUp.Set = cmp.Or(set.FollowUp.Set, set.Parent)
+	if set.Parent != "" && set.Parent != set.FollowUp.Set {
+		return status, &Error{Code: codes.InvalidArgument, Message: "Parent differs from the set of the follow-up task"}
+	}
 	call := Enqueue{Queue: set.Queue, Tasks: []Task{set.FollowUp}, FollowUp: true}
 	err = c.aroundEnqueue(ctx, call, func(ctx context.Context, tasks []Task) (err error) {
 		set.FollowUp = tasks[0]
@@ -75,7 +89,7 @@ func (c *Client) OpenSet(ctx context.Context, set Set) (status SetStatus, err er
 }
 
 func (c *Client) openSet(ctx context.Context, set Set) (SetStatus, error) {
-	request := &filapb.OpenSetRequest{Name: set.Name, Queue: set.Queue, Task: set.FollowUp.message()}
+	request := &filapb.OpenSetRequest{Name: set.Name, Queue: set.Queue, Task: set.FollowUp.message(), CountRedriven: set.CountRedriven}
 	request.Task.TaskId = set.FollowUp.ID // no new one: the cluster names this task
 	if set.AbandonAfter != 0 {
 		request.AbandonAfter = durationpb.New(set.AbandonAfter)
@@ -148,7 +162,7 @@ func (d *Delivery) FinishedSet() (set SetStatus, ok bool) {
 	if name == "" || doneErr != nil || failedErr != nil {
 		return SetStatus{}, false
 	}
-	return SetStatus{Name: name, State: SetFinished, Done: done, Failed: failed, Queue: d.Queue, TaskID: d.ID}, true
+	return SetStatus{Name: name, State: SetFinished, Done: done, Failed: failed, Queue: d.Queue, TaskID: d.ID, Parent: d.Set}, true
 }
 
 func (c *conn) sets() filapb.SetServiceClient { return filapb.NewSetServiceClient(c) }

@@ -1,6 +1,7 @@
 package fila
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,8 +30,12 @@ const (
 
 var settling = tryFor{Duration: settleTimeout}
 
-// nackFor returns the request for a task that has failed, without its lease.
+// nackFor returns the request for a task that has failed or is snoozed, without its lease.
 func nackFor(task attempt, err error) *filapb.NackRequest {
+	if chosen := snoozeIn(err); chosen != nil {
+		delay := durationpb.New(possibleDelay(chosen.delay))
+		return &filapb.NackRequest{Reason: cutReason(chosen.reason), Delay: delay, Snooze: true, WholeGroup: chosen.wholeGroup}
+	}
 	request := &filapb.NackRequest{Reason: reasonOf(err), Reject: errors.As(err, new(*rejection))}
 	if !request.Reject {
 		request.Delay = durationpb.New(retryDelay(err, int(task.Attempt)))
@@ -102,13 +107,18 @@ func (r *run) nack(ctx context.Context, task attempt, request *filapb.NackReques
 	})
 	logger := r.logger.With("task", task.TaskId, "attempt", task.Attempt, "reason", request.Reason)
 	switch {
+	case request.Snooze && errors.Is(err, ErrUpgradeNeeded):
+		logger.Warn("fila: a snooze counts as an attempt", "error", err)
+		r.nack(ctx, task, &filapb.NackRequest{Reason: cmp.Or(request.Reason, snoozedWithoutReason), Delay: request.Delay})
 	case err != nil:
 		logger.Warn("fila: a failed task stays leased until its lease expires", "error", err)
 	case response.Results[0].Dead:
 		logger.Error("fila: a task failed for good and is now a dead letter")
 	default:
 		r.checkLease(task, response.Results[0].Status)
-		if !request.NotBegun {
+		if request.Snooze {
+			logger.Debug("fila: a task was snoozed", "delay", request.Delay.AsDuration())
+		} else if !request.NotBegun {
 			logger.Warn("fila: a task failed", "delay", request.Delay.AsDuration())
 		}
 	}
@@ -145,10 +155,12 @@ func leasesOf(tasks []*filapb.LeasedTask) (leases []*filapb.LeaseRef) {
 func retryDelay(err error, attempt int) time.Duration {
 	var chosen *retryError
 	if errors.As(err, &chosen) {
-		return min(max(chosen.delay, 0), chosenDelayMax)
+		return possibleDelay(chosen.delay)
 	}
 	return lengthen(min(retryDelayMin<<min(max(attempt, 1)-1, retryDoublesMax), retryDelayMax))
 }
+
+func possibleDelay(chosen time.Duration) time.Duration { return min(max(chosen, 0), chosenDelayMax) }
 
 // lengthen adds up to a quarter, so that tasks that fail together don't return together.
 func lengthen(delay time.Duration) time.Duration { return delay + random.N(delay/4) }
@@ -159,5 +171,9 @@ func reasonOf(err error) string {
 	if strings.TrimSpace(text) == "" {
 		text = fmt.Sprintf("an error without a text, of type %T", err)
 	}
+	return cutReason(text)
+}
+
+func cutReason(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), reasonBytesMax)], "?")
 }

@@ -24,6 +24,18 @@ var (
 	ErrCancelled = errors.New("the task was cancelled")
 )
 
+// ReplacedError is what Wait returns if a newer task with the same ReplaceKey has cancelled the task. It wraps ErrCancelled.
+type ReplacedError struct {
+	TaskID     string
+	ReplacedBy string // the id of the newer task
+}
+
+func (e *ReplacedError) Error() string {
+	return fmt.Sprintf("fila: task %s was replaced by task %s", e.TaskID, e.ReplacedBy)
+}
+
+func (e *ReplacedError) Unwrap() error { return ErrCancelled }
+
 // ErrResultIncomplete means that a task is done, but its result is missing or cut, for example because it was too large.
 var ErrResultIncomplete = errors.New("the task is done, but its result is missing or incomplete")
 
@@ -48,6 +60,9 @@ func (c *Client) Wait(ctx context.Context, queue, taskID string) ([]byte, error)
 		case filapb.TaskEnd_TASK_END_DEAD:
 			return nil, fmt.Errorf("fila: task %s: %w: %s", taskID, ErrDead, response.Reason)
 		case filapb.TaskEnd_TASK_END_CANCELLED:
+			if response.ReplacedBy != "" {
+				return nil, &ReplacedError{TaskID: taskID, ReplacedBy: response.ReplacedBy}
+			}
 			if response.Reason != "" {
 				return nil, fmt.Errorf("fila: task %s: %w: %s", taskID, ErrCancelled, response.Reason)
 			}

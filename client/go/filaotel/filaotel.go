@@ -73,7 +73,7 @@ func (t tracing) process(ctx context.Context, task *fila.Delivery, next func(con
 	if producer.IsValid() {
 		options = append(options, trace.WithLinks(trace.Link{SpanContext: producer}))
 	}
-	if producer.IsValid() && t.FirstAttemptAsChild && task.Attempt == 1 && !task.Deferred {
+	if producer.IsValid() && t.FirstAttemptAsChild && task.Attempt == 1 && !task.Deferred && task.Snoozes == 0 {
 		ctx = trace.ContextWithRemoteSpanContext(ctx, producer)
 	} else {
 		options = append(options, trace.WithNewRoot())
@@ -109,7 +109,9 @@ func stamp(ctx context.Context, tasks []fila.Task) {
 
 func end(span trace.Span, err error) {
 	defer span.End()
-	if err != nil {
+	if fila.IsSnooze(err) {
+		span.SetAttributes(attribute.Bool("messaging.fila.snoozed", true))
+	} else if err != nil {
 		span.SetAttributes(attribute.String("error.type", typeOf(err)))
 		span.SetStatus(codes.Error, err.Error())
 		span.RecordError(err)
