@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <deque>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -155,7 +156,9 @@ absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> Client::EnqueueBatch(v1::E
 }
 
 void Client::EnqueueBatchAsync(v1::EnqueueBatchRequest request, BatchCallback done) {
+  std::set<std::string_view> keys;
   for (v1::NewTask& task : *request.mutable_tasks()) {
+    if (!task.replace_key().empty() && !keys.insert(task.replace_key()).second) request.set_atomic(true);
     if (task.task_id().empty()) task.set_task_id(MakeUuid());
   }
   core_->batches.Send(std::move(request), std::move(done));
@@ -262,6 +265,10 @@ absl::StatusOr<v1::ListTasksResponse> Client::ListTasks(v1::ListTasksRequest req
 
 absl::StatusOr<v1::ListGroupsResponse> Client::ListGroups(v1::ListGroupsRequest request) {
   return Make(*core_, Effect::kRead, StartListGroups, std::move(request));
+}
+
+absl::StatusOr<v1::UpdateGroupResponse> Client::UpdateGroup(v1::UpdateGroupRequest request) {
+  return Make(*core_, Effect::kWrite, StartUpdateGroup, std::move(request));
 }
 
 absl::StatusOr<v1::CancelTasksResponse> Client::CancelTasks(v1::CancelTasksRequest request) {

@@ -17,7 +17,8 @@
 // Batching: the client sends the tasks of Enqueue and EnqueueAsync together, up to 1,000 per message. While
 // Options::messages_in_flight_max messages are unanswered, new tasks for the same queues wait for the next one. Each
 // queue's tasks are sent in the order of the calls. If the connection breaks, the unconfirmed tasks are sent again in
-// the same order. Only a task that a node refuses for the moment can fall behind later ones. Acks are batched too.
+// the same order. Only a task that a node refuses for the moment can fall behind later ones, but never behind one with
+// the same replace_key: that one is not sent until the earlier call has ended. Acks are batched too.
 //
 // Choice of node: the client looks for the leader again when a connection breaks, when leadership moves, or when the
 // leader stops answering. If it can't reach the leader within Options::leader_patience, it calls another node, which
@@ -120,7 +121,8 @@ class Client {
   absl::Status EnqueueAsync(std::string_view queue, v1::NewTask task, EnqueueCallback done);
   // Adds 1 to 1,000 tasks in one call. Returns one result per task, in order. Retries only the whole call, never a
   // single task that failed. If an earlier attempt got no answer, the outcome of a failed task is unknown, unless its
-  // error proves that the task was not added.
+  // error proves that the task was not added. If tasks share a replace_key, the batch is made atomic, or a retry could
+  // add a refused one after a later one. Batches that are in progress at the same time have no order.
   absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> EnqueueBatch(v1::EnqueueBatchRequest request);
   void EnqueueBatchAsync(v1::EnqueueBatchRequest request, BatchCallback done);
 
@@ -161,6 +163,7 @@ class Client {
   absl::StatusOr<v1::GetTaskResponse> GetTask(v1::GetTaskRequest request);
   absl::StatusOr<v1::ListTasksResponse> ListTasks(v1::ListTasksRequest request);
   absl::StatusOr<v1::ListGroupsResponse> ListGroups(v1::ListGroupsRequest request);
+  absl::StatusOr<v1::UpdateGroupResponse> UpdateGroup(v1::UpdateGroupRequest request);
   absl::StatusOr<v1::CancelTasksResponse> CancelTasks(v1::CancelTasksRequest request);
   absl::StatusOr<v1::ReleaseTasksResponse> ReleaseTasks(v1::ReleaseTasksRequest request);
   absl::StatusOr<v1::RunTasksResponse> RunTasks(v1::RunTasksRequest request);

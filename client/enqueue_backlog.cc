@@ -21,6 +21,7 @@ void EnqueueBacklog::Add(std::string_view queue, v1::NewTask task, Call call) {
 }
 
 EnqueueBacklog::Lane& EnqueueBacklog::FindLane(std::string_view queue) {
+  if (queue.empty()) queue = "default";  // one queue has one lane, or its tasks would have no order
   auto lane = lanes_.find(queue);
   if (lane == lanes_.end()) {
     lane = lanes_.emplace(std::string(queue), std::make_unique<Lane>()).first;
@@ -30,7 +31,7 @@ EnqueueBacklog::Lane& EnqueueBacklog::FindLane(std::string_view queue) {
 }
 
 void EnqueueBacklog::List(Lane& lane) {
-  if (lane.listed || lane.held || lane.waiting.empty()) return;
+  if (lane.listed || !lane.CanSend()) return;
   lane.listed = true;
   ready_.push_back(&lane);
 }
@@ -48,10 +49,11 @@ const v1::EnqueueStreamRequest* EnqueueBacklog::Compose(size_t tasks_max) {
   message.request.set_queue(lane.queue);
   message.request.set_per_task(true);
   size_t bytes = 0;
-  while (!lane.waiting.empty() && message.tasks.size() < tasks_max) {
+  while (lane.CanSend() && message.tasks.size() < tasks_max) {
     Waiting& next = lane.waiting.front();
     bytes += next.call.bytes;
     if (bytes > kMessageBytesMax && !message.tasks.empty()) break;
+    if (!next.task.replace_key().empty()) lane.keys.insert(next.task.replace_key());
     *message.request.add_tasks() = std::move(next.task);
     message.tasks.push_back({.call = std::move(next.call)});
     lane.waiting.pop_front();
@@ -136,6 +138,9 @@ void EnqueueBacklog::ReturnAll() {
 
 void EnqueueBacklog::Return(Message& message) {
   Lane& lane = *message.lane;
+  if (!lane.keys.empty()) {
+    for (const v1::NewTask& task : message.request.tasks()) lane.keys.erase(task.replace_key());
+  }
   for (size_t i = message.tasks.size(); i-- > 0;) {
     Sent& sent = message.tasks[i];
     if (sent.finished) continue;
@@ -169,9 +174,10 @@ SteadyTime EnqueueBacklog::EndOverdue(SteadyTime now, const absl::Status& unconf
       }
     }
     lane->waiting.swap(kept);
+    List(*lane);
   }
   std::erase_if(ready_, [](Lane* lane) {
-    lane->listed = !lane->waiting.empty();
+    lane->listed = lane->CanSend();
     return !lane->listed;
   });
   return next;

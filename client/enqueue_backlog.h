@@ -5,6 +5,8 @@
 // - A task is in a lane, in a message, or done.
 // - Each callback is handed out exactly once.
 // - The messages in flight have consecutive sequence numbers.
+// - At most one task per queue and replace_key is in flight; the next one holds up its lane. Otherwise a node could
+//   refuse the older task and take the newer one, which the retry would then replace.
 #ifndef FILA_CLIENT_ENQUEUE_BACKLOG_H_
 #define FILA_CLIENT_ENQUEUE_BACKLOG_H_
 
@@ -14,6 +16,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -92,9 +95,12 @@ class EnqueueBacklog {
   struct Lane {
     std::string queue;
     std::deque<Waiting> waiting;
-    size_t messages = 0;  // in flight, with tasks of this lane
-    bool listed = false;  // in ready_
-    bool held = false;    // its tasks have to wait
+    size_t messages = 0;         // in flight, with tasks of this lane
+    bool listed = false;         // in ready_
+    bool held = false;           // its tasks have to wait
+    std::set<std::string> keys;  // the replace keys of its tasks in flight
+
+    bool CanSend() const { return !held && !waiting.empty() && !keys.contains(waiting.front().task.replace_key()); }
   };
   struct Message {
     v1::EnqueueStreamRequest request;
@@ -110,7 +116,7 @@ class EnqueueBacklog {
   size_t calls_ = 0;
   size_t bytes_ = 0;
   std::map<std::string, std::unique_ptr<Lane>, std::less<>> lanes_;
-  std::deque<Lane*> ready_;  // lanes with waiting tasks; they take turns
+  std::deque<Lane*> ready_;  // lanes that can send; they take turns
   uint64_t next_sequence_ = 1;
   uint64_t confirmed_through_ = 0;
   uint64_t confirmed_at_ = 0;  // Lamport time

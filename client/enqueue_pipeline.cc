@@ -28,7 +28,7 @@ thread_local const EnqueuePipeline* dispatching = nullptr;
 
 size_t BytesOf(const v1::NewTask& task) {
   size_t bytes = task.payload().size() + task.task_id().size() + kTaskOverheadBytes;
-  bytes += task.traceparent().size() + task.tracestate().size();
+  bytes += task.traceparent().size() + task.tracestate().size() + task.replace_key().size();
   for (const auto& [name, value] : task.headers()) bytes += name.size() + value.size() + 8;
   return bytes;
 }

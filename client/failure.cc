@@ -16,6 +16,7 @@ namespace {
 constexpr char kUnknownOutcome[] = "fila/outcome-unknown";
 constexpr char kSetNotOpen[] = "fila/set-not-open";
 constexpr char kTraceRefused[] = "fila/trace-refused";
+constexpr char kUpgradeNeeded[] = "fila/upgrade-needed";
 constexpr char kNobodyAnswers[] = "nobody answers at ";
 constexpr absl::Duration kRetryAfterMax = absl::Seconds(1);
 constexpr absl::Duration kShown = absl::Milliseconds(1);  // precision of times in messages
@@ -26,6 +27,7 @@ struct Details {
   bool wrong_cluster = false;
   bool set_not_open = false;
   bool trace_refused = false;
+  bool upgrade_needed = false;
   bool has_retry = false;
   absl::Duration retry_after = absl::ZeroDuration();
 };
@@ -40,6 +42,7 @@ Details Read(const google::rpc::Status& status) {
       details.queue_full = details.from_fila && info.reason() == "QUEUE_FULL";
       details.wrong_cluster = details.from_fila && info.reason() == "WRONG_CLUSTER";
       details.set_not_open = details.from_fila && info.reason() == "SET_NOT_OPEN";
+      details.upgrade_needed = details.from_fila && info.reason() == "UPGRADE_NEEDED";
       const auto feature = info.metadata().find("feature");
       details.trace_refused = details.from_fila && feature != info.metadata().end() && feature->second == "traces";
     } else if (any.UnpackTo(&retry)) {
@@ -55,6 +58,7 @@ Failure Classify(int code, std::string_view message, const Details& details) {
   failure.status = absl::Status(static_cast<absl::StatusCode>(code), absl::string_view(message.data(), message.size()));
   if (details.set_not_open) failure.status.SetPayload(kSetNotOpen, absl::Cord("1"));
   if (details.trace_refused) failure.status.SetPayload(kTraceRefused, absl::Cord("1"));
+  if (details.upgrade_needed) failure.status.SetPayload(kUpgradeNeeded, absl::Cord("1"));
   failure.retry_after = details.retry_after;
   failure.queue_full = details.queue_full;
   failure.wrong_cluster = details.wrong_cluster;
@@ -131,6 +135,8 @@ bool IsSetNotOpen(const absl::Status& status) { return status.GetPayload(kSetNot
 
 bool IsTraceRefused(const absl::Status& status) { return status.GetPayload(kTraceRefused).has_value(); }
 
+bool IsUpgradeNeeded(const absl::Status& status) { return status.GetPayload(kUpgradeNeeded).has_value(); }
+
 absl::Status ClientClosed() { return absl::CancelledError("the client was closed"); }
 
 absl::Status NotTaken(absl::Duration timeout, const std::string& problem) {
@@ -142,6 +148,7 @@ absl::Status NotTaken(absl::Duration timeout, const std::string& problem) {
 absl::Status EarlierTryUnanswered(const absl::Status& last, const std::string& problem) {
   absl::Status status(last.code(), absl::StrCat("an earlier attempt got no answer, and the later ones failed",
                                                 problem.empty() ? "" : "; ", problem));
+  if (IsUpgradeNeeded(last)) status.SetPayload(kUpgradeNeeded, absl::Cord("1"));
   if (IsTraceRefused(last)) status.SetPayload(kTraceRefused, absl::Cord("1"));
   return status;
 }

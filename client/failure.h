@@ -31,6 +31,8 @@ Failure Classify(const google::rpc::Status& status);
 bool IsSetNotOpen(const absl::Status& status);
 // Whether a task was refused only because a node is too old for its trace context.
 bool IsTraceRefused(const absl::Status& status);
+// Whether a call was refused because a node is too old for it.
+bool IsUpgradeNeeded(const absl::Status& status);
 
 // Says why the node at `address` did not answer, for people. Uses plain words if nothing listens there or the name does
 // not resolve, otherwise gRPC's message. NobodyAnswers (client.h) recognizes these two cases.

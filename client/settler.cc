@@ -43,6 +43,7 @@ std::string WhyUnsendable(const v1::CompleteAndEnqueueRequest& request) {
         IsUtf8(request.follow_ups(i).queue()) && IsUtf8(task.task_id()) && IsUtf8(task.group()) && IsUtf8(task.set());
     for (const auto& [name, value] : task.headers()) text = text && IsUtf8(name) && IsUtf8(value);
     if (!text) return absl::StrCat("follow_ups[", i, "]: queue, id, group, set and headers must be UTF-8");
+    if (!IsUtf8(task.replace_key())) return absl::StrCat("follow_ups[", i, "]: replace_key must be UTF-8");
     if (!IsUtf8(task.traceparent()) || !IsUtf8(task.tracestate())) {
       return absl::StrCat("follow_ups[", i, "]: the trace context must be ASCII");
     }
@@ -102,17 +103,31 @@ void Settler::Nack(v1::LeasedTask task, Verdict verdict) {
   v1::NackRequest request;
   request.set_queue(options_.queue);
   v1::LeaseRef& lease = *request.add_leases() = LeaseOf(task);
+  const absl::Duration delay = std::clamp(verdict.delay, absl::ZeroDuration(), kNackDelayMax);
   if (verdict.kind == Verdict::Kind::kNotBegun) {
     request.set_not_begun(true);
+  } else if (verdict.kind == Verdict::Kind::kSnooze) {
+    request.set_snooze(true);
+    request.set_whole_group(verdict.whole_group);
+    request.set_reason(Sendable(verdict.reason, kReasonBytesMax));
+    *request.mutable_delay() = ToProto(delay);
   } else {
     if (absl::StripAsciiWhitespace(verdict.reason).empty()) verdict.reason = "the handler failed and gave no reason";
     request.set_reason(Sendable(verdict.reason, kReasonBytesMax));
     request.set_reject(verdict.reject);
-    const absl::Duration delay = std::clamp(verdict.delay, absl::ZeroDuration(), kNackDelayMax);
     if (!verdict.reject) *request.mutable_delay() = ToProto(delay);
     if (std::optional<v1::Progress> last = leases_.LastProgress(task)) *lease.mutable_progress() = *std::move(last);
   }
   SendNack(request, std::move(task), std::move(verdict), LeaseEnd());
+}
+
+// Otherwise the lease would expire, which counts as well, and ignores the delay.
+void Settler::NackInsteadOfSnooze(v1::LeasedTask task, Verdict verdict) {
+  Log(task, "a snooze needs version 0.3.0 on all nodes, so this one counts as a failed attempt, and holds no group");
+  if (verdict.reason.empty()) verdict.reason = "snoozed";
+  verdict.kind = Verdict::Kind::kNack;
+  verdict.reject = false;
+  Nack(std::move(task), std::move(verdict));
 }
 
 void Settler::Ack(v1::LeasedTask task, Verdict verdict) {
@@ -166,6 +181,9 @@ void Settler::SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verd
   client_.NackAsync(request, [this, request, task = std::move(task), verdict = std::move(verdict),
                               until](absl::StatusOr<v1::NackResponse> response) mutable {
     if (GoesOn(response.status(), until)) return SendNack(request, std::move(task), std::move(verdict), until);
+    if (request.snooze() && IsUpgradeNeeded(response.status())) {
+      return NackInsteadOfSnooze(std::move(task), std::move(verdict));
+    }
     Settlement settlement{.status = v1::ACK_STATUS_UNSPECIFIED};
     if (!response.ok()) {
       settlement.status = response.status();

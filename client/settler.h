@@ -1,4 +1,4 @@
-// Sends the verdicts of a worker's handlers to the cluster: acks, follow-up tasks and nacks.
+// Sends the verdicts of a worker's handlers to the cluster: acks, follow-up tasks, nacks and snoozes.
 #ifndef FILA_CLIENT_SETTLER_H_
 #define FILA_CLIENT_SETTLER_H_
 
@@ -38,6 +38,7 @@ class Settler {
  private:
   void Ack(v1::LeasedTask task, Verdict verdict);
   void Nack(v1::LeasedTask task, Verdict verdict);
+  void NackInsteadOfSnooze(v1::LeasedTask task, Verdict verdict);
   void RejectForFollowUp(v1::LeasedTask task, const std::string& why);
   void SendAck(v1::LeaseRef lease, v1::LeasedTask task, Verdict verdict, SteadyTime until);
   void SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verdict verdict, SteadyTime until);

@@ -84,6 +84,19 @@ void Worker::ReportProgress(const v1::LeasedTask& task, v1::Progress progress) {
   leases_->Report(task, std::move(progress));
 }
 
+void Worker::Pause() {
+  Lock lock(mutex_);
+  paused_ = true;
+  ReturnReadyTasks(lock);
+}
+
+void Worker::Resume() {
+  Lock lock(mutex_);
+  if (!std::exchange(paused_, false)) return;
+  idle_since_ = steady_clock::now();
+  Poll(lock);
+}
+
 absl::Status Worker::Wait() {
   Lock lock(mutex_);
   awaited_ = true;
@@ -123,7 +136,7 @@ void Worker::NotifyIfEnded() {
 // How many tasks the next dequeue should ask for. 0: don't start one.
 uint32_t Worker::TasksWanted() const {
   const size_t polls_max = flowing_ ? static_cast<size_t>(options_.dequeues) : 1;
-  if (stopping_ || polls_.size() >= polls_max) return 0;
+  if (stopping_ || paused_ || group_snoozes_ > 0 || polls_.size() >= polls_max) return 0;
   const uint64_t handlers = static_cast<uint64_t>(options_.parallelism);
   const uint64_t prefetch = steady_clock::now() < prefetch_from_ ? 0 : static_cast<uint64_t>(options_.prefetch);
   const uint64_t in_hand = ready_.size() + static_cast<uint64_t>(running_) + asked_;
@@ -187,7 +200,7 @@ void Worker::OnTasks(uint64_t poll, uint32_t asked, absl::StatusOr<v1::DequeueRe
       ready_changed_.notify_one();
     }
   }
-  if (dropping_) ReturnReadyTasks(lock);
+  if (dropping_ || paused_) ReturnReadyTasks(lock);
   Poll(lock);
   LeaveUnsettled();
 }
@@ -200,7 +213,7 @@ void Worker::OnNoTasks(const absl::StatusOr<v1::DequeueResponse>& response) {
   }
   const absl::Duration idle = absl::FromChrono(steady_clock::now() - idle_since_);
   const bool over = idle >= options_.wait - absl::Milliseconds(1);
-  if (options_.when_empty == WorkerOptions::WhenEmpty::kEnd && over) stopping_ = true;
+  if (options_.when_empty == WorkerOptions::WhenEmpty::kEnd && over && !paused_) stopping_ = true;
 }
 
 bool Worker::GivesUp(const absl::Status& failure) const {
@@ -210,7 +223,8 @@ bool Worker::GivesUp(const absl::Status& failure) const {
 void Worker::HandleTasks(HandlerThread& self) {
   Lock lock(mutex_);
   while (true) {
-    ready_changed_.wait(lock, [this] { return Ended() || (!ready_.empty() && unsettled_ < kUnsettledMax); });
+    ready_changed_.wait(
+        lock, [this] { return Ended() || (!ready_.empty() && group_snoozes_ == 0 && unsettled_ < kUnsettledMax); });
     if (ready_.empty()) return;
     self.Begin(std::move(ready_.front()));
     ready_.pop_front();
@@ -232,6 +246,8 @@ void Worker::HandleTasks(HandlerThread& self) {
 }
 
 void Worker::EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption interruption, Lock& lock) {
+  if (verdict.kind != Verdict::Kind::kSnooze) verdict.whole_group = false;
+  if (verdict.whole_group) ++group_snoozes_;
   --running_;
   ++unsettled_;
   idle_since_ = steady_clock::now();
@@ -253,6 +269,11 @@ void Worker::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const
   }
   leases_->Remove(task);
   Lock lock(mutex_);
+  if (verdict.whole_group) {
+    --group_snoozes_;
+    ReturnReadyTasks(lock);  // all of them, because a leased task does not name its group
+    Poll(lock);
+  }
   LeaveUnsettled();
 }
 
@@ -263,7 +284,6 @@ void Worker::ReturnOverdueTasks() {
   if (first == ready_.end()) return;
   std::deque<v1::LeasedTask> overdue(std::make_move_iterator(first), std::make_move_iterator(ready_.end()));
   ready_.erase(first, ready_.end());
-  taken_ -= overdue.size();
   if (std::any_of(overdue.begin(), overdue.end(), [](const v1::LeasedTask& task) { return task.has_time_limit(); })) {
     prefetch_from_ = Later(steady_clock::now(), kPrefetchPause);
   }
@@ -276,6 +296,7 @@ void Worker::ReturnOverdueTasks() {
 void Worker::ReturnReadyTasks(Lock& lock) { ReturnTasks(std::exchange(ready_, {}), lock); }
 
 void Worker::ReturnTasks(const std::deque<v1::LeasedTask>& tasks, Lock& lock) {
+  taken_ -= tasks.size();
   std::vector<v1::NackRequest> requests;
   for (const v1::LeasedTask& task : tasks) {
     if (requests.empty() || requests.back().leases_size() == kLeasesOfCallMax) {

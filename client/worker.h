@@ -56,6 +56,9 @@ struct Verdict {
     kNack,      // failed: deliver it again after `delay`; counts as an attempt
     kNotBegun,  // deliver it again at once; does not count as an attempt
     kLeave,     // do nothing: it is delivered again when its lease expires
+    // Too early: deliver it again after exactly `delay` (by default at once), and show `reason` meanwhile. Does not
+    // count as an attempt. If the cluster refuses this until it is upgraded, the worker logs that and sends a kNack.
+    kSnooze,
   };
   Kind kind = Kind::kAck;
   std::string reason = {};                 // for a nack: why it failed, for people; empty: the worker fills it in
@@ -68,6 +71,9 @@ struct Verdict {
   // For an ack: why the result is missing or incomplete, for whoever waits. The worker drops a result that is too
   // large, and says so here; the task is done all the same.
   std::string result_problem = {};
+  // For a snooze: deliver no other task of its group during `delay` either. The worker starts no task until a node has
+  // answered, and then returns those that it has leased in advance.
+  bool whole_group = false;
 };
 
 // Why a handler was asked to stop.
@@ -117,8 +123,8 @@ struct WorkerOptions {
   absl::Duration wait = absl::Seconds(20);  // how long to wait for a task
   uint64_t tasks_max = 0;                   // end after this many tasks; 0: no limit
   WhenEmpty when_empty = WhenEmpty::kWaitOn;
-  // Gets a line for people when a handler throws, or a result or a follow-up task is refused. Must not block. Null:
-  // they go to stderr.
+  // Gets a line for people when a handler throws, or a result, a follow-up task or a snooze is refused. Must not block.
+  // Null: they go to stderr.
   std::function<void(const std::string&)> log = nullptr;
   // How long running handlers can go on after Stop, or after an error that ends the worker. Then those with a token
   // are asked to stop, and get one more second. Their tasks are ready again at once, and the attempts count.
@@ -162,6 +168,11 @@ class Worker {
   // For handlers: says how far `task` is, for GetTask to show. Returns at once, so call it as often as you like. The
   // newest report travels with an extension of the lease, about once a second at most, and with a nack.
   void ReportProgress(const v1::LeasedTask& task, v1::Progress progress);
+
+  // Takes no tasks until Resume, and returns those that no handler has started. Running handlers go on. Both return at
+  // once, and can be repeated; handlers can call them too. Resume does not undo Stop.
+  void Pause();
+  void Resume();
 
   // Stops taking tasks. Running handlers finish, within WorkerOptions::grace. Leased tasks that no handler has started
   // are returned, and their attempts don't count. The worker keeps trying to return them for as long as no node
@@ -233,6 +244,8 @@ class Worker {
   std::condition_variable watchdog_wake_;
   bool stopping_ = false;  // take no more tasks
   bool dropping_ = false;  // return tasks that no handler has started
+  bool paused_ = false;
+  int group_snoozes_ = 0;  // unanswered snoozes of whole groups
   bool hurried_ = false;
   bool awaited_ = false;  // Wait was called
   absl::Status failure_;
