@@ -37,6 +37,8 @@ v1::NewTask ToTask(const TaskFields& fields, std::string payload) {
   task.set_group(fields.group);
   if (fields.ttl != absl::ZeroDuration()) *task.mutable_ttl() = ToProto(fields.ttl);
   if (fields.time_limit != absl::ZeroDuration()) *task.mutable_time_limit() = ToProto(fields.time_limit);
+  task.set_replace_key(fields.replace_key);
+  if (fields.max_delay != absl::ZeroDuration()) *task.mutable_max_delay() = ToProto(fields.max_delay);
   return task;
 }
 

@@ -58,6 +58,8 @@ struct TaskFields {
   absl::Duration ttl = absl::ZeroDuration();  // zero: the queue decides
   std::string group;
   absl::Duration time_limit = absl::ZeroDuration();  // zero: the queue decides
+  std::string replace_key;
+  absl::Duration max_delay = absl::ZeroDuration();  // zero: no limit
 };
 
 // The most items that a node lists, or changes by id, in one call.
@@ -109,6 +111,8 @@ v1::NewTask ToTask(const TaskFields& fields, std::string payload);
 
 // The settings of a queue, for people.
 std::string SettingsTable(const v1::QueueSettings& settings);
+// Such as "5 per second, 10 at once", or "no limit".
+std::string RateText(const v1::Rate& rate);
 
 v1::TaskFilter FilterOf(const TasksSettings& settings);
 // The start of a task's payload, for a table.

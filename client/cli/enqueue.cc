@@ -63,7 +63,7 @@ std::string ReceiptLine(const Common& common, const client::Enqueued& enqueued) 
 }
 
 // Says what became of the task that a duplicate repeats. Empty if there is nothing to say.
-std::string DuplicateNote(const v1::Receipt& receipt) {
+std::string DuplicateNote(const v1::Receipt& receipt, const TaskFields& fields) {
   const auto note = [&receipt](const char* state) {
     return absl::StrCat("task ", receipt.task_id(), " was added before and ", state);
   };
@@ -79,6 +79,7 @@ std::string DuplicateNote(const v1::Receipt& receipt) {
     case v1::FIRST_TASK_STATE_DEAD:
       return note("is a dead letter, so nothing will run; use fila dlq redrive, or another --task-id");
     case v1::FIRST_TASK_STATE_CANCELLED:
+      if (!fields.replace_key.empty()) return note("was replaced or cancelled; this repeat replaces nothing");
       return note("was cancelled, so nothing will run; use another --task-id");
     default:
       return "";
@@ -132,11 +133,13 @@ class OrderedSender {
   // Sends a task. Returns false, without sending it, if stdout can't be written: nobody would see the receipt.
   bool Send(std::string payload) {
     const size_t bytes = payload.size();
+    // The library sends tasks with the same key one by one, so those read ahead would only use up their timeouts.
+    const size_t window_tasks = settings_.task.replace_key.empty() ? kWindowTasks : 1;
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [&] {
       const size_t in_flight = bytes_ + slots_.size() * kBytesBesidePayload;
       return slots_.empty() ||
-             (slots_.size() < kWindowTasks && in_flight + bytes <= window_bytes_ && first_ >= resent_until_);
+             (slots_.size() < window_tasks && in_flight + bytes <= window_bytes_ && first_ >= resent_until_);
     });
     if (!output_.ok()) return false;
     bytes_ += bytes;
@@ -247,7 +250,7 @@ class OrderedSender {
       const v1::FirstTaskState state = result->receipt.first_state();
       if (state == v1::FIRST_TASK_STATE_DEAD || state == v1::FIRST_TASK_STATE_CANCELLED) {
         progress_.Clear();
-        console_.err << "fila: " << DuplicateNote(result->receipt) << std::endl;
+        console_.err << "fila: " << DuplicateNote(result->receipt, settings_.task) << std::endl;
       }
       return;
     }
@@ -362,6 +365,9 @@ std::string ChooseSource(EnqueueSettings& to, Option payload, const Console& con
   } else if (to.kind == InputKind::kText) {
     return "--text: is for stdin and --file, not for a payload on the command line";
   }
+  if (!to.set.empty() && !to.task.replace_key.empty()) {
+    return "--replace-key: can't be used with --set, because a replaced member would count as failed";
+  }
   const bool many = to.source == Source::kLines || to.files.size() > 1;
   if (!to.task_id.empty() && (many || to.count != 1)) {
     return "--task-id: can't be used with lines of stdin, several files or --count, because it names one task";
@@ -410,7 +416,7 @@ int SendOne(const Common& common, const EnqueueSettings& settings, std::string p
   }
   client = nullptr;  // ends the call if it is unfinished; its status then says whether it was sent
   std::lock_guard lock(mutex);
-  if (const std::string note = result->ok() ? DuplicateNote((*result)->receipt) : ""; !note.empty()) {
+  if (const std::string note = result->ok() ? DuplicateNote((*result)->receipt, settings.task) : ""; !note.empty()) {
     console.err << "fila: " << note << std::endl;
   }
   if (result->ok() && settings.until == EnqueueSettings::Until::kEnded) return kExitDone;
@@ -430,29 +436,40 @@ int SendOne(const Common& common, const EnqueueSettings& settings, std::string p
   return kExitStopped;
 }
 
+// Waits until a task has ended. If it was replaced, its work is still to come: `request` then moves on to the new task.
+absl::StatusOr<v1::WaitTaskResponse> AwaitEnd(const Common& common, v1::WaitTaskRequest& request, Console& console) {
+  client::Client client(OptionsOf(common));
+  while (true) {
+    absl::StatusOr<v1::WaitTaskResponse> ended = client.WaitTask(request);
+    if (ended.ok() && ended->end() == v1::TASK_END_UNSPECIFIED) continue;
+    if (!ended.ok() || ended->replaced_by().empty()) return ended;
+    console.err << "fila: task " << ForErr(console, request.task_id()) << " was replaced by "
+                << ForErr(console, ended->replaced_by()) << "; waiting for that task" << std::endl;
+    request.set_task_id(ended->replaced_by());
+  }
+}
+
 // Waits until a task has ended, and prints its result. A signal ends only the waiting.
 int AwaitResult(const Common& common, const EnqueueSettings& settings, Console& console) {
-  const std::string name = absl::StrCat("task ", settings.task_id);
   StopSignals signals;
   signals.OnStop([&] {
-    console.err << "fila: " << name << " goes on; to wait for it again, repeat this with --task-id " << settings.task_id
-                << std::endl;
+    console.err << "fila: task " << settings.task_id << " goes on; to wait for it again, repeat this with --task-id "
+                << settings.task_id << std::endl;
     std::_Exit(kExitStopped);
   });
   if (console.err_is_terminal) {
-    console.err << "fila: waiting for " << name << "; Ctrl-C stops only the waiting" << std::endl;
+    console.err << "fila: waiting for task " << settings.task_id << "; Ctrl-C stops only the waiting" << std::endl;
   }
-  client::Client client(OptionsOf(common));
   v1::WaitTaskRequest request;
   request.set_queue(settings.queue);
   request.set_task_id(settings.task_id);
   *request.mutable_wait() = ToProto(kWaitAtATime);
-  absl::StatusOr<v1::WaitTaskResponse> ended = client.WaitTask(request);
-  while (ended.ok() && ended->end() == v1::TASK_END_UNSPECIFIED) ended = client.WaitTask(request);
+  const absl::StatusOr<v1::WaitTaskResponse> ended = AwaitEnd(common, request, console);
+  const std::string name = absl::StrCat("task ", ForErr(console, request.task_id()));
   if (!ended.ok()) return Fail(console, absl::StrCat(name, " was added, but its end is unknown"), ended.status());
   if (common.format == Format::kJson) {
     nlohmann::ordered_json json = ToJson(*ended);
-    json["task_id"] = settings.task_id;
+    json["task_id"] = request.task_id();
     console.out << Print(json) << std::endl;
   }
   if (ended->end() == v1::TASK_END_DONE) {
@@ -504,6 +521,14 @@ Option DeclareTaskFields(Command command, TaskFields& to) {
   command.Duration("--time-limit", to.time_limit, "an attempt that takes longer fails [the queue decides]",
                    absl::Seconds(1), kScheduleMax);
   command.Text("--group", to.group, "groups take turns, such as customer-17", NameProblem);
+  const Option key =
+      command.Text("--replace-key", to.replace_key,
+                   "debounce: replace the queue's task with this key, unless it has begun", TaskIdProblem);
+  command
+      .Duration("--max-delay", to.max_delay,
+                "with --replace-key: replacements put the work off at most this long; 0: no limit",
+                absl::ZeroDuration(), kScheduleMax)
+      .Needs(key);
   return command.Duration("--delay", to.delay, "deliver the task after this time", absl::ZeroDuration(), kScheduleMax);
 }
 

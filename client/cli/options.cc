@@ -90,9 +90,9 @@ Option Command::Duration(const std::string& name, absl::Duration& to, const std:
       .Type("DURATION");
 }
 
-Option Command::Rate(std::optional<double>& to, const std::string& help, double least) const {
+Option Command::Rate(std::optional<double>& to, const std::string& help, double least, const std::string& name) const {
   constexpr double kMost = kRateMax;
-  return Value("--rate", help, [&to, least](const auto& text) { return Store(text, RateIn(text, least, kMost), to); })
+  return Value(name, help, [&to, least](const auto& text) { return Store(text, RateIn(text, least, kMost), to); })
       .Type(absl::StrCat("NUMBER:FLOAT in [", least, " - ", kMost, "]"));
 }
 

@@ -96,7 +96,8 @@ struct Command {
     return Value(name, help, [&to, most](const auto& text) { return Store(text, SizeUpTo(text, most), to); })
         .Type(most == kAny ? "NUMBER" : "0-" + std::to_string(most));
   }
-  Option Rate(std::optional<double>& to, const std::string& help, double least) const;
+  Option Rate(std::optional<double>& to, const std::string& help, double least,
+              const std::string& name = "--rate") const;
 
   CLI::App* app;
   Invocation* invocation;

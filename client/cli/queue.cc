@@ -91,6 +91,11 @@ int RunQueueStats(const Common& common, const std::string& queue, Console& conso
 
 }  // namespace
 
+std::string RateText(const v1::Rate& rate) {
+  if (rate.per_second() == 0) return "no limit";
+  return absl::StrCat(rate.per_second(), " per second, ", rate.burst(), " at once");
+}
+
 std::string SettingsTable(const v1::QueueSettings& settings) {
   std::string retry = Shown(settings.retry_delay(), "at once");
   if (FromProto(settings.retry_delay_max()) > FromProto(settings.retry_delay())) {
@@ -112,9 +117,8 @@ std::string SettingsTable(const v1::QueueSettings& settings) {
                 {"max tasks", Limit(settings.max_tasks())},
                 {"max bytes", Limit(settings.max_bytes())},
                 {"max leased", leased},
-                {"rate", settings.rate().per_second() == 0 ? "no limit"
-                                                           : absl::StrCat(settings.rate().per_second(), " per second, ",
-                                                                          settings.rate().burst(), " at once")}},
+                {"rate", RateText(settings.rate())},
+                {"group rate", RateText(settings.rate_per_group())}},
                Numbers::kLeft);
 }
 

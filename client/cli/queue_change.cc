@@ -25,6 +25,8 @@ struct QueueChangeSettings {
   std::optional<uint32_t> max_leased_per_group;
   std::optional<double> rate;
   uint32_t burst = 0;
+  std::optional<double> rate_per_group;
+  uint32_t burst_per_group = 0;
   std::string expired;  // "dead", "drop" or empty
   std::optional<bool> ordered_groups;
   // pause and resume
@@ -50,6 +52,10 @@ void FillSettings(const QueueChangeSettings& from, v1::QueueSettings* to) {
   if (from.rate.has_value()) {
     to->mutable_rate()->set_per_second(*from.rate);
     to->mutable_rate()->set_burst(from.burst);
+  }
+  if (from.rate_per_group.has_value()) {
+    to->mutable_rate_per_group()->set_per_second(*from.rate_per_group);
+    to->mutable_rate_per_group()->set_burst(from.burst_per_group);
   }
   if (from.expired == "dead") to->set_expired_tasks(v1::EXPIRED_TASKS_DEAD);
   if (from.expired == "drop") to->set_expired_tasks(v1::EXPIRED_TASKS_DROP);
@@ -86,6 +92,10 @@ void DeclareQueueSettings(Command command, QueueChangeSettings& to) {
       .Number("--burst", to.burst, "with --rate: deliver this many at once after a pause [as many as in 0.1 s]", 1,
               kRateMax)
       .Needs(rate);
+  const Option per_group =
+      command.Rate(to.rate_per_group, "as --rate, for each group; 0: no limit", 0, "--rate-per-group");
+  command.Number("--burst-per-group", to.burst_per_group, "as --burst, with --rate-per-group", 1, kRateMax)
+      .Needs(per_group);
 }
 
 int RunQueueCreate(const Common& common, const QueueChangeSettings& settings, Console& console) {

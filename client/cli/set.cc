@@ -24,6 +24,8 @@ struct SetSettings {
   std::string payload;
   TaskFields task;
   absl::Duration abandon_after = absl::ZeroDuration();  // zero: the node decides
+  std::string parent;
+  bool count_redriven = false;
 };
 
 std::string SetStateOf(const v1::TaskSet& set) {
@@ -39,14 +41,17 @@ std::string SetSummary(const Response& response) {
 
 std::string SetFacts(const v1::GetSetResponse& response) {
   const v1::TaskSet& set = response.set();
-  return Table({{"set", set.name()},
-                {"state", SetStateOf(set)},
-                {"pending", absl::StrCat(set.pending())},
-                {"done", absl::StrCat(set.done())},
-                {"failed", absl::StrCat(set.failed())},
-                {"follow-up", absl::StrCat(set.task_id(), " in queue ", set.queue())},
-                {"abandon after", absl::FormatDuration(FromProto(set.abandon_after()))}},
-               Numbers::kLeft);
+  std::vector<std::vector<std::string>> facts = {
+      {"set", set.name()},
+      {"state", SetStateOf(set)},
+      {"pending", absl::StrCat(set.pending())},
+      {"done", absl::StrCat(set.done())},
+      {"failed", absl::StrCat(set.failed())},
+      {"follow-up", absl::StrCat(set.task_id(), " in queue ", set.queue())},
+      {"abandon after", absl::FormatDuration(FromProto(set.abandon_after()))}};
+  if (!set.parent().empty()) facts.push_back({"parent", set.parent()});
+  if (set.count_redriven()) facts.push_back({"redriven", "members count again"});
+  return Table(std::move(facts), Numbers::kLeft);
 }
 
 template <typename Request>
@@ -62,6 +67,8 @@ int RunSetOpen(const Common& common, const SetSettings& settings, Console& conso
   auto request = ForSet<v1::OpenSetRequest>(settings);
   request.set_queue(settings.queue);
   *request.mutable_task() = ToTask(settings.task, *payload);
+  request.mutable_task()->set_set(settings.parent);
+  request.set_count_redriven(settings.count_redriven);
   *request.mutable_abandon_after() = ToProto(settings.abandon_after);
   client::Client client(OptionsOf(common));
   CallerTrace trace(console);
@@ -101,7 +108,7 @@ int RunSetWait(const Common& common, const SetSettings& settings, Console& conso
 
 int RunSetList(const Common& common, Console& console) {
   client::Client client(OptionsOf(common));
-  std::vector<std::vector<std::string>> rows = {{"set", "state", "pending", "done", "failed", "queue"}};
+  std::vector<std::vector<std::string>> rows = {{"set", "state", "pending", "done", "failed", "queue", "parent"}};
   v1::ListSetsRequest request;
   request.set_page_size(kPageSize);
   do {
@@ -110,11 +117,11 @@ int RunSetList(const Common& common, Console& console) {
     for (const v1::TaskSet& set : page->sets()) {
       if (common.format == Format::kJson) console.out << Print(ToJson(set)) << '\n';
       rows.push_back({set.name(), SetStateOf(set), absl::StrCat(set.pending()), absl::StrCat(set.done()),
-                      absl::StrCat(set.failed()), set.queue()});
+                      absl::StrCat(set.failed()), set.queue(), set.parent().empty() ? "-" : set.parent()});
     }
     request.set_page_token(page->next_page_token());
   } while (!request.page_token().empty());
-  if (common.format == Format::kPeople) console.out << Table(rows);
+  if (common.format == Format::kPeople) console.out << SparseTable(std::move(rows), 1);
   console.out.flush();
   return kExitDone;
 }
@@ -144,6 +151,14 @@ void DeclareSet(Command fila) {
   open.Duration("--abandon-after", to.abandon_after,
                 "until it is closed, forget the set if no member is added or ends for this long [7d]", absl::Seconds(1),
                 kScheduleMax);
+  open.Text("--parent", to.parent, "make the follow-up task a member of this other set, from now on", SetProblem)
+      .Type("SET");
+  open.Flag("--count-redriven", to.count_redriven,
+            "wait again for a dead member that is redriven before the set has finished");
+  open.Check([&to](const Console&) {
+    if (to.parent.empty() || to.task.replace_key.empty()) return "";
+    return "--replace-key: can't be used with --parent, because a replaced member would count as failed";
+  });
   add("close", "let a set finish as soon as all its members have ended", RunSetClose);
   add("show", "show a set with its counts", RunSetShow);
   add("wait", "wait until a set has finished; exit code 1 if a member failed", RunSetWait);

@@ -36,6 +36,10 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   if (task.priority() > 0) facts.push_back({"priority", absl::StrCat(task.priority())});
   if (!task.group().empty()) facts.push_back({"group", ForOut(console, task.group())});
   if (!task.set().empty()) facts.push_back({"set", task.set()});
+  if (!task.replace_key().empty()) facts.push_back({"replace key", ForOut(console, task.replace_key())});
+  if (!task.replaced_by().empty()) facts.push_back({"replaced by", ForOut(console, task.replaced_by())});
+  if (task.snoozes() > 0) facts.push_back({"snoozes", absl::StrCat(task.snoozes())});
+  if (!task.snooze_reason().empty()) facts.push_back({"last snooze", ForOut(console, task.snooze_reason())});
   if (task.has_expire_time()) facts.push_back({"expires", Shown(task.expire_time())});
   if (task.has_time_limit()) facts.push_back({"time limit", absl::FormatDuration(FromProto(task.time_limit()))});
   if (!got.result_problem().empty()) facts.push_back({"result", ForOut(console, got.result_problem())});
@@ -100,14 +104,18 @@ std::string ProgressOf(const v1::TaskProgress& progress) {
                       progress.note().empty() ? "" : " ", progress.note());
 }
 
+std::string WaitLabel(const v1::WaitReason& reason) {
+  const std::string name = v1::WaitKind_IsValid(reason.kind()) ? v1::WaitKind_Name(reason.kind()) : "other";
+  std::string kind = absl::StrReplaceAll(absl::AsciiStrToLower(absl::StripPrefix(name, "WAIT_KIND_")), {{"_", " "}});
+  if (reason.has_until()) absl::StrAppend(&kind, ", until ", Shown(reason.until()));
+  return kind;
+}
+
 std::vector<std::vector<std::string>> WaitRows(const google::protobuf::RepeatedPtrField<v1::WaitReason>& reasons,
                                                Console& console) {
   std::vector<std::vector<std::string>> rows;
   for (const v1::WaitReason& reason : reasons) {
-    const std::string name = v1::WaitKind_IsValid(reason.kind()) ? v1::WaitKind_Name(reason.kind()) : "other";
-    std::string kind = absl::StrReplaceAll(absl::AsciiStrToLower(absl::StripPrefix(name, "WAIT_KIND_")), {{"_", " "}});
-    if (reason.has_until()) absl::StrAppend(&kind, ", until ", Shown(reason.until()));
-    rows.push_back({"waits for", absl::StrCat(kind, ": ", ForOut(console, reason.text()))});
+    rows.push_back({"waits for", absl::StrCat(WaitLabel(reason), ": ", ForOut(console, reason.text()))});
   }
   return rows;
 }

@@ -35,6 +35,8 @@ std::vector<std::string> Row(const v1::ListedTask& listed, const TasksSettings& 
   row.push_back(task.set().empty() ? "-" : task.set());
   row.push_back(task.has_progress() ? ForOut(console, ProgressOf(task.progress())) : "-");
   row.push_back(PreviewCell(listed, console));
+  row.push_back(task.snoozes() == 0 ? "-" : absl::StrCat(task.snoozes()));
+  row.push_back(task.replace_key().empty() ? "-" : ForOut(console, task.replace_key()));
   return row;
 }
 
@@ -86,7 +88,7 @@ int RunTaskList(const Common& common, const TasksSettings& settings, Console& co
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {{"task", "state", "age", "attempts", "worker"}};
   if (settings.with_payload) rows.front().push_back("payload");
-  rows.front().insert(rows.front().end(), {"set", "progress", "payload"});
+  rows.front().insert(rows.front().end(), {"set", "progress", "payload", "snoozes", "replace key"});
   uint64_t left = settings.limit == 0 ? std::numeric_limits<uint64_t>::max() : settings.limit;
   v1::ListTasksRequest request;
   request.set_queue(settings.queue);
@@ -108,7 +110,7 @@ int RunTaskList(const Common& common, const TasksSettings& settings, Console& co
     request.set_page_token(page->next_page_token());
   } while (left > 0 && !request.page_token().empty());
   if (common.format == Format::kPeople) {
-    console.out << (rows.size() == 1 ? std::string("no tasks\n") : SparseTable(std::move(rows), 3));
+    console.out << (rows.size() == 1 ? std::string("no tasks\n") : SparseTable(std::move(rows), 5));
   }
   console.out.flush();
   if (!request.page_token().empty()) {
