@@ -5,6 +5,8 @@ its arguments ask for, and so does this file. An empty one means the library's d
 
   enqueue QUEUE ID TIME_LIMIT   adds each line of stdin as soon as it comes
   batch QUEUE                   adds all lines of stdin at once. Both print "TASK_ID FIRST_STATE" or "TASK_ID new"
+  debounce QUEUE KEY DELAY MAX_DELAY
+                                as batch, with that replace key
   wait QUEUE ID                 prints the task's result; a problem with it, or why the task failed, goes to stderr
   work QUEUE CONCURRENCY PREFETCH LEASE NEXT_QUEUE GRACE STUCK
                                 SIGTERM stops it. It exits with 0, or with 1 and the worker's error on stderr
@@ -24,6 +26,8 @@ A handler logs "begins TASK_ID ATTEMPT", and does what the payload says:
   fail                 fails, and leaves the pause to the worker
   crash                throws, panics, or is killed by a signal
   retry SECONDS        fails, and names the pause
+  snooze SECONDS TIMES snoozes with the reason "too early" until it has done so that often, then returns that count
+  hold SECONDS TIMES   the same for its whole group
   result BYTES         returns a result of that size
   unencodable          returns something that can't be a result
   then COUNT BYTES ID  adds that many follow-up tasks of that size to NEXT_QUEUE; the id is optional
@@ -124,6 +128,11 @@ class Library:
     def batch(self, servers, queue, payloads):
         return Producer(self._start(servers, "batch", queue), self._receipt).add_last(payloads)
 
+    def debounce(self, servers: str, queue: str, payloads: list[str], key: str, delay: int,
+                 max_delay: int | str = "") -> list[Receipt]:
+        process = self._start(servers, "debounce", queue, key, delay, max_delay)
+        return Producer(process, self._receipt).add_last(payloads)
+
     def wait(self, servers, queue, task_id, payload):
         """Returns the result, and what the client said about it."""
         process = self._start(servers, "wait", queue, task_id)
@@ -163,6 +172,12 @@ class Command(Library):
 
     def batch(self, servers, queue, payloads):
         return self.producer(servers, queue).add_last(payloads)
+
+    def debounce(self, servers: str, queue: str, payloads: list[str], key: str, delay: int,
+                 max_delay: int | str = "") -> list[Receipt]:
+        options = ["--replace-key", key, *flag("--delay", delay, "s"), *flag("--max-delay", max_delay, "s")]
+        process = self._start(servers, "enqueue", "--json", "--queue", queue, *options)
+        return Producer(process, self._receipt).add_last(payloads)
 
     def wait(self, servers, queue, task_id, payload):
         process = self._start(servers, "enqueue", "--wait", "--queue", queue, "--task-id", task_id, payload)

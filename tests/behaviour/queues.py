@@ -15,9 +15,9 @@ class Queue:
     def call(self, path="", body=None):
         return self.node.call(f"queues/{self.name}{path}", body)
 
-    def add(self, **payloads):
+    def add(self, group="", /, **payloads):
         """Adds tasks, given as id=payload."""
-        tasks = [{"task_id": name, "payload": base64.b64encode(text.encode()).decode()}
+        tasks = [{"task_id": name, "group": group, "payload": base64.b64encode(text.encode()).decode()}
                  for name, text in payloads.items()]
         self.call("/tasks:batch", {"tasks": tasks, "atomic": True})
 

@@ -14,20 +14,15 @@ def by_group(tasks):
 
 
 class Limits(Case):
-    def fill(self, queue, **sizes):
-        tasks = [{"task_id": f"{group}-{number}", "group": "" if group == "none" else group}
-                 for group, size in sizes.items() for number in range(size)]
-        self.cluster.call(f"queues/{queue}/tasks:batch", {"tasks": tasks, "atomic": True})
-
     def test_a_group_at_its_limit_holds_up_no_other_also_after_a_failover(self):
         c = self.cluster
         self.assertRegex(c.fila("queue", "create", "jobs", "--max-leased-per-group", "2"), r"max leased +2 per group\n")
-        self.fill("jobs", ana=50, bob=3, none=4)
+        c.fill("jobs", ana=50, bob=3, none=4)
         held = c.lease("jobs")
         self.assertEqual(by_group(held), {"ana": 2, "bob": 2, "none": 4})
         killed = c.kill_leader()
         self.assertEqual(c.lease("jobs"), [])
-        self.fill("jobs", eva=3)
+        c.fill("jobs", eva=3)
         c.settle("ack", next(task for task in held if task["task_id"] == "ana-0"))
         self.assertEqual(by_group(c.lease("jobs")), {"ana": 1, "eva": 2})
         c.start(killed)
@@ -35,7 +30,7 @@ class Limits(Case):
 
     def test_a_new_limit_counts_the_tasks_that_are_leased_already(self):
         c = self.cluster
-        self.fill("late", ana=10)
+        c.fill("late", ana=10)
         held = c.lease("late", most=3)
         c.fila("queue", "update", "late", "--max-leased-per-group", "3")
         self.assertEqual(c.json("queue", "stats", "late")[0]["settings"]["max_leased_per_group"], 3)
@@ -49,7 +44,7 @@ class Limits(Case):
         c = self.cluster
         c.fila("queue", "create", "many", "--max-leased-per-group", "1")
         for part in range(3):
-            self.fill("many", **{f"g{part}x{number}": 2 for number in range(400)})
+            c.fill("many", **{f"g{part}x{number}": 2 for number in range(400)})
         for limit in ("1", "2"):
             c.fila("queue", "update", "many", "--max-leased-per-group", limit)
             held = by_group(c.lease("many", most=600) + c.lease("many", most=600))
@@ -64,7 +59,7 @@ class Limits(Case):
         c.wait_ready()
         c.fila("queue", "create", "default", "--max-leased-per-group", "1")
         c.call("queues/default/tasks:batch", {"tasks": [{"payload": "/w==", "priority": 9}] * 150, "atomic": True})
-        self.fill("default", ana=2, bob=1)
+        c.fill("default", ana=2, bob=1)
         line = {"type": "dequeue", "source": 7, "target": None, "lamport_ts": 1, "payload": {}}
 
         def next_task():

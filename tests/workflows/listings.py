@@ -60,8 +60,8 @@ class Groups(Case):
         c.settle("nack", failed, delay="3600s")
         c.settle("nack", dead, reject=True)
         self.assertEqual(c.json("group", "list", "mixed"),
-                         [{"group": "ana", "tasks": 5, "ready": 1, "in_progress": 2},
-                          {"group": "bob", "tasks": 2, "ready": 2, "in_progress": 0}])
+                         [{"group": "ana", "tasks": 5, "ready": 1, "in_progress": 2, "waits_for": []},
+                          {"group": "bob", "tasks": 2, "ready": 2, "in_progress": 0, "waits_for": []}])
         self.assertRegex(c.fila("group", "list", "mixed"), r"^group +tasks +ready +in progress\nana +5 +1 +2\nbob ")
         c.call("queues/mixed:purge", {})
         self.assertEqual(c.fila("group", "list", "mixed"), "no groups\n")

@@ -50,6 +50,44 @@ class Sets(SetCase):
         self.assert_follow_up("album", done=3, failed=0)
         self.assert_refused("SET_NOT_OPEN", "queues/small/tasks", {"set": "album"})
 
+    def test_a_parent_waits_for_the_follow_ups_of_its_sets(self) -> None:
+        c = self.cluster
+        self.open("year")
+        for month in ("may", "june"):
+            self.open(month, "--parent", "year")
+        c.add("days", "one", set="may")
+        c.fila("set", "close", "may")
+        self.assertEqual(c.fila("set", "close", "year"), "closed: 2 pending, 0 done, 0 failed\n")
+        self.assertRegex(c.fila("set", "show", "may"), r"\nparent +year\n")
+        self.assertRegex(c.fila("set", "list"), r"\nmay .* may-end +year\n")
+        c.fila("set", "delete", "june")
+        c.settle("ack", *c.lease("days"))
+        [report] = c.lease("may-end")
+        self.assertEqual((report["set"], report["headers"]["fila-set"]), ("year", "may"))
+        self.assertEqual(c.counts("year"), ("CLOSED", 1, 0, 1))
+        c.settle("ack", report)
+        self.assert_follow_up("year", done=1, failed=1)
+        for parent in ("year", "no-such-set"):
+            self.assert_refused("SET_NOT_OPEN", "sets", {"name": "july", "task": {"set": parent}})
+
+    def test_a_redriven_member_counts_again_only_if_its_set_asks(self) -> None:
+        c = self.cluster
+        self.open("forgiving", "--count-redriven")
+        self.open("unforgiving")
+        self.assertRegex(c.fila("set", "show", "forgiving"), r"\nredriven +members count again\n")
+        for name in ("forgiving", "unforgiving"):
+            c.add("flaky", name, set=name)
+        for queue, options in ("flaky", []), ("second-chance", ["--to", "second-chance"]):
+            c.settle("nack", *c.lease("flaky"), reject=True)
+            self.assertEqual(c.counts("forgiving"), ("OPEN", 0, 0, 1), queue)
+            c.fila("dlq", "redrive", "--queue", "flaky", *options)
+            self.assertEqual(c.counts("forgiving"), ("OPEN", 1, 0, 0), queue)
+        for name in ("forgiving", "unforgiving"):
+            c.fila("set", "close", name)
+        self.assert_follow_up("unforgiving", done=0, failed=1)
+        c.settle("ack", *c.lease("second-chance"))
+        self.assert_follow_up("forgiving", done=1, failed=0)
+
     def test_an_open_set_waits_although_nothing_is_pending(self):
         c = self.cluster
         self.open("early")
@@ -135,7 +173,7 @@ class Sets(SetCase):
         page = c.call("sets?page_size=2&page_token=zz")
         self.assertEqual(([one["name"] for one in page["sets"]], page["next_page_token"]), (["zz-1", "zz-2"], "zz-3"))
         self.assertEqual(c.json("set", "list")[-1]["name"], "zz-3")
-        self.assertRegex(c.fila("set", "list"), r"\nzz-3 +open +0 +0 +0 +zz-3-end\n")
+        self.assertRegex(c.fila("set", "list"), r"\nzz-3 +open +0 +0 +0 +zz-3-end( +-)?\n")
         self.assertRegex(c.fila("set", "show", "zz-3"), r"state +open\n(.*\n)*abandon after +168h\n")
         for words in (("set", "close"), ("enqueue", "--set")):
             wait_until("a name is offered", lambda: c.run("__complete", *words, "zz-3").stdout == "zz-3\t0 pending\n")
@@ -170,7 +208,7 @@ class Sets(SetCase):
                                ("ABANDON_AFTER_OUT_OF_RANGE", {"abandon_after": "31622401s"}),
                                ("TASK_ID_NOT_ALLOWED", {"task": {"task_id": "x"}}),
                                ("DELIVER_AT_NOT_ALLOWED", {"task": {"deliver_at": "2026-01-01T00:00:00Z"}}),
-                               ("SET_NOT_ALLOWED", {"task": {"set": "taken"}}),
+                               ("REPLACE_KEY_WITH_SET", {"task": {"set": "taken", "replace_key": "k"}}),
                                ("HEADER_RESERVED", {"task": {"headers": {"fila-set-failed": "0"}}}),
                                ("PRIORITY_OUT_OF_RANGE", {"task": {"priority": 10}}),
                                ("TASK_TOO_LARGE", {"task": {"payload_text": "x" * 65537}})):

@@ -1,5 +1,6 @@
 """A cluster with short ways to call it, and the base class of the tests of this folder."""
 
+import datetime
 import json
 import subprocess
 import unittest
@@ -19,12 +20,22 @@ def lease_of(task):
     return {"task_id": task["task_id"], "lease_token": task["lease_token"]}
 
 
+def seconds_between(earlier: str, later: str) -> float:
+    return (datetime.datetime.fromisoformat(later) - datetime.datetime.fromisoformat(earlier)).total_seconds()
+
+
 class Cluster(harness.cluster.Cluster):
     def add(self, queue, task_id, **fields):
         return self.call(f"queues/{queue}/tasks", {"task_id": task_id, **fields})["receipt"]
 
-    def lease(self, queue, most=100):
-        request = {"max_tasks": most, "lease_duration": LONG_LEASE, "request_id": str(uuid.uuid4())}
+    def fill(self, queue, **sizes):
+        tasks = [{"task_id": f"{group}-{number}", "group": "" if group == "none" else group}
+                 for group, size in sizes.items() for number in range(size)]
+        self.call(f"queues/{queue}/tasks:batch", {"tasks": tasks, "atomic": True})
+
+    def lease(self, queue, most=100, wait=0):
+        request = {"max_tasks": most, "wait": f"{wait}s", "lease_duration": LONG_LEASE,
+                   "request_id": str(uuid.uuid4())}
         return self.call(f"queues/{queue}/tasks:dequeue?payloads=text", request)["tasks"]
 
     def settle(self, action, *tasks, **fields):
@@ -59,12 +70,12 @@ class Case(unittest.TestCase):
         cls.cluster = cls.enterClassContext(Cluster())
         cls.cluster.wait_ready()
         # Until then, the leader takes a node for one of an older version.
-        wait_until("sets are known", cls.opens_a_set)
+        wait_until("all features are known", cls.opens_a_set)
         cls.cluster.fila("set", "delete", "probe")
 
     @classmethod
     def opens_a_set(cls):
-        done = cls.cluster.run("set", "open", "probe")
+        done = cls.cluster.run("set", "open", "probe", "--count-redriven")
         assert done.returncode == 0 or "need version" in done.stderr, done.stderr
         return done.returncode == 0
 

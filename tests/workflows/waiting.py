@@ -105,7 +105,7 @@ class Waiting(Case):
         self.assert_waits("limited", "ana-2", "GROUP_LIMIT ana-1@ws-1", "QUEUE_LIMIT ana-1@ws-1 bob-1@ws-2")
         [got] = c.json("task", "get", "--queue", "limited", "ana-2")
         self.assertEqual(got["task"]["waits_for"][0]["text"], "Its group has reached its limit of 1 task at a time "
-                         "(--max-leased-per-group). Task ana-1 is running on worker ws-1.")
+                         "(--max-leased-per-group, or its own). Task ana-1 is running on worker ws-1.")
         self.assertEqual(c.call("queues/limited")["oldest_task_id"], "ana-2")
         self.assertEqual([one["demand"] for one in c.json("queue", "list") if one["queue"] == "limited"], [2])
         self.assertEqual(c.metric(1, 'fila_queue_demand{queue="limited"}'), 2)

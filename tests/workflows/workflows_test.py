@@ -1,11 +1,13 @@
 #!/usr/bin/python3
-"""Sets, limits per group, skipped ticks, progress and wait reasons on real nodes. Needs a build."""
+"""Sets, control of groups, debouncing, skipped ticks, progress and wait reasons on real nodes. Needs a build."""
 
 import sys
 
 sys.path.append(f"{sys.path[0]}/..")
 
+from debounce import Debounce  # noqa: F401
 from failures import Failures  # noqa: F401
+from group_control import GroupControl  # noqa: F401
 from harness import main
 from insight import Insight  # noqa: F401
 from limits import Limits  # noqa: F401

@@ -51,10 +51,10 @@ void EnqueueLines(Client& client, const std::string& queue, v1::NewTask task) {
   while (std::getline(std::cin, *task.mutable_payload())) Show(Must(client.Enqueue(queue, task)));
 }
 
-void EnqueueAll(Client& client, const std::string& queue) {
+void EnqueueAll(Client& client, const std::string& queue, v1::NewTask task) {
   v1::EnqueueBatchRequest request;
   request.set_queue(queue);
-  for (std::string line; std::getline(std::cin, line);) request.add_tasks()->set_payload(line);
+  while (std::getline(std::cin, *task.mutable_payload())) *request.add_tasks() = task;
   for (const auto& result : Must(client.EnqueueBatch(request))) Show(Must(result));
 }
 
@@ -121,6 +121,13 @@ struct Attempt {
     }
     const auto number = static_cast<uint32_t>(std::stoul(words[1]));
     if (verb == "retry") return {.kind = Verdict::Kind::kNack, .reason = "later", .delay = absl::Seconds(number)};
+    if (verb == "snooze" || verb == "hold") {
+      if (task.snoozes() >= std::stoul(words[2])) return {.result = absl::StrCat(task.snoozes())};
+      return {.kind = Verdict::Kind::kSnooze,
+              .reason = "too early",
+              .delay = absl::Seconds(number),
+              .whole_group = verb == "hold"};
+    }
     if (verb == "result") return {.result = std::string(number, 'x')};
     if (verb == "sleep") WorkFor(std::chrono::seconds(number), stop);
     if (verb == "hang" && task.attempt() <= number) return Hang();
@@ -271,7 +278,13 @@ void Run(const std::string& command, const std::string& queue, std::vector<std::
     if (!more[1].empty()) task.mutable_time_limit()->set_seconds(std::stoi(more[1]));
     EnqueueLines(client, queue, task);
   } else if (command == "batch") {
-    EnqueueAll(client, queue);
+    EnqueueAll(client, queue, {});
+  } else if (command == "debounce") {
+    v1::NewTask task;
+    task.set_replace_key(more[0]);
+    task.mutable_delay()->set_seconds(std::stoi(more[1]));
+    if (!more[2].empty()) task.mutable_max_delay()->set_seconds(std::stoi(more[2]));
+    EnqueueAll(client, queue, task);
   } else if (command == "wait") {
     const v1::WaitTaskResponse response = WaitFor(client, queue, more[0]);
     std::cout << response.result();

@@ -66,6 +66,14 @@ func handler(nextQueue string) fila.Handler {
 			}
 		case "retry":
 			return nil, fila.RetryAfter(seconds(words[1]), errors.New("later"))
+		case "snooze", "hold":
+			if task.Snoozes >= number(words[2]) {
+				return fmt.Append(nil, task.Snoozes), nil
+			}
+			if words[0] == "hold" {
+				return nil, fila.SnoozeGroup(seconds(words[1]), "too early")
+			}
+			return nil, fila.Snooze(seconds(words[1]), "too early")
 		case "result":
 			return bytes.Repeat([]byte("x"), number(words[1])), nil
 		case "then":
@@ -145,7 +153,7 @@ func onSet(ctx context.Context, client *fila.Client, queue, name, line string) (
 }
 
 func main() {
-	command, queue, more := os.Args[1], os.Args[2], append(os.Args[3:], "", "")
+	command, queue, more := os.Args[1], os.Args[2], append(os.Args[3:], "", "", "")
 	config := fila.Config{}
 	if command == "crowd" {
 		config.Timeout = seconds(more[1])
@@ -155,10 +163,11 @@ func main() {
 	switch command {
 	case "enqueue":
 		enqueueLines(client, queue, fila.Task{ID: more[0], TimeLimit: seconds(more[1])})
-	case "batch":
+	case "batch", "debounce":
 		var tasks []fila.Task
 		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-			tasks = append(tasks, fila.Task{Payload: []byte(lines.Text())})
+			tasks = append(tasks, fila.Task{Payload: []byte(lines.Text()), ReplaceKey: more[0],
+				Delay: seconds(more[1]), MaxDelay: seconds(more[2])})
 		}
 		for _, receipt := range must(client.EnqueueBatch(ctx, queue, tasks)) {
 			show(receipt)

@@ -70,6 +70,10 @@ def outcome(task):
         sys.exit("crashed")
     if verb == "retry":
         raise fila.Retry("later", delay=int(first))
+    if verb in ("snooze", "hold"):
+        if task.snoozes >= int(second):
+            return str(task.snoozes)
+        raise fila.Later(int(first), "too early", whole_group=verb == "hold")
     if verb == "then":
         return fila.Done(then=[(MORE[3], fila.NewTask(bytes(int(second)), id=third))] * int(first))
     if verb == "spawn":
@@ -150,6 +154,11 @@ async def main():
     client = (fila.aio.Client if STYLE == "asyncio" else fila.Client)(**options)
     if COMMAND == "enqueue":
         await enqueue_lines(client, id=MORE[0], **given(float, time_limit=MORE[1]))
+    elif COMMAND == "debounce":
+        times = given(float, delay=MORE[1], max_delay=MORE[2])
+        tasks = [fila.NewTask(line, replace_key=MORE[0], **times) for line in sys.stdin.read().splitlines()]
+        for receipt in await call(client.enqueue_many, QUEUE, tasks):
+            show_receipt(receipt)
     elif COMMAND == "batch":
         for receipt in await call(client.enqueue_many, QUEUE, sys.stdin.read().splitlines()):
             show_receipt(receipt)

@@ -13,12 +13,17 @@ report() {
   note=$(letters 1000 | sed 's/x/€/g') count=0
   while sleep 0.1; do echo "$((count += 1))/1000000 $note"; done >"$FILA_PROGRESS"
 }
+snooze() {
+  if [ "$FILA_SNOOZES" -lt "$second" ]; then echo "$1: too early" >"$FILA_SNOOZE"; else printf %s "$FILA_SNOOZES"; fi
+}
 case $verb in
   echo) printf %s "$first" ;;
   sleep) sleep "$first" ;;
   hang) ! hangs || exec sleep 600 ;;
   stuck) trap '' TERM && exec sleep 600 ;;
   crash) kill -KILL $$ ;;
+  snooze) snooze "${first}s" ;;
+  hold) snooze "group ${first}s" ;;
   result) letters "$first" ;;
   then) letters "$second" ;;
   counts) printf %s "$FILA_HEADER_FILA_SET $FILA_HEADER_FILA_SET_DONE $FILA_HEADER_FILA_SET_FAILED" ;;
