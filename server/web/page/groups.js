@@ -1,9 +1,11 @@
-// The fullest groups of a queue. Counting a million takes seconds, so the page does that seldom, and in the background.
+// The fullest groups of a queue, and those that are held or have settings of their own.
+// Counting a million takes seconds, so the page does that seldom, and in the background.
 
-import {queuePath, read} from "./api.js";
+import {call, queuePath, read} from "./api.js";
 import {el} from "./dom.js";
 import {ago, count, counted} from "./format.js";
-import {queueAddress} from "./links.js";
+import {canResume, groupControls} from "./group_controls.js";
+import {groupAddress} from "./links.js";
 
 const FIRST_GROUPS = 5;
 const GROUPS_MAX = 1000;  // the most that a node returns
@@ -11,13 +13,19 @@ const COUNT_MILLISECONDS = 60_000;
 const REST_MILLISECONDS_MIN = 10_000;
 const RESTS_PER_COUNT = 100;
 
+const isRestricted = ({settings, waits_for: reasons}) => settings || reasons?.length;
+// Rates and limits hold many groups for a moment, so those that somebody has singled out come first.
+const rank = (summary) => (canResume(summary) ? 0 : summary.settings ? 1 : 2);
+
 class Groups {
-  #answer;  // ListGroupsResponse
+  #answer;               // ListGroupsResponse
+  #restricted;           // the same, with the restricted groups among others
+  #singles = new Map();  // { summary, index } by name, for groups that were read alone
   #problem = null;
   #countedAt = 0;
   #dueAt = 0;
   #counting = false;
-  #shown = FIRST_GROUPS;
+  #shown = {fullest: FIRST_GROUPS, restricted: FIRST_GROUPS};
   onChange = () => {};
 
   constructor(queue) {
@@ -35,9 +43,11 @@ class Groups {
     const start = Date.now();
     try {
       // It has no signal, because the next view of this queue can use the answer.
-      const query = {max_groups: GROUPS_MAX};
-      this.#answer = await read(queuePath(this.queue, "/groups"), query, undefined, COUNT_MILLISECONDS);
+      const list = (query) =>
+          read(queuePath(this.queue, "/groups"), {max_groups: GROUPS_MAX, ...query}, undefined, COUNT_MILLISECONDS);
+      this.#answer = await list();
       this.#countedAt = Date.now();
+      this.#restricted = this.#answer.total_groups > GROUPS_MAX ? await list({only_restricted: true}) : this.#answer;
       this.#problem = null;
     } catch (error) {
       // A node of an earlier version has no such call.
@@ -48,10 +58,53 @@ class Groups {
     this.onChange();
   }
 
+  // Reads one group, which is quick.
+  async look(group, consistency = "READ_CONSISTENCY_LOCAL") {
+    try {
+      const {groups, index} = await call("GET", queuePath(this.queue, "/groups"), {query: {group, consistency}});
+      if (Number(index) < this.#singles.get(group)?.index) return;
+      this.#singles.set(group, {summary: groups?.[0] ?? {group}, index: Number(index)});
+    } catch {
+      this.#singles.delete(group);  // the list of tasks reports a wrong name or a lost node
+    }
+    this.onChange();
+  }
+
+  #controls(summaries) {
+    return groupControls(this.queue, summaries, (group) => this.look(group, "READ_CONSISTENCY_LINEARIZABLE"));
+  }
+
+  // Nothing until `look` has read this group.
+  controlsOf(group) {
+    return this.#singles.has(group) && this.#controls([this.#singles.get(group).summary]);
+  }
+
+  #more(list, total) {
+    const onclick = () => {
+      this.#shown[list] *= 4;
+      this.onChange();
+    };
+    return total > this.#shown[list] && el("button", {"data-key": "more", onclick}, "More groups");
+  }
+
+  // Nothing if no group is held or has settings of its own.
+  restrictedSection() {
+    const {groups = [], index = 0, total_groups: total = 0} = this.#restricted ?? {};
+    const known = new Map(groups.map((summary) => [summary.group, summary]));
+    for (const [group, single] of this.#singles)
+      if (single.index > Number(index)) known.set(group, single.summary);
+    const all = [...known.values()].filter(isRestricted).sort((one, other) => rank(one) - rank(other));
+    if (!all.length) return null;
+    const amount = total > GROUPS_MAX ? `the fullest of ${count(total)}` : counted(all.length, "group");
+    return el("section", {class: "restricted", "data-key": "restricted"},
+        el("h2", {}, "Groups with holds or own limits", el("small", {}, amount)),
+        this.#controls(all.slice(0, this.#shown.restricted)),
+        el("p", {class: "follow bulk", "data-key": "follow"}, this.#more("restricted", all.length)));
+  }
+
   #table(groups, chosen) {
     const row = ({group, tasks, ready, in_progress: inProgress}) => {
-      const href =
-          `${queueAddress(this.queue)}?${new URLSearchParams({group, ...(Number(ready) && {state: "ready"})})}`;
+      const href = groupAddress(this.queue, {group, ready});
       return el("tr", {"data-key": group},
           el("th", {scope: "row"}, el("a", {href, title: group, "aria-current": group === chosen && "true"}, group)),
           [tasks, ready, inProgress].map(
@@ -61,7 +114,7 @@ class Groups {
     return el("table", {class: "brief"},
         el("thead", {},
             el("tr", {}, el("th", {scope: "col"}, "Group"), head("Tasks", "Dead letters included"), head("Ready"),
-                head("In progress", "Leased, or waiting for a retry"))),
+                head("In progress", "Leased, snoozed, or waiting for a retry"))),
         el("tbody", {}, groups.map(row)));
   }
 
@@ -69,18 +122,13 @@ class Groups {
   section({chosen, expected}) {
     const all = this.#answer?.groups ?? [];
     if (!all.length && !(expected && (this.#problem || (this.#counting && !this.#answer)))) return null;
-    const more = () => {
-      this.#shown *= 4;
-      this.onChange();
-    };
     return el("section", {class: "groups", "data-key": "groups"},
         el("h2", {}, "Fullest groups",
             all.length > 0 &&
                 el("small", {}, `${counted(this.#answer.total_groups, "group")}, counted ${ago(this.#countedAt)}`)),
         this.#problem && el("p", {class: "empty"}, `They can't be counted: ${this.#problem.message}`),
-        all.length > 0 && this.#table(all.slice(0, this.#shown), chosen),
-        el("p", {class: "follow bulk", "data-key": "follow"},
-            all.length > this.#shown && el("button", {"data-key": "more", onclick: more}, "More groups"),
+        all.length > 0 && this.#table(all.slice(0, this.#shown.fullest), chosen),
+        el("p", {class: "follow bulk", "data-key": "follow"}, this.#more("fullest", all.length),
             el("button", {"data-key": "count", disabled: this.#counting, onclick: () => this.#count()},
                 this.#counting ? "Counting …" : "Count again")));
   }

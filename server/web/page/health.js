@@ -74,12 +74,15 @@ function waitGrows() {
 
 function queueProblems(all) {
   const stranded = all.filter((queue) => queue.stranded).sort((one, other) => other.ready - one.ready);
-  // These have workers that do something else, or nobody knows. If one gets shorter, somebody works on it after all.
-  const alone = all.filter((queue) => !queue.stranded && queue.oldest > IDLE_SECONDS_MAX && !queue.leased &&
+  // If one gets shorter, somebody works on it after all.
+  const idle = all.filter((queue) => !queue.stranded && queue.oldest > IDLE_SECONDS_MAX && !queue.leased &&
           !queue.stopped && queue.growth >= 0);
+  // These have workers that do something else, or nobody knows.
+  const alone = idle.filter((queue) => !queue.heldBack);
+  const blocked = idle.filter((queue) => queue.blocked);
   const late = waitGrows() ? all.filter((queue) => queue.oldest > WAIT_SECONDS_MAX && queue.leased) : [];
   const slow = late.filter((queue) => !queue.heldBack);
-  const limited = late.filter((queue) => queue.heldBack && !queue.stopped);
+  const limited = [...late, ...idle].filter((queue) => queue.heldBack && !queue.stopped && !queue.blocked);
   const dead = all.filter((queue) => queue.dead > 0);
   const paused = all.filter((queue) => queue.stopped || queue.closed);
   const waiting = (some) => `${counted(sum(some, "ready"), "task")} ready, the oldest for ${
@@ -106,7 +109,7 @@ function queueProblems(all) {
     }),
     ...problemOf(limited, {
       level: "warn",
-      title: (where) => `A limit holds back tasks in ${where}`,
+      title: (where) => `A limit or pause holds back tasks in ${where}`,
       text: waiting(limited),
       sort: "oldest",
     }),
@@ -116,6 +119,8 @@ function queueProblems(all) {
       text: "They failed for good. Fix the cause, then redrive them.",
       sort: "dead",
     }),
+    ...problemOf(
+        blocked, {level: "note", title: (where) => `Held back: ${where}`, text: waiting(blocked), sort: "oldest"}),
     ...problemOf(paused, {level: "note", title: (where) => `Paused: ${where}`, text: "", sort: "name"}),
   ];
 }

@@ -1,9 +1,11 @@
-// Links to the views of a queue, a task, a set and a worker.
+// Links to the views of a queue, a group, a task, a set and a worker.
 
 import {el} from "./dom.js";
 
 export const queueAddress = (name) => `#/queues/${encodeURIComponent(name)}`;
 const taskAddress = (queue, id) => `${queueAddress(queue)}/tasks/${encodeURIComponent(id)}`;
+export const groupAddress = (queue, {group, ready}) =>
+    `${queueAddress(queue)}?${new URLSearchParams({group, ...(Number(ready) && {state: "ready"})})}`;
 export const setAddress = (name) => `#/sets/${encodeURIComponent(name)}`;
 export const workersAddress = (queue) => (queue ? `#/workers?${new URLSearchParams({queue})}` : "#/workers");
 

@@ -84,6 +84,7 @@ class QueueView {
       await this.#readTasks();
       this.#admin = true;
       this.#groups.countIfDue();
+      if (this.query.get("group")) await this.#groups.look(this.query.get("group"));
       await this.#readFailures();
     } catch (error) {
       if (error.http !== 403) throw error;
@@ -250,7 +251,7 @@ class QueueView {
         el("header", {class: "title"},
             el("h2", {}, `${this.#state} tasks`, group && el("small", {}, `of the group ${group}`)),
             group && this.#states(), page?.tasks.length > 0 && this.#bulk()),
-        this.#filters(), taskTable(page, this.name, this.#state),
+        this.#filters(), this.#groups.controlsOf(group), taskTable(page, this.name, this.#state),
         page?.next && el("p", {class: "follow"}, el("button", {onclick: more}, "Show more")));
   }
 
@@ -268,7 +269,7 @@ class QueueView {
         this.#tabs(), failureTable(this.#failures, this.name, this.refresh),
         el("div", {class: "pair", "data-key": "pair"}, queueWorkers(this.name, stats, this.#workers),
             this.#groups.section(groups)),
-        this.#tasks(),
+        this.#tasks(), this.#groups.restrictedSection(),
         el("section", {"data-key": "settings"}, el("h2", {}, "Settings"), settingList(stats.settings),
             this.#admin !== false &&
                 el("p", {}, this.#button("Change settings", () => changeSettings(this.name, stats.settings), ""))));

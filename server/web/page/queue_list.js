@@ -21,6 +21,7 @@ function summary(queue, before, now) {
       [queue.ready, queue.leased, queue.delayed, queue.dead].map((n) => Number(n ?? 0));
   const open = ready + leased + delayed;
   const rates = ratesOf(queue, before?.rates, now);
+  const blocked = ready > 0 && Number(queue.demand) === 0;  // nothing runs, and no worker would get a task
   return {
     name: queue.queue,
     ready,
@@ -29,9 +30,10 @@ function summary(queue, before, now) {
     dead,
     open,
     oldest: ready ? seconds(queue.oldest_age) : 0,
-    workers: queue.workers,                                                 // undefined if that is not known
-    stranded: queue.workers === 0 && !queue.deliveries_paused ? ready : 0,  // tasks that only lack a worker
-    heldBack: Number(queue.demand ?? Infinity) < ready + leased,            // more workers would not get them all
+    workers: queue.workers,  // undefined if that is not known
+    stranded: queue.workers === 0 && !queue.deliveries_paused && !blocked ? ready : 0,  // tasks that only lack a worker
+    heldBack: Number(queue.demand ?? Infinity) < ready + leased,  // more workers would not get them all
+    blocked,
     rates,
     added: rates.added,
     ended: rates.ended,

@@ -42,7 +42,8 @@ function row(queue, index, refresh) {
   };
   return el("tr", {"data-key": queue.name, "aria-rowindex": index + 2},
       el("th", {scope: "row"}, el("a", {href: address(queue.name), title: queue.name}, queue.name),
-          (state(queue) || queue.stranded > 0) && el("span", {class: "tag"}, state(queue) || "no worker")),
+          (state(queue) || queue.blocked || queue.stranded > 0) &&
+              el("span", {class: "tag"}, state(queue) || (queue.blocked ? "held back" : "no worker"))),
       COLUMNS.slice(1).map(({key, show, look = ""}) => el("td", {
         class: `number ${look}${key === "dead" && queue.dead ? " bad" : ""}${queue[key] ? "" : " zero"}`,
       },

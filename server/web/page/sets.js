@@ -61,10 +61,11 @@ function closeSet({name, queue}) {
   });
 }
 
-function deleteSet({name}) {
+function deleteSet({name, parent}) {
+  const inParent = parent ? `, and counts as a failed member of ${parent}` : "";
   return ask({
     title: `Delete ${name}?`,
-    text: "Its follow-up task is never added. Its members stay in their queues.",
+    text: `Its follow-up task is never added${inParent}. Its members stay in their queues.`,
     verb: "Delete the set",
     danger: true,
     fila: ["set", "delete", name],
@@ -88,7 +89,8 @@ function facts(set) {
   const [pending, done, failed] = countsOf(set).map(count);
   const rows = [
     ["Ended", progress(set)], ["Pending", pending], ["Done", done], ["Failed", failed],
-    ["Follow-up goes to", queueLink(set.queue)],
+    ["Redriven members", set.count_redriven ? "count again" : "stay failed"],
+    ["Follow-up goes to", queueLink(set.queue)], set.parent && ["Parent set", setLink(set.parent)],
     stateOf(set) === "finished" && ["Follow-up", taskLink(set.queue, set.task_id)],
     stateOf(set) === "open" && ["Forgotten if idle for", duration(seconds(set.abandon_after))]
   ].filter(Boolean);

@@ -13,14 +13,15 @@ const time = {
   parse: (text) => (parseDuration(text) === undefined ? undefined : `${parseDuration(text)}s`),
   hint: DURATION_HINT,
 };
-const number = {
+export const number = {
   show: count,
   write: (value) => (Number(value ?? 0) ? String(value) : ""),
   parse: (text) => (/^\d+$/.test(text) ? Number(text) : undefined),
   hint: "Write a whole number, such as 1000.",
 };
-const perSecond = {
-  show: (rate) => count(rate.per_second),
+export const perSecond = {
+  show: ({per_second: rate, burst}, unit = "") =>
+      count(rate) + unit + (burst > 1 ? `, in bursts of up to ${count(burst)}` : ""),
   write: (rate) => number.write(rate?.per_second),
   parse: (text) => (/^\d+(\.\d+)?$/.test(text) ? {per_second: Number(text)} : undefined),
   hint: "Write a number, such as 5 or 0.5.",
@@ -74,6 +75,13 @@ const SETTINGS = [
   },
   {key: "rate", name: "Deliveries per second", zero: "no limit", flag: "--rate", ...perSecond},
   {
+    key: "rate_per_group",
+    name: "Deliveries per group and second",
+    zero: "no limit",
+    flag: "--rate-per-group",
+    ...perSecond
+  },
+  {
     key: "ordered_groups",
     name: "Groups",
     flag: "--ordered-groups",
@@ -87,7 +95,7 @@ export function settingList(settings = {}) {
   return el("dl", {class: "settings"}, SETTINGS.map(row));
 }
 
-function field({key, name, zero, required, choices, write, parse, hint}, settings) {
+export function field({key, name, zero, required, choices, write, parse, hint}, settings) {
   const value = write(settings[key]);
   const check = ({target}) => target.setCustomValidity(parse(target.value.trim() || "0") === undefined ? hint : "");
   const input = choices

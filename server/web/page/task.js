@@ -5,7 +5,7 @@ import {queuePath, read, readTask} from "./api.js";
 import {el, render} from "./dom.js";
 import {reasonOf} from "./failures.js";
 import {ago, bytes, content, count, counted, duration, indented, moment, seconds, until} from "./format.js";
-import {setLink, workerLink} from "./links.js";
+import {groupAddress, setLink, taskLink, workerLink} from "./links.js";
 import {repeat} from "./live.js";
 import {taskProgress} from "./progress.js";
 import {waitBox} from "./waiting.js";
@@ -44,6 +44,10 @@ function why(task, stats, attempts) {
     case "TASK_STATE_ACKED":
       return ["good", "It is done."];
     case "TASK_STATE_CANCELLED":
+      if (task.replaced_by)
+        return [
+          "note", "It was replaced by ", taskLink(task.queue, task.replaced_by), ", a newer task with the same key."
+        ];
       return ["note", "It was cancelled, and is never delivered again."];
     default:
       return ["wait", "It is ready, and nothing is known to hold it back."];
@@ -60,7 +64,7 @@ function life(task, attempts) {
   const running = task.state === "TASK_STATE_LEASED";
   const ends = {
     TASK_STATE_ACKED: ["good", "Done"],
-    TASK_STATE_CANCELLED: ["note", "Cancelled"],
+    TASK_STATE_CANCELLED: ["note", task.replaced_by ? "Replaced" : "Cancelled"],
     TASK_STATE_DEAD: ["bad", "Dead letter"]
   };
   return el("ol", {class: "life"}, step("added", "", "Added", task.enqueue_time),
@@ -76,6 +80,9 @@ function life(task, attempts) {
                                          attempt.worker_id ? ` at ${attempt.worker_id}` : ""}`),
                                  el("p", {class: "reason"}, reasonOf(attempt)),
                                  attempt.progress && el("p", {}, "last progress: ", taskProgress(attempt.progress))))),
+      task.snoozes > 0 &&
+          step("snoozed", "note", task.snoozes === 1 ? "Snoozed once" : `Snoozed ${count(task.snoozes)} times`, null,
+              task.snooze_reason && el("p", {class: "reason"}, task.snooze_reason)),
       running &&
           step("running", "run", `Attempt ${task.attempt} is running`, null,
               task.worker_id && el("p", {}, "at ", workerLink(task.worker_id)),
@@ -97,7 +104,8 @@ function facts({task, headers = {}, traceparent}) {
   const trace = traceparent && el("span", {class: "mono trace", title: traceparent}, traceparent.split("-")[1]);
   const rows = [
     ["Attempts", count(task.attempt)], ["In the queue for", task.age && duration(seconds(task.age))],
-    ["Priority", task.priority], ["Group", task.group], ["Set", task.set && setLink(task.set)],
+    ["Priority", task.priority], ["Group", task.group && el("a", {href: groupAddress(task.queue, task)}, task.group)],
+    ["Replace key", task.replace_key], ["Set", task.set && setLink(task.set)],
     ["Time limit", task.time_limit && duration(seconds(task.time_limit))],
     [task.state === "TASK_STATE_DEAD" ? "Dropped" : "Too late", task.expire_time && moment(task.expire_time)],
     ["Trace id", trace]

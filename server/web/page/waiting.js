@@ -18,10 +18,14 @@ const LABELS = {
   WAIT_KIND_RETRY: "Its retry",
   WAIT_KIND_SUSPECT: "A rule for suspects",
   WAIT_KIND_PRIORITY: "Higher priorities",
+  WAIT_KIND_SNOOZE: "Its snooze",
+  WAIT_KIND_GROUP_PAUSE: "Its group's pause",
+  WAIT_KIND_GROUP_SNOOZE: "Its group's snooze",
+  WAIT_KIND_GROUP_RATE: "Its group's rate",
 };
 
 // These don't end until somebody acts.
-const isStuck = ({kind}) => kind === "WAIT_KIND_NO_WORKER" || kind === "WAIT_KIND_PAUSE";
+const isStuck = ({kind}) => ["WAIT_KIND_NO_WORKER", "WAIT_KIND_PAUSE", "WAIT_KIND_GROUP_PAUSE"].includes(kind);
 
 // A line must not break between the dashes of an option.
 const command = (text) => el(

@@ -1,0 +1,131 @@
+"""Browser tests of held groups, snoozes, replaced tasks and nested sets. browser_test.py runs them."""
+
+from harness import wait_until
+from waiting_views import MARKUP, add, assert_no_markup, take, wait_for_lines
+from work_views import post
+
+# The overview's titles for one queue, as if its tasks had waited for an hour.
+TITLES = """
+    const [name, done] = arguments;
+    Promise.all([import("./health.js"), import("./queue_list.js")]).then(([{health}, {queues}]) => {
+      const found = health([{...queues.all.find((queue) => queue.name === name), oldest: 3600, growth: 0}]);
+      done([found, ...found.more].map(({title}) => title));
+    });"""
+
+
+def fill(page, **texts):
+    wait_until("the form", lambda: page.text("dialog label"))
+    for name, text in texts.items():
+        field = page.browser.find_element("name", name)
+        field.send_keys("\b" * len(field.get_property("value")), text)
+
+
+def confirm(page, verb):
+    page.click(verb, "dialog button")
+    wait_until("the dialog is gone", lambda: not page.text("dialog"))
+
+
+def run_the_shown_command(page, cluster):
+    page.wait_for("fila", "dialog pre")
+    cluster.shell(page.text("dialog pre").split("\n")[0])
+
+
+def a_group_is_limited_paused_and_reset(page, cluster):
+    def own():
+        return cluster.call("queues/pushes/groups")["groups"][0].get("settings")
+
+    add(cluster, "pushes", [{"group": ".."}])
+    page.open("queues/pushes")
+    page.click("Change settings")
+    fill(page, rate_per_group="2.5")
+    page.wait_for("--rate-per-group 2.5", "dialog pre")
+    confirm(page, "Save")
+    assert cluster.call("queues/pushes")["settings"]["rate_per_group"]["per_second"] == 2.5
+    page.click("..", ".groups a")
+    page.click("Change limits")
+    fill(page, burst="7")
+    page.click("Save", "dialog button")
+    page.wait_for("A burst needs a rate.", "dialog")
+    fill(page, rate="0.5", max_leased="0")
+    run_the_shown_command(page, cluster)
+    assert own() == {"rate": {"per_second": 0.5, "burst": 7}, "max_leased": 0}, own()
+    fill(page, burst="8")
+    confirm(page, "Save")
+    page.wait_for("1 task; own rate: 0.5 per second, in bursts of up to 8; own limit: none", ".restricted")
+    page.click("Pause", ".restricted button")
+    confirm(page, "Pause")
+    wait_for_lines(page, ".restricted .tag", "paused")
+    page.click("Change limits")
+    fill(page, rate="", max_leased="")
+    page.wait_for("group reset --queue pushes --group=.. --rate --max-leased", "dialog pre")
+    confirm(page, "Save")
+    assert own() == {"paused": True}, own()
+    page.click("Resume", ".restricted button")
+    confirm(page, "Resume")
+    wait_until("no group is restricted", lambda: not page.text(".restricted"))
+    assert own() is None, own()
+
+
+def a_paused_group_is_found_among_many(page, cluster):
+    add(cluster, "tenants", [{"group": str(number)} for number in range(1001)])
+    cluster.fila("group", "pause", "tenants", "without tasks")
+    page.open("queues/tenants")
+    wait_for_lines(page, ".restricted a, .restricted .tag", "without tasks", "paused")
+
+
+def a_snooze_is_shown_and_ended(page, cluster):
+    add(cluster, "hooks", [{"task_id": name, "group": MARKUP} for name in ("first", "second")])
+    post(cluster, "queues/hooks/tasks:nack", leases=[take(cluster, "hooks", "caller")], snooze=True, whole_group=True,
+         delay="3600s", reason=MARKUP)
+    page.open("queues/hooks/tasks/first")
+    page.wait_for("Snoozed once", ".life")
+    page.wait_for(MARKUP, ".life")
+    assert "failed" not in page.text("main")
+    assert_no_markup(page)
+    page.click("hooks", ".back a")
+    page.wait_for("Its group's snooze", ".tasks")
+    page.wait_for("snoozed for", ".restricted")
+    assert_no_markup(page)
+    page.click("Resume", ".restricted button")
+    confirm(page, "Resume")
+    assert take(cluster, "hooks", "caller")["task_id"] == "second"
+
+
+def the_overview_blames_no_worker_for_a_held_group(page, cluster):
+    for queue in "a-paused", "a-slow":
+        add(cluster, queue, [{"group": "ana"}] * 50)
+    cluster.fila("group", "pause", "a-paused", "ana")
+    cluster.fila("group", "update", "a-slow", "ana", "--rate", "0.1")
+    post(cluster, "queues/a-slow/tasks:ack", leases=[take(cluster, "a-slow", "patient")])
+    page.open("queues")
+    page.wait_for("held back", "tr[data-key=a-paused] .tag")
+    for queue, title in ("a-paused", "Held back: a-paused"), ("a-slow", "A limit or pause holds back tasks in a-slow"):
+        wait_until(title, lambda: [each for each in page.browser.execute_async_script(TITLES, queue)
+                                   if queue in each] == [title])
+
+
+def a_replaced_task_leads_to_its_successor(page, cluster):
+    add(cluster, "drafts", [{"task_id": name, "replace_key": f"key {MARKUP}"} for name in ("old", MARKUP)])
+    page.open("queues/drafts/tasks/old")
+    page.wait_for("Replaced", ".life")
+    page.click(MARKUP, ".why a")
+    page.wait_for("Ready", ".life")
+    page.wait_for(f"key {MARKUP}", ".settings")
+    assert_no_markup(page)
+
+
+def a_set_leads_to_its_parent(page, cluster):
+    cluster.fila("set", "open", "year", "--queue", "sums")
+    cluster.fila("set", "open", "may", "--queue", "sums", "--parent", "year", "--count-redriven")
+    page.open("sets/may")
+    page.wait_for("count again", ".settings")
+    page.click("Delete")
+    page.wait_for("a failed member of year", "dialog")
+    confirm(page, "Back")
+    page.click("year", ".settings a")
+    page.wait_for("stay failed", ".settings")
+
+
+TESTS = (a_group_is_limited_paused_and_reset, a_paused_group_is_found_among_many, a_snooze_is_shown_and_ended,
+         the_overview_blames_no_worker_for_a_held_group, a_replaced_task_leads_to_its_successor,
+         a_set_leads_to_its_parent)
