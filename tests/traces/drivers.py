@@ -136,6 +136,8 @@ class Python:
         order, _, queue = task.text.partition(" ")
         if order in ("fail", "crash") and task.attempt == 1:
             raise (OSError if order == "fail" else SystemExit)("out of paper")
+        if order == "snooze" and not task.snoozes:
+            raise fila.Later(0)
         return fila.Done(then=[(queue, None)]) if order == "then" else None
 
 

@@ -80,6 +80,12 @@ class Stories:
         self.assertEqual([span.links for span in attempts.values()], [{spans[0].id: ""}] * 4)
         self.assertEqual(len({span.trace for span in attempts.values()}), 4)
 
+    def test_a_snooze_is_no_error_and_ends_the_trace(self):
+        spans = self.play(send(self.queue, {"payload": "snooze"}), work(self.queue, 2), child=True)
+        self.assertEqual([(span.status, span.parent, span.attributes.get("messaging.fila.snoozed"),
+                           span.attributes["messaging.fila.attempt"]) for span in named(spans, "process")],
+                         [("unset", spans[0].id, True, 1), ("unset", "", None, 1)])
+
     def test_a_timeout_marks_its_attempt(self):
         attempt, = named(self.play(send(self.queue, {"payload": "hang", "limit": 1}), work(self.queue)), "process")
         self.assertEqual(attempt.status, "error")

@@ -95,6 +95,8 @@ func handle(ctx context.Context, task *fila.Delivery) error {
 		return errors.New("out of paper")
 	case order == "crash" && task.Attempt == 1:
 		panic("out of paper")
+	case order == "snooze" && task.Snoozes == 0:
+		return fila.Snooze(0, "")
 	case order == "hang":
 		<-ctx.Done()
 	}
