@@ -72,6 +72,25 @@ Profile QuietProfile(const Words& words) {
   return profile;
 }
 
+// rate g 10 · pause g · resume g
+storage::v1::Command ChangeOfGroup(const Words& words, const std::string& group) {
+  storage::v1::Command command;
+  storage::v1::ConfigureGroupCommand* change = command.mutable_configure_group();
+  change->set_queue("default");
+  change->set_group(group);
+  change->set_request_id(words[1]);
+  if (words[0] == "rate") {
+    change->set_change_rate(true);
+    change->mutable_settings()->set_deliveries_per_1000s(static_cast<uint32_t>(std::stoul(words[2]) * 1000));
+    change->mutable_settings()->set_burst(1);
+  } else {
+    Require(words[0] == "pause" || words[0] == "resume", "no such line");
+    change->set_change_pause(true);
+    change->mutable_settings()->set_paused(words[0] == "pause");
+  }
+  return command;
+}
+
 class Stage {
  public:
   Stage(const Words& words, Trace* trace) : world_(QuietProfile(words), /*seed=*/1, trace), clients_(&world_) {}
@@ -222,6 +241,7 @@ class Stage {
     Wish wish{.deadline = within_.value_or(kDeadline)};
     wish.queue = "default";
     size_t padding = 0;
+    std::string key;
     for (size_t i = 2; i + 1 < words.size(); ++i) {
       if (words[i] == "at") wish.node = IdOf(words[i + 1]);
       if (words[i] == "wait") wish.wait = Milliseconds(words[i + 1]);
@@ -229,17 +249,25 @@ class Stage {
       if (words[i] == "request") wish.request_id = words[i + 1];
       if (words[i] == "to") wish.transfer_to = IdOf(words[i + 1]);
       if (words[i] == "mib") padding = std::stoul(words[i + 1]) << 20;
+      if (words[i] == "group") wish.group = words[i + 1];
+      if (words[i] == "key") key = words[i + 1];
+      if (words[i] == "for") wish.delay = Milliseconds(words[i + 1]);
     }
     if (words[0] == "enqueue") {
       wish.kind = CallKind::kEnqueue;
       wish.tasks = {{.task_id = words[2], .payload = "payload of " + words[2] + std::string(padding, ' ')}};
+      wish.tasks[0].replace_key = key;
     } else if (words[0] == "dequeue") {
       wish.kind = CallKind::kDequeue;
       wish.worker_id = "worker";
-    } else if (words[0] == "ack" || words[0] == "nack" || words[0] == "release") {
+    } else if (words[0] == "ack" || words[0] == "nack" || words[0] == "release" || words[0] == "snooze") {
+      wish.snooze = wish.whole_group = words[0] == "snooze";
       wish.not_begun = words[0] == "release";
       wish.kind = words[0] == "ack" ? CallKind::kAck : CallKind::kNack;
       wish.tasks = {{.task_id = words[2], .token = TokenOf(words[4])}};
+    } else if (!wish.group.empty()) {
+      wish.kind = CallKind::kOperate;
+      wish.command = ChangeOfGroup(words, wish.group);
     } else if (words[0] == "rate") {
       wish.kind = CallKind::kOperate;
       storage::v1::ConfigureQueueCommand* configure = wish.command.mutable_configure_queue();

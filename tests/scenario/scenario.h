@@ -41,11 +41,15 @@
 //
 // Calls; `within 200` at the end sets the deadline:
 //   enqueue a t1 at 1 [mib 8]      call `a` adds task t1 at node 1, with a payload of 8 MiB
+//     [group x] [key k]            in group x, or with the replace key k
 //   dequeue b at 2 [wait 500] [lease 300] [request r]  call `b` takes a task; with the same r, it gets the same
 //   dequeues 3000 at 1 wait 500    the same 3,000 times, in calls without a name
 //   ack c t1 of b at 3             call `c` acknowledges t1 with the token that call `b` got; or: nack
 //   release c t1 of b at 3         a nack for a task that was not begun
+//   snooze c t1 of b for 300 at 3  a nack that snoozes the task and its whole group
 //   rate g 10 at 3                 call `g` lets the queue deliver ten tasks per second
+//   rate g 10 group x at 3         the same for group x
+//   pause g group x at 3           or: resume
 //   read d at 2
 //   transfer e to 1 at 2           call `e` asks node 2 for node 1 as leader
 //   leave f at 3                   node 3's process is about to end: call `f` is done when another node leads

@@ -37,7 +37,12 @@ std::string SerializedEnqueue(const Call& call, const Wish& wish, Micros dedup_w
     added->set_ttl_us(wish.ttl);
     added->set_time_limit_us(wish.time_limit);
     added->set_group(wish.group);
-    added->set_set(wish.set);
+    if (task.replace_key.empty()) {
+      added->set_set(wish.set);
+    } else {
+      added->set_replace_key(task.replace_key);
+      added->set_max_delay_us(wish.max_delay);
+    }
   }
   Mark(call.marker, enqueue);
   return command.SerializeAsString();
@@ -82,6 +87,8 @@ std::string SerializedUpdate(const Call& call, const Wish& wish) {
       FillUpdate(call, command.mutable_nack());
       command.mutable_nack()->set_delay_us(wish.delay);
       command.mutable_nack()->set_reject(call.marker % kNacksPerReject == 0);
+      command.mutable_nack()->set_snooze(wish.snooze);
+      command.mutable_nack()->set_whole_group(wish.whole_group);
       break;
     case CallKind::kRedrive:
       command = wish.command;
@@ -133,6 +140,7 @@ Ticket Clients::Make(int client, const Wish& wish) {
   call.to_queue = wish.command.redrive().to().queue();
   call.removes = wish.removes;
   call.not_begun = wish.not_begun;
+  call.snooze = wish.snooze;
   call.invoked = world_->now();
   calls_.push_back(call);
   known_before_.push_back(known_);

@@ -39,6 +39,9 @@ struct Wish {
   storage::v1::Command command;  // operate; redrive: the fields for another queue
   Call::Removes removes = Call::Removes::kNothing;
   bool not_begun = false;
+  bool snooze = false;       // nack
+  bool whole_group = false;  // nack
+  Micros max_delay = 0;      // enqueue
 };
 
 // The client number of the operator.
@@ -69,6 +72,7 @@ class Clients : public ClientSide {
   const std::vector<Call>& history() const { return calls_; }
   const Call& call(Ticket ticket) const { return calls_[ticket - 1]; }
   size_t open_calls() const { return open_; }
+  const std::vector<Ticket>& open_tickets() const { return live_calls_; }
 
   // At the end of a run: checks that calls which reported "nothing done" had no effect.
   void CheckNothingDone() const;

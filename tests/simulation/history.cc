@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "absl/strings/str_cat.h"
@@ -46,6 +47,9 @@ struct Story {
   std::vector<Delivery> deliveries;  // sorted by token
   std::vector<Update> updates;
   bool may_be_removed = false;  // by an operator
+  // A task that moves begins anew under its id, and frees that id in its old queue. Only the oracle can follow that.
+  bool may_have_moved = false;
+  std::string replace_key;
 };
 
 template <typename... Words>
@@ -101,6 +105,7 @@ std::map<std::string, Story> CollectStories(const std::vector<Call>& calls) {
       case CallKind::kEnqueue:
         for (size_t i = 0; i < call.tasks.size(); ++i) {
           stories[call.tasks[i].task_id].enqueues.push_back(SeenOf(call, i));
+          stories[call.tasks[i].task_id].replace_key = call.tasks[i].replace_key;
         }
         break;
       case CallKind::kDequeue:
@@ -131,11 +136,10 @@ std::map<std::string, Story> CollectStories(const std::vector<Call>& calls) {
         break;
     }
   }
-  // A task that moves begins anew under its id, and frees that id in its old queue. Only the oracle can follow that.
   for (const Call& call : calls) {
     for (size_t i = 0; i < call.tasks.size() && !call.to_queue.empty(); ++i) {
-      stories.erase(NameOf(call.queue, call.tasks[i].task_id));
-      stories.erase(NameOf(call.to_queue, call.tasks[i].task_id));
+      stories[NameOf(call.queue, call.tasks[i].task_id)].may_have_moved = true;
+      stories[NameOf(call.to_queue, call.tasks[i].task_id)].may_have_moved = true;
     }
   }
   for (auto& [task, story] : stories) {
@@ -238,7 +242,7 @@ void CheckWindow(const std::string& task, const std::vector<Story>& tasks, Micro
   }
 }
 
-// 3 and 5: each later lease has a higher token and a higher attempt. An attempt that was not begun does not count.
+// 3 and 5: each later lease has a higher token and a higher attempt. One that was not begun, or was snoozed, does not count.
 void CheckAttempts(const std::string& task, const Story& story) {
   constexpr char kAttempts[] = "checker 5 attempts rise with each lease";
   for (size_t i = 0; i + 1 < story.deliveries.size(); ++i) {
@@ -251,7 +255,7 @@ void CheckAttempts(const std::string& task, const Story& story) {
       continue;
     }
     const bool released = std::ranges::any_of(story.updates, [&](const Update& update) {
-      return update.call->not_begun && update.token == one.task.token();
+      return (update.call->not_begun || update.call->snooze) && update.token == one.task.token();
     });
     Require(one.task.attempt() + (released ? 0 : 1) <= next.task.attempt(), kAttempts, task, "has attempt ",
             one.task.attempt(), " with token ", one.task.token(), " and attempt ", next.task.attempt(),
@@ -303,12 +307,33 @@ bool MayHaveEnded(const Update& update) {
                            update.status == storage::v1::LEASE_STATUS_ALREADY_DONE || !update.call->worker_id.empty());
 }
 
+// The index of a receipt, if a client got one.
+std::optional<uint64_t> AcceptedAt(const Story& story) {
+  for (const EnqueueSeen& seen : story.enqueues) {
+    if (seen.fate == Fate::kFresh || seen.fate == Fate::kDuplicate) return seen.receipt.index;
+  }
+  return std::nullopt;
+}
+
+// 1, for a task with a key that was never delivered: a newer one with that key was, unless an operator removed it.
+void CheckReplaced(const std::string& task, const std::map<std::string, Story>& stories, Micros dedup_window) {
+  const Story& story = stories.at(task);
+  const std::optional<uint64_t> index = AcceptedAt(story);
+  if (!index.has_value() || story.replace_key == kSharedKey) return;
+  const bool followed = std::ranges::any_of(stories, [&](const auto& known) {
+    const Story& other = known.second;
+    if (other.replace_key != story.replace_key || other.enqueues[0].call->queue != story.enqueues[0].call->queue) {
+      return false;
+    }
+    const bool may_be_newer = dedup_window < kDedupWindowMax || AcceptedAt(other).value_or(*index) >= *index;
+    return other.may_have_moved || (may_be_newer && (!other.deliveries.empty() || other.may_be_removed));
+  });
+  Require(followed, "checker 1 a debounced task runs, or a newer one does", task, "was never delivered");
+}
+
 // 1: each accepted task was delivered and acknowledged in the end.
 void CheckNotLost(const std::string& task, const Story& story, Micros dedup_window) {
-  const bool accepted = std::any_of(story.enqueues.begin(), story.enqueues.end(), [](const EnqueueSeen& seen) {
-    return seen.fate == Fate::kFresh || seen.fate == Fate::kDuplicate;
-  });
-  if (!accepted || story.may_be_removed) return;
+  if (!AcceptedAt(story).has_value() || story.may_be_removed) return;
   // After the dedup window, a repeated ack no longer finds the task that the first one finished.
   const bool ended = std::any_of(story.updates.begin(), story.updates.end(), [&](const Update& update) {
     return MayHaveEnded(update) || (IsAck(update) && dedup_window < kDedupWindowMax);
@@ -339,11 +364,17 @@ void CheckHistory(const std::vector<Call>& calls, Drain drain, Micros dedup_wind
   const bool forgetful = std::any_of(calls.begin(), calls.end(),
                                      [](const Call& call) { return call.removes == Call::Removes::kAllAndTheirIds; });
   if (forgetful) dedup_window = 0;
-  for (const auto& [id, story] : CollectStories(calls)) {
+  const std::map<std::string, Story> stories = CollectStories(calls);
+  for (const auto& [id, story] : stories) {
+    if (story.may_have_moved) continue;
     CheckNothingInvented(id, story, dedup_window);
     CheckReceipts(id, story, dedup_window);
+    if (!story.replace_key.empty() && story.deliveries.empty()) {
+      if (drain == Drain::kCompleted) CheckReplaced(id, stories, dedup_window);
+      continue;
+    }
     const std::vector<Story> tasks = TasksOf(story);
-    CheckWindow(id, tasks, dedup_window);
+    if (story.replace_key.empty()) CheckWindow(id, tasks, dedup_window);  // a replacement has an older enqueue time
     for (const Story& task : tasks) {
       CheckAttempts(id, task);
       CheckStaleTokens(id, task);

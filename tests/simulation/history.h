@@ -31,6 +31,8 @@ std::string NameOf(const std::string& queue, const std::string& task_id);
 
 // The ids of the tasks that sets add begin with this.
 inline constexpr char kFollowUpPrefix[] = "set:";
+// The only replace key that schedules and follow-up tasks use. Clients can't tell what has replaced a task with it.
+inline constexpr char kSharedKey[] = "shared";
 
 // How a call ended for the client.
 enum class Ending : uint8_t {
@@ -43,8 +45,9 @@ enum class Ending : uint8_t {
 // A task in a call. The comments say which kinds of calls use a field.
 struct TaskRef {
   std::string task_id;
-  std::string payload;  // enqueue, and the follow-up tasks of an operate
-  uint64_t token = 0;   // ack, nack, extend; an ack with 0 means the lease of the call's worker
+  std::string payload;           // enqueue, and the follow-up tasks of an operate
+  uint64_t token = 0;            // ack, nack, extend; an ack with 0 means the lease of the call's worker
+  std::string replace_key = {};  // enqueue
 };
 
 struct Call {
@@ -58,6 +61,7 @@ struct Call {
   std::string request_id;  // dequeue, redrive
   std::string to_queue;    // redrive
   bool not_begun = false;  // nack: the attempt does not count
+  bool snooze = false;     // the same
   // Operate: which tasks it removes, if any.
   enum class Removes : uint8_t { kNothing, kNamed, kAll, kAllAndTheirIds } removes = Removes::kNothing;
   Micros invoked = 0;

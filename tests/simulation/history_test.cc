@@ -99,6 +99,31 @@ TEST(HistoryChecks, ATaskThatVanishesAfterItsLeaseIsLost) {
   EXPECT_THAT(story.Failing(), ::testing::StartsWith("checker 1 "));
 }
 
+TEST(HistoryChecks, OnlyANewerTaskWithItsKeyCanRunInsteadOfATask) {
+  const auto failing = [](uint64_t index, const std::string& key) {
+    Story story;
+    story.Enqueue("a", 2).tasks[0].replace_key = "key";
+    story.Enqueue("b", index).tasks[0].replace_key = key;
+    story.Dequeue("b", 7, 1);
+    story.Ack("b", 7);
+    return story.Failing();
+  };
+  EXPECT_EQ(failing(3, "key"), "");
+  EXPECT_THAT(failing(1, "key"), ::testing::StartsWith("checker 1 a debounced"));
+  EXPECT_THAT(failing(3, "other"), ::testing::StartsWith("checker 1 a debounced"));
+}
+
+TEST(HistoryChecks, AnAttemptIsRepeatedAfterASnoozeButNotAfterANack) {
+  for (const bool snooze : {true, false}) {
+    Story story;
+    story.Enqueue("a", 1);
+    story.Dequeue("a", 7, 1);
+    story.Update(CallKind::kNack, "a", 7).snooze = snooze;
+    story.Dequeue("a", 9, 1);
+    EXPECT_EQ(story.Failing(Drain::kNotDone), snooze ? "" : "checker 5 attempts rise with each lease");
+  }
+}
+
 TEST(HistoryChecks, AnEnqueueOfUnknownOutcomeMayBeLost) {
   Story story;
   story.Enqueue("a", 1).ending = Ending::kUnknown;

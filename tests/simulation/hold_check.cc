@@ -30,7 +30,9 @@ constexpr char kDemand[] = "21 demand counts the tasks that workers can get";
 constexpr LogIndex kEntriesPerCheck = 16;
 constexpr int kDequeuesMax = 8;
 
-bool IsForAllWorkers(const Hold& hold) { return hold.kind() <= Hold::KIND_PRIORITY; }
+bool IsForAllWorkers(const Hold& hold) {
+  return hold.kind() < Hold::KIND_LAST_ATTEMPT || hold.kind() > Hold::KIND_WORKER_FREED;
+}
 bool IsReady(const TaskDetails& task) { return task.state() == storage::v1::TASK_STATE_READY; }
 
 class HoldProbe {
@@ -55,7 +57,8 @@ class HoldProbe {
       delivered += got ? 1 : 0;
       if (got || busy.has_value()) continue;
       const uint64_t expected = std::min(demand.ready, demand.rate.Allows(header_.cluster_time_us));
-      Require(delivered == expected || !exact, kDemand, "workers get ", delivered, " tasks instead of ", expected);
+      Require(delivered == expected || !exact || WaitsForGroupRate(), kDemand, "workers get ", delivered,
+              " tasks instead of ", expected);
       break;
     }
     Require(demand.leased + delivered <= demand.At(header_.cluster_time_us), kDemand, "workers get more than that");
@@ -79,7 +82,10 @@ class HoldProbe {
     tasks_.clear();
     for (TaskDetails& task : *page.mutable_tasks()) tasks_[task.task_id()].Swap(&task);
     for (const auto& [id, task] : tasks_) {
-      for (const Hold& hold : task.holds()) CheckHolders(task, hold);
+      for (const Hold& hold : task.holds()) {
+        CheckHolders(task, hold);
+        CheckEnd(task, hold);
+      }
     }
   }
 
@@ -95,6 +101,21 @@ class HoldProbe {
           other->second.worker_id() == holder.worker_id() &&
           (of_group ? other->second.group() == task.group() : holder.state() == storage::v1::TASK_STATE_LEASED);
       RequireOf(task, fits && holder.task_id() != task.task_id(), kHolders, "a holder is wrong");
+    }
+  }
+
+  // The demand also counts what such a group gets later. QueueOracle checks that part.
+  bool WaitsForGroupRate() const {
+    return std::ranges::any_of(tasks_, [](const auto& known) {
+      return IsReady(known.second) && std::ranges::count(known.second.holds(), Hold::KIND_GROUP_RATE, &Hold::kind) > 0;
+    });
+  }
+
+  void CheckEnd(const TaskDetails& task, const Hold& hold) const {
+    if (hold.kind() == Hold::KIND_SNOOZE) {
+      RequireOf(task, task.snoozes() > 0 && hold.until_us() == task.due_us(), kInvented, "its snooze is wrong");
+    } else if (hold.kind() == Hold::KIND_GROUP_SNOOZE || hold.kind() == Hold::KIND_GROUP_RATE) {
+      RequireOf(task, !task.group().empty() && hold.until_us() > header_.cluster_time_us, kInvented, "a hold is over");
     }
   }
 

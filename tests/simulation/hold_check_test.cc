@@ -1,5 +1,5 @@
-// CheckHolds on one state machine, without a cluster. Settings change far more often here than in a simulated world,
-// so groups are often stopped, parked or woken while they have leases, retries and suspects.
+// CheckHolds and QueueOracle on one state machine, without a cluster. Settings change far more often here than in a
+// simulated world, so groups are often stopped, parked or woken while they have leases, retries and suspects.
 #include "tests/simulation/hold_check.h"
 
 #include <gtest/gtest.h>
@@ -10,7 +10,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/queue/views.h"
+#include "tests/simulation/group_changes.h"
+#include "tests/simulation/queue_oracle.h"
 #include "tests/simulation/random.h"
+#include "tests/simulation/seeds.h"
 #include "tests/simulation/violation.h"
 #include "tests/unit/machine_helper.h"
 
@@ -22,7 +25,7 @@ namespace build = queue::testing;
 // Applies random commands to one small queue.
 class RestlessQueue {
  public:
-  explicit RestlessQueue(uint64_t seed) : random_(seed) {}
+  explicit RestlessQueue(uint64_t seed) : random_(seed), controls_(seed % 3 != 0) {}
 
   // Throws Violation.
   void Step() {
@@ -30,38 +33,68 @@ class RestlessQueue {
     const Entry entry = log_.Batch(now_us_, {NextCommand()});
     const queue::EntryResult result = machine_.Apply(entry, queue::Results::kWanted);
     for (const auto& task : result.results.at(0).lease().tasks()) leases_.push_back(task);
+    oracle_.Committed(entry, result.results);
+    oracle_.CheckCounts(table_);
+    oracle_.CheckGroups(table_, machine_.holdings());
+    const queue::Hints hints = machine_.TakeHints();
+    if (!hints.ready.empty()) hints_.ready = hints.ready;
+    hints_.next_due_us = hints.next_due_us;
+    oracle_.CheckHints(hints_);
     CheckHolds(table_, entry, PlantedBug::kNone);
   }
 
  private:
   uint32_t Below(uint64_t end) { return static_cast<uint32_t>(random_.Below(end)); }
   Micros SpanBelow(uint64_t seconds) { return Below(seconds * 1000) * kMillisecond; }
+  bool Controls(double probability) { return controls_ && random_.Chance(probability); }
 
   build::Command NextCommand() {
     const uint32_t kind = Below(20);
-    if (kind < 4 || added_ == 0) return AddTask();
+    if (kind < 4 || added_ == 0) return AddTasks();
     if (kind < 10 || leases_.empty()) {
       const std::string worker_id = absl::StrCat("w", Below(3));
       const Micros duration = kSecond + SpanBelow(5);
       return build::LeaseUpTo(1 + Below(3), "", worker_id, duration);
     }
     if (kind < 15) return EndLease();
+    if (kind > 15 && Controls(0.6)) return ChangeGroups();
     return kind == 15 ? Operate() : ChangeSetting();
   }
 
-  build::Command AddTask() {
+  build::Command AddTasks() {
+    build::Command command = build::EnqueueTasks({NewTask()});
+    while (Controls(0.3)) *command.mutable_enqueue()->add_tasks() = NewTask();
+    command.mutable_enqueue()->set_atomic(Controls(0.5));
+    return command;
+  }
+
+  storage::v1::TaskToAdd NewTask() {
     storage::v1::TaskToAdd task = build::Task(absl::StrCat("t", added_++));
     if (random_.Chance(0.2)) task.set_delay_us(SpanBelow(4));
-    if (random_.Chance(0.8)) task.set_group(random_.Chance(0.5) ? "g" : "h");
+    if (random_.Chance(0.8)) task.set_group(DrawGroup(&random_));
     if (random_.Chance(0.3)) task.set_priority(Below(3));
-    return build::EnqueueTasks({task});
+    if (Controls(0.1)) task.set_ttl_us(SpanBelow(4));
+    if (!Controls(0.4)) return task;
+    task.set_replace_key(absl::StrCat("k", Below(2)));
+    task.mutable_payload()->resize(Below(5));
+    if (random_.Chance(0.5)) task.set_max_delay_us(SpanBelow(3));
+    return task;
   }
 
   build::Command EndLease() {
     const auto& task = leases_.at(leases_.size() - 1 - Below(std::min<size_t>(leases_.size(), 5)));
     if (random_.Chance(0.4)) return build::Ack(task.task_id(), task.token());
     if (random_.Chance(0.3)) return build::Release(task.task_id(), task.token());
-    return build::Nack(task.task_id(), task.token(), random_.Chance(0.5) ? SpanBelow(5) : 0);
+    build::Command command = build::Nack(task.task_id(), task.token(), random_.Chance(0.5) ? SpanBelow(5) : 0);
+    command.mutable_nack()->set_snooze(Controls(0.6));
+    command.mutable_nack()->set_whole_group(Controls(0.6));
+    return command;
+  }
+
+  build::Command ChangeGroups() {
+    build::Command command = DrawGroupChange(&random_, "q", absl::StrCat(++changes_), 333);
+    if (command.has_configure_queue()) command.mutable_configure_queue()->set_call(changes_);
+    return command;
   }
 
   build::Command Operate() {
@@ -93,11 +126,16 @@ class RestlessQueue {
     if (kind == 5) settings->set_max_attempts(random_.Chance(0.5) ? 2 + Below(2) : 0);
     if (kind == 6) settings->set_deliveries_per_1000s(random_.Chance(0.3) ? 2000 : 0);
     if (kind == 7) settings->set_deliveries_paused(random_.Chance(0.12));
+    settings->set_max_tasks(Controls(0.1) ? Below(12) : 0);
+    settings->set_max_bytes(Controls(0.1) ? Below(20) : 0);
     settings->set_burst(2);
     return command;
   }
 
   Random random_;
+  const bool controls_;  // as in ClientProfile
+  QueueOracle oracle_;
+  queue::Hints hints_;  // what a leader would know
   queue::MapTable table_;
   queue::TaskMachine machine_{&table_};
   build::Log log_;
@@ -108,7 +146,7 @@ class RestlessQueue {
 };
 
 TEST(HoldCheck, TasksSayWhatDequeuesDoWhileSettingsKeepChanging) {
-  for (uint64_t seed = 0; seed < 1000; ++seed) {
+  for (uint64_t seed = flags().first_seed; seed < flags().first_seed + 1500; ++seed) {
     RestlessQueue queue(seed);
     for (int step = 0; step < 160; ++step) ASSERT_NO_THROW(queue.Step()) << "seed " << seed;
   }

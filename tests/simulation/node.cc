@@ -24,6 +24,9 @@ constexpr Span kStartSync{100, 3000};
 constexpr Span kTickInterval{5 * kMillisecond, 40 * kMillisecond};
 constexpr char kOldCopy[] = "16 an older copy, and nothing else, is treated as wiped";
 
+// Keeps runs fast.
+constexpr LogIndex kEntriesPerGroupCheck = 4;
+
 ProtocolChecks::LogEnd EndOf(const LogModel& log) {
   return {log.accepted(), log.last_index(), log.HashAt(log.last_index())};
 }
@@ -553,6 +556,7 @@ void Node::FinishApply() {
   for (const replica::ApplyEntry& entry : entries) Apply(entry, &applied.results);
   applied.state = store_->machine().applied();
   applied.hints = store_->machine().TakeHints();
+  if (applied.state.index == world_->oracle().last_index()) world_->oracle().CheckHints(applied.hints);
   if (world_->random().Chance(world_->profile().disk.flush_chance)) {
     store_->Flush();
     ReleaseJournal();
@@ -578,6 +582,9 @@ void Node::Apply(const replica::ApplyEntry& entry, std::vector<queue::EntryResul
   if (first) {
     oracle.Committed(entry.entry, result.results);
     oracle.CheckCounts(store_->table());
+    if (entry.entry.header.index % kEntriesPerGroupCheck == 0) {
+      oracle.CheckGroups(store_->table(), store_->machine().holdings());
+    }
     CheckHolds(store_->table(), entry.entry, world_->profile().options.planted_bug);
   }
   if (entry.results_wanted) results->push_back(std::move(result));

@@ -241,6 +241,7 @@ Profile DrawProfile(uint64_t seed, size_t nodes) {
   if (random.Chance(profile.no_call_may_fail ? 0.05 : 0.004)) AddLargeTasks(&profile);  // rarely: they take long
   // A short window makes it go soon. The oracle can't follow a queue that goes, and returns for a set in the same step.
   profile.clients.temporary = profile.clients.dedup_window < 400 * kMillisecond && profile.clients.sets == 0;
+  if (random.Chance(0.4)) profile.clients.controls = random.Chance(0.5) ? 0.03 : 0.12;
   return profile;
 }
 
@@ -302,6 +303,13 @@ void UseSets(Profile* profile) { profile->clients.sets = 0.25; }
 void LimitGroups(Profile* profile) {
   OrderOften(profile);
   profile->clients.group_limits = 0.04;
+}
+void UseControls(Profile* profile) { profile->clients.controls = 0.08; }
+void RedriveMembers(Profile* profile) {
+  UseControls(profile);
+  UseSets(profile);
+  profile->clients.max_attempts = 1;
+  profile->clients.redrive = 0.15;
 }
 void RestoreAlways(Profile* profile) { profile->restore = true; }
 void FailDisksOften(Profile* profile) { profile->faults.fail_disk = 10; }
@@ -426,6 +434,12 @@ const std::vector<NamedBug>& AllBugs() {
       {"ticks_overlap", 3, 300, "no tick overlaps", PlantedBug::kTicksOverlap, {}, OperateOften},
       {"hold_unsaid", 3, 300, "21 a task that nothing holds back", PlantedBug::kHoldUnsaid, {}, LimitGroups},
       {"hold_invented", 3, 300, "21 a task that is held back", PlantedBug::kHoldInvented, {}, OperateOften},
+      {"snooze_uses_attempt", 3, 100, "a snooze is exact", PlantedBug::kSnoozeUsesAttempt, {}, UseControls},
+      {"group_rate_ignored", 3, 300, "no group gets tasks faster", PlantedBug::kGroupRateIgnored, {}, UseControls},
+      {"group_never_woken", 3, 300, "when a group opens", PlantedBug::kGroupNeverWoken, {}, UseControls},
+      {"replacement_loses_place", 3, 100, "takes over the place", PlantedBug::kReplacementLosesPlace, {}, UseControls},
+      {"started_task_replaced", 3, 100, "a key replaces exactly", PlantedBug::kStartedTaskReplaced, {}, UseControls},
+      {"redriven_not_counted", 3, 300, "a set counts each member", PlantedBug::kRedrivenNotCounted, {}, RedriveMembers},
       // Sabotage from outside.
       {"promise_not_synced", 3, 100, "3 synced before said", {}, Sabotage::kPromiseNotSynced},
       {"prepare_not_synced", 3, 100, "3 synced before said", {}, Sabotage::kPrepareNotSynced},
@@ -494,6 +508,7 @@ Profile ProfileWithout(const NamedBug& bug, uint64_t seed, size_t nodes) {
   Profile profile = DrawProfile(seed, nodes);
   profile.clients.large_tasks = 0;  // they reveal none of these bugs
   profile.clients.temporary = false;
+  profile.clients.controls = 0;
   if (bug.adapt != nullptr) bug.adapt(&profile);
   return profile;
 }

@@ -115,6 +115,8 @@ struct ClientProfile {
   uint32_t max_attempts = 0;   // of the queues; 0: no limit
   bool prefer_leader = false;  // usually call the leader, if there is one
   bool temporary = false;      // one queue is temporary, and gets few tasks
+  // Of calls: changes the rate, limit or pause of groups. Unless it is 0, clients also snooze, debounce and nest sets.
+  double controls = 0;
   // Of the queues. The default is longer than any run.
   Micros dedup_window = kDedupWindowMax;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 
@@ -10,6 +11,8 @@ namespace fila::sim {
 namespace {
 
 constexpr Micros kCheckInterval = 5 * kMillisecond;
+// So many writes, one after the other, may pass a dequeue. Time says less, because a handover holds up all calls.
+constexpr uint64_t kWritesPassingMax = 6;
 
 // Whether such a call always appends an entry to the log.
 bool Writes(CallKind kind) {
@@ -53,6 +56,7 @@ void Progress::CheckLater() {
   world_->scheduler().After(kCheckInterval, [this] {
     if (!watching_) return;
     Check();
+    if (world_->profile().no_call_may_fail) CheckDequeues();
     CheckLater();
   });
 }
@@ -76,6 +80,28 @@ void Progress::Check() {
     for (const Node* node : majority.nodes) absl::StrAppend(&names, " ", ToInt(node->id()));
     throw Violation("progress",
                     absl::StrCat("nodes", names, " work, but committed nothing for ", waited / kMillisecond, " ms"));
+  }
+}
+
+void Progress::CheckDequeues() {
+  const std::vector<Call>& calls = clients_->history();
+  const auto is_written = [](const Call& call) { return Writes(call.kind) && call.ending == Ending::kDone; };
+  if (std::any_of(calls.begin() + next_write_from_, calls.end(), is_written)) {
+    ++writes_;
+    next_write_from_ = std::ssize(calls);
+  }
+  std::map<Ticket, uint64_t> before = std::exchange(unserved_, {});
+  const Node* leader = world_->Leader();
+  const bool same_leader = std::exchange(reigns_, world_->checks().reigns()) == world_->checks().reigns();
+  const bool all_work = std::ranges::all_of(majorities_, &Majority::works);
+  if (leader == nullptr || !same_leader || !all_work || world_->profile().clients.large_tasks > 0) return;
+  const int64_t now_us = leader->view().clock.At(leader->Monotonic());
+  for (const Ticket ticket : clients_->open_tickets()) {
+    const Call& call = clients_->call(ticket);
+    if (call.kind != CallKind::kDequeue || world_->oracle().DeliverableFromUs(call.queue) > now_us) continue;
+    unserved_[ticket] = before.try_emplace(ticket, writes_).first->second;
+    if (writes_ - unserved_[ticket] <= kWritesPassingMax) continue;
+    throw Violation("progress", absl::StrCat(Describe(call), " waits, although its queue has a task for it"));
   }
 }
 

@@ -4,9 +4,12 @@
 // and has links to the others in both directions. When a client sends a write to one of these nodes, an entry must be
 // committed within kProgressWithin, as long as the majority keeps working. What happens to the other nodes and to that
 // call does not matter.
+//
+// In a world without faults, a dequeue must also not wait while its queue has a task for it, as when a group has opened.
 #ifndef FILA_TESTS_SIMULATION_PROGRESS_H_
 #define FILA_TESTS_SIMULATION_PROGRESS_H_
 
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -39,6 +42,7 @@ class Progress {
   void Check();
   bool Works(const Majority& majority) const;
   void NoteCalls();
+  void CheckDequeues();
 
   World* world_;
   const Clients* clients_;
@@ -47,6 +51,10 @@ class Progress {
   bool watching_ = false;
   LogIndex committed_ = 0;
   Micros longest_ = 0;
+  uint64_t writes_ = 0;                  // that were done, each begun after the one before had ended
+  ptrdiff_t next_write_from_ = 0;        // in the history
+  std::map<Ticket, uint64_t> unserved_;  // open dequeues, and since which write each could have had a task
+  uint64_t reigns_ = 0;                  // at the last check
 };
 
 }  // namespace fila::sim

@@ -89,6 +89,8 @@ void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>
   commands_done_ = 0;
   leased_bytes_ = 0;
   reports_to_check_.clear();
+  tasks_to_check_.clear();
+  due_handled_ = now_.kind == EntryKind::kBatch && !IsRestoring();
   replay_.Add(entry);
   if (now_.kind == EntryKind::kConfig) return;  // for ProtocolChecks
   if (now_.kind == EntryKind::kBarrier) {
@@ -101,7 +103,7 @@ void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>
   Require(batch.ParseFromString(*entry.body), kResults, "an unreadable batch");
   const bool kept = apply_version_ >= queue::kApplyVersionKept;
   apply_version_ = std::max(batch.apply_version(), kept ? apply_version_ : 0);
-  if (!IsRestoring()) HandleDue(now_.cluster_time_us);
+  if (due_handled_) HandleDue(now_.cluster_time_us);
   Require(static_cast<size_t>(batch.commands_size()) == results.size(), kResults, results.size(), " results for ",
           batch.commands_size(), " commands");
   for (int i = 0; i < batch.commands_size(); ++i) {
@@ -153,6 +155,8 @@ void QueueOracle::OnCommand(const Command& command, const CommandResult& result)
       return OnRun(command.run(), result.tasks());
     case Command::kConfigureQueue:
       return OnConfigure(command.configure_queue(), result.queue());
+    case Command::kConfigureGroup:
+      return OnConfigureGroup(command.configure_group(), result);
     case Command::kPurgeQueue:
       return OnPurge(command.purge_queue(), result.queue());
     case Command::kDeleteQueue:
@@ -208,7 +212,9 @@ void QueueOracle::SetState(Task* task, Task::State state) {
   };
   count(-1);
   queue.changed_us = now_.cluster_time_us;
-  if (state == Task::State::kDead || state == Task::State::kEnded) Leave(task, &Set::failed);
+  task->replaceable = false;
+  if (state == Task::State::kDead) task->died_in = task->member;
+  if (state == Task::State::kDead || state == Task::State::kEnded) Leave(&task->member, &Set::failed);
   if (task->state == Task::State::kDead) queue.dead.erase(task->place);
   task->state = state;
   count(1);
@@ -224,6 +230,7 @@ uint64_t QueueOracle::dead_tasks() const {
 void QueueOracle::ExpectRestore(uint64_t parts) {
   parts_to_restore_ = parts;
   last_index_ = 0;
+  apply_version_ = 0;
   replay_ = {};
 }
 
@@ -238,6 +245,7 @@ void QueueOracle::CheckCounts(const queue::Table& table) const {
   CheckSets(table);
   CheckSkippedTicks(table);
   CheckReports(table);
+  CheckTasks(table);
   size_t queues = 0;
   queue::VisitQueues(table, "", [&](std::string_view name, const queue::QueueCounts& counts) {
     const auto known = queues_.find(std::string(name));
@@ -288,7 +296,8 @@ QueueOracle::Task& QueueOracle::Admit(const std::string& queue_name, const stora
   task.group = added.group();
   task.time_limit_us = apply_version_ >= queue::kApplyVersionOfTimeLimits ? added.time_limit_us() : 0;
   task.expires_us = added.ttl_us() == 0 ? 0 : now_.cluster_time_us + added.ttl_us();
-  task.place = ++tasks_enqueued_;
+  ++tasks_enqueued_;
+  TakePlace(added, &task);
   Queue& queue = queues_.at(task.queue);
   ++queue.waiting;
   if (apply_version_ >= queue::kApplyVersionOfAddedCounts) ++queue.added;
@@ -305,6 +314,8 @@ void QueueOracle::OnEnqueue(const storage::v1::EnqueueCommand& command, const st
       kOneTask, "a receipt of another entry");
   if (!command.atomic() || !IsAnyRefused(outcome)) CreateQueue(command);
   const Ticket call = MarkerIn(command);
+  Require(!command.atomic() || !IsAnyRefused(outcome) || outcome.exceptions_size() == command.tasks_size(), kFull,
+          "an atomic enqueue adds only some of its tasks");
   std::map<int, const EnqueueException*> exceptions;
   for (const EnqueueException& exception : outcome.exceptions()) {
     exceptions[static_cast<int>(exception.position())] = &exception;
@@ -327,7 +338,7 @@ void QueueOracle::OnEnqueue(const storage::v1::EnqueueCommand& command, const st
           call != 0 && refusal != refused_.end() && refusal->second.remembered && RemembersRefusals();
       Require(!queues_.at(command.queue()).enqueues_paused && !was_refused, kPaused, "task ", added.task_id(),
               " is added");
-      Require(!IsFull(command.queue(), added.payload().size()), kFull, "task ", added.task_id(), " is added");
+      Require(!LacksRoom(command, i, i + 1), kFull, "task ", added.task_id(), " is added");
       Task& task = Admit(command.queue(), added);
       task.call = call;
       task.position = i;
@@ -350,9 +361,10 @@ void QueueOracle::OnEnqueue(const storage::v1::EnqueueCommand& command, const st
               added.task_id(), " is refused");
     } else if (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL) {
       const bool again = NoteRefusal(added.task_id(), call, command.queue()) && call != 0;
-      // An atomic command may have more tasks than there is room for.
-      Require(known == tasks_.end() && (again || command.atomic() || IsFull(command.queue(), added.payload().size())),
-              kFull, "task ", added.task_id(), " is refused");
+      // A late copy of an atomic command is also refused the tasks that the first one had room for.
+      const bool unsure = command.atomic() && (!fading_.empty() || (call != 0 && outcomes_.at(call).size() > 1));
+      Require(known == tasks_.end() && (again || unsure || LacksRoom(command, command.atomic() ? 0 : i, i + 1)), kFull,
+              "task ", added.task_id(), " is refused");
     } else if (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_CONFLICT) {
       Require(known == tasks_.end() || known->second.payload != added.payload(), kOneTask, "task ", added.task_id(),
               " is reported as a conflict, but is none");
@@ -395,7 +407,7 @@ void QueueOracle::OnLeased(const storage::v1::LeaseCommand& command, const stora
   Require(leased.payload() == task.payload, kInvented, name, " has another payload");
   Require(TextOf(leased.headers()) == TextOf(task.headers), kInvented, name, " has the headers ",
           TextOf(leased.headers()), "instead of ", TextOf(task.headers));
-  Require(leased.set() == SetOf(task), kTruth, name, " is delivered as a member of '", leased.set(), "'");
+  Require(leased.set() == SetOf(task.member), kTruth, name, " is delivered as a member of '", leased.set(), "'");
   Require(task.state != Task::State::kEnded, kAfterAck, name, " is leased after its ack");
   Require(task.state != Task::State::kDead, kDead, name, " is leased, but it is a dead letter");
   if (task.state == Task::State::kLeased) {
@@ -415,12 +427,14 @@ void QueueOracle::OnLeased(const storage::v1::LeaseCommand& command, const stora
   Require(leased.token() > task.token, kTokens, name, " gets token ", leased.token(), " after ", task.token);
   Require(leased.attempt() == task.attempt + 1, kAttempts, name, " gets attempt ", leased.attempt(), " after ",
           task.attempt);
+  Require(leased.snoozes() == task.snoozes, kTruth, name, " is delivered with ", leased.snoozes(), " snoozes");
   task.leased_us = now_.cluster_time_us;
   SetDeadline(&task, command.lease_duration_us(), leased.deadline_us());
   Require(leased.deadline_us() == task.deadline_us, kDisjoint, name, " is leased until ", leased.deadline_us());
   SetState(&task, Task::State::kLeased);
   CheckDelivery(&queues_.at(task.queue));
   CheckGroupLimit(task);
+  TakeFromGroup(task);
   if (!std::exchange(task.progress, "").empty()) reports_to_check_.push_back(found->first);
   task.token = leased.token();
   task.slowly_redriven = false;
@@ -468,9 +482,9 @@ void QueueOracle::OnAck(const storage::v1::AckCommand& command, const storage::v
     const storage::v1::Lease& lease = command.leases(i);
     if (!CheckUpdate(Update::kAck, command.queue(), lease, outcome, i)) continue;
     Task& task = tasks_[KeyOf(command.queue(), lease.task_id())];
-    Leave(&task, &Set::done);
+    Leave(&task.member, &Set::done);
     SetState(&task, Task::State::kEnded);
-    task.known_until_us = now_.cluster_time_us + queues_.at(task.queue).dedup_window_us;
+    task.known_until_us = KnownUntilUs(task);
     task.acked_token = task.token;
     task.acked_by = lease.worker_id();
     --open_tasks_;
@@ -493,6 +507,7 @@ void QueueOracle::OnComplete(const storage::v1::CompleteCommand& command, const 
   }
   Require(outcome.added_size() == (current ? command.follow_ups_size() : 0), kAllOrNothing, "task ", lease.task_id(),
           " adds ", outcome.added_size(), " tasks");
+  Require(std::ranges::none_of(outcome.added(), IsAnyRefused), kAllOrNothing, "a follow-up task is refused too late");
   storage::v1::LeaseUpdateOutcome acked;
   acked.add_updates()->set_status(outcome.status());
   OnAck(command.ack(), acked);
@@ -503,9 +518,13 @@ void QueueOracle::OnNack(const storage::v1::NackCommand& command, const storage:
   for (int i = 0; i < command.leases_size(); ++i) {
     if (!CheckUpdate(Update::kNack, command.queue(), command.leases(i), outcome, i)) continue;
     Task& task = tasks_[KeyOf(command.queue(), command.leases(i).task_id())];
+    task.nacked.insert(task.token);
+    if (command.snooze() && apply_version_ >= queue::kApplyVersionOfSnoozes) {
+      Snooze(command, &task);
+      continue;
+    }
     task.suspect = false;
     EndAttempt(&task, now_.cluster_time_us + command.delay_us(), command.reject() || IsLast(task, task.attempt));
-    task.nacked.insert(task.token);
   }
 }
 
@@ -534,6 +553,28 @@ void QueueOracle::CheckReports(const queue::Table& table) const {
     const std::string shown = page && !page->tasks().empty() ? ShortText(page->tasks(0).progress()) : "no task";
     Require(shown == known->second.progress, "a lease shows its newest progress", "task ", key, " shows '", shown,
             "' instead of '", known->second.progress, "'");
+  }
+}
+
+void QueueOracle::CheckTasks(const queue::Table& table) const {
+  for (const auto& [key, check] : tasks_to_check_) {
+    const auto known = tasks_.find(key);
+    if (known == tasks_.end() || known->second.purged) continue;
+    const Task& task = known->second;
+    const auto page = queue::ReadTask(table, task.queue, task.id);
+    Require(page && !page->tasks().empty(), check, "task ", key, " is unknown");
+    const storage::v1::TaskDetails& shown = page->tasks(0);
+    const auto same = [&, rule = check](const char* what, const auto& is, const auto& must) {
+      Require(is == must, rule, "task ", task.id, " has the ", what, " '", is, "' instead of '", must, "'");
+    };
+    same("successor", shown.replaced_by(), task.replaced_by);
+    same("place", shown.place(), task.place);
+    same("enqueue time", shown.enqueued_us(), task.enqueued_us);
+    same("key", shown.replace_key(), task.replace_key);
+    same("attempt", shown.attempt(), task.attempt);
+    same("snoozes", shown.snoozes(), task.snoozes);
+    if (due_handled_) same("state", shown.state(), StateOf(task));
+    if (shown.state() == storage::v1::TASK_STATE_DELAYED) same("due time", shown.due_us(), task.ready_from_us);
   }
 }
 

@@ -15,8 +15,12 @@
 #include "absl/strings/str_cat.h"
 #include "common/log_entry.h"
 #include "fila/storage/v1/command.pb.h"
+#include "fila/storage/v1/task.pb.h"
 #include "server/queue/apply_version.h"
+#include "server/queue/holdings.h"
+#include "server/queue/outcome.h"
 #include "server/queue/table.h"
+#include "tests/simulation/group_model.h"
 #include "tests/simulation/history.h"
 #include "tests/simulation/replay.h"
 #include "tests/simulation/violation.h"
@@ -40,6 +44,15 @@ class QueueOracle {
   // Checks how many waiting, leased and dead tasks each queue has, and what sets, schedules and leases show. `table` is
   // the task state after the newest entry.
   void CheckCounts(const queue::Table& table) const;
+  // The same for the groups and the demand of each queue that has restricted a group.
+  void CheckGroups(const queue::Table& table, const queue::Holdings& holdings) const;
+  // Checks that a leader with these hints, from after the newest entry, serves a waiting dequeue when a group opens.
+  void CheckHints(const queue::Hints& hints) const;
+  // From which cluster time any worker can get one of the queue's ready tasks. GroupModel::kEndless if that needs a
+  // command, or if the queue has suspects or limits of its own.
+  int64_t DeliverableFromUs(const std::string& queue) const;
+  // Null if there is no such queue.
+  const GroupModel* GroupsOf(const std::string& queue) const;
 
   // Checks that the answer to `call` is the result of its committed command. Returns the command's index, or 0 for a
   // dequeue that got no task.
@@ -54,6 +67,7 @@ class QueueOracle {
   uint64_t parts_restored() const { return parts_restored_; }
 
   LogIndex last_index() const { return last_index_; }
+  uint32_t apply_version() const { return apply_version_; }
   // Tasks that were enqueued but not acknowledged, including dead letters.
   uint64_t open_tasks() const { return open_tasks_; }
   // No task is open, and no schedule or set will add one.
@@ -84,6 +98,10 @@ class QueueOracle {
     std::vector<std::string> runs = {};  // the same: tasks from RunSchedule
   };
   const std::map<std::string, Schedule>& schedules() const { return schedules_; }
+  struct Membership {
+    std::string set;  // empty: none
+    uint64_t number = 0;
+  };
   struct Set {
     uint64_t number = 0;
     storage::v1::SetDefinition definition;
@@ -93,7 +111,8 @@ class QueueOracle {
     uint64_t purged = 0;   // these count as failed a little later
     uint64_t done = 0;
     uint64_t failed = 0;
-    int64_t forget_us = 0;  // 0: never
+    int64_t forget_us = 0;   // 0: never
+    Membership parent = {};  // until its follow-up task takes that over
   };
   const std::map<std::string, Set>& sets() const { return sets_; }
   // Whether settings of the queue stand in the way of its tasks.
@@ -108,8 +127,13 @@ class QueueOracle {
     std::string payload;
     google::protobuf::RepeatedPtrField<storage::v1::Header> headers;
     uint64_t bytes = 0;  // of both
-    std::string set;     // until it first ends
-    uint64_t set_number = 0;
+    Membership member;   // until it ends or dies
+    Membership died_in;
+    std::string replace_key;
+    bool replaceable = false;
+    std::string replaced_by;
+    int64_t enqueued_us = 0;
+    uint32_t snoozes = 0;
     std::string progress;  // of the newest lease, as text
     Ticket call = 0;       // that added it
     int position = 0;      // in that call
@@ -171,8 +195,17 @@ class QueueOracle {
     uint64_t leased = 0;
     uint64_t added = 0;
     std::map<uint64_t, Task*> dead;  // by place
+    GroupModel groups;
+    bool had_keys = false;
+    int64_t groups_changed_us = 0;  // by an operator
+    int64_t groups_gone_us = 0;     // the newest batch in which the nodes may have forgotten one of them
 
     uint64_t tasks() const { return waiting + leased + dead.size(); }
+  };
+  static constexpr int64_t kKeyedKeptUs = 600 * kSecond;  // the ids of ended tasks with a key, at least
+  struct Growth {
+    uint64_t tasks = 0;  // 0: max_tasks does not apply
+    int64_t bytes = 0;
   };
   struct Outcome {
     LogIndex index = 0;
@@ -200,8 +233,26 @@ class QueueOracle {
   void OnRestore(const storage::v1::RestoreCommand& command, const storage::v1::RestoreOutcome& outcome);
   bool IsRestoring() const { return parts_restored_ < parts_to_restore_; }
   void CheckReports(const queue::Table& table) const;
+  void CheckTasks(const queue::Table& table) const;
   // Ends the waiting of a task that was not delivered in time.
   void ExpireIfLate(Task* task);
+  // queue_oracle_group.cc
+  void OnConfigureGroup(const storage::v1::ConfigureGroupCommand& command, const storage::v1::CommandResult& result);
+  void Snooze(const storage::v1::NackCommand& command, Task* task);
+  // For a task that was just leased.
+  void TakeFromGroup(const Task& task);
+  void CheckGroupPage(const GroupModel& groups, const storage::v1::GroupPage& page) const;
+  void CheckDemand(const std::string& name, uint64_t demand) const;
+  // queue_oracle_replace.cc
+  // Empty if the task has no key that counts.
+  std::string ReplaceKeyOf(const storage::v1::TaskToAdd& added) const;
+  const Task* FindReplaceable(const std::string& queue, const std::string& key) const;
+  // Gives a new task the last place, or that of the task which it replaces.
+  void TakePlace(const storage::v1::TaskToAdd& added, Task* task);
+  // For a task that ends now.
+  int64_t KnownUntilUs(const Task& task) const;
+  // Whether the queue is too full for one of the tasks at the positions [from, to), if they are added in order.
+  bool LacksRoom(const storage::v1::EnqueueCommand& command, int from, int to) const;
   // queue_oracle_redrive.cc
   void OnRedrive(const storage::v1::RedriveCommand& command, const storage::v1::RedriveOutcome& outcome);
   void Revive(Task* task, int64_t ready_from_us = 0);
@@ -213,11 +264,15 @@ class QueueOracle {
   bool TakesMembers(const std::string& name, Ticket call) const;
   void OnSetNotOpen(const std::string& name, Ticket call);
   void Join(const std::string& name, Task* task);
+  Membership AddMember(const std::string& name);
+  // For a dead letter that is redriven. Returns its new membership, if any.
+  Membership Rejoin(const Membership& died_in);
   // Empty if the task is no member, or its set is gone.
-  std::string SetOf(const Task& task) const;
+  std::string SetOf(const Membership& member) const;
   // Adds a member to one of the counts of its set.
-  void Leave(Task* task, uint64_t Set::*count);
+  void Leave(Membership* member, uint64_t Set::*count);
   std::vector<std::string> OverdueSets() const;
+  void ForgetSet(const std::string& name);
   void ForgetSets(const std::vector<std::string>& overdue);
   void CountPurgedMembers();
   // Runs after the due rows of an entry, and after each command.
@@ -232,8 +287,9 @@ class QueueOracle {
   // queue_oracle_order.cc
   bool IsGroupBusy(const Task& task) const;
   // 0: none.
-  uint32_t GroupLimit(const std::string& queue) const;
+  uint32_t GroupLimit(const std::string& queue, const std::string& group) const;
   bool IsDue(const Task& task) const;
+  bool IsGroupFull(const Task& task) const;
   bool MustWaitForGroup(const Task& task) const;
   // For a task that was just leased.
   void CheckGroupLimit(const Task& task) const;
@@ -257,8 +313,8 @@ class QueueOracle {
   // Checks that a schedule may go from its next tick to this one.
   void CheckNext(const Schedule& schedule, int64_t to_us, int64_t clock_us) const;
   void Remove(Task* task);
-  // Whether another task of this size would be too much for the queue.
-  bool IsFull(const std::string& queue, uint64_t bytes) const;
+  // Whether this would be too much for the queue.
+  bool IsFull(const std::string& queue, Growth growth) const;
   // Checks the limits of a queue that has just delivered a task.
   void CheckDelivery(Queue* queue) const;
   bool RemembersRefusals() const { return apply_version_ >= queue::kApplyVersionOfRefusals; }
@@ -305,7 +361,7 @@ class QueueOracle {
   uint64_t parts_to_restore_ = 0;
   uint64_t parts_restored_ = 0;
   uint64_t last_schedule_ = 0;  // number of the newest one
-  KeptOutcomes own_outcomes_;   // of schedules and sets, which belong to no queue
+  KeptOutcomes own_outcomes_;   // of schedules, sets and groups, which outlive every queue
   std::map<std::string, Set> sets_;
   std::map<std::pair<std::string, Ticket>, int64_t> set_refusals_;  // until when, by set and call
   uint64_t last_set_ = 0;                                           // number of the newest one
@@ -315,6 +371,9 @@ class QueueOracle {
   Replay replay_;
   int commands_done_ = 0;                      // of the entry that is being checked, including the current one
   std::vector<std::string> reports_to_check_;  // tasks whose progress that entry may have changed
+  // Tasks that it has snoozed, or whose key it has used, each with the rule that a wrong view would break.
+  std::vector<std::pair<std::string, const char*>> tasks_to_check_;
+  bool due_handled_ = false;  // by that entry: it is a batch, and did not begin during a restore
   uint32_t numbers_given_ = 0;
   std::unordered_map<Ticket, std::vector<Outcome>> outcomes_;
   EntryHeader now_;  // of the entry that is being checked

@@ -38,16 +38,19 @@ bool QueueOracle::IsHeldUp(const std::string& queue) const {
          limits.max_bytes() != 0 || limits.max_leased() != 0 || limits.deliveries_per_1000s() != 0;
 }
 
-bool QueueOracle::IsFull(const std::string& queue, uint64_t bytes) const {
+bool QueueOracle::IsFull(const std::string& queue, Growth growth) const {
   const auto found = queues_.find(queue);
   if (found == queues_.end()) return false;
   const storage::v1::QueueSettings& limits = found->second.limits;
-  if (limits.max_tasks() != 0 && found->second.tasks() >= limits.max_tasks()) return true;
-  if (limits.max_bytes() == 0) return false;
-  for (const auto& [id, task] : tasks_) {
-    if (task.queue == queue && task.state != Task::State::kEnded) bytes += task.bytes;
+  if (limits.max_tasks() != 0 && growth.tasks != 0 && found->second.tasks() + growth.tasks > limits.max_tasks()) {
+    return true;
   }
-  return bytes > limits.max_bytes();
+  if (limits.max_bytes() == 0) return false;
+  int64_t bytes = growth.bytes;
+  for (const auto& [id, task] : tasks_) {
+    if (task.queue == queue && task.state != Task::State::kEnded) bytes += static_cast<int64_t>(task.bytes);
+  }
+  return std::cmp_greater(bytes, limits.max_bytes());
 }
 
 void QueueOracle::CheckDelivery(Queue* queue) const {
@@ -77,7 +80,7 @@ bool QueueOracle::IsRepeat(KeptOutcomes* kept, const std::string& request_id, co
 
 void QueueOracle::Remove(Task* task) {
   SetState(task, Task::State::kEnded);
-  task->known_until_us = now_.cluster_time_us + queues_.at(task->queue).dedup_window_us;
+  task->known_until_us = KnownUntilUs(*task);
   --open_tasks_;
 }
 
@@ -89,7 +92,8 @@ void QueueOracle::OnCancel(const storage::v1::CancelCommand& command, const stor
     const auto found = tasks_.find(KeyOf(command.queue(), seen.task_id()));
     if (found == tasks_.end() || found->second.place != seen.place() || dormant_.contains(command.queue())) continue;
     if (found->second.state == Task::State::kEnded) {
-      changed += found->second.acked_token == 0 ? 1 : 0;  // a copy of the command counts what the first one did
+      // A copy of the command counts what the first one did.
+      changed += found->second.acked_token == 0 && found->second.replaced_by.empty() ? 1 : 0;
       continue;
     }
     const bool leased = found->second.state == Task::State::kLeased;
@@ -138,6 +142,9 @@ void QueueOracle::OnConfigure(const storage::v1::ConfigureQueueCommand& command,
     if (settings.has_max_tasks()) queue.limits.set_max_tasks(settings.max_tasks());
     if (settings.has_max_bytes()) queue.limits.set_max_bytes(settings.max_bytes());
     if (settings.has_max_leased()) queue.limits.set_max_leased(settings.max_leased());
+    if (settings.has_group_deliveries_per_1000s()) {
+      queue.groups.SetQueueRate({settings.group_deliveries_per_1000s(), settings.group_burst()}, now_.cluster_time_us);
+    }
     if (settings.has_deliveries_per_1000s()) {
       queue.limits.set_deliveries_per_1000s(settings.deliveries_per_1000s());
       queue.limits.set_burst(settings.burst());
@@ -159,9 +166,9 @@ void QueueOracle::OnPurge(const storage::v1::PurgeQueueCommand& command, const s
   uint64_t removed = 0;
   for (auto& [id, task] : tasks_) {
     if (task.queue != command.queue() || task.state == Task::State::kEnded) continue;
-    Leave(&task, &Set::purged);
-    Remove(&task);
+    Leave(&task.member, &Set::purged);
     task.purged = true;
+    Remove(&task);
     ++removed;
   }
   found->second.has_lanes = false;
@@ -180,7 +187,7 @@ void QueueOracle::OnDelete(const storage::v1::DeleteQueueCommand& command, const
   if (!deleted) return;
   open_tasks_ -= tasks;
   for (auto& [id, task] : tasks_) {
-    if (task.queue == command.queue()) Leave(&task, &Set::purged);
+    if (task.queue == command.queue()) Leave(&task.member, &Set::purged);
   }
   std::erase_if(tasks_, [&](const auto& known) { return known.second.queue == command.queue(); });
   queues_.erase(found);

@@ -18,19 +18,19 @@ bool QueueOracle::IsGroupBusy(const Task& task) const {
   });
 }
 
-uint32_t QueueOracle::GroupLimit(const std::string& queue) const {
-  const auto found = queues_.find(queue);
-  const bool counts = found != queues_.end() && apply_version_ >= queue::kApplyVersionKept;
-  return counts ? found->second.limits.max_leased_per_group() : 0;
+uint32_t QueueOracle::GroupLimit(const std::string& queue, const std::string& group) const {
+  if (group.empty() || apply_version_ < queue::kApplyVersionKept) return 0;
+  const storage::v1::GroupSettings& own = queues_.at(queue).groups.Get(group).own;
+  return own.has_max_leased() ? own.max_leased() : queues_.at(queue).limits.max_leased_per_group();
 }
 
 bool QueueOracle::IsDue(const Task& task) const { return StateOf(task) == storage::v1::TASK_STATE_READY; }
 
 // A suspect that is ready keeps a slot of its group.
-bool QueueOracle::MustWaitForGroup(const Task& task) const {
+bool QueueOracle::IsGroupFull(const Task& task) const {
   if (task.group.empty()) return false;
   if (queues_.at(task.queue).was_ordered && IsGroupBusy(task)) return true;
-  const uint32_t limit = GroupLimit(task.queue);
+  const uint32_t limit = GroupLimit(task.queue, task.group);
   return limit != 0 && limit <= std::ranges::count_if(tasks_, [&](const auto& known) {
                          const Task& other = known.second;
                          return other.queue == task.queue && other.group == task.group &&
@@ -38,9 +38,13 @@ bool QueueOracle::MustWaitForGroup(const Task& task) const {
                        });
 }
 
+bool QueueOracle::MustWaitForGroup(const Task& task) const {
+  return queues_.at(task.queue).groups.OpensUs(task.group) > now_.cluster_time_us || IsGroupFull(task);
+}
+
 void QueueOracle::CheckGroupLimit(const Task& task) const {
-  const uint32_t limit = GroupLimit(task.queue);
-  if (limit == 0 || task.group.empty()) return;
+  const uint32_t limit = GroupLimit(task.queue, task.group);
+  if (limit == 0) return;
   const auto leased = std::ranges::count_if(tasks_, [&](const auto& known) {
     const Task& other = known.second;
     return other.queue == task.queue && other.group == task.group && other.state == Task::State::kLeased;
@@ -50,7 +54,10 @@ void QueueOracle::CheckGroupLimit(const Task& task) const {
 }
 
 void QueueOracle::CheckNothingHeldUp(const storage::v1::LeaseCommand& command) const {
-  if (GroupLimit(command.queue()) == 0 || IsHeldUp(command.queue())) return;
+  const auto found = queues_.find(command.queue());
+  if (found == queues_.end() || apply_version_ < queue::kApplyVersionKept || !due_handled_) return;
+  const bool restricts = found->second.limits.max_leased_per_group() != 0 || !found->second.groups.all().empty();
+  if (!restricts || IsHeldUp(command.queue())) return;
   const bool suspects_matter = std::ranges::any_of(tasks_, [&](const auto& known) {
     const Task& task = known.second;
     return task.queue == command.queue() && task.suspect &&
@@ -62,7 +69,8 @@ void QueueOracle::CheckNothingHeldUp(const storage::v1::LeaseCommand& command) c
   if (suspects_matter || bytes_matter) return;
   for (const auto& [id, task] : tasks_) {
     Require(task.queue != command.queue() || !IsDue(task) || MustWaitForGroup(task),
-            "a group at its limit holds up no other", "a dequeue with room leaves task ", id, " behind");
+            "a group holds up no other, and its own tasks only while it must", "a dequeue with room leaves task ", id,
+            " behind");
   }
 }
 
@@ -76,8 +84,13 @@ void QueueOracle::CheckOrder(const std::string& queue, const std::vector<const T
             "a second task of group ", task->group, " is delivered");
   }
   for (const auto& [id, task] : tasks_) {
-    const bool ready = task.queue == queue && !task.suspect && IsDue(task);
-    if (!ready || task.priority <= lowest || MustWaitForGroup(task)) continue;
+    if (!due_handled_ || task.queue != queue || task.suspect || !IsDue(task)) continue;
+    for (const Task* other : leased) {
+      const bool same_lane = other->priority == task.priority && other->group == task.group && !other->suspect;
+      Require(!same_lane || other->place < task.place, "the tasks of a group keep their order", "task ", other->id,
+              " passes ", id);
+    }
+    if (task.priority <= lowest || MustWaitForGroup(task)) continue;
     Require(false, "higher priorities are delivered first", "task ", id, " with priority ", task.priority,
             " is passed over for ", leased.size(), " tasks, the lowest with priority ", lowest);
   }

@@ -27,12 +27,14 @@ void QueueOracle::Revive(Task* task, int64_t ready_from_us) {
   task->expires_us = 0;
   task->attempts_forgiven = task->attempt;
   task->suspect = false;
+  task->member = Rejoin(task->died_in);
 }
 
 bool QueueOracle::Move(Task* task, const storage::v1::EnqueueCommand& to, int64_t delay_us) {
   CreateQueue(to);
   const std::string name = KeyOf(to.queue(), task->id);
-  if (tasks_.contains(name) || queues_.at(to.queue()).enqueues_paused || IsFull(to.queue(), task->bytes)) return false;
+  const Growth growth{.tasks = 1, .bytes = static_cast<int64_t>(task->bytes)};
+  if (tasks_.contains(name) || queues_.at(to.queue()).enqueues_paused || IsFull(to.queue(), growth)) return false;
   if (fading_.contains(name)) {
     const auto page = queue::ReadTask(replay_.After(commands_done_), task->queue, task->id);
     if (page && !page->tasks().empty()) return false;
@@ -45,7 +47,10 @@ bool QueueOracle::Move(Task* task, const storage::v1::EnqueueCommand& to, int64_
   added.set_group(task->group);
   added.set_time_limit_us(task->time_limit_us);
   added.set_delay_us(delay_us);
-  Admit(to.queue(), added);
+  Task& moved = Admit(to.queue(), added);
+  moved.replace_key = task->replace_key;
+  moved.member = Rejoin(task->died_in);
+  tasks_to_check_.emplace_back(name, kRedriven);
   Remove(task);
   tasks_.erase(KeyOf(task->queue, task->id));  // its id is free at once
   return true;

@@ -23,7 +23,7 @@ storage::v1::ScheduleStatus StatusFor(const storage::v1::ChangeScheduleCommand& 
   const storage::v1::Schedule& other = command.create();
   const bool same = one.every_us() == other.every_us() && one.missed() == other.missed() &&
                     one.late_us() == other.late_us() && one.skip_overlap() == other.skip_overlap() &&
-                    one.enqueue().queue() == other.enqueue().queue();
+                    one.enqueue().SerializeAsString() == other.enqueue().SerializeAsString();
   return same ? storage::v1::SCHEDULE_STATUS_OK : storage::v1::SCHEDULE_STATUS_DIFFERENT;
 }
 

@@ -1,5 +1,6 @@
 // Sets count their members, and add their follow-up task when the last one has ended.
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -26,8 +27,21 @@ std::optional<storage::v1::SetState> FindSetIn(const queue::Table& table, const 
 }
 
 bool MeansTheSame(const storage::v1::SetDefinition& one, const storage::v1::SetDefinition& other) {
-  return one.abandon_after_us() == other.abandon_after_us() && one.follow_up().queue() == other.follow_up().queue() &&
+  return one.abandon_after_us() == other.abandon_after_us() && one.count_redriven() == other.count_redriven() &&
+         one.follow_up().queue() == other.follow_up().queue() &&
          one.follow_up().tasks(0).SerializeAsString() == other.follow_up().tasks(0).SerializeAsString();
+}
+
+// Sorts follow-up tasks in the order in which they were added. Tasks that replaced each other have the same place.
+std::pair<uint64_t, int> RankOfFollowUp(const queue::Table& table, const storage::v1::SetState& set) {
+  std::pair<uint64_t, int> rank;
+  for (std::string id = set.task_id(); !id.empty(); --rank.second) {
+    const auto page = queue::ReadTask(table, set.queue(), id);
+    if (!page || page->tasks().empty()) break;
+    rank.first = page->tasks(0).place();
+    id = page->tasks(0).replaced_by();
+  }
+  return rank;
 }
 
 }  // namespace
@@ -42,7 +56,7 @@ void QueueOracle::OnChangeSet(const storage::v1::ChangeSetCommand& command, cons
   auto known = sets_.find(command.name());
   const bool meant = known != sets_.end() && known->second.number == command.number();
   if (command.remove()) {
-    if (meant) sets_.erase(known);
+    if (meant) ForgetSet(command.name());
     return expect(storage::v1::SET_STATUS_OK);
   }
   if (command.close() && !meant) return expect(storage::v1::SET_STATUS_NOT_FOUND);
@@ -50,10 +64,16 @@ void QueueOracle::OnChangeSet(const storage::v1::ChangeSetCommand& command, cons
     known->second.forget_us = 0;
     FinishSets();
   } else if (known == sets_.end()) {
+    const std::string& parent = command.open().follow_up().tasks(0).set();
+    const bool nested = !parent.empty() && apply_version_ >= queue::kApplyVersionOfComposedSets;
+    if (nested && (!sets_.contains(parent) || sets_.at(parent).finished)) {
+      return expect(storage::v1::SET_STATUS_PARENT_NOT_OPEN);
+    }
     Require(outcome.set().number() > last_set_, kSetChanges, "number ", outcome.set().number(), " is not new");
     last_set_ = outcome.set().number();
     known = sets_.emplace(command.name(), Set{.number = last_set_, .definition = command.open()}).first;
     KeepAlive(&known->second);
+    if (nested) known->second.parent = AddMember(parent);
   }
   const bool differs = command.has_open() && !MeansTheSame(known->second.definition, command.open());
   expect(differs ? storage::v1::SET_STATUS_DIFFERENT : storage::v1::SET_STATUS_OK);
@@ -77,34 +97,50 @@ void QueueOracle::OnSetNotOpen(const std::string& name, Ticket call) {
 void QueueOracle::Join(const std::string& name, Task* task) {
   if (name.empty() || apply_version_ < queue::kApplyVersionOfSets) return;
   Require(TakesMembers(name, task->call), kMembers, "set ", name, " takes a task of call #", task->call);
+  task->member = AddMember(name);
+}
+
+QueueOracle::Membership QueueOracle::AddMember(const std::string& name) {
   Set& set = sets_.at(name);
-  task->set = name;
-  task->set_number = set.number;
   ++set.members;
   KeepAlive(&set);
+  return {name, set.number};
 }
 
-std::string QueueOracle::SetOf(const Task& task) const {
-  const auto known = sets_.find(task.set);
-  return known != sets_.end() && known->second.number == task.set_number ? task.set : "";
+QueueOracle::Membership QueueOracle::Rejoin(const Membership& died_in) {
+  if (SetOf(died_in).empty() || apply_version_ < queue::kApplyVersionOfComposedSets) return {};
+  Set& set = sets_.at(died_in.set);
+  if (set.finished || !set.definition.count_redriven()) return {};
+  --set.failed;
+  return AddMember(died_in.set);
 }
 
-void QueueOracle::Leave(Task* task, uint64_t Set::*count) {
-  if (task->set.empty()) return;
-  if (!SetOf(*task).empty()) {
-    Set& set = sets_.at(task->set);
-    --set.members;
-    ++(set.*count);
-    if (count != &Set::purged) KeepAlive(&set);
-  }
-  task->set.clear();
+std::string QueueOracle::SetOf(const Membership& member) const {
+  const auto known = sets_.find(member.set);
+  return known != sets_.end() && known->second.number == member.number ? member.set : "";
 }
 
+void QueueOracle::Leave(Membership* member, uint64_t Set::*count) {
+  const std::string name = SetOf(std::exchange(*member, {}));
+  if (name.empty()) return;
+  Set& set = sets_.at(name);
+  --set.members;
+  ++(set.*count);
+  if (count != &Set::purged) KeepAlive(&set);
+}
+
+void QueueOracle::ForgetSet(const std::string& name) {
+  Leave(&sets_.at(name).parent, &Set::failed);
+  sets_.erase(name);
+}
+
+// The newest first, because the end of a set may keep its parent alive.
 std::vector<std::string> QueueOracle::OverdueSets() const {
   std::vector<std::string> names;
   for (const auto& [name, set] : sets_) {
     if (set.forget_us != 0 && set.forget_us <= now_.cluster_time_us) names.push_back(name);
   }
+  std::ranges::sort(names, std::greater(), [this](const std::string& name) { return sets_.at(name).number; });
   return names;
 }
 
@@ -113,7 +149,7 @@ void QueueOracle::ForgetSets(const std::vector<std::string>& overdue) {
   for (const std::string& name : overdue) {
     const Set& set = sets_.at(name);
     const bool may_stay = set.forget_us > now_.cluster_time_us || set.purged > 0;
-    if (!may_stay || !FindSetIn(replay_.After(commands_done_), name)) sets_.erase(name);
+    if (!may_stay || !FindSetIn(replay_.After(commands_done_), name)) ForgetSet(name);
   }
 }
 
@@ -132,20 +168,17 @@ void QueueOracle::CountPurgedMembers() {
 
 void QueueOracle::FinishSets() {
   CountPurgedMembers();
-  std::vector<std::pair<uint64_t, std::string>> emptied;  // the place of the follow-up task, and the set's name
+  std::vector<std::string> emptied;
   for (const auto& [name, set] : sets_) {
-    if (set.closed && !set.finished && set.members + set.purged == 0) emptied.emplace_back(0, name);
+    if (set.closed && !set.finished && set.members + set.purged == 0) emptied.push_back(name);
   }
   if (emptied.size() > 1) {
     const queue::MapTable table = replay_.After(commands_done_);
-    for (auto& [place, name] : emptied) {
-      const storage::v1::SetState set = FindSetIn(table, name).value_or(storage::v1::SetState());
-      const auto page = queue::ReadTask(table, set.queue(), set.task_id());
-      if (page && !page->tasks().empty()) place = page->tasks(0).place();
-    }
-    std::ranges::sort(emptied);
+    std::ranges::sort(emptied, {}, [&](const std::string& name) {
+      return RankOfFollowUp(table, FindSetIn(table, name).value_or(storage::v1::SetState()));
+    });
   }
-  for (const auto& [place, name] : emptied) AddFollowUp(name, &sets_.at(name));
+  for (const std::string& name : emptied) AddFollowUp(name, &sets_.at(name));
 }
 
 void QueueOracle::AddFollowUp(const std::string& name, Set* set) {
@@ -162,7 +195,7 @@ void QueueOracle::AddFollowUp(const std::string& name, Set* set) {
   add_header("fila-set-done", set->done);
   add_header("fila-set-failed", set->failed);
   CreateQueue(follow_up);
-  Admit(follow_up.queue(), added);
+  Admit(follow_up.queue(), added).member = std::exchange(set->parent, {});
   ++sets_finished_;
 }
 

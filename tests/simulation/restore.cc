@@ -8,6 +8,7 @@
 #include "server/queue/map_table.h"
 #include "server/queue/rows.h"
 #include "server/queue/task_machine.h"
+#include "tests/simulation/group_changes.h"
 
 namespace fila::sim {
 namespace {
@@ -16,6 +17,8 @@ constexpr int kParts = 4;
 constexpr int kLateCopies = 20;  // after the snapshot is complete, while clients work on its tasks
 constexpr Span kPause{kMillisecond, 60 * kMillisecond};
 constexpr int64_t kOldTimeUs = 1'600'000'000'000'000;  // before that of any simulated clock
+// With controls, the old cluster's clock is so far ahead that a time which the restore does not shift never comes.
+constexpr int64_t kOldClockAheadUs = 1'000'000'000'000'000;
 
 storage::v1::Command Enqueue(const std::string& queue, int tasks, const ClientProfile& clients) {
   storage::v1::Command command;
@@ -40,6 +43,47 @@ storage::v1::Command Lease(const std::string& queue) {
   return command;
 }
 
+// Gives the old tasks groups and keys, restricts groups before the lease, and snoozes one after it.
+void AddOldControls(Random* random, std::vector<storage::v1::Command>* commands) {
+  for (storage::v1::Command& command : *commands) {
+    if (!command.has_enqueue()) continue;
+    for (storage::v1::TaskToAdd& task : *command.mutable_enqueue()->mutable_tasks()) {
+      task.set_group(DrawGroup(random));
+      if (random->Chance(0.4)) task.set_replace_key(kSharedKey);
+    }
+  }
+  for (const char* request_id : {"old-1", "old-2"}) {
+    commands->insert(commands->end() - 1, DrawGroupChange(random, "mail", request_id, 7777));
+  }
+  storage::v1::NackCommand* snooze = commands->emplace_back().mutable_nack();
+  snooze->set_queue("mail");
+  snooze->add_leases()->set_task_id("mail0@old");
+  snooze->mutable_leases(0)->set_token(1);
+  snooze->set_delay_us(kSecond);
+  snooze->set_snooze(true);
+  snooze->set_whole_group(true);
+  commands->push_back(Lease("mail"));  // parks the lane
+}
+
+// `oracle` can be null.
+queue::MapTable OldState(const std::vector<storage::v1::Command>& commands, uint32_t version, int64_t time_us,
+                         QueueOracle* oracle) {
+  queue::MapTable table;
+  queue::TaskMachine machine(&table);
+  EntryHeader header{.index = 1, .epoch = {.round = 1, .node = NodeId{1}}, .cluster_time_us = time_us};
+  for (const storage::v1::Command& command : commands) {
+    storage::v1::Batch batch;
+    batch.set_apply_version(version);
+    batch.add_commands(command.SerializeAsString());
+    const Entry entry = MakeEntry(header, batch.SerializeAsString());
+    const queue::EntryResult result = machine.Apply(entry, queue::Results::kWanted);
+    if (oracle != nullptr) oracle->Committed(entry, result.results);
+    ++header.index;
+    header.previous_hash = entry.header.Hash();
+  }
+  return table;
+}
+
 }  // namespace
 
 void Restore::Start(std::function<void()> begun) {
@@ -49,21 +93,14 @@ void Restore::Start(std::function<void()> begun) {
 }
 
 void Restore::MakeParts() {
-  queue::MapTable table;
-  queue::TaskMachine machine(&table);
-  const ClientProfile& clients = world_->profile().clients;
-  const std::vector<storage::v1::Command> commands = {Enqueue("default", 4, clients), Enqueue("mail", 3, clients),
-                                                      Lease("mail")};
-  EntryHeader header{.index = 1, .epoch = {.round = 1, .node = NodeId{1}}, .cluster_time_us = kOldTimeUs};
-  for (const storage::v1::Command& command : commands) {
-    storage::v1::Batch batch;
-    batch.set_apply_version(queue::kApplyVersionOldest);
-    batch.add_commands(command.SerializeAsString());
-    const Entry entry = MakeEntry(header, batch.SerializeAsString());
-    world_->oracle().Committed(entry, machine.Apply(entry, queue::Results::kWanted).results);
-    ++header.index;
-    header.previous_hash = entry.header.Hash();
-  }
+  const Profile& profile = world_->profile();
+  std::vector<storage::v1::Command> commands = {Enqueue("default", 4, profile.clients),
+                                                Enqueue("mail", 3, profile.clients), Lease("mail")};
+  const bool controls = profile.clients.controls > 0 && !profile.upgrade;
+  if (controls) AddOldControls(&world_->random(), &commands);
+  const uint32_t version = controls ? queue::kApplyVersion : queue::kApplyVersionOldest;
+  queue::MapTable table = OldState(commands, version, kOldTimeUs, &world_->oracle());
+  if (controls) table = OldState(commands, version, kOldTimeUs + kOldClockAheadUs, nullptr);
   parts_.resize(kParts);
   int row = 0;
   for (const auto& [key, value] : table.rows()) {
@@ -75,6 +112,7 @@ void Restore::MakeParts() {
     storage::v1::RestoreCommand* part = parts_[i].mutable_restore();
     part->set_snapshot_id("old");
     part->set_part(i);
+    if (controls) part->set_shift_us(-kOldClockAheadUs);
     part->set_last(i + 1 == kParts);
   }
   world_->oracle().ExpectRestore(kParts);
@@ -89,6 +127,10 @@ void Restore::Propose() {
   wish.node = world_->AnyNode();
   wish.deadline = 300 * kMillisecond;
   wish.command = parts_[next < kParts && world_->random().Chance(0.8) ? next : world_->random().Below(kParts)];
+  // Older rules would ignore the shift. A part that comes too early changes nothing, but its batch names a version.
+  if (wish.command.restore().shift_us() != 0 && world_->oracle().apply_version() < queue::kApplyVersion) {
+    wish.command = parts_.back();
+  }
   clients_->Make(kOperator, wish);
   world_->scheduler().After(kPause.Draw(&world_->random()), [this] { Propose(); });
 }

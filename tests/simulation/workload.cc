@@ -89,6 +89,8 @@ Wish Workload::Choose(int client) {
     wish = ChooseSetChange(client);
   } else if (random().Chance(profile().group_limits)) {
     wish = ChooseGroupLimit();
+  } else if (random().Chance(profile().controls)) {
+    wish = ChooseControl(client);
   } else if (random().Chance(profile().operate)) {
     wish = ChooseOperation(client);
   } else if (!me.held.empty() && random().Chance(0.7)) {
@@ -118,6 +120,7 @@ void Workload::AddTask(int client, Wish* wish) {
   }
   const std::string id = absl::StrCat("t", client, "-", ++user(client).made);
   wish->tasks.push_back({id, absl::StrCat("for ", id), 0});
+  MaybeAddKey(&wish->tasks.back());
   if (large_tasks_ < profile().large_tasks && random().Chance(0.2)) {
     ++large_tasks_;
     wish->tasks.back().payload.resize(queue::kLeaseBytesMax);  // stands for as many as one dequeue can get
@@ -136,6 +139,7 @@ Wish Workload::ChooseEnqueue(int client) {
   wish.atomic = random().Chance(0.2);
   wish.max_attempts = profile().max_attempts;
   if (random().Chance(profile().delayed)) wish.delay = random().Between(kMillisecond, 200 * kMillisecond);
+  AddControls(&wish);
   if (!random().Chance(profile().ordered)) return wish;
   if (random().Chance(0.6)) wish.priority = static_cast<uint32_t>(random().Below(3)) * 4;
   if (random().Chance(0.6)) wish.group = std::string(1, random().Chance(0.5) ? 'g' : 'h');
@@ -177,6 +181,7 @@ Wish Workload::ChooseUpdate(int client) {
   const uint64_t what = random().Below(100);
   wish.kind = what < 65 ? CallKind::kAck : what < 85 ? CallKind::kNack : CallKind::kExtend;
   wish.not_begun = wish.kind == CallKind::kNack && what < 70;
+  MaybeSnooze(&wish);
   wish.lease = profile().lease.Draw(&random());
   if (wish.kind == CallKind::kAck && random().Chance(profile().by_worker)) AckByWorker(client, &wish);
   if (random().Chance(0.4)) wish.delay = random().Between(0, 100 * kMillisecond);
@@ -210,6 +215,7 @@ Wish Workload::Complete(int client, const Held& lease) {
     next->add_tasks()->set_task_id(id);
     next->mutable_tasks(0)->set_payload(wish.tasks.back().payload);
     next->mutable_tasks(0)->set_set(lease.set.empty() ? ChooseSetToJoin() : lease.set);
+    MaybeShareKey(next->mutable_tasks(0));
   }
   return wish;
 }
@@ -322,6 +328,7 @@ Wish Workload::ChooseSchedule(int client) {
     schedule->mutable_enqueue()->set_call(7);
     schedule->mutable_enqueue()->set_max_attempts(profile().max_attempts);
     schedule->mutable_enqueue()->add_tasks()->set_payload("tick");
+    MaybeShareKey(schedule->mutable_enqueue()->mutable_tasks(0));
     change->set_next_us(absl::ToUnixMicros(*schedules::NextTick(*schedule, now)));
     if (random().Chance(0.5)) change->set_replaces(AnyQueue());
   }
@@ -421,6 +428,10 @@ Wish Workload::ChooseDrain(int client) {
     wish = LetFlow(wish.queue);
     wish.deadline = kDrainDeadline;
     return wish;
+  }
+  if (std::optional<Wish> reset = FreeAGroup(client, wish.queue)) {
+    reset->deadline = kDrainDeadline;
+    return *reset;
   }
   wish.max_tasks = 100;
   if (world_->oracle().dead_tasks() > 0 && random().Chance(0.3)) {

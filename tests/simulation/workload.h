@@ -65,6 +65,16 @@ class Workload : public Clients::Listener {
   std::string ChooseSetToJoin();
   // Leaves out the sets that will be abandoned soon. One that the nodes don't forget holds up the drain.
   std::optional<Wish> CloseASet();
+  // workload_control.cc
+  // True with this probability, but only in a world whose clients use controls.
+  bool Controls(double probability) { return profile().controls > 0 && random().Chance(probability); }
+  Wish ChooseControl(int client);
+  void MaybeSnooze(Wish* wish);
+  void MaybeAddKey(TaskRef* task);
+  void AddControls(Wish* enqueue);
+  void MaybeShareKey(storage::v1::TaskToAdd* task);
+  // Resets a setting that holds up the drain. Snoozes must end by themselves.
+  std::optional<Wish> FreeAGroup(int client, const std::string& queue);
 
   std::string AnyQueue();
   void AckByWorker(int client, Wish* wish);

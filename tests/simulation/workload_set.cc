@@ -31,7 +31,11 @@ Wish Workload::OpenSet(int client, const std::string& name) {
   follow_up->set_max_attempts(profile().max_attempts);
   storage::v1::TaskToAdd* task = follow_up->add_tasks();
   task->set_payload(absl::StrCat("after ", name));
-  if (!random().Chance(0.4)) return wish;
+  definition->set_count_redriven(Controls(0.7));
+  if (Controls(0.8)) task->set_set(ChooseSetToJoin());
+  MaybeShareKey(task);
+  // A lane takes a queue's number. The oracle could not tell when, if two sets finish at once and one has a key.
+  if (!task->replace_key().empty() || !random().Chance(0.4)) return wish;
   task->add_headers()->set_name("album");
   task->set_priority(4);
   task->set_group("g");

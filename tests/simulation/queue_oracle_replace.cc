@@ -1,0 +1,75 @@
+// A task with a key replaces the task with that key which has never left the queue.
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+
+#include "tests/simulation/queue_oracle.h"
+
+namespace fila::sim {
+namespace {
+
+constexpr char kReplaced[] = "a key replaces exactly the task that was never delivered";
+constexpr char kTakesOver[] = "a replacement takes over the place and the time";
+
+}  // namespace
+
+std::string QueueOracle::ReplaceKeyOf(const storage::v1::TaskToAdd& added) const {
+  return apply_version_ >= queue::kApplyVersionOfReplaceKeys && added.set().empty() ? added.replace_key() : "";
+}
+
+const QueueOracle::Task* QueueOracle::FindReplaceable(const std::string& queue, const std::string& key) const {
+  if (key.empty()) return nullptr;
+  for (const auto& [id, task] : tasks_) {
+    if (task.replaceable && task.replace_key == key && task.queue == queue) return &task;
+  }
+  return nullptr;
+}
+
+void QueueOracle::TakePlace(const storage::v1::TaskToAdd& added, Task* task) {
+  task->replace_key = ReplaceKeyOf(added);
+  const Task* old = FindReplaceable(task->queue, task->replace_key);
+  task->place = old != nullptr ? old->place : tasks_enqueued_;
+  task->enqueued_us = old != nullptr ? old->enqueued_us : now_.cluster_time_us;
+  if (task->replace_key.empty()) return;
+  for (auto& [id, other] : tasks_) {
+    if (&other == task || other.state == Task::State::kEnded || other.replace_key != task->replace_key) continue;
+    tasks_to_check_.emplace_back(id, kReplaced);
+    if (&other != old) continue;
+    Remove(&other);
+    other.replaced_by = task->id;
+  }
+  task->replaceable = true;
+  queues_.at(task->queue).had_keys = true;
+  if (added.max_delay_us() != 0) {
+    task->ready_from_us = std::min(task->ready_from_us, task->enqueued_us + added.max_delay_us());
+  }
+  tasks_to_check_.emplace_back(KeyOf(task->queue, task->id), kTakesOver);
+}
+
+int64_t QueueOracle::KnownUntilUs(const Task& task) const {
+  const int64_t least_us = task.replace_key.empty() || task.purged ? 0 : kKeyedKeptUs;
+  return now_.cluster_time_us + std::max(queues_.at(task.queue).dedup_window_us, least_us);
+}
+
+bool QueueOracle::LacksRoom(const storage::v1::EnqueueCommand& command, int from, int to) const {
+  Growth growth;
+  std::set<std::string> ids;
+  std::map<std::string, int64_t> newest;  // the sizes of these tasks, by key
+  for (int i = from; i < to; ++i) {
+    const storage::v1::TaskToAdd& added = command.tasks(i);
+    if (tasks_.contains(KeyOf(command.queue(), added.task_id())) || !ids.insert(added.task_id()).second) continue;
+    const std::string key = ReplaceKeyOf(added);
+    if (const Task* old = FindReplaceable(command.queue(), key)) newest.emplace(key, old->bytes);
+    const bool replaces = newest.contains(key);
+    const int64_t more = std::ssize(added.payload()) - (replaces ? newest.at(key) : 0);
+    if (!key.empty()) newest[key] = std::ssize(added.payload());
+    growth.tasks += replaces ? 0 : 1;
+    growth.bytes += more;
+    if (replaces && more <= 0) continue;
+    if (IsFull(command.queue(), {.tasks = replaces ? 0 : growth.tasks, .bytes = growth.bytes})) return true;
+  }
+  return false;
+}
+
+}  // namespace fila::sim
