@@ -56,7 +56,7 @@ void ExpectListed(Story& s, const Archive& archive) {
     throw WrongAnswer(StrCat(listed, " tasks are listed, of ", archive.size(), " confirmed"));
 }
 
-// Checks that all nodes have the archive and no other task. Returns the queues, schedules and sets as text.
+// Checks that all nodes have the archive and no other task. Returns the queues, schedules, sets and groups as text.
 std::string Inspect(Story& s, const Archive& archive) {
   size_t bytes = 0;
   for (const auto& [id, task] : archive) bytes += task.payload.size();
@@ -79,7 +79,7 @@ std::string Inspect(Story& s, const Archive& archive) {
   const std::vector<std::string> same(static_cast<size_t>(s.nodes()), "REPLICA_CONDITION_SAME");
   s.Await("VerifyReplicas", "", "replicas.condition", absl::StrJoin(same, " "));
   return StrCat(queues.Text(kQueues), " ", s.Call("ListSchedules").Text("schedules"), " ",
-                s.Call("ListSets").Text("sets"));
+                s.Call("ListSets").Text("sets"), " ", s.Call("ListGroups", InArchive("")).Text("groups"));
 }
 
 // Takes all tasks out of the archive. Each must come once, and no later response may have a higher priority.
@@ -122,6 +122,8 @@ void Audit(FragileCluster* cluster, Stage* stage, Ledger* ledger) {
     Story s(stage, Transport::kGrpc, 0);
     DeleteLeftovers(s);
     s.Insist("UpdateQueue", InArchive("settings { max_attempts: 7 max_leased: 500 }")).Is("settings.max_attempts", "7");
+    s.Insist("UpdateGroup", InArchive("group: 'idle' settings { rate { per_second: 2 } max_leased: 3 paused: true }"))
+        .Is("settings.max_leased", "3");
     s.Insist("CreateSchedule", StrCat("schedule { name: 'rare' every { seconds: 31622400 } task {", kTaskFields, "} }"))
         .Counts("next_time", 1);
     s.Insist("OpenSet", StrCat("name: 'open' task {", kTaskFields, "}")).Is("set.state", "SET_STATE_OPEN");

@@ -37,7 +37,6 @@ constexpr auto kExemptions = std::to_array<Exemption>({
     {".CreateSchedule.schedule.task.tracestate", "ticks don't belong to their creator's trace"},
     {".OpenSet.task.task_id", "the set chooses the id"},
     {".OpenSet.task.deliver_at", "nobody knows when the set finishes"},
-    {".OpenSet.task.set", "a follow-up task is no member"},
     {".ReleaseTasks.selection.filter.states", "the call chooses leased tasks"},
     {".RunTasks.selection.filter.states", "the call chooses delayed tasks"},
     {".RedriveTasks.filter.states", "the call chooses dead letters"},

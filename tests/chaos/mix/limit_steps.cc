@@ -77,7 +77,7 @@ void LargestValues(Story& s) {
   const std::string queue = StrCat("queue: '", name, "' ");
   const std::string id = "task_id: " + Filler(128);
   s.Call("Enqueue", StrCat(queue, "task { ", id, Headers(64), "priority: 9 group: ", Filler(128), "ttl", kYear, "}"));
-  s.Call("Enqueue", StrCat(queue, "task { delay", kYear, "}"));
+  s.Call("Enqueue", StrCat(queue, "task { delay", kYear, "max_delay", kYear, "replace_key: ", Filler(128), "}"));
   const std::string ask =
       StrCat(queue, "max_tasks: 1000 wait { seconds: 60 } lease_duration { seconds: 43200 } worker_id: ", Filler(128));
   const Reply first = s.Call("Dequeue", StrCat(ask, "request_id: ", Filler(128))).Counts("tasks.headers", 64);
@@ -91,7 +91,7 @@ void LargestValues(Story& s) {
              "default_ttl", kYear, "dead_letter_retention", kYear, "time_limit", kYear,
              "dedup_window { seconds: 604800 } max_tasks: 18446744073709551615 ",
              "max_bytes: 18446744073709551615 max_leased: 4294967295 max_leased_per_group: 4294967295 ",
-             "rate { per_second: 1000000 burst: 1000000 }");
+             "rate { per_second: 1000000 burst: 1000000 } rate_per_group { per_second: 1000000 burst: 1000000 }");
   s.Call("CreateQueue", StrCat("settings { ", settings, " }")).Has("settings", settings);
   Add(s, "empty");
   s.Call("Nack", Take(s).Is("tasks.payload", "").Leases() + "delay" + kYear).Settled("results.status", 1);
@@ -109,12 +109,19 @@ void ValuesOutOfRange(Story& s) {
            "task_id: " + Filler(129), "task_id: '\\n'", Headers(65), "priority: 10", "priority: 4294967295",
            "group: " + Filler(129), StrCat("ttl", kOverAYear), "ttl { nanos: 999000000 }", StrCat("delay", kOverAYear),
            StrCat("time_limit", kOverAYear), "time_limit { nanos: 999000000 }", "delay { seconds: -1 }",
-           "deliver_at { seconds: 253402300799 }"}) {
+           "deliver_at { seconds: 253402300799 }", "replace_key: " + Filler(129), "max_delay { seconds: 1 }",
+           StrCat("replace_key: 'k' max_delay", kOverAYear)}) {
     Invalid(s, "Enqueue", StrCat("task { ", field, " }"));
   }
   for (const char* setting : {"max_attempts: 1001", "lease_duration { seconds: 43201 }", "rate { per_second: 1000001 }",
-                              "dedup_window { seconds: 604801 }", "rate { per_second: 1 burst: 1000001 }"}) {
+                              "dedup_window { seconds: 604801 }", "rate { per_second: 1 burst: 1000001 }",
+                              "rate_per_group { per_second: 1000001 }"}) {
     Invalid(s, "UpdateQueue", StrCat("settings { ", setting, " }"));
+  }
+  Invalid(s, "UpdateGroup", "settings { paused: true } group: " + Filler(129));
+  Invalid(s, "UpdateGroup", "settings { rate { per_second: 1000001 } } group: 'g'");
+  for (const char* flags : {"snooze: true reject: true", "snooze: true not_begun: true", "whole_group: true"}) {
+    Invalid(s, "Nack", StrCat("leases { task_id: 'a' lease_token: 1 } ", flags));
   }
   Invalid(s, "Enqueue", "queue: " + Filler(81) + "task {}");
   Invalid(s, "EnqueueBatch", Tasks(1001));
@@ -141,7 +148,7 @@ void ForbiddenFields(Story& s) {
        {"traceparent: '00-11111111111111112222222222222222-3333333333333333-01'", "tracestate: 'a=b'"}) {
     Invalid(s, "CreateSchedule", StrCat("schedule { name: '$q' cron: '@daily' task { ", field, " } }"));
   }
-  for (const char* field : {"task_id: 'a'", "deliver_at { seconds: 1 }", "set: 'a'"}) {
+  for (const char* field : {"task_id: 'a'", "deliver_at { seconds: 1 }", "set: 'a' replace_key: 'k'"}) {
     Invalid(s, "OpenSet", StrCat("name: '$q' task { ", field, " }"));
   }
   s.Refused("STATES_NOT_ALLOWED", "ReleaseTasks", "selection { filter { states: TASK_STATE_LEASED } }");

@@ -25,7 +25,8 @@ Mix::Mix(const testing::Cluster& cluster, Ledger* ledger, uint64_t seed) : ledge
                             .host = address.substr(0, address.rfind(':')),
                             .http_port = cluster.http_port(id)});
   }
-  Start({TaskSteps(), LimitSteps(), AdminSteps(), SetSteps(), InsightSteps()}, kStoryThreads, kBetweenStories);
+  Start({TaskSteps(), LimitSteps(), AdminSteps(), SetSteps(), InsightSteps(), GroupSteps(), ReplaceSteps()},
+        kStoryThreads, kBetweenStories);
   Start({HeavySteps()}, 1, kBetweenHeavyStories);
   Start({ClusterSteps()}, 1, kBetweenStories);
   Start({ViewSteps()}, 1, kBetweenStories);

@@ -107,6 +107,14 @@ uint64_t Reply::Sum(const std::string& path) const {
   return sum;
 }
 
+std::vector<int64_t> Reply::Microseconds(const std::string& path) const {
+  const std::vector<std::string> seconds = All(path + ".seconds");
+  const std::vector<std::string> nanos = All(path + ".nanos");
+  std::vector<int64_t> times(seconds.size());
+  for (size_t i = 0; i < times.size(); ++i) times[i] = std::stoll(seconds[i]) * 1'000'000 + std::stoll(nanos[i]) / 1000;
+  return times;
+}
+
 std::string Reply::Leases() const {
   const std::vector<std::string> ids = All("tasks.task_id");
   const std::vector<std::string> tokens = All("tasks.lease_token");

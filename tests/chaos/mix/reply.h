@@ -39,6 +39,8 @@ struct Reply {
   // The values of paths that are separated by spaces, also separated by spaces.
   std::string Text(const std::string& paths) const;
   uint64_t Sum(const std::string& path) const;
+  // The values of a timestamp or duration.
+  std::vector<int64_t> Microseconds(const std::string& path) const;
   // The leases of the delivered tasks, as the field `leases` of a request.
   std::string Leases() const;
 

@@ -111,6 +111,44 @@ void ForgottenSets(Story& s) {
   s.Refused("QUEUE_NOT_FOUND", "GetQueueStats", "queue: '$q-never'");
 }
 
+void SetsNest(Story& s) {
+  s.Refused("SET_NOT_OPEN", "OpenSet", "name: '$q-orphan' task { set: '$q-none' }");
+  s.Call("OpenSet", kOpenOwnSet);
+  for (int repeat = 0; repeat < 2; ++repeat) {
+    s.Call("OpenSet", "name: '$q-child' task { set: '$q' }").Is("set.parent", s.Name());
+  }
+  s.Call("CloseSet", kOwnSet).Is(kSetCounts, "SET_STATE_CLOSED 1 0 0");
+  s.Call("OpenSet", "name: '$q-deleted' task { set: '$q' }");
+  s.Call("DeleteSet", "name: '$q-deleted'");
+  ExpectSet(s, "CLOSED 1 0 1");
+  s.Call("OpenSet", "name: '$q-abandoned' task { set: '$q-child' } abandon_after { seconds: 1 }");
+  s.Call("CloseSet", "name: '$q-child'");
+  s.Await("GetSet", "name: '$q-child'", kSetCounts, "SET_STATE_FINISHED 0 0 1");
+  ExpectSet(s, "CLOSED 1 0 1");
+  s.Call("Ack", Take(s, 9).Is("tasks.set", s.Name()).Leases()).Settled("results.status", 1);
+  ExpectFollowUp(s, 1, 1);
+  s.Refused("SET_NOT_OPEN", "OpenSet", "name: '$q-late' task { set: '$q' }");
+}
+
+void RedrivenMembersCountAgain(Story& s) {
+  s.Call("OpenSet", StrCat(kOpenOwnSet, "count_redriven: true")).Is("set.count_redriven", "true");
+  s.Refused("SET_DIFFERS", "OpenSet", kOpenOwnSet);
+  s.Call("EnqueueBatch", Tasks(3, "set: '$q'")).Counts("results.receipt", 3);
+  s.Call("Nack", Take(s, 3).Leases() + "reject: true").Settled("results.status", 3);
+  ExpectSet(s, "OPEN 0 0 3");
+  for (int repeat = 0; repeat < 2; ++repeat)
+    s.Call("RedriveTasks", "task_ids: '0' request_id: 'r'").Is("redriven", "1");
+  s.Call("CloseSet", kOwnSet).Is(kSetCounts, "SET_STATE_CLOSED 1 0 2");
+  s.Call("RedriveTasks", "task_ids: '1' to_queue: '$q-to'").Is("redriven", "1");
+  s.Call("Ack", Take(s).Is("tasks.set", s.Name()).Leases()).Settled("results.status", 1);
+  ExpectSet(s, "CLOSED 1 1 1");
+  const Reply moved = s.Call("Dequeue", "queue: '$q-to' lease_duration { seconds: 3600 }").Is("tasks.set", s.Name());
+  s.Call("Ack", "queue: '$q-to'" + moved.Leases()).Settled("results.status", 1);
+  s.Call("RedriveTasks", "task_ids: '2'").Is("redriven", "1");  // too late
+  s.Call("Ack", Take(s).Is("tasks.set", "").Leases()).Settled("results.status", 1);
+  ExpectFollowUp(s, 2, 1);
+}
+
 // Takes a member, if there is one. Its id decides how it ends, so a lease that is lost changes nothing.
 void WorkOnMember(Story& s) {
   const Reply taken = s.Insist("Dequeue", "wait { nanos: 200000000 } lease_duration { seconds: 3 }");
@@ -144,13 +182,42 @@ void AFanInOutlastsFaults(Story& s) {
   ExpectFollowUp(s, 10, 2);
 }
 
+// The same for sets within a set. Each inner one has a member that is done, and one that dies.
+void NestedSetsOutlastFaults(Story& s) {
+  s.Insist("CreateQueue", "settings { max_attempts: 1000 dedup_window { seconds: 86400 } }").Counts("settings", 1);
+  s.Insist("OpenSet", kOpenOwnSet).Counts("set", 1);
+  for (int i = 0; i < 3; ++i) {
+    const std::string inner = StrCat("'$q-", i, "'");
+    s.Insist("OpenSet", StrCat("name: ", inner, " task { set: '$q' }")).Counts("set", 1);
+    for (const char* fate : {"done", "dies"}) {
+      s.Insist("Enqueue", StrCat("task { task_id: '", fate, i, "' payload: '", fate, "' set: ", inner, " }"))
+          .Counts("receipt", 1);
+    }
+    s.Insist("CloseSet", "name: " + inner).Is(kSetCounts, "SET_STATE_CLOSED 2 0 0");
+  }
+  s.Insist("CloseSet", kOwnSet).Is(kSetCounts, "SET_STATE_CLOSED 3 0 0");
+  WorkUntil(s, "the outer set finishes", "lease_duration { seconds: 3 }", [&](const Reply& taken) {
+    if (taken.Text("tasks.payload") == "dies") {
+      s.Insist("Nack", taken.Leases() + "reject: true").Counts("results", 1);
+    } else if (!taken.Leases().empty()) {
+      s.Insist("Ack", taken.Leases()).Counts("results", 1);
+    }
+    return s.Call("GetSet", kOwnSet).Text("set.state") == "SET_STATE_FINISHED";
+  });
+  s.Call("GetQueueStats").Is(kCounts, "0 0 0 3").Is("added", "9");
+  ExpectFollowUp(s, 3, 0);
+}
+
 }  // namespace
 
 std::vector<Step> SetSteps() {
   return {{"EveryWayToJoin", EveryWayToJoin},
           {"EveryWayToFail", EveryWayToFail},
           {"ForgottenSets", ForgottenSets},
-          {"AFanInOutlastsFaults", AFanInOutlastsFaults}};
+          {"AFanInOutlastsFaults", AFanInOutlastsFaults},
+          {"SetsNest", SetsNest},
+          {"RedrivenMembersCountAgain", RedrivenMembersCountAgain},
+          {"NestedSetsOutlastFaults", NestedSetsOutlastFaults}};
 }
 
 }  // namespace fila::chaos

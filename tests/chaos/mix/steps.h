@@ -6,6 +6,7 @@
 #ifndef FILA_TESTS_CHAOS_MIX_STEPS_H_
 #define FILA_TESTS_CHAOS_MIX_STEPS_H_
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,8 @@ std::vector<Step> LimitSteps();
 std::vector<Step> AdminSteps();
 std::vector<Step> SetSteps();
 std::vector<Step> InsightSteps();
+std::vector<Step> GroupSteps();
+std::vector<Step> ReplaceSteps();
 // These move many megabytes, so they run less often.
 std::vector<Step> HeavySteps();
 std::vector<Step> ClusterSteps();
@@ -32,7 +35,7 @@ std::vector<Step> ViewSteps();
 // These run after the faults, because a fault is aimed at the leader or at a follower.
 std::vector<Step> LeadershipSteps();
 
-// All fields of a task, except its id, its time of delivery and its set.
+// All fields of a task, except its id, its time of delivery, its set, its trace context and its key.
 inline constexpr char kTaskFields[] =
     " payload: 'a\\000\\377' headers { key: 'k' value: 'ü &=+' }"
     " priority: 7 group: 'group/ü' ttl { seconds: 86400 } time_limit { seconds: 86400 } ";
@@ -59,6 +62,19 @@ inline void Add(Story& s, const std::string& id, const std::string& fields = "")
 // Leases tasks for longer than any story lasts.
 inline Reply Take(Story& s, int tasks_max = 1) {
   return s.Call("Dequeue", absl::StrCat("max_tasks: ", tasks_max, " worker_id: 'w' lease_duration { seconds: 3600 }"));
+}
+
+// Dequeues with these fields until `done` returns true, also after unknown outcomes. It counts answers instead of time,
+// so an outage does not use up its patience.
+inline void WorkUntil(Story& s, const std::string& goal, const std::string& fields,
+                      const std::function<bool(const Reply& taken)>& done) {
+  constexpr int kAnswersMax = 300;
+  for (int answers = 1;; ++answers) {
+    if (s.stage().stopping) throw Abandoned("the mix is stopping");
+    const Reply taken = s.Insist("Dequeue", "wait { nanos: 200000000 } " + fields);
+    if (done(taken.Expect(taken.status.code() == 0, "success"))) return;
+    taken.Expect(answers < kAnswersMax, goal);
+  }
 }
 
 // Such as "tasks { task_id: '0' FIELDS } tasks { task_id: '1' FIELDS }".
