@@ -33,6 +33,7 @@ void Debouncer::Add(CachedQueue* queue, const TaskToAddView& task, TaskRow* row,
   if (replaces) {
     if (!machine_.Planted(PlantedBug::kReplacementLosesPlace)) row->sequence = old.sequence;
     row->enqueued_us = old.enqueued_us;
+    if (ready != 0) row->due_us = std::max(old.enqueued_us, old.ready_us);  // or a stuck queue would look young
     old.replaced_by = task.task_id;
     machine_.moves->LeaveState(queue, &old);
     machine_.moves->EndTask(queue, old_id, &old, LeaseEnd::kCancelled);
@@ -43,6 +44,7 @@ void Debouncer::Add(CachedQueue* queue, const TaskToAddView& task, TaskRow* row,
   if (!old_id.empty() && !replaces) machine_.ledger->Delete(key_);  // never overwritten (IsPutOnce)
   machine_.ledger->Put(key_, task.task_id);
   row->replace_key = task.replace_key;
+  queue->row.had_keys = true;
   const int64_t latest_us = task.max_delay_us > 0 ? Later(row->enqueued_us, task.max_delay_us) : kNever;
   write(std::min(Later(*machine_.now_us, task.delay_us), latest_us));
   machine_.moves->EditLane(queue, lane, [ready](LaneRow* counts) {

@@ -73,7 +73,7 @@ std::optional<uint64_t> DeliveryRules::RoomInGroup(const CachedQueue& queue, uin
   if (!HasGates(queue) || lane.group.empty()) return PlacesInGroup(queue, number, lane);
   const GroupRow group = ReadGroup(queue, lane.group);
   if (group.closed()) return 0;
-  // An open group has room even if a lower burst has yet to close it. Nothing would wake a lane that is parked for that.
+  // An open group has room even if a lower burst has yet to close it, or nothing would wake its parked lanes.
   const uint64_t allowed = std::max<uint64_t>(1, group.bucket.At(*now_us_, GroupRate(queue, group)).Allows(*now_us_));
   return std::min(allowed, PlacesInGroup(queue, number, lane).value_or(allowed));
 }

@@ -10,11 +10,11 @@ namespace fila::queue {
 namespace {
 
 // How many tasks the lane's group lets out in kDemandSpanUs. Credit grows while nothing is applied, so an open group
-// counts with a full bucket.
+// counts with a full bucket, and a closed one from when it opens.
 uint64_t RoomSoon(DeliveryView* view, uint32_t number, const LaneRow& lane) {
   const GroupRow group = view->rules().ReadGroup(view->queue(), lane.group);
-  if (group.settings.paused() || group.snoozed_until_us != 0) return 0;
-  const int64_t now_us = view->meta().applied.cluster_time_us;
+  if (group.stopped()) return 0;
+  const int64_t now_us = std::max(view->meta().applied.cluster_time_us, group.next_us());
   const TokenBucket bucket = group.closed() ? group.bucket : TokenBucket();
   const uint64_t allowed =
       bucket.At(now_us, view->rules().GroupRate(view->queue(), group)).Allows(now_us, kDemandSpanUs);
@@ -48,6 +48,25 @@ uint64_t FreeInLanes(DeliveryView* view) {
   return saw_all && !may_wake ? free : queue.row.laned - held;
 }
 
+// The ready suspects, less those of the first ones whose groups are paused or snoozed.
+uint64_t FreeSuspects(DeliveryView* view) {
+  const QueueRow& row = view->queue().row;
+  uint64_t free = row.suspects;
+  if (free == 0 || row.groups == 0) return free;
+  std::string from;
+  std::string to;
+  std::string bytes;
+  SuspectRange(row, &from, &to);
+  size_t seen = 0;
+  view->table().Scan(from, to, [&](std::string_view key, auto) {
+    const uint32_t lane = LaneOfSuspect(key);
+    if (lane != 0 && view->rules().ReadGroup(view->queue(), view->rules().ReadLane(lane, &bytes).group).stopped())
+      --free;
+    return ++seen < kTurnsVisitedMax;
+  });
+  return free;
+}
+
 }  // namespace
 
 Demand ReadDemand(const Table& table, const Holdings& holdings, std::string_view queue) {
@@ -57,7 +76,8 @@ Demand ReadDemand(const Table& table, const Holdings& holdings, std::string_view
   Demand demand{.leased = row.leased, .ready = view.rules().Leasable(view.queue()), .rate = TokenBucket(view.queue())};
   if (demand.ready == 0) return demand;
   const uint64_t trials_left = kTrialsMax - std::min(kTrialsMax, holdings.TrialsOf(row.number).size());
-  demand.ready = std::min(demand.ready, row.plain_ready() + FreeInLanes(&view) + std::min(row.suspects, trials_left));
+  demand.ready =
+      std::min(demand.ready, row.plain_ready() + FreeInLanes(&view) + std::min(FreeSuspects(&view), trials_left));
   return demand;
 }
 

@@ -177,6 +177,7 @@ void GroupGates::MoveLanes(CachedQueue* queue, std::string_view group, const Gro
   const bool closed = row.closed();
   if (!closed) queue->row.suspect_search.blocked = 0;
   if (queue->row.laned == 0) return;
+  machine_.ledger->CountRows(kPriorityMax + 1);  // the names of the lanes, which some nodes have in memory
   for (const uint32_t number : machine_.lanes->OfGroup(queue->row.lanes, group)) {
     machine_.moves->EditLane(queue, number, [closed](LaneRow* lane) {
       const bool parked = lane->turn > kParked;

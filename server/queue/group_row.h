@@ -18,8 +18,9 @@ struct GroupRow {
   }
   // When its rate allows the next delivery; 0 if it did when the row was written.
   int64_t next_us() const { return bucket.NextUs(written_us); }
+  bool stopped() const { return settings.paused() || snoozed_until_us != 0; }
   // It delivers nothing. Time alone does not change this: the row must be written again, which wakes its lanes.
-  bool closed() const { return settings.paused() || snoozed_until_us != 0 || next_us() != 0; }
+  bool closed() const { return stopped() || next_us() != 0; }
 
   storage::v1::GroupSettings settings;
   TokenBucket bucket;

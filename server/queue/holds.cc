@@ -53,7 +53,7 @@ class Explainer {
     if (!ready) add(HoldOf(KindOfDelay(row), 0, row.due_us));
     Lane& lane = LaneOf(row.lane);
     for (const Hold& hold : lane.closed_by) {
-      if (hold.until_us() == 0 || hold.until_us() > row.due_us) add(hold);
+      if (hold.until_us() == 0 || hold.until_us() >= row.due_us) add(hold);
     }
     if (!lane.row.group.empty()) add(ByGroup(row, lane));
     add(queue_limit_);
@@ -256,6 +256,7 @@ TaskDetails ReadOldestWaiting(const Table& table, const Holdings& holdings, std:
     row.state = ready ? TaskState::kReady : TaskState::kDelayed;  // it has at least the holds of its queue
   }
   explainer.Explain(row, &task);
+  if (row.lane != 0) task.set_group(std::string(view.rules().ReadLane(row.lane, &bytes).group));
   return task;
 }
 

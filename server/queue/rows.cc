@@ -50,7 +50,7 @@ bool HasRareFields(const TaskRow& row) { return row.snoozes != 0 || !row.replace
 // The fields of format 6 and later come last, and only if one is set.
 bool HasNewerFields(const QueueRow& row) {
   return row.added != 0 || row.suspects != 0 || row.silence_us != 0 || row.others_next || row.wake_before != 0 ||
-         row.look_us != 0 || row.groups != 0;
+         row.look_us != 0 || row.groups != 0 || row.had_keys;
 }
 bool HasNewerFields(const TaskRow& row) {
   return row.time_limit_us != 0 || row.at_time_limit || row.suspicion != Suspicion::kNone ||
@@ -223,7 +223,7 @@ void Encode(const QueueRow& row, std::string* out) {
   writer.Varint(static_cast<uint64_t>(row.silence_us));
   writer.Byte(static_cast<uint8_t>((row.others_next ? 1U : 0U) | (row.freed_worker.has_value() ? 2U : 0U) |
                                    (row.look_us != 0 ? 4U : 0U) | (row.groups != 0 ? 8U : 0U) |
-                                   (row.review_from.has_value() ? 0x10U : 0U)));
+                                   (row.review_from.has_value() ? 0x10U : 0U) | (row.had_keys ? 0x20U : 0U)));
   if (row.freed_worker.has_value()) writer.String(*row.freed_worker);
   if (row.look_us != 0) writer.Varint(static_cast<uint64_t>(row.look_us));
   if (row.groups != 0) writer.Varint(row.groups);
@@ -267,6 +267,7 @@ QueueRow DecodeQueue(std::string_view bytes) {
   row.silence_us = static_cast<int64_t>(reader.Varint());
   const unsigned flags = reader.Byte();
   row.others_next = (flags & 1U) != 0;
+  row.had_keys = (flags & 0x20U) != 0;
   if ((flags & 2U) != 0) row.freed_worker = std::string(reader.String());
   if ((flags & 4U) != 0) row.look_us = static_cast<int64_t>(reader.Varint());
   if ((flags & 8U) != 0) row.groups = reader.Varint();

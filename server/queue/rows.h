@@ -276,6 +276,7 @@ struct QueueRow {
   uint64_t wake_before = 0;                 // lanes parked before this turn waited for a lower limit; 0: none
   SuspectSearch suspect_search;
   int64_t look_us = 0;                     // temporary: the time of its newest row of kind kForgetDue
+  bool had_keys = false;                   // so it may remember ids beyond its dedup window
   uint64_t groups = 0;                     // rows of kind kGroup
   std::optional<std::string> review_from;  // those from this group on have not seen its newest rate, or its deletion
 

@@ -81,8 +81,9 @@ struct QueueCounts {
 //                 └──Redrive── dead <────────┘ at the queue's max_attempts
 //
 // A task keeps its place: when it returns, it is ahead of all tasks that were enqueued after it, unless it waits as a
-// suspect (task_suspect.cc). Each lease is an attempt, unless Release or a snooze undoes it. After a redrive, attempt numbers
-// continue, but the limit counts from zero. Cancel ends a task in any state, and a purge ends all tasks of its queue.
+// suspect (task_suspect.cc). Each lease is an attempt, unless Release or a snooze undoes it. After a redrive, attempt
+// numbers continue, but the limit counts from zero.
+// Cancel ends a task in any state, and a purge ends all tasks of its queue.
 //
 // Not thread-safe. The table must be empty, or contain only what this class has written.
 class TaskMachine final : private TaskMoves {

@@ -29,7 +29,8 @@ void TaskMachine::PlanLookAtQueue(CachedQueue* queue) {
   if (!MayGo(*queue)) return;
   const int64_t window_us = queue->settings.dedup_window_us();
   const int64_t period_us = std::clamp(window_us, int64_t{1}, kLookPeriodUs);
-  const int64_t look_us = (Later(now_us_, queue->dormant() ? window_us : period_us) / period_us + 1) * period_us;
+  const int64_t kept_us = std::max(window_us, queue->row.had_keys ? kKeyedIdKeptUs : 0);
+  const int64_t look_us = (Later(now_us_, queue->dormant() ? kept_us : period_us) / period_us + 1) * period_us;
   queue->row.look_us = look_us;
   if (ledger_.Get(DueKey(RowKind::kForgetDue, look_us, kLookKeysFrom | queue->row.number, &key_), &value_)) return;
   value_.clear();
