@@ -67,10 +67,11 @@ struct Waiter {
   const char* group_words = "Its group";  // begin a sentence about the group
 };
 
-// Leaves out a name that a shell would need quoted.
+// Leaves out a name that is not known, or that a shell would need quoted.
 std::string ArgumentFor(const std::string& name, const char* placeholder, Ids ids) {
   const auto is_plain = [](char c) { return absl::ascii_isalnum(c) || absl::StrContains("-_.:@/", c); };
-  const bool named = ids == Ids::kShown && !name.starts_with('-') && std::ranges::all_of(name, is_plain);
+  const bool named =
+      ids == Ids::kShown && !name.empty() && !name.starts_with('-') && std::ranges::all_of(name, is_plain);
   return named ? name : placeholder;
 }
 

@@ -36,7 +36,7 @@ std::string FormOfType(absl::string_view type) {
   if (type == "TYPE_UINT64") return "a whole number from 0 to 18446744073709551615";
   if (absl::EndsWith(type, ".Duration")) return "a duration in seconds, such as \"90s\" or \"1.5s\"";
   if (absl::EndsWith(type, ".Timestamp")) return "a time such as \"2026-12-24T06:00:00Z\"";
-  if (absl::EndsWith(type, ".FieldMask")) return "names of fields, such as \"maxAttempts,retryDelay\"";
+  if (absl::EndsWith(type, ".FieldMask")) return "names of fields, such as \"rate,maxLeased\"";
   return absl::StartsWith(type, "TYPE_") ? "a number" : "an object";
 }
 

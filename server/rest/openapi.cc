@@ -145,7 +145,7 @@ class Schemas {
     const std::string name(type.full_name());
     if (name == "google.protobuf.Duration") return {{"type", "string"}, {"example", "1.5s"}};
     if (name == "google.protobuf.Timestamp") return {{"type", "string"}, {"format", "date-time"}};
-    if (name == "google.protobuf.FieldMask") return {{"type", "string"}, {"example", "maxAttempts,retryDelay"}};
+    if (name == "google.protobuf.FieldMask") return {{"type", "string"}, {"example", "rate,maxLeased"}};
     if (name == "google.protobuf.Any") {
       return {{"type", "object"}, {"properties", {{"@type", {{"type", "string"}}}}}, {"additionalProperties", true}};
     }
