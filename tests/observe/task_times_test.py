@@ -67,6 +67,17 @@ class TaskTimes(unittest.TestCase):
         self.assertAlmostEqual(shown[0][f"{RUN}_sum"], failed - began, delta=0.002)
         self.assertEqual(shown[1:], shown[:1] * 2)
 
+    def test_a_snooze_is_no_run_and_no_failure_and_its_group_needs_no_worker(self) -> None:
+        cluster = self.enterContext(Timed((1,)))
+        for key in "aaab":
+            cluster.add("mail", group="ana", replace_key=key)
+        cluster.end("mail", "nack", cluster.lease("mail"), snooze=True, whole_group=True, delay=f"{HOUR}s")
+        cluster.counted(1, "mail", waits=1, runs=0)
+        expected = {"fila_tasks_snoozed_total": 1, 'fila_tasks_requeued_total{cause="nacked"}': 0,
+                    "fila_tasks_replaced_total": 2, "fila_tasks_cancelled_total": 0,
+                    'fila_queue_tasks{queue="mail",state="ready"}': 1, 'fila_queue_demand{queue="mail"}': 0}
+        self.assertEqual({name: cluster.metric(1, name) for name in expected}, expected)
+
     def test_an_attempt_counts_however_it_ends_unless_an_operator_ends_it(self) -> None:
         cluster = self.enterContext(Timed((1,)))
         cluster.add("mail", task_id="one", group="ana")

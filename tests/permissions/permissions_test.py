@@ -40,7 +40,8 @@ CASES = {
     "Dequeue": [Case(MAIL, "dequeue:mail")],
     "Consume": [Case({"start": MAIL}, "dequeue:mail")],
     "Ack": [Case(MAIL | {"leases": [LEASE]}, "dequeue:mail")],
-    "Nack": [Case(MAIL | {"leases": [LEASE]}, "dequeue:mail")],
+    "Nack": [Case(MAIL | {"leases": [LEASE]}, "dequeue:mail"),
+             Case(MAIL | {"leases": [LEASE], "snooze": True, "whole_group": True}, "dequeue:mail")],
     "ExtendLease": [Case(MAIL | {"leases": [LEASE]}, "dequeue:mail")],
     "CompleteAndEnqueue": [
         Case(MAIL | {"lease": LEASE, "follow_ups": [MAIL | {"task": {}}, {"queue": "next", "task": {}}]},
@@ -50,6 +51,7 @@ CASES = {
     "GetTask": [Case(MAIL | {"task_id": "one"}, "admin:mail")],
     "ListTasks": [Case(MAIL, "admin:mail")],
     "ListGroups": [Case(MAIL, "admin:mail")],
+    "UpdateGroup": [Case(MAIL | {"group": "ana", "settings": {"paused": True}}, "admin:mail", True)],
     "CreateQueue": [Case(MAIL | {"settings": {"max_attempts": 77}}, "admin:mail", True, Code.ALREADY_EXISTS)],
     "UpdateQueue": [Case(MAIL | {"settings": {"max_attempts": 5}, "update_mask": "maxAttempts"}, "admin:mail", True)],
     "PauseQueue": [Case(MAIL | {"deliveries": True}, "admin:mail", True)],
@@ -68,7 +70,9 @@ CASES = {
     "ResumeSchedule": [Case(NIGHT, "admin:mail", True)],
     "RunSchedule": [Case(NIGHT, "admin:mail", True)],
     "DeleteSchedule": [Case(NIGHT, "admin:mail", True)],
-    "OpenSet": [Case(ALBUM | MAIL, "enqueue:mail")],
+    "OpenSet": [Case(ALBUM | MAIL, "enqueue:mail"),
+                Case({"name": "page", "queue": "other", "task": {"set": "absent"}}, "enqueue:other", False,
+                     Code.FAILED_PRECONDITION)],
     "CloseSet": [Case(ALBUM, "enqueue:mail")],
     "GetSet": [Case(ALBUM, "enqueue:mail")],
     "ListSets": [Case({}, "enqueue:mail")],
@@ -84,7 +88,8 @@ CASES = {
     "CreateSnapshot": [Case({}, "admin:*", True)],
 }
 ONLY_GRPC = {"EnqueueStream", "Consume", "CreateSnapshot", "Publish", "Listen"}
-BODIES = {"Enqueue": "task", "UpdateQueue": "settings", "CreateSchedule": "schedule"}  # other fields go into the query
+# Other fields go into the query.
+BODIES = {"Enqueue": "task", "UpdateQueue": "settings", "UpdateGroup": "settings", "CreateSchedule": "schedule"}
 
 # A caller's name lists its permissions.
 ROOT = "enqueue:* dequeue:* admin:* broadcast:* listen:*"

@@ -384,6 +384,66 @@ TEST(FromAae15b6, TracesAndWorkersWaitForTheLastNode) {
   cluster.ExpectSameStates();
 }
 
+// Uses snoozes, group settings, replace keys and nested sets with new names, and expects `reason` for each.
+void TryControls(MixedCluster* cluster, const std::string& name, const std::string& reason) {
+  SCOPED_TRACE(name);
+  for (const Words& call : std::vector<Words>{{"queue", "create", name},
+                                              {"queue", "update", name, "--rate-per-group", "0"},
+                                              {"set", "open", name},
+                                              {"enqueue", "--queue", name, "x"}}) {
+    EXPECT_EQ(cluster->Ask(3, call).exit_code, 0) << call[0] << ' ' << call[1];
+  }
+  for (const Words& call : std::vector<Words>{{"queue", "update", name, "--rate-per-group", "5"},
+                                              {"group", "pause", name, "ana"},
+                                              {"enqueue", "--queue", name, "--group", "ana", "--replace-key", "k", "a"},
+                                              {"enqueue", "--queue", name, "--group", "ana", "--replace-key", "k", "b"},
+                                              {"set", "open", name + "-child", "--parent", name},
+                                              {"set", "open", name + "-patient", "--count-redriven"}}) {
+    const RunResult result = cluster->Ask(3, call);
+    EXPECT_EQ(result.exit_code == 0, reason.empty()) << call.back() << ": " << result.error;
+    EXPECT_EQ(absl::StrContains(result.error, "need version 0.3.0 on all nodes"), !reason.empty()) << result.error;
+  }
+  std::vector<v1::LeasedTask> tasks;
+  ASSERT_TRUE(cluster->api(3).Dequeue(Ask(name, 5, absl::Seconds(5)), &tasks).ok());
+  ASSERT_EQ(tasks.size(), 1U);
+  v1::NackRequest snooze;
+  snooze.set_queue(name);
+  snooze.set_snooze(true);
+  snooze.add_leases()->set_task_id(tasks[0].task_id());
+  snooze.mutable_leases(0)->set_lease_token(tasks[0].lease_token());
+  v1::NackResponse snoozed;
+  grpc::ClientContext context;
+  EXPECT_EQ(ToCallStatus(cluster->api(3).queue().Nack(&context, snooze, &snoozed)).reason, reason);
+  if (!reason.empty()) return;
+  ASSERT_TRUE(cluster->api(3).Dequeue(Ask(name, 5, absl::Seconds(5)), &tasks).ok());
+  EXPECT_EQ(tasks.at(0).attempt(), 1U);
+  v1::GetQueueStatsResponse stats;
+  ASSERT_TRUE(cluster->api(3).Stats(name, &stats).ok());
+  EXPECT_EQ(stats.ready(), 1U) << "one of the paused tasks has replaced the other";
+}
+
+TEST(FromAae15b6, SnoozesGroupsKeysAndNestedSetsWaitForTheLastNodeEvenIfItIsDown) {
+  MixedCluster cluster(Release("RELEASE_aae15b6"));
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  const auto try_without_having_heard_node_1 = [&](const std::string& name, const std::string& reason) {
+    for (const int id : {1, 2, 3}) cluster.Kill(id);
+    for (const int id : {2, 3}) cluster.Start(id);
+    TryControls(&cluster, name, reason);
+    cluster.Start(1);
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    cluster.ExpectSameStates();
+  };
+  for (const int id : {3, 2}) cluster.Replace(id, ThisBuild());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  TryControls(&cluster, "old", "UPGRADE_NEEDED");
+  try_without_having_heard_node_1("old-down", "UPGRADE_NEEDED");
+  cluster.Replace(1, ThisBuild());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  cluster.ExpectVersions();
+  TryControls(&cluster, "new", "");
+  try_without_having_heard_node_1("new-down", "");
+}
+
 TEST(FromAae15b6, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("RELEASE_aae15b6")); }
 
 TEST(From1c5c0f4, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {

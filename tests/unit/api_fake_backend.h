@@ -165,8 +165,9 @@ class FakeBackend : public Backend {
     }
     return page;
   }
-  absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string&, const std::string&) override {
-    return storage::v1::GroupPage();
+  std::map<std::string, storage::v1::GroupPage> group_pages;  // by the name that they start at
+  absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string&, const std::string& from) override {
+    return group_pages.contains(from) ? group_pages.at(from) : storage::v1::GroupPage();
   }
   absl::StatusOr<storage::v1::SetPage> ListSets(const std::string&, int) override { return storage::v1::SetPage(); }
   absl::StatusOr<HolderPage> ListHolders(const std::string&) override { return HolderPage(); }

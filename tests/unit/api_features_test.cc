@@ -7,6 +7,7 @@
 #include "server/requests/schedule_plan.h"
 #include "server/requests/set_plan.h"
 #include "server/requests/validation.h"
+#include "tests/unit/plan_text.h"
 
 namespace fila::api {
 namespace {
@@ -91,6 +92,55 @@ TEST(ApiFeatures, ProgressCostsNoWorkerItsLeaseBesideAnOldMember) {
   extend.mutable_leases(0)->mutable_progress()->set_done(1);
   std::string bytes;
   EXPECT_FALSE(PlanExtend(extend, BesideRelease010(), &bytes));
+}
+
+ApiSettings DuringUpgrade(Upgrade upgrade) {
+  return {.upgrade = [upgrade] { return upgrade; }};
+}
+
+TEST(ApiFeatures, WhatAnOldMemberWouldIgnoreWaitsUntilAllAreKnownToHaveIt) {
+  const auto reasons = [](const ApiSettings& s) {
+    return std::vector{
+        PlanText<v1::EnqueueRequest>("task { replace_key: 'k' }", s).reason,
+        PlanText<v1::CreateScheduleRequest>("schedule { name: 'a' cron: '@daily' task { replace_key: 'k' } }", s)
+            .reason,
+        PlanText<v1::NackRequest>("leases { task_id: 'a' } snooze: true", s).reason,
+        PlanText<v1::ConsumeRequest>("nack { leases { task_id: 'a' } snooze: true }", s).reason,
+        PlanText<v1::CreateQueueRequest>("queue: 'a' settings { rate_per_group { per_second: 1 } }", s).reason,
+        PlanText<v1::UpdateQueueRequest>("settings { rate_per_group { per_second: 1 } }", s).reason,
+        PlanText<v1::UpdateGroupRequest>("group: 'a' settings { paused: true }", s).reason,
+        PlanText<v1::OpenSetRequest>("name: 'a' task { set: 'b' }", s).reason,
+        PlanText<v1::OpenSetRequest>("name: 'a' count_redriven: true", s).reason};
+  };
+  EXPECT_THAT(reasons(BesideRelease010()), ::testing::Each("UPGRADE_NEEDED"));
+  EXPECT_THAT(reasons(DuringUpgrade(Upgrade::kIncomplete)), ::testing::Each("UPGRADE_NEEDED"));
+  EXPECT_THAT(reasons(DuringUpgrade(Upgrade::kUnknown)), ::testing::Each("NO_LEADER"));
+  EXPECT_THAT(reasons(DuringUpgrade(Upgrade::kComplete)), ::testing::Each(""));
+}
+
+TEST(ApiFeatures, OnlyAnUpdateAfterTheUpgradeHasARatePerGroupOfZero) {
+  for (const Upgrade upgrade : {Upgrade::kComplete, Upgrade::kIncomplete, Upgrade::kUnknown}) {
+    const std::string request = "queue: 'a' settings { rate_per_group { burst: 5 } }";
+    const TextPlan create = PlanText<v1::CreateQueueRequest>(request, DuringUpgrade(upgrade));
+    EXPECT_EQ(create.reason, "");
+    EXPECT_FALSE(create.command.configure_queue().settings().has_group_deliveries_per_1000s());
+    EXPECT_FALSE(create.command.configure_queue().settings().has_group_burst());
+    const TextPlan update = PlanText<v1::UpdateQueueRequest>(request, DuringUpgrade(upgrade));
+    EXPECT_EQ(update.reason, upgrade == Upgrade::kUnknown ? "NO_LEADER" : "");
+    const storage::v1::QueueSettings& settings = update.command.configure_queue().settings();
+    EXPECT_EQ(settings.has_group_deliveries_per_1000s(), upgrade == Upgrade::kComplete);
+    EXPECT_EQ(settings.has_group_burst(), upgrade == Upgrade::kComplete);
+  }
+}
+
+TEST(ApiFeatures, ANodeThatDoesNotKnowYetLetsTheWholeBatchBeRetried) {
+  v1::EnqueueBatchRequest request;
+  request.add_tasks();
+  request.add_tasks()->set_replace_key("k");
+  EnqueuePlan plan;
+  const Refusal refusal = PlanEnqueueBatch(request, DuringUpgrade(Upgrade::kUnknown), absl::UnixEpoch(), &plan);
+  ASSERT_TRUE(refusal);
+  EXPECT_EQ(refusal->code, grpc::StatusCode::UNAVAILABLE);
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "server/requests/enqueue_plan.h"
 #include "server/requests/queue_changes.h"
 #include "server/requests/validation.h"
+#include "tests/unit/plan_text.h"
 
 namespace fila::api {
 namespace {
@@ -541,6 +542,64 @@ TEST(ApiValidation, LamportTimesFarAheadAreRefused) {
     ASSERT_TRUE(refusal.has_value()) << bad;
     EXPECT_EQ(refusal->reason, "LAMPORT_INVALID");
   }
+}
+
+TEST(ApiValidation, AReplaceKeyIsLimitedAndExcludesASet) {
+  v1::EnqueueRequest request;
+  v1::NewTask& task = *request.mutable_task();
+  task.mutable_max_delay();
+  EXPECT_EQ(Planned(request).tasks(0).max_delay_us(), 0);
+  task.mutable_max_delay()->set_nanos(1);
+  ExpectRefused(request, "MAX_DELAY_WITHOUT_REPLACE_KEY", "task.max_delay");
+  for (const std::string& bad : {std::string(129, 'k'), std::string("a\0b", 3)}) {
+    task.set_replace_key(bad);
+    ExpectRefused(request, "REPLACE_KEY_INVALID", "task.replace_key");
+  }
+  task.set_replace_key(std::string(128, 'k'));
+  EXPECT_EQ(Planned(request).tasks(0).replace_key(), task.replace_key());
+  EXPECT_EQ(Planned(request).tasks(0).max_delay_us(), 1);
+  task.mutable_max_delay()->set_seconds(31'622'400);
+  ExpectRefused(request, "DELAY_OUT_OF_RANGE", "task.max_delay");
+  EXPECT_EQ(PlanText<v1::EnqueueRequest>("task { replace_key: 'k' set: 's' }").reason, "REPLACE_KEY_WITH_SET");
+  EXPECT_EQ(PlanText<v1::OpenSetRequest>("name: 'a' task { replace_key: 'k' set: 's' }").reason,
+            "REPLACE_KEY_WITH_SET");
+}
+
+TEST(ApiValidation, ASnoozeExcludesTheOtherKindsOfNack) {
+  const auto plan = [](const std::string& how) { return PlanText<v1::NackRequest>("leases { task_id: 'a' } " + how); };
+  EXPECT_EQ(plan("snooze: true reject: true").reason, "SNOOZE_WITH_REJECT_OR_NOT_BEGUN");
+  EXPECT_EQ(plan("snooze: true not_begun: true").reason, "SNOOZE_WITH_REJECT_OR_NOT_BEGUN");
+  EXPECT_EQ(plan("whole_group: true not_begun: true").reason, "WHOLE_GROUP_WITHOUT_SNOOZE");
+  EXPECT_EQ(plan("snooze: true delay { seconds: -1 }").reason, "DELAY_OUT_OF_RANGE");
+  const storage::v1::NackCommand nack = plan("snooze: true whole_group: true delay { seconds: 2 }").command.nack();
+  EXPECT_TRUE(nack.snooze() && nack.whole_group());
+  EXPECT_EQ(nack.delay_us(), 2'000'000);
+}
+
+TEST(ApiValidation, BadSettingsOfGroupsAreRefused) {
+  const auto reason = [](const std::string& text) { return PlanText<v1::UpdateGroupRequest>(text).reason; };
+  EXPECT_EQ(reason("settings { paused: true }"), "GROUP_INVALID");
+  EXPECT_EQ(reason("group: 'a\\n' settings { paused: true }"), "GROUP_INVALID");
+  EXPECT_EQ(reason("group: 'a' update_mask { paths: '' }"), "SETTINGS_EMPTY");
+  EXPECT_EQ(reason("group: 'a' update_mask { paths: ['rate', 'burst'] }"), "UPDATE_MASK_INVALID");
+  EXPECT_EQ(reason("group: 'a' settings { rate { per_second: nan } }"), "RATE_OUT_OF_RANGE");
+  EXPECT_EQ(reason("group: 'a' settings { rate { per_second: 1 burst: 1000001 } }"), "BURST_OUT_OF_RANGE");
+  EXPECT_EQ(PlanText<v1::UpdateQueueRequest>("settings { rate_per_group { per_second: -1 } }").reason,
+            "RATE_OUT_OF_RANGE");
+}
+
+TEST(ApiValidation, AGroupKeepsAZeroAndOnlyTheMaskResetsASetting) {
+  const auto plan = [](const std::string& text) {
+    return PlanText<v1::UpdateGroupRequest>("group: 'a' " + text).command.configure_group();
+  };
+  const auto zeros = plan("settings { rate {} max_leased: 0 }");
+  EXPECT_TRUE(zeros.change_rate() && zeros.change_limit() && !zeros.change_pause());
+  EXPECT_TRUE(zeros.settings().has_deliveries_per_1000s() && zeros.settings().has_max_leased());
+  const auto reset = plan("settings { max_leased: 3 } update_mask { paths: ['rate', 'paused'] }");
+  EXPECT_TRUE(reset.change_rate() && !reset.change_limit() && reset.change_pause());
+  EXPECT_EQ(reset.settings().ByteSizeLong(), 0U);
+  EXPECT_NE(reset.request_id(), zeros.request_id());
+  EXPECT_EQ(plan("settings { rate { per_second: 50 } }").settings().burst(), 5U);
 }
 
 }  // namespace

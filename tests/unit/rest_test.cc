@@ -25,6 +25,7 @@
 #include "server/rest/openapi.h"
 #include "server/rest/rest_api.h"
 #include "server/rest/routes.h"
+#include "server/rest/translation.h"
 #include "server/security/trust.h"
 #include "tests/support/certificates.h"
 #include "tests/support/http_get.h"
@@ -76,6 +77,20 @@ TEST(RestRoutes, NamesInThePathBecomeFields) {
                            "/v1/queues/a/tasks/", "/v1"}) {
     EXPECT_TRUE(FindRoute("GET", path).verbs.empty()) << path;
   }
+}
+
+TEST(RestRoutes, AGroupIsFreeTextInThePathOrTheQuery) {
+  const auto group = [](const std::string& in_path, const char* query) -> std::string {
+    const Match match = FindRoute("PATCH", "/v1/queues/mail/groups/" + in_path);
+    if (match.route == nullptr) return "no route";
+    const auto request = ReadRequest(match, query, "{}", nullptr);
+    return request.ok() ? dynamic_cast<const v1::UpdateGroupRequest&>(**request).group() : "refused";
+  };
+  EXPECT_EQ(group("a/b:pause%20%C3%A9", ""), "a/b:pause é");
+  EXPECT_EQ(group("-", "group=.."), "..");
+  EXPECT_EQ(group("-", ""), "-");
+  EXPECT_EQ(group("a", "group=b"), "refused");
+  EXPECT_EQ(group("%FF", ""), "refused");
 }
 
 class RestTest : public api::ApiTest {
@@ -367,6 +382,26 @@ TEST_F(RestCertificates, OnlyTheHttpApiCanPassThemOn) {
   EXPECT_EQ(EnqueueWith(server_->InProcessChannel(), worker), grpc::StatusCode::OK);
   EXPECT_EQ(EnqueueWith(server_->InProcessChannel(), ""), grpc::StatusCode::UNAUTHENTICATED);
   EXPECT_EQ(EnqueueWith(channel_, worker), grpc::StatusCode::UNAUTHENTICATED);
+}
+
+TEST_F(RestTest, GroupsAreFilteredAcrossEmptyPages) {
+  backend_.group_pages[""].set_next("b");
+  storage::v1::GroupPage& page = backend_.group_pages["b"];
+  for (const char* name : {"b", "c", "d"}) page.add_groups()->set_group(name);
+  page.mutable_groups(1)->mutable_settings()->set_max_leased(0);
+  page.mutable_groups(2)->add_holds()->set_kind(storage::v1::Hold::KIND_GROUP_SNOOZE);
+  backend_.group_pages["a"] = page;
+  const auto listed = [this](const std::string& query) {
+    const json answer = json::parse(Ask("GET", "/v1/queues/mail/groups?consistency=2&" + query).body);
+    std::string names;
+    for (const json& group : answer.at("groups")) names += group.at("group").get<std::string>();
+    return names + " of " + answer.at("total_groups").get<std::string>();
+  };
+  EXPECT_EQ(listed(""), "bcd of 3");
+  EXPECT_EQ(listed("only_restricted=true&max_groups=1"), "c of 2");
+  EXPECT_EQ(listed("group=b"), "b of 1");
+  EXPECT_EQ(listed("group=a"), " of 0");
+  EXPECT_EQ(listed("group=b&only_restricted=true"), " of 0");
 }
 
 }  // namespace

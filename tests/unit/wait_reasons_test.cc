@@ -130,5 +130,25 @@ TEST_F(WaitReasons, EveryHoldHasAKindAndASentenceThatCanHideIds) {
   }
 }
 
+TEST_F(WaitReasons, SnoozesAndHeldGroupsComeBeforeWorkers) {
+  context_.attendance = Attendance{};
+  for (const auto kind : {Hold::KIND_SNOOZE, Hold::KIND_GROUP_PAUSE, Hold::KIND_GROUP_SNOOZE, Hold::KIND_GROUP_RATE}) {
+    Add(kind);
+  }
+  EXPECT_THAT(Kinds(), ElementsAre(v1::WAIT_KIND_SNOOZE, v1::WAIT_KIND_GROUP_PAUSE, v1::WAIT_KIND_GROUP_SNOOZE,
+                                   v1::WAIT_KIND_GROUP_RATE, v1::WAIT_KIND_NO_WORKER));
+}
+
+TEST_F(WaitReasons, ACommandNamesOnlyAPlainGroupThatTheCallerMaySee) {
+  Add(Hold::KIND_GROUP_PAUSE);
+  task_.set_task_id("a");
+  task_.set_group("ana; ls");
+  EXPECT_THAT(First().text(), HasSubstr("mail GROUP"));
+  task_.set_group("ana");
+  EXPECT_EQ(First().text(), "Its group is paused. Resume it with: fila group resume mail ana");
+  context_.ids = Ids::kHidden;
+  EXPECT_THAT(First().text(), HasSubstr("mail GROUP"));
+}
+
 }  // namespace
 }  // namespace fila::api
