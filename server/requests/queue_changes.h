@@ -1,4 +1,4 @@
-// Checks the requests that change a queue or one of its groups, and turns them into commands for the log. A queue's settings have
+// Checks the requests that change a queue or a group, and turns them into commands for the log. A queue's settings have
 // the same rules in all of them. Pure, except that it generates ids. Thread-safe.
 #ifndef FILA_SERVER_REQUESTS_QUEUE_CHANGES_H_
 #define FILA_SERVER_REQUESTS_QUEUE_CHANGES_H_
