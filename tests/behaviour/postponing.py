@@ -23,7 +23,7 @@ def a_snooze_uses_no_attempt_and_holds_only_its_task(stage: Stage, client: Libra
 
 @scenario()
 def a_snoozed_group_gets_no_further_task_while_others_go_on(stage: Stage, client: Library,
-                                                            prefetch: int | str = "") -> None:
+                                                            prefetch: int = 0) -> None:
     queue = Queue(stage.shared_node, stage.queue)
     queue.add("ana", first="hold 3600 1", second="echo")
     worker = client.worker(queue.node.address, queue.name, prefetch=prefetch)

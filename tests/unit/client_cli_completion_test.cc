@@ -23,6 +23,7 @@ TEST(Completion, KnowsCommandsAndTheirOptions) {
   EXPECT_EQ(Complete({"--json", "queue", "li"}), "list\tshow all queues\n");
   EXPECT_EQ(Complete({"work", "--paral"}),
             "--parallel\ttasks to handle at a time; with more than 1, their order can change [1]\n");
+  EXPECT_THAT(Complete({"group", "res"}), AllOf(HasSubstr("resume\t"), HasSubstr("reset\t")));
   EXPECT_THAT(Complete({"dlq", "list", "--"}), AllOf(HasSubstr("--older-than\t"), HasSubstr("--server\t")));
 }
 

@@ -33,6 +33,16 @@ TEST(CommandLine, WrongUseIsExitCode2AndOneLine) {
       {"enqueue", "--payload", "x", "--task-id", "t", "--count", "2"},
       {"enqueue", "--payload", "-", "--count", "2"},
       {"enqueue", "--payload", "x", "--count", "0"},
+      {"enqueue", "x", "--replace-key", ""},
+      {"enqueue", "x", "--replace-key", std::string(129, 'k')},
+      {"enqueue", "x", "--replace-key", "k", "--set", "s"},
+      {"enqueue", "x", "--max-delay", "1s"},
+      {"set", "open", "s", "--replace-key", "k", "--parent", "p"},
+      {"queue", "update", "q", "--burst-per-group", "2"},
+      {"group", "pause", "q"},
+      {"group", "pause", "q", ""},
+      {"group", "update", "q", "g"},
+      {"group", "update", "q", "g", "--rate", "fast"},
       {"enqueue", "--payload", "x", "--delay", "soon"},
       {"enqueue", "--payload", "x", "--delay", "9000h"},
       {"enqueue", "--payload", "x", "--server", "nowhere"},
@@ -704,7 +714,7 @@ TEST(Json, HasProtoNamesDefaultsAndNumbers) {
   EXPECT_EQ(Print(ToJson(task)),
             R"({"queue":"q","task_id":"t","payload_base64":"//4=","headers":{"k":"v"},"attempt":0,)"
             R"("lease_token":18446744073709551615,"lease_deadline":"1970-01-01T00:00:01.500Z","set":"",)"
-            R"("traceparent":"","tracestate":"","deferred":false})");
+            R"("traceparent":"","tracestate":"","deferred":false,"snoozes":0})");
   v1::GetQueueStatsResponse stats;
   stats.mutable_oldest_age()->set_seconds(3);
   EXPECT_EQ(Print(ToJson(stats)),

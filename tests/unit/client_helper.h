@@ -71,6 +71,7 @@ struct FakeCluster {
   uint32_t silent = 0;                                   // the node that the others can't hear
   uint64_t refused_returns = 0;  // Nacks with not_begun that were refused because takes_back is false
   bool takes_back = true;
+  bool knows_snoozes = true;
   uint64_t questions = 0;                  // GetClusterStatus calls at all nodes
   bool leader_answers_late = false;        // the leader answers GetClusterStatus after 50 ms
   std::map<uint32_t, uint64_t> committed;  // by node id; missing: 0
@@ -150,6 +151,7 @@ class FakeNode {
   uint64_t messages = 0;  // of EnqueueStreams
   uint64_t streams = 0;
   uint64_t batches = 0;  // EnqueueBatch calls
+  uint64_t atomic_batches = 0;
   uint64_t ack_calls = 0;
   bool answering = true;    // answers EnqueueStream, EnqueueBatch and Ack; otherwise these wait
   std::set<uint64_t> cuts;  // breaks the stream after accepting these messages, without an answer; the first is 1
@@ -256,6 +258,7 @@ class FakeNode {
       if (grpc::Status refused = CheckRequest(*request); !refused.ok()) return refused;
       std::unique_lock lock(cluster_.mutex);
       ++node_.batches;
+      if (request->atomic()) ++node_.atomic_batches;
       cluster_.changed.notify_all();
       cluster_.changed.wait(lock, [&] { return node_.answering || node_.dead_; });
       if (!node_.batch_errors.empty()) {
@@ -332,6 +335,7 @@ class FakeNode {
         ++cluster_.refused_returns;
         return ToGrpc(FilaError(14, "NO_LEADER"));
       }
+      if (request->snooze() && !cluster_.knows_snoozes) return ToGrpc(FilaError(9, "UPGRADE_NEEDED"));
       if (request->not_begun()) return TakeBack(*request, response);
       for (const v1::LeaseRef& lease : request->leases()) {
         cluster_.nack_delays_ms.push_back(request->delay().seconds() * 1000 + request->delay().nanos() / 1'000'000);

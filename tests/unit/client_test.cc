@@ -12,6 +12,7 @@
 #include <set>
 #include <thread>
 
+#include "client/enqueue_backlog.h"
 #include "client_helper.h"
 
 namespace fila::client {
@@ -313,6 +314,57 @@ TEST(Client, AFullQueueHoldsUpNoOther) {
     node.task_errors["x"].clear();
   }
   EXPECT_TRUE(full.get_future().get()) << "it goes on when there is room";
+}
+
+v1::NewTask KeyedTask(const std::string& id, const std::string& key) {
+  v1::NewTask task = Task(id, id);
+  task.set_replace_key(key);
+  return task;
+}
+
+TEST(Client, ARefusedTaskStaysAheadOfANewerOneWithItsKeyEvenIfTheRefusalIsLost) {
+  FakeCluster cluster;
+  FakeNode node(cluster, 1);
+  node.task_errors["old"] = {FilaError(8, "QUEUE_FULL", 1), FilaError(8, "QUEUE_FULL", 1), FilaError(14, "NO_LEADER")};
+  node.cuts = {1};
+  Results results;
+  Client client({.servers = {node.address()}});
+  ASSERT_TRUE(client.EnqueueAsync("", KeyedTask("old", "k"), results.Slot(0)).ok());
+  ASSERT_TRUE(client.EnqueueAsync("default", KeyedTask("new", "k"), results.Slot(1)).ok());
+  ASSERT_TRUE(results.Await(2));
+  EXPECT_TRUE(results.at(0).ok() && results.at(1).ok());
+  const auto look = cluster.Look();
+  EXPECT_EQ(cluster.seen, (std::vector<std::string>{"old", "old", "old", "old", "new"}));
+}
+
+TEST(Client, ABatchBecomesAtomicIfItRepeatsAKey) {
+  FakeCluster cluster;
+  FakeNode node(cluster, 1);
+  Client client({.servers = {node.address()}});
+  v1::EnqueueBatchRequest request;
+  for (const char* key : {"a", "", "", "b", "a"}) {
+    *request.add_tasks() = KeyedTask("", key);
+    ASSERT_TRUE(client.EnqueueBatch(request).ok());
+    const auto look = cluster.Look();
+    EXPECT_EQ(node.atomic_batches, request.tasks_size() == 5 ? 1U : 0U);
+  }
+}
+
+TEST(EnqueueBacklog, OnlyARepeatedKeyHoldsUpItsQueueAndOnlyUntilItsDeadline) {
+  EnqueueBacklog backlog;
+  const SteadyTime now = steady_clock::now();
+  for (const char* key : {"a", "", "", "b"}) backlog.Add("q", KeyedTask("first", key), {.deadline = SteadyTime::max()});
+  backlog.Add("q", KeyedTask("overdue", "a"), {.deadline = now});
+  for (const char* key : {"c", "b"}) backlog.Add("q", KeyedTask("later", key), {.deadline = SteadyTime::max()});
+  EXPECT_EQ(backlog.Compose(100)->tasks_size(), 4);
+  EXPECT_FALSE(backlog.has_waiting());
+  backlog.EndOverdue(now, absl::UnknownError(""), absl::UnavailableError(""));
+  ASSERT_TRUE(backlog.has_waiting());
+  EXPECT_EQ(backlog.Compose(100)->tasks_size(), 1);
+  backlog.Confirm(1, 0);
+  backlog.DropConfirmed(0);
+  ASSERT_TRUE(backlog.has_waiting());
+  EXPECT_EQ(backlog.Compose(100)->tasks(0).replace_key(), "b");
 }
 
 // The first attempt gets no answer. If the second one fails for a task, the first one may still have added that task,

@@ -67,6 +67,40 @@ class WorkerEnd : public ::testing::Test {
   std::optional<Worker> worker_;
 };
 
+TEST_F(WorkerEnd, ASnoozeThatNeedsAnUpgradeBecomesANackWithItsDelay) {
+  cluster_.knows_snoozes = false;
+  Put("a");
+  Put("b");
+  std::vector<std::string> log;
+  const auto snooze = [](const v1::LeasedTask&) {
+    return Verdict{.kind = Verdict::Kind::kSnooze, .reason = "busy", .delay = absl::Seconds(7), .whole_group = true};
+  };
+  Worker worker(client_, {.tasks_max = 2, .log = [&](const std::string& line) { log.push_back(line); }}, snooze,
+                nullptr);
+  EXPECT_TRUE(worker.Wait().ok());
+  const auto look = cluster_.Look();
+  EXPECT_THAT(cluster_.nacked, ElementsAre("a: busy", "b: busy"));
+  EXPECT_THAT(cluster_.nack_delays_ms, Each(7000));
+  EXPECT_THAT(log, Contains(::testing::HasSubstr("task a: a snooze needs version 0.3.0")));
+}
+
+TEST_F(WorkerEnd, APauseReturnsPrefetchedTasksAndTheyCountOnlyOnce) {
+  Put("a");
+  Put("b");
+  Worker& worker = Start({.prefetch = 1, .tasks_max = 2}, [&](const v1::LeasedTask&, const std::stop_token&) {
+    const std::lock_guard lock(starting_);
+    if (worker_) worker_->Pause();
+    return Verdict{};
+  });
+  ASSERT_TRUE(cluster_.Await([&] { return !cluster_.acked.empty() && !cluster_.not_begun.empty(); }));
+  EXPECT_EQ(worker.handled(), 1U);
+  worker.Resume();
+  EXPECT_TRUE(worker.Wait().ok());
+  const auto look = cluster_.Look();
+  EXPECT_THAT(cluster_.not_begun, ElementsAre("b"));
+  EXPECT_THAT(cluster_.acked, ElementsAre("a", "b"));
+}
+
 TEST_F(WorkerEnd, EveryFailureHasAReasonAndTheLastProgress) {
   for (const char* task_id : {"error", "text", "number", "silent", "bytes", "forever"}) Put(task_id);
   Worker& worker = Start({.tasks_max = 6}, [&](const v1::LeasedTask& task, const std::stop_token&) -> Verdict {
