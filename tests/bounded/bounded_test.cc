@@ -11,16 +11,13 @@
 #include <string>
 #include <vector>
 
-#include "server/queue/demand.h"
-#include "server/queue/group_views.h"
 #include "server/queue/holds.h"
-#include "server/queue/lease_views.h"
 #include "server/queue/lookup.h"
-#include "server/queue/views.h"
 #include "server/replica/options.h"
 #include "server/schedules/ticks.h"
 #include "server/store/overlay_table.h"
 #include "tests/bounded/command_maker.h"
+#include "tests/bounded/every_view.h"
 
 namespace fila::queue::testing {
 namespace {
@@ -29,8 +26,7 @@ using google::protobuf::FieldDescriptor;
 
 // Large enough that every step that has a limit of its own reaches it.
 constexpr int kSmall = 3000;
-constexpr int kLarge = 10 * kSmall;
-// Ten times the state may cost twice as much, and this much more: it is chance where a scan meets deleted rows.
+// The large state may cost twice as much, and this much more: it is chance where a scan meets deleted rows.
 constexpr Work kChance = {.rows = 3000, .bytes = 300'000};
 
 uint32_t Seed() {
@@ -72,34 +68,8 @@ Command ChangeOf(const FieldDescriptor* setting, uint32_t value) {
     default:
       ADD_FAILURE() << "no value for the setting " << NameOf(setting);
   }
+  if (settings->has_group_deliveries_per_1000s()) settings->set_group_burst(value);  // the API never sets one alone
   return command;
-}
-
-void RunViews(CountedMachine* machine) {
-  machine->View("view of the queue", [&](const Table& table) {
-    ReadQueue(table, "q");
-    ReadDemand(table, machine->holdings(), "q");
-    ReadOldestWaiting(table, machine->holdings(), "q");
-  });
-  machine->View("view of queues", [](const Table& table) { FindQueueNames(table, "", 100); });
-  machine->View("view of a task", [](const Table& table) { ReadTask(table, "q", Numbered(0)); });
-  machine->View("view of groups", [](const Table& table) { ReadGroups(table, "q", ""); });
-  machine->View("view of leases", [](const Table& table) { ReadLeases(table, "", ""); });
-  machine->View("view of holders", [&](const Table& table) { ReadHolders(table, machine->holdings(), ""); });
-  machine->View("view of sets", [](const Table& table) { ReadSets(table, "", 100); });
-  machine->View("view of schedules", [](const Table& table) { ReadSchedules(table, Numbered(9), 100); });
-  machine->View("view of due schedules", [](const Table& table) { ReadDueSchedules(table, kNever, 10); });
-  for (const auto state :
-       {storage::v1::TASK_STATE_READY, storage::v1::TASK_STATE_LEASED, storage::v1::TASK_STATE_DEAD}) {
-    storage::v1::TaskQuery query;
-    query.set_queue("q");
-    query.set_max_tasks(100);
-    query.add_states(state);
-    machine->View("view of " + storage::v1::TaskState_Name(state), [&](const Table& table) {
-      auto page = ReadTasks(table, query);
-      if (page.has_value()) AddHolds(table, machine->holdings(), "q", kHoldersListedMax, &*page);
-    });
-  }
 }
 
 // Leaves the state as it was.
@@ -113,12 +83,19 @@ Costs CostsAfterChange(State* state, const FieldDescriptor* setting) {
   const auto lease = [&](const std::string& worker_id) {
     maker.NoteLeases(machine.Run("lease", {LeaseUpTo(100, "", worker_id)}).at(0).lease());
   };
-  machine.Run("the change", {ChangeOf(setting, 1 + random() % 2)});
+  // The same goes for the entries that bring a new rate to each group.
+  const auto change = [&](const std::string& name, uint32_t value) {
+    machine.Run(name, {ChangeOf(setting, value)});
+    const auto unfinished = [&] { return FindQueue(table, "q").value_or(QueueRow()).review_from.has_value(); };
+    for (int left = state->size(); left > 0 && unfinished(); --left) machine.Run(name, {});
+    EXPECT_FALSE(unfinished());
+  };
+  change("the change", 1 + random() % 2);
   RunViews(&machine);
   lease("first");
   for (const FieldDescriptor* kind : KindsOfCommands(&random)) {
     if (kind->number() == Command::kPurgeQueueFieldNumber) {
-      machine.Run("the change back", {ChangeOf(setting, 0)});
+      change("the change back", 0);
       lease("back");
       RunViews(&machine);
     }
@@ -205,13 +182,20 @@ TEST(Holders, AreFoundAmongAHundredThousandLeases) {
   EXPECT_LE(machine.costs().at("view").rows, kChance.rows);
 }
 
+// Held groups take long, so they get only the settings that wake or park lanes.
+bool IsWorthChanging(const std::string& shape, const std::string& setting) {
+  return !shape.starts_with("ManyGroupsHeld") || setting == "group_deliveries_per_1000s" ||
+         setting == "max_leased_per_group" || setting == "ordered_groups";
+}
+
 class WorkIsBounded : public ::testing::TestWithParam<std::string> {};
 
 TEST_P(WorkIsBounded, AndDoesNotGrowWithTheState) {
   State small(GetParam(), kSmall);
-  State large(GetParam(), kLarge);
+  State large(GetParam(), LargeSize());
   const google::protobuf::Descriptor* settings = storage::v1::QueueSettings::descriptor();
   for (int i = 0; i < settings->field_count(); ++i) {
+    if (!IsWorthChanging(GetParam(), NameOf(settings->field(i)))) continue;
     SCOPED_TRACE("after a change of " + NameOf(settings->field(i)));
     const Costs before = CostsAfterChange(&small, settings->field(i));
     for (const auto& [name, work] : CostsAfterChange(&large, settings->field(i))) {
@@ -222,11 +206,21 @@ TEST_P(WorkIsBounded, AndDoesNotGrowWithTheState) {
 }
 
 TEST_P(WorkIsBounded, InFullEntries) {
-  State large(GetParam(), kLarge);
+  State large(GetParam(), LargeSize());
   RunFullEntries(&large);
 }
 
-INSTANTIATE_TEST_SUITE_P(, WorkIsBounded, ::testing::ValuesIn(State::Shapes()),
+// To save time, the usual run leaves some shapes to stampede_test.cc. Each is much like one that stays.
+std::vector<std::string> ShapesToTest() {
+  std::vector<std::string> shapes = State::Shapes();
+  if (LargeSize() > kUsualSize) return shapes;
+  for (const char* shape : {"ManyGroupsHeldByPauses", "ManyGroupsHeldBySnoozes", "ManyNestedSetsWithDeadMembers"}) {
+    std::erase(shapes, shape);
+  }
+  return shapes;
+}
+
+INSTANTIATE_TEST_SUITE_P(, WorkIsBounded, ::testing::ValuesIn(ShapesToTest()),
                          [](const auto& shape) { return shape.param; });
 
 }  // namespace

@@ -14,6 +14,7 @@ using google::protobuf::Message;
 Command CommandMaker::Make(const FieldDescriptor* kind) {
   Command command;
   joins_sets_ = random_() % 2 == 0;
+  replaces_ = !joins_sets_ && random_() % 2 == 0;
   next_number_ = 0;  // the oldest tasks have the most deleted rows behind them
   Fill(command.GetReflection()->MutableMessage(&command, kind), 0);
   return command;
@@ -64,6 +65,7 @@ std::string CommandMaker::TextFor(const std::string& field) {
   if (field == "task_ids" || field == "group" || field == "name" || field == "schedule")
     return Numbered(next_number_++);
   if (field == "set") return joins_sets_ ? Numbered(next_number_) : "";
+  if (field == "replace_key") return replaces_ ? Numbered(next_number_) : "";
   return "new-" + std::to_string(next_unique_++);
 }
 
@@ -109,6 +111,14 @@ void CommandMaker::Aim(Message* message) {
   } else if (auto* removal = dynamic_cast<storage::v1::DeleteQueueCommand*>(message)) {
     removal->set_number(queue.number);
     removal->set_force(true);
+  } else if (auto* nack = dynamic_cast<storage::v1::NackCommand*>(message)) {
+    if (nack->whole_group()) nack->set_snooze(true);
+  } else if (auto* group = dynamic_cast<storage::v1::ConfigureGroupCommand*>(message)) {
+    if (!group->change_rate() && !group->change_limit()) group->set_change_pause(true);
+  } else if (auto* own = dynamic_cast<storage::v1::GroupSettings*>(message)) {
+    own->set_deliveries_per_1000s(random_() % 3);
+    own->set_burst(own->deliveries_per_1000s());
+    own->set_max_leased(random_() % 3);
   } else if (auto* release = dynamic_cast<storage::v1::ReleaseCommand*>(message)) {
     release->set_by_holder(true);
   }

@@ -38,6 +38,7 @@ class CommandMaker {
   const int items_;
   std::deque<storage::v1::Lease> leases_;
   bool joins_sets_ = false;
+  bool replaces_ = false;
   uint64_t next_number_ = 0;
   uint64_t next_unique_ = 0;
 };

@@ -9,7 +9,8 @@ namespace {
 
 // Twice the budget, and the command that was begun just below that.
 constexpr Work kEntryWorkMax = {.rows = 90'000, .bytes = uint64_t{40} << 20};
-// Enqueues are never put off, so each of their tasks adds to the bound.
+// Enqueues are never put off, so each of their tasks adds to the bound. One with a key counts twice, because it can
+// also cancel a task.
 constexpr uint64_t kRowsPerNewTaskMax = 16;
 // Every entry writes that row, however little else it does.
 constexpr size_t kCountersBytesMax = 200;
@@ -26,7 +27,10 @@ std::vector<storage::v1::CommandResult> CountedMachine::Run(const std::string& n
                                                             const std::vector<Command>& commands) {
   Pass(20'000);
   Work bound = kEntryWorkMax;
-  for (const Command& command : commands) bound.rows += kRowsPerNewTaskMax * command.enqueue().tasks().size();
+  for (const Command& command : commands) {
+    for (const auto& task : command.enqueue().tasks())
+      bound.rows += kRowsPerNewTaskMax * (task.replace_key().empty() ? 1 : 2);
+  }
   const Entry entry = log_.Batch(now_us_, commands);
   EntryResult result;
   Count(name, bound, [&] { result = machine_.Apply(entry, Results::kWanted); });

@@ -2,10 +2,14 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <map>
+#include <stdexcept>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "server/queue/lookup.h"
+#include "tests/bounded/commands.h"
 
 namespace fila::queue::testing {
 
@@ -18,11 +22,16 @@ class Builder {
             {"OneHugeGroupNearlyDrained", &Builder::OneHugeGroupNearlyDrained},
             {"ManyGroupsNearlyDrained", &Builder::ManyGroupsNearlyDrained},
             {"ManyGroupsWaitingForRetries", &Builder::ManyGroupsWaitingForRetries},
+            {"ManyGroupsHeldByRates", &Builder::ManyGroupsHeldByRates},
+            {"ManyGroupsHeldByPauses", &Builder::ManyGroupsHeldByPauses},
+            {"ManyGroupsHeldBySnoozes", &Builder::ManyGroupsHeldBySnoozes},
+            {"ManyKeys", &Builder::ManyKeys},
             {"ManySuspects", &Builder::ManySuspects},
             {"ManyDeadLetters", &Builder::ManyDeadLetters},
             {"ManyQueuesMostlyDeleted", &Builder::ManyQueuesMostlyDeleted},
             {"ManyTemporaryQueuesMostlyGone", &Builder::ManyTemporaryQueuesMostlyGone},
             {"ManySets", &Builder::ManySets},
+            {"ManyNestedSetsWithDeadMembers", &Builder::ManyNestedSetsWithDeadMembers},
             {"ManySchedulesMostlyDeleted", &Builder::ManySchedulesMostlyDeleted}};
   }
 
@@ -30,7 +39,6 @@ class Builder {
 
  private:
   static constexpr int kAtOnce = 1000;
-  static constexpr int64_t kHourUs = 3600 * kSecondUs;
   using Change = std::function<void(int, storage::v1::TaskToAdd*)>;
 
   void Backlog() {
@@ -53,6 +61,35 @@ class Builder {
     for (int taken = 0; taken < size_; taken += kAtOnce) Fail(kAtOnce, /*reject=*/false);
     Add(size_, &InItsOwnGroup);
   }
+  // A delivery of the highest priority exhausts each group, which also has a task of the lowest.
+  void ManyGroupsHeldByRates() {
+    AddGroups();
+    Run({RateOfEachGroup(1)});
+    Add(size_, &InItsOwnGroup);
+    for (int taken = 0; taken < size_; taken += kAtOnce) Finish(kAtOnce);
+  }
+  void ManyGroupsHeldByPauses() {
+    AddGroups();
+    ForEach(size_, [](int i) { return PauseOfGroup(Numbered(i), /*paused=*/true); });
+  }
+  void ManyGroupsHeldBySnoozes() {
+    AddGroups();
+    for (int taken = 0; taken < size_; taken += kAtOnce) {
+      Command snooze = NackForAnHour(kAtOnce);
+      snooze.mutable_nack()->set_snooze(true);
+      snooze.mutable_nack()->set_whole_group(true);
+      Run({snooze});
+    }
+  }
+  // Tasks are ready or delayed, with or without a group. Even a small state keeps more groups than a view looks at.
+  void ManyKeys() {
+    Add(size_ + 3 * kAtOnce, [](int i, storage::v1::TaskToAdd* task) {
+      task->set_replace_key(Numbered(i));
+      task->set_ttl_us(3 * kHourUs);
+      if (i % 4 == 0) task->set_delay_us(kHourUs);
+      if (i % 3 != 0) InItsOwnGroup(i, task);
+    });
+  }
   void ManySuspects() {
     Add(size_, [](int i, storage::v1::TaskToAdd* task) { task->set_group(Numbered(i % 2)); });
     for (int taken = 0; taken < size_; taken += kAtOnce) Take(kAtOnce);
@@ -63,16 +100,11 @@ class Builder {
     Add(size_, [](int i, storage::v1::TaskToAdd* task) { task->set_priority(i % 10); });
     for (int taken = 0; taken < size_ * 2 / 3; taken += kAtOnce) Fail(kAtOnce, /*reject=*/true);
   }
+  // Even a small state must have queues left to sweep when a test ends.
   void ManyQueuesMostlyDeleted() {
     Add(kAtOnce, &InItsOwnGroup);
     ForEach(size_, [](int i) { return Enqueue({"task"}, Numbered(i)); });
-    ForEach(size_ - kAtOnce, [this](int i) {
-      Command command;
-      command.mutable_delete_queue()->set_queue(Numbered(i));
-      command.mutable_delete_queue()->set_number(FindQueue(state_->table(), Numbered(i)).value().number);
-      command.mutable_delete_queue()->set_force(true);
-      return command;
-    });
+    ForEach(size_ - 100, [this](int i) { return DeletionOf(state_->table(), Numbered(i)); });
   }
   // Their tasks expire. The state ends when the last queues are due to go.
   void ManyTemporaryQueuesMostlyGone() {
@@ -89,21 +121,14 @@ class Builder {
     EXPECT_FALSE(FindQueue(state_->table(), Numbered(0)).has_value());
   }
   void ManySets() {
-    ForEach(size_, [](int i) {
-      Command command;
-      command.mutable_change_set()->set_name(Numbered(i));
-      command.mutable_change_set()->mutable_open()->set_abandon_after_us(kHourUs);
-      *command.mutable_change_set()->mutable_open()->mutable_follow_up() = Enqueue({""}, Numbered(i)).enqueue();
-      return command;
-    });
-    Add(size_, [](int i, storage::v1::TaskToAdd* task) { task->set_set(Numbered(i)); });
-    ForEach(size_, [](int i) {
-      Command command;
-      command.mutable_change_set()->set_name(Numbered(i));
-      command.mutable_change_set()->set_number(i + 1);
-      command.mutable_change_set()->set_close(true);
-      return command;
-    });
+    ForEach(size_, [](int i) { return OpeningOf(Numbered(i)); });
+    FillAndCloseSets();
+  }
+  // Each set is within the one before it.
+  void ManyNestedSetsWithDeadMembers() {
+    ForEach(size_, [](int i) { return OpeningOf(Numbered(i), i == 0 ? "" : Numbered(i - 1)); });
+    FillAndCloseSets();
+    for (int taken = 0; taken < size_ / 3; taken += kAtOnce) Fail(kAtOnce, /*reject=*/true);
   }
   // The first hundred have the largest payloads that the API accepts.
   void ManySchedulesMostlyDeleted() {
@@ -126,15 +151,28 @@ class Builder {
 
   static void InItsOwnGroup(int i, storage::v1::TaskToAdd* task) { task->set_group(Numbered(i)); }
 
+  // The first 1,000 groups, as many as one command can reach, have a task of each priority. The others have one task.
+  void AddGroups() {
+    Add(size_, [](int i, storage::v1::TaskToAdd* task) {
+      InItsOwnGroup(i, task);
+      task->set_priority(kPriorityMax);
+    });
+    Add(kPriorityMax * kAtOnce, [](int i, storage::v1::TaskToAdd* task) {
+      InItsOwnGroup(i % kAtOnce, task);
+      task->set_priority(i / kAtOnce);
+    });
+  }
+
+  void FillAndCloseSets() {
+    Add(size_, [](int i, storage::v1::TaskToAdd* task) { task->set_set(Numbered(i)); });
+    ForEach(size_, [this](int i) { return ClosingOf(state_->table(), Numbered(i)); });
+  }
+
   // The first 100 tasks fail, and the last 1,000 stay.
   void DrainBehindFailures() {
     Fail(50, /*reject=*/false);
     Fail(50, /*reject=*/true);
-    for (int left = size_ - 100; left > kAtOnce; left -= 900) {
-      Command ack;
-      for (const auto& task : Take(900)) Name(ack.mutable_ack(), task.task_id(), task.token(), "q");
-      Run({ack});
-    }
+    for (int left = size_ - 100; left > kAtOnce; left -= 900) Finish(900);
   }
 
   void Add(int tasks, const Change& change) {
@@ -152,25 +190,29 @@ class Builder {
     return {leased.tasks().begin(), leased.tasks().end()};
   }
 
-  void Fail(int tasks, bool reject) {
+  void Finish(int tasks) {
+    Command ack;
+    for (const auto& task : Take(tasks)) Name(ack.mutable_ack(), task.task_id(), task.token(), "q");
+    Run({ack});
+  }
+
+  Command NackForAnHour(int tasks) {
     Command nack;
     for (const auto& task : Take(tasks)) Name(nack.mutable_nack(), task.task_id(), task.token(), "q");
     nack.mutable_nack()->set_delay_us(kHourUs);
+    return nack;
+  }
+
+  void Fail(int tasks, bool reject) {
+    Command nack = NackForAnHour(tasks);
     nack.mutable_nack()->set_reject(reject);
     Run({nack});
   }
 
-  void ForEach(int count, const std::function<Command(int)>& make) {
-    std::vector<Command> commands;
-    for (int i = 0; i < count; ++i) {
-      commands.push_back(make(i));
-      if (commands.size() == kAtOnce || i + 1 == count) Run(std::exchange(commands, {}));
-    }
-  }
+  void ForEach(int count, const std::function<Command(int)>& make) { state_->ForEach(count, make, kAtOnce); }
 
   std::vector<storage::v1::CommandResult> Run(const std::vector<Command>& commands) {
-    if (++entries_ % (size_ / kAtOnce) == 0) state_->disk_.Freeze();
-    std::vector<storage::v1::CommandResult> results = state_->machine_.Run("building the state", commands);
+    std::vector<storage::v1::CommandResult> results = state_->Run(commands);
     for (const storage::v1::CommandResult& result : results) EXPECT_FALSE(result.put_off());
     return results;
   }
@@ -178,7 +220,6 @@ class Builder {
   State* state_;
   const int size_;
   int added_ = 0;
-  int entries_ = 0;
 };
 
 std::vector<std::string> State::Shapes() {
@@ -187,10 +228,40 @@ std::vector<std::string> State::Shapes() {
   return names;
 }
 
-State::State(const std::string& shape, int size) : size_(size) {
-  disk_.KeepDeletedRows();
+int LargeSize() {
+  const char* const text = std::getenv("FILA_BOUNDED_SIZE");
+  int size = kUsualSize;
+  if (text == nullptr || (absl::SimpleAtoi(text, &size) && size >= kUsualSize && size % 1000 == 0)) return size;
+  throw std::invalid_argument("FILA_BOUNDED_SIZE must be a multiple of 1000, and at least 30000");
+}
+
+State::State(int size) : size_(size) { disk_.KeepDeletedRows(); }
+
+State::State(const std::string& shape, int size) : State(size) {
   Builder builder(this);
   (builder.*Builder::All().at(shape))();
+}
+
+std::vector<storage::v1::CommandResult> State::Run(const std::vector<Command>& commands) {
+  if (++entries_ % (size_ / 1000) == 0) disk_.Freeze();
+  const auto* kind = commands.empty() ? nullptr : Command::descriptor()->FindFieldByNumber(commands[0].kind_case());
+  return machine_.Run(kind == nullptr ? "an empty entry" : "an entry of " + std::string(kind->name()), commands);
+}
+
+void State::ForEach(int count, const std::function<Command(int)>& make, size_t per_entry_max) {
+  std::vector<Command> commands;
+  for (int made = 0; made < count || !commands.empty();) {
+    uint64_t bytes = 0;
+    for (const Command& command : commands) bytes += command.ByteSizeLong();
+    while (made < count && commands.size() < per_entry_max && bytes < replica::Limits().batch_bytes) {
+      bytes += commands.emplace_back(make(made++)).ByteSizeLong();
+    }
+    std::vector<Command> entry = std::exchange(commands, {});
+    const std::vector<storage::v1::CommandResult> results = Run(entry);
+    for (size_t i = 0; i < entry.size(); ++i) {
+      if (results.at(i).put_off()) commands.push_back(std::move(entry[i]));
+    }
+  }
 }
 
 }  // namespace fila::queue::testing

@@ -1,0 +1,40 @@
+#include "tests/bounded/every_view.h"
+
+#include "server/queue/demand.h"
+#include "server/queue/group_views.h"
+#include "server/queue/holds.h"
+#include "server/queue/lease_views.h"
+#include "server/queue/lookup.h"
+#include "server/queue/views.h"
+#include "tests/bounded/states.h"
+
+namespace fila::queue::testing {
+
+void RunViews(CountedMachine* machine) {
+  machine->View("view of the queue", [&](const Table& table) {
+    ReadQueue(table, "q");
+    ReadDemand(table, machine->holdings(), "q");
+    ReadOldestWaiting(table, machine->holdings(), "q");
+  });
+  machine->View("view of queues", [](const Table& table) { FindQueueNames(table, "", 100); });
+  machine->View("view of a task", [](const Table& table) { ReadTask(table, "q", Numbered(0)); });
+  machine->View("view of groups", [&](const Table& table) { ReadGroups(table, machine->holdings(), "q", ""); });
+  machine->View("view of leases", [](const Table& table) { ReadLeases(table, "", ""); });
+  machine->View("view of holders", [&](const Table& table) { ReadHolders(table, machine->holdings(), ""); });
+  machine->View("view of sets", [](const Table& table) { ReadSets(table, "", 100); });
+  machine->View("view of schedules", [](const Table& table) { ReadSchedules(table, Numbered(9), 100); });
+  machine->View("view of due schedules", [](const Table& table) { ReadDueSchedules(table, kNever, 10); });
+  for (const auto state : {storage::v1::TASK_STATE_READY, storage::v1::TASK_STATE_LEASED,
+                           storage::v1::TASK_STATE_DELAYED, storage::v1::TASK_STATE_DEAD}) {
+    storage::v1::TaskQuery query;
+    query.set_queue("q");
+    query.set_max_tasks(100);
+    query.add_states(state);
+    machine->View("view of " + storage::v1::TaskState_Name(state), [&](const Table& table) {
+      auto page = ReadTasks(table, query);
+      if (page.has_value()) AddHolds(table, machine->holdings(), "q", kHoldersListedMax, &*page);
+    });
+  }
+}
+
+}  // namespace fila::queue::testing
