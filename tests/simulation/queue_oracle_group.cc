@@ -73,7 +73,7 @@ int64_t QueueOracle::DeliverableFromUs(const std::string& queue) const {
   if (IsRestoring() || IsHeldUp(queue)) return from_us;
   for (const auto& [id, task] : tasks_) {
     if (task.state == Task::State::kEnded || task.queue != queue) continue;
-    if (task.suspect) return GroupModel::kEndless;
+    if (task.suspect && task.state != Task::State::kDead) return GroupModel::kEndless;
     const int64_t opens_us = queues_.at(queue).groups.OpensUs(task.group);
     if (opens_us < from_us && IsDue(task) && !IsGroupFull(task)) from_us = opens_us;
   }

@@ -32,13 +32,22 @@ bool MeansTheSame(const storage::v1::SetDefinition& one, const storage::v1::SetD
          one.follow_up().tasks(0).SerializeAsString() == other.follow_up().tasks(0).SerializeAsString();
 }
 
-// Sorts follow-up tasks in the order in which they were added. Tasks that replaced each other have the same place.
-std::pair<uint64_t, int> RankOfFollowUp(const queue::Table& table, const storage::v1::SetState& set) {
-  std::pair<uint64_t, int> rank;
-  for (std::string id = set.task_id(); !id.empty(); --rank.second) {
+// Tells in which order the nodes have added the follow-up tasks of sets that finished together.
+struct FollowUpRank {
+  friend auto operator<=>(const FollowUpRank&, const FollowUpRank&) = default;
+
+  uint64_t place = 0;
+  int in_series = 0;  // rises among tasks that replaced each other, which have the same place
+  std::string set;
+};
+
+FollowUpRank RankOfFollowUp(const queue::Table& table, const std::string& name) {
+  const storage::v1::SetState set = FindSetIn(table, name).value_or(storage::v1::SetState());
+  FollowUpRank rank{.set = name};
+  for (std::string id = set.task_id(); !id.empty(); --rank.in_series) {
     const auto page = queue::ReadTask(table, set.queue(), id);
     if (!page || page->tasks().empty()) break;
-    rank.first = page->tasks(0).place();
+    rank.place = page->tasks(0).place();
     id = page->tasks(0).replaced_by();
   }
   return rank;
@@ -168,17 +177,21 @@ void QueueOracle::CountPurgedMembers() {
 
 void QueueOracle::FinishSets() {
   CountPurgedMembers();
-  std::vector<std::string> emptied;
+  std::vector<FollowUpRank> emptied;
   for (const auto& [name, set] : sets_) {
-    if (set.closed && !set.finished && set.members + set.purged == 0) emptied.push_back(name);
+    if (set.closed && !set.finished && set.members + set.purged == 0) emptied.push_back({.set = name});
   }
   if (emptied.size() > 1) {
     const queue::MapTable table = replay_.After(commands_done_);
-    std::ranges::sort(emptied, {}, [&](const std::string& name) {
-      return RankOfFollowUp(table, FindSetIn(table, name).value_or(storage::v1::SetState()));
-    });
+    for (FollowUpRank& rank : emptied) rank = RankOfFollowUp(table, rank.set);
+    std::ranges::sort(emptied);
   }
-  for (const std::string& name : emptied) AddFollowUp(name, &sets_.at(name));
+  while (!emptied.empty()) {
+    auto next = std::ranges::find(emptied, tasks_enqueued_ + 1, &FollowUpRank::place);
+    if (next == emptied.end()) next = emptied.begin();  // a replacement has left that place unused
+    AddFollowUp(next->set, &sets_.at(next->set));
+    emptied.erase(next);
+  }
 }
 
 void QueueOracle::AddFollowUp(const std::string& name, Set* set) {
