@@ -134,6 +134,14 @@ Refusal StoreRate(const v1::Rate& rate, const std::string& field, Settings* to) 
   return std::nullopt;
 }
 
+// A burst alone would silently remove the limit. For a queue's own rate, releases have accepted that.
+Refusal StoreGroupRate(const v1::Rate& rate, const std::string& field, storage::v1::GroupSettings* to) {
+  if (rate.burst() != 0 && rate.per_second() == 0) {
+    return BadField(field + ".burst", "BURST_WITHOUT_RATE", "needs per_second, because a rate is replaced as a whole");
+  }
+  return StoreRate(rate, field, to);
+}
+
 void FillRate(uint32_t per_1000s, uint32_t burst, v1::Rate* to) {
   to->set_per_second(per_1000s / 1000.0);
   to->set_burst(burst);
@@ -146,7 +154,7 @@ Refusal CopyRate(const v1::QueueSettings& from, const ApiSettings&, storage::v1:
 // An older member would store even a 0, so this leaves it out. Only an update needs one: see ResetGroupRate.
 Refusal CopyGroupRate(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
   storage::v1::GroupSettings each;
-  if (Refusal refusal = StoreRate(from.rate_per_group(), "settings.rate_per_group", &each)) return refusal;
+  if (Refusal refusal = StoreGroupRate(from.rate_per_group(), "settings.rate_per_group", &each)) return refusal;
   if (each.deliveries_per_1000s() == 0) return std::nullopt;
   to->set_group_deliveries_per_1000s(each.deliveries_per_1000s());
   to->set_group_burst(each.burst());
@@ -315,7 +323,7 @@ Refusal PlanQueueChange(const v1::UpdateGroupRequest& request, const ApiSettings
   const v1::GroupSettings& from = request.settings();
   storage::v1::GroupSettings* to = configure->mutable_settings();
   if (configure->change_rate() && from.has_rate()) {
-    if (Refusal refusal = StoreRate(from.rate(), "settings.rate", to)) return refusal;
+    if (Refusal refusal = StoreGroupRate(from.rate(), "settings.rate", to)) return refusal;
   }
   if (configure->change_limit() && from.has_max_leased()) to->set_max_leased(from.max_leased());
   to->set_paused(configure->change_pause() && from.paused());

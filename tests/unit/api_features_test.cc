@@ -120,7 +120,7 @@ TEST(ApiFeatures, WhatAnOldMemberWouldIgnoreWaitsUntilAllAreKnownToHaveIt) {
 
 TEST(ApiFeatures, OnlyAnUpdateAfterTheUpgradeHasARatePerGroupOfZero) {
   for (const Upgrade upgrade : {Upgrade::kComplete, Upgrade::kIncomplete, Upgrade::kUnknown}) {
-    const std::string request = "queue: 'a' settings { rate_per_group { burst: 5 } }";
+    const std::string request = "queue: 'a' settings { rate_per_group {} }";
     const TextPlan create = PlanText<v1::CreateQueueRequest>(request, DuringUpgrade(upgrade));
     EXPECT_EQ(create.reason, "");
     EXPECT_FALSE(create.command.configure_queue().settings().has_group_deliveries_per_1000s());

@@ -584,6 +584,8 @@ TEST(ApiValidation, BadSettingsOfGroupsAreRefused) {
   EXPECT_EQ(reason("group: 'a' update_mask { paths: ['rate', 'burst'] }"), "UPDATE_MASK_INVALID");
   EXPECT_EQ(reason("group: 'a' settings { rate { per_second: nan } }"), "RATE_OUT_OF_RANGE");
   EXPECT_EQ(reason("group: 'a' settings { rate { per_second: 1 burst: 1000001 } }"), "BURST_OUT_OF_RANGE");
+  EXPECT_EQ(reason("group: 'a' settings { rate { burst: 5 } }"), "BURST_WITHOUT_RATE");
+  EXPECT_EQ(PlanText<v1::UpdateQueueRequest>("settings { rate_per_group { burst: 5 } }").reason, "BURST_WITHOUT_RATE");
   EXPECT_EQ(PlanText<v1::UpdateQueueRequest>("settings { rate_per_group { per_second: -1 } }").reason,
             "RATE_OUT_OF_RANGE");
 }
