@@ -271,7 +271,13 @@ void Worker::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const
   Lock lock(mutex_);
   if (verdict.whole_group) {
     --group_snoozes_;
-    ReturnReadyTasks(lock);  // all of them, because a leased task does not name its group
+    const auto held = std::stable_partition(ready_.begin(), ready_.end(), [&task](const v1::LeasedTask& other) {
+      return task.group().empty() || other.group() != task.group();
+    });
+    const std::deque<v1::LeasedTask> tasks(std::make_move_iterator(held), std::make_move_iterator(ready_.end()));
+    ready_.erase(held, ready_.end());
+    ready_changed_.notify_all();
+    ReturnTasks(tasks, lock);
     Poll(lock);
   }
   LeaveUnsettled();

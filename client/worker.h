@@ -72,7 +72,7 @@ struct Verdict {
   // large, and says so here; the task is done all the same.
   std::string result_problem = {};
   // For a snooze: deliver no other task of its group during `delay` either. The worker starts no task until a node has
-  // answered, and then returns those that it has leased in advance.
+  // answered, and then returns those of the group that it has leased in advance.
   bool whole_group = false;
 };
 

@@ -22,6 +22,7 @@ Shell::Variables VariablesOf(const v1::LeasedTask& task) {
                                                   {"FILA_QUEUE", task.queue()},
                                                   {"FILA_ATTEMPT", absl::StrCat(task.attempt())},
                                                   {"FILA_SNOOZES", absl::StrCat(task.snoozes())},
+                                                  {"FILA_GROUP", task.group()},
                                                   {"FILA_SET", task.set()},
                                                   {"FILA_HEADERS", Print(nlohmann::ordered_json(headers))}};
   if (!task.traceparent().empty()) variables["TRACEPARENT"] = task.traceparent();

@@ -120,6 +120,7 @@ HttpFields WebhookFields(const v1::LeasedTask& task, const WebhookOptions& optio
   add("fila-task-id", PercentEncoded(task.task_id()));
   add("fila-attempt", absl::StrCat(task.attempt()));
   add("fila-snoozes", absl::StrCat(task.snoozes()));
+  add("fila-group", PercentEncoded(task.group()));
   add("fila-lease-token", absl::StrCat(task.lease_token()));
   add("fila-set", PercentEncoded(task.set()));
   add("fila-headers", HeadersAsAscii(task));

@@ -97,6 +97,8 @@ type Delivery struct {
 	Deferred bool
 	// How often it was snoozed. Those deliveries don't count in Attempt.
 	Snoozes int
+	// Group is the group that the task was added with.
+	Group string
 
 	followUps []Enqueue
 	reports   *reports

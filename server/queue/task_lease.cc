@@ -255,6 +255,9 @@ void TaskMachine::Answer(const CachedQueue& queue, std::string_view task_id, con
   task->set_task_id(task_id.data(), task_id.size());
   task->set_attempt(row.attempt);
   task->set_snoozes(row.snoozes);
+  if (row.lane != 0 && ledger_.uncounted().Get(NumberKey(RowKind::kLane, row.lane, &key_), &value_)) {
+    task->set_group(std::string(DecodeLane(value_).group));
+  }
   task->set_token(row.token);
   task->set_deadline_us(row.due_us);
   task->set_enqueued_us(row.enqueued_us);

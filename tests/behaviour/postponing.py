@@ -23,7 +23,7 @@ def a_snooze_uses_no_attempt_and_holds_only_its_task(stage: Stage, client: Libra
 
 @scenario()
 def a_snoozed_group_gets_no_further_task_while_others_go_on(stage: Stage, client: Library,
-                                                            prefetch: int = 0) -> None:
+                                                            prefetch="") -> None:
     queue = Queue(stage.shared_node, stage.queue)
     queue.add("ana", first="hold 3600 1", second="echo")
     worker = client.worker(queue.node.address, queue.name, prefetch=prefetch)
@@ -35,9 +35,18 @@ def a_snoozed_group_gets_no_further_task_while_others_go_on(stage: Stage, client
     assert not worker.attempts("second")
 
 
-@scenario(without={"go": "it has no prefetch", ("python", "asyncio"): "it runs the tasks that it has in reserve"})
+@scenario(without={"go": "it has no prefetch"})
 def a_snoozed_group_gets_its_prefetched_tasks_back(stage: Stage, client: Library) -> None:
     a_snoozed_group_gets_no_further_task_while_others_go_on(stage, client, prefetch=4)
+
+
+@scenario(without={"go": "it has no prefetch"})
+def a_snoozed_group_does_not_use_up_the_rate_of_another(stage: Stage, client: Library) -> None:
+    queue = Queue(stage.shared_node, stage.queue, rate_per_group={"per_second": 0.001})
+    queue.add("ana", first="hold 3600 1")
+    queue.add("bob", other="echo")
+    client.worker(queue.node.address, queue.name, prefetch=4)
+    assert queue.wait_for("other", "ACKED")["task"]["attempt"] == 1
 
 
 @scenario()

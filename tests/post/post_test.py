@@ -120,7 +120,7 @@ class Requests(Case):
         endpoint = self.serve(answer())
         task_id = " é: 100%+ "
         own = {"Host": "x", "Authorization": "x", "content-type": "x", "webhook-id": "x", "a": "\r\nB: é\x7f\0😀"}
-        self.add(task_id=task_id, headers=own, traceparent=TRACE, tracestate="a=1,\tb=2")
+        self.add(task_id=task_id, headers=own, group="a b", traceparent=TRACE, tracestate="a=1,\tb=2")
         self.work(endpoint.url + "?a=%20#b", "--post-headers-file", self.file("headers", "Authorization: Bearer a\r\n"))
         request, = endpoint.requests
         self.assertEqual(request.line, b"POST /?a=%20 HTTP/1.1\r\n")
@@ -133,7 +133,7 @@ class Requests(Case):
         self.assertEqual(headers, {
             "host": endpoint.url.removeprefix("http://"), "authorization": "Bearer a", "content-length": "1",
             "content-type": "application/octet-stream", "fila-queue": self.queue, "fila-attempt": "1",
-            "fila-snoozes": "0", "traceparent": TRACE, "tracestate": "a=1,\tb=2"})
+            "fila-snoozes": "0", "fila-group": "a%20b", "traceparent": TRACE, "tracestate": "a=1,\tb=2"})
 
     def test_content_type(self) -> None:
         endpoint = self.serve(answer())

@@ -186,7 +186,7 @@ class _Shift:
         self._held: Set[Task] = set()  # leases to extend
         self._ready: Deque[Task] = deque()  # no handler has begun them
         self._running: Dict[Task, Attempt] = {}
-        self._holding_groups: Set[Task] = set()  # they keep their places, or a dequeue could overtake their snoozes
+        self._holding_groups: Set[Task] = set()  # no task is taken or begun until their snoozes are answered
         self._jobs: Set["asyncio.Future[None]"] = set()  # one per task, until it is settled
 
     async def work(self) -> None:
@@ -197,9 +197,8 @@ class _Shift:
         reporter.add_done_callback(self._check)
         try:
             while not self._stopping:
-                in_hand = len(self._ready) + len(self._running) + len(self._holding_groups)
-                wanted = tasks_wanted(self._worker, in_hand, self._reserve.size)
-                if wanted and len(self._jobs) < UNSETTLED_MOST:
+                wanted = tasks_wanted(self._worker, len(self._ready) + len(self._running), self._reserve.size)
+                if wanted and len(self._jobs) < UNSETTLED_MOST and not self._holding_groups:
                     await self._take(wanted)
                 else:
                     await self._change()
@@ -287,7 +286,7 @@ class _Shift:
     def _leased(self, task: queue_pb2.LeasedTask, since: float) -> Task:
         leased = Task(task.queue, task.task_id, task.payload, dict(task.headers), task.attempt, task.lease_token,
                       since + self._worker.lease, set=task.set, traceparent=task.traceparent,
-                      tracestate=task.tracestate, deferred=task.deferred, snoozes=task.snoozes)
+                      tracestate=task.tracestate, deferred=task.deferred, snoozes=task.snoozes, group=task.group)
         if task.HasField("time_limit"):
             leased.time_limit = limit = task.time_limit.ToMicroseconds() / 1e6
             leased.time_limit_at = time.monotonic() + limit  # so the cluster ends the attempt first
@@ -310,6 +309,8 @@ class _Shift:
             await self._settle(queue_pb2.NackRequest(queue=self._worker.queue, leases=leases, not_begun=True))
 
     def _begin(self) -> None:
+        if self._holding_groups:
+            return
         while self._ready and len(self._running) < self._worker.concurrency and not self._stopping:
             task = self._ready.popleft()
             if time.monotonic() >= min(task.leased_until, task.time_limit_at):
@@ -346,9 +347,11 @@ class _Shift:
             self._interrupt(task)
         del self._running[task]
         self._reserve.handled(attempt.seconds)
+        value, error = attempt.take_outcome()
+        if isinstance(error, Later) and error.whole_group and task.group:
+            self._holding_groups.add(task)
         self._begin()
         self._changed.set()
-        value, error = attempt.take_outcome()
         try:
             if attempt.interrupted:
                 return
@@ -358,11 +361,12 @@ class _Shift:
             elif isinstance(settlement, queue_pb2.CompleteAndEnqueueRequest):
                 status = await self._complete(task, settlement)
             else:
-                if settlement.whole_group:
-                    self._holding_groups.add(task)
                 status = await self._return(task, settlement)
         finally:
-            self._holding_groups.discard(task)
+            if task in self._holding_groups:
+                self._holding_groups.remove(task)
+                self._shed({other for other in self._ready if other.group == task.group})
+                self._begin()
             forget_traceback(error)
             self._held.discard(task)
         if status not in (queue_pb2.ACK_STATUS_OK, queue_pb2.ACK_STATUS_ALREADY_DONE):

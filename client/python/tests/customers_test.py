@@ -140,7 +140,7 @@ class CustomersWithoutNodes(unittest.IsolatedAsyncioTestCase):
             return self.cluster.carry_out(steps)
 
         self.cluster.answers = [
-            queue_pb2.DequeueResponse(tasks=[queue_pb2.LeasedTask(task_id="1", payload=b"busy")]),
+            queue_pb2.DequeueResponse(tasks=[queue_pb2.LeasedTask(task_id="1", payload=b"busy", group="a")]),
             logic_test.status("FAILED_PRECONDITION", "UPGRADE_NEEDED"),
             queue_pb2.NackResponse(results=[queue_pb2.NackResult(status=queue_pb2.ACK_STATUS_OK)]),
             *[queue_pb2.DequeueResponse()] * 3]

@@ -256,7 +256,7 @@ class LeaseRef(_message.Message):
     def __init__(self, task_id: _Optional[str] = ..., lease_token: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ...) -> None: ...
 
 class LeasedTask(_message.Message):
-    __slots__ = ["attempt", "deferred", "enqueue_time", "headers", "lease_deadline", "lease_token", "payload", "queue", "set", "snoozes", "task_id", "time_limit", "traceparent", "tracestate"]
+    __slots__ = ["attempt", "deferred", "enqueue_time", "group", "headers", "lease_deadline", "lease_token", "payload", "queue", "set", "snoozes", "task_id", "time_limit", "traceparent", "tracestate"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -267,6 +267,7 @@ class LeasedTask(_message.Message):
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     DEFERRED_FIELD_NUMBER: _ClassVar[int]
     ENQUEUE_TIME_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
     HEADERS_FIELD_NUMBER: _ClassVar[int]
     LEASE_DEADLINE_FIELD_NUMBER: _ClassVar[int]
     LEASE_TOKEN_FIELD_NUMBER: _ClassVar[int]
@@ -281,6 +282,7 @@ class LeasedTask(_message.Message):
     attempt: int
     deferred: bool
     enqueue_time: _timestamp_pb2.Timestamp
+    group: str
     headers: _containers.ScalarMap[str, str]
     lease_deadline: _timestamp_pb2.Timestamp
     lease_token: int
@@ -292,7 +294,7 @@ class LeasedTask(_message.Message):
     time_limit: _duration_pb2.Duration
     traceparent: str
     tracestate: str
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., deferred: bool = ..., snoozes: _Optional[int] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., deferred: bool = ..., snoozes: _Optional[int] = ..., group: _Optional[str] = ...) -> None: ...
 
 class NackRequest(_message.Message):
     __slots__ = ["delay", "leases", "not_begun", "queue", "reason", "reject", "snooze", "whole_group"]
