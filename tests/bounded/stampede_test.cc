@@ -144,6 +144,8 @@ TEST(ManyKeys, AreAllReplacedInFullEntries) {
   RunViews(&state.machine());
   state.machine().Pass(2 * kHourUs);  // the replaced tasks are forgotten meanwhile
   Serve(&state, state.size());
+  // Each place was deleted twice. At the usual size, a view could pass them all and still keep its bound.
+  EXPECT_LT(state.machine().costs().at("view of TASK_STATE_READY").rows, waiting / 2);
 }
 
 void AbandonOpenSets(State* state) {
