@@ -242,7 +242,7 @@ void CheckWindow(const std::string& task, const std::vector<Story>& tasks, Micro
   }
 }
 
-// 3 and 5: each later lease has a higher token and a higher attempt. One that was not begun, or was snoozed, does not count.
+// 3 and 5: each later lease has a higher token and a higher attempt. A released or snoozed attempt does not count.
 void CheckAttempts(const std::string& task, const Story& story) {
   constexpr char kAttempts[] = "checker 5 attempts rise with each lease";
   for (size_t i = 0; i + 1 < story.deliveries.size(); ++i) {

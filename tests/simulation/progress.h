@@ -5,7 +5,7 @@
 // committed within kProgressWithin, as long as the majority keeps working. What happens to the other nodes and to that
 // call does not matter.
 //
-// In a world without faults, a dequeue must also not wait while its queue has a task for it, as when a group has opened.
+// Without faults, a dequeue must also not wait while its queue has a task for it, as when a group has opened.
 #ifndef FILA_TESTS_SIMULATION_PROGRESS_H_
 #define FILA_TESTS_SIMULATION_PROGRESS_H_
 

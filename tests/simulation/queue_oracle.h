@@ -244,8 +244,7 @@ class QueueOracle {
   void CheckGroupPage(const GroupModel& groups, const storage::v1::GroupPage& page) const;
   void CheckDemand(const std::string& name, uint64_t demand) const;
   // queue_oracle_replace.cc
-  // Empty if the task has no key that counts.
-  std::string ReplaceKeyOf(const storage::v1::TaskToAdd& added) const;
+  std::string ReplaceKeyOf(const storage::v1::TaskToAdd& added) const;  // empty if it has none that counts
   const Task* FindReplaceable(const std::string& queue, const std::string& key) const;
   // Gives a new task the last place, or that of the task which it replaces.
   void TakePlace(const storage::v1::TaskToAdd& added, Task* task);

@@ -60,8 +60,10 @@ void QueueOracle::CheckNothingHeldUp(const storage::v1::LeaseCommand& command) c
   if (!restricts || IsHeldUp(command.queue())) return;
   const bool suspects_matter = std::ranges::any_of(tasks_, [&](const auto& known) {
     const Task& task = known.second;
+    // A purged suspect keeps its worker to itself until it is swept.
+    const bool has_worker = task.state == Task::State::kLeased || (task.purged && task.alone);
     return task.queue == command.queue() && task.suspect &&
-           (IsDue(task) || (task.state == Task::State::kLeased && task.worker_id == command.worker_id()));
+           (IsDue(task) || (has_worker && task.worker_id == command.worker_id()));
   });
   const bool bytes_matter = std::ranges::any_of(tasks_, [&](const auto& known) {
     return known.second.bytes >= queue::kLeaseBytesMax && known.second.state != Task::State::kEnded;

@@ -66,9 +66,9 @@ class Workload : public Clients::Listener {
   // Leaves out the sets that will be abandoned soon. One that the nodes don't forget holds up the drain.
   std::optional<Wish> CloseASet();
   // workload_control.cc
+  Wish ChooseControl(int client);
   // True with this probability, but only in a world whose clients use controls.
   bool Controls(double probability) { return profile().controls > 0 && random().Chance(probability); }
-  Wish ChooseControl(int client);
   void MaybeSnooze(Wish* wish);
   void MaybeAddKey(TaskRef* task);
   void AddControls(Wish* enqueue);
