@@ -158,12 +158,15 @@ void LayeredTable::FindGapAround(std::string_view key) {
   const std::string after = KeyAfter(key);
   const std::string lowest(gaps_.PreviousEnd(key, kind));
   const std::string highest(gaps_.NextStart(key, next_kind));
+  const uint64_t passed_before = passed_;
   std::string from(key);
   OlderRows<Backward> below(*this, lowest, key, 2 * kSearchedRowsMax);
   from = all_deleted(&below, &from) ? lowest : std::min(KeyAfter(from), std::string(key));
   std::string to = after;
   OlderRows<Forward> above(*this, after, highest, 2 * kSearchedRowsMax);
   if (all_deleted(&above, &to)) to = highest;
+  // The row may be written again, as when a task is replaced. A tiny gap would stop the search at its next deletion.
+  if (passed_ - passed_before < kGapRowsMin && from != lowest && to != highest) return;
   gaps_.Add(std::move(from), std::move(to), kDeletionsPerSample);
 }
 
