@@ -36,7 +36,8 @@ def main() -> None:
     with (Cluster(environment={"FILA_WEBHOOK_SECRET": secret}) as cluster,
           program(secret, build_receiver(cluster.folder)) as url):
         curl = f"exec curl -fsS --noproxy '*' --data-binary @- {url}unsigned"
-        for flags, share in ("--parallel 1", 10), ("--parallel 32", 1), ("--parallel 32 --prefetch 200", 1):
+        for flags, share in (("--parallel 1", 10), ("--parallel 1 --prefetch 200", 2), ("--parallel 32", 1),
+                             ("--parallel 32 --prefetch 200", 1)):
             ratios = []
             for _ in range(options.rounds):
                 posts, curls = max(1, options.tasks // share), max(1, options.tasks // CURL_SHARE)
