@@ -229,7 +229,8 @@ def the_description_agrees_with_the_node(node):
     for path, operations in description["paths"].items():
         for method, operation in operations.items():
             if "requestBody" in operation and path != "/v1/cluster:transfer":
-                status, text = ask(node, path.format(queue="described", name="described"), "", method=method.upper())
+                filled = path.format(queue="described", name="described", group="described")
+                status, text = ask(node, filled, "", method=method.upper())
                 assert operation["requestBody"]["required"] == (status == 400), (path, text)
     listing = {one["name"]: one for one in description["paths"]["/v1/queues/{queue}/tasks"]["get"]["parameters"]}
     call(node, "described/tasks?" + urllib.parse.urlencode(listing["filter.headers"]["example"]))
