@@ -17,6 +17,7 @@ enum class CommandClass : uint8_t {
   kNewWork,        // enqueues, dequeues and reads: under load, refused first; enqueues also when disk is low
   kFollowUp,       // acks, nacks, extensions, releases and redrives: have twice as much room, so that work can finish
   kReplaceMember,  // admits a new disk: not a Command, but a serialized fila.storage.v1.ReplaceMember
+  kChangeMember,   // adds or removes a voter: a serialized fila.storage.v1.ChangeMember
 };
 
 // How a call ended.

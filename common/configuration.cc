@@ -2,12 +2,28 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "fila/storage/v1/command.pb.h"
 
 namespace fila {
 
 bool Configuration::Has(Member member) const {
   return std::find(members.begin(), members.end(), member) != members.end();
+}
+
+bool Configuration::HasId(NodeId id) const {
+  return std::any_of(members.begin(), members.end(), [id](const Member& member) { return member.id == id; });
+}
+
+std::vector<NodeId> IdsOf(const std::vector<Member>& members) {
+  std::vector<NodeId> ids;
+  for (const Member& member : members) ids.push_back(member.id);
+  return ids;
+}
+
+std::string JoinIds(const std::vector<NodeId>& ids) {
+  return absl::StrJoin(ids, ",", [](std::string* out, NodeId id) { absl::StrAppend(out, ToInt(id)); });
 }
 
 std::string EncodeMembers(const std::vector<Member>& members) {

@@ -1,4 +1,4 @@
-// The members of the cluster from some log index on (rule 14), and the body of the entry that defines them.
+// The members of the cluster from some log index on (rules 14, 20), and the body of the entry that defines them.
 #ifndef FILA_COMMON_CONFIGURATION_H_
 #define FILA_COMMON_CONFIGURATION_H_
 
@@ -7,9 +7,16 @@
 #include <vector>
 
 #include "common/ids.h"
-#include "common/record.h"
 
 namespace fila {
+
+// A member of the cluster: a node and the disk that it had when it was admitted.
+struct Member {
+  NodeId id = kNoNode;
+  Incarnation incarnation{0};
+
+  friend auto operator<=>(const Member&, const Member&) = default;
+};
 
 // A configuration in the log. The first one is the formation, at index 0. Plain value.
 struct Configuration {
@@ -18,9 +25,14 @@ struct Configuration {
   std::vector<Member> members;  // sorted by id; empty: its entry can't be read
 
   bool Has(Member member) const;
+  bool HasId(NodeId id) const;
 
   friend bool operator==(const Configuration&, const Configuration&) = default;
 };
+
+std::vector<NodeId> IdsOf(const std::vector<Member>& members);
+// "1,2,3".
+std::string JoinIds(const std::vector<NodeId>& ids);
 
 // The body of an entry of kind kConfig.
 std::string EncodeMembers(const std::vector<Member>& members);

@@ -26,6 +26,8 @@ inline constexpr Feature kPrioritiesAndGroups = {.level = 1, .name = "Priorities
 inline constexpr Feature kTimeLimits = {.level = 2, .name = "Time limits", .since = "0.2.0"};
 // Version 0.2.0 would not pass them on.
 inline constexpr Feature kBroadcasts = {.level = 3, .name = "Broadcasts", .since = "0.3.0"};
+// Version 0.2.0 would go on counting the nodes in its `peers`.
+inline constexpr Feature kMemberChanges = {.level = 3, .name = "Changes of the members", .since = "0.3.0"};
 
 // The level of this build: that of the newest feature above.
 inline constexpr uint32_t kFeatureLevel = 3;

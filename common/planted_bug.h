@@ -58,6 +58,12 @@ enum class PlantedBug : uint8_t {
   kReplacementLosesPlace,      // in the task state: a task that replaces another goes to the end of the queue
   kStartedTaskReplaced,        // in the task state: a task is replaced although it was delivered
   kRedrivenNotCounted,         // in the task state: a redriven member stays failed, whatever its set asks for
+  kConfigCountsAtOnce,         // a CONFIG makes voters before it is committed
+  kNomineeKeepsQuorum,         // a nominee takes the size of its quorum from its own log, whatever it learns
+  kHeartbeatLacksVoters,       // heartbeats don't carry the committed CONFIG
+  kCutBelowConfig,             // a CONFIG needs no majority of its own, and damaged entries below it are cut off
+  kIdsWithoutDisks,            // any disk counts if its node's id is that of a voter
+  kNonVoterGetsPromises,       // a node that is not a voter stands for election, and the voters follow it
 };
 
 // True if `planted` is this bug. Always false in builds without planted bugs.

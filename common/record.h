@@ -7,18 +7,11 @@
 #include <variant>
 #include <vector>
 
+#include "common/configuration.h"
 #include "common/ids.h"
 #include "common/log_entry.h"
 
 namespace fila {
-
-// A member of the cluster: a node and the disk that it had when it was admitted.
-struct Member {
-  NodeId id = kNoNode;
-  Incarnation incarnation{0};
-
-  friend auto operator<=>(const Member&, const Member&) = default;
-};
 
 // What cluster time and a node's wall clock showed at the same moment, in microseconds since 1970 (rule 17).
 struct ClockPair {
@@ -50,12 +43,16 @@ struct Metadata {
   std::string cluster_id;
   std::vector<Member> members;  // sorted by id; the first configuration, at log index 0
   Epoch promised;
-  LogIndex configuration = 0;  // index of the newest one known to be committed (rule 14)
+  LogIndex configuration = 0;  // index of the newest one in this log that is known to be committed (rule 14)
   ClockPair clock = {};
   uint32_t cuts = 0;  // how many torn ends were cut off the journal
   // If the disk turned out to be an older copy, it got a new incarnation, and this is its first one. Otherwise 0.
   Incarnation first_incarnation{0};
   std::vector<DiskClaim> claims = {};
+  // Rule 20: the newest configuration known to be committed, which the log may lack. No members: the formation.
+  Configuration voters = {};
+  bool resized = false;  // the disk may hold a configuration with other ids, which releases before 0.3.0 would misread
+  bool removed = false;  // this disk was a voter, and was removed
 
   bool WasOldCopy() const { return first_incarnation != Incarnation{0}; }
   // The one in the journal's checksums, which never changes.

@@ -66,6 +66,7 @@ inline constexpr uint32_t kApplyVersionOfSnoozes = 6;
 inline constexpr uint32_t kApplyVersionOfGroupGates = 6;
 inline constexpr uint32_t kApplyVersionOfReplaceKeys = 6;
 inline constexpr uint32_t kApplyVersionOfComposedSets = 6;
+inline constexpr uint32_t kApplyVersionOfMemberChanges = 6;  // a node that has it knows rule 20
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.
 inline constexpr uint32_t kApplyVersionKept = 5;
 constexpr uint8_t FormatOfKeptVersion(uint32_t version) { return static_cast<uint8_t>(version + 1); }

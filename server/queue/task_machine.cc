@@ -67,6 +67,7 @@ void TaskMachine::ApplyConfig(const std::string& body, EntryResult* result) {
   storage::v1::ConfigurationOutcome& outcome = *result->results.emplace_back().mutable_configuration();
   outcome.set_status(storage::v1::CONFIGURATION_STATUS_ADMITTED);
   outcome.set_index(index_);
+  for (const Member& member : configuration_.members) outcome.add_voters(ToInt(member.id));
 }
 
 void TaskMachine::ApplyBatch(const std::string& body, EntryResult* result) {

@@ -59,7 +59,7 @@ enum class MutexMode : uint8_t {
 
 struct Options {
   NodeId id = kNoNode;
-  std::vector<NodeId> members;     // all configured nodes, including this one; sorted
+  std::vector<NodeId> members;     // the nodes that this one talks to, and itself; sorted. The log says who votes
   std::string advertised_address;  // host:port that clients use
 
   absl::Duration heartbeat_interval = absl::Milliseconds(100);

@@ -64,6 +64,7 @@ struct View {
   bool all_upgraded = false;    // every member has reported this build's apply version, or a later one
   bool caught_up = false;       // has applied what the leader had committed a moment ago
   ClockPair remembered_clocks;  // as in the metadata
+  Configuration voters;         // the newest configuration known to be committed; no members while blank
 };
 
 class Replica {

@@ -21,6 +21,8 @@ void ToWire(const Call& call, const WriteCall& write, const Now&, peer::v1::Forw
   switch (call.command_class) {
     case CommandClass::kReplaceMember:
       return forward->set_replace_member(call.command);
+    case CommandClass::kChangeMember:
+      return forward->set_change_member(call.command);
     case CommandClass::kNewWork:
       return forward->set_enqueue(call.command);
     case CommandClass::kFollowUp:
@@ -126,6 +128,10 @@ void ClientCalls::OnForward(NodeId from, peer::v1::Forward& forward) {
     case peer::v1::Forward::kReplaceMember:
       call.command_class = CommandClass::kReplaceMember;
       call.command = std::move(*forward.mutable_replace_member());
+      break;
+    case peer::v1::Forward::kChangeMember:
+      call.command_class = CommandClass::kChangeMember;
+      call.command = std::move(*forward.mutable_change_member());
       break;
     case peer::v1::Forward::kDequeue:
       call.request = DequeueCall{.lease = std::move(*forward.mutable_dequeue()->mutable_lease()),
