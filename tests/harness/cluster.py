@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -41,7 +42,7 @@ def caller(name, token, **rights):
 class Cluster(fila.testing.Cluster):
     """Starts nothing until start(), start_all() or a `with`. The end of that `with`, or close(), leaves nothing behind.
 
-    ids               (1,), (1, 2, 3) or five
+    ids               (1,), (1, 2, 3) or five. set_ids() changes them
     flags             for the nodes that start from now on, as is the attribute node_environment
     environment       for `fila`
     programs          the folder of filad and fila
@@ -97,11 +98,56 @@ class Cluster(fila.testing.Cluster):
     def log(self, node):
         return pathlib.Path(self._log(node)).read_text(errors="replace")
 
-    def start(self, node, *flags):
-        """Returns at once. The flags are for this start only."""
-        words = [*self._command, *self._place(node), "--json_port", 0, *self._handover, *self.flags, *flags]
+    def set_ids(self, *ids):
+        """Nodes that start from now on list these, and so do `servers` and `fila`. Starts and stops nothing."""
+        for node in set(ids) - set(self._ports):
+            self._ports[node], self._http_ports[node] = free_ports(1), free_ports(1)
+        self.ids = self._nodes = ids
+        self.environment["FILA_SERVERS"] = self.servers
+
+    def start(self, node, *flags, peers=None):
+        """Returns at once. The flags are for this start only, as is `peers`: other ids to list, or {id: address}."""
+        place = self._place(node)
+        if peers is not None:
+            addresses = peers if isinstance(peers, dict) else {peer: self.address(peer) for peer in peers}
+            place[place.index("--peers") + 1] = ",".join(f"{addresses[peer]}:{peer}" for peer in peers if peer != node)
+        words = [*self._command, *place, "--json_port", 0, *self._handover, *self.flags, *flags]
         self.processes[node] = self._start(node, [str(word) for word in words],
                                            own_environment() | self.node_environment)
+
+    def relist(self, *ids):
+        """set_ids(), then restarts those of them that run, one at a time. Waits until each voter is ready."""
+        self.set_ids(*ids)
+        for node in filter(self.runs, ids):
+            votes = node in self.voters(node)
+            self.stop(node)
+            self.start(node)
+            if votes:
+                self.wait_ready(node)
+
+    def join(self, *new):
+        """Lists the new nodes everywhere and starts them. Returns when they know the leader; they don't vote yet."""
+        self.relist(*sorted({*self.ids, *new}))
+        for node in new:
+            self.start(node)
+        for node in new:
+            wait_until(f"node {node} knows the leader", lambda: self.view(node).get("leader_id"))
+
+    def discard(self, *ids):
+        """Kills these nodes, deletes their data, and takes them out of `ids`. It does not remove them as voters."""
+        for node in ids:
+            self.kill(node)
+            shutil.rmtree(self.folder / str(node))
+        self.set_ids(*(node for node in self.ids if node not in ids))
+
+    def view(self, node):
+        """This node's GetClusterStatus, once it answers."""
+        return json.loads(wait_until(f"node {node} answers",
+                                     lambda: self.check_running(node) or self.get(node, "/v1/cluster")))
+
+    def voters(self, node):
+        """The ids of the voters, as this node knows them."""
+        return [member["node_id"] for member in self.view(node)["members"]]
 
     def runs(self, node):
         return node in self.processes and self.processes[node].poll() is None
