@@ -36,12 +36,19 @@ class EpochPromise {
   EpochPromise(Epoch epoch, size_t nodes, size_t quorum) : epoch_(epoch), nodes_(nodes), quorum_(quorum) {}
 
   Epoch epoch() const { return epoch_; }
+  // The nominee has learned of other voters (rule 20).
+  void Resize(size_t nodes, size_t quorum) {
+    nodes_ = nodes;
+    quorum_ = quorum;
+  }
 
   // Adds a page of a promise. Pages may come in any order, and repeatedly.
   void AddPage(NodeId from, PromisedLog page, uint32_t page_number, uint32_t pages);
   // The node's promise does not count, or no longer does.
   void Remove(NodeId from);
   bool HasQuorum() const { return logs_.size() >= quorum_; }
+  // Whether there is a quorum without any one of the promises, or all nodes have promised.
+  bool HasOneToSpare() const { return logs_.size() > quorum_ || logs_.size() == nodes_; }
   bool Has(NodeId id) const { return logs_.count(id) != 0; }
 
   // Rule 6: the node whose log must be adopted, because it has the highest (accepted, last index). Prefers `self` if

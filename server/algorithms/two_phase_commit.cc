@@ -5,32 +5,28 @@
 
 namespace fila {
 
-void TwoPhaseCommit::OnPrepared(NodeId from, LogIndex last_index) {
-  const auto participant = prepared_.find(from);
-  if (participant == prepared_.end()) return;
-  participant->second = std::max(participant->second, last_index);
+void TwoPhaseCommit::OnPrepared(Member from, LogIndex last_index) {
+  LogIndex& prepared = prepared_[from];
+  prepared = std::max(prepared, last_index);
 }
 
-void TwoPhaseCommit::Forget(NodeId id) {
-  if (const auto participant = prepared_.find(id); participant != prepared_.end()) participant->second = 0;
-}
-
-LogIndex TwoPhaseCommit::PreparedBy(NodeId id) const {
-  const auto participant = prepared_.find(id);
+LogIndex TwoPhaseCommit::PreparedBy(Member member) const {
+  const auto participant = prepared_.find(member);
   return participant == prepared_.end() ? 0 : participant->second;
 }
 
-LogIndex TwoPhaseCommit::Decided() const {
+LogIndex TwoPhaseCommit::Decided(const std::vector<Member>& voters, size_t quorum) const {
+  if (voters.size() < quorum) return 0;
   std::vector<LogIndex> indexes;
-  indexes.reserve(prepared_.size());
-  for (const auto& [id, index] : prepared_) indexes.push_back(index);
+  indexes.reserve(voters.size());
+  for (const Member& voter : voters) indexes.push_back(PreparedBy(voter));
   std::sort(indexes.begin(), indexes.end(), std::greater<>());
-  return indexes[quorum_ - 1];
+  return indexes[quorum - 1];
 }
 
-uint32_t TwoPhaseCommit::PreparedCount(LogIndex index) const {
+uint32_t TwoPhaseCommit::PreparedCount(const std::vector<Member>& voters, LogIndex index) const {
   uint32_t count = 0;
-  for (const auto& [id, prepared] : prepared_) count += prepared >= index ? 1 : 0;
+  for (const Member& voter : voters) count += PreparedBy(voter) >= index ? 1 : 0;
   return count;
 }
 

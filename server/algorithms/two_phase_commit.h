@@ -8,32 +8,25 @@
 #include <map>
 #include <vector>
 
+#include "common/configuration.h"
 #include "common/ids.h"
 
 namespace fila {
 
-// The coordinator's tally for one epoch. Not thread-safe.
-// Invariant: a participant's prepared index never falls, unless its disk is forgotten.
+// The coordinator's tally for one epoch. It notes every disk, because the voters can change. Not thread-safe.
+// Invariant: a disk's prepared index never falls.
 class TwoPhaseCommit {
  public:
-  TwoPhaseCommit(const std::vector<NodeId>& members, size_t quorum) : quorum_(quorum) {
-    for (NodeId id : members) prepared_[id] = 0;
-  }
-
-  // `from` has all entries up to `last_index` on disk, and has accepted this epoch (rule 11). Ignores nodes that are
-  // not members.
-  void OnPrepared(NodeId from, LogIndex last_index);
-  LogIndex PreparedBy(NodeId id) const;
-  // The participant has lost the disk with what it had prepared.
-  void Forget(NodeId id);
-  // The last entry that a quorum has prepared.
-  LogIndex Decided() const;
-  // How many members have `index` on disk.
-  uint32_t PreparedCount(LogIndex index) const;
+  // `from` has all entries up to `last_index`, and has accepted this epoch (rule 11).
+  void OnPrepared(Member from, LogIndex last_index);
+  LogIndex PreparedBy(Member member) const;
+  // The last entry that `quorum` of the `voters` have prepared.
+  LogIndex Decided(const std::vector<Member>& voters, size_t quorum) const;
+  // How many of the `voters` have `index` on disk.
+  uint32_t PreparedCount(const std::vector<Member>& voters, LogIndex index) const;
 
  private:
-  size_t quorum_;
-  std::map<NodeId, LogIndex> prepared_;
+  std::map<Member, LogIndex> prepared_;
 };
 
 }  // namespace fila

@@ -5,6 +5,6 @@ fila_layer(NAME fila_replica
     calls/admission.cc calls/batches.cc calls/call_table.cc calls/dequeues.cc calls/forwarding.cc calls/reads.cc
     calls/write_section.cc
     links/links.cc links/mailboxes.cc links/routing.cc
-    damaged_state.cc
+    damaged_state.cc member_change.cc membership.cc voters.cc
     disk_claims.cc old_copy.cc calls/heavy_calls.cc
   LINK fila_algorithms fila_queue)

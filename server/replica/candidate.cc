@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/invariant.h"
+#include "common/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/wire.h"
 
@@ -21,7 +22,7 @@ std::pair<Epoch, LogIndex> AgeOf(const Configuration& configuration) {
 // Rule 4.
 void Replica::Impl::StartCandidacy() {
   const Epoch epoch{.round = max_round_ + 1, .node = options_.id};
-  role_ = Candidacy{.promises = EpochPromise(epoch, options_.members.size(), Quorum()),
+  role_ = Candidacy{.promises = EpochPromise(epoch, voters_.size(), Quorum()),
                     .give_up_at = now_.monotonic + 25 * options_.election_timeout};  // disks can be slow
   bully_.Reset();
   RaisePromise(epoch);
@@ -31,6 +32,7 @@ void Replica::Impl::StartCandidacy() {
 void Replica::Impl::RunCandidacy() {
   if (!candidacy()) return;
   if (candidacy()->promises.epoch() != metadata_.promised) return StepDown("higher_promise");
+  if (!MayPromise()) return Yield("not_a_voter");
   if (DiskHangs()) return StepDown("disk_hangs");
   if (now_.monotonic >= candidacy()->give_up_at) {
     election_not_before_ = now_.monotonic + options_.election_timeout * Random();
@@ -41,8 +43,8 @@ void Replica::Impl::RunCandidacy() {
   AddOwnPromise();
   if (now_.monotonic >= candidacy()->resend_at) AskForPromises();
   if (!PromisesSuffice()) return;
-  if (!candidacy()->configuration.Has({options_.id, metadata_.incarnation})) {  // a replaced disk was put back
-    if (candidacy()->configuration_committed) others_say_ = {candidacy()->configuration.index, false};
+  if (!candidacy()->configuration.Has(Self()) && !step_.Planted(PlantedBug::kNonVoterGetsPromises)) {
+    // A replaced disk was put back.
     return Yield("disk_replaced");  // its next epoch would interrupt the election of the others
   }
   ChooseLog();
@@ -54,7 +56,7 @@ void Replica::Impl::AskForPromises() {
   candidacy()->resend_at = now_.monotonic + options_.election_timeout;
   for (const auto& [id, peer] : peers_) {
     // Until the log is chosen, ask everybody: who hears nothing more starts an election of its own.
-    if (candidacy()->best && candidacy()->promises.Has(id)) continue;
+    if (!voters_.HasId(id) || (candidacy()->best && candidacy()->promises.Has(id))) continue;
     peer::v1::Envelope envelope;
     ToWire(candidacy()->promises.epoch(), envelope.mutable_promise_request()->mutable_epoch());
     Send(id, std::move(envelope));
@@ -64,7 +66,7 @@ void Replica::Impl::AskForPromises() {
 // Rule 5.
 void Replica::Impl::OnPromiseRequest(NodeId from, const peer::v1::PromiseRequest& request) {
   const Epoch epoch = FromWire(request.epoch());
-  if (epoch.node != from || !MayPromise()) return;
+  if (epoch.node != from || !MayPromise() || !MayStand(from)) return;
   if (epoch < metadata_.promised) return SendReject(from);
   const bool first = epoch > metadata_.promised;
   if (first) {
@@ -86,7 +88,8 @@ void Replica::Impl::NotePromiser(NodeId id, const peer::v1::Promise& promise) {
   promiser.incarnation = incarnation;
   if (promise.page() != 0) return;
   promiser.configuration = FromWire(promise.configuration());
-  promiser.committed = promise.configuration().committed();
+  promiser.voters_index = promise.has_voters() ? std::optional(promise.voters().index()) : std::nullopt;
+  LearnVoters(promise.configuration().committed() ? promiser.configuration : ReadVoters(promise.voters()));
   const bool known = promise.time_known() && !promise.time_remembered();
   promiser.time = {.us = promise.time_us(), .at = now_.monotonic, .known = known};
 }
@@ -101,8 +104,8 @@ void Replica::Impl::AddOwnPromise() {
   for (LogIndex index = commit_ + 1; index <= log_.last_index(); ++index) {
     own.above.push_back({.hash = log_.At(index).hash, .faulty = log_.At(index).faulty});
   }
-  candidacy()->promisers[options_.id] = {metadata_.incarnation, log_.configurations().Counting(ConfigurationCommit()),
-                                         ConfigurationCommitted(), OwnTime()};
+  candidacy()->promisers[options_.id] = {metadata_.incarnation, PromisedConfiguration(), voters_.committed().index,
+                                         OwnTime()};
   candidacy()->promises.AddPage(options_.id, std::move(own), 0, 1);
 }
 
@@ -122,42 +125,52 @@ void Replica::Impl::OnPromise(NodeId from, const peer::v1::Promise& promise) {
   candidacy()->promises.AddPage(from, std::move(page), promise.page(), promise.pages());
 }
 
-// Promises count by the newest configuration in the logs that came with them, so what a disk promised before it was
-// wiped is void. Only logs of the newest accepted epoch matter: they have every committed configuration, and an older
-// one may have one that never was. Once the log to adopt is chosen, the configuration is final, also for promises that
-// come later.
+Configuration Replica::Impl::PromisedConfiguration() const {
+  Configuration configuration = voters_.pending() != nullptr ? *voters_.pending() : voters_.committed();
+  configuration.members = voters_.Counting();
+  return configuration;
+}
+
+// Only logs of the newest accepted epoch matter: they have every committed configuration, and an older one may have one
+// that never was. Null if none of them has a CONFIG after that of the voters.
+const Promiser* Replica::Impl::PromiserWithPendingConfig() const {
+  const Candidacy& own = *candidacy();
+  const LogIndex committed = voters_.committed().index;
+  Epoch newest;
+  for (const auto& [id, promiser] : own.promisers) {
+    if (own.promises.Has(id)) newest = std::max(newest, own.promises.Log(id).accepted);
+  }
+  // The entry can be damaged in one log, and readable in another.
+  const auto rank = [](const Promiser& of) {
+    return std::pair(AgeOf(of.configuration), of.configuration.members.size());
+  };
+  const Promiser* found = nullptr;
+  for (const auto& [id, promiser] : own.promisers) {
+    if (!own.promises.Has(id) || own.promises.Log(id).accepted < newest) continue;
+    const bool follows =
+        promiser.configuration.index > committed && promiser.voters_index.value_or(committed) == committed;
+    if (follows && (found == nullptr || rank(promiser) > rank(*found))) found = &promiser;
+  }
+  return found;
+}
+
+// Rules 14 and 20: the promises of the voters count, except that of a disk that a CONFIG in doubt replaces. Once the
+// log to adopt is chosen, this is final, also for promises that come later.
 bool Replica::Impl::PromisesSuffice() {
   Candidacy& own = *candidacy();
+  bool unreadable = false;  // so any disk may be replaced
   if (!own.best) {
-    Epoch newest;
-    for (const auto& [id, promiser] : own.promisers) {
-      if (own.promises.Has(id)) newest = std::max(newest, own.promises.Log(id).accepted);
-    }
-    own.configuration = {};
-    for (const auto& [id, promiser] : own.promisers) {
-      if (!own.promises.Has(id) || own.promises.Log(id).accepted < newest) continue;
-      const auto age = AgeOf(promiser.configuration);
-      // One node may know more members of it: its entry can be damaged in another log, or not known to be committed.
-      const bool longer = promiser.configuration.members.size() > own.configuration.members.size();
-      if (age > AgeOf(own.configuration) || (age == AgeOf(own.configuration) && longer)) {
-        own.configuration = promiser.configuration;
-      }
-    }
-    // If any node knows that it is committed, all its members count.
-    own.configuration_committed = false;
-    for (const auto& [id, promiser] : own.promisers) {
-      const bool same = own.promises.Has(id) && AgeOf(promiser.configuration) == AgeOf(own.configuration);
-      if (!same || !promiser.committed) continue;
-      own.configuration_committed = true;
-      const bool longer = promiser.configuration.members.size() > own.configuration.members.size();
-      if (longer) own.configuration = promiser.configuration;
-    }
+    const Promiser* pending = PromiserWithPendingConfig();
+    unreadable = pending != nullptr && pending->voters_index && pending->configuration.members.empty();
+    own.configuration = pending == nullptr || unreadable ? voters_.committed() : pending->configuration;
+    own.voters_index = voters_.committed().index;
+    own.promises.Resize(voters_.size(), Quorum());
   }
   for (const auto& [id, promiser] : own.promisers) {
     if (id == own.best) continue;
     if (!own.configuration.Has({id, promiser.incarnation})) own.promises.Remove(id);
   }
-  return own.best || own.promises.HasQuorum();
+  return own.best || (unreadable ? own.promises.HasOneToSpare() : own.promises.HasQuorum());
 }
 
 // Rule 6: picks the log with the highest (accepted, last index), which need not be this node's own. The choice is
@@ -187,9 +200,9 @@ void Replica::Impl::Establish() {
   }
   const Candidacy won = std::move(*candidacy());
   AdoptStaged();
-  if (won.configuration_committed) NoteConfigurationCommitted(won.configuration.index);
+  if (!MayPromise() || !voters_.InLog()) return Yield("other_voters");
   role_ = Leadership{.leader = {.epoch = epoch},
-                     .commit = TwoPhaseCommit(options_.members, Quorum()),
+                     .commit = {},
                      .adopted_last_index = log_.last_index(),
                      .since = now_.monotonic,
                      .handed_over = handed_over};

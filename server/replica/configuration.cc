@@ -1,93 +1,105 @@
-// Rule 14: who counts in quorums, and how a node whose disk was wiped is admitted again (Ongaro 2014, chapter 4: one
-// member at a time).
-#include <utility>
+// Rules 14 and 20: how a node learns who votes, and how a leader commits a change.
+#include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "fila/storage/v1/command.pb.h"
 #include "server/replica/core.h"
-#include "server/replica/wire.h"
 
 namespace fila::replica {
-namespace {
 
-CallOutcome OutcomeOf(storage::v1::ConfigurationStatus status) {
-  CallOutcome outcome;
-  outcome.result.mutable_configuration()->set_status(status);
-  return outcome;
+bool Replica::Impl::IsMember(NodeId id, Incarnation incarnation) const {
+  const Configuration* pending = voters_.pending();
+  return (pending != nullptr && pending->HasId(id) ? *pending : voters_.committed()).Has({id, incarnation});
 }
 
-}  // namespace
-
-bool Replica::Impl::CountsAs(NodeId id, Incarnation incarnation) const {
-  return log_.configurations().Counts({id, incarnation}, ConfigurationCommit());
+bool Replica::Impl::CountsAs(Member member) const {
+  return step_.Planted(PlantedBug::kIdsWithoutDisks) ? voters_.HasId(member.id) : voters_.Counts(member);
 }
 
 bool Replica::Impl::MayPromise() const {
-  const Configuration* committed = log_.configurations().Committed(ConfigurationCommit());
-  // A promise must say how new its configuration is.
-  if (committed != nullptr && Configurations::IsLost(*committed)) return false;
-  const bool readable = committed != nullptr && !committed->members.empty();
-  if (!readable || committed->index < others_say_.index) return others_say_.admitted;
-  return SelfIsMember() && committed->Has({options_.id, metadata_.incarnation});
+  // A promise must name the voters. But their entry can be damaged, or in a task state that can't be opened.
+  if (log_.configurations().Committed(metadata_.configuration).index > voters_.committed().index) return false;
+  if (admitted_by_ > voters_.committed().index) return true;
+  return CountsAs(Self()) || (Formed() && step_.Planted(PlantedBug::kNonVoterGetsPromises));
 }
 
 void Replica::Impl::NoteConfiguration() {
-  const Configurations& configurations = log_.configurations();
-  if (configurations.newest().index > metadata_.configuration && configurations.IsCommitted(commit_)) {
-    NoteConfigurationCommitted(configurations.newest().index);
-  }
-}
-
-// Stored apart from the commit index, which may be lower after a restart. Otherwise a leader might have to ask the lost
-// disk whether its replacement counts, and the new disk would have to wait until a leader confirms its membership
-// again.
-void Replica::Impl::NoteConfigurationCommitted(LogIndex index) {
-  if (index <= metadata_.configuration) return;
-  metadata_.configuration = index;
+  const bool at_once = step_.Planted(PlantedBug::kConfigCountsAtOnce);
+  const Configuration& committed = log_.configurations().Committed(at_once ? log_.last_index() : ConfigurationCommit());
+  if (committed.members.empty()) return;
+  LearnVoters(committed);
+  if (committed.index <= metadata_.configuration) return;
+  metadata_.configuration = committed.index;
   WriteToJournal(WriteMetadata{metadata_});
-  Trace(absl::StrCat("configuration_committed index=", index, " member=", SelfIsMember() ? "true" : "false"));
 }
 
-// An operator asks that a node's new disk replace its old one.
-std::variant<NotYet, CallOutcome, LogPosition> Replica::Impl::ReplaceMember(const std::string& wish) {
-  storage::v1::ReplaceMember replace;
-  const bool read = replace.ParseFromString(wish);
-  const NodeId id{replace.node_id()};
-  if (read && id == options_.id) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER);
-  const auto peer = peers_.find(id);
-  if (!read || peer == peers_.end()) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NO_SUCH_NODE);
-  if (!ConfigurationCommitted()) return NotYet{};  // one at a time
-  if (!links_.monitor().LinkUp(id, now_.monotonic) || !peer->second.heartbeat) {
-    return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE);
-  }
-  if (IsMember(id, links_.disk(id))) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER);
-  return ProposeMember(id);
+void Replica::Impl::LearnVoters(const Configuration& committed) {
+  if (committed.members.empty()) return;
+  if (committed.index > metadata_.voters.index) StoreVoters(committed);
+  if (!voters_.Learn(committed)) return;
+  Trace(absl::StrCat("configuration_committed index=", committed.index, " member=",
+                     committed.Has(Self()) ? "true" : "false", " voters=", JoinIds(IdsOf(committed.members))));
+  heartbeat_at_ = now_.monotonic;
+  if (!nomination()) return;
+  StepDown("other_voters");  // it has counted prevotes by the old ones
+  election_not_before_ = now_.monotonic;
 }
 
-// The same without an operator, if Readmit::kByLeader allows it.
-void Replica::Impl::ReadmitWiped() {
-  if (options_.readmit_wiped != Readmit::kByLeader || !Admitting()) return;
-  if (!ConfigurationCommitted()) return;
-  for (const auto& [id, peer] : peers_) {
-    const bool formed = peer.heartbeat && peer.heartbeat->role() != peer::v1::ROLE_BLANK;
-    if (!formed || !links_.monitor().LinkUp(id, now_.monotonic) || IsMember(id, links_.disk(id))) continue;
-    ProposeMember(id);
-    return;
-  }
+void Replica::Impl::StoreVoters(const Configuration& voters) {
+  const bool voted = metadata_.removed || metadata_.voters.Has(Self()) || voters_.committed().Has(Self());
+  metadata_.removed = voted && !voters.HasId(options_.id);
+  metadata_.resized = metadata_.resized || IdsOf(voters.members) != IdsOf(metadata_.members);
+  metadata_.voters = voters;
+  WriteToJournal(WriteMetadata{metadata_});
 }
 
-// The caller has checked that this node serves (so the barrier of its epoch is committed), and that the newest
-// configuration is committed.
-LogPosition Replica::Impl::ProposeMember(NodeId id) {
-  const Incarnation incarnation = links_.disk(id);
-  std::vector<Member> members = log_.configurations().newest().members;
-  for (Member& member : members) {
-    if (member.id == id) member.incarnation = incarnation;
+// Releases before 0.3.0 take a majority of the founders for a quorum, so they must refuse this disk from now on.
+void Replica::Impl::MarkIfResized(const Entry& entry) {
+  if (entry.header.kind != EntryKind::kConfig || metadata_.resized) return;
+  if (IdsOf(DecodeMembers(*entry.body).value_or(metadata_.members)) == IdsOf(metadata_.members)) return;
+  metadata_.resized = true;
+  WriteToJournal(WriteMetadata{metadata_});
+}
+
+LogIndex Replica::Impl::Decide() {
+  const TwoPhaseCommit& commit = leadership()->commit;
+  const Configuration* pending = voters_.pending();
+  const LogIndex decided = pending == nullptr ? commit.Decided(voters_.committed().members, voters_.quorum())
+                                              : commit.Decided(voters_.Counting(), voters_.quorum());
+  if (decided < voters_.committed().index) return 0;  // these voters have no say about earlier entries
+  if (pending == nullptr || decided < pending->index) return decided;
+  const bool by_both = commit.Decided(pending->members, Majority(pending->members.size())) >= pending->index ||
+                       step_.Planted(PlantedBug::kCutBelowConfig);
+  if (by_both && metadata_.voters.index < pending->index) {
+    StoreVoters(*pending);
+    decision_position_ = disk_.last_position();
   }
-  const LogPosition entry = Propose(EntryKind::kConfig, EncodeMembers(members));
-  leadership()->commit.Forget(id);
-  Trace(absl::StrCat("replace_member node=", ToInt(id), " index=", entry.index));
-  return entry;
+  return pending->index - 1;
+}
+
+void Replica::Impl::UseDecisionWhenSynced() {
+  if (!decision_position_ || disk_.synced_position() < *decision_position_) return;
+  decision_position_.reset();
+  LearnVoters(metadata_.voters);
+}
+
+// An absent node that does not vote holds back no feature. One that is there applies the same entries as the voters.
+bool Replica::Impl::TakesPart(NodeId peer) const {
+  const Configuration* pending = voters_.pending();
+  if (!Formed() || voters_.HasId(peer) || (pending != nullptr && pending->HasId(peer))) return true;
+  return Reachable(peer) && peers_.at(peer).heartbeat;
+}
+
+bool Replica::Impl::Lists(NodeId node, NodeId other) const {
+  if (node == options_.id) return other == node || peers_.contains(other);
+  const auto peer = peers_.find(node);
+  if (peer == peers_.end() || !peer->second.heartbeat) return true;
+  const auto& listed = peer->second.heartbeat->listed();
+  return listed.empty() || std::find(listed.begin(), listed.end(), ToInt(other)) != listed.end();
+}
+
+bool Replica::Impl::ListsAllVoters() const {
+  return std::ranges::all_of(voters_.committed().members,
+                             [this](Member voter) { return Lists(options_.id, voter.id); });
 }
 
 }  // namespace fila::replica

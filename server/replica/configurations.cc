@@ -38,27 +38,8 @@ void Configurations::OnRepair(const Entry& entry) {
   }
 }
 
-void Configurations::OnCopied(const Configuration& applied) {
-  const bool in_log = stack_.size() > 1 && applied.index >= stack_[1].index;
-  if (IsLost(stack_.front()) && !in_log) stack_.front() = applied;
-}
-
-bool Configurations::Counts(Member member, LogIndex commit) const {
-  if (!newest().Has(member)) return false;
-  return IsCommitted(commit) || (stack_.size() > 1 && stack_[stack_.size() - 2].Has(member));
-}
-
-Configuration Configurations::Counting(LogIndex commit) const {
-  Configuration counting = newest();
-  std::erase_if(counting.members, [&](const Member& member) { return !Counts(member, commit); });
-  return counting;
-}
-
-const Configuration* Configurations::Committed(LogIndex commit) const {
-  for (auto configuration = stack_.rbegin(); configuration != stack_.rend(); ++configuration) {
-    if (configuration->index <= commit) return &*configuration;
-  }
-  return nullptr;
+const Configuration& Configurations::Committed(LogIndex commit) const {
+  return newest().index <= commit || stack_.size() == 1 ? newest() : stack_[stack_.size() - 2];
 }
 
 }  // namespace fila::replica

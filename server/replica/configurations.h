@@ -1,5 +1,4 @@
-// Rule 14: who the members are, according to one node's log. The newest configuration in the log is valid, committed or
-// not. If it is cut off, the one before is valid again. Pure; not thread-safe.
+// The CONFIG entries of one node's log. voters.h says which of them counts. Pure; not thread-safe.
 #ifndef FILA_SERVER_REPLICA_CONFIGURATIONS_H_
 #define FILA_SERVER_REPLICA_CONFIGURATIONS_H_
 
@@ -22,25 +21,11 @@ class Configurations {
   void OnTruncate(LogIndex last);
   // The body of a damaged entry is readable again.
   void OnRepair(const Entry& entry);
-  // A copied task state has this configuration. It takes the place of a lost one.
-  void OnCopied(const Configuration& applied);
-  // Whether only its index is known, because it was stored in a task state that can't be opened.
-  static bool IsLost(const Configuration& configuration) {
-    return configuration.index != 0 && configuration.epoch == Epoch{} && configuration.members.empty();
-  }
 
   const Configuration& newest() const { return stack_.back(); }
-  bool IsCommitted(LogIndex commit) const { return newest().index <= commit; }
-
-  // Whether the member counts in the quorums of a leader that knows `commit`. It must be in the newest configuration
-  // and, until that is committed, also in the one before. So a new disk does not help to commit its own admission.
-  bool Counts(Member member, LogIndex commit) const;
-  // The newest configuration with only the members that count, for a promise.
-  Configuration Counting(LogIndex commit) const;
-  // The newest configuration that is known to be committed; null if there is none. A new disk must not promise until it
-  // is in there: it knows nothing of what the old disk promised or prepared, and only the commit proves that a majority
-  // can do without the old disk.
-  const Configuration* Committed(LogIndex commit) const;
+  // The newest configuration that is committed, if the log is up to `commit`. One that has a successor always is
+  // (rule 20). It has no members if its entry is damaged, or if it is in a task state that can't be opened.
+  const Configuration& Committed(LogIndex commit) const;
 
  private:
   std::vector<Configuration> stack_;  // by index; the oldest are dropped

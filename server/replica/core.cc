@@ -34,6 +34,13 @@ Replica::Impl::Impl(Options options, Recovered recovered)
   disk_ = DiskTracker(StateOnceSynced());
   disk_at_start_ = OwnDisk();
   for (NodeId id : options_.OtherMembers()) peers_[id];
+  voters_.Learn(FormationOf(metadata_));
+  voters_.Learn(metadata_.voters);
+  voters_.Learn(log_.configurations().Committed(ConfigurationCommit()));
+  // The metadata has little room.
+  std::erase_if(metadata_.claims, [this](const DiskClaim& claim) {
+    return !peers_.contains(claim.member.id) && !voters_.HasId(claim.member.id);
+  });
 }
 
 Effects Replica::Impl::Step(const Now& now, Event event) {
@@ -74,6 +81,7 @@ void Replica::Impl::Start() {
 void Replica::Impl::On(Drained&) {
   if (!started_) Start();
   UseIncarnationWhenSynced();
+  NoteConfiguration();
   ReportSynced();
   KeepInTouch();
   ElectLeader();
@@ -107,7 +115,6 @@ void Replica::Impl::ElectLeader() {
 // Rule 11.
 void Replica::Impl::Commit() {
   AdvanceCommit();
-  NoteConfiguration();
   ApplyCommitted();
   WatchLag();
 }
@@ -149,6 +156,7 @@ void Replica::Impl::OnNewDisk(NodeId id) {
   peer.heartbeat.reset();
   peer.answered_sequence = 0;
   peer.known_commit = 0;
+  peer.joining_traced = false;
 }
 
 void Replica::Impl::Receive(NodeId from, peer::v1::Envelope& envelope, Came came) {

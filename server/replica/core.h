@@ -3,7 +3,8 @@
 //   core.cc           Step: dispatches events, runs the parts of a step in order, sets the timer
 //   durability.cc     rule 0: writes records to the journal; sends PROMISE and PREPARE_OK once these are synced
 //   formation.cc      rule 0a: blank nodes form a cluster
-//   configuration.cc  rule 14: who counts in quorums, and how a wiped node is admitted again
+//   configuration.cc  rules 14, 20: learns who votes, and commits a change
+//   membership.cc     rules 14, 20: proposes to add, remove or replace a voter
 //   old_copy.cc       rule 14: notices that a disk is an older copy of itself
 //   heartbeats.cc     rule 1: heartbeats, links, quorum connectivity
 //   election.cc       rules 2-3: suspicion, Bully, prevote
@@ -55,9 +56,11 @@
 #include "server/replica/lag_watch.h"
 #include "server/replica/links/links.h"
 #include "server/replica/log.h"
+#include "server/replica/member_change.h"
 #include "server/replica/pending_reads.h"
 #include "server/replica/replica.h"
 #include "server/replica/step_context.h"
+#include "server/replica/voters.h"
 
 namespace fila::replica {
 
@@ -129,30 +132,51 @@ class Replica::Impl final : private Protocol, private LinkObserver {
 
   // formation.cc
   bool Formed() const { return !metadata_.cluster_id.empty(); }
+  // Why the lists of the nodes rule out a new cluster; empty if they do not.
+  std::string WhyNoFormation() const;
   void FormIfAllBlank();
   void OnForm(NodeId from, const peer::v1::Form& form);
   void JoinCluster(std::string cluster_id, std::vector<Member> members);
 
   // configuration.cc
-
-  // Whether the node, with this disk, is in the newest configuration of this node's log.
-  bool IsMember(NodeId id, Incarnation incarnation) const {
-    return log_.configurations().newest().Has({id, incarnation});
-  }
+  Member Self() const { return {options_.id, metadata_.incarnation}; }
+  // Whether the node, with this disk, is a voter or is about to become one.
+  bool IsMember(NodeId id, Incarnation incarnation) const;
   bool SelfIsMember() const override { return IsMember(options_.id, metadata_.incarnation); }
-  // Up to here, configurations are known to be committed. Unlike the commit index, this survives a restart.
+  bool SoleVoter() const { return voters_.size() == 1 && voters_.HasId(options_.id); }
+  // Up to here, the log's configurations are known to be committed. Unlike the commit index, this survives a restart.
   LogIndex ConfigurationCommit() const { return std::max(commit_, metadata_.configuration); }
-  bool ConfigurationCommitted() const { return log_.configurations().IsCommitted(ConfigurationCommit()); }
   // Whether this node may promise, grant prevotes, and lead: only if a committed configuration contains its disk.
   bool MayPromise() const;
-  // Whether the node counts in quorums with this disk.
-  bool CountsAs(NodeId id, Incarnation incarnation) const;
-  bool Counts(NodeId peer) const override { return CountsAs(peer, links_.disk(peer)); }
+  bool MayStand(NodeId peer) const { return voters_.HasId(peer) || step_.Planted(PlantedBug::kNonVoterGetsPromises); }
+  bool CountsAs(Member member) const;
+  bool Counts(NodeId peer) const override { return CountsAs({peer, links_.disk(peer)}); }
+  // Learns the voters from this node's log.
   void NoteConfiguration();
-  void NoteConfigurationCommitted(LogIndex index);
+  void LearnVoters(const Configuration& committed);
+  void StoreVoters(const Configuration& voters);
+  // Call this before the entry joins the log or is staged.
+  void MarkIfResized(const Entry& entry);
+  // How far the leader may commit. It stops before a CONFIG until its decision for that is synced.
+  LogIndex Decide();
+  void UseDecisionWhenSynced();
+  // Whether the peer's version and progress matter.
+  bool TakesPart(NodeId peer) const;
+  // False if `node` is known to lack `other` in its `peers`.
+  bool Lists(NodeId node, NodeId other) const;
+  bool ListsAllVoters() const;
+
+  // membership.cc
+  bool MayProposeConfig() const {
+    return Admitting() && log_.configurations().newest().index <= commit_ && !voters_.pending();
+  }
   std::variant<NotYet, CallOutcome, LogPosition> ReplaceMember(const std::string& wish) override;
   void ReadmitWiped();
-  LogPosition ProposeMember(NodeId id);
+  std::variant<NotYet, CallOutcome, LogPosition> ChangeMember(const std::string& wish) override;
+  NodeFacts FactsOf(NodeId id, const storage::v1::ChangeMember& change) const;
+  bool HandOverToLeave();
+  // Proposes that the node votes with `disk` or, without one, no longer votes.
+  LogPosition ProposeConfig(NodeId id, std::optional<Incarnation> disk);
 
   // old_copy.cc
   void NoteClaimIn(NodeId from, const peer::v1::Envelope& envelope, Came came);
@@ -166,10 +190,13 @@ class Replica::Impl final : private Protocol, private LinkObserver {
 
   // heartbeats.cc
   bool QuorumConnected() const;
+  size_t SectionQuorum() const override;
   bool Returning() const;
   void SendHeartbeats(bool answer_now);
   void SendHeartbeat(NodeId to, bool answer_now);
   void OnHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbeat, Came came);
+  void AddMembership(NodeId to, peer::v1::Heartbeat* heartbeat) const;
+  void NoteMembership(NodeId from, const peer::v1::Heartbeat& heartbeat);
   void OnLeaderHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbeat);
   bool StepDownIfOthersWork();
   void Resign(const char* why);
@@ -214,6 +241,9 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void OnPromise(NodeId from, const peer::v1::Promise& promise);
   void NotePromiser(NodeId id, const peer::v1::Promise& promise);
   void AddOwnPromise();
+  // For a promise: the CONFIG in doubt with the disks that count meanwhile, or else the voters.
+  Configuration PromisedConfiguration() const;
+  const Promiser* PromiserWithPendingConfig() const;
   bool PromisesSuffice();
   void ChooseLog();
   void Establish();
@@ -300,6 +330,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   // leader.cc
   void OnPrepareOk(NodeId from, const peer::v1::PrepareOk& ok);
   void NotePrepared(NodeId from, LogIndex last_index, uint64_t last_hash);
+  LogIndex PreparedBy(NodeId peer) const { return leadership()->commit.PreparedBy({peer, links_.disk(peer)}); }
   void OnReject(NodeId from, const peer::v1::Reject& reject);
   void NoteHigherPromise(Epoch promised);
   void OnSyncRequest(NodeId from, const peer::v1::SyncRequest& request);
@@ -362,6 +393,10 @@ class Replica::Impl final : private Protocol, private LinkObserver {
 
   // status.cc
   Standing standing() const override;
+  void DescribeSelf(const Now& now, v1::Member* member) const;
+  void DescribePeer(NodeId id, const Now& now, v1::Member* member) const;
+  v1::Membership MembershipOf(NodeId id, const Now& now) const;
+  void AddWarnings(v1::GetClusterStatusResponse* status) const;
 
   StepContext step_;
   const Options& options_ = step_.options;
@@ -371,6 +406,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   ClientCalls calls_{&step_, this};
   bool started_ = false;
   bool disk_low_ = false;
+  std::string formation_problem_;  // as last traced
   uint64_t random_;
 
   // The durable state as it is in memory, and how much of it is on disk.
@@ -378,8 +414,12 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   Links links_;
   Epoch accepted_;
   Log log_;
-  LogIndex commit_ = 0;   // as known in accepted_
-  Admission others_say_;  // about this disk; their configuration may be newer than this node's
+  Voters voters_{&log_};
+  std::optional<uint64_t> decision_position_;  // metadata_.voters count once this is synced
+
+  LogIndex commit_ = 0;  // as known in accepted_
+  // The newest committed configuration that has this disk, as peers say. Before version 0.3.0, they say no more.
+  LogIndex admitted_by_ = 0;
   std::map<LogIndex, EntryHeader> faulty_;
   std::deque<std::pair<uint64_t, LogIndex>> repairs_;  // by position; no longer faulty once synced
   LogIndex applied_at_start_ = 0;

@@ -46,6 +46,7 @@ struct Peer {
   Epoch last_led;                        // the last epoch that it led; it has stepped down since
   std::optional<PeerProcess> on_stream;  // at the other end of the direct stream
   bool claims_checked = false;           // it has said what it knows about this node's disk
+  bool joining_traced = false;
   // Only used while this node leads:
   Flow flow = Flow::kProbe;
   LogIndex next = 0;             // the next entry to send
@@ -86,14 +87,8 @@ struct ReportedTime {
 struct Promiser {
   Incarnation incarnation{0};
   Configuration configuration;
-  bool committed = false;  // the sender knows that the configuration is committed
+  std::optional<LogIndex> voters_index;  // of the newest one that it knew to be committed; unset before version 0.3.0
   ReportedTime time;
-};
-
-// Whether a committed configuration contains a node's disk.
-struct Admission {
-  LogIndex index = 0;  // of the configuration
-  bool admitted = false;
 };
 
 // The roles of a node. It has one at a time.
@@ -117,9 +112,9 @@ struct Candidacy {
   absl::Time give_up_at;
   // The node whose log is adopted. Once this is set, the choice is final.
   std::optional<NodeId> best;
-  Configuration configuration;           // decides whose promises count
-  bool configuration_committed = false;  // a node that promised knows this
-  LogIndex last_index = 0;               // where the log to adopt ends
+  Configuration configuration;  // decides whose promises count
+  LogIndex voters_index = 0;    // of the voters by which the log was chosen
+  LogIndex last_index = 0;      // where the log to adopt ends
   absl::Time fetch_again_at = absl::InfinitePast();
   size_t fetch_tries = 0;
   std::optional<peer::v1::HandoverReason> handed_over = std::nullopt;  // set if a HANDOVER started this

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/invariant.h"
+#include "common/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/wire.h"
 
@@ -20,6 +21,7 @@ void Replica::Impl::WriteToJournal(Record record) {
 
 void Replica::Impl::On(JournalSynced& event) {
   disk_.OnSynced(event.position, now_.monotonic);
+  UseDecisionWhenSynced();
   IssueReads();
   while (!repairs_.empty() && repairs_.front().first <= event.position) {
     faulty_.erase(repairs_.front().second);
@@ -74,8 +76,7 @@ void Replica::Impl::ReportSynced() {
   if (fenced || state.accepted != accepted_) return;
   const LogIndex prepared = IntactThrough(state.last_index);
   if (Leading()) {
-    const bool counts = state.accepted == leader()->epoch && CountsAs(options_.id, metadata_.incarnation);
-    if (counts) leadership()->commit.OnPrepared(options_.id, prepared);
+    if (state.accepted == leader()->epoch) leadership()->commit.OnPrepared(Self(), prepared);
     return;
   }
   if (state.accepted.node == options_.id || state.accepted.round == 0) return;
@@ -109,8 +110,9 @@ void Replica::Impl::SendPromise(NodeId nominee, Epoch epoch) {
     promise.set_page(page);
     promise.set_pages(pages);
     if (page == 0) {
-      ToWire(log_.configurations().Counting(ConfigurationCommit()), promise.mutable_configuration());
-      promise.mutable_configuration()->set_committed(ConfigurationCommitted());
+      ToWire(PromisedConfiguration(), promise.mutable_configuration());
+      promise.mutable_configuration()->set_committed(voters_.InLog() && voters_.pending() == nullptr);
+      WriteVoters(voters_.committed(), promise.mutable_voters());
       AddTime(&promise);
     }
     const LogIndex first = commit_ + 1 + LogIndex{page} * options_.limits.identities_per_page;

@@ -9,7 +9,10 @@
 #include "server/replica/wire.h"
 
 namespace fila::replica {
-size_t Replica::Impl::Quorum() const { return Majority(options_.members.size()); }
+size_t Replica::Impl::Quorum() const {
+  if (!step_.Planted(PlantedBug::kNomineeKeepsQuorum)) return voters_.quorum();
+  return Majority(log_.configurations().Committed(commit_).members.size());
+}
 
 const KnownLeader* Replica::Impl::leader() const {
   if (Leading()) return &leadership()->leader;
@@ -77,6 +80,7 @@ void Replica::Impl::CheckLeader() {
   }
   if (leader()) return;
   for (const auto& [nominee, attempt] : prevote_requests_.Take(now_.monotonic, 2 * options_.election_timeout)) {
+    if (!MayPromise() || !MayStand(nominee)) continue;
     peer::v1::Envelope envelope;
     envelope.mutable_prevote()->set_attempt(attempt);
     ToWire(disk_.state().promised, envelope.mutable_prevote()->mutable_promised());
@@ -106,6 +110,7 @@ void Replica::Impl::RunElection() {
   if (bully_.phase() == BullyElection::Phase::kIdle) {
     std::vector<NodeId> higher;
     for (const auto& [id, peer] : peers_) {
+      if (!MayStand(id)) continue;
       if (id > options_.id && !links_.monitor().Suspected(id, now_.monotonic) && Reachable(id)) higher.push_back(id);
     }
     Trace(absl::StrCat("election_start higher=", higher.size()));
@@ -132,6 +137,7 @@ void Replica::Impl::RunPrevote() {
   if (!nomination()->prevote.ShouldAsk(now_.monotonic, Random())) return;
   ++prevote_attempt_;
   for (const auto& [id, peer] : peers_) {
+    if (!voters_.HasId(id)) continue;
     peer::v1::Envelope envelope;
     envelope.mutable_prevote_request()->set_attempt(prevote_attempt_);
     Send(id, std::move(envelope));
@@ -168,7 +174,7 @@ void Replica::Impl::OnElectionOk(NodeId from, const peer::v1::ElectionOk& ok) {
 }
 
 void Replica::Impl::OnPrevoteRequest(NodeId from, const peer::v1::PrevoteRequest& request) {
-  if (!MayPromise()) return;
+  if (!MayPromise() || !MayStand(from)) return;
   if (Leading() || LeaderAlive()) {
     // Remember the request, and grant it as soon as this node suspects the leader too.
     prevote_requests_.Remember(from, request.attempt(), now_.monotonic);

@@ -18,6 +18,11 @@ LogIndex Replica::Impl::FirstMissing() const {
 
 // If nobody can read an entry and it was never committed, cuts off that entry and everything after it.
 bool Replica::Impl::CutIfNeverCommitted(LogIndex index) {
+  if (!step_.Planted(PlantedBug::kCutBelowConfig)) {
+    // Rule 20: the entry is committed, or other voters than those that were asked may have it.
+    const LogIndex config = voters_.committed().index;
+    if (index <= config || config != candidacy()->voters_index) return false;
+  }
   if (!candidacy()->promises.NeverCommitted(index, *candidacy()->best)) return false;
   Trace(absl::StrCat("damaged_entry_cut index=", index));
   candidacy()->last_index = index - 1;

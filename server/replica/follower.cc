@@ -62,6 +62,7 @@ void Replica::Impl::ExtendBy(NodeId from, Epoch epoch,
     }
     if (index != log_.last_index() + 1) return AskForSyncSoon();
     if (entry->header.previous_hash != log_.last_hash()) return;
+    MarkIfResized(*entry);
     log_.Append(*entry);
     WriteToJournal(AppendEntry{.entry = *std::move(entry), .commit = commit_});
     progress_at_ = now_.monotonic;

@@ -3,15 +3,37 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/algorithms/quorum.h"
+#include "common/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/wire.h"
 
 namespace fila::replica {
 
+std::string Replica::Impl::WhyNoFormation() const {
+  for (const auto& [id, peer] : peers_) {
+    if (!peer.heartbeat || peer.heartbeat->role() != peer::v1::ROLE_BLANK || peer.heartbeat->listed().empty()) continue;
+    std::vector<NodeId> listed;
+    for (const uint32_t other : peer.heartbeat->listed()) listed.push_back(NodeId{other});
+    if (listed == options_.members) continue;
+    return absl::StrCat("node ", ToInt(id), " lists nodes ", JoinIds(listed), ", but node ", ToInt(options_.id),
+                        " lists ", JoinIds(options_.members),
+                        ": to form a new cluster, give all nodes the same `peers`");
+  }
+  const bool all_blank = std::ranges::all_of(peers_, [](const auto& peer) {
+    return peer.second.heartbeat && peer.second.heartbeat->role() == peer::v1::ROLE_BLANK;
+  });
+  if (!all_blank || options_.members.size() % 2 == 1) return "";
+  return absl::StrCat("`peers` has ", options_.members.size(), " nodes, but a new cluster needs an odd number");
+}
+
 // The highest id forms the cluster once all configured nodes, itself included, have said that they are blank.
 void Replica::Impl::FormIfAllBlank() {
-  if (Formed() || options_.id != options_.members.back()) return;
+  if (Formed()) return;
+  const std::string problem = WhyNoFormation();
+  if (std::exchange(formation_problem_, problem) != problem && !problem.empty()) {
+    Trace(absl::StrCat("formation_waits reason=\"", problem, "\""));
+  }
+  if (!problem.empty() || options_.id != options_.members.back()) return;
   std::vector<Member> members;
   for (NodeId id : options_.members) {
     if (id == options_.id) {
@@ -30,31 +52,25 @@ void Replica::Impl::FormIfAllBlank() {
 }
 
 void Replica::Impl::OnForm(NodeId from, const peer::v1::Form& form) {
-  if (Formed()) return;
+  if (Formed() || form.cluster_id().empty() || form.members().empty()) return;
   std::vector<Member> members;
-  std::vector<NodeId> ids;
   for (const auto& member : form.members()) {
     members.push_back({NodeId{member.node_id()}, Incarnation{member.incarnation()}});
-    ids.push_back(NodeId{member.node_id()});
-  }
-  if (ids != options_.members || form.cluster_id().empty()) {
-    Trace(absl::StrCat("form_refused from=", ToInt(from), " reason=\"other members\""));
-    return;
   }
   JoinCluster(form.cluster_id(), std::move(members));
-  if (SelfIsMember()) {
-    Trace(absl::StrCat("cluster_joined cluster_id=", metadata_.cluster_id));
-  } else {
-    // The cluster has another incarnation of this node, so its disk was wiped. It copies the log but counts in no
-    // quorum (rule 14).
-    Trace(absl::StrCat("wiped_node cluster_id=", metadata_.cluster_id, " counted=false"));
-  }
+  // The founders may no longer be the voters.
+  if (const auto& heartbeat = peers_.at(from).heartbeat) LearnVoters(ReadVoters(heartbeat->voters()));
+  if (SelfIsMember()) return Trace(absl::StrCat("cluster_joined cluster_id=", metadata_.cluster_id));
+  // It copies the log but counts in no quorum. If the cluster has another incarnation of this node, its disk was wiped.
+  Trace(absl::StrCat(voters_.HasId(options_.id) ? "wiped_node" : "node_joining", " cluster_id=", metadata_.cluster_id,
+                     " counted=false"));
 }
 
 void Replica::Impl::JoinCluster(std::string cluster_id, std::vector<Member> members) {
   metadata_.cluster_id = std::move(cluster_id);
   metadata_.members = std::move(members);
   log_ = Log(FormationHashOf(metadata_), FormationOf(metadata_));
+  voters_.Learn(FormationOf(metadata_));
   election_not_before_ =
       now_.monotonic + (options_.members.size() == 1 ? absl::ZeroDuration() : options_.heartbeat_interval);
   WriteToJournal(WriteMetadata{metadata_});

@@ -106,6 +106,7 @@ bool Replica::Impl::Admitting() const {
 bool Replica::Impl::CouldLead(NodeId id) const {
   const auto found = peers_.find(id);
   if (found == peers_.end() || !Reachable(id) || !Counts(id)) return false;
+  if (voters_.pending() != nullptr && !voters_.pending()->HasId(id)) return false;  // it is being removed
   return found->second.heartbeat && !found->second.heartbeat->leaving();
 }
 
@@ -120,7 +121,7 @@ bool Replica::Impl::ReadyToLead(NodeId id) const {
   const peer::v1::Heartbeat& heartbeat = *peers_.at(id).heartbeat;
   if (!heartbeat.quorum_connected() || FromWire(heartbeat.promised()) > leader()->epoch) return false;
   if ((heartbeat.disk_low() && !disk_low_) || (heartbeat.state_damaged() && !state_damaged_)) return false;
-  const LogIndex prepared = leadership()->commit.PreparedBy(id);
+  const LogIndex prepared = PreparedBy(id);
   return prepared >= leadership()->barrier && prepared + options_.limits.handover_lag >= log_.last_index() &&
          heartbeat.applied() + options_.limits.handover_lag >= log_.last_index();
 }
@@ -197,7 +198,7 @@ void Replica::Impl::RunHandover() {
   }
   if (handover_->sent) return;
   const bool finished = commit_ == log_.last_index() && applied_.index == log_.last_index() &&
-                        leadership()->commit.PreparedBy(handover_->target) == log_.last_index();
+                        PreparedBy(handover_->target) == log_.last_index();
   if (finished || step_.Planted(PlantedBug::kHandoverBeforeDrain)) SendToken();
 }
 

@@ -4,21 +4,29 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/version.h"
+#include "common/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/wire.h"
 
 namespace fila::replica {
 
 bool Replica::Impl::QuorumConnected() const {
+  const Configuration* pending = Leading() ? voters_.pending() : nullptr;  // it needs a quorum of these too
   size_t links = 1;
+  size_t pending_links = pending != nullptr && pending->Has(Self()) ? 1 : 0;
   for (const auto& [id, peer] : peers_) {
-    if (!links_.monitor().LinkUp(id, now_.monotonic) || !Counts(id)) continue;
+    if (!links_.monitor().LinkUp(id, now_.monotonic)) continue;
     // A peer that promised a higher epoch will not follow this leader.
-    const bool beyond = Leading() && peer.heartbeat && FromWire(peer.heartbeat->promised()) > leader()->epoch;
-    links += beyond ? 0 : 1;
+    if (Leading() && peer.heartbeat && FromWire(peer.heartbeat->promised()) > leader()->epoch) continue;
+    links += Counts(id) ? 1 : 0;
+    pending_links += pending != nullptr && pending->Has({id, links_.disk(id)}) ? 1 : 0;
   }
-  return links >= Quorum();
+  return links >= Quorum() && (pending == nullptr || pending_links >= Majority(pending->members.size()));
 }
+
+// Relays only connect nodes that list each other. So with an outdated list, a follower can have a leader but no quorum.
+// If it waited for one, its request would hold up all later ones.
+size_t Replica::Impl::SectionQuorum() const { return ListsAllVoters() ? Quorum() : 1; }
 
 bool Replica::Impl::Returning() const {
   if (!LeaderAlive() || Leading()) return false;
@@ -80,13 +88,31 @@ void Replica::Impl::SendHeartbeat(NodeId to, bool answer_now) {
   heartbeat.set_answer_now(answer_now);
   heartbeat.set_leaving(departure_.has_value());
   heartbeat.set_applied(applied_.index);
-  const Configuration* committed = log_.configurations().Committed(ConfigurationCommit());
-  if (committed != nullptr && committed->Has({to, links_.disk(to)})) {
-    heartbeat.set_admitted(ToInt(links_.disk(to)));
-    heartbeat.set_configuration(committed->index);
-  }
+  AddMembership(to, &heartbeat);
   AddClaims(to, &heartbeat);
   links_.SendHeartbeat(to, beat.sequence, std::move(envelope));
+}
+
+void Replica::Impl::AddMembership(NodeId to, peer::v1::Heartbeat* heartbeat) const {
+  for (const NodeId id : options_.members) heartbeat->add_listed(ToInt(id));
+  heartbeat->set_removed(metadata_.removed);
+  const Configuration& voters = voters_.committed();
+  if (voters.index > 0 && !step_.Planted(PlantedBug::kHeartbeatLacksVoters))
+    WriteVoters(voters, heartbeat->mutable_voters());
+  if (!voters.Has({to, links_.disk(to)})) return;
+  heartbeat->set_admitted(ToInt(links_.disk(to)));
+  heartbeat->set_configuration(voters.index);
+}
+
+void Replica::Impl::NoteMembership(NodeId from, const peer::v1::Heartbeat& heartbeat) {
+  if (heartbeat.voters().index() > voters_.committed().index) LearnVoters(ReadVoters(heartbeat.voters()));
+  if (Incarnation{heartbeat.admitted()} == metadata_.incarnation) {
+    admitted_by_ = std::max<LogIndex>(admitted_by_, heartbeat.configuration());
+  }
+  const bool joining =
+      !voters_.HasId(from) && !heartbeat.removed() && heartbeat.voters().index() == voters_.committed().index;
+  if (joining && !std::exchange(peers_.at(from).joining_traced, true))
+    Trace(absl::StrCat("peer_joining node=", ToInt(from)));
 }
 
 void Replica::Impl::OnHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbeat, Came came) {
@@ -123,9 +149,7 @@ void Replica::Impl::OnHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbea
     return;
   }
   if (!Formed()) return;
-  if (Incarnation{heartbeat.admitted()} == metadata_.incarnation && heartbeat.configuration() >= others_say_.index) {
-    others_say_ = {.index = heartbeat.configuration(), .admitted = true};
-  }
+  NoteMembership(from, heartbeat);
   const Epoch promised = FromWire(heartbeat.promised());
   const Epoch accepted = FromWire(heartbeat.accepted());
   SawEpoch(promised);
@@ -186,7 +210,7 @@ bool Replica::Impl::StillLeads() const {
 // other disk has got further, another leader would not help. Returns whether it stepped down.
 bool Replica::Impl::StepDownIfOthersWork() {
   const bool work = std::any_of(peers_.begin(), peers_.end(), [this](const auto& peer) {
-    return leadership()->commit.PreparedBy(peer.first) > SyncedLast();
+    return Counts(peer.first) && (decision_position_ || PreparedBy(peer.first) > SyncedLast());
   });
   if (work) Resign("disk_hangs");
   return work;
@@ -199,6 +223,8 @@ void Replica::Impl::Resign(const char* why) {
 
 void Replica::Impl::CheckOwnLeadership() {
   if (!Leading()) return;
+  if (!MayPromise()) return Resign("not_a_voter");
+  if (!voters_.InLog()) return Resign("other_voters");
   if (leadership()->superseded_at && now_.monotonic >= *leadership()->superseded_at) {
     StepDown("superseded");
     return StartCandidacy();
@@ -209,7 +235,7 @@ void Replica::Impl::CheckOwnLeadership() {
     return;
   }
   if (DiskHangs() && StepDownIfOthersWork()) return;
-  if (peers_.empty()) return;
+  if (SoleVoter()) return;
   if (ApplyHangs()) return Resign("apply_hangs");
   // Rule 7: the others can't get any further, because they wait for entries from this disk.
   const bool awaited = !Serving() && reads_.IsPending(PendingRead::Purpose::kSync);

@@ -31,8 +31,7 @@ void Replica::Impl::NotePrepared(NodeId from, LogIndex last_index, uint64_t last
                        " epoch=", ToString(leader()->epoch), " reason=\"another history\""));
     return;
   }
-  // A blank node gets the log too, but its PREPARE_OK counts in no quorum.
-  if (Counts(from)) leadership()->commit.OnPrepared(from, last_index);
+  leadership()->commit.OnPrepared({from, links_.disk(from)}, last_index);
   peer.timer.OnPrepared(last_index, now_.monotonic);
   const LogIndex next = last_index + 1;
   if (peer.flow == Flow::kStream) {
@@ -85,6 +84,7 @@ LogPosition Replica::Impl::Propose(EntryKind kind, std::string body) {
                            .kind = kind,
                            .cluster_time_us = stamp},
                           std::move(body));
+  MarkIfResized(entry);
   log_.Append(entry);
   WriteToJournal(AppendEntry{.entry = std::move(entry), .commit = commit_});
   return {.index = log_.last_index(), .hash = log_.last_hash()};
@@ -92,8 +92,10 @@ LogPosition Replica::Impl::Propose(EntryKind kind, std::string body) {
 
 // Rule 17: names the newest rules that all members know. A member that was never heard may only know the oldest.
 std::string Replica::Impl::StartBatch() const {
-  uint32_t version = options_.apply_version;
-  for (const auto& [id, peer] : peers_) version = std::min(version, peer.apply_version);
+  uint32_t version = ListsAllVoters() ? options_.apply_version : queue::kApplyVersionOldest;
+  for (const auto& [id, peer] : peers_) {
+    if (peer.apply_version < version && TakesPart(id)) version = peer.apply_version;
+  }
   storage::v1::Batch batch;
   batch.set_apply_version(version);
   batch.set_rows_max(options_.limits.batch_rows);
@@ -109,7 +111,7 @@ void Replica::Impl::ProposeWhenDue() {
 }
 
 uint32_t Replica::Impl::ReplicasSynced(LogIndex index) const {
-  const uint32_t synced = Leading() ? leadership()->commit.PreparedCount(index) : 0;
+  const uint32_t synced = Leading() ? leadership()->commit.PreparedCount(voters_.committed().members, index) : 0;
   return std::max(synced, static_cast<uint32_t>(Quorum()));
 }
 
@@ -124,7 +126,7 @@ bool Replica::Impl::WindowOpen() const {
 // Rule 11: a quorum of prepares is the decision.
 void Replica::Impl::AdvanceCommit() {
   if (!Leading()) return;
-  if (const LogIndex decided = leadership()->commit.Decided(); decided > commit_) {
+  if (const LogIndex decided = Decide(); decided > commit_) {
     commit_ = decided;
     committed_at_ = now_.monotonic;
     send_commit_at_ = std::min(send_commit_at_, now_.monotonic + kSendCommitAfter);

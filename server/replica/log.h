@@ -65,8 +65,6 @@ class Log {
   };
   // Forgets all entries. The next one follows `base`.
   void BeginAfter(Base base);
-  // `applied` is the newest configuration in a copied task state.
-  void LearnConfiguration(const Configuration& applied) { configurations_.OnCopied(applied); }
   // The entry's body can't be read from this node's disk.
   void MarkFaulty(LogIndex index) { Mutable(index).faulty = true; }
   // The entry's body is readable again.

@@ -46,8 +46,7 @@ void Replica::Impl::NoteClaimIn(NodeId from, const peer::v1::Envelope& envelope,
   if (metadata_.claims.size() == known) return;
   std::erase_if(metadata_.claims, [&](const DiskClaim& old) {
     if (old.member.id != from || old.member == claim.member) return false;
-    const Configuration* committed = log_.configurations().Committed(ConfigurationCommit());
-    return !IsMember(from, old.member.incarnation) && (committed == nullptr || !committed->Has(old.member));
+    return !IsMember(from, old.member.incarnation) && !voters_.committed().Has(old.member);
   });
 }
 
@@ -98,7 +97,7 @@ void Replica::Impl::CheckClaims(NodeId from, const peer::v1::Heartbeat& heartbea
 void Replica::Impl::RenewIncarnation() {
   StepDown("old_copy");
   promise_owed_.reset();
-  others_say_ = {};
+  admitted_by_ = 0;
   metadata_.first_incarnation = metadata_.JournalIncarnation();
   // The time differs even if this process was taken back.
   const auto time = static_cast<uint64_t>(absl::ToUnixNanos(now_.wall));

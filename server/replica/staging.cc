@@ -74,6 +74,7 @@ bool Replica::Impl::BeginStaging(const peer::v1::Sync& sync, const std::vector<E
 }
 
 void Replica::Impl::StageEntryOf(const Entry& entry) {
+  MarkIfResized(entry);
   WriteToJournal(StageEntry{.stage = staging_->epoch, .entry = entry});
   staging_->entries.push_back(entry);
   staging_->body_bytes += entry.body->size();
@@ -121,6 +122,7 @@ void Replica::Impl::AdoptStaged() {
   reads_.HoldUntilSynced(disk_.last_position());
   if (staged.from == AdoptLog::Base::kState) installing_->position = disk_.last_position();
   progress_at_ = now_.monotonic;
+  NoteConfiguration();
   calls_.ResubmitDropped();
 }
 

@@ -80,6 +80,7 @@ void Replica::Impl::On(StateCopied& event) {
   }
   copies_failed_ = 0;
   copy_->copy = std::move(event.copy);
+  LearnVoters(copy_->copy->configuration);
   progress_at_ = now_.monotonic;
   Trace(absl::StrCat("state_copied source=", ToInt(copy_->source), " index=", copy_->copy->state.index));
   UseCopy();
@@ -87,7 +88,7 @@ void Replica::Impl::On(StateCopied& event) {
 }
 
 void Replica::Impl::On(ReplaceState&) {
-  if (options_.members.size() == 1) return;  // nobody has another one
+  if (SoleVoter()) return;  // nobody could lead meanwhile
   state_differs_ = true;
   yield_until_ = now_.monotonic + 10 * options_.election_timeout;  // but lead if nobody else can
   Trace(absl::StrCat("state_differs index=", applied_.index));
@@ -126,7 +127,6 @@ void Replica::Impl::UseCopy() {
     const auto damaged = faulty_.upper_bound(to_apply_.last_given());
     const bool skips_damage = damaged != faulty_.end() && damaged->first <= state.index;
     if (!skips_damage && !replaces) return DropCopy("not needed");
-    log_.LearnConfiguration(copy_->copy->configuration);
     // The log up to there may not be synced yet, and nothing is applied before it is.
     installing_ = Installation{.request = copy_->request, .position = disk_.last_position()};
     copy_.reset();
@@ -207,7 +207,9 @@ void Replica::Impl::Yield(const char* why) {
 
 LogIndex Replica::Impl::WantedFrom() const {
   LogIndex from = std::numeric_limits<LogIndex>::max();
-  for (const auto& [id, peer] : peers_) from = std::min(from, peer.known_commit + 1);
+  for (const auto& [id, peer] : peers_) {
+    if (TakesPart(id)) from = std::min(from, peer.known_commit + 1);
+  }
   return from;
 }
 

@@ -1,11 +1,14 @@
 // What a node shows of itself and of the others, to people and to tests.
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "common/proto_time.h"
 #include "common/version.h"
+#include "common/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/damaged_state.h"
+#include "server/replica/wire.h"
 
 namespace fila::replica {
 namespace {
@@ -51,15 +54,18 @@ View Replica::Impl::view() const {
   view.clock = clock_;
   view.remembered_clocks = metadata_.clock;
   view.caught_up = lag_.caught_up();
+  view.voters = voters_.committed();
   view.cluster_id = metadata_.cluster_id;
   for (const auto& [id, peer] : peers_) {
-    if (peer.version.empty() || peer.feature_level >= view.oldest.level) continue;
+    if (peer.version.empty() || peer.feature_level >= view.oldest.level || !TakesPart(id)) continue;
     view.oldest = {.node = id, .level = peer.feature_level};
   }
   // The leader names the version of a batch, and may never have heard a member that is gone.
-  view.all_upgraded = std::ranges::all_of(peers_, [this](const auto& peer) {
-    return peer.second.apply_version >= options_.apply_version && (Leading() || Reachable(peer.first));
-  });
+  view.all_upgraded =
+      ListsAllVoters() && std::ranges::all_of(peers_, [this](const auto& peer) {
+        if (!TakesPart(peer.first)) return true;
+        return peer.second.apply_version >= options_.apply_version && (Leading() || Reachable(peer.first));
+      });
   calls_.Describe(&view);
   return view;
 }
@@ -80,61 +86,105 @@ v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const 
   status.set_epoch(ToString(leader() ? leader()->epoch : metadata_.promised));
   status.set_commit_index(commit_);
   status.set_node_id(ToInt(options_.id));
-  for (NodeId id : options_.members) {
-    v1::Member& member = *status.add_members();
-    member.set_node_id(ToInt(id));
-    if (id == options_.id) {
-      member.set_address(options_.advertised_address);
-      member.set_role(view().role);
-      member.set_reachable(true);
-      member.set_version(Version());
-      member.set_feature_level(kFeatureLevel);
-      member.set_prepared_index(disk_.state().last_index);
-      member.set_committed_index(commit_);
-      if (const std::optional<ClockOffset> clock = WallClockOffset(now)) SetClock(clock->offset, clock->error, &member);
-      if (Formed() && !SelfIsMember()) member.set_condition(WipedCondition(id, metadata_.WasOldCopy()));
-      if (disk_low_) member.set_condition("disk low");
-      if (!faulty_.empty()) member.set_condition(absl::StrCat(faulty_.size(), " damaged log entries"));
-      if (state_damaged_) member.set_condition(kStoreDamagedCondition);
-      continue;
-    }
-    const Peer& peer = peers_.at(id);
-    member.set_address(links_.advertised_address(id));
-    member.set_version(peer.version);
-    member.set_feature_level(peer.feature_level);
-    member.set_reachable(links_.monitor().LinkUp(id, now.monotonic));
-    if (member.reachable()) member.set_relay_id(ToInt(links_.RelayTo(id)));
-    // The last heartbeat of a node that is gone no longer says what it is doing.
-    if (!peer.heartbeat || !Reachable(id)) continue;
-    const bool wiped = Formed() && !IsMember(id, links_.disk(id));
-    switch (peer.heartbeat->role()) {
-      case peer::v1::ROLE_LEADER:
-        member.set_role(v1::MEMBER_ROLE_LEADER);
-        break;
-      case peer::v1::ROLE_NEW_LEADER:
-        member.set_role(v1::MEMBER_ROLE_CANDIDATE);
-        break;
-      case peer::v1::ROLE_FOLLOWER:
-        member.set_role(v1::MEMBER_ROLE_FOLLOWER);
-        break;
-      default:
-        member.set_role(v1::MEMBER_ROLE_BLANK);
-        break;
-    }
-    if (wiped) {
-      member.set_role(v1::MEMBER_ROLE_BLANK);
-      member.set_condition(WipedCondition(id, peer.heartbeat->old_copy()));
-    }
-    if (peer.heartbeat->disk_low()) member.set_condition("disk low");
-    if (peer.heartbeat->state_damaged()) member.set_condition(kStoreDamagedCondition);
-    member.set_prepared_index(peer.heartbeat->last_index());
-    member.set_committed_index(peer.heartbeat->commit());
-    if (peer.heartbeat->has_clock_offset_us()) {
-      SetClock(absl::Microseconds(peer.heartbeat->clock_offset_us()),
-               absl::Microseconds(peer.heartbeat->clock_error_us()), &member);
-    }
+  status.set_configuration_index(voters_.committed().index);
+  std::set<NodeId> ids(options_.members.begin(), options_.members.end());
+  for (const Member& voter : voters_.committed().members) ids.insert(voter.id);
+  for (const NodeId id : ids) {
+    v1::Member* member = !Formed() || voters_.HasId(id) ? status.add_members() : status.add_non_voters();
+    member->set_node_id(ToInt(id));
+    member->set_membership(MembershipOf(id, now));
+    if (id == options_.id) DescribeSelf(now, member);
+    if (peers_.contains(id)) DescribePeer(id, now, member);
   }
+  AddWarnings(&status);
   return status;
+}
+
+void Replica::Impl::DescribeSelf(const Now& now, v1::Member* member) const {
+  member->set_address(options_.advertised_address);
+  member->set_role(view().role);
+  member->set_reachable(true);
+  member->set_version(Version());
+  member->set_feature_level(kFeatureLevel);
+  member->set_prepared_index(disk_.state().last_index);
+  member->set_committed_index(commit_);
+  if (const std::optional<ClockOffset> clock = WallClockOffset(now)) SetClock(clock->offset, clock->error, member);
+  if (voters_.HasId(options_.id) && !SelfIsMember())
+    member->set_condition(WipedCondition(options_.id, metadata_.WasOldCopy()));
+  if (disk_low_) member->set_condition("disk low");
+  if (!faulty_.empty()) member->set_condition(absl::StrCat(faulty_.size(), " damaged log entries"));
+  if (state_damaged_) member->set_condition(kStoreDamagedCondition);
+}
+
+void Replica::Impl::DescribePeer(NodeId id, const Now& now, v1::Member* member) const {
+  const Peer& peer = peers_.at(id);
+  member->set_address(links_.advertised_address(id));
+  member->set_version(peer.version);
+  member->set_feature_level(peer.feature_level);
+  member->set_reachable(links_.monitor().LinkUp(id, now.monotonic));
+  if (member->reachable()) member->set_relay_id(ToInt(links_.RelayTo(id)));
+  // The last heartbeat of a node that is gone no longer says what it is doing.
+  if (!peer.heartbeat || !Reachable(id)) return;
+  const bool wiped = voters_.HasId(id) && !IsMember(id, links_.disk(id));
+  switch (peer.heartbeat->role()) {
+    case peer::v1::ROLE_LEADER:
+      member->set_role(v1::MEMBER_ROLE_LEADER);
+      break;
+    case peer::v1::ROLE_NEW_LEADER:
+      member->set_role(v1::MEMBER_ROLE_CANDIDATE);
+      break;
+    case peer::v1::ROLE_FOLLOWER:
+      member->set_role(v1::MEMBER_ROLE_FOLLOWER);
+      break;
+    default:
+      member->set_role(v1::MEMBER_ROLE_BLANK);
+      break;
+  }
+  if (Formed() && !voters_.HasId(id)) member->set_role(v1::MEMBER_ROLE_BLANK);
+  if (wiped) {
+    member->set_role(v1::MEMBER_ROLE_BLANK);
+    member->set_condition(WipedCondition(id, peer.heartbeat->old_copy()));
+  }
+  if (peer.heartbeat->disk_low()) member->set_condition("disk low");
+  if (peer.heartbeat->state_damaged()) member->set_condition(kStoreDamagedCondition);
+  member->set_prepared_index(peer.heartbeat->last_index());
+  member->set_committed_index(peer.heartbeat->commit());
+  if (peer.heartbeat->has_clock_offset_us()) {
+    SetClock(absl::Microseconds(peer.heartbeat->clock_offset_us()),
+             absl::Microseconds(peer.heartbeat->clock_error_us()), member);
+  }
+}
+
+v1::Membership Replica::Impl::MembershipOf(NodeId id, const Now& now) const {
+  if (!Formed()) return v1::MEMBERSHIP_UNSPECIFIED;
+  if (voters_.HasId(id)) return v1::MEMBERSHIP_VOTER;
+  if (id == options_.id) return metadata_.removed ? v1::MEMBERSHIP_REMOVED : v1::MEMBERSHIP_JOINING;
+  const auto& heartbeat = peers_.at(id).heartbeat;
+  if (!heartbeat || !Reachable(id) || !links_.monitor().LinkUp(id, now.monotonic)) return v1::MEMBERSHIP_ABSENT;
+  // It may not have heard of its removal yet.
+  const Configuration believed = heartbeat->has_voters() ? ReadVoters(heartbeat->voters()) : FormationOf(metadata_);
+  return heartbeat->removed() || believed.Has({id, links_.disk(id)}) ? v1::MEMBERSHIP_REMOVED : v1::MEMBERSHIP_JOINING;
+}
+
+void Replica::Impl::AddWarnings(v1::GetClusterStatusResponse* status) const {
+  if (!Formed()) {
+    if (!formation_problem_.empty()) status->add_warnings(formation_problem_);
+    return;
+  }
+  if (voters_.size() % 2 == 0) {
+    status->add_warnings(absl::StrCat("the number of voters is even: ", voters_.size(),
+                                      " survive no more failures than ", voters_.size() - 1, ". Add or remove one"));
+  }
+  const std::vector<NodeId> voters = IdsOf(voters_.committed().members);
+  for (const NodeId id : options_.members) {
+    if (id != options_.id && (!voters_.HasId(id) || !Reachable(id))) continue;
+    std::vector<NodeId> missing = voters;
+    std::erase_if(missing, [&](NodeId voter) { return Lists(id, voter); });
+    if (missing.empty()) continue;
+    status->add_warnings(absl::StrCat("the `peers` of node ", ToInt(id), " lack ",
+                                      missing.size() == 1 ? "voter " : "voters ", JoinIds(missing),
+                                      ": complete the list, and restart node ", ToInt(id)));
+  }
 }
 
 }  // namespace fila::replica

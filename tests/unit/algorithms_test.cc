@@ -342,25 +342,31 @@ TEST(EpochPromise, AnEntryThatOneNodeKnowsToBeCommittedIsNeverCutOff) {
   EXPECT_FALSE(promises.NeverCommitted(6, kOne));
 }
 
+std::vector<Member> ThreeDisks() { return {{kOne, Incarnation{1}}, {kTwo, Incarnation{2}}, {kThree, Incarnation{3}}}; }
+
 TEST(TwoPhaseCommit, AMajorityOfPreparesDecides) {
-  TwoPhaseCommit commit({kOne, kTwo, kThree}, 2);
-  commit.OnPrepared(kThree, 7);
-  EXPECT_EQ(commit.Decided(), 0U);
-  commit.OnPrepared(kOne, 5);
-  EXPECT_EQ(commit.Decided(), 5U);
-  commit.OnPrepared(kTwo, 6);
-  EXPECT_EQ(commit.Decided(), 6U);
-  EXPECT_EQ(commit.PreparedCount(5), 3U);
-  EXPECT_EQ(commit.PreparedCount(7), 1U);
+  const std::vector<Member> voters = ThreeDisks();
+  TwoPhaseCommit commit;
+  commit.OnPrepared(voters[2], 7);
+  EXPECT_EQ(commit.Decided(voters, 2), 0U);
+  commit.OnPrepared(voters[0], 5);
+  EXPECT_EQ(commit.Decided(voters, 2), 5U);
+  commit.OnPrepared(voters[1], 6);
+  EXPECT_EQ(commit.Decided(voters, 2), 6U);
+  EXPECT_EQ(commit.Decided({voters[2]}, 2), 0U);
+  EXPECT_EQ(commit.PreparedCount(voters, 5), 3U);
+  EXPECT_EQ(commit.PreparedCount(voters, 7), 1U);
 }
 
 TEST(TwoPhaseCommit, AnOldAnswerChangesNothingAndAStrangerDoesNotCount) {
-  TwoPhaseCommit commit({kOne, kTwo, kThree}, 2);
-  commit.OnPrepared(kOne, 7);
-  commit.OnPrepared(kOne, 3);
-  commit.OnPrepared(NodeId{9}, 7);
-  EXPECT_EQ(commit.PreparedBy(kOne), 7U);
-  EXPECT_EQ(commit.Decided(), 0U);
+  const std::vector<Member> voters = ThreeDisks();
+  TwoPhaseCommit commit;
+  commit.OnPrepared(voters[0], 7);
+  commit.OnPrepared(voters[0], 3);
+  commit.OnPrepared({NodeId{9}, Incarnation{9}}, 7);
+  commit.OnPrepared({kTwo, Incarnation{9}}, 7);
+  EXPECT_EQ(commit.PreparedBy(voters[0]), 7U);
+  EXPECT_EQ(commit.Decided(voters, 2), 0U);
 }
 
 TEST(ClusterClock, ContinuesFromTheStartOfItsEpoch) {

@@ -1,6 +1,7 @@
 #include "server/replica/configurations.h"
 
 #include "gtest/gtest.h"
+#include "server/replica/voters.h"
 
 namespace fila::replica {
 namespace {
@@ -17,42 +18,65 @@ Entry ConfigAt(LogIndex index, const std::vector<Member>& members) {
 
 Configurations Formed() { return Configurations({.index = 0, .epoch = {}, .members = {kOne, kTwo, kThree}}); }
 
-TEST(Configurations, TheFormationCountsFromTheStart) {
-  const Configurations configurations = Formed();
-  EXPECT_TRUE(configurations.Counts(kOne, 0));
-  EXPECT_EQ(configurations.Committed(0)->index, 0U);
-  EXPECT_FALSE(configurations.Counts(kOneAgain, 0));
+TEST(Configurations, OneWithASuccessorIsCommitted) {
+  Configurations configurations = Formed();
+  configurations.OnAppend(ConfigAt(5, {kOne, kTwo}));
+  EXPECT_EQ(configurations.Committed(4).index, 0U);
+  EXPECT_EQ(configurations.Committed(5).index, 5U);
+  configurations.OnAppend(ConfigAt(7, {kOne}));
+  EXPECT_EQ(configurations.Committed(4).index, 5U);
 }
 
-TEST(Configurations, UntilOneIsCommittedNeitherTheOldDiskNorTheNewOneCounts) {
-  Configurations configurations = Formed();
-  configurations.OnAppend(ConfigAt(5, {kOneAgain, kTwo, kThree}));
-  EXPECT_FALSE(configurations.IsCommitted(4));
-  EXPECT_FALSE(configurations.Counts(kOne, 4));
-  EXPECT_FALSE(configurations.Counts(kOneAgain, 4));
-  EXPECT_TRUE(configurations.Counts(kTwo, 4));
-  EXPECT_EQ(configurations.Counting(4).members, (std::vector<Member>{kTwo, kThree}));
-  EXPECT_EQ(configurations.Committed(4)->index, 0U);
-  EXPECT_TRUE(configurations.Counts(kOneAgain, 5));
-  EXPECT_TRUE(configurations.Committed(5)->Has(kOneAgain));
-  EXPECT_EQ(configurations.Counting(5).members, (std::vector<Member>{kOneAgain, kTwo, kThree}));
+class VotersOfALog : public testing::Test {
+ protected:
+  VotersOfALog() { voters_.Learn(Formed().newest()); }
+
+  Entry Next(const std::vector<Member>& members) const {
+    Entry entry = ConfigAt(log_.last_index() + 1, members);
+    entry.header.previous_hash = log_.last_hash();
+    return entry;
+  }
+
+  Log log_{1, Formed().newest()};
+  Voters voters_{&log_};
+};
+
+TEST_F(VotersOfALog, UntilAReplacementIsCommittedNeitherDiskCounts) {
+  log_.Append(Next({kOneAgain, kTwo, kThree}));
+  EXPECT_EQ(voters_.Counting(), (std::vector<Member>{kTwo, kThree}));
+  EXPECT_TRUE(voters_.Learn(log_.configurations().newest()));
+  EXPECT_EQ(voters_.Counting(), (std::vector<Member>{kOneAgain, kTwo, kThree}));
+  EXPECT_FALSE(voters_.Learn(Formed().newest()));
 }
 
-TEST(Configurations, CuttingOneOffRestoresTheOneBefore) {
-  Configurations configurations = Formed();
-  configurations.OnAppend(ConfigAt(5, {kOneAgain, kTwo, kThree}));
-  configurations.OnTruncate(4);
-  EXPECT_TRUE(configurations.Counts(kOne, 4));
-  EXPECT_FALSE(configurations.newest().Has(kOneAgain));
+TEST_F(VotersOfALog, ARemovedNodeCountsUntilThatIsCommitted) {
+  log_.Append(Next({kTwo, kThree}));
+  EXPECT_TRUE(voters_.Counts(kOne));
+  voters_.Learn(log_.configurations().newest());
+  EXPECT_FALSE(voters_.Counts(kOne));
 }
 
-TEST(Configurations, WithADamagedOneNoDiskCountsUntilItIsRepaired) {
-  Configurations configurations = Formed();
-  const Entry config = ConfigAt(5, {kOneAgain, kTwo, kThree});
-  configurations.OnAppend({config.header, nullptr});
-  EXPECT_FALSE(configurations.Counts(kTwo, 5));
-  configurations.OnRepair(config);
-  EXPECT_TRUE(configurations.Counts(kOneAgain, 5));
+TEST_F(VotersOfALog, CuttingOffAReplacementRestoresTheOldDisk) {
+  log_.Append(Next({kOneAgain, kTwo, kThree}));
+  log_.TruncateTo(0);
+  EXPECT_TRUE(voters_.Counts(kOne));
+  EXPECT_EQ(voters_.pending(), nullptr);
+}
+
+TEST_F(VotersOfALog, WithADamagedConfigNoDiskIsSureToCountUntilItIsRepaired) {
+  const Entry config = Next({kOneAgain, kTwo, kThree});
+  log_.Append({config.header, nullptr});
+  EXPECT_TRUE(voters_.Counting().empty());
+  log_.Repair(config);
+  EXPECT_EQ(voters_.Counting(), (std::vector<Member>{kTwo, kThree}));
+}
+
+TEST_F(VotersOfALog, TheRivalOfACommittedConfigMeansNothing) {
+  log_.Append(MakeEntry({.index = 1, .previous_hash = log_.last_hash()}, ""));
+  log_.Append(Next({kOneAgain, kTwo, kThree}));
+  voters_.Learn({.index = 1, .epoch = {.round = 2, .node = NodeId{2}}, .members = {kOne, kTwo}});
+  EXPECT_FALSE(voters_.InLog());
+  EXPECT_EQ(voters_.Counting(), (std::vector<Member>{kOne, kTwo}));
 }
 
 TEST(Configurations, OtherEntriesChangeNothing) {

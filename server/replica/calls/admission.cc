@@ -201,7 +201,9 @@ void ClientCalls::Admit(Call& call) {
 }
 
 void ClientCalls::Admit(Call& call, const WriteCall& write) {
-  if (call.command_class == CommandClass::kReplaceMember) return AdmitReplacement(call);
+  if (call.command_class == CommandClass::kReplaceMember)
+    return AdmitConfig(call, protocol_.ReplaceMember(call.command));
+  if (call.command_class == CommandClass::kChangeMember) return AdmitConfig(call, protocol_.ChangeMember(call.command));
   const Room room =
       call.command_class == CommandClass::kNewWork && !call.may_be_logged ? protocol_.RoomForTasks() : Room::kHere;
   // This node hands over as soon as a node with room is ready to lead.
@@ -211,8 +213,7 @@ void ClientCalls::Admit(Call& call, const WriteCall& write) {
   (write.in_section && call.origin != kNoNode ? in_section_ : admitted_).push_back(call.number);
 }
 
-void ClientCalls::AdmitReplacement(Call& call) {
-  auto result = protocol_.ReplaceMember(call.command);
+void ClientCalls::AdmitConfig(Call& call, std::variant<NotYet, CallOutcome, LogPosition> result) {
   if (auto* outcome = std::get_if<CallOutcome>(&result)) return Answer(call, std::move(*outcome));
   const auto* entry = std::get_if<LogPosition>(&result);
   if (entry == nullptr) return;

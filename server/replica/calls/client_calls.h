@@ -137,7 +137,7 @@ class ClientCalls {
   void Admit(Call& call, DequeueCall& dequeue);
   void Admit(Call& call, ReadCall& read);
   void Admit(Call& call, TransferCall& transfer);
-  void AdmitReplacement(Call& call);
+  void AdmitConfig(Call& call, std::variant<NotYet, CallOutcome, LogPosition> result);
   bool TransferDone(TransferCall* transfer) const;
   void Cancel(Call& call);
   void Expire();

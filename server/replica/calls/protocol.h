@@ -61,6 +61,8 @@ class Protocol {
   // Whether the peer counts in quorums, with its current disk.
   virtual bool Counts(NodeId peer) const = 0;
   virtual bool SelfIsMember() const = 0;
+  // How many permissions the write section needs at least, including this node's own.
+  virtual size_t SectionQuorum() const = 0;
   // On how many disks a committed entry is, at least.
   virtual uint32_t ReplicasSynced(LogIndex index) const = 0;
   // When it will be this cluster time.
@@ -81,6 +83,7 @@ class Protocol {
 
   // For operators. Returns the answer, or the entry whose result will be the answer.
   virtual std::variant<NotYet, CallOutcome, LogPosition> ReplaceMember(const std::string& wish) = 0;
+  virtual std::variant<NotYet, CallOutcome, LogPosition> ChangeMember(const std::string& wish) = 0;
   // To `target`, or to the best node for kNoNode. If the handover fails, ClientCalls::OnTransferFailed(call) is called.
   virtual HandoverStart TransferLeadership(NodeId target, CallNumber call) = 0;
 };

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/algorithms/quorum.h"
 #include "server/replica/calls/client_calls.h"
 #include "server/replica/wire.h"
 
@@ -51,6 +50,7 @@ void ClientCalls::ForgetSection(NodeId owner) {
 
 // Whether the call must wait for the section before it goes to the leader.
 bool ClientCalls::NeedsSection(Call& call) const {
+  if (call.command_class == CommandClass::kChangeMember) return false;  // it can wait at the leader, and is no batch
   return options_.mutex_mode == MutexMode::kClassic && call.write() && protocol_.SelfIsMember();
 }
 
@@ -140,7 +140,7 @@ void ClientCalls::RunSection() {
   }
   if (section_.phase() != RicartAgrawala::Phase::kWanted) return;
   if (now_.monotonic >= ask_at_) AskForSection();
-  if (!section_.TryEnter(NotWaitedFor(), Majority(options_.members.size()))) return;
+  if (!section_.TryEnter(NotWaitedFor(), protocol_.SectionQuorum())) return;
   step_.effects.section_wait = now_.monotonic - wanted_at_;
   held_until_ = now_.monotonic + kSectionTimeouts * options_.prepare_timeout;
   if (options_.mutex_mode == MutexMode::kClassic) TakeSectionBatch(standing);

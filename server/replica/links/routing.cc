@@ -1,4 +1,5 @@
 // Chooses the path to each peer, and relays messages for others.
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -95,7 +96,8 @@ void Links::OnRoute(NodeId from, peer::v1::Envelope& envelope) {
   const bool known = links_.count(source) != 0 && (target == options_.id || links_.count(target) != 0);
   if (!known || source == target || inner.has_route() || inner.has_hello()) return;
   if (source == from && inner.incarnation() != envelope.incarnation()) return;
-  if (route.ttl() == 0 || route.ttl() > routes_.hops_max()) return;
+  if (route.ttl() == 0) return;
+  route.set_ttl(std::min(route.ttl(), routes_.hops_max()));  // the source may list more nodes
   const DuplicateWindow::Process process{.incarnation = Incarnation{inner.incarnation()}, .life = route.life()};
   const bool first = relayed_.IsNew(source, process, route.sequence());
   if (!first && !step_.Planted(PlantedBug::kRelayForgetsDuplicates)) return;

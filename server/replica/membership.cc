@@ -1,0 +1,119 @@
+// Rules 14 and 20 on the leader: proposes to add, remove or replace a voter.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "fila/storage/v1/command.pb.h"
+#include "server/replica/core.h"
+
+namespace fila::replica {
+namespace {
+
+CallOutcome OutcomeOf(storage::v1::ConfigurationStatus status) {
+  CallOutcome outcome;
+  outcome.result.mutable_configuration()->set_status(status);
+  return outcome;
+}
+
+}  // namespace
+
+// An operator asks that a node's new disk replace its old one.
+std::variant<NotYet, CallOutcome, LogPosition> Replica::Impl::ReplaceMember(const std::string& wish) {
+  storage::v1::ReplaceMember replace;
+  const bool read = replace.ParseFromString(wish);
+  const NodeId id{replace.node_id()};
+  if (read && id == options_.id) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER);
+  const auto peer = peers_.find(id);
+  if (!read || peer == peers_.end()) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NO_SUCH_NODE);
+  if (!MayProposeConfig()) return NotYet{};
+  if (!voters_.HasId(id)) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NOT_MEMBER);
+  if (!links_.monitor().LinkUp(id, now_.monotonic) || !peer->second.heartbeat) {
+    return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE);
+  }
+  if (IsMember(id, links_.disk(id))) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER);
+  return ProposeConfig(id, links_.disk(id));
+}
+
+// The same without an operator, if Readmit::kByLeader allows it.
+void Replica::Impl::ReadmitWiped() {
+  if (options_.readmit_wiped != Readmit::kByLeader || !MayProposeConfig()) return;
+  for (const auto& [id, peer] : peers_) {
+    const bool formed = peer.heartbeat && peer.heartbeat->role() != peer::v1::ROLE_BLANK;
+    const bool wiped = voters_.HasId(id) && !IsMember(id, links_.disk(id));
+    if (!formed || !wiped || !links_.monitor().LinkUp(id, now_.monotonic)) continue;
+    ProposeConfig(id, links_.disk(id));
+    return;
+  }
+}
+
+std::variant<NotYet, CallOutcome, LogPosition> Replica::Impl::ChangeMember(const std::string& wish) {
+  storage::v1::ChangeMember change;
+  if (!change.ParseFromString(wish)) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NO_SUCH_NODE);
+  if (!MayProposeConfig()) return NotYet{};
+  const NodeId id{change.node_id()};
+  std::vector<NodeFacts> voters;
+  for (const Member& voter : voters_.committed().members) voters.push_back(FactsOf(voter.id, change));
+  CallOutcome outcome;
+  storage::v1::ConfigurationOutcome& verdict = *outcome.result.mutable_configuration();
+  verdict = (change.remove() ? JudgeRemoval : JudgeAddition)(voters, FactsOf(id, change));
+  if (verdict.status() == storage::v1::CONFIGURATION_STATUS_POSSIBLE && !change.validate_only()) {
+    if (!change.remove()) return ProposeConfig(id, links_.disk(id));
+    if (id != options_.id) return ProposeConfig(id, std::nullopt);
+    if (HandOverToLeave()) return NotYet{};  // the call goes to the next leader
+    verdict.set_status(storage::v1::CONFIGURATION_STATUS_NO_SUCCESSOR);
+  }
+  // A new leader does not know yet how far the others are.
+  if (now_.monotonic < leadership()->since + options_.heartbeat_timeout) return NotYet{};
+  for (const NodeFacts& voter : voters) verdict.add_voters(ToInt(voter.id));
+  return outcome;
+}
+
+NodeFacts Replica::Impl::FactsOf(NodeId id, const storage::v1::ChangeMember& change) const {
+  const NodeId subject{change.node_id()};
+  NodeFacts facts{.id = id,
+                  .listed = Lists(options_.id, id),
+                  .upgraded = change.upgraded() || metadata_.resized,
+                  .acquainted = Lists(id, subject) && Lists(subject, id)};
+  if (id == options_.id) {
+    facts.linked = facts.counts = true;
+    facts.keeps_up = !departure_;
+    facts.upgraded = options_.apply_version >= queue::kApplyVersionOfMemberChanges;
+  }
+  if (id == options_.id || !facts.listed) return facts;
+  const Peer& peer = peers_.at(id);
+  if (!peer.version.empty()) facts.upgraded = peer.apply_version >= queue::kApplyVersionOfMemberChanges;
+  if (!peer.heartbeat || !Reachable(id) || !links_.monitor().LinkUp(id, now_.monotonic)) return facts;
+  const peer::v1::Heartbeat& heartbeat = *peer.heartbeat;
+  const Limits& limits = options_.limits;
+  const LogIndex prepared = PreparedBy(id);
+  facts.linked = true;
+  facts.counts = Counts(id);
+  facts.keeps_up =
+      prepared >= leadership()->barrier && prepared + limits.returning_lag >= commit_ && !heartbeat.leaving();
+  facts.ready = facts.keeps_up && prepared + limits.handover_lag >= commit_ &&
+                heartbeat.applied() + limits.handover_lag >= heartbeat.commit() && !heartbeat.disk_low() &&
+                !heartbeat.state_damaged();
+  return facts;
+}
+
+// As for an operator's transfer, so that this node does not preempt its successor before it is removed.
+bool Replica::Impl::HandOverToLeave() {
+  const NodeId target = HighestReady();
+  if (target == kNoNode) return false;
+  if (now_.monotonic < peers_.at(target).handover_failed_at + 10 * options_.election_timeout) return false;
+  BeginHandover({.target = target, .reason = peer::v1::HANDOVER_REASON_TRANSFER});
+  return true;
+}
+
+LogPosition Replica::Impl::ProposeConfig(NodeId id, std::optional<Incarnation> disk) {
+  std::vector<Member> members = voters_.committed().members;
+  const bool voted = std::erase_if(members, [id](const Member& member) { return member.id == id; }) > 0;
+  if (disk) members.push_back({id, *disk});
+  std::ranges::sort(members);
+  const LogPosition entry = Propose(EntryKind::kConfig, EncodeMembers(members));
+  const char* admission = voted ? "replace_member" : "add_member";
+  Trace(absl::StrCat(disk ? admission : "remove_member", " node=", ToInt(id), " index=", entry.index));
+  return entry;
+}
+
+}  // namespace fila::replica
