@@ -53,6 +53,8 @@ FILA_CLIENT_CALL(DeleteSet, set)
 FILA_CLIENT_CALL(ListWorkers, worker)
 FILA_CLIENT_CALL(GetClusterStatus, cluster)
 FILA_CLIENT_CALL(ReplaceMember, cluster)
+FILA_CLIENT_CALL(AddMember, cluster)
+FILA_CLIENT_CALL(RemoveMember, cluster)
 FILA_CLIENT_CALL(TransferLeadership, cluster)
 FILA_CLIENT_CALL(VerifyReplicas, cluster)
 

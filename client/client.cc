@@ -355,6 +355,14 @@ absl::StatusOr<v1::ReplaceMemberResponse> Client::ReplaceMember(v1::ReplaceMembe
   return Make(*core_, Effect::kWrite, StartReplaceMember, std::move(request));
 }
 
+absl::StatusOr<v1::AddMemberResponse> Client::AddMember(v1::AddMemberRequest request) {
+  return Make(*core_, Effect::kWrite, StartAddMember, std::move(request));
+}
+
+absl::StatusOr<v1::RemoveMemberResponse> Client::RemoveMember(v1::RemoveMemberRequest request) {
+  return Make(*core_, Effect::kWrite, StartRemoveMember, std::move(request));
+}
+
 absl::StatusOr<v1::GetClusterStatusResponse> Client::GetClusterStatus() {
   return AskAny<v1::GetClusterStatusRequest, v1::GetClusterStatusResponse>(*core_, StartGetClusterStatus, {});
 }

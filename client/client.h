@@ -197,6 +197,13 @@ class Client {
   // Lets a node vote again after its disk was replaced; see ClusterService. Repeating it is harmless.
   absl::StatusOr<v1::ReplaceMemberResponse> ReplaceMember(v1::ReplaceMemberRequest request);
 
+  // Makes a joining node a voter; see ClusterService. It does not wait for the node to catch up, but fails with
+  // FAILED_PRECONDITION until then. Repeating it is harmless.
+  absl::StatusOr<v1::AddMemberResponse> AddMember(v1::AddMemberRequest request);
+
+  // Takes a node's vote away, whether it is running or gone; see ClusterService. Repeating it is harmless.
+  absl::StatusOr<v1::RemoveMemberResponse> RemoveMember(v1::RemoveMemberRequest request);
+
   // Compares the task states of all nodes. This reads all data, so set a long Options::timeout.
   absl::StatusOr<v1::VerifyReplicasResponse> VerifyReplicas(v1::VerifyReplicasRequest request);
 

@@ -23,6 +23,8 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	ClusterService_GetClusterStatus_FullMethodName   = "/fila.v1.ClusterService/GetClusterStatus"
 	ClusterService_ReplaceMember_FullMethodName      = "/fila.v1.ClusterService/ReplaceMember"
+	ClusterService_AddMember_FullMethodName          = "/fila.v1.ClusterService/AddMember"
+	ClusterService_RemoveMember_FullMethodName       = "/fila.v1.ClusterService/RemoveMember"
 	ClusterService_TransferLeadership_FullMethodName = "/fila.v1.ClusterService/TransferLeadership"
 	ClusterService_WatchEvents_FullMethodName        = "/fila.v1.ClusterService/WatchEvents"
 	ClusterService_CreateSnapshot_FullMethodName     = "/fila.v1.ClusterService/CreateSnapshot"
@@ -33,14 +35,26 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Shows the nodes and their events, changes the leader, and replaces lost disks.
+// Shows the nodes and their events, changes the leader, and adds, removes and replaces members.
 type ClusterServiceClient interface {
 	// What this node knows about the cluster. Every node answers at once, with or without a leader.
 	GetClusterStatus(ctx context.Context, in *GetClusterStatusRequest, opts ...grpc.CallOption) (*GetClusterStatusResponse, error)
 	// Lets a node vote again after its disk was wiped or replaced. Until then the node copies the log, but counts in no
-	// quorum. A majority of the other members must be up. Repeating the call does no harm. NOT_FOUND: no node has this
+	// quorum. A majority of the other members must be up. Repeating the call does no harm. NOT_FOUND: no voter has this
 	// id. FAILED_PRECONDITION: the leader can't reach the node; start it first.
 	ReplaceMember(ctx context.Context, in *ReplaceMemberRequest, opts ...grpc.CallOption) (*ReplaceMemberResponse, error)
+	// Makes a joining node a voter. The node must be running, have caught up, and be in the `peers` setting of the
+	// voters. Repeating the call does no harm. A refusal changes nothing, and its message says what to do.
+	//
+	// NOT_FOUND (NO_SUCH_NODE): the leader's `peers` lack the node. FAILED_PRECONDITION: NODE_NOT_REACHABLE,
+	// NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, MAJORITY_AT_RISK or UPGRADE_NEEDED.
+	AddMember(ctx context.Context, in *AddMemberRequest, opts ...grpc.CallOption) (*AddMemberResponse, error)
+	// Takes a node's vote away, whether it is running or gone. If it leads, it hands over first. Afterwards you can stop
+	// it and delete its data. Repeating the call does no harm. A refusal changes nothing, and its message says what to
+	// do.
+	//
+	// FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet) or UPGRADE_NEEDED.
+	RemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*RemoveMemberResponse, error)
 	// Hands leadership to another node. No call fails: those that arrive meanwhile wait. Returns when the other node
 	// leads. Repeating the call with a node_id does no harm. The new leader keeps leadership even if a node with a higher
 	// id is up.
@@ -87,6 +101,26 @@ func (c *clusterServiceClient) ReplaceMember(ctx context.Context, in *ReplaceMem
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ReplaceMemberResponse)
 	err := c.cc.Invoke(ctx, ClusterService_ReplaceMember_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterServiceClient) AddMember(ctx context.Context, in *AddMemberRequest, opts ...grpc.CallOption) (*AddMemberResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AddMemberResponse)
+	err := c.cc.Invoke(ctx, ClusterService_AddMember_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterServiceClient) RemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*RemoveMemberResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RemoveMemberResponse)
+	err := c.cc.Invoke(ctx, ClusterService_RemoveMember_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -155,14 +189,26 @@ func (c *clusterServiceClient) VerifyReplicas(ctx context.Context, in *VerifyRep
 // All implementations must embed UnimplementedClusterServiceServer
 // for forward compatibility.
 //
-// Shows the nodes and their events, changes the leader, and replaces lost disks.
+// Shows the nodes and their events, changes the leader, and adds, removes and replaces members.
 type ClusterServiceServer interface {
 	// What this node knows about the cluster. Every node answers at once, with or without a leader.
 	GetClusterStatus(context.Context, *GetClusterStatusRequest) (*GetClusterStatusResponse, error)
 	// Lets a node vote again after its disk was wiped or replaced. Until then the node copies the log, but counts in no
-	// quorum. A majority of the other members must be up. Repeating the call does no harm. NOT_FOUND: no node has this
+	// quorum. A majority of the other members must be up. Repeating the call does no harm. NOT_FOUND: no voter has this
 	// id. FAILED_PRECONDITION: the leader can't reach the node; start it first.
 	ReplaceMember(context.Context, *ReplaceMemberRequest) (*ReplaceMemberResponse, error)
+	// Makes a joining node a voter. The node must be running, have caught up, and be in the `peers` setting of the
+	// voters. Repeating the call does no harm. A refusal changes nothing, and its message says what to do.
+	//
+	// NOT_FOUND (NO_SUCH_NODE): the leader's `peers` lack the node. FAILED_PRECONDITION: NODE_NOT_REACHABLE,
+	// NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, MAJORITY_AT_RISK or UPGRADE_NEEDED.
+	AddMember(context.Context, *AddMemberRequest) (*AddMemberResponse, error)
+	// Takes a node's vote away, whether it is running or gone. If it leads, it hands over first. Afterwards you can stop
+	// it and delete its data. Repeating the call does no harm. A refusal changes nothing, and its message says what to
+	// do.
+	//
+	// FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet) or UPGRADE_NEEDED.
+	RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error)
 	// Hands leadership to another node. No call fails: those that arrive meanwhile wait. Returns when the other node
 	// leads. Repeating the call with a node_id does no harm. The new leader keeps leadership even if a node with a higher
 	// id is up.
@@ -200,6 +246,12 @@ func (UnimplementedClusterServiceServer) GetClusterStatus(context.Context, *GetC
 }
 func (UnimplementedClusterServiceServer) ReplaceMember(context.Context, *ReplaceMemberRequest) (*ReplaceMemberResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ReplaceMember not implemented")
+}
+func (UnimplementedClusterServiceServer) AddMember(context.Context, *AddMemberRequest) (*AddMemberResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method AddMember not implemented")
+}
+func (UnimplementedClusterServiceServer) RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method RemoveMember not implemented")
 }
 func (UnimplementedClusterServiceServer) TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method TransferLeadership not implemented")
@@ -266,6 +318,42 @@ func _ClusterService_ReplaceMember_Handler(srv interface{}, ctx context.Context,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ClusterServiceServer).ReplaceMember(ctx, req.(*ReplaceMemberRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ClusterService_AddMember_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AddMemberRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).AddMember(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_AddMember_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).AddMember(ctx, req.(*AddMemberRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ClusterService_RemoveMember_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RemoveMemberRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).RemoveMember(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_RemoveMember_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).RemoveMember(ctx, req.(*RemoveMemberRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -342,6 +430,14 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReplaceMember",
 			Handler:    _ClusterService_ReplaceMember_Handler,
+		},
+		{
+			MethodName: "AddMember",
+			Handler:    _ClusterService_AddMember_Handler,
+		},
+		{
+			MethodName: "RemoveMember",
+			Handler:    _ClusterService_RemoveMember_Handler,
 		},
 		{
 			MethodName: "TransferLeadership",

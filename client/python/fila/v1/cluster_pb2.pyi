@@ -7,6 +7,11 @@ from google.protobuf import message as _message
 from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
+MEMBERSHIP_ABSENT: Membership
+MEMBERSHIP_JOINING: Membership
+MEMBERSHIP_REMOVED: Membership
+MEMBERSHIP_UNSPECIFIED: Membership
+MEMBERSHIP_VOTER: Membership
 MEMBER_ROLE_BLANK: MemberRole
 MEMBER_ROLE_CANDIDATE: MemberRole
 MEMBER_ROLE_FOLLOWER: MemberRole
@@ -16,6 +21,24 @@ REPLICA_CONDITION_DIFFERS: ReplicaCondition
 REPLICA_CONDITION_REPAIRED: ReplicaCondition
 REPLICA_CONDITION_SAME: ReplicaCondition
 REPLICA_CONDITION_UNSPECIFIED: ReplicaCondition
+
+class AddMemberRequest(_message.Message):
+    __slots__ = ["node_id", "validate_only"]
+    NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    node_id: int
+    validate_only: bool
+    def __init__(self, node_id: _Optional[int] = ..., validate_only: bool = ...) -> None: ...
+
+class AddMemberResponse(_message.Message):
+    __slots__ = ["already_member", "index", "voters"]
+    ALREADY_MEMBER_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    VOTERS_FIELD_NUMBER: _ClassVar[int]
+    already_member: bool
+    index: int
+    voters: _containers.RepeatedScalarFieldContainer[int]
+    def __init__(self, already_member: bool = ..., index: _Optional[int] = ..., voters: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class CreateSnapshotRequest(_message.Message):
     __slots__ = ["local"]
@@ -58,33 +81,40 @@ class GetClusterStatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetClusterStatusResponse(_message.Message):
-    __slots__ = ["cluster_id", "commit_index", "epoch", "leader_id", "members", "node_id", "rates", "restore_problem"]
+    __slots__ = ["cluster_id", "commit_index", "configuration_index", "epoch", "leader_id", "members", "node_id", "non_voters", "rates", "restore_problem", "warnings"]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     COMMIT_INDEX_FIELD_NUMBER: _ClassVar[int]
+    CONFIGURATION_INDEX_FIELD_NUMBER: _ClassVar[int]
     EPOCH_FIELD_NUMBER: _ClassVar[int]
     LEADER_ID_FIELD_NUMBER: _ClassVar[int]
     MEMBERS_FIELD_NUMBER: _ClassVar[int]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    NON_VOTERS_FIELD_NUMBER: _ClassVar[int]
     RATES_FIELD_NUMBER: _ClassVar[int]
     RESTORE_PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    WARNINGS_FIELD_NUMBER: _ClassVar[int]
     cluster_id: str
     commit_index: int
+    configuration_index: int
     epoch: str
     leader_id: int
     members: _containers.RepeatedCompositeFieldContainer[Member]
     node_id: int
+    non_voters: _containers.RepeatedCompositeFieldContainer[Member]
     rates: TaskRates
     restore_problem: str
-    def __init__(self, cluster_id: _Optional[str] = ..., leader_id: _Optional[int] = ..., epoch: _Optional[str] = ..., commit_index: _Optional[int] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ..., rates: _Optional[_Union[TaskRates, _Mapping]] = ..., restore_problem: _Optional[str] = ...) -> None: ...
+    warnings: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, cluster_id: _Optional[str] = ..., leader_id: _Optional[int] = ..., epoch: _Optional[str] = ..., commit_index: _Optional[int] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ..., rates: _Optional[_Union[TaskRates, _Mapping]] = ..., restore_problem: _Optional[str] = ..., non_voters: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., configuration_index: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class Member(_message.Message):
-    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "feature_level", "node_id", "prepared_index", "reachable", "relay_id", "role", "version"]
+    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "feature_level", "membership", "node_id", "prepared_index", "reachable", "relay_id", "role", "version"]
     ADDRESS_FIELD_NUMBER: _ClassVar[int]
     CLOCK_ERROR_FIELD_NUMBER: _ClassVar[int]
     CLOCK_OFFSET_FIELD_NUMBER: _ClassVar[int]
     COMMITTED_INDEX_FIELD_NUMBER: _ClassVar[int]
     CONDITION_FIELD_NUMBER: _ClassVar[int]
     FEATURE_LEVEL_FIELD_NUMBER: _ClassVar[int]
+    MEMBERSHIP_FIELD_NUMBER: _ClassVar[int]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
     PREPARED_INDEX_FIELD_NUMBER: _ClassVar[int]
     REACHABLE_FIELD_NUMBER: _ClassVar[int]
@@ -97,13 +127,30 @@ class Member(_message.Message):
     committed_index: int
     condition: str
     feature_level: int
+    membership: Membership
     node_id: int
     prepared_index: int
     reachable: bool
     relay_id: int
     role: MemberRole
     version: str
-    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., relay_id: _Optional[int] = ..., version: _Optional[str] = ..., feature_level: _Optional[int] = ...) -> None: ...
+    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., relay_id: _Optional[int] = ..., version: _Optional[str] = ..., feature_level: _Optional[int] = ..., membership: _Optional[_Union[Membership, str]] = ...) -> None: ...
+
+class RemoveMemberRequest(_message.Message):
+    __slots__ = ["node_id"]
+    NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    node_id: int
+    def __init__(self, node_id: _Optional[int] = ...) -> None: ...
+
+class RemoveMemberResponse(_message.Message):
+    __slots__ = ["index", "not_member", "voters"]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    NOT_MEMBER_FIELD_NUMBER: _ClassVar[int]
+    VOTERS_FIELD_NUMBER: _ClassVar[int]
+    index: int
+    not_member: bool
+    voters: _containers.RepeatedScalarFieldContainer[int]
+    def __init__(self, not_member: bool = ..., index: _Optional[int] = ..., voters: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class ReplaceMemberRequest(_message.Message):
     __slots__ = ["node_id"]
@@ -185,4 +232,7 @@ class ReplicaCondition(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
 
 class MemberRole(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class Membership(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []

@@ -6,7 +6,7 @@ from fila.v1 import cluster_pb2 as fila_dot_v1_dot_cluster__pb2
 
 
 class ClusterServiceStub(object):
-    """Shows the nodes and their events, changes the leader, and replaces lost disks.
+    """Shows the nodes and their events, changes the leader, and adds, removes and replaces members.
     """
 
     def __init__(self, channel):
@@ -24,6 +24,16 @@ class ClusterServiceStub(object):
                 '/fila.v1.ClusterService/ReplaceMember',
                 request_serializer=fila_dot_v1_dot_cluster__pb2.ReplaceMemberRequest.SerializeToString,
                 response_deserializer=fila_dot_v1_dot_cluster__pb2.ReplaceMemberResponse.FromString,
+                )
+        self.AddMember = channel.unary_unary(
+                '/fila.v1.ClusterService/AddMember',
+                request_serializer=fila_dot_v1_dot_cluster__pb2.AddMemberRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_cluster__pb2.AddMemberResponse.FromString,
+                )
+        self.RemoveMember = channel.unary_unary(
+                '/fila.v1.ClusterService/RemoveMember',
+                request_serializer=fila_dot_v1_dot_cluster__pb2.RemoveMemberRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_cluster__pb2.RemoveMemberResponse.FromString,
                 )
         self.TransferLeadership = channel.unary_unary(
                 '/fila.v1.ClusterService/TransferLeadership',
@@ -48,7 +58,7 @@ class ClusterServiceStub(object):
 
 
 class ClusterServiceServicer(object):
-    """Shows the nodes and their events, changes the leader, and replaces lost disks.
+    """Shows the nodes and their events, changes the leader, and adds, removes and replaces members.
     """
 
     def GetClusterStatus(self, request, context):
@@ -60,8 +70,30 @@ class ClusterServiceServicer(object):
 
     def ReplaceMember(self, request, context):
         """Lets a node vote again after its disk was wiped or replaced. Until then the node copies the log, but counts in no
-        quorum. A majority of the other members must be up. Repeating the call does no harm. NOT_FOUND: no node has this
+        quorum. A majority of the other members must be up. Repeating the call does no harm. NOT_FOUND: no voter has this
         id. FAILED_PRECONDITION: the leader can't reach the node; start it first.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def AddMember(self, request, context):
+        """Makes a joining node a voter. The node must be running, have caught up, and be in the `peers` setting of the
+        voters. Repeating the call does no harm. A refusal changes nothing, and its message says what to do.
+
+        NOT_FOUND (NO_SUCH_NODE): the leader's `peers` lack the node. FAILED_PRECONDITION: NODE_NOT_REACHABLE,
+        NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, MAJORITY_AT_RISK or UPGRADE_NEEDED.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RemoveMember(self, request, context):
+        """Takes a node's vote away, whether it is running or gone. If it leads, it hands over first. Afterwards you can stop
+        it and delete its data. Repeating the call does no harm. A refusal changes nothing, and its message says what to
+        do.
+
+        FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet) or UPGRADE_NEEDED.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -122,6 +154,16 @@ def add_ClusterServiceServicer_to_server(servicer, server):
                     request_deserializer=fila_dot_v1_dot_cluster__pb2.ReplaceMemberRequest.FromString,
                     response_serializer=fila_dot_v1_dot_cluster__pb2.ReplaceMemberResponse.SerializeToString,
             ),
+            'AddMember': grpc.unary_unary_rpc_method_handler(
+                    servicer.AddMember,
+                    request_deserializer=fila_dot_v1_dot_cluster__pb2.AddMemberRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_cluster__pb2.AddMemberResponse.SerializeToString,
+            ),
+            'RemoveMember': grpc.unary_unary_rpc_method_handler(
+                    servicer.RemoveMember,
+                    request_deserializer=fila_dot_v1_dot_cluster__pb2.RemoveMemberRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_cluster__pb2.RemoveMemberResponse.SerializeToString,
+            ),
             'TransferLeadership': grpc.unary_unary_rpc_method_handler(
                     servicer.TransferLeadership,
                     request_deserializer=fila_dot_v1_dot_cluster__pb2.TransferLeadershipRequest.FromString,
@@ -150,7 +192,7 @@ def add_ClusterServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class ClusterService(object):
-    """Shows the nodes and their events, changes the leader, and replaces lost disks.
+    """Shows the nodes and their events, changes the leader, and adds, removes and replaces members.
     """
 
     @staticmethod
@@ -184,6 +226,40 @@ class ClusterService(object):
         return grpc.experimental.unary_unary(request, target, '/fila.v1.ClusterService/ReplaceMember',
             fila_dot_v1_dot_cluster__pb2.ReplaceMemberRequest.SerializeToString,
             fila_dot_v1_dot_cluster__pb2.ReplaceMemberResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def AddMember(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.ClusterService/AddMember',
+            fila_dot_v1_dot_cluster__pb2.AddMemberRequest.SerializeToString,
+            fila_dot_v1_dot_cluster__pb2.AddMemberResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def RemoveMember(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.ClusterService/RemoveMember',
+            fila_dot_v1_dot_cluster__pb2.RemoveMemberRequest.SerializeToString,
+            fila_dot_v1_dot_cluster__pb2.RemoveMemberResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 
