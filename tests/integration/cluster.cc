@@ -64,8 +64,10 @@ std::vector<std::string> Cluster::CommandOf(int id) const {
                                       "--data_dir",
                                       data_dir(id)};
   std::string peers;
+  const std::optional<std::set<int>>& listed = nodes_.at(id).peers;
   for (const auto& [other, node] : nodes_) {
-    if (other != id) absl::StrAppend(&peers, peers.empty() ? "" : ",", PeerAddress(id, other), ":", other);
+    if (other == id || (listed.has_value() && !listed->contains(other))) continue;
+    absl::StrAppend(&peers, peers.empty() ? "" : ",", PeerAddress(id, other), ":", other);
   }
   if (!peers.empty()) command.insert(command.end(), {"--peers", peers});
   command.insert(command.end(), flags_.begin(), flags_.end());

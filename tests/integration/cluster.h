@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -42,6 +43,9 @@ class Cluster {
 
   // Another filad than this build's for a node, from its next start on.
   void set_program(int id, std::string path) { node(id).program = std::move(path); }
+
+  // The nodes that a node lists, from its next start on; by default all. If there is no other, it gets no --peers.
+  void set_peers(int id, std::set<int> ids) { node(id).peers = std::move(ids); }
 
   // The command line of a node.
   std::vector<std::string> CommandOf(int id) const;
@@ -84,6 +88,7 @@ class Cluster {
     std::string host;
     std::vector<std::string> prefix;
     std::string program = BinaryDirectory() + "/filad";
+    std::optional<std::set<int>> peers;
     int port = 0;
     int json_port = 0;
     int http_port = 0;
