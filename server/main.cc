@@ -316,7 +316,8 @@ class Process {
       transport::StateServer::Make(config_.id, &state_giver_, opened_.security->peers());
   const std::shared_ptr<api::BroadcastHub> broadcasts_ = std::make_shared<api::BroadcastHub>();
   const std::unique_ptr<transport::Relay> relay_ = transport::Relay::Make(
-      mesh_options_, [this] { return node_.ClusterId(); }, std::bind_front(&api::BroadcastHub::Publish, broadcasts_));
+      mesh_options_, [this] { return node_.ClusterId(); }, std::bind_front(&api::BroadcastHub::Publish, broadcasts_),
+      std::bind_front(&node::Node::IsAbsent, &node_));
   const std::unique_ptr<transport::RollCall> roll_call_ = transport::RollCall::Make(
       mesh_options_, [this] { return node_.ClusterId(); }, [this] { return opened_.workers->Report(); });
   const std::shared_ptr<api::WorkerCensus> census_ = std::make_shared<api::WorkerCensus>(
@@ -383,7 +384,7 @@ void Process::Stop() {
   monitoring_->Leave();
   reporter_->Leave();
   const absl::Time deadline = absl::Now() + kStopLimit;
-  if (!config_.peers.empty()) {
+  if (!node_.alone()) {
     const absl::Status handed_over = node_.HandOver(kHandOverLimit);
     if (!handed_over.ok()) LOG(WARNING) << "lead_kept reason=" << Quoted(handed_over.message());
   }

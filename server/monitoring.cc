@@ -65,9 +65,16 @@ http::Response Monitoring::Readiness() const {
   if (const std::string problem = node_.restore_problem(); !problem.empty()) {
     return {.status = kUnavailable, .body = problem + "\n"};
   }
+  const v1::GetClusterStatusResponse status = node_.ClusterStatus();
+  for (const v1::Member& member : status.non_voters()) {
+    if (member.node_id() != status.node_id()) continue;
+    return {.status = kUnavailable,
+            .body = member.membership() == v1::MEMBERSHIP_REMOVED
+                        ? "the node was removed from the cluster\n"
+                        : "the node is joining, and can't vote until fila cluster add-member\n"};
+  }
   if (!node_.ready()) return {.status = kUnavailable, .body = "the node is catching up with the leader\n"};
   // Supervisors stop the next node of a cluster as soon as this one is ready. Without its vote, that would be too soon.
-  const v1::GetClusterStatusResponse status = node_.ClusterStatus();
   const bool votes = std::none_of(status.members().begin(), status.members().end(), [&](const v1::Member& member) {
     return member.node_id() == status.node_id() && member.role() == v1::MEMBER_ROLE_BLANK;
   });

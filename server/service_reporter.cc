@@ -50,6 +50,10 @@ std::string ServiceStatus(const v1::GetClusterStatusResponse& cluster) {
   const auto reachable = std::count_if(cluster.members().begin(), cluster.members().end(),
                                        [](const v1::Member& member) { return member.reachable(); });
   std::string status = absl::StrCat("node ", cluster.node_id(), " ");
+  for (const v1::Member& member : cluster.non_voters()) {
+    if (member.node_id() != cluster.node_id()) continue;
+    status += member.membership() == v1::MEMBERSHIP_REMOVED ? "was removed, and " : "is joining, and ";
+  }
   if (cluster.leader_id() == 0) {
     absl::StrAppend(&status, "waits for a leader");
   } else if (cluster.leader_id() == cluster.node_id()) {

@@ -5,6 +5,7 @@
 #include "server/api/entry.h"
 #include "server/api/events_call.h"
 #include "server/api/snapshot_call.h"
+#include "server/requests/member_errors.h"
 
 namespace fila::api {
 namespace {
@@ -30,6 +31,8 @@ grpc::ServerUnaryReactor* ReplaceMember(const Arrival& arrival, const v1::Replac
         return grpc::Status::OK;
       case storage::v1::CONFIGURATION_STATUS_NO_SUCH_NODE:
         return ToGrpcStatus(NoSuchNode(request.node_id()));
+      case storage::v1::CONFIGURATION_STATUS_NOT_MEMBER:
+        return ToGrpcStatus(NoVoterToReplace(request.node_id()));
       case storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE:
         return ToGrpcStatus(NodeNotReachable(request.node_id()));
       default:
@@ -37,6 +40,48 @@ grpc::ServerUnaryReactor* ReplaceMember(const Arrival& arrival, const v1::Replac
     }
   };
   return StartCommand(arrival, CommandClass::kReplaceMember, command.SerializeAsString(), answer);
+}
+
+void NoteRepeat(storage::v1::ConfigurationStatus status, v1::AddMemberResponse* response) {
+  response->set_already_member(status == storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER);
+}
+
+void NoteRepeat(storage::v1::ConfigurationStatus status, v1::RemoveMemberResponse* response) {
+  response->set_not_member(status == storage::v1::CONFIGURATION_STATUS_NOT_MEMBER);
+}
+
+template <typename Response>
+grpc::ServerUnaryReactor* ChangeMember(const Arrival& arrival, storage::v1::ChangeMember change, Response* response) {
+  if (change.node_id() == 0) return Refuse(arrival, BadField("node_id", "NODE_ID_MISSING", "1 or more"));
+  if (const Refusal refusal = CheckLeaderChangesMembers(arrival.env->backend->ClusterStatus())) {
+    return Refuse(arrival, *refusal);
+  }
+  change.set_upgraded(arrival.env->settings.upgrade() == Upgrade::kComplete);
+  const auto answer = [change, response](const storage::v1::CommandResult& result) {
+    const storage::v1::ConfigurationOutcome& outcome = result.configuration();
+    if (const Refusal refusal = RefusalOfChange(change, outcome)) return ToGrpcStatus(*refusal);
+    NoteRepeat(outcome.status(), response);
+    response->set_index(outcome.index());
+    *response->mutable_voters() = outcome.voters();
+    return grpc::Status::OK;
+  };
+  return StartCommand(arrival, CommandClass::kChangeMember, change.SerializeAsString(), answer);
+}
+
+grpc::ServerUnaryReactor* AddMember(const Arrival& arrival, const v1::AddMemberRequest& request, NoPlan&&,
+                                    v1::AddMemberResponse* response) {
+  storage::v1::ChangeMember change;
+  change.set_node_id(request.node_id());
+  change.set_validate_only(request.validate_only());
+  return ChangeMember(arrival, std::move(change), response);
+}
+
+grpc::ServerUnaryReactor* RemoveMember(const Arrival& arrival, const v1::RemoveMemberRequest& request, NoPlan&&,
+                                       v1::RemoveMemberResponse* response) {
+  storage::v1::ChangeMember change;
+  change.set_node_id(request.node_id());
+  change.set_remove(true);
+  return ChangeMember(arrival, std::move(change), response);
 }
 
 // Deletes itself.
@@ -105,6 +150,8 @@ class VerifyCall final : public grpc::ServerUnaryReactor {
 void AddClusterMethods(EntryService* service) {
   service->Unary("GetClusterStatus", nullptr, &GetClusterStatus, Deadline::kIgnored);
   service->Unary("ReplaceMember", nullptr, &ReplaceMember);
+  service->Unary("AddMember", nullptr, &AddMember);
+  service->Unary("RemoveMember", nullptr, &RemoveMember);
   service->Unary("TransferLeadership", nullptr, &TransferCall::Start);
   service->Unary("VerifyReplicas", nullptr, &VerifyCall::Start);
   service->ServerStream<EventsCall, v1::WatchEventsRequest, v1::WatchEventsResponse>("WatchEvents", Deadline::kIgnored);

@@ -13,6 +13,7 @@
 #include "common/crc32c.h"
 #include "common/disk_claim_proto.h"
 #include "common/other_format.h"
+#include "common/voters_proto.h"
 #include "fila/storage/v1/metadata.pb.h"
 #include "server/journal/format.h"
 
@@ -28,6 +29,10 @@ constexpr size_t kCrcAt = kMagicBytes;
 constexpr size_t kLengthAt = kCrcAt + sizeof(uint32_t);
 constexpr size_t kGenerationAt = kLengthAt + sizeof(uint32_t);
 constexpr size_t kMessageAt = kGenerationAt + sizeof(uint64_t);
+
+// Stands for format 2 with Metadata::resized. Releases before 0.3.0 refuse it: they would count the founders' votes.
+constexpr uint32_t kResizedFormat = 3;
+static_assert(kFormatVersion == 2, "the next format is 4, and needs a field for Metadata::resized");
 
 struct Copy {
   uint64_t generation = 0;
@@ -56,7 +61,7 @@ JournalBase FromMessage(const storage::v1::JournalBase& message) {
 storage::v1::NodeMetadata ToMessage(const Metadata& metadata, const JournalBase& base) {
   storage::v1::NodeMetadata message;
   if (base.first_segment > 1) ToMessage(base, message.mutable_journal_base());
-  message.set_format_version(kFormatVersion);
+  message.set_format_version(metadata.resized ? kResizedFormat : kFormatVersion);
   message.set_node_id(ToInt(metadata.id));
   message.set_incarnation(ToInt(metadata.JournalIncarnation()));
   if (metadata.WasOldCopy()) message.set_new_incarnation(ToInt(metadata.incarnation));
@@ -75,6 +80,8 @@ storage::v1::NodeMetadata ToMessage(const Metadata& metadata, const JournalBase&
   }
   message.set_cuts(metadata.cuts);
   for (const DiskClaim& claim : metadata.claims) WriteClaim(claim, message.add_claims());
+  if (!metadata.voters.members.empty()) WriteVoters(metadata.voters, message.mutable_voters());
+  message.set_removed(metadata.removed);
   return message;
 }
 
@@ -94,6 +101,9 @@ Metadata FromMessage(const storage::v1::NodeMetadata& message) {
     metadata.first_incarnation = std::exchange(metadata.incarnation, Incarnation{message.new_incarnation()});
   }
   for (const storage::v1::DiskClaim& claim : message.claims()) metadata.claims.push_back(ReadClaim(claim));
+  metadata.voters = ReadVoters(message.voters());
+  metadata.resized = message.format_version() == kResizedFormat;
+  metadata.removed = message.removed();
   return metadata;
 }
 
@@ -172,8 +182,8 @@ absl::Status MetadataFile::Load() {
     return absl::DataLossError(
         absl::StrCat(file_.path(), " offset 0 and ", kCopyBytes, ": both copies are unreadable"));
   }
-  format_ = newest->message.format_version();
   metadata_ = FromMessage(newest->message);
+  format_ = metadata_.resized ? kFormatVersion : newest->message.format_version();
   base_ = newest->message.has_journal_base() ? FromMessage(newest->message.journal_base()) : JournalBase();
   return absl::OkStatus();
 }

@@ -44,6 +44,7 @@ class MetadataFile {
   // message names file and offset. FAILED_PRECONDITION: the file has another format, which the message names.
   static absl::StatusOr<MetadataFile> Open(Disk& disk, const std::string& directory, Access access);
 
+  // The format of the journal that belongs to this file.
   uint32_t format() const { return format_; }
   const Metadata& metadata() const { return metadata_; }
   const JournalBase& base() const { return base_; }

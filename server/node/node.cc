@@ -55,7 +55,7 @@ api::QueueStatsPage ToStats(store::QueuePage page, int64_t now_us) {
 Node::Node(HousekeeperOptions housekeeping, replica::Options options, replica::Recovered recovered,
            journal::Journal* journal, store::Store* store, StateTransfer* states)
     : data_dir_(housekeeping.data_dir),
-      alone_(options.members.size() == 1),
+      has_peers_(options.members.size() > 1),
       recovered_commit_(std::max(recovered.log.commit, recovered.applied.index)),
       recovered_last_(recovered.log.last_index),
       journal_(journal),
@@ -314,11 +314,14 @@ void Node::OnPeerMessage(peer::v1::Envelope envelope) {
 }
 
 void Node::OnPeerConnected(NodeId peer, const std::string& advertised_address) {
-  published_.SetRefusal(peer, "");
+  published_.NoteConnected(peer);
   inbox_.PushOwn(replica::PeerConnected{.peer = peer, .advertised_address = advertised_address});
 }
 
-void Node::OnPeerDisconnected(NodeId peer) { inbox_.PushOwn(replica::PeerDisconnected{.peer = peer}); }
+void Node::OnPeerDisconnected(NodeId peer) {
+  published_.NoteDisconnected(peer);
+  inbox_.PushOwn(replica::PeerDisconnected{.peer = peer});
+}
 
 void Node::OnPeerRefusedConnection(NodeId peer) { inbox_.PushOwn(replica::PeerRefusedConnection{.peer = peer}); }
 
@@ -355,7 +358,7 @@ void Node::CopyState(const replica::CopyState& copy) {
 
 void Node::ReadJournal(const replica::ReadLog& read) {
   absl::StatusOr<std::vector<Entry>> entries = journal_->Read(read.from, read.to, read.bytes_max);
-  if (absl::IsDataLoss(entries.status()) && !alone_) {
+  if (absl::IsDataLoss(entries.status()) && !alone()) {
     LOG(WARNING) << "journal_damaged reason=" << Quoted(entries.status().message());
     entries = std::vector<Entry>();  // a peer has the entry
   }

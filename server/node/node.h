@@ -81,6 +81,10 @@ class Node final : public api::Backend, public transport::PeerEvents {
   // Any thread; never blocks.
   OldestMember oldest_member() const { return published_.oldest_member(); }
   Upgrade upgrade() const;
+  // Whether no other node votes, so that none can take over or is sure to have a copy of lost data. Any thread.
+  bool alone() const { return !has_peers_ || published_.sole_voter(); }
+  // Whether the peer neither votes nor is connected. Any thread.
+  bool IsAbsent(NodeId peer) const { return published_.IsAbsent(peer); }
   // Adds an event of this process, `event key=value …`, to the protocol's events.
   void Announce(std::string text);
   // Takes no more calls, and waits for the answers to the current ones. DEADLINE_EXCEEDED: some still wait.
@@ -136,6 +140,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   void OnPeerRejected(NodeId peer, const std::string& reason) override;
   void OnPeerTooOld(NodeId peer, const std::string& advice) override { published_.SetRefusal(peer, advice); }
   std::string ClusterId() const override;
+  std::vector<NodeId> Voters() const override { return published_.voters(); }
 
  private:
   // This node's estimate of the current cluster time, but at least `at_least_us`, the time of the last entry.
@@ -158,7 +163,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   metrics::QueuesReading ReadQueues();
 
   const std::string data_dir_;
-  const bool alone_;  // no peer has a copy of lost data
+  const bool has_peers_;
   const LogIndex recovered_commit_;
   const LogIndex recovered_last_;  // entries up to here may have been counted by an earlier process
   journal::Journal* const journal_;

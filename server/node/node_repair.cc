@@ -12,14 +12,14 @@ namespace fila::node {
 void Node::WatchStore() {
   store_->WatchLag([this](bool behind) { inbox_.PushOwn(replica::StoreLag{.behind = behind}); });
   store_->WatchDamage([this](const store::Damage& damage) {
-    if (alone_ && damage.unusable()) {
+    if (alone() && damage.unusable()) {
       EndByFault("store",
                  absl::DataLossError(damage.reason + ". The store is damaged, and a single node has no peer to "
                                                      "copy it from. Its data stays as it is: restore a backup"));
     }
     LOG(ERROR) << "store_damaged reason=" << Quoted(damage.reason) << " next="
-               << Quoted(alone_ ? "a single node has no peer to copy from: drain the queues, or restore a backup"
-                                : "this node keeps its data until it has a copy from a healthy node");
+               << Quoted(alone() ? "a single node has no peer to copy from: drain the queues, or restore a backup"
+                                 : "this node keeps its data until it has a copy from a healthy node");
     store_unusable_ = damage.unusable();
     inbox_.PushOwn(replica::StateDamaged{.unusable = damage.unusable()});
   });

@@ -8,10 +8,12 @@ bool Published::Update(const replica::View& view) {
   RaiseLamport(view.lamport);
   oldest_member_.store(view.oldest);
   all_upgraded_.store(view.all_upgraded);
+  sole_voter_.store(view.member && view.voters.members.size() == 1);
   std::lock_guard lock(mutex_);
   if (leader_.cluster_id != view.cluster_id) leader_.cluster_id = view.cluster_id;
   leader_.epoch = view.accepted;
   clock_ = view.clock;
+  voters_ = view.voters;
   if (leader_.id == view.leader && leader_.is_self == view.serving && leader_.address == view.leader_address) {
     return false;
   }
@@ -31,6 +33,11 @@ std::string Published::cluster_id() const {
   return leader_.cluster_id;
 }
 
+std::vector<NodeId> Published::voters() const {
+  const std::lock_guard lock(mutex_);
+  return IdsOf(voters_.members);
+}
+
 int64_t Published::ClusterTimeUs(absl::Time monotonic) const {
   std::lock_guard lock(mutex_);
   return clock_.At(monotonic);
@@ -43,17 +50,34 @@ uint64_t Published::NextLamport(uint64_t observed) {
   return next;
 }
 
+void Published::NoteConnected(NodeId peer) {
+  const std::lock_guard lock(mutex_);
+  connected_.insert(peer);
+  refusals_.erase(peer);
+}
+
+void Published::NoteDisconnected(NodeId peer) {
+  const std::lock_guard lock(mutex_);
+  connected_.erase(peer);
+}
+
+bool Published::IsAbsent(NodeId peer) const {
+  const std::lock_guard lock(mutex_);
+  return !voters_.HasId(peer) && !connected_.contains(peer);
+}
+
 void Published::SetRefusal(NodeId peer, const std::string& advice) {
   const std::lock_guard lock(mutex_);
-  refusals_.erase(peer);
-  if (!advice.empty()) refusals_.emplace(peer, advice);
+  refusals_[peer] = advice;
 }
 
 void Published::AddRefusals(v1::GetClusterStatusResponse* status) const {
   const std::lock_guard lock(mutex_);
-  for (v1::Member& member : *status->mutable_members()) {
-    const auto refusal = refusals_.find(NodeId{member.node_id()});
-    if (refusal != refusals_.end() && !member.reachable()) member.set_condition(refusal->second);
+  for (auto* nodes : {status->mutable_members(), status->mutable_non_voters()}) {
+    for (v1::Member& member : *nodes) {
+      const auto refusal = refusals_.find(NodeId{member.node_id()});
+      if (refusal != refusals_.end() && !member.reachable()) member.set_condition(refusal->second);
+    }
   }
 }
 

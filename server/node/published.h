@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "server/replica/replica.h"
 #include "server/requests/backend.h"
@@ -21,6 +23,9 @@ class Published {
 
   api::LeaderHint leader() const;
   std::string cluster_id() const;
+  // Sorted. Empty while this node is blank.
+  std::vector<NodeId> voters() const;
+  bool sole_voter() const { return sole_voter_.load(); }
   // This node's estimate of the current cluster time, in microseconds since 1970. Far in the past while no leader's
   // clock is known.
   int64_t ClusterTimeUs(absl::Time monotonic) const;
@@ -31,7 +36,12 @@ class Published {
   OldestMember oldest_member() const { return oldest_member_.load(); }
   bool all_upgraded() const { return all_upgraded_.load(); }
 
-  // Says why the transport refuses a peer, for the cluster status. Empty: it no longer does.
+  void NoteConnected(NodeId peer);
+  void NoteDisconnected(NodeId peer);
+  // Whether the peer neither votes nor is connected.
+  bool IsAbsent(NodeId peer) const;
+
+  // Says why the transport refuses a peer, for the cluster status, until it connects.
   void SetRefusal(NodeId peer, const std::string& advice);
   void AddRefusals(v1::GetClusterStatusResponse* status) const;
 
@@ -41,10 +51,13 @@ class Published {
   mutable std::mutex mutex_;
   api::LeaderHint leader_;
   ClusterClock clock_;
+  Configuration voters_;
+  std::set<NodeId> connected_;
   std::map<NodeId, std::string> refusals_;
   std::atomic<uint64_t> lamport_{0};
   std::atomic<OldestMember> oldest_member_{OldestMember{}};
   std::atomic<bool> all_upgraded_{false};
+  std::atomic<bool> sole_voter_{false};
 };
 
 }  // namespace fila::node

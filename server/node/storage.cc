@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "common/log.h"
 #include "common/uuid.h"
 #include "server/migration/directory.h"
@@ -16,8 +15,14 @@
 namespace fila::node {
 namespace {
 
-std::string Names(const std::vector<NodeId>& ids) {
-  return absl::StrJoin(ids, ",", [](std::string* out, NodeId id) { absl::StrAppend(out, ToInt(id)); });
+const std::vector<Member>& StoredVoters(const Metadata& metadata) {
+  return metadata.voters.members.empty() ? metadata.members : metadata.voters.members;
+}
+
+// A sole voter commits alone, so it can't rely on the copies of nodes that are joining.
+bool HasOnlyCopy(const Metadata& metadata, const StorageOptions& options) {
+  const std::vector<Member> self = {{.id = metadata.id, .incarnation = metadata.incarnation}};
+  return options.members.size() == 1 || StoredVoters(metadata) == self;
 }
 
 absl::Status At(const std::string& path, const absl::Status& status) {
@@ -33,13 +38,13 @@ absl::StatusOr<queue::AppliedState> PeekApplied(const std::string& store_path) {
   return (*store)->applied();
 }
 
-// Reports the damaged entries. A node without peers can't replace them.
+// Reports the damaged entries. A sole voter can't replace them.
 absl::Status CheckFaultyEntries(const RecoveredLog& log, const StorageOptions& options) {
   std::vector<EntryHeader> faulty = log.faulty_below;
   for (const RecoveredEntry& entry : log.entries) {
     if (entry.faulty) faulty.push_back(entry.header);
   }
-  if (!faulty.empty() && options.members.size() == 1) {
+  if (!faulty.empty() && HasOnlyCopy(log.metadata, options)) {
     return absl::DataLossError(absl::StrCat(options.data_dir, "/journal/: log entry ", faulty.front().index,
                                             " of epoch ", ToString(faulty.front().epoch), " is damaged (",
                                             faulty.size(), " in total), and a single node has no peer to get it ",
@@ -102,7 +107,7 @@ absl::Status CheckState(const RecoveredLog& log, const StorageOptions& options, 
   if (const queue::AppliedState* state = StateOf(log, states); state != nullptr) {
     return At(options.data_dir, CheckAppliedIsLogged(*state, log));
   }
-  if (options.members.size() > 1) return absl::OkStatus();
+  if (!HasOnlyCopy(log.metadata, options)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat(WhyLost(log, states).message(),
                    ". The store is damaged, and a single node has no peer to copy it from. ", "Nothing was changed. ",
@@ -185,12 +190,13 @@ absl::Status OpenStore(const States& states, Storage* storage) {
 
 absl::Status CheckMembers(const Metadata& metadata, const std::vector<NodeId>& configured) {
   if (metadata.cluster_id.empty()) return absl::OkStatus();  // blank: not a member yet
-  std::vector<NodeId> stored;
-  for (const Member& member : metadata.members) stored.push_back(member.id);
-  if (stored == configured) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat("this node belongs to a cluster of members ", Names(stored),
-                                                    ", but --id and --peers name ", Names(configured),
-                                                    ": use the ids that the cluster was formed with"));
+  const std::vector<NodeId> voters = IdsOf(StoredVoters(metadata));
+  if (configured.size() > 1 || voters == configured) return absl::OkStatus();
+  const char* advice = metadata.removed
+                           ? "It was removed: to use it as a new cluster, give it an empty --data_dir"
+                           : "List them in --peers. To shrink a cluster, run `fila cluster remove-member` first";
+  return absl::FailedPreconditionError(absl::StrCat("this node belongs to a cluster of members ", JoinIds(voters),
+                                                    ", but --peers names no other node. ", advice));
 }
 
 absl::Status CheckAppliedIsLogged(const queue::AppliedState& applied, const RecoveredLog& log) {

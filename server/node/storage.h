@@ -33,12 +33,12 @@ struct Storage {
 };
 
 // Every error is one line that says what is wrong and where. Logs `journal_entry_faulty index=… epoch=…` for every
-// entry that must come from a peer; without peers, it returns DATA_LOSS instead. If the store can't be opened, a node
-// with peers gets one that reports its damage.
+// entry that must come from a peer; a sole voter gets DATA_LOSS instead. If the store can't be opened, any
+// other node gets one that reports its damage.
 absl::StatusOr<Storage> OpenStorage(const StorageOptions& options);
 
 // The checks of OpenStorage that need no disk.
-// FAILED_PRECONDITION: the disk belongs to a cluster with other members than the configured ones.
+// FAILED_PRECONDITION: the node has no peers, but is not the only voter. Any other list is fine (rule 20).
 absl::Status CheckMembers(const Metadata& metadata, const std::vector<NodeId>& configured);
 // DATA_LOSS: the state reflects entries that the log doesn't hold, or different ones.
 absl::Status CheckAppliedIsLogged(const queue::AppliedState& applied, const RecoveredLog& log);

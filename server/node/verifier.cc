@@ -56,7 +56,16 @@ OwnCalls::Submit SubmitTo(api::Backend* node) {
   };
 }
 
-// The state that more than half of all nodes have; null if there is none.
+// Other nodes report too, because they may be voters by the time that the comparison ends.
+std::map<uint32_t, StateDigest> OfVoters(std::map<uint32_t, StateDigest> digests,
+                                         const v1::GetClusterStatusResponse& cluster) {
+  std::erase_if(digests, [&cluster](const auto& digest) {
+    return std::ranges::count(cluster.members(), digest.first, &v1::Member::node_id) == 0;
+  });
+  return digests;
+}
+
+// The state that more than half of all voters have; null if there is none.
 const StateDigest* MajorityOf(const std::map<uint32_t, StateDigest>& digests, int nodes) {
   for (const auto& [node, digest] : digests) {
     const auto same = std::count_if(digests.begin(), digests.end(), [&digest = digest](const auto& other) {
@@ -139,11 +148,13 @@ Verifier::Digests Verifier::DamageSince(LogIndex index) {
   return damage;
 }
 
-Verifier::Digests Verifier::DigestsFrom(LogIndex index) {
+Verifier::Digests Verifier::DigestsFrom(LogIndex index, const v1::GetClusterStatusResponse& cluster) {
   const std::lock_guard lock(mutex_);
-  const auto found = std::max_element(digests_.lower_bound(index), digests_.end(),
-                                      [](const auto& a, const auto& b) { return a.second.size() < b.second.size(); });
-  return found == digests_.end() ? Digests() : found->second;
+  Digests most;
+  for (auto at = digests_.lower_bound(index); at != digests_.end(); ++at) {
+    if (Digests digests = OfVoters(at->second, cluster); digests.size() > most.size()) most = std::move(digests);
+  }
+  return most;
 }
 
 absl::StatusOr<v1::VerifyReplicasResponse> Verifier::Compare(absl::Time until) {
@@ -174,14 +185,14 @@ absl::StatusOr<v1::VerifyReplicasResponse> Verifier::CompareOnce(absl::Time unti
   absl::Time awaited_at = MonotonicNow();  // when a reachable node last owed its answer
   for (bool complete = false; !complete && MonotonicNow() < until;) {
     if (!calls_.Pause(kCollectInterval)) return absl::UnavailableError("the node is stopping");
-    digests = DigestsFrom(index);
-    damaged = DamageSince(index);
+    cluster = node_->ClusterStatus();
+    digests = DigestsFrom(index, cluster);
+    damaged = OfVoters(DamageSince(index), cluster);
     for (const auto& [node, report] : damaged) {
       if (report.index() == index) continue;
       (*repaired)[node] = report.damage();
       return absl::AbortedError("a node has skipped the comparison");
     }
-    cluster = node_->ClusterStatus();
     complete = true;
     for (const v1::Member& member : cluster.members()) {
       if (digests.contains(member.node_id()) || damaged.contains(member.node_id()) || SaysDamaged(member)) continue;
@@ -251,11 +262,11 @@ absl::StatusOr<v1::VerifyReplicasResponse> Verifier::Verify(bool repair, absl::D
     absl::StatusOr<v1::VerifyReplicasResponse> next = Compare(std::min(until, MonotonicNow() + patience));
     if (next.ok()) {
       repaired = true;
-      for (int i = 0; i < next->replicas_size(); ++i) {
-        v1::ReplicaState& replica = *next->mutable_replicas(i);
+      for (v1::ReplicaState& replica : *next->mutable_replicas()) {
         const auto found = wrong.find(replica.node_id());
         if (found == wrong.end()) {
-          if (KnowsMore(last->replicas(i), replica)) replica = last->replicas(i);
+          const auto earlier = std::ranges::find(last->replicas(), replica.node_id(), &v1::ReplicaState::node_id);
+          if (earlier != last->replicas().end() && KnowsMore(*earlier, replica)) replica = *earlier;
           continue;
         }
         if (replica.condition() == v1::REPLICA_CONDITION_SAME ||

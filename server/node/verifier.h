@@ -56,7 +56,7 @@ class Verifier {
   v1::VerifyReplicasResponse Judge(const v1::GetClusterStatusResponse& cluster, const Digests& digests,
                                    const Digests& damaged);
   // Those of the most complete comparison that began at `index` or later.
-  Digests DigestsFrom(LogIndex index);
+  Digests DigestsFrom(LogIndex index, const v1::GetClusterStatusResponse& cluster);
   Digests DamageSince(LogIndex index);
   // Turns the beginning of rows' keys into words.
   std::string Describe(std::string_view prefix);

@@ -39,8 +39,10 @@ bool WorkerCensus::LeaderIsSettled() {
 // A node that is down serves no worker, so it is not asked, and the count is complete without it.
 Roster WorkerCensus::Count() {
   const v1::GetClusterStatusResponse status = backend_->ClusterStatus();
+  std::vector<v1::Member> nodes(status.members().begin(), status.members().end());
+  std::ranges::copy_if(status.non_voters(), std::back_inserter(nodes), &v1::Member::reachable);  // they serve calls too
   std::vector<NodeId> direct;
-  for (const v1::Member& member : status.members()) {
+  for (const v1::Member& member : nodes) {
     if (member.node_id() == status.node_id() || !member.reachable() || member.relay_id() != 0) continue;
     direct.push_back(NodeId{member.node_id()});
   }
@@ -50,7 +52,7 @@ Roster WorkerCensus::Count() {
   Roster roster;
   std::vector<LeaseHolder> holders;
   roster.complete = ReadHolders(&holders) && backend_->ready();
-  for (const v1::Member& member : status.members()) {
+  for (const v1::Member& member : nodes) {
     if (reports.contains(NodeId{member.node_id()})) continue;
     roster.missing_nodes.push_back(member.node_id());
     if (member.reachable() || !LeaderIsSettled()) roster.complete = false;

@@ -157,9 +157,9 @@ absl::Status CheckPeers(const NodeConfig& config) {
     }
   }
   const size_t members = config.peers.size() + 1;
-  if (members % 2 == 0 || members > kMembersMax) {
-    return absl::InvalidArgumentError(absl::StrCat("--peers and this node make a cluster of ", members,
-                                                   " nodes: the number must be odd, from 1 to ", kMembersMax));
+  if (members > kMembersMax) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("--peers and this node make a cluster of ", members, " nodes: the limit is ", kMembersMax));
   }
   return absl::OkStatus();
 }

@@ -25,10 +25,15 @@ std::string Join(const std::vector<uint32_t>& ids) {
   return absl::StrCat(absl::StrJoin(ids.begin(), ids.begin() + kShownIdsMax, ","), ",...");
 }
 
-std::vector<uint32_t> MemberInts(const LocalIdentity& local) {
+std::vector<uint32_t> ToInts(const std::vector<NodeId>& nodes) {
   std::vector<uint32_t> ids;
-  for (NodeId id : local.members) ids.push_back(ToInt(id));
+  for (NodeId id : nodes) ids.push_back(ToInt(id));
   return ids;
+}
+
+// For Hello.members.
+std::vector<uint32_t> MemberInts(const LocalIdentity& local, const LocalCluster& cluster) {
+  return ToInts(cluster.voters.empty() ? local.members : cluster.voters);
 }
 
 // Checks the form of the message before anything trusts its content.
@@ -59,8 +64,8 @@ std::optional<std::string> CheckEnds(const LocalIdentity& local, NodeId expected
     return absl::StrCat("another node has id ", self, " too: each node needs its own id");
   }
   if (!std::binary_search(local.members.begin(), local.members.end(), source)) {
-    return absl::StrCat("node ", hello.node_id(), " is not among the members ", Join(MemberInts(local)), " that node ",
-                        self, " is configured with");
+    return absl::StrCat("node ", hello.node_id(), " is not among the members ", Join(ToInts(local.members)),
+                        " that node ", self, " is configured with");
   }
   if (expected != kNoNode && source != expected) {
     return absl::StrCat("node ", hello.node_id(), " answers at the address of node ", ToInt(expected),
@@ -73,17 +78,20 @@ std::optional<std::string> CheckEnds(const LocalIdentity& local, NodeId expected
 }
 
 // Checks that both nodes belong to the same cluster.
-std::optional<std::string> CheckCluster(const LocalIdentity& local, const std::string& cluster_id, const Hello& hello) {
-  const std::vector<uint32_t> ours = MemberInts(local);
+std::optional<std::string> CheckCluster(const LocalIdentity& local, const LocalCluster& cluster, const Hello& hello) {
+  const std::vector<uint32_t> ours = MemberInts(local, cluster);
   std::vector<uint32_t> theirs(hello.members().begin(), hello.members().end());
   std::sort(theirs.begin(), theirs.end());
-  if (ours != theirs) {
+  // Releases before 0.3.0 send no `listed`, and take all nodes in their list for voters.
+  if (hello.listed().empty() && ours != theirs) {
     return absl::StrCat("node ", hello.node_id(), " is configured with members ", Join(theirs), ", node ",
-                        ToInt(local.self), " with ", Join(ours), ": give all nodes the same members");
+                        ToInt(local.self), " has ", Join(ours),
+                        ": before version 0.3.0 they must be the same, so upgrade node ", hello.node_id(),
+                        " or correct the peers");
   }
-  if (!cluster_id.empty() && !hello.cluster_id().empty() && cluster_id != hello.cluster_id()) {
+  if (!cluster.id.empty() && !hello.cluster_id().empty() && cluster.id != hello.cluster_id()) {
     return absl::StrCat("node ", hello.node_id(), " belongs to cluster ", Escaped(hello.cluster_id()), ", node ",
-                        ToInt(local.self), " to cluster ", Escaped(cluster_id),
+                        ToInt(local.self), " to cluster ", Escaped(cluster.id),
                         ": one of them has the data directory or the peers of another cluster");
   }
   return std::nullopt;
@@ -91,29 +99,30 @@ std::optional<std::string> CheckCluster(const LocalIdentity& local, const std::s
 
 }  // namespace
 
-Envelope MakeHello(const LocalIdentity& local, const std::string& cluster_id, NodeId target) {
+Envelope MakeHello(const LocalIdentity& local, const LocalCluster& cluster, NodeId target) {
   Envelope envelope;
   envelope.set_source(ToInt(local.self));
   envelope.set_target(ToInt(target));
   envelope.set_incarnation(ToInt(local.incarnation));
   Hello& hello = *envelope.mutable_hello();
   hello.set_format_version(kPeerFormatVersion);
-  hello.set_cluster_id(cluster_id);
+  hello.set_cluster_id(cluster.id);
   hello.set_node_id(ToInt(local.self));
   hello.set_target_id(ToInt(target));
   hello.set_incarnation(ToInt(local.incarnation));
-  for (NodeId id : local.members) hello.add_members(ToInt(id));
+  for (uint32_t id : MemberInts(local, cluster)) hello.add_members(id);
+  for (NodeId id : local.members) hello.add_listed(ToInt(id));
   hello.set_advertised_address(local.advertised_address);
   hello.set_page_url(local.page_url);
   hello.set_apply_version(queue::kApplyVersion);
   return envelope;
 }
 
-std::optional<std::string> CheckHello(const LocalIdentity& local, const std::string& cluster_id, NodeId expected,
+std::optional<std::string> CheckHello(const LocalIdentity& local, const LocalCluster& cluster, NodeId expected,
                                       const Envelope& first) {
   std::optional<std::string> why = CheckFormat(local, first);
   if (!why) why = CheckEnds(local, expected, first.hello());
-  if (!why) why = CheckCluster(local, cluster_id, first.hello());
+  if (!why) why = CheckCluster(local, cluster, first.hello());
   if (why && why->size() > kRefusalBytesMax) why->resize(kRefusalBytesMax);
   return why;
 }

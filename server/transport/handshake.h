@@ -32,13 +32,19 @@ struct LocalIdentity {
   std::vector<NodeId> members;  // all configured nodes including this one, sorted
 };
 
-// The first message to `target`. `cluster_id` is empty while this node is blank.
-peer::v1::Envelope MakeHello(const LocalIdentity& local, const std::string& cluster_id, NodeId target);
+// This node's cluster at the moment. Both fields are empty while the node is blank.
+struct LocalCluster {
+  std::string id;
+  std::vector<NodeId> voters = {};  // sorted
+};
+
+// The first message to `target`.
+peer::v1::Envelope MakeHello(const LocalIdentity& local, const LocalCluster& cluster, NodeId target);
 
 // Checks `first`, the first message of a stream. Returns nothing if it is an acceptable Hello, otherwise a sentence
 // that says what is wrong and how to fix it. `expected` is the node that a dialer wants to reach, kNoNode for an
-// acceptor. Both sides check members and cluster in the same way, so it does not matter which one checks first.
-std::optional<std::string> CheckHello(const LocalIdentity& local, const std::string& cluster_id, NodeId expected,
+// acceptor. Both sides check the cluster in the same way, so it does not matter which one checks first.
+std::optional<std::string> CheckHello(const LocalIdentity& local, const LocalCluster& cluster, NodeId expected,
                                       const peer::v1::Envelope& first);
 
 // The refusal for a peer below kPeerApplyVersionMin.

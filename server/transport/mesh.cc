@@ -130,7 +130,7 @@ class GrpcMesh final : public Mesh, private StreamHost, private peer::v1::PeerSe
   ExchangeReactor* Exchange(grpc::CallbackServerContext* context) override;
 
   const LocalIdentity& identity() const override { return *identity_.load(); }
-  std::string ClusterId() const override { return events_->ClusterId(); }
+  LocalCluster cluster() const override { return {.id = events_->ClusterId(), .voters = events_->Voters()}; }
   std::shared_ptr<PeerLink> LinkTo(NodeId peer) override;
   std::optional<std::string> CheckCertificate(NodeId peer, const Certificate& certificate,
                                               StreamSide side) const override;
@@ -158,6 +158,7 @@ class GrpcMesh final : public Mesh, private StreamHost, private peer::v1::PeerSe
   std::map<NodeId, std::shared_ptr<PeerLink>> links_;  // constant after construction
   std::map<NodeId, NameLookup> names_;                 // the same
   std::atomic<uint64_t> unaddressed_{0};
+  std::set<NodeId> nameless_;  // non-voters whose failed lookup was reported; only for the timer's thread
   Timer timer_;
 
   // Held while a rejection is reported.
@@ -295,7 +296,11 @@ void GrpcMesh::Dial(const std::shared_ptr<PeerLink>& link, const NameLookup::Ans
   }
   if (NameIsGone(found)) link->ReportRefusedConnection();
   if (found.pending_for == nanoseconds(0) || found.pending_for >= kLookupSlow) {
-    ReportRejection(peer.id, absl::StrCat("can't look up ", peer.address, ": ", found.target.status().message()));
+    // A node that does not vote can stay in the list long after its name is gone, so one report is enough.
+    const std::vector<NodeId> voters = events_->Voters();
+    if (voters.empty() || std::ranges::binary_search(voters, peer.id) || nameless_.insert(peer.id).second) {
+      ReportRejection(peer.id, absl::StrCat("can't look up ", peer.address, ": ", found.target.status().message()));
+    }
   }
   StreamEnd failed;
   failed.dialed = peer.id;

@@ -3,6 +3,7 @@
 #define FILA_SERVER_TRANSPORT_PEER_EVENTS_H_
 
 #include <string>
+#include <vector>
 
 #include "common/ids.h"
 #include "fila/peer/v1/peer.pb.h"
@@ -28,6 +29,8 @@ class PeerEvents {
   virtual void OnPeerTooOld(NodeId /*peer*/, const std::string& /*advice*/) {}
   // The id of this node's cluster, for its Hello. Empty while the node is blank.
   virtual std::string ClusterId() const = 0;
+  // The ids of the voters, sorted. Empty while the node is blank.
+  virtual std::vector<NodeId> Voters() const { return {}; }
 };
 
 }  // namespace fila::transport

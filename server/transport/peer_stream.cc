@@ -17,7 +17,7 @@ PeerStream::PeerStream(const Options& options) : options_(options), started_(ste
 void PeerStream::Start(Wire* wire) {
   const bool dialer = options_.side == StreamSide::kDialer;
   Envelope hello;
-  if (dialer) hello = MakeHello(options_.host->identity(), options_.host->ClusterId(), options_.dialed);
+  if (dialer) hello = MakeHello(options_.host->identity(), options_.host->cluster(), options_.dialed);
   {
     std::unique_lock lock(mutex_);
     wire_ = wire;
@@ -58,7 +58,7 @@ void PeerStream::OnRead(Envelope envelope) {
 
 void PeerStream::Greet(const Envelope& first) {
   StreamHost& host = *options_.host;
-  auto why = CheckHello(host.identity(), host.ClusterId(), options_.dialed, first);
+  auto why = CheckHello(host.identity(), host.cluster(), options_.dialed, first);
   if (!why) why = CheckCertificate(NodeId{first.hello().node_id()});
   if (why) {
     return Refuse(options_.dialed != kNoNode ? options_.dialed : NodeId{first.hello().node_id()}, *why);
@@ -126,7 +126,7 @@ void PeerStream::Receive(Envelope envelope) {
 }
 
 void PeerStream::Advance(Phase phase) {
-  Envelope hello = MakeHello(options_.host->identity(), options_.host->ClusterId(), peer_);
+  Envelope hello = MakeHello(options_.host->identity(), options_.host->cluster(), peer_);
   std::unique_lock lock(mutex_);
   phase_ = phase;
   if (phase == Phase::kOpen) opened_ = steady_clock::now();

@@ -79,7 +79,7 @@ class StreamHost {
   virtual ~StreamHost() = default;
 
   virtual const LocalIdentity& identity() const = 0;
-  virtual std::string ClusterId() const = 0;
+  virtual LocalCluster cluster() const = 0;
   // The link to a configured peer; null for any other id.
   virtual std::shared_ptr<PeerLink> LinkTo(NodeId peer) = 0;
   // Returns nothing if the certificate is valid now and belongs to `peer`, otherwise a sentence that says why not.

@@ -39,8 +39,12 @@ struct Publication {
 
 class GrpcRelay final : public Relay {
  public:
-  GrpcRelay(MeshOptions options, std::function<std::string()> cluster_id, Deliver deliver)
-      : options_(std::move(options)), cluster_id_(std::move(cluster_id)), deliver_(std::move(deliver)) {
+  GrpcRelay(MeshOptions options, std::function<std::string()> cluster_id, Deliver deliver,
+            std::function<bool(NodeId)> absent)
+      : options_(std::move(options)),
+        cluster_id_(std::move(cluster_id)),
+        deliver_(std::move(deliver)),
+        absent_(std::move(absent)) {
     for (const PeerAddress& peer : options_.peers) peers_.push_back({.address = peer});
   }
   ~GrpcRelay() override { Stop(); }
@@ -55,6 +59,7 @@ class GrpcRelay final : public Relay {
     relayed.set_node_id(ToInt(options_.self));
     *relayed.mutable_publish() = request;
     for (Peer& peer : peers_) {
+      if (absent_(peer.address.id)) continue;
       std::unique_lock lock(mutex_);
       if (stopping_ || peer.bytes + bytes > kRelayedBytesMax) continue;
       peer.bytes += bytes;
@@ -136,6 +141,7 @@ class GrpcRelay final : public Relay {
   const MeshOptions options_;
   const std::function<std::string()> cluster_id_;
   const Deliver deliver_;
+  const std::function<bool(NodeId)> absent_;
   Service service_{this};
 
   std::mutex mutex_;
@@ -147,9 +153,9 @@ class GrpcRelay final : public Relay {
 
 }  // namespace
 
-std::unique_ptr<Relay> Relay::Make(const MeshOptions& options, std::function<std::string()> cluster_id,
-                                   Deliver deliver) {
-  return std::make_unique<GrpcRelay>(options, std::move(cluster_id), std::move(deliver));
+std::unique_ptr<Relay> Relay::Make(const MeshOptions& options, std::function<std::string()> cluster_id, Deliver deliver,
+                                   std::function<bool(NodeId)> absent) {
+  return std::make_unique<GrpcRelay>(options, std::move(cluster_id), std::move(deliver), std::move(absent));
 }
 
 }  // namespace fila::transport

@@ -18,9 +18,9 @@ class Relay {
   // Hands what a peer has sent to this node's listeners.
   using Deliver = std::function<v1::PublishResponse(const v1::PublishRequest&)>;
 
-  // `cluster_id` returns this node's cluster; empty while it is blank.
+  // `cluster_id` returns this node's cluster; empty while it is blank. Peers that are `absent` get nothing.
   static std::unique_ptr<Relay> Make(const MeshOptions& options, std::function<std::string()> cluster_id,
-                                     Deliver deliver);
+                                     Deliver deliver, std::function<bool(NodeId)> absent);
 
   virtual ~Relay() = default;
 

@@ -1,0 +1,105 @@
+#include "server/requests/member_errors.h"
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+
+namespace fila::api {
+namespace {
+
+struct ChangeAdvice {
+  storage::v1::ConfigurationStatus status;
+  std::string_view reason;
+  const char* text;  // {id} is the node to add or remove, and {nodes} are those that caused the refusal
+  grpc::StatusCode code = grpc::StatusCode::FAILED_PRECONDITION;
+};
+
+constexpr ChangeAdvice kChangeAdvice[] = {
+    {storage::v1::CONFIGURATION_STATUS_NO_SUCH_NODE, "NO_SUCH_NODE",
+     "Node {id} is not in the leader's `peers`; nothing was done. Add it to `peers` on every node, restart them one at "
+     "a time, then retry.",
+     grpc::StatusCode::NOT_FOUND},
+    {storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE, "NODE_NOT_REACHABLE",
+     "The leader can't reach node {id}; nothing was done. Start it with an empty data directory, and check the "
+     "addresses in `peers`. Retry when `fila status` shows it as joining."},
+    {storage::v1::CONFIGURATION_STATUS_NOT_READY, "NODE_NOT_READY",
+     "Node {id} is catching up, is stopping, or has a problem with its disk; nothing was done. Retry when `fila "
+     "status` shows that it has caught up."},
+    {storage::v1::CONFIGURATION_STATUS_NOT_LISTED, "NODE_NOT_LISTED",
+     "Node {id} and {nodes} don't have each other in `peers`; nothing was done. Complete their lists, restart them one "
+     "at a time, then retry."},
+    {storage::v1::CONFIGURATION_STATUS_WIPED, "NODE_WIPED",
+     "Node {id} is already a voter, but has a new disk; nothing was done. Run `fila cluster replace-member --node "
+     "{id}` instead."},
+    {storage::v1::CONFIGURATION_STATUS_NO_MAJORITY, "MAJORITY_AT_RISK",
+     "{Changing} node {id} would leave no working majority, because {nodes} {are} down, wiped or far behind; nothing "
+     "was done. First bring {nodes} back, or remove {them} with `fila cluster remove-member`."},
+    {storage::v1::CONFIGURATION_STATUS_LAST_VOTER, "LAST_VOTER",
+     "Node {id} is the only voter; nothing was done. First add another with `fila cluster add-member`."},
+    {storage::v1::CONFIGURATION_STATUS_NO_SUCCESSOR, "NODE_NOT_READY",
+     "Node {id} leads, and no other voter is ready to take over; nothing was done. Retry when `fila status` shows that "
+     "one has caught up."},
+    {storage::v1::CONFIGURATION_STATUS_UPGRADE_NEEDED, "UPGRADE_NEEDED",
+     "Adding and removing nodes needs version {version}, which {nodes} {are} not known to have; nothing was done. "
+     "Upgrade and start {them}, then retry. If only one such node is left, you can also stop it and remove it."},
+};
+
+Error Explain(const ChangeAdvice& advice, const storage::v1::ChangeMember& change,
+              const storage::v1::ConfigurationOutcome& outcome) {
+  const bool one = outcome.nodes_size() == 1;
+  const std::string id = absl::StrCat(change.node_id());
+  const std::string nodes = absl::StrCat(one ? "node " : "nodes ", absl::StrJoin(outcome.nodes(), ", "));
+  const std::string version(kMemberChanges.since);
+  Error error{.code = advice.code,
+              .reason = advice.reason,
+              .message = absl::StrReplaceAll(advice.text, {{"{id}", id},
+                                                           {"{nodes}", nodes},
+                                                           {"{are}", one ? "is" : "are"},
+                                                           {"{them}", one ? "it" : "them"},
+                                                           {"{Changing}", change.remove() ? "Removing" : "Adding"},
+                                                           {"{version}", version}}),
+              .metadata = {{"node_id", id}}};
+  if (!outcome.nodes().empty()) error.metadata.emplace_back("nodes", absl::StrJoin(outcome.nodes(), ","));
+  if (advice.status == storage::v1::CONFIGURATION_STATUS_UPGRADE_NEEDED) {
+    error.metadata.emplace_back("version", version);
+  }
+  return error;
+}
+
+}  // namespace
+
+Refusal CheckLeaderChangesMembers(const v1::GetClusterStatusResponse& cluster) {
+  for (const v1::Member& member : cluster.members()) {
+    if (member.node_id() != cluster.leader_id() || member.version().empty() || !member.reachable()) continue;
+    return CheckFeature(kMemberChanges, {.node = NodeId{member.node_id()}, .level = member.feature_level()});
+  }
+  return std::nullopt;
+}
+
+Refusal RefusalOfChange(const storage::v1::ChangeMember& change, const storage::v1::ConfigurationOutcome& outcome) {
+  switch (outcome.status()) {
+    case storage::v1::CONFIGURATION_STATUS_ADMITTED:
+    case storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER:
+    case storage::v1::CONFIGURATION_STATUS_NOT_MEMBER:
+    case storage::v1::CONFIGURATION_STATUS_POSSIBLE:
+      return std::nullopt;
+    default:
+      break;
+  }
+  for (const ChangeAdvice& advice : kChangeAdvice) {
+    if (advice.status == outcome.status()) return Explain(advice, change, outcome);
+  }
+  return Unreadable();
+}
+
+Error NoVoterToReplace(uint32_t node_id) {
+  Error error = NoSuchNode(node_id);
+  error.message =
+      absl::StrCat("Node ", node_id, " is not a voter; nothing was done. To make it one, run `fila cluster add-member ",
+                   node_id, "`.");
+  return error;
+}
+
+}  // namespace fila::api

@@ -1,0 +1,25 @@
+// Why a voter was not added, removed or replaced (rules 14 and 20), and what to do instead.
+#ifndef FILA_SERVER_REQUESTS_MEMBER_ERRORS_H_
+#define FILA_SERVER_REQUESTS_MEMBER_ERRORS_H_
+
+#include <cstdint>
+
+#include "fila/storage/v1/command.pb.h"
+#include "fila/v1/cluster.pb.h"
+#include "server/requests/errors.h"
+
+namespace fila::api {
+
+// The leader checks the other nodes' versions. But if it is too old itself, it would never answer.
+Refusal CheckLeaderChangesMembers(const v1::GetClusterStatusResponse& cluster);
+
+// Empty if the leader has made the change, could make it, or found nothing to do. The metadata has `node_id`, and
+// `nodes` if others caused the refusal.
+Refusal RefusalOfChange(const storage::v1::ChangeMember& change, const storage::v1::ConfigurationOutcome& outcome);
+
+// ReplaceMember named a node that is listed, but does not vote.
+Error NoVoterToReplace(uint32_t node_id);
+
+}  // namespace fila::api
+
+#endif  // FILA_SERVER_REQUESTS_MEMBER_ERRORS_H_
