@@ -221,7 +221,14 @@ TEST(Config, PeersAreNamedOnce) {
   EXPECT_EQ(Configure({{"peers", "a:1:2, b:1:3,\r"}})->peers.size(), 2U);
 }
 
-TEST(Config, AnEvenNumberOfNodesIsRefused) { EXPECT_THAT(ErrorOf({{"peers", "127.0.0.1:50052:2"}}), HasSubstr("odd")); }
+TEST(Config, AnyNumberOfNodesUpToTenCanBeListed) {
+  std::string peers;
+  for (int id = 2; id <= 10; ++id) {
+    peers += "a:" + std::to_string(id) + ":" + std::to_string(id) + ",";
+    EXPECT_TRUE(Configure({{"peers", peers}}).ok()) << peers;
+  }
+  EXPECT_THAT(ErrorOf({{"peers", peers + "a:11:11"}}), HasSubstr("the limit is 10"));
+}
 
 TEST(Config, TheHeartbeatTimeoutMustExceedTheInterval) {
   EXPECT_THAT(ErrorOf({{"heartbeat_timeout", "100ms"}}), HasSubstr("--heartbeat_interval"));

@@ -323,17 +323,20 @@ TEST_F(NodeTest, OnlySomeQueuesHaveTheirOwnMetricsAndTheOthersAreCounted) {
   EXPECT_EQ(node_->Read().queues.hidden, metrics::kQueuesCountedMax - metrics::kQueuesShownMax);
 }
 
-TEST(Storage, OtherMembersThanTheStoredOnesAreRefused) {
+TEST(Storage, OnlyASoleVoterStartsWithoutPeers) {
   Metadata metadata;
   EXPECT_TRUE(CheckMembers(metadata, {NodeId{1}}).ok()) << "a blank disk is a member of nothing";
   metadata.cluster_id = "c";
   metadata.members = {{NodeId{1}, Incarnation{1}}, {NodeId{2}, Incarnation{2}}, {NodeId{3}, Incarnation{3}}};
   EXPECT_TRUE(CheckMembers(metadata, {NodeId{1}, NodeId{2}, NodeId{3}}).ok());
-  const absl::Status other = CheckMembers(metadata, {NodeId{1}, NodeId{2}, NodeId{4}});
-  EXPECT_EQ(other.code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_THAT(std::string(other.message()),
-              ::testing::AllOf(::testing::HasSubstr("1,2,3"), ::testing::HasSubstr("1,2,4")));
-  EXPECT_FALSE(CheckMembers(metadata, {NodeId{1}}).ok());
+  EXPECT_TRUE(CheckMembers(metadata, {NodeId{1}, NodeId{4}}).ok());
+  const absl::Status alone = CheckMembers(metadata, {NodeId{1}});
+  EXPECT_EQ(alone.code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_THAT(std::string(alone.message()), ::testing::HasSubstr("1,2,3"));
+  metadata.voters.members = {metadata.members[0]};
+  EXPECT_TRUE(CheckMembers(metadata, {NodeId{1}}).ok());
+  metadata.removed = true;
+  EXPECT_THAT(std::string(CheckMembers(metadata, {NodeId{2}}).message()), ::testing::HasSubstr("It was removed"));
 }
 
 TEST(Storage, StateBeyondTheJournalIsDamage) {

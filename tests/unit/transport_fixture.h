@@ -202,7 +202,7 @@ inline Envelope HelloOf(uint32_t source, uint32_t target, uint32_t members) {
   LocalIdentity identity{
       .self = NodeId{source}, .incarnation = Incarnation{1000 + source}, .advertised_address = "x", .members = {}};
   for (uint32_t id = 1; id <= members; ++id) identity.members.push_back(NodeId{id});
-  return MakeHello(identity, "c1", NodeId{target});
+  return MakeHello(identity, {"c1"}, NodeId{target});
 }
 
 // A peer that dials a node. The test controls each of its messages.

@@ -172,16 +172,28 @@ TEST(Mesh, ABlankNodeMayJoinACluster) {
   EXPECT_TRUE(two.events.Await("connected 1"));
 }
 
-TEST(Mesh, OtherMembersAreRefusedOnBothSides) {
+TEST(Mesh, NodesWithOtherListsConnectIfTheyListEachOther) {
   const std::vector<std::string> addresses{FreeAddress(), FreeAddress(), FreeAddress()};
   TestNode one(1, {addresses[0], addresses[1]});
   TestNode two(2, addresses);
-  ASSERT_TRUE(one.events.Await("rejected 2"));
-  ASSERT_TRUE(two.events.Await("rejected 1"));
-  for (TestNode* node : {&one, &two}) {
-    EXPECT_EQ(node->events.last_reason(),
-              "node 1 is configured with members 1,2, node 2 with 1,2,3: give all nodes the same members");
-  }
+  EXPECT_TRUE(one.events.Await("connected 2"));
+  EXPECT_TRUE(two.events.Await("connected 1"));
+}
+
+TEST(Handshake, AReleaseWithFixedMembersMustListExactlyTheVoters) {
+  LocalIdentity local;
+  local.self = NodeId{2};
+  local.members = {NodeId{1}, NodeId{2}, NodeId{3}, NodeId{4}};
+  const LocalCluster three{.id = "c1", .voters = {NodeId{1}, NodeId{2}, NodeId{3}}};
+  EXPECT_EQ(MakeHello(local, three, NodeId{1}).hello().members_size(), 3);
+  EXPECT_EQ(MakeHello(local, three, NodeId{1}).hello().listed_size(), 4);
+  EXPECT_EQ(MakeHello(local, {}, NodeId{1}).hello().members_size(), 4) << "while blank";
+  Envelope old = HelloOf(1, 2, 3);
+  old.mutable_hello()->clear_listed();
+  EXPECT_EQ(CheckHello(local, three, kNoNode, old), std::nullopt);
+  EXPECT_EQ(CheckHello(local, {.id = "c1", .voters = local.members}, kNoNode, old),
+            "node 1 is configured with members 1,2,3, node 2 has 1,2,3,4: before version 0.3.0 they must be the same, "
+            "so upgrade node 1 or correct the peers");
 }
 
 TEST(Mesh, TheAddressOfAnotherNodeIsRefused) {
@@ -556,21 +568,21 @@ TEST(Handshake, AStrangersTextIsTruncatedAndMadePrintable) {
   identity.members = {NodeId{1}, NodeId{2}};
   Envelope hello = HelloOf(1, 2, 2);
   hello.mutable_hello()->set_cluster_id(std::string(100'000, '\n'));
-  const auto why = CheckHello(identity, "c1", kNoNode, hello);
+  const auto why = CheckHello(identity, {"c1"}, kNoNode, hello);
   ASSERT_TRUE(why);
   EXPECT_LE(why->size(), kRefusalBytesMax);
   EXPECT_EQ(why->find('\n'), std::string::npos);
   for (uint32_t id = 3; id < 1000; ++id) hello.mutable_hello()->add_members(id);
-  EXPECT_LE(CheckHello(identity, "c1", kNoNode, hello)->size(), kRefusalBytesMax);
+  EXPECT_LE(CheckHello(identity, {"c1"}, kNoNode, hello)->size(), kRefusalBytesMax);
 }
 
 TEST(Handshake, TheHigherIdDoesNotDial) {
   LocalIdentity identity{.self = NodeId{1}, .incarnation = Incarnation{1}, .advertised_address = "", .members = {}};
   identity.members = {NodeId{1}, NodeId{2}};
-  EXPECT_EQ(CheckHello(identity, "c1", kNoNode, HelloOf(2, 1, 2)),
+  EXPECT_EQ(CheckHello(identity, {"c1"}, kNoNode, HelloOf(2, 1, 2)),
             "node 2 opened a stream to node 1, which only lower ids do");
-  EXPECT_EQ(CheckHello(identity, "c1", NodeId{2}, HelloOf(2, 1, 2)), std::nullopt);
-  EXPECT_EQ(CheckHello(identity, "c1", kNoNode, HelloOf(1, 1, 2)),
+  EXPECT_EQ(CheckHello(identity, {"c1"}, NodeId{2}, HelloOf(2, 1, 2)), std::nullopt);
+  EXPECT_EQ(CheckHello(identity, {"c1"}, kNoNode, HelloOf(1, 1, 2)),
             "another node has id 1 too: each node needs its own id");
 }
 
