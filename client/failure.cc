@@ -14,6 +14,7 @@ namespace fila::client {
 namespace {
 
 constexpr char kUnknownOutcome[] = "fila/outcome-unknown";
+constexpr char kReason[] = "fila/reason";
 constexpr char kSetNotOpen[] = "fila/set-not-open";
 constexpr char kTraceRefused[] = "fila/trace-refused";
 constexpr char kUpgradeNeeded[] = "fila/upgrade-needed";
@@ -23,6 +24,7 @@ constexpr absl::Duration kShown = absl::Milliseconds(1);  // precision of times 
 
 struct Details {
   bool from_fila = false;
+  std::string reason;
   bool queue_full = false;
   bool wrong_cluster = false;
   bool set_not_open = false;
@@ -39,6 +41,7 @@ Details Read(const google::rpc::Status& status) {
     google::rpc::RetryInfo retry;
     if (any.UnpackTo(&info)) {
       details.from_fila = info.domain() == "fila";
+      if (details.from_fila) details.reason = info.reason();
       details.queue_full = details.from_fila && info.reason() == "QUEUE_FULL";
       details.wrong_cluster = details.from_fila && info.reason() == "WRONG_CLUSTER";
       details.set_not_open = details.from_fila && info.reason() == "SET_NOT_OPEN";
@@ -56,6 +59,7 @@ Details Read(const google::rpc::Status& status) {
 Failure Classify(int code, std::string_view message, const Details& details) {
   Failure failure;
   failure.status = absl::Status(static_cast<absl::StatusCode>(code), absl::string_view(message.data(), message.size()));
+  if (!details.reason.empty()) failure.status.SetPayload(kReason, absl::Cord(details.reason));
   if (details.set_not_open) failure.status.SetPayload(kSetNotOpen, absl::Cord("1"));
   if (details.trace_refused) failure.status.SetPayload(kTraceRefused, absl::Cord("1"));
   if (details.upgrade_needed) failure.status.SetPayload(kUpgradeNeeded, absl::Cord("1"));
@@ -131,6 +135,10 @@ std::string WhyUnreached(const std::string& address, const std::string& message)
 
 bool NobodyAnswers(const absl::Status& status) { return absl::StrContains(status.message(), kNobodyAnswers); }
 
+std::string ReasonOf(const absl::Status& status) {
+  return std::string(status.GetPayload(kReason).value_or(absl::Cord()));
+}
+
 bool IsSetNotOpen(const absl::Status& status) { return status.GetPayload(kSetNotOpen).has_value(); }
 
 bool IsTraceRefused(const absl::Status& status) { return status.GetPayload(kTraceRefused).has_value(); }
@@ -148,6 +156,7 @@ absl::Status NotTaken(absl::Duration timeout, const std::string& problem) {
 absl::Status EarlierTryUnanswered(const absl::Status& last, const std::string& problem) {
   absl::Status status(last.code(), absl::StrCat("an earlier attempt got no answer, and the later ones failed",
                                                 problem.empty() ? "" : "; ", problem));
+  if (const auto reason = last.GetPayload(kReason)) status.SetPayload(kReason, *reason);
   if (IsUpgradeNeeded(last)) status.SetPayload(kUpgradeNeeded, absl::Cord("1"));
   if (IsTraceRefused(last)) status.SetPayload(kTraceRefused, absl::Cord("1"));
   return status;

@@ -27,6 +27,8 @@ struct Failure {
 Failure Classify(const grpc::Status& status);
 Failure Classify(const google::rpc::Status& status);
 
+// The reason in a node's ErrorInfo, such as "NODE_NOT_READY". Empty if there is none.
+std::string ReasonOf(const absl::Status& status);
 // Whether a task was refused because its set is missing or finished. Errors that can pass have the same status code.
 bool IsSetNotOpen(const absl::Status& status);
 // Whether a task was refused only because a node is too old for its trace context.
