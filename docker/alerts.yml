@@ -44,13 +44,29 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no direct link to node {{ $labels.peer }}"
       - alert: FilaNodeBlank
-        expr: fila_role{role="blank"} == 1
+        expr: >-
+          fila_role{role="blank"} == 1 unless on (job, namespace, cluster, instance)
+          (fila_non_voter and on (job, namespace, cluster, instance, node) fila_build_info)
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} counts in no majority: its disk is new (fila cluster replace-member)"
+      - alert: FilaVotersEven
+        expr: max by (job, namespace, cluster) (fila_voters) % 2 == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} voters survive no more failures than one fewer would: add or remove a node"
+      - alert: FilaJoinTakesLong
+        expr: max by (job, namespace, cluster, node) (fila_non_voter{state="joining"})
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "node {{ $labels.node }} is still joining: run fila cluster add-member, or stop it"
       - alert: FilaFollowerLags
-        expr: max by (job, namespace, cluster, node) (fila_follower_lag_entries) > 1000
+        expr: >-
+          max by (job, namespace, cluster, node) (fila_follower_lag_entries) > 1000
+          unless on (job, namespace, cluster, node) fila_non_voter
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -87,6 +87,12 @@ Samples Reachable(const Measured& node) {
   return samples;
 }
 
+Samples NonVoters(const Measured& node) {
+  Samples samples;
+  for (const auto& [id, state] : node.reading.non_voters) samples.push_back(Of(1, {Name(id), state}));
+  return samples;
+}
+
 Samples QueueTasks(const Measured& node) {
   Samples samples;
   for (const QueueReading& queue : node.reading.queues.shown) {
@@ -168,7 +174,11 @@ std::vector<Metric> ClusterMetrics() {
       Metric("fila_epoch_round", Type::kGauge, {}, "Round of the epoch of this node's log: the 4 in epoch 4.3.",
              [](const Measured& node) { return Samples{Of(node.reading.epoch.round)}; }),
       Metric("fila_peer_reachable", Type::kGauge, {"peer"},
-             "1 if this node hears the peer over their direct link, else 0.", Reachable),
+             "1 if this node hears the peer over their direct link, else 0. Only for voters.", Reachable),
+      Metric("fila_voters", Type::kGauge, {}, "How many nodes vote, as far as this node knows.",
+             Field<&Reading::voters>),
+      Metric("fila_non_voter", Type::kGauge, {"node", "state"},
+             "1 for each listed node that does not vote: it is joining, removed or absent.", NonVoters),
   };
 }
 

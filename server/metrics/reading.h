@@ -60,11 +60,13 @@ struct Reading {
   Role role = Role::kBlank;
   NodeId leader = kNoNode;  // as far as this node knows
   Epoch epoch;
-  uint64_t prepared = 0;            // indexes of the last log entry on this node's disk...
-  uint64_t committed = 0;           // ...known to be committed...
-  uint64_t applied = 0;             // ...and applied
-  std::optional<uint64_t> own_lag;  // only for a follower that hears its leader
-  std::vector<PeerReading> peers;   // sorted by id
+  uint64_t prepared = 0;                                   // indexes of the last log entry on this node's disk...
+  uint64_t committed = 0;                                  // ...known to be committed...
+  uint64_t applied = 0;                                    // ...and applied
+  std::optional<uint64_t> own_lag;                         // only for a follower that hears its leader
+  std::vector<PeerReading> peers;                          // the other voters, sorted by id
+  std::optional<uint64_t> voters;                          // empty until this node belongs to a cluster
+  std::vector<std::pair<NodeId, std::string>> non_voters;  // and their states; can include this node
 
   size_t calls_waiting = 0;  // calls that wait for a leader
   size_t mail_kept = 0;      // messages kept for unreachable nodes

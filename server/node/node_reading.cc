@@ -33,16 +33,24 @@ uint64_t Behind(uint64_t leader, uint64_t follower) { return leader - std::min(l
 // Whether the node answered recently, so its log position is current.
 bool Heard(const v1::Member& member) { return member.role() != v1::MEMBER_ROLE_UNSPECIFIED; }
 
+void ReadOwnClock(const v1::Member& self, metrics::Reading* reading) {
+  if (!self.has_clock_offset()) return;
+  reading->clock_offset = FromProto(self.clock_offset());
+  reading->clock_error = FromProto(self.clock_error());
+}
+
+const char* StateOfNonVoter(const v1::Member& node) {
+  if (node.membership() == v1::MEMBERSHIP_JOINING) return "joining";
+  return node.membership() == v1::MEMBERSHIP_REMOVED ? "removed" : "absent";
+}
+
 void ReadMembers(const v1::GetClusterStatusResponse& status, metrics::Reading* reading) {
   uint64_t last_of_leader = reading->prepared;
   bool leader_heard = false;
   for (const v1::Member& member : status.members()) {
     const NodeId id{member.node_id()};
     if (id == reading->self) {
-      if (member.has_clock_offset()) {
-        reading->clock_offset = FromProto(member.clock_offset());
-        reading->clock_error = FromProto(member.clock_error());
-      }
+      ReadOwnClock(member, reading);
       continue;
     }
     metrics::PeerReading peer{.id = id, .reachable = member.reachable() && member.relay_id() == 0, .lag = {}};
@@ -55,6 +63,11 @@ void ReadMembers(const v1::GetClusterStatusResponse& status, metrics::Reading* r
     reading->peers.push_back(peer);
   }
   if (leader_heard) reading->own_lag = Behind(last_of_leader, reading->prepared);
+  if (!status.cluster_id().empty()) reading->voters = status.members_size();
+  for (const v1::Member& node : status.non_voters()) {
+    reading->non_voters.emplace_back(NodeId{node.node_id()}, StateOfNonVoter(node));
+    if (node.node_id() == status.node_id()) ReadOwnClock(node, reading);
+  }
 }
 
 }  // namespace
