@@ -84,6 +84,8 @@ CASES = {
     "WatchEvents": [Case({"recent": 1, "recent_only": True}, "monitor:*")],
     "TransferLeadership": [Case({"node_id": 9}, "admin:*", True, Code.NOT_FOUND)],
     "ReplaceMember": [Case({"node_id": 9}, "admin:*", True, Code.NOT_FOUND)],
+    "AddMember": [Case({"node_id": 9}, "admin:*", True, Code.NOT_FOUND)],
+    "RemoveMember": [Case({"node_id": 9}, "admin:*", True)],
     "VerifyReplicas": [Case({}, "admin:*", True)],
     "CreateSnapshot": [Case({}, "admin:*", True)],
 }
