@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "client/cli/json.h"
+#include "client/cli/nodes.h"
 #include "client/cli/options.h"
 #include "client/cli/output.h"
 #include "client/cli/stop_verdict.h"
@@ -57,7 +58,8 @@ std::map<uint32_t, SelfReport> CollectReports(const Common& common, std::string 
 // The nodes' own addresses come first, because one in --server may belong to a load balancer.
 std::vector<std::string> AddressesToAsk(const Common& common, const v1::GetClusterStatusResponse& cluster) {
   std::vector<std::string> addresses;
-  for (const v1::Member& member : cluster.members()) {
+  for (const v1::Member& member : AllNodes(cluster)) {
+    if (member.membership() == v1::MEMBERSHIP_ABSENT) continue;
     const bool usable = common.via == client::Via::kLeader && client::CheckAddress(member.address()).ok();
     if (usable) addresses.push_back(member.address());
   }
@@ -67,11 +69,28 @@ std::vector<std::string> AddressesToAsk(const Common& common, const v1::GetClust
   return addresses;
 }
 
+// The node that was asked first may not have heard of a change yet.
+std::vector<uint32_t> NewestVoters(const v1::GetClusterStatusResponse& cluster, const StopQuestion& question) {
+  const v1::GetClusterStatusResponse* newest = &cluster;
+  for (const auto& [id, report] : question.reports) {
+    const bool newer = report.status.configuration_index() > newest->configuration_index();
+    if (newer || newest->cluster_id().empty()) newest = &report.status;
+  }
+  return VoterIds(*newest);
+}
+
+// For one or two voters, where waiting does not help.
+std::string AdviceForFewVoters(const StopQuestion& question) {
+  if (question.members.size() == 1) return ". It is the only voter, so calls must wait while it is down";
+  return absl::StrCat(". Add a third voter, or first run `fila cluster remove-member ", question.node, "`");
+}
+
 // A yes takes a second look. That shows whether the nodes have caught up with what was committed at the first. It also
 // skips the silent nodes, so that no answer grows old while we wait for those.
-StopVerdict LookTwice(const Common& common, const v1::GetClusterStatusResponse& cluster, StopQuestion question) {
+StopVerdict LookTwice(const Common& common, const v1::GetClusterStatusResponse& cluster, StopQuestion& question) {
   std::vector<std::string> addresses = AddressesToAsk(common, cluster);
   question.reports = CollectReports(common, cluster.cluster_id(), addresses);
+  question.members = NewestVoters(cluster, question);
   if (StopVerdict first = JudgeStop(question); !first.can_stop) return first;
   for (const auto& [id, report] : question.reports) {
     question.index = std::max(question.index, report.status.commit_index());
@@ -113,13 +132,13 @@ int RunCanStop(const Common& common, const CanStopSettings& settings, Console& c
       continue;
     }
     StopQuestion question{.node = settings.node};
-    for (const v1::Member& member : cluster->members()) question.members.push_back(member.node_id());
-    if (std::count(question.members.begin(), question.members.end(), settings.node) == 0) {
+    if (NodeIn(*cluster, settings.node).node_id() == 0) {
       return FailNamed(console, "cluster can-stop",
                        absl::NotFoundError(absl::StrCat("the cluster has no node ", settings.node)));
     }
-    const StopVerdict verdict = LookTwice(common, *cluster, question);
+    StopVerdict verdict = LookTwice(common, *cluster, question);
     const bool hopeless = question.members.size() - 1 < MajorityOf(question);
+    if (hopeless && !verdict.can_stop) verdict.reason += AdviceForFewVoters(question);
     if (verdict.can_stop || hopeless || time_is_up()) return PrintVerdict(common, question, verdict, console);
     if (!std::exchange(said_why, true)) common.on_wait(verdict.reason);
   }

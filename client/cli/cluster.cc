@@ -67,6 +67,7 @@ void DeclareCluster(Command fila) {
   auto& node = fila.New<uint32_t>();
   auto& repair = fila.New<bool>();
   const Command cluster = fila.Group("cluster", "watch and change the cluster");
+  DeclareMembers(cluster);
   cluster.Add("replace-member", "let a node vote again after its disk was replaced", node, RunReplaceMember)
       .Number("--node", node, "id of the node", 1, kNodeIdMax)
       .Required();

@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/json.h"
+#include "client/cli/nodes.h"
 #include "client/cli/options.h"
 #include "client/cli/output.h"
 #include "client/cli/stop_signals.h"
@@ -33,6 +34,7 @@ using google::protobuf::util::MessageDifferencer;
 
 constexpr uint32_t kRecent = 1000;  // all events that a node keeps
 constexpr auto kRetryAfter = std::chrono::milliseconds(500);
+constexpr auto kFindNodesEvery = std::chrono::seconds(2);
 
 // Such as "lamport=812 node=3 time=2026-11-27T09:18:44.123456Z election_win id=3 epoch=4.3".
 std::string LineOf(const v1::Event& event, Format format, const Console& console) {
@@ -63,7 +65,8 @@ absl::StatusOr<std::vector<NodeAddress>> FindNodes(const Common& common, client:
   }
   const auto status = client.GetClusterStatus();
   if (!status.ok()) return status.status();
-  for (const v1::Member& member : status->members()) {
+  for (const v1::Member& member : AllNodes(*status)) {
+    if (member.membership() == v1::MEMBERSHIP_ABSENT) continue;
     const bool named = common.servers.size() == 1 && member.node_id() == status->node_id();
     nodes.push_back({.name = absl::StrCat("node ", member.node_id()),
                      .address = named ? common.servers[0] : member.address(),
@@ -106,10 +109,16 @@ class Follower {
            std::map<std::string, v1::Event> printed)
       : common_(common), settings_(settings), client_(client), console_(console), printed_(std::move(printed)) {}
 
-  void Run(const std::vector<NodeAddress>& nodes) {
-    std::vector<std::thread> threads;
-    for (const NodeAddress& node : nodes) threads.emplace_back([this, node] { Follow(node); });
-    for (std::thread& thread : threads) thread.join();
+  // Also follows nodes that join later.
+  void Run(std::vector<NodeAddress> nodes) {
+    std::map<std::string, std::jthread> threads;
+    while (true) {
+      for (const NodeAddress& node : nodes) threads.try_emplace(node.name, [this, node] { Follow(node); });
+      std::unique_lock lock(mutex_);
+      if (changed_.wait_for(lock, kFindNodesEvery, [this] { return stopped_; })) return;
+      lock.unlock();
+      nodes = FindNodes(common_, client_).value_or(nodes);
+    }
   }
 
   // Does not wait for the output, which can block for any time.

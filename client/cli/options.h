@@ -123,6 +123,7 @@ void DeclareSchedule(Command fila);
 void DeclareDlq(Command fila);
 void DeclareGroup(Command fila);
 void DeclareCluster(Command fila);
+void DeclareMembers(Command cluster);
 void DeclareCanStop(Command cluster);
 void DeclareSnapshot(Command cluster);
 void DeclareEvents(Command cluster);

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/json.h"
 #include "client/cli/node_disk.h"
+#include "client/cli/nodes.h"
 #include "client/cli/options.h"
 #include "client/cli/output.h"
 #include "client/cli/saved_file.h"
@@ -36,7 +37,7 @@ struct Saved {
 std::pair<uint64_t, uint64_t> NewnessOf(const Common& common, const std::string& server) {
   const auto status = client::Client({.servers = {server}, .security = common.security}).GetClusterStatus();
   if (!status.ok()) return {};
-  for (const v1::Member& member : status->members()) {
+  for (const v1::Member& member : AllNodes(*status)) {
     if (member.node_id() != status->node_id() || member.prepared_index() == 0) continue;
     uint64_t round = 0;
     std::ignore = absl::SimpleAtoi(status->epoch().substr(0, status->epoch().find('.')), &round);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 #include <condition_variable>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <ostream>
@@ -16,6 +17,7 @@
 #include "absl/strings/strip.h"
 #include "client/cli/arguments.h"
 #include "client/cli/json.h"
+#include "client/cli/nodes.h"
 #include "client/cli/options.h"
 #include "client/cli/output.h"
 #include "client/cli/stop_signals.h"
@@ -42,6 +44,9 @@ constexpr char kClearBelow[] = "\033[J";
 constexpr char kColourOff[] = "\033[0m";
 
 std::string RoleOf(const v1::Member& member) {
+  if (member.membership() == v1::MEMBERSHIP_JOINING) return "joining";
+  if (member.membership() == v1::MEMBERSHIP_REMOVED) return "removed";
+  if (member.membership() == v1::MEMBERSHIP_ABSENT) return "absent";
   const std::string name = v1::MemberRole_Name(member.role());
   const std::string role = absl::AsciiStrToLower(absl::StripPrefix(name, "MEMBER_ROLE_"));
   return role == "unspecified" ? "-" : role;
@@ -57,7 +62,7 @@ std::string ClockOf(const v1::Member& member) {
 // The highest commit index of all nodes. The node that was asked may lag behind.
 uint64_t NewestOf(const v1::GetClusterStatusResponse& status) {
   uint64_t newest = status.commit_index();
-  for (const v1::Member& member : status.members()) newest = std::max(newest, member.committed_index());
+  for (const v1::Member& member : AllNodes(status)) newest = std::max(newest, member.committed_index());
   return newest;
 }
 
@@ -108,14 +113,34 @@ std::string ReachOf(const v1::Member& member) {
 }
 
 Ink InkOf(const v1::Member& member) {
+  if (member.membership() == v1::MEMBERSHIP_ABSENT) return Ink::kPlain;
   if (!member.reachable()) return Ink::kRed;
   if (!member.condition().empty() || member.relay_id() != 0) return Ink::kYellow;
   return member.role() == v1::MEMBER_ROLE_LEADER ? Ink::kGreen : Ink::kPlain;
 }
 
+// What to do with the nodes that don't vote.
+std::string NonVoterAdviceOf(const v1::GetClusterStatusResponse& status) {
+  std::map<v1::Membership, std::vector<uint32_t>> groups;
+  for (const v1::Member& node : status.non_voters()) groups[node.membership()].push_back(node.node_id());
+  std::string advice;
+  for (const auto& [membership, ids] : groups) {
+    std::string text = "no vote and no answer; start, or drop from `peers`";
+    if (membership == v1::MEMBERSHIP_REMOVED) text = "no longer voting; safe to stop";
+    if (membership == v1::MEMBERSHIP_JOINING) {
+      text = absl::StrCat("not voting yet; run `fila cluster add-member ", absl::StrJoin(ids, " "), "`");
+    }
+    absl::StrAppend(&advice, NameNodes(ids), ": ", text, "\n");
+  }
+  return advice;
+}
+
 // What the operator must know about the cluster as a whole.
 std::string AdviceOf(const v1::GetClusterStatusResponse& status, const Console& console) {
-  std::string advice;
+  std::string advice = NonVoterAdviceOf(status);
+  for (const std::string& warning : status.warnings()) {
+    absl::StrAppend(&advice, Painter(console).Line("warning: " + ForOut(console, warning), Ink::kYellow), "\n");
+  }
   if (!status.restore_problem().empty()) {
     absl::StrAppend(&advice, "node ", status.node_id(), ": ", ForOut(console, status.restore_problem()), "\n");
   }
@@ -140,7 +165,7 @@ std::string NodesOf(const Seen& seen, const Console& console) {
       {"node", "address", "role", "reachable", "lag", "clock offset", "version"}};
   std::vector<Ink> inks;
   std::string conditions;
-  for (const v1::Member& member : seen.status.members()) {
+  for (const v1::Member& member : AllNodes(seen.status)) {
     // Nothing is known about a silent node: it has no role, and its zeros mean nothing.
     const bool heard = member.role() != v1::MEMBER_ROLE_UNSPECIFIED;
     rows.push_back({absl::StrCat(member.node_id()), ForOut(console, member.address()), RoleOf(member), ReachOf(member),
@@ -229,7 +254,7 @@ void AskVersion(const Common& common, const std::string& cluster_id, v1::Member*
 // A node of version 0.1.0 reports no versions, so the other members have to be asked for theirs.
 void AddVersions(const Common& common, v1::GetClusterStatusResponse* status) {
   const auto has_version = [](const v1::Member& member) { return !member.version().empty(); };
-  if (std::any_of(status->members().begin(), status->members().end(), has_version)) return;
+  if (std::ranges::any_of(AllNodes(*status), has_version)) return;
   for (v1::Member& member : *status->mutable_members()) {
     if (member.node_id() == status->node_id()) {
       member.set_version(kUnreportedVersion);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/cli/nodes.h"
 
 namespace fila::cli {
 namespace {
@@ -11,12 +12,7 @@ namespace {
 constexpr char kDiskLowCondition[] = "disk low";
 
 // What `report` says about node `id`.
-const v1::Member& MemberIn(const SelfReport& report, uint32_t id) {
-  for (const v1::Member& member : report.status.members()) {
-    if (member.node_id() == id) return member;
-  }
-  return v1::Member::default_instance();
-}
+const v1::Member& MemberIn(const SelfReport& report, uint32_t id) { return NodeIn(report.status, id); }
 
 bool IsLowOnDisk(const StopQuestion& question, uint32_t id) {
   const auto report = question.reports.find(id);
@@ -51,10 +47,11 @@ std::vector<uint32_t> NodesAround(const StopQuestion& question, const std::vecto
   return around;
 }
 
-// Only a majority can tell. The nodes that a minority has lost may be serving without it.
+// It takes half of the voters to tell. If fewer have lost a node, it may be serving without them.
 bool IsDownAlready(const StopQuestion& question) {
   const auto reaches = [&](const auto& entry) { return MemberIn(entry.second, question.node).reachable(); };
-  return question.reports.size() >= MajorityOf(question) &&
+  const auto answered = [&](uint32_t id) { return question.reports.contains(id); };
+  return 2 * std::ranges::count_if(question.members, answered) >= std::ssize(question.members) &&
          std::none_of(question.reports.begin(), question.reports.end(), reaches);
 }
 
@@ -72,6 +69,9 @@ StopVerdict JudgeStop(const StopQuestion& question) {
   for (const uint32_t hub : fit) {
     std::vector<uint32_t> around = NodesAround(question, fit, hub);
     if (around.size() > verdict.remaining.size()) verdict.remaining = std::move(around);
+  }
+  if (std::ranges::count(question.members, question.node) == 0) {
+    return {.can_stop = true, .remaining = verdict.remaining, .reason = "it is not a voter"};
   }
   const bool down = IsDownAlready(question);
   verdict.can_stop = down || verdict.remaining.size() >= MajorityOf(question);

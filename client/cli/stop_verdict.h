@@ -20,8 +20,8 @@ struct SelfReport {
 
 struct StopQuestion {
   uint32_t node = 0;                            // the one to stop
-  std::vector<uint32_t> members = {};           // all nodes, that one included
-  std::map<uint32_t, SelfReport> reports = {};  // of the members that answered, by id
+  std::vector<uint32_t> members = {};           // the voters
+  std::map<uint32_t, SelfReport> reports = {};  // of the nodes that answered, by id
   uint64_t index = 0;                           // a node counts only if it has the log up to here
 };
 
