@@ -52,8 +52,8 @@ void MakeAsync(Core& core, absl::Duration timeout, Start<Request, Response> star
                                     });
 }
 
-// Asks the configured servers one after the other until one answers. A slow one can still answer while the next ones
-// are asked. Sets `renewed` if one may answer next time, because the certificate or token is being replaced.
+// Asks the configured servers, then the other voters, until one answers. A slow one can still answer while the next
+// ones are asked. Sets `renewed` if one may answer next time, because the certificate or token is being replaced.
 template <typename Request, typename Response>
 absl::StatusOr<Response> AskEach(Core& core, Start<Request, Response> start, const Request& request, bool* renewed) {
   struct Try {
@@ -73,11 +73,15 @@ absl::StatusOr<Response> AskEach(Core& core, Start<Request, Response> start, con
     return std::all_of(tries.begin(), tries.end(), [](const Try& one) { return one.status.has_value(); });
   };
   const auto timeout = absl::ToChronoMilliseconds(std::min(core.options.timeout, kFirstAnswerMax));
-  for (const Node::Ptr& node : core.cluster.Configured()) {
+  std::vector<Node::Ptr> nodes = core.cluster.Configured();
+  const size_t given = nodes.size();
+  for (Node::Ptr& node : core.cluster.Learned()) nodes.push_back(std::move(node));
+  for (const Node::Ptr& node : nodes) {
     Try& next = tries.emplace_back();
     next.node = node;
     next.context.set_deadline(std::chrono::system_clock::now() + timeout);
     next.token_version = core.Stamp(&next.context);
+    if (tries.size() > given) node->NameCluster(&next.context);
     start(node->Add(&next.context), &next.context, &request, &next.response, [&, ended = &next](grpc::Status status) {
       ended->node->Remove(&ended->context);
       const std::lock_guard lock(mutex);
@@ -101,7 +105,7 @@ absl::StatusOr<Response> AskEach(Core& core, Start<Request, Response> start, con
     if (one.node->outdated() || (retry && !failure.retry)) *renewed = true;
   }
   if (answered() != tries.end()) return std::move(answered()->response);
-  const Try& last = tries.back();
+  const Try& last = tries[given - 1];
   return absl::Status(static_cast<absl::StatusCode>(last.status->error_code()),
                       WhyUnreached(last.node->address(), last.status->error_message()));
 }

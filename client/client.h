@@ -208,7 +208,7 @@ class Client {
   absl::StatusOr<v1::VerifyReplicasResponse> VerifyReplicas(v1::VerifyReplicasRequest request);
 
   // These ask Options::servers until one answers, the next one after 2 s, and each for up to 12 s. It answers with what
-  // it knows itself, so they work without a leader.
+  // it knows itself, so they work without a leader. Voters that other calls have found are asked last.
   absl::StatusOr<v1::GetClusterStatusResponse> GetClusterStatus();
   absl::StatusOr<v1::ListQueuesResponse> ListLocalQueues(v1::ListQueuesRequest request);
 

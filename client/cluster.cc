@@ -64,6 +64,11 @@ std::vector<Cluster::NodePtr> Cluster::Configured() const {
   return given_;
 }
 
+std::vector<Cluster::NodePtr> Cluster::Learned() const {
+  std::lock_guard lock(mutex_);
+  return learned_;
+}
+
 void Cluster::WhenTarget(SteadyTime deadline, OnNode then) {
   core_.gate.Enter();
   core_.loop.Post([this, deadline, then = std::move(then)]() mutable {
@@ -135,7 +140,8 @@ void Cluster::Search() {
 // leader, not when the search starts.
 void Cluster::SetFallback(const PeerPtr& peer) {
   const bool first = fallback_ == nullptr;
-  if (first || fallback_->silent || peer->node == chosen()) fallback_ = peer;
+  const auto rank = [this](const PeerPtr& one) { return std::pair(Votes(*one), one->node == chosen()); };
+  if (first || fallback_->silent || rank(peer) > rank(fallback_)) fallback_ = peer;
   if (!first) return;
   fallback_at_ = Later(steady_clock::now(), core_.options.leader_patience);
   core_.loop.At(fallback_at_, [this] {
@@ -165,13 +171,14 @@ void Cluster::OnAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& 
   }
   peer->cluster_id = answer.cluster_id();
   peer->led = answer.leader_id() != 0;
-  if (peer->given) FollowCluster(peer);
+  if (peer->given) FollowCluster(peer, answer);
   if (!InCluster(*peer)) return OnOutsider(peer, answer);
   peer->node_id = answer.node_id();
   survey_.Answered(peer->node->address(), answer);
   Learn(answer);
+  if (peer->forgotten) return;
   const Epoch epoch = ParseEpoch(answer.epoch()).value_or(Epoch{});
-  if (answer.leader_id() == 0) {
+  if (answer.leader_id() == 0 || roster_.IsOutdated(answer)) {
     if (peer->node == chosen()) Search();
     AskAgain(peer);
   } else if (answer.leader_id() != answer.node_id()) {
@@ -187,41 +194,10 @@ void Cluster::OnAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& 
   }
 }
 
-// Switches to the cluster that a given server reports, unless another given server still serves the current one.
-void Cluster::FollowCluster(const PeerPtr& peer) {
-  if (peer->cluster_id.empty() || peer->cluster_id == cluster_id_) return;
-  const auto serves = [this](const PeerPtr& other) {
-    return other->given && !other->silent && other->led && other->cluster_id == cluster_id_;
-  };
-  if (!cluster_id_.empty() && std::any_of(peers_.begin(), peers_.end(), serves)) {
-    // Those answers may be old.
-    for (const PeerPtr& other : peers_) {
-      if (serves(other) && !searching_) Ask(other);
-    }
-    return;
-  }
-  cluster_id_ = peer->cluster_id;
-  newest_ = Epoch{};  // the epochs of a new cluster begin again
-  for (const PeerPtr& other : peers_) {
-    other->avoid_until = SteadyTime();
-    if (InCluster(*other)) continue;
-    other->node_id = 0;
-    if (other->node != chosen()) continue;
-    Unchoose(other->node);
-    other->node->CancelCalls();
-  }
-  if (chosen() == nullptr) Search();
-}
-
-// A node has no cluster id until it has joined one.
-bool Cluster::InCluster(const Peer& peer) const {
-  return peer.cluster_id.empty() ? peer.given : peer.cluster_id == cluster_id_;
-}
-
 void Cluster::OnOutsider(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer) {
   const std::string& address = peer->node->address();
   peer->node_id = 0;
-  if (peer->cluster_id.empty() || cluster_id_.empty()) {
+  if (peer->cluster_id.empty() || roster_.cluster_id().empty()) {
     survey_.Answered(address, answer);
   } else {
     survey_.Failed(address, absl::StrCat(address, " belongs to another cluster"));
@@ -237,6 +213,7 @@ void Cluster::OnOutsider(const PeerPtr& peer, const v1::GetClusterStatusResponse
 
 void Cluster::OnFailure(const PeerPtr& peer, const grpc::Status& status) {
   peer->silent = true;
+  if (peer->given) AddVoters();  // its node may still answer at the advertised address
   survey_.Failed(peer->node->address(), WhyUnreached(peer->node->address(), status.error_message()));
   // The node works, but rejects this client's certificate or token. Calls will get the same error, so don't make them
   // wait.
@@ -258,23 +235,11 @@ void Cluster::OnForeignLeader(const PeerPtr& peer, const v1::GetClusterStatusRes
   SetFallback(peer);
   absent_leader_ = leader;
   if (avoided) {
-    SettleForFallback();
+    if (Votes(*fallback_)) SettleForFallback();  // otherwise, give the voters time to answer
   } else if (!leader->pausing) {
     Ask(leader);
   }
   AskAgain(peer);
-}
-
-void Cluster::Learn(const v1::GetClusterStatusResponse& answer) {
-  for (const v1::Member& member : answer.members()) {
-    if (member.address().empty() || peers_.size() >= kNodesMax) continue;
-    const bool known = std::any_of(peers_.begin(), peers_.end(), [&](const PeerPtr& peer) {
-      return peer->node->address() == member.address() || (peer->node_id != 0 && peer->node_id == member.node_id());
-    });
-    if (known) continue;
-    AddPeer(member.address());
-    if (searching_) Ask(PeerPtr(peers_.back()));
-  }
 }
 
 Cluster::PeerPtr Cluster::FindPeer(const NodePtr& node) const {
@@ -317,7 +282,7 @@ void Cluster::Settle(const PeerPtr& peer) {
   searching_ = false;
   peer->avoid_until = SteadyTime();
   const bool same_leader = std::exchange(chosen_in_, newest_) == newest_;
-  if (!peer->given) peer->node->ExpectCluster(cluster_id_);
+  ExpectCluster(*peer);
   const NodePtr before = chosen();
   {
     std::lock_guard lock(mutex_);

@@ -2,13 +2,16 @@
 //
 // A search asks all known nodes at once, and repeats this after short, growing pauses, until a node says that it leads.
 // If a node names a leader that can't be reached within Options::leader_patience, the search chooses the node that
-// named it, which forwards calls. The search also asks members that it learns about from the answers.
+// named it, which forwards calls. A node that does not vote is the last choice.
+//
+// The client learns the voters from the answers, and forgets all other addresses except the given servers. It also asks
+// while it is idle, because all nodes could be replaced before its next call.
 //
 // While calls wait, a regular check watches the chosen node. A broken connection, silence or news of another leader
 // starts a new search. Until it has a result, calls continue through the old node.
 //
 // Only the given servers decide which cluster is meant. A discovered address can be chosen only while its current
-// connection has reported that cluster's id.
+// connection has reported that cluster's id. A server that may be a wiped founder is followed only if no voter answers.
 //
 // A question that stays unanswered is not cancelled: the network may be slow. Instead, a scout asks again on a new
 // connection, which also looks the name up again. If only the scout is answered, its connection takes over.
@@ -33,6 +36,7 @@
 #include "client/loop.h"
 #include "client/node.h"
 #include "client/patience.h"
+#include "client/roster.h"
 #include "client/status_question.h"
 #include "client/survey.h"
 #include "common/ids.h"
@@ -69,6 +73,8 @@ class Cluster {
 
   // The configured servers, in their given order.
   std::vector<NodePtr> Configured() const;
+  // The other voters that have answered.
+  std::vector<NodePtr> Learned() const;
   // Why no node could be chosen yet, for people; empty if unknown.
   std::string problem() const { return survey_.Describe(); }
   // The last one measured; zero before that.
@@ -97,6 +103,11 @@ class Cluster {
     NodePtr scout = nullptr;
     SteadyTime scouted_at{};
     bool unreachable = false;  // the last scout got no answer
+    bool forgotten = false;    // no longer in peers_
+  };
+  struct RollCall {
+    size_t unanswered = 0;
+    bool voter_answered = false;
   };
   struct Waiting {
     uint64_t id;
@@ -117,6 +128,21 @@ class Cluster {
   void Retire(NodePtr node);
   void DropRetired();
 
+  // In cluster_members.cc.
+  void FollowCluster(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer);
+  // Asks all addresses once more. If no voter answers, switches to the suspect's cluster.
+  void CallRoll(const PeerPtr& suspect);
+  void SwitchCluster(const std::string& cluster_id);
+  bool InCluster(const Peer& peer) const;
+  bool Votes(const Peer& peer) const { return roster_.Votes(peer.node_id); }
+  // Makes another cluster at this address refuse calls. A given server needs that only once the members have changed.
+  void ExpectCluster(const Peer& peer) const;
+  void Learn(const v1::GetClusterStatusResponse& answer);
+  void AddVoters();
+  void ForgetNonVoters();
+  // Repeats itself until the client stops.
+  void Refresh();
+
   // Like target(), even if its connection is gone.
   NodePtr chosen() const;
   // If `node` is the chosen one, then none is.
@@ -125,12 +151,9 @@ class Cluster {
   void Search();
   void AskAgain(const PeerPtr& peer);
   void OnAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer);
-  void FollowCluster(const PeerPtr& peer);
-  bool InCluster(const Peer& peer) const;
   void OnOutsider(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer);
   void OnFailure(const PeerPtr& peer, const grpc::Status& status);
   void OnForeignLeader(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer);
-  void Learn(const v1::GetClusterStatusResponse& answer);
   PeerPtr FindPeer(const NodePtr& node) const;
   PeerPtr FindLeader(const v1::GetClusterStatusResponse& answer) const;
   void SetFallback(const PeerPtr& peer);
@@ -150,10 +173,11 @@ class Cluster {
   bool searching_ = false;
   std::vector<NodePtr> retired_;  // replaced, but calls still have them
   Patience patience_;
+  Roster roster_;
+  RollCall roll_call_;
   PeerPtr fallback_;        // the node to choose if the leader that it names does not answer
   PeerPtr absent_leader_;   // that leader
   SteadyTime fallback_at_;  // when to choose the fallback
-  std::string cluster_id_;  // as the given servers report it
   Epoch newest_;            // the newest epoch in this cluster's answers that named a leader
   Epoch chosen_in_;         // newest_ when the node was chosen
   Loop::TimerId tick_ = 0;
@@ -173,6 +197,7 @@ class Cluster {
 
   mutable std::mutex mutex_;
   std::vector<NodePtr> given_;
+  std::vector<NodePtr> learned_;
   NodePtr target_;
   bool target_given_ = false;
   std::string target_epoch_;

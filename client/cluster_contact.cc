@@ -18,7 +18,7 @@ constexpr absl::Duration kRenewalPause = absl::Seconds(2);
 
 void Cluster::Ask(const PeerPtr& peer) {
   const bool outdated = peer->node->outdated();
-  if ((peer->asked && !outdated) || core_.stopping) return;
+  if ((peer->asked && !outdated) || peer->forgotten || core_.stopping) return;
   const SteadyTime now = std::chrono::steady_clock::now();
   const bool was_chosen = peer->node == chosen();
   // After each failed look-up of a name, gRPC waits longer for the next, up to two minutes. A new channel starts over.
@@ -32,7 +32,7 @@ void Cluster::Ask(const PeerPtr& peer) {
   peer->asked = true;
   peer->asked_at = now;
   const auto on_answer = [this, peer, node = peer->node](const StatusAnswer& answer) {
-    if (node != peer->node) return;
+    if (node != peer->node || peer->forgotten) return;
     peer->asked = false;
     if (!answer.status.ok()) return node->outdated() ? Ask(peer) : OnFailure(peer, answer.status);
     peer->answered_from = answer.from;
@@ -94,6 +94,7 @@ void Cluster::Replace(const PeerPtr& peer, NodePtr fresh) {
   {
     const std::lock_guard lock(mutex_);
     std::replace(given_.begin(), given_.end(), peer->node, fresh);
+    std::erase(learned_, peer->node);
   }
   Retire(std::exchange(peer->node, std::move(fresh)));
   peer->renewed_at = std::chrono::steady_clock::now();

@@ -47,6 +47,7 @@ void Survey::Failed(const std::string& address, std::string why) {
 
 void Survey::Put(const std::string& address, Finding finding) {
   std::lock_guard lock(mutex_);
+  std::erase_if(findings_, [&](const auto& old) { return old.second.at < finding.at - kFresh; });
   findings_.insert_or_assign(address, std::move(finding));
 }
 
@@ -57,14 +58,25 @@ std::string Survey::Describe() const {
   std::map<uint32_t, std::string> members;  // by id, with their conditions
   std::set<uint32_t> responding;
   bool led = false;
+  // Only the newest voters count. A blank node reports its whole list instead.
+  const auto recency = [](const v1::GetClusterStatusResponse& answer) {
+    return std::pair<bool, uint64_t>(!answer.cluster_id().empty(), answer.configuration_index());
+  };
+  std::pair<bool, uint64_t> newest;
   for (const auto& [address, finding] : findings_) {
     if (finding.at < fresh_from) continue;
     if (!finding.answer.has_value()) {
       reasons.push_back(finding.why);
       continue;
     }
-    led = led || finding.answer->leader_id() != 0;
     responding.insert(finding.answer->node_id());
+    if (recency(*finding.answer) < newest) continue;
+    if (recency(*finding.answer) > newest) {
+      newest = recency(*finding.answer);
+      members.clear();
+      led = false;
+    }
+    led = led || finding.answer->leader_id() != 0;
     for (const v1::Member& member : finding.answer->members()) {
       members[member.node_id()] = member.condition();
       if (member.reachable()) responding.insert(member.node_id());

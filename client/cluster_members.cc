@@ -1,0 +1,135 @@
+// The part of Cluster that decides which cluster is meant, and which addresses belong to it.
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "client/cluster.h"
+#include "client/core.h"
+
+namespace fila::client {
+namespace {
+
+constexpr absl::Duration kRefresh = absl::Seconds(5);
+constexpr absl::Duration kRollCall = absl::Seconds(2);  // at least, for a voter to show that its cluster still runs
+
+}  // namespace
+
+// Switches to the cluster that a given server reports, unless the current one is still in use.
+void Cluster::FollowCluster(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer) {
+  if (peer->cluster_id.empty() || peer->cluster_id == roster_.cluster_id()) return;
+  if (roster_.cluster_id().empty()) return SwitchCluster(peer->cluster_id);
+  const bool suspect = roster_.MayBeWipedFounder(answer);
+  bool in_use = false;
+  for (const PeerPtr& other : peers_) {
+    if (other->silent || other->cluster_id != roster_.cluster_id()) continue;
+    if (!(other->given && other->led) && !(suspect && Votes(*other))) continue;
+    in_use = true;
+    // Its answer may be old.
+    if (!searching_) Ask(other);
+  }
+  if (in_use) return;
+  if (suspect) return CallRoll(peer);
+  SwitchCluster(peer->cluster_id);
+}
+
+// Uses new connections, because the old ones may still be waiting to reconnect after an outage.
+void Cluster::CallRoll(const PeerPtr& suspect) {
+  if (roll_call_.unanswered > 0) return;
+  std::set<std::string> addresses;
+  for (const PeerPtr& peer : peers_) addresses.insert(peer->node->address());
+  for (const auto& [id, address] : roster_.voters()) {
+    if (!address.empty() && addresses.size() < kNodesMax) addresses.insert(address);
+  }
+  roll_call_ = {.unanswered = addresses.size(), .voter_answered = false};
+  const auto on_answer = [this, suspect, id = suspect->cluster_id](const StatusAnswer& answer) {
+    const bool ours = answer.status.ok() && answer.response.cluster_id() == roster_.cluster_id();
+    if (ours && roster_.Votes(answer.response.node_id())) roll_call_.voter_answered = true;
+    if (--roll_call_.unanswered > 0 || roll_call_.voter_answered || suspect->cluster_id != id) return;
+    SwitchCluster(id);
+    Ask(suspect);
+  };
+  for (const std::string& address : addresses) {
+    auto node = std::make_shared<Node>(address, core_.options.security);
+    AskStatus(core_, node, std::max(kRollCall, patience_.ForNewConnection()), on_answer);
+    Retire(std::move(node));
+  }
+}
+
+void Cluster::SwitchCluster(const std::string& cluster_id) {
+  if (roster_.cluster_id().empty()) core_.loop.After(kRefresh, [this] { Refresh(); });
+  roster_ = Roster(cluster_id);
+  newest_ = Epoch{};  // the epochs of a new cluster begin again
+  for (const PeerPtr& other : peers_) {
+    other->avoid_until = SteadyTime();
+    if (InCluster(*other)) continue;
+    other->node_id = 0;
+    if (other->node != chosen()) continue;
+    Unchoose(other->node);
+    other->node->CancelCalls();
+  }
+  if (chosen() == nullptr) Search();
+}
+
+// A node has no cluster id until it has joined one.
+bool Cluster::InCluster(const Peer& peer) const {
+  return peer.cluster_id.empty() ? peer.given : peer.cluster_id == roster_.cluster_id();
+}
+
+void Cluster::ExpectCluster(const Peer& peer) const {
+  peer.node->ExpectCluster(peer.given && !roster_.changed() ? "" : roster_.cluster_id());
+}
+
+void Cluster::Learn(const v1::GetClusterStatusResponse& answer) {
+  const PeerPtr current = FindPeer(chosen());
+  const bool voted = current != nullptr && Votes(*current);
+  roster_.Learn(answer);
+  AddVoters();
+  if (voted && !Votes(*current)) {
+    if (!Needed()) Unchoose(current->node);
+    Search();
+  }
+  ForgetNonVoters();
+  std::vector<NodePtr> learned;
+  for (const PeerPtr& peer : peers_) {
+    ExpectCluster(*peer);
+    if (!peer->given && InCluster(*peer)) learned.push_back(peer->node);
+  }
+  const std::lock_guard lock(mutex_);
+  learned_.swap(learned);
+}
+
+void Cluster::AddVoters() {
+  for (const auto& voter : roster_.voters()) {
+    const auto reaches = [&voter](const PeerPtr& peer) {
+      return peer->node->address() == voter.second || (peer->given && !peer->silent && peer->node_id == voter.first);
+    };
+    if (voter.second.empty() || peers_.size() >= kNodesMax) continue;
+    if (std::any_of(peers_.begin(), peers_.end(), reaches)) continue;
+    AddPeer(voter.second);
+    if (searching_ || roster_.changed()) Ask(PeerPtr(peers_.back()));
+  }
+}
+
+// Their unfinished calls go on. The chosen node stays until a search has found another.
+void Cluster::ForgetNonVoters() {
+  for (const PeerPtr& peer : peers_) {
+    if (peer->given || roster_.HasAddress(peer->node->address())) continue;
+    if (peer->node == chosen() || peer->scout != nullptr) continue;
+    peer->forgotten = true;
+    if (fallback_ == peer) fallback_ = nullptr;
+    if (absent_leader_ == peer) absent_leader_ = nullptr;
+    Retire(peer->node);
+  }
+  std::erase_if(peers_, [](const PeerPtr& peer) { return peer->forgotten; });
+}
+
+void Cluster::Refresh() {
+  if (core_.stopping) return;
+  core_.loop.After(kRefresh, [this] { Refresh(); });
+  DropRetired();
+  // A busy client learns from its regular check.
+  if (Needed() && std::chrono::steady_clock::now() < Later(last_watch_, kRefresh / 2)) return;
+  for (const PeerPtr& peer : peers_) Ask(peer);
+}
+
+}  // namespace fila::client
