@@ -21,7 +21,7 @@ usage: ./run-local.sh [--nodes 3] [--base-port 50051] [--data-dir data] [--detac
 Installs missing packages with apt, builds filad and fila, starts the nodes, waits for a leader, and prints the addresses.
 ENTER or Ctrl-C stops the nodes. In the release archive, it installs and builds nothing.
 
-  --nodes N        number of nodes: 1, 3, 5, 7 or 9 (default 3)
+  --nodes N        number of nodes: 1, 3, 5, 7 or 9 (default: as many as last time, or 3). To change it, see below
   --base-port P    node 1 listens on port P of 127.0.0.1 (default 50051), node 2 on the next, and so on. Legacy JSON
                    clients use ports from 8000, and HTTP from 8080; another P shifts them by the same amount, or turns
                    them off if that is no valid port
@@ -32,15 +32,27 @@ ENTER or Ctrl-C stops the nodes. In the release archive, it installs and builds 
   --stop           stop the nodes of DIR
   --clean          stop the nodes of DIR and delete their data and logs; with --detach, then start new ones
   -- FLAGS         flags for every node (see `filad --help`)
+
+To grow or shrink a cluster, give another number, odd or even. Nodes that run get the new list, one restart at a time.
+
+  grow             ./run-local.sh --detach --nodes 5 && fila cluster add-member 4 5
+  shrink           fila cluster remove-member 4 5 && ./run-local.sh --detach --nodes 3
 HELP
 }
 
 wrong() { echo "run-local.sh: $1 (see ./run-local.sh --help)" >&2; exit 2; }
 
-nodes=3 base_port=50051 detach=no stop=no clean=no
+nodes='' nodes_before=0 base_port=50051 detach=no stop=no clean=no
 node_flags=()
 
 number() { [[ $2 =~ ^[0-9]{1,5}$ ]] || wrong "$1 takes a number, not '$2'"; }
+
+# Prints how many nodes the cluster in the data directory had last; 0 if there is none.
+last_size() {
+  local id
+  for ((id = nodes_max; id > 0; id--)); do [[ ! -e $data_dir/$id/LOCK ]] || break; done
+  ((id > 0)) && grep -sx -m 1 '[1-9]' "$data_dir/nodes" || echo "$id"
+}
 
 parse() {
   local flag value
@@ -67,10 +79,13 @@ parse() {
     esac
     shift
   done
-  ((nodes >= 1 && nodes <= nodes_max && nodes % 2)) || wrong "--nodes is odd, 1 to $nodes_max, not $nodes"
+  data_dir=$(realpath -m -- "$data_dir")
+  [[ $clean == yes ]] || nodes_before=$(last_size)
+  nodes=${nodes:-$((nodes_before > 0 ? nodes_before : 3))}
+  ((nodes >= 1 && nodes <= nodes_max && (nodes % 2 || nodes_before > 0))) ||
+    wrong "--nodes is odd, 1 to $nodes_max, not $nodes"
   ((base_port >= 1 && base_port + nodes - 1 <= 65535)) || wrong "--base-port $base_port leaves no ports for $nodes nodes"
   [[ $stop == no || $detach == no ]] || wrong "--stop and --detach exclude each other"
-  data_dir=$(realpath -m -- "$data_dir")
   [[ ! -e $data_dir || -d $data_dir ]] || wrong "--data-dir $data_dir is no directory"
 }
 
@@ -147,6 +162,7 @@ clean_data() {
     rm -f "$data_dir/$id.log"
     [[ ! -e $data_dir/$id/LOCK ]] || rm -rf "${data_dir:?}/$id"
   done
+  ! grep -sqx '[1-9]' "$data_dir/nodes" || rm -f "$data_dir/nodes"
   rmdir "$data_dir" 2>/dev/null
   echo "forgot the data in $data_dir"
 }
@@ -216,6 +232,13 @@ check_alike() {
     wrong "node $1 of $data_dir runs with other flags (${running[*]}, not ${wanted[*]}); --stop it first"
 }
 
+# True if process $2 was started as node $1 of this cluster when that had another size.
+has_old_list() {
+  local size
+  size=$(($(tr '\0' '\n' 2>/dev/null <"/proc/$2/cmdline" | sed -n '/^--peers$/{n;y/,/ /;p}' | wc -w) + 1))
+  ((size != nodes)) && (nodes=$size check_alike "$1" "$2") 2>/dev/null
+}
+
 start_node() {
   local id=$1 flags side_flags
   flags_of "$id"
@@ -233,13 +256,21 @@ check_side_port() {
   fi
 }
 
-# Starts what is down. What is in the way is found before anything is started.
+# One or two voters never can stop safely, so their calls wait for a moment.
+restart_node() {
+  "$fila" --server "127.0.0.1:$(port_of "$1")" cluster can-stop --node "$1" --wait 20s >/dev/null 2>&1
+  stop_nodes "$1" >/dev/null
+  start_node "$1"
+  echo "restarted node $1 with the new list of peers"
+}
+
+# Starts what is down, and restarts what has an old list. What is in the way is found before anything is started.
 start_nodes() {
-  local id pid down=()
+  local id pid down=() outdated=()
   { mkdir -p "$data_dir" && [[ -w $data_dir ]]; } || wrong "can't write to --data-dir $data_dir"
   for ((id = 1; id <= nodes; id++)); do
     if pid=$(running_pid "$id"); then
-      check_alike "$id" "$pid"
+      if has_old_list "$id" "$pid"; then outdated+=("$id"); else check_alike "$id" "$pid"; fi
       continue
     fi
     port_in_use "$(port_of "$id")" && wrong "port $(port_of "$id") for node $id is in use"
@@ -247,7 +278,9 @@ start_nodes() {
     check_side_port "$id" "HTTP" --http_port "$(http_port_of "$id")"
     down+=("$id")
   done
-  for id in "${down[@]}"; do start_node "$id"; done
+  for id in "${down[@]}"; do ((id > nodes_before)) || start_node "$id"; done
+  for id in "${outdated[@]}"; do restart_node "$id"; done
+  for id in "${down[@]}"; do ((id <= nodes_before)) || start_node "$id"; done
 }
 
 # Ends with the node's own last words and exit code if one that was just started is gone.
@@ -294,18 +327,46 @@ wait_for_leader() {
   check_started
 }
 
+# Prints the ids of the nodes that the leader lists, but that don't vote, each with a space before and after it.
+non_voters() {
+  "$fila" --server "127.0.0.1:$(port_of "$leader")" status 2>/dev/null |
+    awk '$1 ~ /^[0-9]+$/ && $3 ~ /^(joining|removed|absent)$/ { printf " %s ", $1 }'
+}
+
+# Stops the nodes above --nodes, unless they vote. Only a running cluster can tell, so it first starts at its old size.
+shrink() {
+  local id idle surplus=() voting=()
+  nodes=$nodes_before start_nodes
+  nodes=$nodes_before wait_for_leader
+  idle=$(non_voters)
+  for ((id = nodes + 1; id <= nodes_before; id++)); do
+    surplus+=("$id")
+    [[ $idle == *" $id "* ]] || voting+=("$id")
+  done
+  if ((${#voting[@]})); then
+    stop_nodes "${started[@]%%:*}" >/dev/null
+    wrong "--nodes $nodes leaves out voters. While all $nodes_before run, use: fila cluster remove-member ${voting[*]}"
+  fi
+  stop_nodes "${surplus[@]}"
+  started=()
+}
+
 report() {
-  local id role json http
+  local id role json http idle waiting=() command
+  idle=$(non_voters)
+  command="$(printf %q "$fila") --server 127.0.0.1:$base_port"
   for ((id = 1; id <= nodes; id++)); do
     role=
     [[ $id != "$leader" ]] || role=' leads'
+    [[ $idle != *" $id "* ]] || role=' does not vote' waiting+=("$id")
     json=$(json_port_of "$id")
     if ((json != 0)); then json=", JSON lines on $json"; else json=; fi
     http=$(http_port_of "$id")
     if ((http != 0)); then http=", HTTP on $http"; else http=; fi
     echo "node $id listens on 127.0.0.1:$(port_of "$id")$json$http  pid $(running_pid "$id")  data $data_dir/$id$role"
   done
-  echo "node $leader leads. Try: $(printf %q "$fila") --server 127.0.0.1:$base_port enqueue hello"
+  echo "node $leader leads. Try: $command enqueue hello"
+  ((${#waiting[@]} == 0)) || echo "To let all nodes vote: $command cluster add-member ${waiting[*]}"
 }
 
 # Returns at ENTER, or at end of file on a terminal; a signal ends it through the trap.
@@ -341,8 +402,10 @@ fi
 build
 started=() sleeper="" leader=""
 [[ $detach == yes ]] || trap leave INT TERM HUP
+((nodes >= nodes_before)) || shrink
 start_nodes
 wait_for_leader
+echo "$nodes" >"$data_dir/nodes"
 report
 [[ $detach == yes ]] && exit 0
 wait_for_enter

@@ -109,7 +109,8 @@ class MemberChange {
 
   int GiveUp(const absl::Status& why) {
     const int code = FailNamed(console_, name_, begun_ ? why : client::WithOutcome(why, /*maybe_done=*/false));
-    console_.err << (begun_ ? "fila: not finished; you can repeat the command\n" : "fila: nothing was changed\n");
+    const bool halfway = !voters_.empty() || code == kExitUnknown;
+    console_.err << (halfway ? "fila: not finished; you can repeat the command\n" : "fila: nothing was changed\n");
     WarnIfEven();
     return code;
   }
@@ -120,7 +121,7 @@ class MemberChange {
     if (count == 0 || count % 2 == 1) return;
     console_.err << "fila: warning: the number of voters is even: "
                  << (count == 2 ? "if either of the 2 fails, the cluster stops"
-                                : absl::StrCat(count, " survive no more failures than ", count - 1))
+                                : absl::StrCat(count, " voters are no safer than ", count - 1))
                  << ". Add or remove one" << std::endl;
   }
 

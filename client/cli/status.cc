@@ -168,7 +168,8 @@ std::string NodesOf(const Seen& seen, const Console& console) {
   for (const v1::Member& member : AllNodes(seen.status)) {
     // Nothing is known about a silent node: it has no role, and its zeros mean nothing.
     const bool heard = member.role() != v1::MEMBER_ROLE_UNSPECIFIED;
-    rows.push_back({absl::StrCat(member.node_id()), ForOut(console, member.address()), RoleOf(member), ReachOf(member),
+    const std::string address = member.address().empty() ? "-" : ForOut(console, member.address());
+    rows.push_back({absl::StrCat(member.node_id()), address, RoleOf(member), ReachOf(member),
                     heard ? absl::StrCat(newest - member.committed_index()) : "-", ClockOf(member),
                     member.version().empty() ? "-" : ForOut(console, member.version())});
     inks.push_back(InkOf(member));
