@@ -21,7 +21,7 @@ id_of() { echo "${1##*[!0-9]}"; }
 # The address of a node that it has never met is "-".
 out_of_step() {
   inside "$1" "fila health --ready $this_node >/dev/null && fila status $this_node" 2>/dev/null | awk -v most="$lag_entries_max" '
-    $1 ~ /^[0-9]+$/ && ($2 ~ /:[0-9]+$/ || $2 == "-") { nodes++; if ($3 == "blank" || $4 != "yes" || $5 + 0 > most) print $1 }
+    $1 ~ /^[0-9]+$/ && ($2 ~ /:[0-9]+$/ || $2 == "-") { nodes++; if ($3 ~ /blank|joining|removed/ || $4 != "yes" || $5 + 0 > most) print $1 }
     $1 == "node" && /wiped|damaged/ { print $2 + 0 }
     END { exit !nodes }'
 }
@@ -44,7 +44,8 @@ can_stop() {
   why=
   for node in "${all[@]}"; do
     said=$(inside "$node" "fila cluster can-stop --node $(id_of "$1") --wait 0s --json $this_node $other_nodes" 2>/dev/null) && return
-    [[ $said != *'"nodes":1,'* ]] || return 0 # waiting won't help a cluster of one
+    # Waiting won't help the only voter. Only its own word counts, because another node may not know that the cluster grew.
+    [[ $node != "$1" || $said != *'"nodes":1,'* ]] || return 0
     [[ ! $said =~ \"reason\":\"(.*)\" ]] || why=${why:-${BASH_REMATCH[1]}}
   done
   [[ -z $why ]] && others_are_in_step "$1"
@@ -52,9 +53,20 @@ can_stop() {
 
 give_up() { echo "${0##*/}: $1 after $wait_seconds s; nothing else was touched. $2" >&2; }
 
+# True if node $1 has found the leader, but is joining or removed. Such a node never gets ready.
+follows_without_vote() {
+  local said
+  said=$(inside "$1" "fila status --json $this_node" 2>/dev/null) && [[ $said =~ \"leader_id\":[1-9] ]] &&
+    grep -oE '\{[^{}]*"MEMBERSHIP_(JOINING|REMOVED)"[^{}]*\}' <<<"$said" | grep "\"node_id\":$(id_of "$1")[,}]" >/dev/null
+}
+
 wait_until_back() {
   local deadline=$((SECONDS + wait_seconds))
   until is_back "$1"; do
+    if follows_without_vote "$1"; then
+      echo "$1 runs, but does not vote; to add it: fila cluster add-member $(id_of "$1")"
+      return
+    fi
     if ((SECONDS > deadline)); then
       give_up "$1 is not ready and in step" "Its log ends with:"
       last_words "$1" >&2
@@ -90,7 +102,7 @@ replace_one_by_one() {
     wait_for_next "$@"
     replace "$next" || exit 1
     wait_until_back "$next"
-    echo "$next is back, and in step"
+    echo "$next is back"
     left=()
     for node in "$@"; do
       [[ $node == "$next" ]] || left+=("$node")

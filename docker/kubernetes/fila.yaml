@@ -14,7 +14,7 @@ spec:
     - {name: grpc, port: 50051, appProtocol: kubernetes.io/h2c}
     - {name: http, port: 8080}
 ---
-# For the nodes: a name for each, which they need before they are ready.
+# For the nodes: a name for each, which they need before they are ready, and while they join.
 apiVersion: v1
 kind: Service
 metadata:
@@ -43,7 +43,8 @@ spec:
     - from:
         - podSelector: {}
 ---
-# The cluster needs two of its three nodes, so only one can be moved at a time.
+# The cluster needs two of its three nodes, so only one can be moved at a time. That is safe for five too.
+# Not minAvailable: it would have to change with the number of nodes.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -61,6 +62,7 @@ metadata:
   labels: {app: fila}
 spec:
   serviceName: fila-nodes
+  # This alone does not change who votes: see "Add nodes" and "Remove nodes" in README.md.
   replicas: 3
   # Pod fila-2 is node 2: ids start at 1.
   ordinals: {start: 1}

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Replaces the StatefulSet's outdated pods one by one, and waits until all are ready. Run it after `kubectl apply`.
+# Replaces the StatefulSet's outdated pods one by one, and waits until all voters are ready. Run it after `kubectl apply`.
 #
 # usage: docker/kubernetes/roll-out.sh [--wait 300] [--namespace NAMESPACE] [NAME]     NAME: the StatefulSet, fila by default
 #
@@ -61,4 +61,4 @@ for pod in "${stopped[@]}"; do replace "$pod" || exit 1; done
 for pod in "${stopped[@]}"; do wait_until_back "$pod"; done
 replace_one_by_one "${outdated[@]}"
 for pod in "${all[@]}"; do wait_until_back "$pod"; done
-echo "all pods of $name are up to date and ready"
+echo "all pods of $name are up to date, and those that vote are ready"

@@ -16,6 +16,7 @@ from load import PATIENCE_SECONDS, TASKS_PER_SECOND, run
 
 BASE = "debian:bookworm-slim"
 NODES = (1, 2, 3)
+NODES_MAX = 5
 PULL_SECONDS_MAX = 60
 BUILD_SECONDS_MAX = 3600
 LAG_ENTRIES_MAX = TASKS_PER_SECOND
@@ -80,10 +81,10 @@ class Compose:
 
     def __init__(self, name, images):
         self.name, self.images = name, images
-        self.base = free_ports(10)
+        self.base = free_ports(1 + 3 * NODES_MAX)
         self.command = compose_command()
         self.environment = {**os.environ, "COMPOSE_PROJECT_NAME": name, "COMPOSE_FILE": os.path.join(TOP, "docker-compose.yml")}
-        for node in NODES:
+        for node in range(1, NODES_MAX + 1):
             self.environment[f"FILA_NODE{node}_PORT"] = str(self.port(node))
             self.environment[f"FILA_NODE{node}_JSON_PORT"] = str(self.json_port(node))
             self.environment[f"FILA_NODE{node}_HTTP_PORT"] = str(self.http_port(node))
@@ -115,10 +116,10 @@ class Compose:
         return self.base + node
 
     def json_port(self, node):
-        return self.base + len(NODES) + node
+        return self.base + NODES_MAX + node
 
     def http_port(self, node):
-        return self.base + 2 * len(NODES) + node
+        return self.base + 2 * NODES_MAX + node
 
     def server(self, *nodes):
         return ",".join(f"127.0.0.1:{self.port(node)}" for node in nodes or NODES)

@@ -95,6 +95,8 @@ class ControlPlane(abc.ABC):
         spec = self.set["spec"]
         self.set["status"] = {"observedGeneration": self.set["metadata"]["generation"],
                               "updateRevision": revision_of(spec["template"])}
+        for pod in sorted(set(self.pods) - set(self.names), reverse=True):
+            self.delete(pod)
         for pod in self.names:
             if pod not in self.pods:
                 self.pods[pod] = spec["template"]
@@ -143,10 +145,14 @@ class ControlPlane(abc.ABC):
                 return "".join(self.log(self.existing(pod)).splitlines(keepends=True)[-int(count):])
             case ["delete", "pvc", claim, "--wait=false"]:
                 self.deleted_claims.add(claim)
+            case ["delete", "pvc", *claims]:
+                assert not {f"data-{pod}" for pod in self.pods} & set(claims), "kubectl would wait for the pod to end"
+                self.deleted_claims.update(claims)
             case ["delete", "pod", pod] | ["delete", "pod", pod, "--timeout", _]:
                 self.delete(self.existing(pod))
-            case ["wait", condition, name, "--timeout", timeout]:
-                self.wait(condition, self.existing(name), timeout)
+            case ["wait", condition, *names, "--timeout", timeout]:
+                for name in names:
+                    self.wait(condition, self.existing(name), timeout)
             case _:
                 raise AssertionError(f"the stand-in does not know kubectl {' '.join(words)}")
         return ""

@@ -125,6 +125,8 @@ func referencesLeadSomewhere() error {
 	}
 	if headless := found.services[found.set.Spec.ServiceName]; headless.Spec.ClusterIP != core.ClusterIPNone {
 		err = errors.Join(err, fmt.Errorf("%q is no headless service", found.set.Spec.ServiceName))
+	} else if !headless.Spec.PublishNotReadyAddresses {
+		err = errors.Join(err, errors.New("a joining pod is not ready, so it would have no name"))
 	}
 	node := found.set.Spec.Template.Spec.Containers[0]
 	ports := map[string]int32{}

@@ -10,12 +10,10 @@ import unittest
 sys.path += [f"{sys.path[0]}/..", f"{sys.path[0]}/../compose"]
 
 import cluster
+from guide import FIVE_NODES, Guide
 from harness import TOP, main
 from harness.manual import Producer
 from pods import Pods
-from stand_in import run_with
-
-GUIDE = (TOP / "docker/kubernetes/README.md").read_text()
 
 
 class Kubernetes(unittest.TestCase):
@@ -27,39 +25,49 @@ class Kubernetes(unittest.TestCase):
         self.images.build_around(TOP / "build/release/bin")
         self.pods = Pods(name)
         self.addCleanup(self.pods.remove)
+        self.guide = Guide(self.pods)
 
-    def follow(self, heading, image):
-        """Runs the first block below the heading, except for building the image: `image` replaces the guide's."""
-        block = re.search(rf"^#+ {heading}\n.*?^```\n(.*?)^```", GUIDE, re.M | re.S)[1]
-        return self.shell(re.sub(r"registry\.example/fila(:\w+)?", image, re.sub(r"(?m)^docker .*", "", block)))
+    def producer(self) -> Producer:
+        client = cluster.docker("run", "-d", "--label", self.pods.label, "--network", self.pods.name,
+                                "--no-healthcheck", "--entrypoint", "sleep", self.images.now, "1h").strip()
+        return Producer(["docker", "exec", client, "fila", "--server", "fila:50051"], "mail")
 
-    def shell(self, commands: str) -> str:
-        done = run_with("kubectl", self.pods.kubectl, f"set -e\n{commands}")
-        self.assertEqual(done.returncode, 0, done.stdout)
-        return done.stdout
+    def assert_nothing_failed(self, producer: Producer) -> None:
+        self.assertEqual(producer.errors, [])
+        listed = self.guide.shell("kubectl exec fila-2 -- fila task list --queue mail --limit 0 --json")
+        self.assertEqual([json.loads(line)["task_id"] for line in listed.splitlines()], producer.confirmed)
 
     def test_start_upgrade_and_a_lost_volume_cost_no_task_and_no_call(self):
-        status = self.follow("Fila in Kubernetes", self.images.now)
+        status = self.guide.follow("Fila in Kubernetes", self.images.now)
         self.assertEqual(len(re.findall(r"^\d .* yes ", status, re.M)), 3, status)
         ports = {port["name"]: port["port"] for port in self.pods.services["fila"]["ports"]}
         self.assertEqual(ports, {"grpc": 50051, "http": 8080})
-        client = cluster.docker("run", "-d", "--label", self.pods.label, "--network", self.pods.name,
-                                "--no-healthcheck", "--entrypoint", "sleep", self.images.now, "1h").strip()
-        with Producer(["docker", "exec", client, "fila", "--server", "fila:50051"], "mail") as producer:
+        with self.producer() as producer:
             producer.wait_for_more()
-            self.follow("Upgrade, or change settings", self.images.next)
+            self.guide.follow("Upgrade, or change settings", self.images.next)
             for pod in self.pods.names:
                 image = cluster.docker("inspect", "-f", "{{.Config.Image}}", self.pods.container(pod))
                 self.assertEqual(image.strip(), self.images.next)
             producer.wait_for_more()
-            self.follow("Replace a lost volume", self.images.next)
+            self.guide.follow("Replace a lost volume", self.images.next)
             self.assertEqual(self.pods.deleted_claims, set())
             # Now the node with the new volume must be part of the majority.
             cluster.docker("kill", self.pods.container("fila-3"))
             producer.wait_for_more()
-        self.assertEqual(producer.errors, [])
-        listed = self.shell("kubectl exec fila-2 -- fila task list --queue mail --limit 0 --json")
-        self.assertEqual([json.loads(line)["task_id"] for line in listed.splitlines()], producer.confirmed)
+        self.assert_nothing_failed(producer)
+
+    def test_growing_upgrading_and_shrinking_cost_no_task_and_no_call(self) -> None:
+        self.guide.follow("Fila in Kubernetes", self.images.now)
+        with self.producer() as producer:
+            producer.wait_for_more()
+            self.guide.follow("Add nodes", self.images.now, FIVE_NODES)
+            self.assertEqual(self.guide.voters(), [1, 2, 3, 4, 5])
+            self.guide.follow("Upgrade, or change settings", self.images.next, FIVE_NODES)
+            self.guide.follow("Remove nodes", self.images.next)
+            self.assertEqual(self.guide.voters(), [1, 2, 3])
+            cluster.docker("kill", self.pods.container("fila-3"))
+            producer.wait_for_more()
+        self.assert_nothing_failed(producer)
 
 
 if __name__ == "__main__":

@@ -10,11 +10,12 @@ import unittest
 sys.path.append(f"{sys.path[0]}/..")
 
 from control_plane import NAMESPACE, ControlPlane
-from harness import FILA, PATIENCE_SECONDS, TOP, main, wait_until
+from guide import FIVE_NODES, MANIFEST, Guide, peers_of
+from harness import FILA, PATIENCE_SECONDS, main, wait_until
 from harness.cluster import Cluster
+from harness.manual import Producer
 from stand_in import run_with
 
-MANIFEST = (TOP / "docker/kubernetes/fila.yaml").read_text()
 ROLLING_UPDATE = re.sub(r"(?m)^  updateStrategy:.*\n", "", MANIFEST)
 ROLL_OUT = "docker/kubernetes/roll-out.sh"
 Done = subprocess.CompletedProcess[str]
@@ -35,6 +36,7 @@ class Processes(ControlPlane):
         broken = self.image(pod) == "fila:broken"
         # During a handover, nodes are not ready for a moment. Without preemption, only a stop causes one.
         self.cluster.flags = ("--lease_default", "never") if broken else ("--preempt=false",)
+        self.cluster.set_ids(*map(int, re.findall(r":50051:(\d)", peers_of(self.pods[pod])["value"])))
         self.cluster.start(int(pod[-1]))
         if broken:
             self.cluster.processes[int(pod[-1])].wait(PATIENCE_SECONDS)
@@ -88,14 +90,15 @@ class Rollout(unittest.TestCase):
         self.cluster = Cluster(tuple(range(1, size + 1)))
         self.addCleanup(self.cluster.close)
         self.set = Processes(self.cluster)
+        if size == 1:
+            manifest = re.sub(r'(:50051:1),[^"]*', r"\1", manifest).replace("replicas: 3", "replicas: 1")
         self.apply(image, manifest)
         self.set.step()
         if image != "fila:broken":
             self.cluster.wait_ready()
 
     def apply(self, image: str, manifest: str = MANIFEST) -> None:
-        self.set.apply(manifest.replace("image: fila\n", f"image: {image}\n")
-                       .replace("replicas: 3", f"replicas: {len(self.cluster.ids)}"))
+        self.set.apply(manifest.replace("image: fila\n", f"image: {image}\n"))
 
     def script(self, command: str, code: int = 0) -> str:
         program = ("kubectl", self.set.kubectl) if command.startswith(ROLL_OUT) else ("docker", self.set.docker)
@@ -149,6 +152,31 @@ class Rollout(unittest.TestCase):
         self.script("docker/rolling-restart.sh --wait 20")
         self.assertEqual(self.set.deleted, ["fila-1"])
 
+    def test_the_guide_adds_and_removes_nodes_while_a_producer_works(self) -> None:
+        self.begin("fila")
+        guide = Guide(self.set)
+        client = [FILA, "--server", self.cluster.servers, "--timeout", "1m"]
+        with Producer(client, "mail", pause_seconds=0.25) as producer:
+            producer.wait_for_more()
+            self.assertIn("fila-5 runs, but does not vote", guide.follow("Add nodes", "fila", FIVE_NODES))
+            self.assertEqual(guide.voters(), [1, 2, 3, 4, 5])
+            guide.follow("Remove nodes", "fila")
+            self.assertEqual((guide.voters(), self.set.deleted_claims), ([1, 2, 3], {"data-fila-4", "data-fila-5"}))
+            producer.wait_for_more()
+        self.assertEqual((producer.errors, self.cluster.task_ids("mail")), ([], set(producer.confirmed)))
+
+    def test_scaling_down_too_early_stops_no_more_pods_and_left_over_volumes_do_not_vote(self) -> None:
+        self.begin("fila", FIVE_NODES, size=5)
+        self.apply("fila")
+        self.assertIn("no node can stop", self.script(f"{ROLL_OUT} --wait 1", code=1))
+        self.assertEqual(self.set.deleted, ["fila-5", "fila-4"])
+        self.cluster.fila("cluster", "remove-member", "4", "5")
+        self.apply("fila", FIVE_NODES)
+        self.assertIn("fila-4 runs, but does not vote", self.script(ROLL_OUT))
+        self.assertIn("node5 runs, but does not vote", self.script("docker/rolling-restart.sh node5"))
+        self.cluster.fila("cluster", "add-member", "4", "5")
+        self.cluster.wait_ready()
+
     def test_wrong_use_gets_a_clear_error(self) -> None:
         self.begin("fila:broken", size=1)
         for wrong, code, said in (("--wait soon", 2, "takes a number"), ("--namespace", 2, "takes a name"),
@@ -157,4 +185,4 @@ class Rollout(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    main()
+    main(jobs=3)

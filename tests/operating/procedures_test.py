@@ -4,14 +4,12 @@
 import contextlib
 import json
 import re
-import shlex
-import subprocess
 import sys
 import unittest
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import FILA, FILAD, TOP, free_ports, main, wait_until
+from harness import FILA, TOP, main, wait_until
 from harness.cluster import Cluster, caller
 from harness.manual import Producer, commands
 
@@ -38,43 +36,6 @@ class Procedures(unittest.TestCase):
         bench, = commands(MANUAL, "Size a cluster")
         self.assertRegex(cluster.shell(re.sub(r"--duration \S+", "--duration 1s", bench)), r"throughput +[1-9]")
         wait_until("no task is left", lambda: cluster.metric(3, "fila_tasks") == 0)
-
-    def grow(self, size):
-        old, new = self.enterContext(Cluster((1,))), Cluster(tuple(range(1, size + 1)))
-        old.shell("fila enqueue --queue later --delay 1h --task-id delayed x && "
-                  "fila enqueue --queue held --task-id leased x && "
-                  "fila work --queue held --no-ack --lease 1h && fila schedule create nightly --every 24h x")
-        private = free_ports(1)
-        stop, hide, back_up, check = (
-            command.replace("50099", str(private)).replace("/var/lib/fila", f"{old.folder}/1")
-            for command in commands(MANUAL, "Grow from one node to three or five"))
-        servers = f"{old.address(1)},{new.servers}"
-        with Producer([FILA, "--server", servers, "--timeout", "2m"], "mail") as producer:
-            producer.wait_for_more()
-            self.assertEqual(stop, "sudo systemctl stop fila")
-            old.stop(1)
-            flags = shlex.split(hide.removeprefix("sudo -u fila filad"))
-            with subprocess.Popen([FILAD, *flags], stderr=subprocess.DEVNULL) as hidden:
-                try:
-                    wait_until("the node answers",
-                               lambda: old.fila("--server", f"127.0.0.1:{private}", "status", check=False))
-                    old.shell(back_up)
-                finally:
-                    hidden.terminate()
-            new.flags = ("--restore", f"{old.folder}/fila-backup")
-            self.enterContext(new).wait_ready()
-            self.assertRegex(new.shell(check), r"(?s)held.*later.*mail")
-            producer.wait_for_more()
-        self.assertEqual(producer.errors, [])
-        self.assertEqual(new.task_ids("mail"), set(producer.confirmed))
-        self.assertEqual(new.task_ids("later") | new.task_ids("held"), {"delayed", "leased"})
-        self.assertIn("nightly", new.fila("schedule", "list"))
-
-    def test_one_node_grows_to_three_while_a_producer_works(self):
-        self.grow(3)
-
-    def test_one_node_grows_to_five_while_a_producer_works(self):
-        self.grow(5)
 
     def test_a_queue_moves_to_another_cluster(self):
         old, new = self.enterContext(Cluster((1,))), self.enterContext(Cluster((1,)))
