@@ -6,9 +6,9 @@
 //	worker := fila.Worker{Client: client, Queue: "mail", Handler: send}
 //	err = worker.Run(ctx)
 //
-// Calls go only to the addresses that you give: to the leader if the client can reach it there, otherwise to any node,
-// which forwards them. The client repeats a call until its outcome is known. That is safe, because each repeat has the
-// same ids.
+// The client learns the cluster's nodes from the addresses that you give. Calls go to the leader if the client can reach
+// it, otherwise to any node, which forwards them. The client repeats a call until its outcome is known. That is safe,
+// because each repeat has the same ids.
 package fila
 
 import (
@@ -30,8 +30,8 @@ const localServers = "127.0.0.1:50051,127.0.0.1:50052,127.0.0.1:50053"
 // Config says how to reach a cluster. The zero value works: what is empty comes from the environment variables that the
 // command fila uses too.
 type Config struct {
-	// The addresses of all nodes, as host:port. Default: $FILA_SERVERS, which separates them with commas, or else three
-	// nodes on this machine.
+	// Addresses of nodes, as host:port; the client learns the others. Default: $FILA_SERVERS, which separates them with
+	// commas, or else three nodes on this machine.
 	Servers []string
 	// A PEM file with the authorities to trust. If it is set, connections use TLS. Default: $FILA_CLIENT_TLS_CA.
 	TLSCA string

@@ -3,51 +3,104 @@ package fila
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 )
 
-var errClosed = status.Error(codes.Canceled, "the client is closed")
+var (
+	errClosed    = status.Error(codes.Canceled, "the client is closed")
+	errForgotten = status.Error(codes.Unavailable, "the client no longer uses this address")
+)
 
-// cluster chooses the node for each call. It uses only the addresses that the user gave, never those that nodes
-// advertise: behind a tunnel, these can belong to another cluster.
+// cluster chooses the node for each call. The addresses that the user gave decide which cluster is meant. An advertised
+// address is used only if the node there reports that cluster's id: behind a tunnel, it can belong to another one.
 type cluster struct {
-	nodes    []*node
+	security *security
+	given    int             // how many of the first nodes the user gave
 	open     context.Context // ends when the client is closed
 	end      context.CancelFunc
 	watching sync.Once
 	turn     atomic.Uint64
+	choices  atomic.Pointer[choices]
+
+	mutex  sync.Mutex // taken before that of a node
+	nodes  []*node
+	roster roster
+}
+
+// choices are the nodes that calls can go to, best first.
+type choices struct {
+	voters []target
+	others []target // given addresses whose nodes are joining, removed or behind
+	given  []target
+}
+
+type target struct {
+	*node
+	clusterID string // if it is not empty, a node of another cluster must refuse the call
+}
+
+func (t target) nameCluster(ctx context.Context) context.Context {
+	if t.clusterID == "" {
+		return ctx
+	}
+	return metadata.AppendToOutgoingContext(ctx, "fila-cluster", t.clusterID)
 }
 
 func newCluster(servers []string, security *security) (*cluster, error) {
-	c := &cluster{}
 	for _, server := range servers {
 		l, err := newLink(server, security) // only checks the options
 		if err != nil {
 			return nil, fmt.Errorf("fila: %w", err)
 		}
 		l.Close()
-		c.nodes = append(c.nodes, &node{address: server, security: security, cluster: c})
 	}
+	c := &cluster{security: security, given: len(servers)}
 	c.open, c.end = context.WithCancel(context.Background())
+	for _, server := range servers {
+		n := c.newNode(server)
+		n.given = true
+		c.nodes = append(c.nodes, n)
+	}
+	c.publish()
 	return c, nil
 }
 
-// choose returns the leader. If there is none among the nodes, those that answer take turns, or else all of them.
-func (c *cluster) choose() *node {
+func (c *cluster) newNode(address string) *node {
+	n := &node{address: address, security: c.security, cluster: c, news: make(chan struct{}, 1)}
+	n.open, n.end = context.WithCancel(c.open)
+	return n
+}
+
+// choose returns the best node that answers. If none does, the given addresses take turns.
+func (c *cluster) choose() target {
+	choices := c.choices.Load()
 	c.watching.Do(func() {
-		for _, n := range c.nodes {
-			go n.watch()
+		for _, n := range choices.given {
+			n.start()
 		}
 	})
-	var leader *node
+	if voter := c.chooseAmong(choices.voters); voter.node != nil {
+		return voter
+	}
+	if other := c.chooseAmong(choices.others); other.node != nil {
+		return other
+	}
+	return c.nextOf(choices.given)
+}
+
+// chooseAmong returns the leader. If it is not among them, those that answer take turns.
+func (c *cluster) chooseAmong(targets []target) target {
+	var leader target
 	var newest time.Time
-	candidates := make([]*node, 0, 9)
-	for _, n := range c.nodes {
+	candidates := make([]target, 0, 9)
+	for _, n := range targets {
 		if state := n.state.Load(); state != nil {
 			candidates = append(candidates, n)
 			if state.leadsSince.After(newest) { // a frozen leader never says that it has lost leadership
@@ -55,17 +108,31 @@ func (c *cluster) choose() *node {
 			}
 		}
 	}
-	if leader != nil {
+	if leader.node != nil || len(candidates) == 0 {
 		return leader
 	}
-	if len(candidates) == 0 {
-		candidates = c.nodes
+	return c.nextOf(candidates)
+}
+
+func (c *cluster) nextOf(targets []target) target {
+	return targets[(c.turn.Add(1)-1)%uint64(len(targets))]
+}
+
+// rivalsOf returns the node, and those that could take over its calls.
+func (c *cluster) rivalsOf(n *node) []*node {
+	choices, rivals := c.choices.Load(), []*node{n}
+	for _, other := range slices.Concat(choices.voters, choices.others) {
+		if other.node != n {
+			rivals = append(rivals, other.node)
+		}
 	}
-	return candidates[(c.turn.Add(1)-1)%uint64(len(candidates))]
+	return rivals
 }
 
 func (c *cluster) close() {
 	c.end()
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
 	for _, n := range c.nodes {
 		n.disconnect(nil)
 	}

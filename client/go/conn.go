@@ -112,13 +112,16 @@ func (c *conn) attempt(ctx context.Context, wait time.Duration, size int, method
 	link, release, err := node.link(lane, size)
 	if err == nil {
 		defer release()
-		err = link.Invoke(ctx, method, request, response, append(slices.Clip(options), grpc.Peer(&reached))...)
+		err = link.Invoke(node.nameCluster(ctx), method, request, response, append(slices.Clip(options), grpc.Peer(&reached))...)
 	}
 	if err == nil {
 		return nil
 	}
 	failure := errorOf(err)
 	node.reconsider(failure, link, version)
+	if failure.Reason == "WRONG_CLUSTER" {
+		node.askSoon()
+	}
 	if reached.Addr == nil { // the call was never sent
 		failure.OutcomeUnknown = false
 	}
@@ -135,11 +138,14 @@ func (c *conn) NewStream(ctx context.Context, stream *grpc.StreamDesc, method st
 		files = node.security.reread()
 		link, release, err = node.link(waitingLane, 0)
 	}
+	if err == errForgotten { // since it was chosen
+		return c.NewStream(ctx, stream, method, options...)
+	}
 	if err != nil {
 		return nil, err
 	}
 	release = sync.OnceFunc(release)
-	opened, err := link.NewStream(ctx, stream, method, append(slices.Clip(options), grpc.OnFinish(func(error) { release() }))...)
+	opened, err := link.NewStream(node.nameCluster(ctx), stream, method, append(slices.Clip(options), grpc.OnFinish(func(error) { release() }))...)
 	if err != nil {
 		release()
 	}

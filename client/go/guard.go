@@ -80,7 +80,7 @@ func (n *node) isStuck(l *link) bool {
 			}
 		case time.Now().After(nextRivals):
 			nextRivals = time.Now().Add(rivalsApart)
-			for _, rival := range n.cluster.nodes {
+			for _, rival := range n.cluster.rivalsOf(n) {
 				go rival.probeAnew(ctx, answers)
 			}
 		}

@@ -26,12 +26,20 @@ const (
 	lanes
 )
 
-// node is one of the addresses that the user gave.
+// node is an address that the user gave, or that a voter advertises.
 type node struct {
 	address  string
 	security *security
 	cluster  *cluster
 	state    atomic.Pointer[nodeState] // nil while it does not answer
+	given    bool
+	open     context.Context // ends when the node is forgotten, or the client is closed
+	end      context.CancelFunc
+	news     chan struct{} // wakes keepAsking
+
+	// Guarded by the cluster's mutex.
+	answer   *clusterStatus // the last one on the current connection
+	believed bool           // it was from our cluster, and not outdated
 
 	mutex   sync.Mutex
 	links   [lanes][]*link
@@ -41,6 +49,37 @@ type node struct {
 type nodeState struct {
 	leadsSince time.Time // zero if it does not lead
 	roundTrip  time.Duration
+}
+
+func (n *node) start() {
+	go n.watch()
+	go n.keepAsking()
+}
+
+func (n *node) askSoon() {
+	select {
+	case n.news <- struct{}{}:
+	default:
+	}
+}
+
+// forget closes each connection after its last call, and opens no more.
+func (n *node) forget() {
+	n.end()
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	for _, l := range slices.Concat(n.links[:]...) {
+		n.retired = append(n.retired, l)
+		go n.closeWhenIdle(l)
+	}
+	n.links = [lanes][]*link{}
+}
+
+// quickLink returns a connection for the client's own questions, which no guard watches.
+func (n *node) quickLink() (*link, error) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	return n.linkWithRoom(quickLane)
 }
 
 // link returns a connection for a call, and counts the call until release is called.
@@ -65,6 +104,9 @@ func (n *node) linkWithRoom(lane lane) (*link, error) {
 		if calls, _ := l.load(); lane != waitingLane || calls < waitsOfLinkMax {
 			return l, nil
 		}
+	}
+	if n.open.Err() != nil {
+		return nil, errForgotten
 	}
 	var options []grpc.DialOption
 	if lane == quickLane { // ends the watch of a host that has vanished, even if no call goes to it
@@ -138,22 +180,21 @@ func (n *node) closeWhenIdle(l *link) {
 	n.retired = slices.DeleteFunc(n.retired, func(other *link) bool { return other == l })
 }
 
-// watch keeps the state up to date until the client is closed.
+// watch keeps the state up to date for as long as the node is open.
 func (n *node) watch() {
 	for pause := pauseMin; ; pause = min(pause*3/2, pauseMax) {
-		n.mutex.Lock()
-		l, err := n.linkWithRoom(quickLane)
-		n.mutex.Unlock()
+		l, err := n.quickLink()
 		if err != nil {
 			return
 		}
-		if l.probe(n.cluster.open) && n.follow(l) {
+		if l.probe(n.open) && n.follow(l) {
 			n.state.Store(&nodeState{}) // a proxy or server without the health service can still forward calls
 			pause = pauseMax
 		} else {
 			n.state.Store(nil)
+			n.cluster.note(n, nil) // the next connection may lead to another cluster
 		}
-		if sleep(n.cluster.open, jitter(pause)) != nil {
+		if sleep(n.open, jitter(pause)) != nil {
 			return
 		}
 	}
@@ -162,7 +203,7 @@ func (n *node) watch() {
 // follow reads the health service "fila.leader", which only the leader reports as SERVING. When the stream ends, it
 // reports whether the server still answers.
 func (n *node) follow(l *link) bool {
-	ctx, cancel := context.WithCancel(n.cluster.open)
+	ctx, cancel := context.WithCancel(n.open)
 	defer cancel()
 	began := time.Now()
 	stream, err := grpc_health_v1.NewHealthClient(l).Watch(ctx, &grpc_health_v1.HealthCheckRequest{Service: "fila.leader"})
@@ -180,6 +221,7 @@ func (n *node) follow(l *link) bool {
 			state.leadsSince = time.Now()
 		}
 		n.state.Store(&state)
+		n.askSoon()
 	}
 	n.reconsider(errorOf(err), l, 0)
 	return answered(err)

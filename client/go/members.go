@@ -1,0 +1,167 @@
+package fila
+
+import (
+	"context"
+	"net"
+	"slices"
+	"time"
+
+	"fila.example/fila/filapb"
+)
+
+// This file decides which cluster is meant, and which addresses belong to it. No call waits for that.
+const (
+	refreshEvery = 5 * time.Second // also while idle: all nodes could be replaced before the next call
+	rollCallMax  = 3 * time.Second // for a voter to show that its cluster still runs
+	nodesMax     = 64              // further voters are ignored
+)
+
+func askStatus(ctx context.Context, l *link, timeout time.Duration) (*clusterStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return filapb.NewClusterServiceClient(l).GetClusterStatus(ctx, &filapb.GetClusterStatusRequest{})
+}
+
+// keepAsking asks for the node's status regularly, and whenever it connects or its role changes.
+func (n *node) keepAsking() {
+	for pause, retry := refreshEvery, pauseMin; ; {
+		select {
+		case <-n.open.Done():
+			return
+		case <-n.news:
+			retry = pauseMin
+		case <-time.After(pause):
+		}
+		l, err := n.quickLink()
+		if err != nil {
+			return
+		}
+		pause = refreshEvery
+		answer, err := askStatus(n.open, l, connectTimeout)
+		if err != nil && answered(err) {
+			n.reconsider(errorOf(err), l, 0)
+			continue
+		}
+		if n.given && answer.GetClusterId() != "" {
+			n.cluster.follow(n, answer)
+		}
+		if !n.cluster.note(n, answer) && answer != nil {
+			pause, retry = retry, min(2*retry, refreshEvery) // it may be about to join or catch up
+		}
+	}
+}
+
+// follow switches to the cluster that a given address reports, unless the current one is still in use.
+func (c *cluster) follow(n *node, answer *clusterStatus) {
+	c.mutex.Lock()
+	known, nodes := c.roster, c.nodes
+	suspect := known.mayBeWipedFounder(answer)
+	inUse := slices.ContainsFunc(nodes, func(other *node) bool {
+		serves := other.given && known.owns(other.answer) && other.answer.LeaderId != 0
+		return other != n && (serves || suspect && known.fromVoter(other.answer))
+	})
+	c.mutex.Unlock()
+	if known.owns(answer) || inUse || suspect && c.callRoll(known, nodes) {
+		return
+	}
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.roster.clusterID == known.clusterID {
+		c.roster = roster{clusterID: answer.ClusterId}
+	}
+}
+
+// callRoll reports whether a voter answers. It uses new connections, because the old ones may still be waiting to
+// reconnect after an outage.
+func (c *cluster) callRoll(known roster, nodes []*node) bool {
+	answers := make(chan *clusterStatus, len(nodes))
+	for _, n := range nodes {
+		go func() {
+			var answer *clusterStatus
+			if l, err := newLink(n.address, c.security); err == nil {
+				defer l.Close()
+				answer, _ = askStatus(c.open, l, rollCallMax)
+			}
+			answers <- answer
+		}()
+	}
+	for range nodes {
+		if known.fromVoter(<-answers) {
+			return true
+		}
+	}
+	return false
+}
+
+// note records a node's answer, or nil if it has stopped answering. It reports whether the client believes the answer.
+func (c *cluster) note(n *node, answer *clusterStatus) bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	n.answer, n.believed = answer, c.roster.learn(answer)
+	before := c.nodes
+	c.nodes = c.nodesForVoters()
+	c.publish()
+	for _, old := range before {
+		if !slices.Contains(c.nodes, old) {
+			old.forget()
+		}
+	}
+	return n.believed
+}
+
+// nodesForVoters returns the given nodes, and one for each voter that these don't reach. It needs the mutex.
+func (c *cluster) nodesForVoters() []*node {
+	nodes := slices.Clone(c.nodes[:c.given])
+	for id, address := range c.roster.voters {
+		reaches := func(n *node) bool {
+			return n.address == address || n.given && c.roster.owns(n.answer) && n.answer.NodeId == id
+		}
+		if len(nodes) >= nodesMax || slices.ContainsFunc(nodes, reaches) || !c.mayDial(address) {
+			continue
+		}
+		if i := slices.IndexFunc(c.nodes, reaches); i >= 0 {
+			nodes = append(nodes, c.nodes[i])
+			continue
+		}
+		n := c.newNode(address)
+		n.start()
+		nodes = append(nodes, n)
+	}
+	return nodes
+}
+
+// mayDial keeps a token without TLS on this machine if all given addresses are here, as with a tunnel.
+func (c *cluster) mayDial(address string) bool {
+	if _, err := parseAddress(address); err != nil {
+		return false
+	}
+	exposed := c.security.files.token != "" && c.security.files.ca == ""
+	isRemote := func(n *node) bool { return !isLoopback(n.address) }
+	return !exposed || isLoopback(address) || slices.ContainsFunc(c.nodes[:c.given], isRemote)
+}
+
+func isLoopback(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+// publish makes the current choices known to calls. It needs the mutex.
+func (c *cluster) publish() {
+	next := &choices{}
+	for _, n := range c.nodes {
+		choice := target{node: n}
+		if !n.given || c.roster.changed() {
+			choice.clusterID = c.roster.clusterID
+		}
+		if n.given {
+			next.given = append(next.given, choice)
+		}
+		switch unknown := n.given && n.answer == nil; {
+		case n.believed && c.roster.fromVoter(n.answer), unknown && !c.roster.changed():
+			next.voters = append(next.voters, choice)
+		case unknown, n.given && c.roster.owns(n.answer):
+			next.others = append(next.others, choice)
+		}
+	}
+	c.choices.Store(next)
+}

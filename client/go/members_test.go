@@ -1,0 +1,52 @@
+package fila
+
+import (
+	"maps"
+	"testing"
+
+	"fila.example/fila/filapb"
+)
+
+func TestARosterNeverGoesBackToOlderVoters(t *testing.T) {
+	type voters = map[uint32]string
+	known := roster{clusterID: "ours"}
+	for _, step := range []struct {
+		what, cluster string
+		index         uint64
+		said, want    voters
+	}{
+		{"the first answer", "ours", 0, voters{1: "a:1", 2: "b:1"}, voters{1: "a:1", 2: "b:1"}},
+		{"a change, without an address", "ours", 7, voters{2: "", 3: "c:1"}, voters{2: "b:1", 3: "c:1"}},
+		{"version 0.2.0", "ours", 0, voters{2: "b:2", 3: "c:1"}, voters{2: "b:2", 3: "c:1"}},
+		{"an outdated node", "ours", 6, voters{1: "a:1", 2: "b:1"}, voters{2: "b:2", 3: "c:1"}},
+		{"another cluster", "other", 9, voters{1: "x:1"}, voters{2: "b:2", 3: "c:1"}},
+	} {
+		answer := &clusterStatus{ClusterId: step.cluster, ConfigurationIndex: step.index}
+		for id, address := range step.said {
+			answer.Members = append(answer.Members, &filapb.Member{NodeId: id, Address: address, Reachable: true})
+		}
+		if known.learn(answer); !maps.Equal(known.voters, step.want) {
+			t.Fatalf("after %s: %v", step.what, known.voters)
+		}
+	}
+}
+
+func TestATokenWithoutTLSStaysInItsTunnel(t *testing.T) {
+	for _, each := range []struct {
+		given, advertised string
+		files             securityFiles
+		want              bool
+	}{
+		{"localhost:1", "node.test:1", securityFiles{token: "token"}, false},
+		{"localhost:1", "[::1]:2", securityFiles{token: "token"}, true},
+		{"localhost:1", "node.test:1", securityFiles{token: "token", ca: "ca.pem"}, true},
+		{"localhost:1", "node.test:1", securityFiles{}, true},
+		{"other.test:1", "node.test:1", securityFiles{token: "token"}, true},
+		{"localhost:1", "", securityFiles{}, false},
+	} {
+		c := cluster{security: &security{files: each.files}, given: 1, nodes: []*node{{address: each.given}}}
+		if c.mayDial(each.advertised) != each.want {
+			t.Errorf("wrong for %+v", each)
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package fila
+
+import (
+	"slices"
+
+	"fila.example/fila/filapb"
+)
+
+type clusterStatus = filapb.GetClusterStatusResponse
+
+// roster is what a client knows about its cluster's voters. It never goes back to older ones. The rules are in
+// docs/CLIENTS.md.
+type roster struct {
+	clusterID string            // empty until a given address has reported one
+	index     uint64            // of the last change to the members
+	voters    map[uint32]string // advertised addresses by id; empty if no node has reported one yet
+}
+
+func (r *roster) changed() bool { return r.index > 0 }
+
+func (r *roster) has(id uint32) bool {
+	_, found := r.voters[id]
+	return found
+}
+
+// owns reports whether the answer, which can be nil, is from this cluster.
+func (r *roster) owns(answer *clusterStatus) bool {
+	return r.clusterID != "" && answer.GetClusterId() == r.clusterID
+}
+
+func (r *roster) fromVoter(answer *clusterStatus) bool { return r.owns(answer) && r.has(answer.NodeId) }
+
+// isOutdated reports whether the node has missed a change. The index alone does not show that, because version 0.2.0
+// reports none.
+func (r *roster) isOutdated(answer *clusterStatus) bool {
+	unknown := func(member *filapb.Member) bool { return !r.has(member.NodeId) }
+	return answer.ConfigurationIndex < r.index &&
+		(len(answer.Members) != len(r.voters) || slices.ContainsFunc(answer.Members, unknown))
+}
+
+// mayBeWipedFounder is for an answer from another cluster. A former single node forms one if it loses its disk and has
+// no `peers`.
+func (r *roster) mayBeWipedFounder(answer *clusterStatus) bool {
+	return r.changed() && len(answer.Members) == 1
+}
+
+// learn returns false, and ignores the answer, if it is outdated or from another cluster.
+func (r *roster) learn(answer *clusterStatus) bool {
+	if !r.owns(answer) || r.isOutdated(answer) {
+		return false
+	}
+	voters := map[uint32]string{}
+	for _, member := range answer.Members {
+		address := r.voters[member.NodeId] // a node that can't reach a voter may have its old address, or none
+		if address == "" || member.Reachable && member.Address != "" {
+			address = member.Address
+		}
+		voters[member.NodeId] = address
+	}
+	r.index, r.voters = max(r.index, answer.ConfigurationIndex), voters
+	return true
+}
