@@ -42,6 +42,10 @@ class ProcessWire(Wire):
             return self._call_in_greenlet(step, sys.modules["gevent"].get_hub())
         return self._own.call(step) if grpc_works() else super().call(step)
 
+    def call_in_background(self, step: Try) -> Outcome:
+        """For a thread of this package, which must not get an event loop of gevent."""
+        return self._own.call(step) if grpc_works() else super().call(step)
+
     def close(self) -> None:
         if grpc_works():
             self._own.close()

@@ -1,24 +1,29 @@
 """Which node to ask. The addresses that the user gave decide which cluster is meant.
 
 An address that a node advertises can mean something else here, for example behind a tunnel. So it is used only if the
-node there reports the same cluster id. Otherwise calls go to a given address, whose node forwards them.
+node there reports the same cluster id. Otherwise calls go to a given address, whose node forwards them. A node
+that does not vote is the last choice.
 """
 
 from __future__ import annotations
 
+import contextlib
 import logging
 import time
-from typing import Dict, List, Optional, Sequence
+from typing import Dict, Iterator, List, Optional, Sequence, Set, Tuple
 
-from fila._steps import Knock, Steps
+from fila import _roster
+from fila._roster import Roster, Status
+from fila._steps import Knock, Steps, Try
 from fila.errors import Failure, no_answer, wrong_cluster
 from fila.v1 import cluster_pb2
 
 KNOCK_SECONDS = 0.5  # for a node to show that it is there, before the next one is asked too
 LOOK_SECONDS = 10.0  # at most, between tries to reach the leader; and between checks of a given address
+ROLL_CALL_SECONDS = 2.0  # for the voters to show that their cluster still runs
+QUESTION_SECONDS = 5.0  # for one in the background
 
 log = logging.getLogger("fila")
-Status = cluster_pb2.GetClusterStatusResponse
 
 
 class Route:
@@ -26,10 +31,10 @@ class Route:
 
     def __init__(self, given: Sequence[str]) -> None:
         self.node = ""  # the one that is asked: the leader, if it can be reached
-        self._given = list(given)
-        self._members: List[str] = []
-        self._cluster = ""  # as a given address has reported it
-        self._source = ""  # that address
+        self._given = tuple(given)
+        self._roster = Roster()
+        self._source = self._given[0]  # the given address that has reported the cluster
+        self._ids: Dict[str, int] = {}  # of the cluster's nodes, by the address at which they last answered
         self._leader = ""  # as last heard
         self._failed: Dict[str, float] = {}  # when, for nodes that have not answered since
         self._look_at, self._look_pause = 0.0, KNOCK_SECONDS  # for a leader among these
@@ -37,11 +42,11 @@ class Route:
 
     @property
     def nodes(self) -> List[str]:
-        return list(dict.fromkeys(self._given + self._members))
+        return list(dict.fromkeys([*self._given, *self._roster.addresses]))
 
     def cluster_for(self, node: str) -> str:
-        """The cluster that the node must belong to. Empty for a given address."""
-        return "" if node in self._given else self._cluster
+        """The cluster that the node must belong to. Empty for a given address, until the members change."""
+        return "" if node in self._given and not self._roster.changed_at else self._roster.cluster
 
     def answered(self, leader: str) -> None:
         self._leader = leader or self._leader
@@ -65,12 +70,25 @@ class Route:
         status = yield from self._look(leader, deadline)
         if status is None:
             return node
-        if not self._cluster or status.cluster_id != self._cluster:
+        if not self._roster.believes(status):
             self._failed[leader] = time.monotonic()
             self.node = ""  # the next call asks whether the given addresses have a new id
             return node
         self.node, self._look_pause = leader, KNOCK_SECONDS
         return leader
+
+    def questions(self) -> Iterator[Try]:
+        """For the lookout, which passes each outcome to refreshed()."""
+        for node in self._in_order() if self._roster.cluster else ():
+            yield Try(node, cluster_pb2.GetClusterStatusRequest(), QUESTION_SECONDS)
+
+    def refreshed(self, node: str, status: Optional[Status]) -> bool:
+        """Whether no other node needs to be asked."""
+        if status is None or status.cluster_id != self._roster.cluster:
+            self._failed[node] = time.monotonic()
+            return False
+        self._note(node, status)
+        return all(self._merits(status))
 
     def _check_source(self, deadline: float) -> Steps[None]:
         """The given addresses can lead to a new cluster while the old one still runs."""
@@ -78,15 +96,17 @@ class Route:
         status = yield from self._look(self._source, deadline)
         if status is None:
             self._source = self._given[(self._given.index(self._source) + 1) % len(self._given)]
-        elif status.cluster_id not in ("", self._cluster):
+        elif status.cluster_id not in ("", self._roster.cluster) and not self._roster.may_be_wiped_founder(status):
             self.node = ""
 
     def _search(self, deadline: float) -> Steps[str]:
-        """The first node that knows a leader; failing that, any that answers."""
+        """The first voter that knows a leader; failing that, any node that answers."""
+        self._learn(self._roster.updated(_roster.shared(self._given)))
         found: Dict[str, Status] = {}
         others: Dict[str, Status] = {}  # given addresses with a new id
+        suspects: Dict[str, Status] = {}  # the same, but they may be wiped founders
         problem = no_answer("there was no time to ask a node")
-        for node in sorted(self.nodes, key=lambda node: self._failed.get(node, 0.0)):
+        for node in self._in_order():
             if time.monotonic() >= deadline:
                 break
             if others and node not in self._given:
@@ -98,35 +118,84 @@ class Route:
                     raise
                 problem = failure if failure.retry else problem
                 continue
-            if node in self._given and not self._cluster:
-                self._cluster, self._source = status.cluster_id, node
-            if status.cluster_id == self._cluster or (node in self._given and not status.cluster_id):
+            if status.cluster_id == self._roster.cluster or (node in self._given and not status.cluster_id):
                 found[node] = status
-                if status.leader_id:
+                if all(self._merits(status)):
                     break
             elif node in self._given:
-                others[node] = status
+                (suspects if self._roster.may_be_wiped_founder(status) else others)[node] = status
             else:
                 self._failed[node] = time.monotonic()
                 problem = wrong_cluster(node)
-        if others and not any(node in self._given and status.cluster_id for node, status in found.items()):
+        given = [status for node, status in found.items() if node in self._given and status.cluster_id]
+        if others and not any(status.leader_id or self._roster.is_from_voter(status) for status in given):
             found = others
+        elif suspects and not any(status.leader_id or self._roster.is_from_voter(status) for status in found.values()):
+            found = (yield from self._call_roll()) or suspects
         if not found:
             raise problem
-        node = max(found, key=lambda node: bool(found[node].leader_id))
+        node = max(found, key=lambda node: self._merits(found[node]))
         self._adopt(node, found[node])
         return node
 
+    def _in_order(self) -> Iterator[str]:
+        """Each node once, the most promising first. That includes those that are learned meanwhile."""
+        asked: Set[str] = set()
+        while left := [node for node in self.nodes if node not in asked]:
+            node = min(left, key=lambda node: (self._failed.get(node, 0.0), self._lacks_vote(node), node != self.node))
+            asked.add(node)
+            yield node
+
+    def _merits(self, status: Status) -> Tuple[bool, bool, bool]:
+        """Of the node that has answered, the most important first."""
+        return self._roster.believes(status), bool(status.leader_id), self._roster.is_from_voter(status)
+
+    def _lacks_vote(self, node: str) -> bool:
+        return self._ids.get(node) not in (None, *self._roster.voters)
+
+    def _call_roll(self) -> Steps[Dict[str, Status]]:
+        """A voter that answers, if any. A call's deadline must not cut this short, or it would decide the matter."""
+        until = time.monotonic() + ROLL_CALL_SECONDS
+        for node in self._in_order():
+            with contextlib.suppress(Failure):
+                status = yield from self._knock(node, max(KNOCK_SECONDS, until - time.monotonic()))
+                if self._roster.is_from_voter(status):
+                    return {node: status}
+        return {}
+
     def _adopt(self, node: str, status: Status) -> None:
         if node in self._given and status.cluster_id:
-            if status.cluster_id != self._cluster:
-                log.warning("%s now belongs to cluster %s instead of %s", node, status.cluster_id, self._cluster)
-            self._cluster, self._source = status.cluster_id, node
-            self._check_at = time.monotonic() + LOOK_SECONDS
-        if status.cluster_id:
-            self._members = [member.address for member in status.members if member.address]
+            if status.cluster_id != self._roster.cluster:
+                log.warning("%s now belongs to cluster %s instead of %s", node, status.cluster_id, self._roster.cluster)
+                self._roster, self._ids = Roster(status.cluster_id), {}
+                self._note(node, status)
+            self._source, self._check_at = node, time.monotonic() + LOOK_SECONDS
         self._leader = next((member.address for member in status.members if member.node_id == status.leader_id), "")
         self.node = node
+
+    def _note(self, node: str, status: Status) -> None:
+        self._failed.pop(node, None)
+        if node in self._given and status.cluster_id and not self._roster.cluster:
+            self._roster, self._source = Roster(status.cluster_id), node
+        if status.cluster_id == self._roster.cluster:
+            self._ids[node] = status.node_id
+            self._learn(self._roster.after(status))
+        else:
+            self._ids.pop(node, None)
+
+    def _learn(self, roster: Roster) -> None:
+        before = self._roster
+        if roster == before:
+            return
+        self._roster = roster
+        _roster.share(self._given, roster)
+        if self._lacks_vote(self.node):
+            self.node = ""
+        for node in set(before.addresses) - set(self.nodes):
+            self._ids.pop(node, None)
+            self._failed.pop(node, None)
+            if self._leader == node:
+                self._leader = ""
 
     def _look(self, node: str, deadline: float) -> Steps[Optional[Status]]:
         """For a call that has a node already. It does not wait for one that has failed before."""
@@ -143,6 +212,6 @@ class Route:
             self._failed[node] = time.monotonic()
             failure.error.maybe_done = False  # this was only a question
             raise
-        self._failed.pop(node, None)
         status: Status = answer.response
+        self._note(node, status)
         return status

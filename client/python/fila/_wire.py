@@ -175,6 +175,17 @@ class GrpcWire(Wire):
             if isinstance(outcome, Answer) or (isinstance(outcome, Failure) and outcome.error.reason):
                 node.heard_at = self._clock
                 node.round_trip = min(node.round_trip, time.monotonic() - began)
+            if isinstance(outcome, Answer) and type(outcome.response) is type(node.status):
+                node.status = outcome.response
+                self._forget_removed(node)
+
+    def _forget_removed(self, source: _Node) -> None:
+        index = source.status.configuration_index
+        kept = {*self._settings.servers, *(member.address for member in source.status.members)}
+        for node in list(self._nodes.values()):
+            is_unused = node is not source and not node.calls and not node.knocks
+            if is_unused and index and node.status.configuration_index <= index and node.address not in kept:
+                self._cut(self._nodes.pop(node.address), f"{node.address} was removed")
 
     def _node(self, address: str) -> _Node:
         return self._nodes.get(address) or self._nodes.setdefault(address, _Node(address))

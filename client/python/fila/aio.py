@@ -9,6 +9,7 @@ from datetime import datetime
 from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Set, Tuple, TypeVar
 
 from fila import _calls, _hooked, _run, _settings
+from fila._lookout import Lookout
 from fila._process import ProcessWire
 from fila._steps import Answer, Outcome, Pause, Steps
 from fila._watchdog import STUCK_SECONDS
@@ -38,6 +39,7 @@ class Client:
         self._settings = settings
         self._calls = _calls.Calls(settings.servers, settings.timeout, hooks)
         self._wire = ProcessWire(settings)
+        self._lookout = Lookout(self._calls._route, self._wire)
         self._runs: Set[_run.Run] = set()
 
     async def enqueue(self, queue: str, payload: object, *, id: Label = "", headers: Optional[Mapping[str, str]] = None,
@@ -104,6 +106,7 @@ class Client:
 
     async def close(self) -> None:
         """Closes the connections."""
+        self._lookout.stop()
         self._wire.close()
 
     async def __aenter__(self) -> Client:
@@ -119,6 +122,7 @@ class Client:
         self._begin(*(state if isinstance(state, tuple) else (state, ())))  # version 0.2.0 pickled only the settings
 
     async def _carry_out(self, steps: Steps[T]) -> T:
+        self._lookout.start()
         try:
             step = next(steps)
             while True:

@@ -21,7 +21,7 @@ try:
 except ModuleNotFoundError as missing:
     raise ModuleNotFoundError(f"fila.celery needs Celery 5.2 or later: {missing}", name=missing.name) from None
 
-from fila import _process
+from fila import _process, _roster
 from fila._celery import broadcast_channel, broadcast_lines, broker, calls, channel, health, routes
 from fila._celery.broadcast_jobs import shared_client
 
@@ -107,6 +107,7 @@ def _prepare_worker(sender: Any, **_: Any) -> None:
     sender.app.steps["consumer"].update((steps.Mingle, steps.UnbufferedEvents, steps.HiddenToken))
     if issubclass(concurrency.get_implementation(sender.pool_cls), concurrency.get_implementation("prefork")):
         _process.expect_forks()
+        _roster.expect_children()
 
 
 def _note_worker(sender: Any, **_: Any) -> None:

@@ -9,6 +9,7 @@ from datetime import datetime
 from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Tuple, TypeVar
 
 from fila import _calls, _hooked, _settings, aio
+from fila._lookout import Lookout
 from fila._process import ProcessWire
 from fila._steps import Answer, Pause, Steps
 from fila._watchdog import STUCK_SECONDS
@@ -39,6 +40,7 @@ class Client:
         self._settings = settings
         self._calls = _calls.Calls(settings.servers, settings.timeout, hooks)
         self._wire = ProcessWire(settings)
+        self._lookout = Lookout(self._calls._route, self._wire)
         self._workers: List[aio.Client] = []
 
     def enqueue(self, queue: str, payload: object, *, id: Label = "", headers: Optional[Mapping[str, str]] = None,
@@ -131,6 +133,7 @@ class Client:
 
     def close(self) -> None:
         """Closes the connections. The next call opens new ones."""
+        self._lookout.stop()
         self._wire.close()
 
     def __enter__(self) -> Client:
@@ -146,6 +149,7 @@ class Client:
         self._begin(*(state if isinstance(state, tuple) else (state, ())))  # version 0.2.0 pickled only the settings
 
     def _carry_out(self, steps: Steps[T]) -> T:
+        self._lookout.start()
         try:
             step = next(steps)
             while True:

@@ -23,7 +23,7 @@ sys.path.append(f"{sys.path[0]}/../../../tests")
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
 import fila
-from fila import _calls, _process, _route, _run, _settings, _signals, _steps, _worker as workers, errors, tasks
+from fila import _calls, _process, _roster, _route, _run, _settings, _signals, _steps, _worker as workers, errors, tasks
 from fila.rpc import error_details_pb2, status_pb2
 from fila.v1 import cluster_pb2, queue_pb2, schedule_pb2
 from harness import main
@@ -52,6 +52,8 @@ class Cluster:
         self.cut_off = set()  # nodes that the others can't hear
         self.bytes_per_second = 1e9
         self.ids = {}  # of nodes that belong to other clusters
+        self.index = 0  # of the last change to the members
+        self.views = {}  # (index, voters) of nodes that report others
         self.asked = []  # (node, request) of every try but those that ask for the status
         self.answers = []  # statuses or responses for the next tries; then receipts
 
@@ -76,10 +78,12 @@ class Cluster:
         if step.node in self.dead:
             raise errors.failure_of(status("UNAVAILABLE"))
         if isinstance(step.request, cluster_pb2.GetClusterStatusRequest):
-            members = [cluster_pb2.Member(node_id=number, address=node) for number, node in enumerate(NODES, 1)]
-            leader = NODES.index(self.leader) + 1 if self.leader and step.node not in self.cut_off else 0
-            return _steps.Answer(cluster_pb2.GetClusterStatusResponse(cluster_id=self.ids.get(step.node, "ours"), leader_id=leader,
-                                                                      members=members), self.leader if leader else "")
+            index, voters = self.views.get(step.node, (self.index, NODES))
+            members = [cluster_pb2.Member(node_id=NODES.index(node) + 1, address=node) for node in voters]
+            leader = "" if step.node in self.cut_off else voters[0] if len(voters) == 1 else self.leader
+            return _steps.Answer(cluster_pb2.GetClusterStatusResponse(
+                cluster_id=self.ids.get(step.node, "ours"), leader_id=NODES.index(leader) + 1 if leader else 0,
+                members=members, node_id=NODES.index(step.node) + 1, configuration_index=index), leader)
         if step.cluster not in ("", self.ids.get(step.node, "ours")):
             raise errors.wrong_cluster(step.node)
         self.now += 0.001 + step.request.ByteSize() / self.bytes_per_second
@@ -107,6 +111,7 @@ class Calls(unittest.TestCase):
     def setUp(self):
         self.cluster = Cluster()
         self.calls = _calls.Calls(NODES[:1], timeout=30.0)
+        self.addCleanup(_roster._shared.clear)
 
     def enqueue(self, payload="x"):
         return self.cluster.carry_out(self.calls.enqueue("mail", fila.NewTask(payload)))
@@ -180,6 +185,30 @@ class Calls(unittest.TestCase):
         self.cluster.ids, self.cluster.dead, self.cluster.leader = {"a:1": "stranger"}, {"c:1"}, "b:1"
         self.enqueue()
         self.assertEqual(self.cluster.nodes_asked, ["c:1", "b:1"])
+
+    def test_avoid_a_founder_that_leads_alone_with_a_wiped_or_old_disk(self):
+        self.cluster.index = 7
+        self.enqueue()
+        for cluster in "wiped", "ours":
+            self.cluster.ids, self.cluster.views = {"a:1": cluster}, {"a:1": (0, NODES[:1])}
+            self.cluster.now += _route.LOOK_SECONDS
+            self.cluster.answers = [status("UNAVAILABLE")]
+            self.enqueue()
+        self.assertNotIn("a:1", self.cluster.nodes_asked)
+
+    def test_follow_a_restored_cluster_after_the_members_have_changed(self):
+        self.cluster.index = 7
+        self.enqueue()
+        self.cluster.index, self.cluster.ids = 0, {"a:1": "restored", "b:1": "restored"}
+        self.cluster.now += _route.LOOK_SECONDS
+        with self.assertLogs("fila", "WARNING"):
+            self.enqueue()
+        self.assertEqual(self.cluster.nodes_asked, ["c:1", "a:1"])
+
+    def test_go_to_a_leader_whose_release_reports_no_index(self):
+        self.cluster.index, self.cluster.views = 7, {"c:1": (0, NODES)}
+        self.enqueue()
+        self.assertEqual(self.cluster.nodes_asked, ["c:1"])
 
     def test_name_a_wrong_argument_before_they_send_anything(self):
         wrong = {"id": (1.5, "x" * 129, "a\nb", True), "group": ([], "\ud800"), "priority": ("3", -1, 10, 1.5),

@@ -1,6 +1,6 @@
 """The calls for broadcasts. Each job has threads, in the application or in its keeper process, and a socket.
 
-The frames are as in link.py. The first one is (job, settings, the files that were read, channel, argument):
+The frames are as in link.py. The first one is (job, settings, the files that were read, roster, channel, argument):
 
     job       argument           then to the job                 from the job
     LISTEN    key prefixes       (payload, attempt) to requeue   (READY,)  (MESSAGE, payload, attempt)
@@ -23,7 +23,7 @@ import threading
 import time
 from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple
 
-from fila import _settings
+from fila import _roster, _settings
 from fila._celery import broadcast_parts
 from fila._celery.broadcast_parts import CALL_MESSAGES, MESSAGE_BYTES_MOST, Outgoing
 from fila._celery.link import LENGTH_BYTES, frame
@@ -109,7 +109,8 @@ def _run(application: _Application) -> None:
         frames = application.receive()
         if not frames:
             return
-        job, settings, files, channel, argument = frames.pop(0)
+        job, settings, files, roster, channel, argument = frames.pop(0)
+        _roster.share(settings.servers, roster)
         for path, contents in files.items():
             _settings.files.setdefault(path, contents)
         client = shared_client(settings)

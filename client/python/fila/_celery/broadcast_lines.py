@@ -14,7 +14,7 @@ import time
 import weakref
 from typing import Any, Callable, Dict, Optional, Tuple
 
-from fila import _process, _settings, errors
+from fila import _process, _roster, _settings, errors
 from fila._celery import broadcast_jobs, spawn
 from fila._celery.broadcast_jobs import DONE, POST, PUBLISH
 from fila._celery.broadcast_parts import Outgoing
@@ -55,7 +55,7 @@ class Line:
                 broadcast_jobs.start(socket.socket(fileno=theirs.detach()))
             else:
                 spawn.hand_over(theirs)
-        self.send(job, settings, dict(_settings.files), channel, argument)
+        self.send(job, settings, dict(_settings.files), _roster.shared(settings.servers), channel, argument)
 
     def fileno(self) -> int:
         """Readable for as long as a frame waits. Negative after close(), and in a forked child."""

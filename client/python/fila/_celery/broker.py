@@ -12,7 +12,7 @@ import time
 from typing import Any, Dict, List, Mapping, Optional, Tuple
 from urllib.parse import unquote
 
-from fila import _settings, errors
+from fila import _roster, _settings, errors
 from fila._watchdog import STUCK_SECONDS
 
 SCHEME = "fila://"
@@ -89,6 +89,7 @@ class Broker:
     def probe(self, seconds: float) -> None:
         """Raises OSError unless a node accepts connections in this time. It needs neither gRPC nor a helper process."""
         problems, servers = {}, self.settings.servers
+        servers = tuple(dict.fromkeys([*_roster.shared(servers).addresses, *servers]))
         until = time.monotonic() + seconds
         for most in NEAR_SECONDS, math.inf:
             for number, server in enumerate(servers):

@@ -17,7 +17,7 @@ import socket
 import time
 from typing import Any, Dict, Optional, Set, Tuple
 
-from fila import _settings, aio
+from fila import _roster, _settings, aio
 from fila._celery import leftovers, link
 from fila._celery.broker import Broker
 from fila._celery.health import BEAT
@@ -34,6 +34,7 @@ from fila.v1 import queue_pb2
 WAIT_SECONDS = 5.0  # at an empty queue; less than the client gives one try
 RETRY_SECONDS, REFUSED_SECONDS = 0.5, 5.0
 WAKE_SECONDS_FIRST, WAKE_SECONDS_MOST = 0.002, 0.1
+VOTERS_SECONDS = 1.0  # between two looks for new voters
 BEATS = 6  # in the time that the worker waits for one
 UNREAD_BYTES_MOST = 1 << 20  # beyond this, the worker gets no more log records
 
@@ -62,6 +63,7 @@ class Keeper:
         """Until the worker has closed the channel, or has died."""
         self._start(self._leases.run())
         self._start(self._keep_beating())
+        self._start(self._report_voters())
         if self._broker.stuck and self._broker.of_worker:
             self._start(self._overdue.watch())
         try:
@@ -106,6 +108,8 @@ class Keeper:
             self._start(self._flush(*arguments))
         elif kind == link.WAKE:
             self._write(link.frame(link.WAKE) * arguments[0])
+        elif kind == link.VOTERS:
+            _roster.share(*arguments)
         elif kind == link.HOLD:
             lease = self._hold(*arguments)
             self._window.delivered[lease.tag] = lease
@@ -131,6 +135,15 @@ class Keeper:
             if not self._writer.transport.get_write_buffer_size():
                 self._write(link.frame(BEAT))
             await asyncio.sleep(self._broker.stuck / BEATS or math.inf)
+
+    async def _report_voters(self) -> None:
+        """The worker and its pool may make their first call, or need a new keeper, after all nodes were replaced."""
+        servers, reported = self._broker.settings.servers, _roster.Roster()
+        while True:
+            await asyncio.sleep(VOTERS_SECONDS)
+            if (roster := _roster.shared(servers)) != reported:
+                self._write(link.frame(link.VOTERS, servers, roster))
+                reported = roster
 
     async def _consume(self, queue: str, unprefixed: str = "") -> None:
         watcher = self._start(leftovers.watch(self._client, queue, unprefixed)) if unprefixed else None

@@ -4,9 +4,9 @@ Each frame is a length and a pickled tuple. The worker's first one is (broker, t
 
     to the keeper    (CONSUME, queue, its name without the prefix)  (CANCEL, queue, tags seen)  (PREFETCH, count)
                      (HOLD, queue, task id, lease token, attempt)  (SETTLE, tag, verdict, reason)  (CLOSE,)
-                     (FLUSH, id)  (WAKE, how often)
+                     (FLUSH, id)  (WAKE, how often)  (VOTERS, servers, roster)
     to the worker    (TASK, queue, task id, tag, attempt, payload)  (CANCEL, queue)  (LOG, level, text)  (WAKE,)
-                     (FLUSH, id)
+                     (FLUSH, id)  (VOTERS, servers, roster)
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ import threading
 import weakref
 from typing import Any, Tuple
 
-from fila import _settings
+from fila import _roster, _settings
 from fila._celery import spawn
 from fila._celery.broker import Broker
 from fila._child import EXIT_SECONDS
 from fila._ids import new_id
 
-CONSUME, CANCEL, PREFETCH, HOLD, SETTLE, CLOSE, TASK, LOG, WAKE, FLUSH = range(10)
+CONSUME, CANCEL, PREFETCH, HOLD, SETTLE, CLOSE, TASK, LOG, WAKE, FLUSH, VOTERS = range(11)
 ACK, REJECT, REQUEUE, UNBEGUN = "ack", "reject", "requeue", "unbegun"  # verdicts
 LENGTH_BYTES = 4
 
@@ -58,6 +58,7 @@ class Link:
         self._socket, self._process = spawn.keeper(shared=broker.of_worker)
         _links.add(self)
         self.send(broker, _settings.files, f"celery-{os.getpid()}@{socket.gethostname()}"[:128])
+        self.send(VOTERS, broker.settings.servers, _roster.shared(broker.settings.servers))
 
     def fileno(self) -> int:
         """Readable for as long as a frame waits, because receive() reads no further than one."""
@@ -113,6 +114,10 @@ class Link:
         self._in_frame = False
         if message[0] == LOG:
             log.log(message[1], "%s", message[2])
+        elif message[0] == VOTERS:
+            _roster.share(*message[1:])
+            _roster.tell_children()
+            log.info("Fila's voters are now at %s", ", ".join(message[2].addresses) or "the broker's URL")
         return message
 
     def _read(self, size: int) -> bytearray:

@@ -1,0 +1,97 @@
+"""What a client knows about its cluster's voters, and which answers it believes. The rules are in docs/CLIENTS.md.
+
+Once a cluster's members have changed, the given addresses may all be gone. So the clients of a process share what they
+learn, and a Celery worker shares it with its other processes.
+"""
+
+from __future__ import annotations
+
+import mmap
+import pickle
+import zlib
+from typing import Dict, List, Mapping, NamedTuple, Optional, Tuple
+
+from fila.v1 import cluster_pb2
+
+NOTICE_BYTES = 64 << 10
+_CHECKSUM_BYTES = 4
+
+Status = cluster_pb2.GetClusterStatusResponse
+Servers = Tuple[str, ...]
+
+
+class Roster(NamedTuple):
+    """Never changes, so threads can share it."""
+
+    cluster: str = ""  # empty until a given address has reported one
+    changed_at: int = 0  # the log index of the last change to the members
+    voters: Mapping[int, str] = {}  # advertised addresses by id; empty if no node has reported one yet
+
+    @property
+    def addresses(self) -> List[str]:
+        return [address for address in self.voters.values() if address]
+
+    def believes(self, status: Status) -> bool:
+        """Not if the node has missed a change. The index alone does not show that: version 0.2.0 reports none."""
+        same_voters = {member.node_id for member in status.members} == set(self.voters)
+        return status.cluster_id == self.cluster != "" and (status.configuration_index >= self.changed_at or same_voters)
+
+    def is_from_voter(self, status: Status) -> bool:
+        return status.cluster_id == self.cluster and status.node_id in self.voters
+
+    def may_be_wiped_founder(self, status: Status) -> bool:
+        """A former single node forms a cluster of its own if it loses its disk and has no `peers`."""
+        return self.changed_at > 0 and status.cluster_id != self.cluster and len(status.members) == 1
+
+    def after(self, status: Status) -> Roster:
+        if not self.believes(status):
+            return self
+        voters = {}
+        for member in status.members:
+            known = self.voters.get(member.node_id, "")  # a node that can't reach it may have its old address, or none
+            voters[member.node_id] = (member.address or known) if member.reachable else (known or member.address)
+        return Roster(self.cluster, max(self.changed_at, status.configuration_index), voters)
+
+    def updated(self, other: Roster) -> Roster:
+        """With what another client has learned from the same given addresses."""
+        return other if self.cluster in ("", other.cluster) and other.changed_at > self.changed_at else self
+
+
+_shared: Dict[Servers, Roster] = {}  # by the given addresses
+_notice: Optional[mmap.mmap] = None  # a parent's _shared, for the children that it has forked
+
+
+def shared(servers: Servers) -> Roster:
+    """Empty unless the members have changed."""
+    roster = _shared.get(servers, Roster())
+    notice = _notice[:] if _notice else b""
+    text = notice[_CHECKSUM_BYTES:]
+    if notice.startswith(_checksum(text)):  # not before the parent has written it, or while it does
+        return roster.updated(pickle.loads(text).get(servers, Roster()))
+    return roster
+
+
+def share(servers: Servers, roster: Roster) -> None:
+    known = _shared.get(servers, Roster())
+    if roster.cluster in ("", known.cluster) and roster.changed_at < known.changed_at:
+        return
+    if roster.changed_at:
+        _shared[servers] = roster
+    else:
+        _shared.pop(servers, None)
+
+
+def expect_children() -> None:
+    """Children that are forked from now on see what tell_children() writes later."""
+    global _notice
+    _notice = mmap.mmap(-1, NOTICE_BYTES)
+
+
+def tell_children() -> None:
+    text = pickle.dumps(dict(_shared)).ljust(NOTICE_BYTES - _CHECKSUM_BYTES)
+    if _notice and _CHECKSUM_BYTES + len(text) == NOTICE_BYTES:
+        _notice[:] = _checksum(text) + text
+
+
+def _checksum(text: bytes) -> bytes:
+    return zlib.crc32(text).to_bytes(_CHECKSUM_BYTES, "big")
