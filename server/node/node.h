@@ -141,6 +141,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   void OnPeerTooOld(NodeId peer, const std::string& advice) override { published_.SetRefusal(peer, advice); }
   std::string ClusterId() const override;
   std::vector<NodeId> Voters() const override { return published_.voters(); }
+  bool Resized() const override { return loop_.resized(); }
 
  private:
   // This node's estimate of the current cluster time, but at least `at_least_us`, the time of the last entry.

@@ -94,6 +94,9 @@ std::optional<std::string> CheckCluster(const LocalIdentity& local, const LocalC
                         ToInt(local.self), " to cluster ", Escaped(cluster.id),
                         ": one of them has the data directory or the peers of another cluster");
   }
+  if (hello.listed().empty() && cluster.resized) {
+    return absl::StrCat("nodes were added or removed, which needs version 0.3.0: upgrade node ", hello.node_id());
+  }
   return std::nullopt;
 }
 

@@ -32,10 +32,11 @@ struct LocalIdentity {
   std::vector<NodeId> members;  // all configured nodes including this one, sorted
 };
 
-// This node's cluster at the moment. Both fields are empty while the node is blank.
+// This node's cluster at the moment. Empty while the node is blank.
 struct LocalCluster {
   std::string id;
   std::vector<NodeId> voters = {};  // sorted
+  bool resized = false;             // as in PeerEvents
 };
 
 // The first message to `target`.

@@ -130,7 +130,9 @@ class GrpcMesh final : public Mesh, private StreamHost, private peer::v1::PeerSe
   ExchangeReactor* Exchange(grpc::CallbackServerContext* context) override;
 
   const LocalIdentity& identity() const override { return *identity_.load(); }
-  LocalCluster cluster() const override { return {.id = events_->ClusterId(), .voters = events_->Voters()}; }
+  LocalCluster cluster() const override {
+    return {.id = events_->ClusterId(), .voters = events_->Voters(), .resized = events_->Resized()};
+  }
   std::shared_ptr<PeerLink> LinkTo(NodeId peer) override;
   std::optional<std::string> CheckCertificate(NodeId peer, const Certificate& certificate,
                                               StreamSide side) const override;

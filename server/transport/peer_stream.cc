@@ -67,6 +67,7 @@ void PeerStream::Greet(const Envelope& first) {
   peer_incarnation_ = Incarnation{first.incarnation()};
   peer_address_ = first.hello().advertised_address();
   peer_page_url_ = first.hello().page_url();
+  peer_has_fixed_members_ = first.hello().listed().empty();
   link_ = host.LinkTo(peer_);
   peer_apply_version_ = first.hello().apply_version();
   const bool known = peer_apply_version_ != 0;
@@ -118,7 +119,10 @@ void PeerStream::Confirm(Envelope envelope) {
   if (!envelope.has_hello()) link_->Deliver(*this, std::move(envelope));
 }
 
+bool PeerStream::Outdated() const { return peer_has_fixed_members_ && options_.host->cluster().resized; }
+
 void PeerStream::Receive(Envelope envelope) {
+  if (Outdated()) return StopReading(grpc::Status::CANCELLED);  // the next handshake says why
   if (!Fits(envelope) || envelope.has_hello()) {
     return StopReading({grpc::StatusCode::INVALID_ARGUMENT, "the message does not belong to this stream"});
   }
@@ -194,6 +198,7 @@ void PeerStream::OnWritten(const grpc::Status& status) {
 }
 
 std::optional<Queued> PeerStream::Send(Envelope envelope) {
+  if (Outdated()) return std::nullopt;
   std::unique_lock lock(mutex_);
   if (phase_ != Phase::kOpen || write_failed_) return std::nullopt;
   const Queued queued = outbox_.Push(std::move(envelope));

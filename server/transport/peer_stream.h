@@ -14,6 +14,7 @@
 
 #include <grpcpp/support/status.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -142,6 +143,8 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   bool ReportOpen();
   void Refuse(NodeId peer, const std::string& why);
   void RefuseAsTooOld();
+  // Whether the voters have changed since a release that can't follow that was admitted.
+  bool Outdated() const;
   bool Fits(const peer::v1::Envelope& envelope) const;
   // Stops reading. Ends the stream as soon as no write is outstanding.
   void StopReading(const grpc::Status& status);
@@ -158,6 +161,8 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   std::string peer_address_;
   std::string peer_page_url_;
   std::shared_ptr<PeerLink> link_;
+
+  std::atomic<bool> peer_has_fixed_members_{false};
 
   std::mutex mutex_;
   Certificate certificate_;  // set when the other end has sent its Hello

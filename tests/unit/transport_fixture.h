@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <condition_variable>
 #include <functional>
 #include <memory>
@@ -92,6 +93,9 @@ class Recorder final : public PeerEvents {
     Record("rejected " + std::to_string(ToInt(peer)), [&] { last_reason_ = reason; });
   }
   std::string ClusterId() const override { return cluster_id_; }
+  bool Resized() const override { return resized; }
+
+  std::atomic<bool> resized{false};
 
   size_t Count(const std::string& event) {
     std::lock_guard lock(mutex_);

@@ -1,4 +1,4 @@
-// The handshake with nodes of version 0.1.0, whose Hello has no apply version.
+// The handshake with nodes of version 0.1.0, whose Hello has no apply version, and of 0.2.0.
 #include <gmock/gmock.h>
 
 #include "tests/unit/transport_fixture.h"
@@ -53,6 +53,26 @@ TEST(OldPeer, TheFirstReleaseIsRefusedUntilItIsUpgraded) {
   HandDialer upgraded(addresses[1]);
   upgraded.OpenAsNode1(2);
   EXPECT_TRUE(two.events.Await("connected 1"));
+}
+
+TEST(OldPeer, TheFirstChangeOfTheVotersEndsItsStreamForGood) {
+  const std::vector<std::string> addresses{FreeAddress(), FreeAddress()};
+  TestNode two(2, addresses);
+  Envelope hello = HelloOf(1, 2, 2);
+  hello.mutable_hello()->clear_listed();
+  HandDialer first(addresses[1]);
+  ASSERT_TRUE(first.Write(hello) && first.Read() && first.Write(hello));
+  ASSERT_TRUE(two.events.Await("connected 1"));
+  two.events.resized = true;
+  Envelope heartbeat = hello;
+  heartbeat.mutable_heartbeat();
+  ASSERT_TRUE(first.Write(heartbeat));
+  first.Finish();
+  EXPECT_TRUE(two.events.messages().empty());
+
+  HandDialer again(addresses[1]);
+  ASSERT_TRUE(again.Write(hello));
+  EXPECT_THAT(again.Finish().error_message(), ::testing::HasSubstr("needs version 0.3.0: upgrade node 1"));
 }
 
 }  // namespace
