@@ -28,8 +28,8 @@ constexpr ChangeAdvice kChangeAdvice[] = {
      "Node {id} is catching up, is stopping, or has a problem with its disk; nothing was done. Retry when `fila "
      "status` shows that it has caught up."},
     {storage::v1::CONFIGURATION_STATUS_NOT_LISTED, "NODE_NOT_LISTED",
-     "Node {id} and {nodes} don't have each other in `peers`; nothing was done. Complete their lists, restart them one "
-     "at a time, then retry."},
+     "Node {id} has no direct link to {nodes}; nothing was done. Check that they have each other in `peers`, with the "
+     "right addresses. Restart those that you correct, one at a time, then retry."},
     {storage::v1::CONFIGURATION_STATUS_WIPED, "NODE_WIPED",
      "Node {id} is already a voter, but has a new disk; nothing was done. Run `fila cluster replace-member --node "
      "{id}` instead."},
