@@ -86,13 +86,17 @@ uint64_t ContentOf(const std::string& queue, const std::string& payload) {
   return std::hash<std::string>()(absl::StrCat(queue, "\n", payload));
 }
 
-Caller::Caller(const testing::Cluster& cluster, Ledger* ledger, uint64_t seed, int name)
-    : ledger_(ledger), name_(name), random_(seed + static_cast<uint64_t>(name)) {
+Caller::Caller(const testing::Cluster& cluster, Ledger* ledger, uint64_t seed, int name, NodeFilter filter)
+    : ledger_(ledger), name_(name), filter_(std::move(filter)), random_(seed + static_cast<uint64_t>(name)) {
   for (int id = 1; id <= cluster.size(); ++id) nodes_.push_back(std::make_unique<testing::Api>(cluster.address(id)));
 }
 
 Call Caller::Begin(Kind kind, absl::Duration span) {
-  const int node = static_cast<int>(random_.Below(nodes_.size())) + 1;
+  std::vector<int> ids;
+  for (int id = 1; id <= std::ssize(nodes_); ++id) {
+    if (filter_ == nullptr || filter_(id)) ids.push_back(id);
+  }
+  const int node = ids.empty() ? 1 : random_.Pick(ids);
   return {.kind = kind, .client = name_, .node = node, .start = Now(), .span = span};
 }
 

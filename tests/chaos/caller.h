@@ -3,6 +3,7 @@
 #define FILA_TESTS_CHAOS_CALLER_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <stop_token>
 #include <string>
@@ -28,10 +29,13 @@ enum class Payload { kUsual, kConflicting };
 v1::NewTask MakeTask(const std::string& queue, TaskNumber number, Payload payload = Payload::kUsual);
 uint64_t ContentOf(const std::string& queue, const std::string& payload);
 
+// Whether to call a node now. Called from several threads. Null stands for all nodes.
+using NodeFilter = std::function<bool(int id)>;
+
 class Caller {
  public:
   // `name` is the client's number in printed histories.
-  Caller(const testing::Cluster& cluster, Ledger* ledger, uint64_t seed, int name);
+  Caller(const testing::Cluster& cluster, Ledger* ledger, uint64_t seed, int name, NodeFilter filter);
 
   // Sends one call and returns an answer for each task. Uses Enqueue for one task, EnqueueBatch for several.
   std::vector<Answer> Enqueue(const std::string& queue, const std::vector<TaskNumber>& tasks,
@@ -66,6 +70,7 @@ class Caller {
 
   Ledger* const ledger_;
   const int name_;
+  NodeFilter filter_;
   sim::Random random_;
   std::vector<std::unique_ptr<testing::Api>> nodes_;
   uint64_t requests_ = 0;

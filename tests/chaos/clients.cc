@@ -154,16 +154,16 @@ const std::vector<std::string>& BusyQueues() {
   return queues;
 }
 
-Clients::Clients(const testing::Cluster& cluster, Ledger* ledger, uint64_t seed) {
+Clients::Clients(const testing::Cluster& cluster, Ledger* ledger, uint64_t seed, const NodeFilter& filter) {
   int name = 0;
   const auto produce = [&](const std::vector<std::string>& queues, absl::Duration interval) {
-    threads_.emplace_back([producer = Producer(Caller(cluster, ledger, seed, ++name), queues),
+    threads_.emplace_back([producer = Producer(Caller(cluster, ledger, seed, ++name, filter), queues),
                            interval](const std::stop_token& stop) mutable { producer.Run(stop, interval); });
   };
   for (int i = 0; i < kProducers; ++i) produce(BusyQueues(), kBetweenEnqueues);
   produce({kKeptQueue}, kBetweenKept);
   for (int i = 0; i < kWorkers; ++i) {
-    threads_.emplace_back([worker = Worker(Caller(cluster, ledger, seed, ++name))](
+    threads_.emplace_back([worker = Worker(Caller(cluster, ledger, seed, ++name, filter))](
                               const std::stop_token& stop) mutable { worker.Run(stop); });
   }
 }
@@ -173,8 +173,8 @@ void Clients::Stop() {
   threads_.clear();
 }
 
-bool DrainAll(const testing::Cluster& cluster, Ledger* ledger) {
-  Caller caller(cluster, ledger, 0, 0);
+bool DrainAll(const testing::Cluster& cluster, Ledger* ledger, const NodeFilter& filter) {
+  Caller caller(cluster, ledger, 0, 0, filter);
   testing::Api api(cluster.address(1));
   std::vector<std::string> queues = BusyQueues();
   queues.push_back(kKeptQueue);

@@ -8,6 +8,7 @@
 #include <thread>
 #include <vector>
 
+#include "tests/chaos/caller.h"
 #include "tests/chaos/ledger.h"
 #include "tests/integration/cluster.h"
 
@@ -21,7 +22,7 @@ inline constexpr char kKeptQueue[] = "kept";
 class Clients {
  public:
   // Starts the threads. The ledger must outlive this.
-  Clients(const testing::Cluster& cluster, Ledger* ledger, uint64_t seed);
+  Clients(const testing::Cluster& cluster, Ledger* ledger, uint64_t seed, const NodeFilter& filter = nullptr);
   ~Clients() { Stop(); }
 
   // Returns when all calls have ended.
@@ -32,7 +33,8 @@ class Clients {
 };
 
 // Dequeues and acknowledges everything in every queue. Returns false if a queue does not become empty.
-bool DrainAll(const testing::Cluster& cluster, Ledger* ledger);
+// Node 1 must be running.
+bool DrainAll(const testing::Cluster& cluster, Ledger* ledger, const NodeFilter& filter = nullptr);
 
 }  // namespace fila::chaos
 

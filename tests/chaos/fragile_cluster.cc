@@ -38,7 +38,7 @@ std::string LastLine(const std::string& path) {
 
 }  // namespace
 
-FragileCluster::FragileCluster(int nodes, LinkKind kind, const std::string& filad) {
+FragileCluster::FragileCluster(int nodes, LinkKind kind, const std::string& filad, Started started) {
   std::vector<std::string> flags = {"--min_free_disk", "64MiB", "--journal_retain", "64MiB", "--max_attempts", "1000"};
   if (kind == LinkKind::kNamespaces) {
     auto links = std::make_unique<NamespaceLinks>(nodes);
@@ -60,7 +60,7 @@ FragileCluster::FragileCluster(int nodes, LinkKind kind, const std::string& fila
     cluster_->set_prefix(id, std::move(prefix));
     if (!filad.empty()) cluster_->set_program(id, filad);
   }
-  cluster_->StartAll();
+  if (started == Started::kAll) cluster_->StartAll();
 }
 
 std::string FragileCluster::FaultFile(int id) const { return cluster_->data_dir(id) + kDiskFaultSuffix; }

@@ -16,12 +16,13 @@
 namespace fila::chaos {
 
 enum class LinkKind { kNamespaces, kProxies };
+enum class Started { kAll, kNone };
 
 class FragileCluster {
  public:
-  // Starts the nodes. With kNamespaces, call it before this process starts other threads. An empty `filad` means
-  // the one beside this program.
-  FragileCluster(int nodes, LinkKind kind, const std::string& filad = "");
+  // With kNamespaces, call it before this process starts other threads. An empty `filad` means the one beside this
+  // program.
+  FragileCluster(int nodes, LinkKind kind, const std::string& filad = "", Started started = Started::kAll);
 
   testing::Cluster& nodes() { return *cluster_; }
   Links& links() { return *links_; }

@@ -80,6 +80,7 @@ void Probe::Send() {
   // Refused while too many calls wait. One of those will end the silence.
   (void)client_->EnqueueAsync(queue, std::move(task), [this, number, call](absl::StatusOr<client::Enqueued> result) {
     if (result.ok()) silence_.Heard(Now());
+    if (!result.ok()) ++failures_;
     Record(result, number, call, ledger_);
   });
 }

@@ -3,6 +3,7 @@
 #ifndef FILA_TESTS_CHAOS_PROBE_H_
 #define FILA_TESTS_CHAOS_PROBE_H_
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -39,6 +40,8 @@ class Probe {
   void Stop();
 
   Silence& silence() { return silence_; }
+  // How many enqueues have failed. Stop makes the unfinished ones fail.
+  int failures() const { return failures_; }
 
  private:
   void Run(const std::stop_token& stop);
@@ -46,6 +49,7 @@ class Probe {
 
   Ledger* const ledger_;
   Silence silence_;
+  std::atomic<int> failures_ = 0;
   std::unique_ptr<client::Client> client_;
   std::jthread thread_;
 };

@@ -103,6 +103,16 @@ void AMemberStaysAMember(Story& s) {
   s.Refused("NO_SUCH_NODE", "ReplaceMember", "node_id: 99");
 }
 
+// The tests in tests/chaos/members make real changes.
+void NeedlessChangesOfMembers(Story& s) {
+  const std::string voters = s.Call("GetClusterStatus").Counts("non_voters", 0).Text("members.node_id");
+  const std::string voter = StrCat("node_id: ", s.random().Between(1, s.nodes()));
+  for (const char* mode : {"", " validate_only: true"}) {
+    s.Call("AddMember", voter + mode).Is("already_member index voters", "true 0 " + voters);
+  }
+  s.Call("RemoveMember", "node_id: 99").Is("not_member index voters", "true 0 " + voters);
+}
+
 void Monitoring(Story& s) {
   s.Page("/metrics", "# TYPE fila_");
   s.Page("/healthz", "");
@@ -148,8 +158,13 @@ void Transfer(Story& s) {
 }  // namespace
 
 std::vector<Step> ClusterSteps() {
-  return {{"Watchers", Watchers}, {"Broadcasts", Broadcasts}, {"Reflection", Reflection},
-          {"Snapshot", Snapshot}, {"Verify", Verify},         {"AMemberStaysAMember", AMemberStaysAMember}};
+  return {{"Watchers", Watchers},
+          {"Broadcasts", Broadcasts},
+          {"Reflection", Reflection},
+          {"Snapshot", Snapshot},
+          {"Verify", Verify},
+          {"AMemberStaysAMember", AMemberStaysAMember},
+          {"NeedlessChangesOfMembers", NeedlessChangesOfMembers}};
 }
 
 std::vector<Step> ViewSteps() { return {{"Status", Status}, {"Monitoring", Monitoring}, {"ThePage", ThePage}}; }
