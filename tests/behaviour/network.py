@@ -25,6 +25,8 @@ class Link:
         self._sockets = []
         self._uplink_free = 0.0
         self._silent = False
+        self.dials = []  # when connections came
+        self.uploaded = 0  # bytes
         in_background(self._accept)
 
     def lead_to(self, target):
@@ -51,6 +53,7 @@ class Link:
                 self._connect(self._listener.accept()[0])
 
     def _connect(self, near):
+        self.dials.append(time.monotonic())
         with self._lock:
             try:
                 far = self._target and socket.create_connection(endpoint(self._target))
@@ -63,12 +66,13 @@ class Link:
             for source, sink, rate in (near, far, self._uplink), (far, near, None):
                 sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 pieces = queue.SimpleQueue()
-                in_background(self._read, source, pieces, rate)
+                in_background(self._read, source, pieces, rate, source is near)
                 in_background(self._write, sink, pieces)
 
-    def _read(self, source, pieces, rate):
+    def _read(self, source, pieces, rate, is_upload):
         with contextlib.suppress(OSError):
             while piece := source.recv(PIECE_BYTES):
+                self.uploaded += len(piece) * is_upload
                 if rate:
                     with self._lock:
                         start = max(self._uplink_free, time.monotonic() - CATCH_UP_SECONDS)

@@ -22,6 +22,7 @@ class Process:
             self._process = subprocess.Popen([str(word) for word in command], env=own_environment() | environment,
                                              stdin=subprocess.PIPE, stdout=out, stderr=err, text=True,
                                              start_new_session=True)
+        self.pid = self._process.pid
 
     def send(self, lines):
         self._process.stdin.write("".join(f"{line}\n" for line in lines))

@@ -34,7 +34,8 @@ class Roster(NamedTuple):
     def believes(self, status: Status) -> bool:
         """Not if the node has missed a change. The index alone does not show that: version 0.2.0 reports none."""
         same_voters = {member.node_id for member in status.members} == set(self.voters)
-        return status.cluster_id == self.cluster != "" and (status.configuration_index >= self.changed_at or same_voters)
+        is_current = status.configuration_index >= self.changed_at or same_voters
+        return is_current and status.cluster_id == self.cluster != ""
 
     def is_from_voter(self, status: Status) -> bool:
         return status.cluster_id == self.cluster and status.node_id in self.voters

@@ -88,7 +88,10 @@ class Route:
             self._failed[node] = time.monotonic()
             return False
         self._note(node, status)
-        return all(self._merits(status))
+        serves = all(self._merits(status))
+        if serves and self._lacks_vote(self.node):  # the last resort is no longer needed
+            self.node = ""
+        return serves
 
     def _check_source(self, deadline: float) -> Steps[None]:
         """The given addresses can lead to a new cluster while the old one still runs."""

@@ -205,6 +205,14 @@ class Calls(unittest.TestCase):
             self.enqueue()
         self.assertEqual(self.cluster.nodes_asked, ["c:1", "a:1"])
 
+    def test_leave_a_removed_node_once_a_voter_answers_in_the_background(self):
+        self.cluster.views, self.cluster.dead = dict.fromkeys(NODES, (7, NODES[1:])), set(NODES[1:])
+        self.enqueue()
+        self.cluster.dead, route = {"c:1"}, self.calls._route
+        any(route.refreshed(step.node, self.cluster.perform(step).response) for step in route.questions())
+        self.enqueue()
+        self.assertEqual(self.cluster.nodes_asked, ["a:1", "b:1"])
+
     def test_go_to_a_leader_whose_release_reports_no_index(self):
         self.cluster.index, self.cluster.views = 7, {"c:1": (0, NODES)}
         self.enqueue()
