@@ -15,6 +15,7 @@ import urllib.parse
 sys.path.append(f"{sys.path[0]}/..")
 
 import group_views
+import member_views
 import waiting_views
 import work_views
 from harness import PROGRAMS, named, run, wait_until
@@ -301,7 +302,8 @@ TESTS = (the_overview_agrees_with_fila_status, a_group_of_dead_letters_is_redriv
          markup_in_a_task_is_only_text, the_shown_command_changes_only_its_task, a_filter_lists_what_it_cancels,
          a_payload_is_shown_exactly, the_page_works_under_a_path_of_a_proxy, *work_views.TESTS,
          *waiting_views.TESTS, *group_views.TESTS, texts_have_enough_contrast, a_hundred_thousand_events_are_smooth,
-         the_past_keeps_its_leaders, a_token_is_asked_for, an_election_is_seen, the_page_survives_its_node)
+         the_past_keeps_its_leaders, a_token_is_asked_for, *member_views.TESTS, an_election_is_seen,
+         the_page_survives_its_node)
 
 # A killed node does not answer, and one with an auth file refuses a page without a token.
 EXPECTED = re.compile(r"net::ERR_|status of 401")

@@ -72,7 +72,7 @@ async function readOthers(signal) {
 }
 
 // Other events can happen many times a second, and would only cause work.
-const changesLeader = ({name}) => /^(leader|election|handover)_/.test(name);
+const changesStatus = ({name}) => /^(leader|election|handover|configuration)_|_joining$/.test(name);
 
 // Follows the events of whichever node answers: an election shows at once, not at the next poll.
 async function followCurrent(refresh, signal) {
@@ -81,7 +81,7 @@ async function followCurrent(refresh, signal) {
     const node = way.current;
     onChange(() => way.current !== node && moved.abort(), moved.signal);
     await follow(node, {recent: 1, logged_only: true}, {
-      onEvents: (events) => events.some(changesLeader) && refresh(),
+      onEvents: (events) => events.some(changesStatus) && refresh(),
       onOpen(open) {
         if (cluster.live === open) return;
         cluster.live = open;

@@ -2,6 +2,7 @@
 
 import {hasToken} from "./api.js";
 import {cluster} from "./cluster.js";
+import {allNodes} from "./members.js";
 
 const DEFAULT_SERVER = "127.0.0.1:50051";
 
@@ -14,7 +15,7 @@ export const option = (name, value) => (/^\w/.test(value) ? [name, value] : [`${
 
 // The node that answers this page, by its address for gRPC.
 const server = () =>
-    cluster.status?.members.find((member) => member.node_id === cluster.status.node_id)?.address || DEFAULT_SERVER;
+    allNodes(cluster.status).find((member) => member.node_id === cluster.status.node_id)?.address || DEFAULT_SERVER;
 
 export function filaCommand(words) {
   const node = server() === DEFAULT_SERVER ? [] : ["--server", server()];

@@ -43,7 +43,7 @@ export class Diagram {
     this.zoom = Math.min(ZOOM.max, Math.max(ZOOM.min, this.zoom * factor));
   }
 
-  // `nodes`: { id, up, leads } in the order of their lines.
+  // `nodes`: { id, up, leads, standing } in the order of their lines.
   draw(nodes) {
     const {context, width, height} = fit(this.canvas);
     this.down = width < 560;
@@ -75,13 +75,16 @@ export class Diagram {
     const {history} = this;
     const newest = history.placeOf(history.last);
     this.terms = history.lives.terms();
-    this.silences =
-        newest === undefined ? [] : history.lives.silences(nodes.filter((node) => !node.up).map(({id}) => id), newest);
+    this.voteless = history.lives.voteless(nodes.filter((node) => node.standing).map(({id}) => id));
+    this.silences = newest === undefined
+        ? []
+        : history.lives.silences(nodes.filter((node) => !node.up && !node.standing).map(({id}) => id), newest);
     const at = history.placeOf(Math.floor(this.end));
     const during = (spans, id) => spans.some((span) => span.id === id && span.from <= at && at < span.to);
     const live = this.end > history.last - 1;
-    this.states = new Map(nodes.map(({id, up, leads}) => {
-      if (live) return [id, !up ? "down" : leads ? "leads" : ""];
+    this.states = new Map(nodes.map(({id, up, leads, standing}) => {
+      if (live) return [id, standing ?? (!up ? "down" : leads ? "leads" : "")];
+      if (during(this.voteless, id)) return [id, "no vote"];
       return [id, during(this.silences, id) ? "down" : during(this.terms, id) ? "leads" : ""];
     }));
   }
@@ -124,7 +127,7 @@ export class Diagram {
     this.context.stroke();
   }
 
-  // Thick while the node leads, dotted while it is down.
+  // Thick while the node leads, dashed while it has no vote, dotted while it is down.
   #drawLines(nodes) {
     const {context, colors} = this;
     const stroke = (color, width, dash, draw) => {
@@ -138,6 +141,10 @@ export class Diagram {
     for (const {id, from, to} of this.silences) {
       stroke(colors.paper, 5, [], () => this.#part(id, from, to));
       stroke(colors.bad, 1.5, [2, 6], () => this.#part(id, from, to));
+    }
+    for (const {id, from, to} of this.voteless) {
+      stroke(colors.paper, 5, [], () => this.#part(id, from, to));
+      stroke(colors.members, 1.5, [8, 7], () => this.#part(id, from, to));
     }
     context.setLineDash([]);
   }
@@ -178,6 +185,7 @@ export class Diagram {
     for (const item of this.shown) {
       // Each message once: at its receipt, if that is known.
       if (!item.message || (item.sent && item.twin)) continue;
+      if (item.sent && !this.lanes.has(Number(item.fields.to))) continue;  // to a node that never came
       const key = `${item.algorithm} ${item.twin ? "whole" : "half"} ${this.isRelated(item)}`;
       if (!groups.has(key)) groups.set(key, []);
       groups.get(key).push(item);

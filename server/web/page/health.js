@@ -2,7 +2,10 @@
 
 import {way} from "./api.js";
 import {cluster, stateOf} from "./cluster.js";
+import {filaCommand} from "./commands.js";
+import {el} from "./dom.js";
 import {ago, count, counted, duration} from "./format.js";
+import {standingOf} from "./members.js";
 import {startAWorker} from "./waiting.js";
 
 const DISK_SHARE_MIN = 0.1;
@@ -17,7 +20,7 @@ function named(members) {
   return ids.length === 1 ? `Node ${ids[0]}` : `Nodes ${ids.slice(0, -1).join(", ")} and ${ids.at(-1)}`;
 }
 
-function nodeProblems({members, leader_id: leader}) {
+function nodeProblems({members, non_voters: others = [], warnings = [], leader_id: leader}) {
   const found = [];
   const down = members.filter((member) => !isUp(member));
   const quorum = Math.floor(members.length / 2) + 1;
@@ -39,7 +42,7 @@ function nodeProblems({members, leader_id: leader}) {
                       : "The others go on. If one more fails, tasks wait until it is back.",
     });
   }
-  for (const member of members) {
+  for (const member of [...members, ...others]) {
     const state = stateOf(member.node_id);
     if (member.condition)
       found.push({level: "warn", title: `Node ${member.node_id}: ${member.condition}`, text: ""});
@@ -47,7 +50,31 @@ function nodeProblems({members, leader_id: leader}) {
       found.push({level: "warn", title: `The disk of node ${member.node_id} is almost full`, text: ""});
     }
   }
-  return found;
+  return [...found, ...warnings.map(warningOf)];
+}
+
+// The nodes write "what is wrong: details".
+function warningOf(warning) {
+  const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+  const [title, details] = warning.replaceAll("`", "").split(/: (.*)/);
+  return {level: "warn", title: capital(title), text: details ? `${capital(details)}.` : ""};
+}
+
+// Nodes without a vote do no harm, but somebody has a step left to take.
+function nonVoterNotes({non_voters: others = []}) {
+  const note = (standing, textOf, adviceOf) => {
+    const some = others.filter((node) => standingOf(node) === standing);
+    if (!some.length) return [];
+    const [are, them] = some.length === 1 ? ["is", "it"] : ["are", "them"];
+    return [{level: "note", title: `${named(some)} ${are} ${standing}`, text: textOf(them), advice: adviceOf?.(some)}];
+  };
+  const add = (some) => el("code", {}, filaCommand(["cluster", "add-member", ...some.map((node) => node.node_id)]));
+  return [
+    ...note("joining", (them) => `To let ${them} vote, run `, add),
+    ...note("removed", (them) => `You can stop ${them}.`),
+    ...note(
+        "absent", (them) => `The majority does not depend on ${them}. Start ${them}, or shorten the peers setting.`),
+  ];
 }
 
 // The problem of one queue or several, with a link to it. `title` gets its name, or their number.
@@ -136,12 +163,12 @@ export function health(queues) {
     return {level: "bad", title: "No node answers", text: `The page keeps trying.${since}`, more: []};
   }
   if (!status) return {level: "wait", title: "Asking the cluster …", text: "", more: []};
-  const found = [...nodeProblems(status), ...queueProblems(queues ?? [])].sort(
+  const found = [...nodeProblems(status), ...nonVoterNotes(status), ...queueProblems(queues ?? [])].sort(
       (a, b) => ORDER.indexOf(a.level) - ORDER.indexOf(b.level));
   const serious = found.filter((problem) => problem.level !== "note");
-  const text =
-      `${status.members.length === 1 ? "The node is up" : `All ${status.members.length} nodes are up`}, and node ${
-          status.leader_id} leads.`;
+  const noun = status.non_voters?.length ? "voter" : "node";
+  const up = status.members.length === 1 ? `The ${noun} is up` : `All ${status.members.length} ${noun}s are up`;
+  const text = `${up}, and node ${status.leader_id} leads.`;
   if (!serious.length) return {level: "good", title: "Everything is all right", text, more: found};
   const [first, ...more] = found;
   // Somebody who reads about tasks wants to know that the cluster is fine.

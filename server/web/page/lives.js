@@ -1,4 +1,4 @@
-// Who led and who was down, by places in the order of events: also for moments that are long past. Pure.
+// Who led, who voted and who was down, by places in the order of events: also for moments that are long past. Pure.
 
 const BEGINS_TERM = new Set(["election_win", "leader_announce_received"]);
 const LOSES_LEADER = new Set(["leader_disconnected", "leader_timeout"]);
@@ -7,11 +7,14 @@ export class Lives {
   #marks = [];        // { at, id, leads }: in order, where a node began or ceased to lead
   #silences = [];     // { id, from, to }: of nodes that came back
   #last = new Map();  // id → the last sign of its life
+  #voteless = [];     // { id, from, to }
 
   // Learns from an event that has got its place.
   note({name, node, at, fields}) {
     const leader = Number(fields.leader ?? node);
     this.#last.set(node, at);
+    if (name === "node_joining") this.#voteless.push({id: node, from: this.#diskSince(node), to: Infinity});
+    if (name === "configuration_committed") this.#noteVote(node, at, fields);
     if (BEGINS_TERM.has(name))
       this.#mark(at, leader, true);
     else if (name === "leader_stepped_down")
@@ -22,6 +25,19 @@ export class Lives {
     // If the leader is dead, only the others can tell since when.
     else if (LOSES_LEADER.has(name) && !this.#last.has(leader))
       this.#last.set(leader, at);
+  }
+
+  // Where a joining node's present disk may have begun.
+  #diskSince(id) {
+    return this.#silences.findLast((silence) => silence.id === id)?.to ?? -Infinity;
+  }
+
+  #noteVote(id, at, {member}) {
+    const open = this.#voteless.filter((span) => span.id === id && span.to === Infinity);
+    if (member === "true")
+      open.forEach((span) => span.to = at);
+    else if (!open.length)
+      this.#voteless.push({id, from: at, to: Infinity});
   }
 
   #mark(at, id, leads) {
@@ -46,6 +62,12 @@ export class Lives {
       if (leads) terms.push({id, from: at, to: Infinity});
     }
     return terms;
+  }
+
+  // Who had no vote when, in the same form. `now`: the ids of those that have none now.
+  voteless(now) {
+    const unexplained = now.filter((id) => !this.#voteless.some((span) => span.id === id));
+    return [...this.#voteless, ...unexplained.map((id) => ({id, from: -Infinity, to: Infinity}))];
   }
 
   // Who was down when, in the same form. `down`: the ids of those that are down now. `newest`: the last place so far.

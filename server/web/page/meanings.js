@@ -6,6 +6,7 @@ export const ALGORITHMS = {
   mutex: "Mutual exclusion",
   clock: "Clock",
   routing: "Routing",
+  members: "Membership",
   heartbeat: "Heartbeats",
 };
 
@@ -16,7 +17,10 @@ const MESSAGES = {
     "Shows that its sender lives. It echoes the other node's last heartbeat: so the link works both ways."
   ],
   hello: ["heartbeat", 1, "The first message of a connection: who the sender is, and which cluster it belongs to."],
-  form: ["election", 0, "Creates a new cluster, once all its nodes have said that their disks are empty."],
+  form: [
+    "election", 0,
+    "Creates a new cluster once all its disks are empty, or tells a node with an empty disk about the cluster."
+  ],
   election:
       ["election", 2, "Bully: the sender suspects the leader, and asks every higher node whether it will take over."],
   election_ok: [
@@ -69,6 +73,25 @@ const EVENTS = {
   cluster_formed:
       ["election", 0, "formed the cluster", "All nodes had empty disks, and the highest id created the cluster."],
   cluster_joined: ["election", 0, "joined the cluster", "Its disk now belongs to the cluster."],
+  formation_waits: [
+    "election", 0, "can't form a cluster", "New nodes form one only if they all list the same, odd number of nodes."
+  ],
+  node_joining:
+      ["members", 20, "is joining", "It copies the log, but counts in no majority until an operator adds it."],
+  peer_joining: ["members", 20, "sees node {node} joining", "That node gets the log, but does not vote yet."],
+  add_member: [
+    "members", 20, "proposes to add node {node}",
+    "That node has caught up. It votes once majorities of both the old and the new voters have this entry."
+  ],
+  remove_member: [
+    "members", 20, "proposes to remove node {node}",
+    "The entry needs majorities of both the old and the new voters. So those that stay have all earlier entries."
+  ],
+  configuration_committed: [
+    "members", 20, "counts voters {voters}",
+    "The change is committed. Voters change one at a time, so every old majority overlaps every new one."
+  ],
+  not_a_voter: ["members", 20, "stepped down", "It learned that it is no longer a voter, and only voters lead."],
   leader_disconnected: [
     "election", 2, "lost the leader",
     "The connection to the leader broke. This reveals a killed process within milliseconds."
@@ -156,6 +179,7 @@ const RULES = {
   17: "Cluster time",
   18: "Leases",
   19: "Routes and mailboxes",
+  20: "Changing the voters",
 };
 
 export const ruleName = (rule) => `Rule ${rule === 0 ? "0a" : rule}: ${RULES[rule]}`;
@@ -169,7 +193,8 @@ export function ofMessage(type, inner) {
 }
 
 // Some events have two meanings.
-function variantOf(name, {target, via}) {
+function variantOf(name, {target, via, reason}) {
+  if (name === "leader_stepped_down" && reason === "not_a_voter") return reason;
   if (name === "route" && via === target) return "direct";
   return name.startsWith("mailbox_") && target ? `${name}_to` : name;
 }

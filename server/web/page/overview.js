@@ -7,6 +7,7 @@ import {cluster, onChange, outages, stateOf} from "./cluster.js";
 import {el, render} from "./dom.js";
 import {ago, bytes, count, duration, moment, seconds} from "./format.js";
 import {health, isUp} from "./health.js";
+import {allNodes, standingOf} from "./members.js";
 import {lastMinutes} from "./minutes.js";
 import {queues, watchQueues} from "./queue_list.js";
 
@@ -26,6 +27,7 @@ function verdict(result) {
 }
 
 function condition(member, leader) {
+  if (standingOf(member)) return ["wait", standingOf(member)];
   if (!isUp(member)) return ["bad", "down"];
   if (member.condition) return ["warn", member.condition];
   if (member.node_id === leader) return ["lead", "leads"];
@@ -66,7 +68,7 @@ function nodeRow(member, status) {
           free ? [meter(1 - free, `${Math.round(100 - free * 100)}% used`), bytes(state.disk_free)] : "–"),
       el("td", {class: "mono wide"}, member.address || "–"),
       el("td", {class: "act"},
-          isUp(member) && status.leader_id > 0 && member.node_id !== status.leader_id &&
+          isUp(member) && !standingOf(member) && status.leader_id > 0 && member.node_id !== status.leader_id &&
               el("button", {class: "quiet", onclick: () => transferLeadership(member.node_id)}, "Let it lead")));
 }
 
@@ -82,7 +84,7 @@ function nodes() {
                       (name) => el("th", {scope: "col", class: "number"}, name)),
                   el("th", {scope: "col", class: "wide"}, "Address"),
                   el("th", {}, el("span", {class: "unseen"}, "Actions")))),
-          el("tbody", {}, status.members.map((member) => nodeRow(member, status)))));
+          el("tbody", {}, allNodes(status).map((member) => nodeRow(member, status)))));
 }
 
 function leaders() {

@@ -1,7 +1,9 @@
 // The colors of the style sheet, for canvases. They change with the theme.
 
-const NAMES =
-    ["ink", "soft", "line", "paper", "accent", "bad", "election", "commit", "mutex", "clock", "routing", "heartbeat"];
+const NAMES = [
+  "ink", "soft", "line", "paper", "accent", "bad", "election", "commit", "mutex", "clock", "routing", "members",
+  "heartbeat"
+];
 let theme;
 let colors = {};
 

@@ -10,6 +10,7 @@ import {isUp} from "./health.js";
 import {History} from "./history.js";
 import {follow} from "./live.js";
 import {ALGORITHMS} from "./meanings.js";
+import {allNodes, standingOf} from "./members.js";
 import {Scrubber} from "./scrubber.js";
 
 const RECENT = 1000;  // all that a node keeps
@@ -19,18 +20,13 @@ const GLIDE = 0.14;  // the part of the way to the newest event that each frame 
 
 const still = matchMedia("(prefers-reduced-motion: reduce)");
 
-// The lines of the diagram.
-function lanes() {
-  const {members = [], leader_id: leader} = cluster.status ?? {};
-  return members.map((member) => ({id: member.node_id, up: isUp(member), leads: member.node_id === leader}));
-}
-
 class ProtocolView {
   paused = false;
   #chosen = new Set(Object.keys(ALGORITHMS).filter((algorithm) => algorithm !== "heartbeat"));
   #history = new History(this.#chosen);
   #story = [];        // the events that tell what happened, newest first
   #open = new Map();  // url → whether its events arrive
+  #seen = new Set();  // the ids that have a line
 
   constructor(main, signal) {
     this.signal = signal;
@@ -111,6 +107,18 @@ class ProtocolView {
     }
   }
 
+  // The lines of the diagram. A node that has left keeps its line, because its messages are still there.
+  #lanes() {
+    const nodes = allNodes(cluster.status);
+    for (const node of nodes)
+      if (standingOf(node) !== "absent") this.#seen.add(node.node_id);
+    return [...this.#seen].sort((one, other) => one - other).map((id) => {
+      const node = nodes.find((one) => one.node_id === id);
+      if (!node) return {id, up: false, leads: false, standing: "absent"};
+      return {id, up: isUp(node), leads: id === cluster.status.leader_id, standing: standingOf(node)};
+    });
+  }
+
   #frame(now) {
     if (this.signal.aborted) return;
     const {diagram} = this;
@@ -125,7 +133,7 @@ class ProtocolView {
       const jump = still.matches || rest > diagram.columns * 2 || rest < 0.02;
       diagram.end += jump ? rest : rest * GLIDE;
     }
-    diagram.draw(lanes());
+    diagram.draw(this.#lanes());
     this.scrubber.draw(diagram.end - diagram.columns, diagram.end, now);
     requestAnimationFrame((next) => this.#frame(next));
   }

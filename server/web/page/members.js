@@ -1,0 +1,14 @@
+// The nodes of a GetClusterStatusResponse, whether they vote or not. Pure.
+
+const STANDINGS = {
+  MEMBERSHIP_JOINING: "joining",
+  MEMBERSHIP_REMOVED: "removed",
+  MEMBERSHIP_ABSENT: "absent",
+};
+
+// By id. `status` can be null.
+export const allNodes = (status) => [...status?.members ?? [], ...status?.non_voters ?? []].sort(
+    (one, other) => one.node_id - other.node_id);
+
+// Why a node does not vote, in one word. Undefined for a voter.
+export const standingOf = (node) => STANDINGS[node.membership];

@@ -1,0 +1,48 @@
+"""The page while nodes join and leave."""
+
+from harness import wait_until
+from harness.cluster import Cluster
+
+VOTELESS = """
+    import("/lives.js").then(({Lives}) => {
+      const lives = new Lives();
+      lives.note({name: "node_joining", node: 4, at: 10, fields: {}});
+      for (const [at, member] of [[20, "false"], [30, "true"], [40, "true"], [50, "false"]])
+        lives.note({name: "configuration_committed", node: 4, at, fields: {member}});
+      arguments[0](lives.voteless([4, 5]).map(({id, from, to}) => `${id}: ${from} ${to}`));
+    });"""
+
+
+def a_joining_node_shows_itself(page, _):
+    with Cluster((1,)) as cluster:
+        page = type(page)(page.browser, cluster)
+        cluster.relist(1, 2, 3)
+        cluster.start(2)
+        wait_until("node 2 knows the leader", lambda: cluster.view(2).get("leader_id"))
+        page.open(node=2)
+        wait_until("all three", lambda: page.text(".nodes .state").split() == ["leads", "joining", "absent"])
+        page.wait_for("Everything is all right", "h1")
+        assert "Let it lead" not in page.text(".nodes")
+        command = page.text(".verdict code")
+        assert command == f"fila --server {cluster.address(2)} cluster add-member 2", command
+        cluster.shell(command)
+        page.wait_for("The number of voters is even", "h1")
+        page.click("Protocol")
+        for line in ("Node 2 is joining", "Node 1 sees node 2 joining", "Node 1 proposes to add node 2"):
+            page.wait_for(line, ".story")
+        page.click("Node 2 counts voters 1,2", ".story span")
+        page.wait_for("Rule 20: Changing the voters", ".rule")
+        cluster.fila("cluster", "remove-member", "2")
+        page.wait_for("Node 1 proposes to remove node 2", ".story")
+        page.click("Overview")
+        page.wait_for("Node 2 is removed", ".verdict")
+        page.browser.get("about:blank")
+
+
+def the_past_keeps_who_had_no_vote(page, _):
+    page.open("protocol")
+    found = page.browser.execute_async_script(VOTELESS)
+    assert found == ["4: -Infinity 30", "4: 50 Infinity", "5: -Infinity Infinity"], found
+
+
+TESTS = (a_joining_node_shows_itself, the_past_keeps_who_had_no_vote)
