@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Shows Fila in nine steps on real processes, and checks at each what must be seen: a presentation that is also the
+# Shows Fila in ten steps on real processes, and checks at each what must be seen: a presentation that is also the
 # end-to-end test. `./demo.sh --help` has the options; docs/DEMO.md has the same steps by hand.
 set -u
 # Signals that were ignored when a shell began, as in the background of a script, can't be heard by it or by what it
@@ -8,21 +8,21 @@ set -u
   FILA_DEMO_SIGNALS=heard exec env --default-signal=INT,TERM,HUP "$BASH" "${BASH_SOURCE[0]}" "$@"
 unset FILA_DEMO_SIGNALS
 top=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
-readonly nodes=3 patience_seconds=20 start_seconds_max=60 shown_lines_max=12 tail_lines=8
+readonly nodes=3 nodes_grown=5 patience_seconds=20 start_seconds_max=60 shown_lines_max=12 tail_lines=8
 readonly titles=("" "Start" "Enqueue" "Consume" "The leader fails" "Persistence" "Redelivery" "Physical time"
-  "Routing and mailbox" "Mutual exclusion")
+  "Routing and mailbox" "Mutual exclusion" "Nodes join and leave")
 
 usage() {
   cat <<'HELP'
 usage: ./demo.sh [--pause] [STEP…]
 
-Runs the nine steps of docs/DEMO.md, or just the named ones. It starts three nodes of its own on free ports, and does not
+Runs the ten steps of docs/DEMO.md, or just the named ones. It starts three nodes of its own on free ports, and does not
 touch those of ./run-local.sh. Builds what is missing first.
 
 Each step prints the commands, their output, and the nodes' log lines that belong to it. If something expected does not
 appear, the step fails and prints the logs.
 
-  1 start                  4 the leader fails       7 physical time
+  1 start                  4 the leader fails       7 physical time          10 nodes join and leave
   2 enqueue                5 persistence            8 routing and mailbox
   3 consume                6 redelivery             9 mutual exclusion
 
@@ -37,14 +37,14 @@ wrong() { echo "demo.sh: $1 (see ./demo.sh --help)" >&2; exit 2; }
 pause=no steps=()
 while (($#)); do
   case $1 in
-    [1-9]) steps+=("$1") ;;
+    [1-9] | 10) steps+=("$1") ;;
     --pause) pause=yes ;;
     --help | -h) usage; exit 0 ;;
     *) wrong "unknown argument '$1'" ;;
   esac
   shift
 done
-((${#steps[@]})) || steps=(1 2 3 4 5 6 7 8 9)
+((${#steps[@]})) || steps=(1 2 3 4 5 6 7 8 9 10)
 
 # --- what the steps are told in
 
@@ -89,7 +89,7 @@ in_background() {
 fail() {
   local id
   echo "  ${bold}FAILED${plain}: must be: $*"
-  for ((id = 1; id <= nodes; id++)); do
+  for ((id = 1; id <= nodes_grown; id++)); do
     [[ -e $data/$id.log ]] || continue
     echo "  the end of node $id's log:"
     tail -n "$tail_lines" "$data/$id.log" | cut -c 1-300
@@ -114,7 +114,7 @@ wait_until() {
 # Only what the nodes say from now on counts.
 mark() {
   local id
-  for ((id = 1; id <= nodes; id++)); do marks[id]=$(cat "$data/$id.log" 2>/dev/null | wc -l); done
+  for ((id = 1; id <= nodes_grown; id++)); do marks[id]=$(cat "$data/$id.log" 2>/dev/null | wc -l); done
 }
 
 # logged ID REGEX: sets `line` to the first line since the mark that matches.
@@ -262,10 +262,7 @@ step_4() {
   explain "The leader is killed with -9 while a producer goes on. The others notice the broken connection, elect node 2" \
     "(server/replica/election.cc), and no request fails; nobody tells the client of another node."
   need_cluster
-  echo "  ${bold}\$ while fila enqueue --queue steady --payload tick; do :; done${plain}      (in another terminal)"
-  steady_producer &
-  local producer=$!
-  wait_until "$patience_seconds" "the producer has receipts" has_lines "$work/receipts" 3
+  start_producer steady
   run "kill -9 \$(cat $data/3.pid)"
   must_log_anywhere 'leader_(disconnected|timeout) leader=3'
   must_log_anywhere 'election_start'
@@ -285,6 +282,19 @@ step_4() {
   must_log 3 'election_win id=3'
   must_log 1 'leader_announce_received leader=3'
   must_log 2 'leader_announce_received leader=3'
+  stop_producer steady
+}
+
+# start_producer QUEUE: sets `producer`.
+start_producer() {
+  echo "  ${bold}\$ while fila enqueue --queue $1 --payload tick; do :; done${plain}      (in another terminal)"
+  steady_producer "$1" &
+  producer=$!
+  wait_until "$patience_seconds" "the producer has receipts" has_lines "$work/receipts" 3
+}
+
+# stop_producer QUEUE: no request has failed, and the queue has a task for each receipt.
+stop_producer() {
   local receipts
   receipts=$(lines_of "$work/receipts")
   wait_until "$patience_seconds" "the producer goes on" has_lines "$work/receipts" $((receipts + 3))
@@ -293,14 +303,14 @@ step_4() {
   [[ ! -s $work/failures ]] || fail "no request failed, not: $(head -n 3 "$work/failures")"
   receipts=$(lines_of "$work/receipts")
   echo "      the producer had $receipts receipts and no failure"
-  run 'fila queue stats --queue steady --json'
+  run "fila queue stats --queue $1 --json"
   must_print "\"ready\": *$receipts,"
 }
 
 # Ends at the first failure, or when there was enough.
 steady_producer() {
   while [[ ! -e $work/enough ]]; do
-    fila enqueue --queue steady --payload tick >>"$work/receipts" 2>>"$work/failures" ||
+    fila enqueue --queue "$1" --payload tick >>"$work/receipts" 2>>"$work/failures" ||
       { echo "exit code $?" >>"$work/failures" && return 1; }
   done
 }
@@ -510,6 +520,38 @@ step_9() {
 }
 readonly turns=10  # tasks of each producer
 
+step_10() {
+  explain "The cluster grows to five nodes while a producer goes on. Each node restarts with the longer list, so the" \
+    "client now gets three addresses. Nodes 4 and 5 start with empty disks. They copy the log, but don't vote yet."
+  need_cluster
+  FILA_SERVERS=$(server 1),$(server 2),$(server 3)
+  echo "  ${bold}\$ export FILA_SERVERS=$FILA_SERVERS${plain}"
+  start_producer growing
+  run "$run_local --detach --nodes $nodes_grown -- $handover"
+  local id
+  for id in 4 5; do
+    must_log "$id" 'node_joining'
+    must_log 1 "peer_joining node=$id"
+  done
+  run 'fila status'
+  must_print '^ *4 .* joining '
+  explain "Entries in the log make them voters, one at a time, so that every old majority overlaps every new one" \
+    "(server/replica/membership.cc). Node 5 is now the highest voter, and takes over."
+  run 'fila cluster add-member 4 5'
+  must_print '^voters: 1, 2, 3, 4, 5$'
+  for id in 4 5; do must_log_anywhere "configuration_committed .* voters=[0-9,]+,$id\$"; done
+  must_log 5 'election_win id=5'
+  explain "And back to three. The leader goes last, and hands over before it is removed."
+  mark
+  run 'fila cluster remove-member 4 5'
+  must_print '^voters: 1, 2, 3$'
+  must_log 5 'handover_sent target='
+  must_log 5 'configuration_committed .* member=false voters=1,2,3$'
+  run "$run_local --detach --nodes $nodes -- $handover && rm -r $data/4 $data/5"
+  must_print '^stopped 2 nodes$'
+  stop_producer growing
+}
+
 # --- one after the other
 
 # shellcheck source=tests/support/results.sh
@@ -581,8 +623,8 @@ passed=0 failed=0 step=''
 work=$(mktemp -d "${TMPDIR:-/tmp}/fila-demo-XXXXXX") || exit 1
 data=$work/data
 # Below those of other tests, and so low that ./run-local.sh gives the nodes no JSON gateway.
-port=$((12000 + RANDOM % 7000)) link_port=$((port + nodes))
-until free_ports; do port=$((12000 + RANDOM % 7000)) link_port=$((port + nodes)); done
+port=$((12000 + RANDOM % 7000)) link_port=$((port + nodes_grown))
+until free_ports; do port=$((12000 + RANDOM % 7000)) link_port=$((port + nodes_grown)); done
 run_local="./run-local.sh --base-port $port --data-dir $data"
 # A node that was lost and back within a minute would have to wait for it; who shows it has no minute.
 handover='--handover_interval 5s'
