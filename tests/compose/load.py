@@ -64,9 +64,9 @@ class Program:
 class Load:
     """Enqueues tasks one after the other through one server, and processes them through others, until finish()."""
 
-    def __init__(self, producer, workers, queue, call_seconds):
+    def __init__(self, producer, workers, queue, call_seconds, tasks_per_second=TASKS_PER_SECOND):
         """`call_seconds`: how long a call may take, retries included, before it fails."""
-        self.queue, self.sent, self.feeding = queue, 0, True
+        self.queue, self.sent, self.feeding, self.tasks_per_second = queue, 0, True, tasks_per_second
         common = ("--timeout", f"{call_seconds}s", "--json", "--queue", queue)
         self.producer = Program("--server", producer, "enqueue", "--payload", "-", *common)
         # One task at a time, so that each object also says whether the ack succeeded.
@@ -89,7 +89,7 @@ class Load:
             self.producer.process.stdin.write(f"{self.queue} {self.sent}\n")
             self.producer.process.stdin.flush()
             self.sent += 1
-            time.sleep(1 / TASKS_PER_SECOND)
+            time.sleep(1 / self.tasks_per_second)
         self.producer.process.stdin.close()
 
     def deliveries(self):

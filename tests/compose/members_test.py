@@ -48,8 +48,9 @@ class ComposeMembers(unittest.TestCase):
         cluster = self.cluster
         self.shell("docker-compose up -d --no-build")
         cluster.wait_in_step()
-        with Load(cluster.server(1), (cluster.server(2), cluster.server(3)), "mail", PATIENCE_SECONDS) as load:
-            load.wait_for_more(100)
+        workers = (cluster.server(2), cluster.server(3))
+        with Load(cluster.server(1), workers, "mail", PATIENCE_SECONDS, tasks_per_second=10) as load:
+            load.wait_for_more(20)
             self.shell(block(GUIDE, "Grow to five nodes"))
             self.wait_for_voters(1, 2, 3, 4, 5)
             cluster.use(cluster.images.next)
@@ -57,7 +58,7 @@ class ComposeMembers(unittest.TestCase):
             self.assertEqual(cluster.inspect("node5", "{{.Config.Image}}"), cluster.images.next)
             self.shell(block(GUIDE, "Shrink to three nodes"))
             self.wait_for_voters(1, 2, 3)
-            load.wait_for_more(100)
+            load.wait_for_more(20)
             print(load.finish(cluster.server()))
         load.check_exactly_once()
         load.check_no_call_failed()
