@@ -49,11 +49,17 @@ class Lookouts(unittest.TestCase):
         self.enterContext(mock.patch.object(_lookout, "REFRESH_SECONDS", 0.01))
 
     def test_end_with_their_clients(self) -> None:
-        threads = _thread._count()
+        def thread_of(client: fila.Client) -> int:
+            threads: list[int] = []
+            with mock.patch.object(client._calls._route, "refreshed", lambda *_: threads.append(_thread.get_ident())):
+                client.enqueue("mail", "x")
+                return int(wait_until("the lookout has asked", lambda: threads)[0])
+
         with fila.Client(self.servers) as closed:
-            closed.enqueue("mail", "x")
-        fila.Client(self.servers).enqueue("mail", "from a client that is dropped")
-        wait_until("the threads have ended", lambda: _thread._count() <= threads)
+            thread = thread_of(closed)
+        wait_until("that of a closed client has ended", lambda: thread not in sys._current_frames())
+        thread = thread_of(fila.Client(self.servers))
+        wait_until("that of a dropped client has ended", lambda: thread not in sys._current_frames())
 
     def test_start_again_in_a_forked_child(self) -> None:
         client = self.enterContext(fila.Client(self.servers))
