@@ -169,18 +169,21 @@ Obstacle ObstacleToAdding(const absl::Status& status) {
   return ObstacleOf(status);
 }
 
-// The leader only compares a newcomer's list with the present voters, so it would find this mistake halfway.
-Obstacle CheckNewcomersListEachOther(const Common& common, client::Client& client, const std::vector<uint32_t>& ids) {
+// The leader only checks a newcomer's links to the present voters, so it would find this mistake halfway.
+Obstacle CheckLinksBetweenNewcomers(const Common& common, client::Client& client, const std::vector<uint32_t>& ids) {
   if (ids.size() < 2) return {};
   const auto cluster = BestView(common, client);
   if (!cluster.ok()) return {.status = cluster.status(), .wait = Obstacle::Wait::kBriefly};
   for (const uint32_t id : ids) {
     const auto own = OwnViewOf(common, *cluster, id);
-    std::vector<uint32_t> missing = ids;
-    std::erase_if(missing, [&own](uint32_t other) { return !own || NodeIn(*own, other).node_id() == other; });
-    if (missing.empty()) continue;
-    return ObstacleOf(absl::FailedPreconditionError(absl::StrCat(
-        "the `peers` of node ", id, " lack ", NameNodes(missing), ": complete the list, and restart node ", id)));
+    if (!own.has_value()) continue;
+    for (const uint32_t other : ids) {
+      const v1::Member& link = NodeIn(*own, other);
+      if (link.reachable() && link.relay_id() == 0) continue;
+      return ObstacleOf(absl::FailedPreconditionError(
+          absl::StrCat("Node ", id, " has no direct link to node ", other,
+                       ". Check that they have each other in `peers`, with the right addresses.")));
+    }
   }
   return {};
 }
@@ -202,7 +205,7 @@ Obstacle CheckAdditions(const Common& common, client::Client& client, const std:
     if (obstacle.wait == Obstacle::Wait::kNo) return obstacle;
     if (worst.status.ok() || obstacle.wait < worst.wait) worst = std::move(obstacle);
   }
-  return worst.status.ok() ? CheckNewcomersListEachOther(common, client, newcomers) : worst;
+  return worst.status.ok() ? CheckLinksBetweenNewcomers(common, client, newcomers) : worst;
 }
 
 int RunAddMember(const Common& common, const MembersSettings& settings, Console& console) {

@@ -61,20 +61,21 @@ class Members(unittest.TestCase):
         self.check(cluster, "add-member 2 3", 1, "can't reach node 3")
         self.assertIsNone(patient.poll())
 
-    def test_newcomers_must_list_each_other_and_waiting_can_be_interrupted(self):
+    def test_newcomers_need_a_direct_link_and_waiting_can_be_interrupted(self):
         cluster = self.one_that_lists_three()
-        cluster.start(2)
-        cluster.start(3, peers=(1, 3))
+        cluster.start(2, peers={1: cluster.address(1), 3: free_address()})
+        cluster.start(3)
+        wait_until("node 1 relays", lambda: any(node.get("relay_id") for node in cluster.view(2).get("non_voters", ())))
         first, says = self.begin(cluster, "add-member 2 3 --wait 1h")
-        says("the `peers` of node 3 lack node 2")
+        says("Node 2 has no direct link to node 3")
         first.send_signal(signal.SIGINT)
         self.assertEqual(first.wait(PATIENCE_SECONDS), 130)
         says("stopped; nothing was changed")
         self.assertEqual(cluster.voters(1), [1])
-        cluster.stop(3)
+        cluster.stop(2)
         second, says = self.begin(cluster, "add-member 2,3 --wait 1h")
-        says("can't reach node 3")
-        cluster.start(3)
+        says("can't reach node 2")
+        cluster.start(2)
         self.assertEqual(second.wait(PATIENCE_SECONDS), 0)
         says("node 2 is now a voter\nnode 3 is now a voter\nvoters: 1, 2, 3\n")
 
