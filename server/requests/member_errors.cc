@@ -72,7 +72,9 @@ Error Explain(const ChangeAdvice& advice, const storage::v1::ChangeMember& chang
 
 Refusal CheckLeaderChangesMembers(const v1::GetClusterStatusResponse& cluster) {
   for (const v1::Member& member : cluster.members()) {
-    if (member.node_id() != cluster.leader_id() || member.version().empty() || !member.reachable()) continue;
+    // Just after its start, a node can follow a leader that does not count as reachable yet.
+    const bool runs = member.reachable() || member.node_id() == cluster.leader_id();
+    if (!runs || member.version().empty() || member.feature_level() >= kMemberChanges.level) continue;
     return CheckFeature(kMemberChanges, {.node = NodeId{member.node_id()}, .level = member.feature_level()});
   }
   return std::nullopt;

@@ -10,7 +10,8 @@
 
 namespace fila::api {
 
-// The leader checks the other nodes' versions. But if it is too old itself, it would never answer.
+// The leader checks the other nodes' versions. But if it is too old itself, it would never answer. This refuses
+// while any old voter runs, because that one may lead by the time that the call is forwarded.
 Refusal CheckLeaderChangesMembers(const v1::GetClusterStatusResponse& cluster);
 
 // Empty if the leader has made the change, could make it, or found nothing to do. The metadata has `node_id`, and

@@ -1,5 +1,7 @@
-// ClusterService/ReplaceMember, with a fake node.
+// ClusterService/ReplaceMember, with a fake node, and the refusals of AddMember and RemoveMember.
 #include "fila/v1/cluster.grpc.pb.h"
+#include "gmock/gmock.h"
+#include "server/requests/member_errors.h"
 #include "tests/unit/api_fixture.h"
 
 namespace fila::api {
@@ -58,6 +60,48 @@ TEST_F(ReplaceMemberTest, AnIdIsRequired) {
   const grpc::Status status = Replace(0);
   EXPECT_EQ(status.error_code(), grpc::StatusCode::INVALID_ARGUMENT);
   EXPECT_EQ(FieldOf(status), "node_id");
+}
+
+TEST(MemberErrors, EachRefusalHasItsReasonAndNamesTheNodes) {
+  using namespace storage::v1;
+  ChangeMember change;
+  change.set_node_id(4);
+  ConfigurationOutcome outcome;
+  for (const uint32_t node : {1, 2}) outcome.add_nodes(node);
+  for (const auto& [status, reason, text] : {
+           std::tuple{CONFIGURATION_STATUS_NO_SUCH_NODE, "NO_SUCH_NODE", "Node 4 is not in the leader's `peers`"},
+           {CONFIGURATION_STATUS_NOT_REACHABLE, "NODE_NOT_REACHABLE", "can't reach node 4"},
+           {CONFIGURATION_STATUS_NOT_READY, "NODE_NOT_READY", "Node 4 is catching up"},
+           {CONFIGURATION_STATUS_NOT_LISTED, "NODE_NOT_LISTED", "Node 4 has no direct link to nodes 1, 2"},
+           {CONFIGURATION_STATUS_WIPED, "NODE_WIPED", "replace-member --node 4"},
+           {CONFIGURATION_STATUS_NO_MAJORITY, "MAJORITY_AT_RISK", "nodes 1, 2 are down"},
+           {CONFIGURATION_STATUS_LAST_VOTER, "LAST_VOTER", "Node 4 is the only voter"},
+           {CONFIGURATION_STATUS_NO_SUCCESSOR, "NODE_NOT_READY", "Node 4 leads"},
+           {CONFIGURATION_STATUS_UPGRADE_NEEDED, "UPGRADE_NEEDED", "0.3.0, which nodes 1, 2 are"},
+           {CONFIGURATION_STATUS_UNSPECIFIED, "COMMAND_UNREADABLE", "bug"},
+       }) {
+    outcome.set_status(status);
+    const Error error = RefusalOfChange(change, outcome).value();
+    EXPECT_EQ(error.reason, reason);
+    EXPECT_THAT(error.message, ::testing::HasSubstr(text));
+    EXPECT_EQ(error.message.find('{'), std::string::npos) << error.message;
+  }
+}
+
+TEST(MemberErrors, AnOldVoterCouldLeadUnlessItIsDown) {
+  v1::GetClusterStatusResponse cluster;
+  for (const uint32_t id : {1, 2}) {
+    v1::Member& member = *cluster.add_members();
+    member.set_node_id(id);
+    member.set_reachable(true);
+    member.set_version(id == 1 ? "0.2.0" : "0.3.0");
+    member.set_feature_level(id == 1 ? 2 : 3);
+  }
+  EXPECT_EQ(CheckLeaderChangesMembers(cluster).value().reason, "UPGRADE_NEEDED");
+  cluster.mutable_members(0)->set_reachable(false);
+  EXPECT_FALSE(CheckLeaderChangesMembers(cluster).has_value());
+  cluster.set_leader_id(1);
+  EXPECT_TRUE(CheckLeaderChangesMembers(cluster).has_value());
 }
 
 }  // namespace
