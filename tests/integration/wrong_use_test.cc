@@ -90,9 +90,9 @@ TEST(WrongUse, OnlyLoopbackIsServedUnlessMoreIsAllowed) {
   EXPECT_FALSE(std::filesystem::exists(cluster.data_dir(1)));
 }
 
-TEST(WrongUse, ANodeAmongItsOwnPeers) {
+TEST(WrongUse, ANodeTwiceAmongItsOwnPeers) {
   Cluster cluster(1);
-  const std::vector<std::string> flags = {"--peers", "127.0.0.1:1:1,127.0.0.1:2:2"};
+  const std::vector<std::string> flags = {"--peers", "127.0.0.1:1:1,127.0.0.1:2:1"};
   EXPECT_THAT(RefusedWith2(With(cluster.CommandOf(1), flags)), HasSubstr("peers"));
   EXPECT_FALSE(std::filesystem::exists(cluster.data_dir(1)));
 }
@@ -174,15 +174,12 @@ TEST(WrongUse, TheDirectoryOfAnotherNode) {
   EXPECT_EQ(Snapshot(cluster.data_dir(1)), before);
 }
 
-TEST(WrongUse, OtherMembersThanTheStoredOnes) {
+TEST(WrongUse, NoPeersForOneOfSeveralVoters) {
   Cluster cluster(3);
   RunOnce(&cluster);
   const auto before = Snapshot(cluster.data_dir(1));
-  const std::string others = absl::StrCat(cluster.address(2), ":2,", cluster.address(3), ":4");
-  EXPECT_THAT(RefusedWith2(Replaced(cluster.CommandOf(1), "--peers", others)),
-              AllOf(HasSubstr("1,2,3"), HasSubstr("1,2,4")));
-  const std::string more = absl::StrCat(others, ",127.0.0.1:1:5,127.0.0.1:2:3");
-  EXPECT_THAT(RefusedWith2(Replaced(cluster.CommandOf(1), "--peers", more)), HasSubstr("1,2,3,4,5"));
+  EXPECT_THAT(RefusedWith2(Replaced(cluster.CommandOf(1), "--peers", "")),
+              AllOf(HasSubstr("1,2,3"), HasSubstr("remove-member")));
   EXPECT_EQ(Snapshot(cluster.data_dir(1)), before);
   cluster.StartAll();
   ASSERT_NE(cluster.WaitForLeader(), 0);

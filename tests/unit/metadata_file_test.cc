@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/crc32c.h"
+#include "server/settings/node_config.h"
 #include "tests/unit/journal_fixture.h"
 
 namespace fila::journal {
@@ -134,6 +135,42 @@ TEST_F(MetadataFileTest, TheNewestCopyCounts) {
   mixed.replace(0, kBlock, old, 0, kBlock);
   WriteFileBytes(Path(), mixed);
   EXPECT_EQ(Open()->metadata(), Promised(2));
+}
+
+// Release 0.2.0 reads only format 2.
+TEST_F(MetadataFileTest, OnlyOtherVoterIdsRaiseTheFormat) {
+  Metadata metadata = Promised(1);
+  metadata.voters = {.index = 7, .epoch = metadata.promised, .members = metadata.members};
+  ASSERT_TRUE(MetadataFile::Create(Disk::Real(), directory_.path(), metadata).ok());
+  EXPECT_EQ(ReadFileBytes(Path()).substr(24, 2), "\x08\x02");
+  metadata.resized = metadata.removed = true;
+  ASSERT_TRUE(Open()->Store(metadata).ok());
+  ASSERT_TRUE(Open()->StoreBase({.first_segment = 2, .sequence = 9, .log = {}}).ok());
+  for (const uint64_t copy : {0, 1}) EXPECT_EQ(ReadFileBytes(Path()).substr(copy * kBlock + 24, 2), "\x08\x03");
+  EXPECT_EQ(Open()->metadata(), metadata);
+  EXPECT_EQ(Open()->format(), 2U) << "the journal needs no migration";
+}
+
+// Each peer has claims for up to three disks: the voter's, one that is being admitted, and the newest. Each disk has two.
+TEST_F(MetadataFileTest, TheLargestMetadataFitsItsBlock) {
+  constexpr uint64_t kIndex = uint64_t{1} << 48;
+  const Member member{.id = NodeId{UINT32_MAX}, .incarnation = Incarnation{UINT64_MAX}};
+  const Epoch epoch{.round = UINT32_MAX, .node = member.id};
+  Metadata metadata = Promised(UINT32_MAX);
+  metadata.cluster_id.resize(36, 'c');
+  metadata.members.assign(kMembersMax, member);
+  metadata.voters = {.index = kIndex, .epoch = epoch, .members = metadata.members};
+  metadata.configuration = kIndex;
+  metadata.clock = {.cluster_us = INT64_MAX, .wall_us = INT64_MAX};
+  metadata.claims.assign((kMembersMax - 1) * 3 * 2, {.member = member,
+                                                     .life = UINT64_MAX,
+                                                     .cuts = 1'000'000,
+                                                     .promised = epoch,
+                                                     .accepted = epoch,
+                                                     .last_index = kIndex});
+  ASSERT_EQ(MetadataFile::Create(Disk::Real(), directory_.path(), metadata), absl::OkStatus());
+  const LogBase log{.accepted = epoch, .commit = kIndex, .last_index = kIndex, .last_hash = UINT64_MAX};
+  EXPECT_EQ(Open()->StoreBase({.first_segment = UINT32_MAX, .sequence = kIndex, .log = log}), absl::OkStatus());
 }
 
 TEST_F(MetadataFileTest, AnotherFormatIsRefused) {
