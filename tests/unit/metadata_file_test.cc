@@ -151,7 +151,7 @@ TEST_F(MetadataFileTest, OnlyOtherVoterIdsRaiseTheFormat) {
   EXPECT_EQ(Open()->format(), 2U) << "the journal needs no migration";
 }
 
-// Each peer has claims for up to three disks: the voter's, one that is being admitted, and the newest. Each disk has two.
+// A peer has two claims for each of up to three disks: the one that votes, one being admitted, and the newest.
 TEST_F(MetadataFileTest, TheLargestMetadataFitsItsBlock) {
   constexpr uint64_t kIndex = uint64_t{1} << 48;
   const Member member{.id = NodeId{UINT32_MAX}, .incarnation = Incarnation{UINT64_MAX}};
