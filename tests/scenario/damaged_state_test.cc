@@ -35,7 +35,7 @@ TEST(DamagedState, ALeaderThatCannotApplyStillVotesForTheOnlyOtherNode) {
             "");
 }
 
-TEST(DamagedState, ANodeThatStartsWithoutItsStateLearnsTheMembersFromTheCopy) {
+TEST(DamagedState, ANodeThatStartsWithoutItsStateStillKnowsTheVoters) {
   EXPECT_EQ(PlayThree(R"(
     kill 1
     wipe 1
@@ -52,10 +52,9 @@ TEST(DamagedState, ANodeThatStartsWithoutItsStateLearnsTheMembersFromTheCopy) {
     ruin 3
     start 3
     run 300
-    not member 3       # only its task state knew
+    member 3           # its metadata has them
     start 1
     event state_installed
-    member 3
     dequeue b at 3
     b got t1 attempt 1
   )"),

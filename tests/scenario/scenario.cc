@@ -8,7 +8,9 @@
 #include <sstream>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/violation.h"
 #include "tests/simulation/world.h"
@@ -39,8 +41,9 @@ void SendSingly(replica::Limits* limits) {
   limits->sync_part_bytes = limits->sync_bytes_per_request = limits->read_bytes = 1;
 }
 
-Profile QuietProfile(const Words& words) {
+Profile QuietProfile(const Words& words, PlantedBug bug) {
   Profile profile;
+  profile.options.planted_bug = bug;
   profile.nodes = std::stoul(words[1]);
   profile.network.delay = {100, 100};
   profile.disk = {.sync = {200, 200}, .apply = {50, 50}, .read = {50, 50}, .flush_chance = 0};
@@ -51,6 +54,7 @@ Profile QuietProfile(const Words& words) {
     if (words[i] == "heartbeat") profile.options.heartbeat_interval = absl::Milliseconds(std::stol(words[i + 1]));
     if (words[i] == "jitter") profile.network.delay.high += std::stol(words[i + 1]) * kMillisecond;
     if (words[i] == "without") profile.options.preempt = false;
+    if (words[i] == "readmit") profile.options.readmit_wiped = replica::Readmit::kByLeader;
     if (words[i] == "classic") profile.options.mutex_mode = replica::MutexMode::kClassic;
     if (words[i] == "sync") profile.disk.sync.low = profile.disk.sync.high = std::stol(words[i + 1]) * kMillisecond;
     if (words[i] == "delay")
@@ -93,7 +97,8 @@ storage::v1::Command ChangeOfGroup(const Words& words, const std::string& group)
 
 class Stage {
  public:
-  Stage(const Words& words, Trace* trace) : world_(QuietProfile(words), /*seed=*/1, trace), clients_(&world_) {}
+  Stage(const Words& words, PlantedBug bug, Trace* trace)
+      : world_(QuietProfile(words, bug), /*seed=*/1, trace), clients_(&world_) {}
 
   void Do(Words words) {
     within_.reset();
@@ -103,6 +108,9 @@ class Stage {
     }
     const std::string& verb = words[0];
     if (words.size() > 2 && (words[1] == "is" || words[1] == "got" || words[1] == "says")) return Expect(words);
+    if (words.size() > 2 && words[1] == "answers") return ExpectAnswer(words);
+    if (verb == "add" || verb == "remove" || verb == "validate") return Change(words);
+    if (verb == "list" || verb == "voters") return ListOrVoters(words);
     if (verb == "start") return ForEach(words, 1, [](Node& node) { node.Start(); });
     if (verb == "kill") return ForEach(words, 1, [](Node& node) { node.Crash(CrashKind::kKill); });
     if (verb == "power") return ForEach(words, 2, [](Node& node) { node.Crash(CrashKind::kPowerLoss); });
@@ -129,7 +137,7 @@ class Stage {
     if (verb == "stop") return NodeOf(words[1]).Deliver(replica::Stop{});
     if (verb == "cancel") return clients_.Cancel(calls_.at(words[1]));
     if (verb == "jump") return NodeOf(words[1]).JumpWallClock(Milliseconds(words[2]));
-    if (verb == "damage") return Damage(NodeOf(words[1]));
+    if (verb == "damage") return Damage(NodeOf(words[1]), words.size() > 3 ? std::stoul(words[3]) : 0);
     if (verb == "leader") return Leader(IdOf(words[1]));
     if (verb == "leaders") return Require(world_.checks().reigns() == std::stoul(words[1]), "others have led");
     if (verb == "relays") return RelaysNothing(Milliseconds(words[2]));
@@ -167,9 +175,9 @@ class Stage {
     if (words[2] != ">") (world_.network().*act)(b, a);
   }
 
-  void Damage(Node& node) {
+  void Damage(Node& node, LogIndex back) {
     Require(node.state() == Node::State::kDown, "the node must be down");
-    node.mutable_disk()->Damage(node.disk().durable().last_index());
+    node.mutable_disk()->Damage(node.disk().durable().last_index() - back);
   }
 
   void Wait(const std::string& what, const std::function<bool()>& done) {
@@ -216,6 +224,36 @@ class Stage {
 
   void Member(Node& node) {
     Wait("it is admitted", [&] { return node.running() && node.view().member; });
+  }
+
+  // list 1 2 3 at 1 2 · voters 1 2 3 at 1 4
+  void ListOrVoters(const Words& words) {
+    std::vector<NodeId> ids;
+    for (size_t i = 1; words.at(i) != "at"; ++i) ids.push_back(IdOf(words[i]));
+    ForEach(words, ids.size() + 2, [&](Node& node) {
+      if (words[0] == "list") return node.SetPeers(ids);
+      Wait("these voters", [&] { return node.running() && IdsOf(node.view().voters.members) == ids; });
+    });
+  }
+
+  // add h 4 at 3
+  void Change(const Words& words) {
+    storage::v1::ChangeMember change;
+    change.set_node_id(ToInt(IdOf(words[2])));
+    change.set_remove(words[0] == "remove");
+    change.set_validate_only(words[0] == "validate");
+    answers_.erase(words[1]);
+    NodeOf(words[4]).ChangeMember(change, [this, name = words[1]](const CallOutcome& outcome) {
+      const auto& result = outcome.result.configuration();
+      answers_[name] = absl::AsciiStrToLower(ConfigurationStatus_Name(result.status()));
+      for (const uint32_t node : result.nodes()) absl::StrAppend(&answers_[name], " ", node);
+    });
+  }
+
+  void ExpectAnswer(const Words& words) {
+    Wait("the answer", [&] { return answers_.contains(words[0]); });
+    const std::string& answer = answers_.at(words[0]);
+    Require(answer == "configuration_status_" + absl::StrJoin(words.begin() + 2, words.end(), " "), answer);
   }
 
   void Committed(Node& node) {
@@ -338,7 +376,8 @@ class Stage {
   World world_;
   Clients clients_;
   std::map<std::string, Ticket> calls_;
-  std::map<std::string, LogIndex> receipts_;  // by task id
+  std::map<std::string, std::string> answers_;  // to changes of the voters
+  std::map<std::string, LogIndex> receipts_;    // by task id
   std::map<std::string, uint64_t> events_seen_;
   std::optional<Micros> within_;  // of the current line
 };
@@ -353,7 +392,7 @@ std::string Failure(const std::string& line, const std::exception& why, const Tr
 
 }  // namespace
 
-std::string Play(const std::string& story) {
+std::string Play(const std::string& story, PlantedBug bug) {
   Trace trace(Trace::Mode::kKeep);
   std::unique_ptr<Stage> stage;
   std::istringstream lines(story);
@@ -362,7 +401,7 @@ std::string Play(const std::string& story) {
     if (words.empty()) continue;
     try {
       if (words[0] == "nodes") {
-        stage = std::make_unique<Stage>(words, &trace);
+        stage = std::make_unique<Stage>(words, bug, &trace);
       } else {
         stage->Do(words);
       }

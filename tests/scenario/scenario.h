@@ -4,6 +4,7 @@
 // The first line makes the world:
 //   nodes 3                        three nodes, and perhaps:
 //     without preemption           a higher id that comes back does not take over
+//     readmit                      the leader admits wiped disks by itself
 //     classic                      every node asks for the write section
 //     with slow reads              of the journal
 //     sync 120                     how long a disk takes to sync
@@ -18,12 +19,14 @@
 //
 // What happens to nodes and links:
 //   start 1 2 3 · kill 3 · power loss 3
+//   list 1 2 3 at 1 2              the `peers` of nodes 1 and 2 from their next start on, instead of all nodes
 //   wipe 3                         a new, empty disk; the node must be down
 //   swap 3                         the disk that it had before comes back; the node must be down
 //   copy 3 · revert 3              a copy of its disk is kept · and put back; then the node must be down
 //   lose 3                         its newest synced records look torn, and are cut off; the node must be down
 //   tear 1 2                       power fails while they write: what they were writing can be named, and not read
 //   damage 1                       the newest entry on node 1's disk becomes unreadable; the node must be down
+//   damage 1 back 2                the same for the entry two before that
 //   rot 1 2 · ruin 1 2             their task states can't be copied any more · or used at all
 //   run 500                        time passes
 //   cut 1 2 · cut 1 > 2            a link, both ways or one way; silently: streams stay open, messages get stuck
@@ -53,6 +56,7 @@
 //   read d at 2
 //   transfer e to 1 at 2           call `e` asks node 2 for node 1 as leader
 //   leave f at 3                   node 3's process is about to end: call `f` is done when another node leads
+//   add h 4 at 3                   call `h` makes node 4 a voter, within 2 s; or: remove, validate (an addition)
 //   cancel a                       the client of call `a` goes away
 //
 // What is waited for; `within 200` at the end sets for how long:
@@ -62,6 +66,8 @@
 //   b got t1 attempt 2 · b got nothing
 //   a is on 2 disks                it is done, and its receipt counts so many nodes
 //   c says ok                      or: already done, stale, not found
+//   h answers no_majority 1 2      the ConfigurationStatus of a change, and the nodes that it blames
+//   voters 1 2 3 at 1 4            nodes 1 and 4 take these for the voters
 //   leader 3                       node 3 serves, and no other does in a higher epoch
 //   some leader                    any node serves
 //   event mailbox_push             a node has traced such an event since this was last asked
@@ -85,10 +91,12 @@
 
 #include <string>
 
+#include "common/planted_bug.h"
+
 namespace fila::sim {
 
 // Plays a story; empty if all of it held, otherwise the line that did not, and the end of the trace.
-std::string Play(const std::string& story);
+std::string Play(const std::string& story, PlantedBug bug = PlantedBug::kNone);
 // The same for a story that begins with three nodes led by the third.
 std::string PlayThree(const std::string& story);
 
