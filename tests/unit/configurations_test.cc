@@ -27,7 +27,7 @@ TEST(Configurations, OneWithASuccessorIsCommitted) {
   EXPECT_EQ(configurations.Committed(4).index, 5U);
 }
 
-class VotersOfALog : public testing::Test {
+class VotersOfALog : public ::testing::Test {
  protected:
   VotersOfALog() { voters_.Learn(Formed().newest()); }
 
