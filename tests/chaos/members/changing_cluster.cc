@@ -50,7 +50,8 @@ std::string Change::Text() const { return StrCat(verb == Verb::kAdd ? "add" : "r
 
 bool IsNotReady(const absl::Status& status) {
   const std::string reason = client::ReasonOf(status);
-  return reason == "NODE_NOT_READY" || reason == "NODE_NOT_REACHABLE" || reason == "MAJORITY_AT_RISK";
+  return reason == "NODE_NOT_READY" || reason == "NODE_NOT_REACHABLE" || reason == "NODE_NOT_LISTED" ||
+         reason == "MAJORITY_AT_RISK";
 }
 
 void Say(const std::string& text) {

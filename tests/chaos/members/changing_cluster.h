@@ -34,7 +34,7 @@ struct Change {
 inline Change Add(int node) { return {Change::Verb::kAdd, node}; }
 inline Change Remove(int node) { return {Change::Verb::kRemove, node}; }
 
-// Whether a call was refused because a node is down, starting or catching up.
+// Whether a call was refused because a node is down, connecting or catching up.
 bool IsNotReady(const absl::Status& status);
 
 // Prints a line with the time, as in the nodes' logs.
