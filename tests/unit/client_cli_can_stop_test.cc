@@ -64,6 +64,22 @@ TEST_F(CanStop, NoNodeOfOneOrTwo) {
   EXPECT_EQ(Answer(), "no: 1 of 2 nodes would go on, and a majority is 2");
 }
 
+TEST_F(CanStop, ANodeThatHalfOfTheVotersHaveLost) {
+  Form(2);
+  Lose(1);
+  EXPECT_EQ(Answer(), "yes: it is already down");
+}
+
+TEST_F(CanStop, NodesWithoutAVoteNeitherHelpNorShowThatOneIsDown) {
+  Form(5);
+  question_.members = {1, 2, 3};
+  Lose(1);
+  Lose(2);
+  EXPECT_EQ(Answer(), NoBecause("node 2: does not answer"));
+  question_.node = 4;
+  EXPECT_EQ(Answer(), "yes: it is not a voter");
+}
+
 TEST_F(CanStop, TheSecondOfFiveButNotTheThird) {
   Form(5);
   Lose(2);
