@@ -36,6 +36,16 @@ TEST(Survey, CountsTheNodesThatRespondAndNamesTheOthers) {
   EXPECT_EQ(survey.Describe(), "2 of 5 nodes respond, 3 are needed; nodes 1, 3 and 5 are unreachable");
 }
 
+TEST(Survey, CountsOnlyTheNewestVoters) {
+  Survey survey;
+  v1::GetClusterStatusResponse shrunk = Answer(2, 3, {});
+  shrunk.set_configuration_index(7);
+  survey.Answered("a:1", Answer(4, 5, {5}, /*leader=*/5));
+  survey.Answered("b:1", shrunk);
+  survey.Answered("c:1", Answer(5, 5, {4}, /*leader=*/5));
+  EXPECT_EQ(survey.Describe(), "1 of 3 nodes responds, 2 are needed; nodes 1 and 3 are unreachable");
+}
+
 TEST(Survey, ALeaderWithoutAMajorityDoesNotCount) {
   Survey survey;
   survey.Answered("a:1", Answer(3, 3, {}, /*leader=*/3));
