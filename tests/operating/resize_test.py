@@ -32,7 +32,7 @@ def use_tls(servers: Servers, *ids: int) -> None:
         servers.on([node], create + [f'peer_tls_{kind} = "{servers.folder}/pki/{files[kind]}"' for kind in files])
 
 
-class Resize(unittest.TestCase):
+class Checks(unittest.TestCase):
     @contextlib.contextmanager
     def serving(self, servers: Servers, *ids: int) -> Iterator[None]:
         """A producer that is given these nodes sees no error and loses no task."""
@@ -53,6 +53,8 @@ class Resize(unittest.TestCase):
         servers.wait_ready()
         servers.fila("cluster", "verify")
 
+
+class Resize(Checks):
     def grow_to_three(self, servers: Servers) -> None:
         _, restart, wipe, add, check = procedure("Grow from one node to three")
         servers.install(2, 3)
@@ -139,6 +141,8 @@ class Resize(unittest.TestCase):
             self.assert_cluster_of(servers, *new)
             self.assertEqual(servers.task_ids("mail"), confirmed)
 
+
+class RareResize(Checks):
     def test_three_nodes_shrink_to_one_without_peers(self) -> None:
         with Servers(*OLD) as servers, self.serving(servers, 1):
             servers.fila("cluster", "remove-member", "2", "3")
@@ -190,4 +194,4 @@ class Resize(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    main(jobs=4)
+    main(jobs=5)
