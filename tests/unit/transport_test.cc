@@ -275,7 +275,7 @@ TEST(Mesh, ARepeatedRefusalIsReportedOnce) {
   TestNode two(2, addresses);
   for (int i = 0; i < 3; ++i) {
     HandDialer dialer(addresses[1]);
-    ASSERT_TRUE(dialer.Write(HelloOf(1, 2, 3)));
+    ASSERT_TRUE(dialer.Write(HelloOf(1, 3, 3)));
     EXPECT_EQ(dialer.Finish().error_code(), grpc::StatusCode::FAILED_PRECONDITION);
   }
   EXPECT_EQ(two.events.Count("rejected 1"), 1u);
