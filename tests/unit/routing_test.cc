@@ -210,11 +210,19 @@ TEST_F(RelayTest, ForwardsAMessageOnceWithoutChangingIt) {
 
 TEST_F(RelayTest, DropsMessagesWithAnInvalidTtl) {
   uint64_t sequence = 0;
-  for (const uint32_t ttl : {0, 1, 3}) {
+  for (const uint32_t ttl : {0, 1}) {
     peer::v1::Envelope envelope = Routed(++sequence);
     envelope.mutable_route()->set_ttl(ttl);
     EXPECT_THAT(Sent(envelope), IsEmpty()) << ttl;
   }
+}
+
+TEST_F(RelayTest, LowersTheTtlOfASourceThatListsMoreNodes) {
+  peer::v1::Envelope envelope = Routed(1);
+  envelope.mutable_route()->set_ttl(9);
+  const std::vector<peer::v1::Envelope> sent = Sent(envelope);
+  ASSERT_EQ(sent.size(), 1U);
+  EXPECT_EQ(sent[0].route().ttl(), 1U);
 }
 
 TEST_F(RelayTest, DropsMessagesThatNoPeerCouldSend) {
