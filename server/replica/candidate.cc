@@ -136,9 +136,10 @@ Configuration Replica::Impl::PromisedConfiguration() const {
 const Promiser* Replica::Impl::PromiserWithPendingConfig() const {
   const Candidacy& own = *candidacy();
   const LogIndex committed = voters_.committed().index;
+  const auto counts = [&](NodeId id) { return own.promises.Has(id) && voters_.HasId(id); };
   Epoch newest;
   for (const auto& [id, promiser] : own.promisers) {
-    if (own.promises.Has(id)) newest = std::max(newest, own.promises.Log(id).accepted);
+    if (counts(id)) newest = std::max(newest, own.promises.Log(id).accepted);
   }
   // The entry can be damaged in one log, and readable in another.
   const auto rank = [](const Promiser& of) {
@@ -146,7 +147,7 @@ const Promiser* Replica::Impl::PromiserWithPendingConfig() const {
   };
   const Promiser* found = nullptr;
   for (const auto& [id, promiser] : own.promisers) {
-    if (!own.promises.Has(id) || own.promises.Log(id).accepted < newest) continue;
+    if (!counts(id) || own.promises.Log(id).accepted < newest) continue;
     const bool follows =
         promiser.configuration.index > committed && promiser.voters_index.value_or(committed) == committed;
     if (follows && (found == nullptr || rank(promiser) > rank(*found))) found = &promiser;

@@ -12,7 +12,7 @@ namespace fila::replica {
 
 bool Replica::Impl::QuorumConnected() const {
   const Configuration* pending = Leading() ? voters_.pending() : nullptr;  // it needs a quorum of these too
-  size_t links = 1;
+  size_t links = !Formed() || voters_.HasId(options_.id) ? 1 : 0;
   size_t pending_links = pending != nullptr && pending->Has(Self()) ? 1 : 0;
   for (const auto& [id, peer] : peers_) {
     if (!links_.monitor().LinkUp(id, now_.monotonic)) continue;
@@ -230,6 +230,10 @@ void Replica::Impl::CheckOwnLeadership() {
     return StartCandidacy();
   }
   if (now_.monotonic >= leadership()->since + options_.heartbeat_timeout && !QuorumConnected()) {
+    // The old voters would elect it again, although another of them may reach a quorum of the new ones too.
+    const Configuration* pending = voters_.pending();
+    if (pending != nullptr && pending->members.size() != voters_.size() && voters_.size() > 1)
+      return Yield("quorum_lost");
     StepDown("quorum_lost");
     election_not_before_ = now_.monotonic + options_.election_timeout;
     return;

@@ -15,6 +15,9 @@ CallOutcome OutcomeOf(storage::v1::ConfigurationStatus status) {
   return outcome;
 }
 
+// The other voters must commit a replacement. One that they can't would shut out the old disk for ever.
+bool CanSpareOne(const Voters& voters) { return voters.size() > voters.quorum(); }
+
 }  // namespace
 
 // An operator asks that a node's new disk replace its old one.
@@ -31,12 +34,13 @@ std::variant<NotYet, CallOutcome, LogPosition> Replica::Impl::ReplaceMember(cons
     return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE);
   }
   if (IsMember(id, links_.disk(id))) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER);
+  if (!CanSpareOne(voters_)) return NotYet{};  // this node has lost its quorum, and will step down
   return ProposeConfig(id, links_.disk(id));
 }
 
 // The same without an operator, if Readmit::kByLeader allows it.
 void Replica::Impl::ReadmitWiped() {
-  if (options_.readmit_wiped != Readmit::kByLeader || !MayProposeConfig()) return;
+  if (options_.readmit_wiped != Readmit::kByLeader || !MayProposeConfig() || !CanSpareOne(voters_)) return;
   for (const auto& [id, peer] : peers_) {
     const bool formed = peer.heartbeat && peer.heartbeat->role() != peer::v1::ROLE_BLANK;
     const bool wiped = voters_.HasId(id) && !IsMember(id, links_.disk(id));
@@ -76,7 +80,7 @@ NodeFacts Replica::Impl::FactsOf(NodeId id, const storage::v1::ChangeMember& cha
                   .acquainted = Lists(id, subject) && Lists(subject, id)};
   if (id == options_.id) {
     facts.linked = facts.counts = true;
-    facts.keeps_up = !departure_;
+    facts.keeps_up = !departure_ && !(change.remove() && state_damaged_);
     facts.upgraded = options_.apply_version >= queue::kApplyVersionOfMemberChanges;
   }
   if (id == options_.id || !facts.listed) return facts;
@@ -88,11 +92,10 @@ NodeFacts Replica::Impl::FactsOf(NodeId id, const storage::v1::ChangeMember& cha
   const LogIndex prepared = PreparedBy(id);
   facts.linked = true;
   facts.counts = Counts(id);
-  facts.keeps_up =
-      prepared >= leadership()->barrier && prepared + limits.returning_lag >= commit_ && !heartbeat.leaving();
+  facts.keeps_up = prepared >= leadership()->barrier && prepared + limits.returning_lag >= commit_ &&
+                   !heartbeat.leaving() && !heartbeat.state_damaged();
   facts.ready = facts.keeps_up && prepared + limits.handover_lag >= commit_ &&
-                heartbeat.applied() + limits.handover_lag >= heartbeat.commit() && !heartbeat.disk_low() &&
-                !heartbeat.state_damaged();
+                heartbeat.applied() + limits.handover_lag >= heartbeat.commit() && !heartbeat.disk_low();
   return facts;
 }
 

@@ -172,8 +172,8 @@ void Replica::Impl::AddWarnings(v1::GetClusterStatusResponse* status) const {
     return;
   }
   if (voters_.size() % 2 == 0) {
-    status->add_warnings(absl::StrCat("the number of voters is even: ", voters_.size(),
-                                      " survive no more failures than ", voters_.size() - 1, ". Add or remove one"));
+    status->add_warnings(absl::StrCat("the number of voters is even: ", voters_.size(), " voters are no safer than ",
+                                      voters_.size() - 1, ". Add or remove one"));
   }
   const std::vector<NodeId> voters = IdsOf(voters_.committed().members);
   for (const NodeId id : options_.members) {
