@@ -43,6 +43,8 @@ class LogModel {
   const Entry& EntryAt(LogIndex index) const { return entries_[index - 1].entry; }
   // The configurations in the log, by index. The first one is the formation.
   std::vector<Configuration> Configurations() const;
+  // The last CONFIG entry; null if there is none.
+  const Configuration* last_config() const { return configs_.empty() ? nullptr : &configs_.back(); }
   // The numbers of the records that contain the body of entry `index`. There are several if it was repaired, staged
   // twice, or was in the old log as well as in the adopted one.
   const std::vector<uint64_t>& CopiesOf(LogIndex index) const { return entries_[index - 1].records; }

@@ -44,7 +44,8 @@ void DescribeFlags(CLI::App* app) {
       ->check(positive)
       ->excludes(seed)
       ->capture_default_str();
-  app->add_option("--nodes", flags.nodes, "nodes in each cluster; default: a mix")->check(CLI::IsMember({1, 3, 5}));
+  app->add_option("--nodes", flags.nodes, "nodes that form each cluster; default: a mix")
+      ->check(CLI::IsMember({1, 3, 5}));
   app->add_option("--jobs", flags.jobs, "number of threads")->check(CLI::Range(1, kJobsMax))->capture_default_str();
   app->add_flag("--keep_going", flags.keep_going, "print each seed that fails instead of stopping at the first");
 }

@@ -12,6 +12,7 @@ constexpr Micros kTransferDeadline = kSecond;
 // A terminated process ends at most this long after the deadline of its handover.
 constexpr Micros kStopSlack = 50 * kMillisecond;
 constexpr Span kCopyAge{100 * kMillisecond, 700 * kMillisecond};
+constexpr Span kLastWords{0, 10 * kMillisecond};  // for AimAt: from a partition until the leader dies
 // For ForgetGrant.
 constexpr Micros kGrantGiven = 6 * kMillisecond;                   // until the giver restarts
 constexpr Micros kGrantForgotten = 15 * kMillisecond;              // then giver and asker can't reach each other
@@ -20,7 +21,8 @@ constexpr uint64_t kClientAhead = 10'000;                          // Lamport ti
 
 }  // namespace
 
-Nemesis::Nemesis(World* world, Clients* clients) : world_(world), clients_(clients) {
+Nemesis::Nemesis(World* world, Clients* clients, const DiskBudget* budget)
+    : world_(world), clients_(clients), budget_(budget) {
   const FaultProfile& p = profile();
   faults_ = {{p.kill, &Nemesis::Kill},
              {p.power_loss, &Nemesis::PowerLoss},
@@ -54,7 +56,10 @@ Nemesis::Nemesis(World* world, Clients* clients) : world_(world), clients_(clien
 
 void Nemesis::Start() {
   const std::vector<NodeId> ids = Shuffled();
-  if (profile().only_a_minority) victims_.insert(ids.begin(), ids.begin() + static_cast<ptrdiff_t>(Tolerated()));
+  if (profile().only_a_minority) victims_.insert(ids.begin(), ids.begin() + (std::ssize(ids) - 1) / 2);
+  if (world_->profile().resize.aimed > 0) {
+    world_->set_watcher([this](Node* node, const std::string& name) { OnEvent(node, name); });
+  }
   StrikeLater();
 }
 
@@ -86,6 +91,44 @@ void Nemesis::Strike() {
   }
 }
 
+void Nemesis::OnEvent(Node* node, const std::string& name) {
+  if (!name.ends_with("_member") && name != "configuration_committed") return;
+  const std::vector<Configuration> configs = node->disk().written().Configurations();
+  if (configs.size() < 2 || node->view().promised.node != node->id()) return;
+  std::vector<Member> changed;
+  std::ranges::set_symmetric_difference(configs[configs.size() - 2].members, configs.back().members,
+                                        std::back_inserter(changed));
+  world_->scheduler().After(0, [this, node, subject = changed.front().id] { AimAt(node, &world_->node(subject)); });
+}
+
+void Nemesis::AimAt(Node* leader, Node* subject) {
+  if (healed_ || !random().Chance(world_->profile().resize.aimed)) return;
+  if (world_->profile().no_call_may_fail || !MayHit(*leader)) return Strike();
+  std::vector<NodeId> others = Shuffled();
+  std::erase(others, leader->id());
+  switch (random().Below(6)) {
+    case 0:
+      return Down(leader, PowerFailure());
+    case 1:
+      return MayHit(*subject) ? Down(subject, PowerFailure()) : Strike();
+    case 2:
+      return CutBetween({leader->id()}, others);
+    case 3:  // only the subject hears of this step, and the leader dies
+      std::erase(others, subject->id());
+      CutBetween({leader->id()}, others);
+      for (const NodeId other : others) world_->network().BreakStream(leader->id(), other);
+      return world_->scheduler().After(kLastWords.Draw(&random()), [this, leader] {
+        if (!healed_) Down(leader, CrashKind::kKill);
+      });
+    case 4:
+      return world_->scheduler().After(world_->profile().disk.sync.Draw(&random()), [this] {
+        if (!healed_ && victims_.empty()) PowerLossAll();
+      });
+    default:
+      return Strike();
+  }
+}
+
 Node* Nemesis::AnyRunning() {
   std::vector<Node*> running;
   for (const auto& node : world_->nodes()) {
@@ -104,7 +147,8 @@ size_t Nemesis::BadDisks() {
 
 void Nemesis::MaybeDamage(Node* node) {
   const LogModel& log = node->disk().durable();
-  if (log.last_index() == 0 || !random().Chance(profile().damage_chance) || BadDisks() >= Tolerated()) return;
+  if (log.last_index() == 0 || !random().Chance(profile().damage_chance)) return;
+  if (!budget_->Allows(node->id(), Harm::kDamaged)) return;
   // Usually one of the newest entries, because recovery has to decide what to do about those.
   const LogIndex reach = std::min<LogIndex>(log.last_index(), random().Chance(0.7) ? 4 : log.last_index());
   const LogIndex index = log.last_index() - random().Below(reach);
@@ -192,10 +236,10 @@ void Nemesis::CutFor(const std::vector<std::pair<NodeId, NodeId>>& links, Micros
 
 std::vector<NodeId> Nemesis::Shuffled() {
   std::vector<NodeId> ids;
-  for (const auto& node : world_->nodes()) ids.push_back(node->id());
+  for (const Node* node : world_->Present()) ids.push_back(node->id());
   for (size_t i = ids.size(); i > 1; --i) std::swap(ids[i - 1], ids[random().Below(i)]);
-  if (!victims_.empty())
-    std::iter_swap(ids.begin(), std::find_first_of(ids.begin(), ids.end(), victims_.begin(), victims_.end()));
+  const auto victim = std::ranges::find_first_of(ids, victims_);
+  if (victim != ids.end()) std::iter_swap(ids.begin(), victim);
   return ids;
 }
 
@@ -321,7 +365,7 @@ void Nemesis::ReplaceState() {
 
 void Nemesis::DamageState() {
   Node* node = AnyRunning();
-  if (node == nullptr || BadDisks() >= Tolerated()) return;
+  if (node == nullptr || !budget_->Allows(node->id(), Harm::kDamaged)) return;
   node->DamageState(random().Chance(0.5) ? StateDamage::kSomeRows : StateDamage::kUnusable);
   if (random().Chance(0.3) && node->running()) Down(node, CrashKind::kKill);
 }
@@ -342,12 +386,12 @@ void Nemesis::ClockFreeze() {
 }
 
 void Nemesis::Wipe() {
-  if (!world_->checks().formed() || BadDisks() >= Tolerated()) return;
-  for (const auto& node : world_->nodes()) {
-    if (node->disk().durable().metadata().cluster_id.empty() || node->known_old()) return;
+  if (!world_->checks().formed() || world_->HidesOldCopy()) return;
+  for (const Node* node : world_->Present()) {
+    if (node->disk().durable().metadata().cluster_id.empty()) return;
   }
   Node* node = AnyRunning();
-  if (node == nullptr || node->wiped()) return;
+  if (node == nullptr || node->wiped() || !budget_->Allows(node->id(), Harm::kLost)) return;
   node->Crash(CrashKind::kPowerLoss);
   if (node->has_old_disk() && random().Chance(0.4)) {
     node->SwapDisks();
@@ -362,9 +406,10 @@ void Nemesis::Wipe() {
 // The protocol only survives this if the node can't find a majority among those that don't know.
 void Nemesis::OldCopy() {
   Node* node = AnyRunning();
-  if (node == nullptr || Tolerated() == 0 || !node->KeepCopy()) return;
+  if (node == nullptr || !node->KeepCopy()) return;
   world_->scheduler().After(kCopyAge.Draw(&random()), [this, node] {
     if (healed_ || BadDisks() > 0 || !node->AllKnowCopyIsOld()) return;
+    if (node->gone() || !budget_->Allows(node->id(), Harm::kLost)) return;
     node->Crash(CrashKind::kKill);
     node->PutCopyBack();
     StartLater(node, Outage());

@@ -4,32 +4,36 @@
 
 #include <cstdint>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "tests/simulation/clients.h"
+#include "tests/simulation/disk_budget.h"
 #include "tests/simulation/world.h"
 
 namespace fila::sim {
 
-// Never exceeds what the protocol can survive: of 2f + 1 disks, at most f are wiped or damaged at any time. Not
-// thread-safe.
+// Never harms more disks than the budget allows. Not thread-safe.
 class Nemesis {
  public:
-  // Both must outlive the nemesis.
-  Nemesis(World* world, Clients* clients);
+  // All must outlive the nemesis.
+  Nemesis(World* world, Clients* clients, const DiskBudget* budget);
 
   void Start();
   // Ends all faults: links and disks work, and nodes that are down start. Paused processes resume by themselves.
   void HealAll();
   // From now on, only the profile's permanent links work.
   void CutPermanently();
+  // Sometimes strikes now, when `leader` is at some step of adding, removing or replacing `subject`.
+  void AimAt(Node* leader, Node* subject);
 
  private:
   using Fault = void (Nemesis::*)();
 
   void StrikeLater();
   void Strike();
+  void OnEvent(Node* node, const std::string& name);
   Micros Outage() { return profile().outage.Draw(&random()); }
   // A running node that faults may hit; null if there is none.
   Node* AnyRunning();
@@ -45,7 +49,6 @@ class Nemesis {
   void KeepReplacing();
   // How many disks are wiped or have unreadable entries.
   size_t BadDisks();
-  size_t Tolerated() { return (world_->nodes().size() - 1) / 2; }
   void CutFor(const std::vector<std::pair<NodeId, NodeId>>& links, Micros outage);
   using Links = std::vector<std::pair<NodeId, NodeId>>;
   // All links except these and their reverse.
@@ -53,7 +56,7 @@ class Nemesis {
   static Links Chain(const std::vector<NodeId>& ids);
   static Links Star(const std::vector<NodeId>& ids);  // around the first
   void CutBetween(const std::vector<NodeId>& ones, const std::vector<NodeId>& others);
-  // All nodes in random order, but the first one is a node that faults may hit.
+  // The present nodes in random order, but the first one is a node that faults may hit.
   std::vector<NodeId> Shuffled();
 
   void Kill() { DownOne(CrashKind::kKill); }
@@ -91,6 +94,7 @@ class Nemesis {
 
   World* world_;
   Clients* clients_;
+  const DiskBudget* budget_;
   std::vector<std::pair<uint32_t, Fault>> faults_;  // with weights
   uint64_t weight_ = 0;
   std::set<NodeId> victims_;  // empty: all

@@ -134,6 +134,8 @@ void Network::AttemptSoon(NodeId a, NodeId b) {
 void Network::Attempt(NodeId opener, NodeId acceptor) {
   if (PairOf(opener, acceptor).generation != 0) return;
   if (!world_->node(opener).running()) return;  // it tries when it starts
+  if (!world_->node(opener).Lists(acceptor)) return;
+  if (world_->node(acceptor).running() && !world_->node(acceptor).Lists(opener)) return;  // until one of them restarts
   const bool cut = IsCut(opener, acceptor) || IsCut(acceptor, opener);
   const bool old_stream = EndOf(opener, acceptor) != 0 || EndOf(acceptor, opener) != 0;
   if (!cut && !old_stream && world_->node(acceptor).running()) {
@@ -168,6 +170,10 @@ void Network::NoticeOpen(NodeId node, NodeId peer, uint64_t generation) {
   if (EndOf(node, peer) != 0 || PairOf(node, peer).generation != generation || !world_->node(node).running()) return;
   EndOf(node, peer) = generation;
   world_->node(node).Deliver(replica::PeerConnected{peer, absl::StrCat("n", ToInt(peer), ":1")});
+}
+
+bool Network::CanTalk(NodeId a, NodeId b) const {
+  return !IsCut(a, b) && !IsCut(b, a) && world_->node(a).Lists(b) && world_->node(b).Lists(a);
 }
 
 void Network::Cut(NodeId from, NodeId to) {

@@ -33,6 +33,8 @@ class Network {
   void Heal(NodeId from, NodeId to);
   void HealAll();
   bool IsCut(NodeId from, NodeId to) const { return At(from, to).cut; }
+  // They list each other, and neither direction is cut.
+  bool CanTalk(NodeId a, NodeId b) const;
   // Both ends notice it soon.
   void BreakStream(NodeId a, NodeId b);
 

@@ -11,6 +11,7 @@
 #include "server/schedules/ticks.h"
 #include "tests/simulation/hold_check.h"
 #include "tests/simulation/world.h"
+#include "tests/support/short_text.h"
 
 namespace fila::sim {
 namespace {
@@ -41,7 +42,10 @@ Node::Node(World* world, NodeId id) : world_(world), who_{id, {}, 0} {
   first_incarnation_ = who_.incarnation;
   const bool old = world->profile().upgrade && world->random().Chance(0.6);
   apply_version_ = old ? queue::kApplyVersionOldest : queue::kApplyVersion;
+  for (uint32_t peer = 1; peer <= world->profile().nodes; ++peer) next_peers_.push_back(NodeId{peer});
 }
+
+bool Node::Lists(NodeId node) const { return std::ranges::binary_search(peers_, node); }
 
 bool Node::Sabotaged(Sabotage sabotage) const { return world_->profile().sabotage == sabotage; }
 
@@ -54,8 +58,10 @@ void Node::AfterInThisLife(Micros delay, F action) {
 
 bool Node::wiped() {
   if (known_old_) return true;
-  if (!wiped_) return false;
   const ProtocolChecks& checks = world_->checks();
+  if (!checks.voters().HasId(id())) return false;
+  wiped_ = wiped_ || !checks.IsMember(who_);
+  if (!wiped_) return false;
   const LogIndex chosen = checks.chosen_last();
   const bool holds = chosen == 0 || disk_->durable().HashAt(chosen) == checks.ChosenHash(chosen);
   if (!holds || !checks.IsMember(who_)) return true;
@@ -93,6 +99,12 @@ void Node::SwapDisks() {
 
 bool Node::KeepCopy() {
   if (!disk_->everything_durable() || disk_->MayBeFaulty() || state_damaged()) return false;
+  // Rule 20: with a copy from when it was the only voter, it would lead alone.
+  const std::vector<Configuration> configs = disk_->durable().Configurations();
+  const auto is_alone = [this](const Configuration& voters) {
+    return voters.members.size() == 1 && voters.index >= disk_->durable().metadata().voters.index;
+  };
+  if (std::ranges::any_of(configs, is_alone)) return false;
   auto store = std::make_unique<StoreModel>(world_->profile().options.planted_bug);
   store->Install(store_->Flushed());
   kept_ = {who_.incarnation, std::make_unique<Disk>(*disk_), std::move(store), copied_};
@@ -107,6 +119,7 @@ bool Node::AllKnowCopyIsOld() const {
     return claim.member == Member{id(), kept_.incarnation} && (longer || claim.promised > copy.promised());
   };
   return std::ranges::all_of(world_->nodes(), [&](const auto& other) {
+    if (other->gone() && other->disk().written().metadata().cluster_id.empty()) return true;
     return other.get() == this || std::ranges::any_of(other->disk().durable().metadata().claims, exposes);
   });
 }
@@ -120,6 +133,17 @@ void Node::PutCopyBack() {
   store_ = std::move(kept_.store);
   copied_ = std::move(kept_.copied);
   world_->checks().WentBack(who_);
+}
+
+void Node::CheckMetadata() const {
+  const Metadata& metadata = disk_->written().metadata();
+  if (metadata.resized && !upgraded()) {
+    throw Violation("the voters change only after an upgrade", absl::StrCat("node ", ToInt(id()), " is too old"));
+  }
+  const bool forms = metadata.cluster_id == new_cluster_id_;
+  if (forms && (IdsOf(metadata.members) != peers_ || peers_.size() % 2 == 0)) {
+    throw Violation("0a one formation", absl::StrCat("formed with nodes ", JoinIds(IdsOf(metadata.members))));
+  }
 }
 
 void Node::CheckOldCopy(const Record& record) const {
@@ -140,11 +164,20 @@ void Node::NoteIncarnation() {
   wiped_ = true;
 }
 
+void Node::GoAway() {
+  Crash(CrashKind::kPowerLoss);
+  world_->Note(id(), [] { return "is gone"; });
+  gone_ = true;
+}
+
+void Node::Upgrade() { apply_version_ = queue::kApplyVersion; }
+bool Node::upgraded() const { return apply_version_ == queue::kApplyVersion; }
+
 void Node::Start() {
-  if (state_ != State::kDown) return;
+  if (state_ != State::kDown || gone_) return;
   state_ = State::kStarting;
   who_.life = world_->NextLife();
-  world_->Note(id(), [] { return "starts"; });
+  world_->Note(id(), [&] { return absl::StrCat("starts with peers ", JoinIds(next_peers_)); });
   AfterInThisLife(kStartSync.Draw(&world_->random()), [this] { BeginProcess(); });
 }
 
@@ -155,7 +188,7 @@ void Node::BeginProcess() {
   }
   // Rule 0: what a killed process left in the page cache is synced before the first message.
   if (!Sabotaged(Sabotage::kSurvivorsAssertedBeforeSync)) disk_->SyncAll();
-  if (world_->profile().upgrade && world_->random().Chance(0.3)) apply_version_ = queue::kApplyVersion;  // upgraded
+  if (world_->profile().upgrade && world_->random().Chance(0.3)) Upgrade();
   disk_->StartProcess();
   OpenStore();
   const bool lost = store_->damage() == StateDamage::kUnusable;
@@ -190,12 +223,12 @@ void Node::BeginProcess() {
 
   replica::Options options = world_->profile().options;
   options.id = id();
-  options.members.clear();
-  for (const auto& node : world_->nodes()) options.members.push_back(node->id());
+  options.members = peers_ = next_peers_;
   options.apply_version = apply_version_;
   options.advertised_address = absl::StrCat("n", ToInt(id()), ":1");
   options.seed = random.Next();
   options.new_cluster_id = absl::StrCat(absl::Hex(options.seed >> 16));  // short, because each view copies it
+  new_cluster_id_ = options.new_cluster_id;
   replica_ = std::make_unique<replica::Replica>(std::move(options), std::move(recovered));
   state_ = State::kRunning;
   Step(replica::Drained{});
@@ -239,6 +272,29 @@ void Node::ReplaceMember(NodeId node) {
                                  Monotonic() + absl::Seconds(2), 0});
 }
 
+void Node::ChangeMember(const storage::v1::ChangeMember& change, Answered answered) {
+  world_->Note(id(), [&] {
+    return absl::StrCat("the operator asks to ", change.remove() ? "remove" : "add", " member ", change.node_id());
+  });
+  const Ticket ticket = kFirstChangeTicket + changes_.size();
+  changes_.push_back(std::move(answered));
+  Deliver(replica::SubmitCommand{ticket, CommandClass::kChangeMember, change.SerializeAsString(),
+                                 Monotonic() + absl::Seconds(2), 0});
+}
+
+void Node::Answer(const replica::Reply& reply) {
+  if (reply.ticket >= kFirstChangeTicket) {
+    Answered answered = std::exchange(changes_.at(reply.ticket - kFirstChangeTicket), nullptr);
+    if (!answered) throw Violation("a call is answered once", "a change of the voters is answered again");
+    world_->Note(id(), [&] { return absl::StrCat("  = to the operator: ", ShortText(reply.outcome.result)); });
+    world_->scheduler().After(0, [answered = std::move(answered), outcome = reply.outcome] { answered(outcome); });
+  } else if (reply.ticket == kTickTicket) {
+    ticking_ = false;
+  } else if (reply.ticket != kOperatorTicket && world_->clients() != nullptr) {
+    world_->clients()->OnReply(*this, reply);
+  }
+}
+
 void Node::Pause(Micros until) {
   if (!running() || paused_) return;
   world_->Note(id(), [&] { return absl::StrCat("is paused for ", (until - world_->now()) / kMillisecond, " ms"); });
@@ -259,9 +315,8 @@ void Node::FalsifyReceived(peer::v1::Envelope* envelope) const {
     peer::v1::Epoch* accepted = envelope->mutable_promise()->mutable_accepted();
     if (Sabotaged(Sabotage::kLeaderKeepsItsOwnLog)) accepted->Clear();
     if (Sabotaged(Sabotage::kReplacementOverlooked)) {
-      for (auto& member : *envelope->mutable_promise()->mutable_configuration()->mutable_members()) {
-        if (NodeId{member.node_id()} == id()) member.set_incarnation(ToInt(who_.incarnation));
-      }
+      envelope->mutable_promise()->clear_configuration();
+      envelope->mutable_promise()->clear_voters();
     }
     if (Sabotaged(Sabotage::kLongestLogAdopted)) {
       accepted->set_round(view().accepted.round);
@@ -270,6 +325,10 @@ void Node::FalsifyReceived(peer::v1::Envelope* envelope) const {
   }
   if (Sabotaged(Sabotage::kEveryDiskIsAdmitted) && envelope->has_heartbeat()) {
     envelope->mutable_heartbeat()->set_admitted(ToInt(who_.incarnation));
+    envelope->mutable_heartbeat()->set_configuration(view().voters.index + 1);
+  }
+  if (Sabotaged(Sabotage::kReplacementOverlooked) && envelope->has_heartbeat()) {
+    envelope->mutable_heartbeat()->clear_voters();
   }
   if (Sabotaged(Sabotage::kRelayedIsTheRelays) && envelope->has_route() &&
       NodeId{envelope->route().inner().target()} == id()) {
@@ -378,7 +437,10 @@ void Node::Step(replica::Event&& event) {
   if (!drained) world_->Note(id(), [&] { return absl::StrCat("> ", Describe(event)); });
   replica::Effects effects = replica_->Step(now, std::move(event));
   const std::optional<absl::Time> wake_at = effects.wake_at;
-  const replica::View view = replica_->view();
+  replica::View view = replica_->view();
+  for (const auto& other : world_->nodes()) {  // a node that it does not list is as good as dead
+    if (view.in_section && !Lists(other->id())) view.section_without.push_back(other->id());
+  }
   Append(effects.append);
   world_->checks().Stepped(who_, view, disk_->written(), disk_->durable());
   if (view.clock.known() && drained && disk_->everything_durable()) clock_unsaved_ = false;
@@ -393,6 +455,7 @@ void Node::Append(const std::vector<PositionedRecord>& records) {
     const ProtocolChecks::LogEnd before = EndOf(disk_->written());
     CheckOldCopy(record.record);
     disk_->Append(record);
+    if (std::holds_alternative<WriteMetadata>(record.record)) CheckMetadata();
     const auto* append = std::get_if<AppendEntry>(&record.record);
     if (append != nullptr && append->entry.header.kind == EntryKind::kBarrier && before.accepted.node == id()) {
       world_->pace().OnBarrier(append->entry.header.cluster_time_us, world_->now());
@@ -463,9 +526,7 @@ void Node::Perform(replica::Effects&& effects) {
   }
   for (const replica::Reply& reply : effects.reply) {
     if (CrashedByEffect()) return;
-    if (reply.ticket == kTickTicket) ticking_ = false;
-    if (reply.ticket == kOperatorTicket || reply.ticket == kTickTicket) continue;
-    if (world_->clients() != nullptr) world_->clients()->OnReply(*this, reply);
+    Answer(reply);
   }
   if (CrashedByEffect()) return;
   if (!effects.apply.empty()) QueueApply(std::move(effects.apply));
@@ -474,7 +535,7 @@ void Node::Perform(replica::Effects&& effects) {
   for (const replica::CopyState& copy : effects.copy) BeginCopy(copy);
   for (const replica::InstallState& install : effects.install) Install(install);
   for (const replica::TraceEvent& event : effects.trace) {
-    world_->CountEvent(event.text);
+    world_->OnEvent(this, event.text);
     world_->Note(id(), [&] { return absl::StrCat("  * ", event.text); });
   }
 }
@@ -639,7 +700,7 @@ void Node::InstallCopied() {
 
 bool Node::CanCopyFrom(NodeId source) {
   const Network& network = world_->network();
-  return world_->node(source).running() && !network.IsCut(source, id()) && !network.IsCut(id(), source);
+  return world_->node(source).running() && network.CanTalk(source, id());
 }
 
 void Node::FailCopy(uint64_t request) { Deliver(replica::StateCopied{request, std::nullopt}); }

@@ -4,9 +4,11 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/replica/replica.h"
@@ -24,6 +26,8 @@ class World;
 inline constexpr Ticket kOperatorTicket = uint64_t{1} << 40;
 // The same for the ticks of schedules.
 inline constexpr Ticket kTickTicket = kOperatorTicket + 1;
+// Changes of the voters have tickets from here on.
+inline constexpr Ticket kFirstChangeTicket = kOperatorTicket + 2;
 
 // Carries out a Replica's effects on models of the journal thread, the apply thread and the network, and checks the
 // invariants in every step. Not thread-safe.
@@ -43,11 +47,24 @@ class Node {
   const ProcessId& who() const { return who_; }
   const Disk& disk() const { return *disk_; }
   Disk* mutable_disk() { return disk_.get(); }
-  // Its disk was wiped, and it is not yet admitted again or still lacks a chosen entry.
+  // It is a voter whose disk was wiped, and is not yet admitted again or still lacks a chosen entry.
   bool wiped();
   // Only while running.
   replica::View view() const { return replica_->view(); }
   const queue::AppliedState& applied() const { return store_->machine().applied(); }
+
+  // Sets `--peers` for the next start: sorted, with this node's own id. The default is all nodes of the world.
+  void SetPeers(std::vector<NodeId> peers) { next_peers_ = std::move(peers); }
+  // Whether the newest process has `node` in its `--peers`. Two nodes only connect if they list each other.
+  bool Lists(NodeId node) const;
+
+  // The machine is switched off, and Start does nothing until it comes back.
+  void GoAway();
+  void ComeBack() { gone_ = false; }
+  bool gone() const { return gone_; }
+  // Installs the newest version. Only while the node is down.
+  void Upgrade();
+  bool upgraded() const;
 
   // Starts a process if there is none. It syncs the disk, then creates its Replica.
   void Start();
@@ -67,6 +84,9 @@ class Node {
   bool known_old() const { return known_old_; }
   // The operator asks this node to admit the current disk of `node`, and ignores the answer.
   void ReplaceMember(NodeId node);
+  // The operator asks this node to add or remove a voter. `answered` runs after the step that answers, if there is one.
+  using Answered = std::function<void(const CallOutcome&)>;
+  void ChangeMember(const storage::v1::ChangeMember& change, Answered answered);
   // Stops the process until `until`, as SIGSTOP does.
   void Pause(Micros until);
   // The disk hangs until `until`: no sync or read finishes earlier. Another call can shorten this.
@@ -141,6 +161,8 @@ class Node {
   // Carries out the effects in the order of their fields, until the process crashes.
   void Perform(replica::Effects&& effects);
   void Append(const std::vector<PositionedRecord>& records);
+  void Answer(const replica::Reply& reply);
+  void CheckMetadata() const;
   void CheckOldCopy(const Record& record) const;
   // Follows the incarnation that is on the disk.
   void NoteIncarnation();
@@ -184,8 +206,13 @@ class Node {
   bool known_old_ = false;
   std::unique_ptr<replica::Replica> replica_;
   bool wiped_ = false;
+  bool gone_ = false;
   Incarnation first_incarnation_{0};
   uint32_t apply_version_ = 0;
+  std::string new_cluster_id_;  // if this process forms the cluster
+  std::vector<NodeId> peers_;
+  std::vector<NodeId> next_peers_;
+  std::vector<Answered> changes_;  // by ticket
 
   absl::Time monotonic_base_;
   Micros monotonic_from_ = 0;

@@ -186,9 +186,22 @@ void AddLargeTasks(Profile* profile) {
   profile->options.limits.batch_bytes = replica::Limits().batch_bytes;
 }
 
-}  // namespace
+// The profile's nodes become the founders, with any ids, among up to five machines.
+void AddResizing(Profile* profile, Random* random) {
+  ResizeProfile& resize = profile->resize;
+  const size_t founders = profile->nodes;
+  profile->nodes = std::min<size_t>(5, founders + 1 + random->Below(4));
+  for (uint32_t id = 1; id <= profile->nodes; ++id) resize.founders.push_back(NodeId{id});
+  while (resize.founders.size() > founders) std::erase(resize.founders, NodeId{random->Pick(resize.founders)});
+  if (random->Chance(0.5)) resize.restart = random->Chance(0.5) ? 0.1 : 0.5;
+  if (random->Chance(0.6)) resize.lists_absent = random->Chance(0.5) ? 0 : 0.7;
+  if (random->Chance(0.6)) resize.aimed = random->Chance(0.5) ? 0.1 : 0.4;
+  if (profile->faults.kill > 0) resize.dies_first = 0.2;
+  // With fewer faults, more changes follow each other.
+  if (random->Chance(0.5)) profile->faults.interval.high *= 4;
+}
 
-Profile DrawProfile(uint64_t seed, size_t nodes) {
+Profile DrawWithFixedVoters(uint64_t seed, size_t nodes) {
   Random random(seed ^ 0x70726f66696c65U);
   Profile profile;
   profile.name = "mix";
@@ -207,7 +220,6 @@ Profile DrawProfile(uint64_t seed, size_t nodes) {
     limits.sync_bytes_per_request = std::max<uint64_t>(limits.sync_bytes_per_request, 4000);
     limits.read_bytes = std::max<uint64_t>(limits.read_bytes, 4000);
   }
-  if (profile.nodes == 1) profile.faults.damage_chance = 0;
   profile.options.remember_interval = profile.faults.old_copy > 0 ? absl::Milliseconds(200) : absl::Seconds(2);
   if (random.Chance(0.2)) profile.clock_drift = 0.1;
   if (random.Chance(0.3)) profile.options.readmit_wiped = replica::Readmit::kByLeader;
@@ -244,8 +256,6 @@ Profile DrawProfile(uint64_t seed, size_t nodes) {
   if (random.Chance(0.4)) profile.clients.controls = random.Chance(0.5) ? 0.03 : 0.12;
   return profile;
 }
-
-namespace {
 
 void WipeOften(Profile* profile) {
   profile->faults.wipe = 4;
@@ -338,7 +348,30 @@ void StallStoresForLong(Profile* profile) {
 void WaitForDisksForEver(Profile* profile) { profile->options.disk_patience = absl::InfiniteDuration(); }
 void WaitForStoresForEver(Profile* profile) { profile->options.apply_patience = absl::InfiniteDuration(); }
 
+// A leader dies at some step of a change, and stays away for longer than the others may take.
+void AimAndWait(Profile* profile) {
+  MakeCalm(profile);
+  ScaleTimeouts(profile, 1);
+  profile->no_call_may_fail = false;
+  profile->faults_until = 4 * kSecond;
+  profile->faults = {.outage = {2 * kSecond, 3 * kSecond}, .break_stream = 1};
+  profile->clients.deadline = ClientProfile().deadline;
+  profile->resize.aimed = 0.3;
+}
+
+NamedBug ResizeBug(std::string_view name, uint64_t seeds, std::string_view breaks, PlantedBug planted,
+                   void (*adapt)(Profile*) = nullptr) {
+  return {.name = name, .seeds = seeds, .breaks = breaks, .planted = planted, .adapt = adapt, .resize = true};
+}
+
 }  // namespace
+
+Profile DrawProfile(uint64_t seed, size_t nodes) {
+  Profile profile = DrawWithFixedVoters(seed, nodes);
+  Random random(~seed);
+  if (random.Chance(0.5)) AddResizing(&profile, &random);
+  return profile;
+}
 
 const std::vector<NamedBug>& AllBugs() {
   static const std::vector<NamedBug> bugs = {
@@ -440,6 +473,12 @@ const std::vector<NamedBug>& AllBugs() {
       {"replacement_loses_place", 3, 100, "takes over the place", PlantedBug::kReplacementLosesPlace, {}, UseControls},
       {"started_task_replaced", 3, 100, "a key replaces exactly", PlantedBug::kStartedTaskReplaced, {}, UseControls},
       {"redriven_not_counted", 3, 300, "a set counts each member", PlantedBug::kRedrivenNotCounted, {}, RedriveMembers},
+      ResizeBug("config_counts_at_once", 100, "24 a CONFIG makes voters only", PlantedBug::kConfigCountsAtOnce),
+      ResizeBug("nominee_keeps_quorum", 1000, "24 a quorum that elects", PlantedBug::kNomineeKeepsQuorum),
+      ResizeBug("heartbeat_lacks_voters", 1000, "progress", PlantedBug::kHeartbeatLacksVoters, AimAndWait),
+      ResizeBug("cut_below_config", 300, "24 a CONFIG makes voters only", PlantedBug::kCutBelowConfig),
+      ResizeBug("ids_without_disks", 300, "11 a blank node counts", PlantedBug::kIdsWithoutDisks, WipeOften),
+      ResizeBug("non_voter_gets_promises", 300, "11 only a voter stands", PlantedBug::kNonVoterGetsPromises),
       // Sabotage from outside.
       {"promise_not_synced", 3, 100, "3 synced before said", {}, Sabotage::kPromiseNotSynced},
       {"prepare_not_synced", 3, 100, "3 synced before said", {}, Sabotage::kPrepareNotSynced},
@@ -505,7 +544,9 @@ const std::vector<NamedBug>& AllBugs() {
 }
 
 Profile ProfileWithout(const NamedBug& bug, uint64_t seed, size_t nodes) {
-  Profile profile = DrawProfile(seed, nodes);
+  Profile profile = DrawWithFixedVoters(seed, nodes);
+  Random random(~seed);
+  if (bug.resize) AddResizing(&profile, &random);
   profile.clients.large_tasks = 0;  // they reveal none of these bugs
   profile.clients.temporary = false;
   profile.clients.controls = 0;

@@ -121,9 +121,20 @@ struct ClientProfile {
   Micros dedup_window = kDedupWindowMax;
 };
 
+// How the operator adds and removes voters.
+struct ResizeProfile {
+  std::vector<NodeId> founders;                          // sorted; empty: all nodes, and their ids never change
+  Span interval{10 * kMillisecond, 120 * kMillisecond};  // between two requests
+  double restart = 1;       // before a request: that a node with an outdated list or version is restarted
+  double lists_absent = 1;  // that a new list has a node that is gone
+  double dies_first = 0;    // that a node is gone before it is removed
+  double aimed = 0;         // that a fault strikes when a change is proposed, and when it is decided
+};
+
 struct Profile {
   std::string name;
-  size_t nodes = 3;
+  size_t nodes = 3;  // with those that join later
+  ResizeProfile resize;
   Micros faults_until = 2 * kSecond;
   bool faults_while_forming = false;
   NetworkProfile network;
@@ -141,7 +152,7 @@ struct Profile {
   replica::Options options;
 };
 
-// The profile of an ordinary seed. `nodes` is 1, 3 or 5; 0 draws that too.
+// The profile of an ordinary seed. `nodes` form the cluster: 1, 3 or 5; 0 draws that too.
 Profile DrawProfile(uint64_t seed, size_t nodes);
 
 // A deliberate bug: a switch in the code under test, sabotage from outside, or bad settings.
@@ -154,6 +165,7 @@ struct NamedBug {
   Sabotage sabotage = Sabotage::kNone;
   void (*adapt)(Profile*) = nullptr;         // makes the world likely to reveal the bug
   void (*misconfigure)(Profile*) = nullptr;  // if the bug is a bad setting
+  bool resize = false;                       // it only shows if voters are added or removed
 };
 const std::vector<NamedBug>& AllBugs();
 

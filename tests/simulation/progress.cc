@@ -33,17 +33,12 @@ bool Writes(CallKind kind) {
   return false;
 }
 
+uint32_t BitOf(NodeId node) { return 1U << (ToInt(node) - 1); }
+
 }  // namespace
 
 Progress::Progress(World* world, const Clients* clients) : world_(world), clients_(clients) {
-  const auto& nodes = world->nodes();
-  for (uint32_t subset = 1; subset < 1U << nodes.size(); ++subset) {
-    if (std::popcount(subset) != static_cast<int>(nodes.size() / 2 + 1)) continue;
-    Majority& majority = majorities_.emplace_back();
-    for (size_t i = 0; i < nodes.size(); ++i) {
-      if ((subset >> i & 1) != 0) majority.nodes.push_back(nodes[i].get());
-    }
-  }
+  for (NodeSet nodes = 1; nodes < 1U << world->nodes().size(); ++nodes) majorities_.emplace_back().nodes = nodes;
 }
 
 void Progress::Start() {
@@ -65,8 +60,8 @@ void Progress::Check() {
   const bool committed = world_->oracle().last_index() > committed_;
   committed_ = world_->oracle().last_index();
   NoteCalls();  // first, because a call can be made and committed between two checks
+  FindWorkingMajorities();
   for (Majority& majority : majorities_) {
-    majority.works = Works(majority);
     if (committed || !majority.works) majority.asked_at.reset();
   }
   const NetworkProfile& network = world_->profile().network;
@@ -77,7 +72,9 @@ void Progress::Check() {
     longest_ = std::max(longest_, waited);
     if (waited <= bound) continue;
     std::string names;
-    for (const Node* node : majority.nodes) absl::StrAppend(&names, " ", ToInt(node->id()));
+    for (const auto& node : world_->nodes()) {
+      if ((majority.nodes & BitOf(node->id())) != 0) absl::StrAppend(&names, " ", ToInt(node->id()));
+    }
     throw Violation("progress",
                     absl::StrCat("nodes", names, " work, but committed nothing for ", waited / kMillisecond, " ms"));
   }
@@ -93,8 +90,7 @@ void Progress::CheckDequeues() {
   std::map<Ticket, uint64_t> before = std::exchange(unserved_, {});
   const Node* leader = world_->Leader();
   const bool same_leader = std::exchange(reigns_, world_->checks().reigns()) == world_->checks().reigns();
-  const bool all_work = std::ranges::all_of(majorities_, &Majority::works);
-  if (leader == nullptr || !same_leader || !all_work || world_->profile().clients.large_tasks > 0) return;
+  if (leader == nullptr || !same_leader || !all_work_ || world_->profile().clients.large_tasks > 0) return;
   const int64_t now_us = leader->view().clock.At(leader->Monotonic());
   for (const Ticket ticket : clients_->open_tickets()) {
     const Call& call = clients_->call(ticket);
@@ -111,19 +107,43 @@ void Progress::NoteCalls() {
     const Call& call = calls[calls_seen_];
     if (!Writes(call.kind)) continue;
     for (Majority& majority : majorities_) {
-      const bool asked = std::any_of(majority.nodes.begin(), majority.nodes.end(),
-                                     [&call](const Node* node) { return node->id() == call.node; });
+      const bool asked = (majority.nodes & BitOf(call.node)) != 0;
       if (asked && majority.works && !majority.asked_at) majority.asked_at = call.invoked;
     }
   }
 }
 
-bool Progress::Works(const Majority& majority) const {
-  for (Node* node : majority.nodes) {
-    if (!node->works()) return false;
-    for (const Node* other : majority.nodes) {
-      if (node != other && world_->network().IsCut(node->id(), other->id())) return false;
+void Progress::FindWorkingMajorities() {
+  std::vector<NodeSet> broken;  // single nodes that don't work, and pairs that can't talk
+  NodeSet present = 0;
+  for (const auto& node : world_->nodes()) {
+    const NodeId id = node->id();
+    if (!node->gone()) present |= BitOf(id);
+    if (!node->works()) broken.push_back(BitOf(id));
+    for (const auto& other : world_->nodes()) {
+      if (other->id() < id && !world_->network().CanTalk(id, other->id()))
+        broken.push_back(BitOf(id) | BitOf(other->id()));
     }
+  }
+  const auto work = [&broken](NodeSet nodes) {
+    return std::ranges::none_of(broken, [nodes](NodeSet part) { return (nodes & part) == part; });
+  };
+  all_work_ = work(present);
+  for (Majority& majority : majorities_) majority.works = work(majority.nodes) && HasQuorums(majority.nodes);
+}
+
+bool Progress::HasQuorums(NodeSet nodes) const {
+  if (!world_->checks().formed()) return static_cast<size_t>(std::popcount(nodes)) > world_->Present().size() / 2;
+  LogIndex known = 0;
+  for (const auto& node : world_->nodes()) {
+    if ((nodes & BitOf(node->id())) != 0) known = std::max(known, node->disk().durable().metadata().voters.index);
+  }
+  for (const Configuration* voters : world_->ConfigurationsFrom(known)) {
+    NodeSet among = 0;
+    for (const Member& voter : voters->members) {
+      if (world_->node(voter.id).who().incarnation == voter.incarnation) among |= nodes & BitOf(voter.id);
+    }
+    if (static_cast<size_t>(std::popcount(among)) < QuorumOf(*voters)) return false;
   }
   return true;
 }

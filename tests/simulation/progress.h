@@ -3,7 +3,8 @@
 // A majority works while each of its nodes runs, still has every committed entry it once had, can write to its disk,
 // and has links to the others in both directions. When a client sends a write to one of these nodes, an entry must be
 // committed within kProgressWithin, as long as the majority keeps working. What happens to the other nodes and to that
-// call does not matter.
+// call does not matter. It must have a quorum of the newest voters that one of its nodes knows, and of each later
+// configuration that is chosen or in doubt.
 //
 // Without faults, a dequeue must also not wait while its queue has a task for it, as when a group has opened.
 #ifndef FILA_TESTS_SIMULATION_PROGRESS_H_
@@ -32,22 +33,26 @@ class Progress {
   Micros longest() const { return longest_; }
 
  private:
+  using NodeSet = uint32_t;  // bit 0 is node 1
+
   struct Majority {
-    std::vector<Node*> nodes;
+    NodeSet nodes = 0;
     bool works = false;
     std::optional<Micros> asked_at;  // the first write since the newest commit, and since the majority works
   };
 
   void CheckLater();
   void Check();
-  bool Works(const Majority& majority) const;
+  void FindWorkingMajorities();
+  bool HasQuorums(NodeSet nodes) const;
   void NoteCalls();
   void CheckDequeues();
 
   World* world_;
   const Clients* clients_;
   size_t calls_seen_ = 0;
-  std::vector<Majority> majorities_;
+  std::vector<Majority> majorities_;  // every set of nodes, because any can become one
+  bool all_work_ = false;
   bool watching_ = false;
   LogIndex committed_ = 0;
   Micros longest_ = 0;

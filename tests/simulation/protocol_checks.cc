@@ -31,6 +31,18 @@ constexpr char kRaised[] =
     "15 an epoch is raised only with Q prevotes, a HANDOVER, or by a leader that heard of a higher promise";
 constexpr char kAppliedSynced[] = "14 applied <= own synced length";
 
+// The last index that a quorum of `voters` has prepared, without a disk that `next` replaces.
+LogIndex PreparedByQuorum(const std::map<Member, LogIndex>& prepared, const Configuration& voters,
+                          const Configuration& next) {
+  std::vector<LogIndex> lengths;
+  for (const auto& [member, length] : prepared) {
+    if (voters.Has(member) && !Replaces(next, member)) lengths.push_back(length);
+  }
+  if (lengths.size() < QuorumOf(voters)) return 0;
+  std::sort(lengths.begin(), lengths.end(), std::greater<>());
+  return lengths[QuorumOf(voters) - 1];
+}
+
 }  // namespace
 
 Epoch FromProto(const peer::v1::Epoch& epoch) { return {epoch.round(), NodeId{epoch.node()}}; }
@@ -66,6 +78,8 @@ void ProtocolChecks::Appended(const ProcessId& who, const Record& record, const 
     Register(repair->entry);
   } else if (const auto* adopt = std::get_if<AdoptLog>(&record)) {
     OnAdopt(who, *adopt, before, after);
+  } else {
+    voters_.CheckChosen(who.node, after.metadata().voters);
   }
 }
 
@@ -76,6 +90,13 @@ void ProtocolChecks::OnAppendEntry(const ProcessId& who, const Entry& entry, con
   EpochState& state = epochs_[header.epoch];
   if (header.epoch.node == who.node && state.owner_life == who.life) {
     state.hashes[header.index] = header.Hash();
+    if (header.kind != EntryKind::kConfig) return;
+    const LogIndex barrier = state.adopted_last + 1;
+    REQUIRE(barrier <= chosen_last() && ChosenHash(barrier) == state.hashes.at(barrier),
+            "24 a CONFIG follows a committed barrier", Name(who), " proposes entry ", header.index);
+    const Configuration next{header.index, header.epoch, DecodeMembers(*entry.body).value_or(std::vector<Member>{})};
+    voters_.Proposed(state.configs.back(), next);
+    state.configs.push_back(next);
     return;
   }
   const auto found = state.hashes.find(header.index);
@@ -113,23 +134,16 @@ void ProtocolChecks::OnOwnAdopt(const ProcessId& who, const AdoptLog& adopt, con
   Own(who, adopt.epoch, "an adoption");
   EpochState& state = epochs_[adopt.epoch];
   REQUIRE(!state.adopted, kOneOwner, Name(who), " adopted twice for its epoch ", ToString(adopt.epoch));
-  CheckPromises(who, adopt.epoch, state, after);
+  state.configs = after.Configurations();
+  const Member leader{who.node, who.incarnation};
+  REQUIRE(!Replaces(state.configs.back(), leader), kOneOwner, Name(who), " leads in epoch ", ToString(adopt.epoch),
+          " with a disk that was replaced");
+  voters_.Elected(leader, adopt.epoch, state.promisers, state.configs);
   CheckComplete(who, adopt.epoch, after, "adopting");
   state.adopted = true;
   state.adopted_last = adopt.last_index;
   state.hashes[adopt.last_index] = after.HashAt(adopt.last_index);
   ++reigns_;
-}
-
-void ProtocolChecks::CheckPromises(const ProcessId& who, Epoch epoch, const EpochState& state,
-                                   const LogModel& adopted) const {
-  const Configuration newest = adopted.Configurations().back();
-  REQUIRE(newest.Has({who.node, who.incarnation}), kOneOwner, Name(who), " leads in epoch ", ToString(epoch),
-          " with a disk that was replaced");
-  size_t of_members = 0;
-  for (const Member& promiser : state.promisers) of_members += newest.Has(promiser) ? 1 : 0;
-  REQUIRE(of_members >= quorum_, state.promisers.size() >= quorum_ ? kBlank : kComplete, Name(who), " leads in epoch ",
-          ToString(epoch), " with ", of_members, " durable promises of members (", state.promisers.size(), " in all)");
 }
 
 void ProtocolChecks::BecameDurable(const ProcessId& who, const Record& record, const LogModel& durable,
@@ -147,6 +161,7 @@ void ProtocolChecks::BecameDurable(const ProcessId& who, const Record& record, c
     epochs_[durable.promised()].promisers.insert({who.node, who.incarnation});
   }
   if (std::holds_alternative<WriteMetadata>(record)) CheckFormation(who, durable.metadata());
+  voters_.BecameDurable(record, durable);
   if (!std::holds_alternative<WriteMetadata>(record) && !std::holds_alternative<StageEntry>(record)) {
     Prepared(who, durable, intact_last);
   }
@@ -156,50 +171,38 @@ void ProtocolChecks::CheckFormation(const ProcessId& who, const Metadata& metada
   if (metadata.cluster_id.empty()) return;
   if (cluster_id_.empty()) {
     cluster_id_ = metadata.cluster_id;
-    founders_ = members_.members = metadata.members;
-    admitted_.insert(founders_.begin(), founders_.end());
-    REQUIRE(founders_.size() == nodes_, "0a one formation", "formed with ", founders_.size(), " of ", nodes_, " nodes");
+    voters_.Formed(metadata.members);
   }
-  REQUIRE(cluster_id_ == metadata.cluster_id && founders_ == metadata.members, "0a one formation", Name(who),
-          " belongs to another cluster, ", metadata.cluster_id, " instead of ", cluster_id_);
+  REQUIRE(cluster_id_ == metadata.cluster_id && configurations().front().members == metadata.members,
+          "0a one formation", Name(who), " belongs to another cluster, ", metadata.cluster_id, " instead of ",
+          cluster_id_);
 }
 
-bool ProtocolChecks::IsChosen(LogIndex index, const LogModel& log) const {
-  return index <= chosen_last() && log.HashAt(index) == ChosenHash(index);
+bool ProtocolChecks::HasConfigInDoubt(const LogModel& log) const {
+  const Configuration* config = log.last_config();
+  return config != nullptr && config->index > chosen_last() && log.HashAt(chosen_last()) == ChosenHash(chosen_last());
 }
 
-LogIndex ProtocolChecks::PreparedByQuorum(const EpochState& state,
-                                          const std::vector<const Configuration*>& configurations) const {
-  std::vector<LogIndex> lengths;
-  for (const auto& [member, length] : state.prepared) {
-    const bool counts = std::all_of(configurations.begin(), configurations.end(),
-                                    [&m = member](const Configuration* each) { return each->Has(m); });
-    if (counts) lengths.push_back(length);
-  }
-  if (lengths.size() < quorum_) return 0;
-  std::sort(lengths.begin(), lengths.end(), std::greater<>());
-  return lengths[quorum_ - 1];
-}
-
-// An entry is chosen by the disks of the newest configuration before it. A configuration is chosen by the disks that
-// are in it and in the one before. What is chosen already is not checked again, because those disks may be gone.
+// An entry is chosen by a quorum of the newest configuration before it. A configuration also needs a quorum of its own.
+// What is chosen already is not checked again, because those disks may be gone.
 void ProtocolChecks::Prepared(const ProcessId& who, const LogModel& durable, LogIndex intact_last) {
   EpochState& state = epochs_[durable.accepted()];
   LogIndex& prepared = state.prepared[{who.node, who.incarnation}];
   prepared = std::max(prepared, intact_last);
-  const std::vector<Configuration> configurations = durable.Configurations();
   LogIndex reach = 0;
-  for (size_t i = 0; i < configurations.size(); ++i) {
-    const bool newest = i + 1 == configurations.size();
-    if (!newest && IsChosen(configurations[i + 1].index, durable)) continue;
-    const LogIndex last = PreparedByQuorum(state, {&configurations[i]});
-    const LogIndex end = newest ? last : configurations[i + 1].index - 1;
-    reach = std::max(reach, std::min(last, end));
-    if (newest) break;
-    if (last < end) break;
-    const LogIndex config = configurations[i + 1].index;
-    if (PreparedByQuorum(state, {&configurations[i], &configurations[i + 1]}) < config) break;
-    reach = config;
+  for (size_t i = 0; i < state.configs.size(); ++i) {
+    if (i + 1 < std::min(state.configs.size(), configurations().size()) &&
+        state.configs[i + 1] == configurations()[i + 1])
+      continue;
+    const Configuration& voters = state.configs[i];
+    reach = std::max(reach, PreparedByQuorum(state.prepared, voters, voters));
+    if (i + 1 == state.configs.size()) break;
+    const Configuration& next = state.configs[i + 1];
+    reach = std::min(reach, next.index - 1);
+    const LogIndex by_both =
+        std::min(PreparedByQuorum(state.prepared, voters, next), PreparedByQuorum(state.prepared, next, next));
+    if (by_both < next.index) break;
+    reach = next.index;
   }
   if (reach > 0) Choose(durable.accepted(), reach, durable);
 }
@@ -209,19 +212,18 @@ void ProtocolChecks::Choose(Epoch epoch, LogIndex last, const LogModel& durable)
   REQUIRE(common == 0 || chosen_[common - 1].hash == durable.HashAt(common), kCommitted, "two entries ", common,
           " are each prepared by Q nodes, the second in epoch ", ToString(epoch));
   for (LogIndex index = chosen_.size() + 1; index <= last; ++index) {
+    voters_.CheckOverlap(epoch, index, epochs_.at(epoch).prepared);
     // Other nodes may have more entries than this one. Those are in the leader's log.
     const bool here = index <= durable.last_index();
     chosen_.push_back({here ? durable.HashAt(index) : epochs_.at(epoch).hashes.at(index), epoch});
   }
-  for (const Configuration& configuration : durable.Configurations()) {
-    if (configuration.index > last) continue;
-    admitted_.insert(configuration.members.begin(), configuration.members.end());
-    if (configuration.index > members_.index) members_ = configuration;
+  for (const Configuration& configuration : epochs_.at(epoch).configs) {
+    if (configuration.index <= last) voters_.Chosen(configuration);
   }
 }
 
 void ProtocolChecks::CheckAdmitted(const ProcessId& who, const char* message) const {
-  REQUIRE(admitted_.contains({who.node, who.incarnation}), kBlank, Name(who), " sends ", message,
+  REQUIRE(voters_.VotedSince(0, {who.node, who.incarnation}), kBlank, Name(who), " sends ", message,
           " from a disk that no chosen configuration names");
 }
 
@@ -306,7 +308,11 @@ void ProtocolChecks::CheckSection(const ProcessId& who, const replica::View& vie
 }
 
 void ProtocolChecks::CheckRaise(const ProcessId& who, const replica::View& view, PerNode* node) const {
-  const bool voted = node->prevotes.size() + 1 >= quorum_;
+  REQUIRE(voters_.VotedSince(view.voters.index, {who.node, who.incarnation}), "11 only a voter stands for election",
+          Name(who), " raises epoch ", ToString(view.promised));
+  const Configuration& known = view.voters.index == 0 ? configurations().front() : view.voters;
+  const auto is_voter = [&known](NodeId id) { return known.HasId(id); };
+  const bool voted = static_cast<size_t>(std::ranges::count_if(node->prevotes, is_voter)) + 1 >= QuorumOf(known);
   const bool overtaken = view.accepted.node == who.node;
   const bool token = node->tokens.contains({view.accepted, view.last_index, view.last_hash});
   REQUIRE(voted || overtaken || token, kRaised, Name(who), " raises epoch ", ToString(view.promised), " with ",
@@ -435,6 +441,7 @@ void ProtocolChecks::Stepped(const ProcessId& who, const replica::View& view, co
     node.handed_over_at.reset();
     node.prevotes.clear();
   }
+  voters_.CheckChosen(who.node, view.voters);
   if (view.promised > node.view_promised && view.promised.node == who.node) CheckRaise(who, view, &node);
   CheckSection(who, view);
   REQUIRE(!view.handed_over || node.handed_over_at.value_or(view.last_index) == view.last_index, kFinished, Name(who),
@@ -460,6 +467,7 @@ void ProtocolChecks::Stepped(const ProcessId& who, const replica::View& view, co
             Name(who), " commits another entry ", view.commit, " than Q nodes prepared");
     node.commit = view.commit;
   }
+  voters_.CheckDecided(who.node, std::max(view.commit, view.voters.index));
   if (view.serving && node.served != view.accepted) {
     node.served = view.accepted;
     REQUIRE(view.accepted.node == who.node, kOneOwner, Name(who), " serves in epoch ", ToString(view.accepted));

@@ -18,6 +18,7 @@
 #include "server/queue/outcome.h"
 #include "server/replica/replica.h"
 #include "tests/simulation/log_model.h"
+#include "tests/simulation/voter_checks.h"
 
 namespace fila::sim {
 
@@ -33,9 +34,10 @@ struct ProcessId {
 // The numbers before the functions are those of the invariants that they check.
 class ProtocolChecks {
  public:
-  explicit ProtocolChecks(size_t nodes) : quorum_(nodes / 2 + 1), nodes_(nodes) {}
+  // `nodes` includes those that do not vote.
+  explicit ProtocolChecks(size_t nodes) : nodes_(nodes) {}
 
-  // 1, 4, 6, 8: a record was handed to the journal. `before` and `after` are the written log without and with it.
+  // 1, 4, 6, 8, 24: a record was handed to the journal. `before` and `after` are the written log without and with it.
   struct LogEnd {
     Epoch accepted;
     LogIndex last_index = 0;
@@ -46,13 +48,13 @@ class ProtocolChecks {
   // 2, 5: a record became durable, and `durable` contains it. Entries above `intact_last` lost their bodies in a power
   // loss, so this disk has not prepared them.
   void BecameDurable(const ProcessId& who, const Record& record, const LogModel& durable, LogIndex intact_last);
-  // 5: the disk has prepared all entries up to `intact_last`.
+  // 5, 24: the disk has prepared all entries up to `intact_last`.
   void Prepared(const ProcessId& who, const LogModel& durable, LogIndex intact_last);
 
   // 1, 2, 3, 15: a message is about to be sent.
   void Sent(const ProcessId& who, const peer::v1::Envelope& envelope, const LogModel& durable);
 
-  // 2, 5, 6, 9, 14, 15: a step is done, but its messages are not sent yet.
+  // 2, 5, 6, 9, 11, 14, 15, 24: a step is done, but its messages are not sent yet.
   void Stepped(const ProcessId& who, const replica::View& view, const LogModel& written, const LogModel& durable);
 
   // How many messages were sent to relays or by them.
@@ -73,8 +75,13 @@ class ProtocolChecks {
   LogIndex chosen_last() const { return chosen_.size(); }
   uint64_t ChosenHash(LogIndex index) const { return chosen_[index - 1].hash; }
   bool formed() const { return !cluster_id_.empty(); }
+  // The chosen configurations by index, from the formation on, and the newest of them.
+  const std::vector<Configuration>& configurations() const { return voters_.chosen(); }
+  const Configuration& voters() const { return configurations().back(); }
+  // Whether the log has a CONFIG that is not chosen, but still can be.
+  bool HasConfigInDoubt(const LogModel& log) const;
   // Whether its disk is in the newest chosen configuration.
-  bool IsMember(const ProcessId& who) const { return members_.Has({who.node, who.incarnation}); }
+  bool IsMember(const ProcessId& who) const { return voters().Has({who.node, who.incarnation}); }
   // How many epochs had a leader that adopted a log, for statistics.
   uint64_t reigns() const { return reigns_; }
 
@@ -85,6 +92,7 @@ class ProtocolChecks {
     bool adopted = false;
     LogIndex adopted_last = 0;            // the last index of the log that the owner adopted
     std::map<LogIndex, uint64_t> hashes;  // of the owner's log from adopted_last on
+    std::vector<Configuration> configs;   // of the owner's log, from the formation on
     std::map<Member, LogIndex> prepared;  // durable, in this epoch
     std::set<Member> promisers;           // durable
   };
@@ -128,11 +136,7 @@ class ProtocolChecks {
   void OnAppendEntry(const ProcessId& who, const Entry& entry, const LogEnd& before);
   void OnAdopt(const ProcessId& who, const AdoptLog& adopt, const LogEnd& before, const LogModel& after);
   void OnOwnAdopt(const ProcessId& who, const AdoptLog& adopt, const LogModel& after);
-  void CheckPromises(const ProcessId& who, Epoch epoch, const EpochState& state, const LogModel& adopted) const;
   void CheckFormation(const ProcessId& who, const Metadata& metadata);
-  bool IsChosen(LogIndex index, const LogModel& log) const;
-  // The last index that Q disks have prepared, of those that are in all `configurations`.
-  LogIndex PreparedByQuorum(const EpochState& state, const std::vector<const Configuration*>& configurations) const;
   void CheckAdmitted(const ProcessId& who, const char* message) const;
   void Choose(Epoch epoch, LogIndex last, const LogModel& durable);
   void CheckComplete(const ProcessId& who, Epoch epoch, const LogModel& log, const char* when) const;
@@ -146,7 +150,6 @@ class ProtocolChecks {
   void CheckRaise(const ProcessId& who, const replica::View& view, PerNode* node) const;
   void CheckCommitClaim(const ProcessId& who, const char* message, LogIndex commit) const;
 
-  const size_t quorum_;
   const size_t nodes_;
   std::map<Epoch, EpochState> epochs_;
   std::unordered_map<uint64_t, Identity> identities_;
@@ -154,9 +157,7 @@ class ProtocolChecks {
   std::vector<queue::AppliedState> applied_;
   std::map<NodeId, PerNode> nodes_state_;
   std::string cluster_id_;
-  std::vector<Member> founders_;
-  Configuration members_;      // the newest chosen one
-  std::set<Member> admitted_;  // ever
+  VoterChecks voters_;
   uint64_t reigns_ = 0;
   uint64_t relayed_ = 0;
   std::map<std::tuple<uint32_t, uint64_t, uint64_t>, Passed> passed_;  // by source, its life, sequence

@@ -79,6 +79,26 @@ class Cluster {
     Adopt(leader, epoch);
   }
 
+  // Node 3 leads with all others in step, and proposes that only `ids` vote.
+  Entry ProposeVoters(std::initializer_list<uint32_t> ids) {
+    Elect(3, kFirstEpoch, {1, 2});
+    for (const uint32_t node : {1U, 2U}) Adopt(node, kFirstEpoch);
+    const Entry barrier = NextEntry(3, "barrier");
+    for (const uint32_t node : {3U, 2U, 1U}) Durably(node, AppendEntry{barrier, 0});
+    std::vector<Member> members;
+    for (const uint32_t id : ids) members.push_back({NodeId{id}, who_[id].incarnation});
+    EntryHeader header = NextEntry(3, "").header;
+    header.kind = EntryKind::kConfig;
+    Entry config = MakeEntry(header, EncodeMembers(members));
+    MarkAndStore(3, config);
+    return config;
+  }
+  void MarkAndStore(uint32_t node, const Entry& config) {
+    metadata_[node].resized = true;
+    Durably(node, WriteMetadata{metadata_[node]});
+    Durably(node, AppendEntry{config, 0});
+  }
+
   const ProcessId& who(uint32_t node) { return who_[node]; }
   const LogModel& durable(uint32_t node) { return disks_[node]->durable(); }
   const LogModel& written(uint32_t node) { return disks_[node]->written(); }
@@ -116,6 +136,38 @@ TEST(ProtocolChecks, OneCommittedEntryPasses) {
   cluster.Durably(1, AppendEntry{entry, 0});
   EXPECT_EQ(cluster.checks.chosen_last(), 1U);
   EXPECT_EQ(Failing([&] { cluster.checks.Applying(cluster.who(1), entry, cluster.durable(1)); }), "");
+}
+
+TEST(ProtocolChecks, AConfigNeedsBothQuorumsAndASyncedDecision) {
+  Cluster cluster;
+  const Entry config = cluster.ProposeVoters({2, 3});
+  cluster.MarkAndStore(1, config);
+  EXPECT_EQ(cluster.checks.chosen_last(), 1U);
+  cluster.MarkAndStore(2, config);
+  EXPECT_EQ(cluster.checks.chosen_last(), 2U);
+  replica::View view;
+  view.commit = 2;
+  EXPECT_THAT(Failing([&] { cluster.checks.Stepped(cluster.who(3), view, cluster.written(3), cluster.durable(3)); }),
+              StartsWith("3 "));
+}
+
+TEST(ProtocolChecks, AConfigMustNotChangeTwoVoters) {
+  EXPECT_THAT(Failing([] { Cluster().ProposeVoters({3}); }), StartsWith("24 the voters change one at a time"));
+}
+
+TEST(ProtocolChecks, AnUnmarkedDiskMustNotStoreOtherVoters) {
+  Cluster cluster;
+  const Entry config = cluster.ProposeVoters({2, 3});
+  EXPECT_THAT(Failing([&] { cluster.Durably(1, AppendEntry{config, 0}); }), StartsWith("a disk is marked"));
+}
+
+TEST(ProtocolChecks, ALowerEpochMustNotCommitWithoutAnElector) {
+  const std::vector<Member> all = {{.id = NodeId{1}}, {.id = NodeId{2}}, {.id = NodeId{3}}};
+  VoterChecks checks;
+  checks.Formed(all);
+  checks.Elected(all[1], kSecondEpoch, {all[0], all[1]}, checks.chosen());
+  EXPECT_EQ(Failing([&] { checks.CheckOverlap(kFirstEpoch, 1, {{all[1], 1}, {all[2], 2}}); }), "");
+  EXPECT_THAT(Failing([&] { checks.CheckOverlap(kFirstEpoch, 2, {{all[1], 1}, {all[2], 2}}); }), StartsWith("24 "));
 }
 
 TEST(ProtocolChecks, AnotherNodeMustNotUseAnEpoch) {

@@ -9,6 +9,7 @@
 #include "tests/simulation/clients.h"
 #include "tests/simulation/nemesis.h"
 #include "tests/simulation/progress.h"
+#include "tests/simulation/resizer.h"
 #include "tests/simulation/restore.h"
 #include "tests/simulation/workload.h"
 #include "tests/simulation/world.h"
@@ -29,7 +30,9 @@ class Run {
         clients_(&world_),
         workload_(&world_, &clients_),
         restore_(&world_, &clients_),
-        nemesis_(&world_, &clients_),
+        budget_(&world_),
+        nemesis_(&world_, &clients_, &budget_),
+        resizer_(&world_, &budget_, &nemesis_),
         progress_(&world_, &clients_) {}
 
   void Go() {
@@ -46,6 +49,7 @@ class Run {
     }
     if (world_.profile().no_call_may_fail) clients_.ExpectNoFailures();
     if (world_.profile().faults_until > 0) nemesis_.Start();
+    resizer_.Start();
     progress_.Start();
     world_.RunUntil(world_.now() + world_.profile().faults_until);
     progress_.Stop();
@@ -67,6 +71,7 @@ class Run {
     outcome->sets = world_.oracle().sets_finished();
     outcome->queues_gone = world_.oracle().queues_gone();
     outcome->entries = world_.oracle().last_index();
+    outcome->configurations = world_.checks().configurations();
     outcome->longest_wait = progress_.longest();
     outcome->digest = world_.random().Next() ^ (outcome->steps * 0x9e3779b97f4a7c15U);
   }
@@ -81,6 +86,7 @@ class Run {
   void Heal() {
     world_.Note(kNoNode, [] { return "everything is healed"; });
     clients_.ExpectFailures();
+    resizer_.Finish();
     nemesis_.HealAll();
     if (world_.profile().permanent_links != PermanentLinks::kAll) CutPermanently();
     Within(kLivenessMax, "a leader serves", [this] { return world_.Leader() != nullptr; });
@@ -116,12 +122,12 @@ class Run {
     for (size_t i = calls_before; i < calls.size(); ++i) {
       if (calls[i].ending == Ending::kDone) served.insert(calls[i].node);
     }
-    return served.size() == world_.nodes().size();
+    return served.size() == world_.Present().size();
   }
 
   bool Converged() {
     std::set<LogIndex> applied;
-    for (const auto& node : world_.nodes()) {
+    for (Node* node : world_.Present()) {
       if (!node->running() || node->wiped()) return false;
       applied.insert(node->applied().index);
     }
@@ -131,7 +137,7 @@ class Run {
   // True once all nodes have followed `leader` in one epoch for kSettle. A higher id may still take over, and until the
   // others follow it, their error bounds refer to another clock.
   bool FollowedForAWhile(const Node& leader) {
-    for (const auto& node : world_.nodes()) {
+    for (const Node* node : world_.Present()) {
       if (node->view().leader == leader.id() && followed_ == leader.view().accepted) continue;
       followed_ = leader.view().accepted;
       followed_since_ = world_.now();
@@ -146,8 +152,8 @@ class Run {
     const Node* leader = world_.Leader();
     if (leader == nullptr || !FollowedForAWhile(*leader)) return false;
     const int64_t time_us = leader->view().clock.At(leader->Monotonic());
-    for (const auto& node : world_.nodes()) {
-      if (node.get() == leader) continue;
+    for (const Node* node : world_.Present()) {
+      if (node == leader) continue;
       const ClusterClock clock = node->view().clock;
       const absl::Duration error = clock.ErrorAt(node->Monotonic());
       if (error == absl::InfiniteDuration()) return false;
@@ -164,7 +170,9 @@ class Run {
   Clients clients_;
   Workload workload_;
   Restore restore_;
+  DiskBudget budget_;
   Nemesis nemesis_;
+  Resizer resizer_;
   Progress progress_;
   Epoch followed_;  // by every node since followed_since_
   Micros followed_since_ = 0;

@@ -5,7 +5,9 @@
 #include <cstdint>
 #include <deque>
 #include <string>
+#include <vector>
 
+#include "common/configuration.h"
 #include "tests/simulation/profile.h"
 #include "tests/simulation/trace.h"
 
@@ -32,6 +34,7 @@ struct Outcome {
   uint64_t sets = 0;         // that finished
   uint64_t queues_gone = 0;  // temporary ones
   LogIndex entries = 0;
+  std::vector<Configuration> configurations;  // that were committed, from the formation on
   Micros longest_wait = 0;  // the longest time a working majority took to commit an entry, during faults
 };
 

@@ -24,6 +24,7 @@ void Add(const Outcome& outcome, Totals* totals) {
   totals->deaths += outcome.deaths;
   totals->sets += outcome.sets;
   totals->entries += outcome.entries;
+  totals->changes += outcome.configurations.size() - 1;
   totals->simulated += outcome.simulated;
   totals->longest_wait = std::max(totals->longest_wait, outcome.longest_wait);
   totals->digest += outcome.digest;

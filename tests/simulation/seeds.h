@@ -43,6 +43,7 @@ struct Totals {
   uint64_t deaths = 0;
   uint64_t sets = 0;
   uint64_t entries = 0;
+  uint64_t changes = 0;  // of the voters
   Micros simulated = 0;
   Micros longest_wait = 0;
   uint64_t digest = 0;  // changes for the same seeds only if the code under test decides something differently

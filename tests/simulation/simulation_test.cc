@@ -1,11 +1,14 @@
 // Runs the protocol under random faults: no seed may break an invariant, and every planted bug must be caught.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
 
 #include <cstdio>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "tests/simulation/seeds.h"
@@ -23,15 +26,15 @@ TEST(Simulation, NoSeedBreaksAnInvariant) {
   ASSERT_FALSE(failure.has_value()) << Report(*failure, MixFor, NodesFlag());
   std::printf(
       "%llu seeds: %llu s simulated, %llu steps, %llu leaders, %llu entries, %llu calls, %llu tasks, %llu acks, "
-      "%llu dead letters, %llu sets, %llu states copied; "
+      "%llu dead letters, %llu sets, %llu states copied, %llu changes of voters; "
       "a working majority took at most %lld ms to commit; digest %016llx\n",
       static_cast<unsigned long long>(totals.runs), static_cast<unsigned long long>(totals.simulated / kSecond),
       static_cast<unsigned long long>(totals.steps), static_cast<unsigned long long>(totals.reigns),
       static_cast<unsigned long long>(totals.entries), static_cast<unsigned long long>(totals.calls),
       static_cast<unsigned long long>(totals.tasks), static_cast<unsigned long long>(totals.acks),
       static_cast<unsigned long long>(totals.deaths), static_cast<unsigned long long>(totals.sets),
-      static_cast<unsigned long long>(totals.copies), static_cast<long long>(totals.longest_wait / kMillisecond),
-      static_cast<unsigned long long>(totals.digest));
+      static_cast<unsigned long long>(totals.copies), static_cast<unsigned long long>(totals.changes),
+      static_cast<long long>(totals.longest_wait / kMillisecond), static_cast<unsigned long long>(totals.digest));
 }
 
 TEST(Simulation, ASeedReproducesItsRunExactly) {
@@ -52,6 +55,53 @@ TEST(Simulation, TemporaryQueuesGoAndReturnInTheMix) {
     if (MixFor(seed).clients.temporary) most = RunWorld(MixFor(seed), seed, Trace::Mode::kOff).queues_gone;
   }
   EXPECT_GE(most, 2U);
+}
+
+// Names each change that a run of the seed commits.
+std::set<std::string> ChangesIn(uint64_t seed) {
+  const std::vector<Configuration> all = RunWorld(DrawProfile(seed, 0), seed, Trace::Mode::kOff).configurations;
+  std::set<std::string> changes;
+  for (size_t i = 1; i < all.size(); ++i) {
+    const size_t before = all[i - 1].members.size();
+    const size_t after = all[i].members.size();
+    changes.insert(absl::StrCat(before, " to ", after));
+    changes.insert(after == before ? "replace" : after > before ? "add" : "remove");
+    for (const Member& voter : all[i].members) {
+      if (all[i - 1].HasId(voter.id) || !all[0].HasId(voter.id)) continue;
+      changes.insert(all[0].Has(voter) ? "return" : "return wiped");
+    }
+  }
+  return changes;
+}
+
+// What remains of `wanted` after the seeds whose voters change and whose profile `fits`.
+std::set<std::string> NeverSeen(std::set<std::string> wanted, const std::function<bool(const Profile&)>& fits) {
+  for (uint64_t seed = 1; seed <= 1000 && !wanted.empty(); ++seed) {
+    const Profile profile = DrawProfile(seed, 0);
+    if (profile.resize.founders.empty() || !fits(profile)) continue;
+    for (const std::string& change : ChangesIn(seed)) wanted.erase(change);
+  }
+  return wanted;
+}
+
+TEST(Simulation, VotersAreAddedAndRemovedInEveryProfile) {
+  for (const char* name : {"mix", "calm", "restless", "lopsided"}) {
+    const auto fits = [name](const Profile& profile) { return profile.name == name; };
+    EXPECT_THAT(NeverSeen({"add", "remove"}, fits), ::testing::IsEmpty()) << name;
+  }
+  EXPECT_THAT(NeverSeen({"add", "remove"}, &Profile::upgrade), ::testing::IsEmpty());
+  EXPECT_THAT(NeverSeen({"add", "remove"}, &Profile::restore), ::testing::IsEmpty());
+}
+
+TEST(Simulation, EveryKindOfChangeHappensUnderFaultsInBothMutexModes) {
+  std::set<std::string> wanted = {"replace", "return", "return wiped"};
+  for (int size = 1; size < 5; ++size) {
+    wanted.insert({absl::StrCat(size, " to ", size + 1), absl::StrCat(size + 1, " to ", size)});
+  }
+  for (const replica::MutexMode mode : {replica::MutexMode::kCached, replica::MutexMode::kClassic}) {
+    const auto fits = [mode](const Profile& of) { return of.name == "mix" && of.options.mutex_mode == mode; };
+    EXPECT_THAT(NeverSeen(wanted, fits), ::testing::IsEmpty());
+  }
 }
 
 TEST(Simulation, SeedsDiffer) {

@@ -22,7 +22,9 @@ std::string Short(const google::protobuf::Message& message) {
 
 std::string Commands(const Entry& entry) {
   if (entry.header.kind == EntryKind::kBarrier) return "barrier";
-  if (entry.header.kind == EntryKind::kConfig) return "config";
+  if (entry.header.kind == EntryKind::kConfig) {
+    return "config " + JoinIds(IdsOf(DecodeMembers(*entry.body).value_or(std::vector<Member>{})));
+  }
   storage::v1::Batch batch;
   std::ignore = batch.ParseFromString(*entry.body);
   std::string text;
@@ -148,7 +150,7 @@ std::string Describe(const Record& record) {
           [](const RepairEntry& r) { return absl::StrCat("repair ", Describe(r.entry)); },
           [](const WriteMetadata& r) {
             return absl::StrCat("metadata cluster '", r.metadata.cluster_id, "' promised ",
-                                ToString(r.metadata.promised));
+                                ToString(r.metadata.promised), " voters of entry ", r.metadata.voters.index);
           },
       },
       record);

@@ -1,5 +1,6 @@
 #include "tests/simulation/world.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace fila::sim {
@@ -19,6 +20,38 @@ World::World(Profile profile, uint64_t seed, Trace* trace)
   for (size_t i = 1; i <= profile_.nodes; ++i) {
     nodes_.push_back(std::make_unique<Node>(this, NodeId{static_cast<uint32_t>(i)}));
   }
+}
+
+std::vector<Node*> World::Present() {
+  std::vector<Node*> present;
+  present.reserve(nodes_.size());
+  for (const auto& node : nodes_) {
+    if (!node->gone()) present.push_back(node.get());
+  }
+  return present;
+}
+
+std::vector<const Configuration*> World::ConfigurationsFrom(LogIndex index) const {
+  std::vector<const Configuration*> found;
+  for (const Configuration& chosen : checks_.configurations()) {
+    if (chosen.index >= index) found.push_back(&chosen);
+  }
+  for (const auto& node : nodes_) {
+    for (const LogModel* log : {&node->disk().written(), &node->disk().durable()}) {
+      if (checks_.HasConfigInDoubt(*log)) found.push_back(log->last_config());
+    }
+  }
+  return found;
+}
+
+bool World::HidesOldCopy() const {
+  return std::ranges::any_of(nodes_, [](const auto& node) { return node->known_old(); });
+}
+
+void World::OnEvent(Node* node, const std::string& text) {
+  const std::string name = text.substr(0, text.find(' '));
+  ++events_[name];
+  if (watcher_) watcher_(node, name);
 }
 
 Node* World::Leader() {

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tests/simulation/network.h"
@@ -52,7 +53,13 @@ class World {
 
   std::vector<std::unique_ptr<Node>>& nodes() { return nodes_; }
   Node& node(NodeId id) { return *nodes_[ToInt(id) - 1]; }
-  NodeId AnyNode() { return nodes_[random_.Below(nodes_.size())]->id(); }
+  // The nodes that are not gone, and one of them.
+  std::vector<Node*> Present();
+  NodeId AnyNode() { return random_.Pick(Present())->id(); }
+  // The chosen configurations from `index` on, then those in doubt. Valid until the next step.
+  std::vector<const Configuration*> ConfigurationsFrom(LogIndex index) const;
+  // A node has an older copy of its disk and has not noticed. The others must remember enough to tell it.
+  bool HidesOldCopy() const;
   // The serving node with the highest epoch; null if none serves.
   Node* Leader();
 
@@ -66,8 +73,10 @@ class World {
     RunUntil(until, [] { return false; });
   }
 
-  // Counts a node's trace event by its name, the first word of `text`.
-  void CountEvent(const std::string& text) { ++events_[text.substr(0, text.find(' '))]; }
+  // Counts a node's trace event by its name, the first word of `text`, and shows it to the watcher.
+  void OnEvent(Node* node, const std::string& text);
+  using Watcher = std::function<void(Node*, const std::string& name)>;
+  void set_watcher(Watcher watcher) { watcher_ = std::move(watcher); }
   uint64_t events(const std::string& name) const {
     const auto count = events_.find(name);
     return count == events_.end() ? 0 : count->second;
@@ -89,6 +98,7 @@ class World {
   Network network_;
   std::vector<std::unique_ptr<Node>> nodes_;
   ClientSide* clients_ = nullptr;
+  Watcher watcher_;
   uint64_t lives_ = 0;
   std::map<std::string, uint64_t> events_;
 };
