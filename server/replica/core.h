@@ -173,6 +173,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   std::variant<NotYet, CallOutcome, LogPosition> ReplaceMember(const std::string& wish) override;
   void ReadmitWiped();
   std::variant<NotYet, CallOutcome, LogPosition> ChangeMember(const std::string& wish) override;
+  bool ReachesDirectly(NodeId node, NodeId other) const;
   NodeFacts FactsOf(NodeId id, const storage::v1::ChangeMember& change) const;
   bool HandOverToLeave();
   // Proposes that the node votes with `disk` or, without one, no longer votes.

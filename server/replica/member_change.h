@@ -19,7 +19,7 @@ struct NodeFacts {
   bool keeps_up = false;   // it prepares new entries soon, and is not stopping
   bool ready = false;      // it is within handover_lag, and its disk and store are sound
   bool upgraded = false;   // it is known to have rule 20
-  bool acquainted = true;  // it and the node to add list each other
+  bool acquainted = true;  // it has a direct link to the node to add
 };
 
 // Each returns CONFIGURATION_STATUS_POSSIBLE, or why nothing is to be done. `voters` include the leader.

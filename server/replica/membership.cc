@@ -72,12 +72,22 @@ std::variant<NotYet, CallOutcome, LogPosition> Replica::Impl::ChangeMember(const
   return outcome;
 }
 
+// A relay would hide a wrong address until the node that relays fails.
+bool Replica::Impl::ReachesDirectly(NodeId node, NodeId other) const {
+  if (node == options_.id) return peers_.contains(other) && links_.IsNeighbour(other);
+  const auto peer = peers_.find(node);
+  if (peer == peers_.end() || !peer->second.heartbeat) return false;
+  const auto& reach = peer->second.heartbeat->reach();
+  return std::any_of(reach.begin(), reach.end(),
+                     [other](const peer::v1::Reach& way) { return NodeId{way.node()} == other && way.hops() == 1; });
+}
+
 NodeFacts Replica::Impl::FactsOf(NodeId id, const storage::v1::ChangeMember& change) const {
   const NodeId subject{change.node_id()};
   NodeFacts facts{.id = id,
                   .listed = Lists(options_.id, id),
                   .upgraded = change.upgraded() || metadata_.resized,
-                  .acquainted = Lists(id, subject) && Lists(subject, id)};
+                  .acquainted = ReachesDirectly(id, subject)};
   if (id == options_.id) {
     facts.linked = facts.counts = true;
     facts.keeps_up = !departure_ && !(change.remove() && state_damaged_);

@@ -52,6 +52,17 @@ class Members(unittest.TestCase):
         self.check(cluster, "add-member 2 33", 3, "Node 33 is not in the leader's `peers`")
         self.assertEqual(cluster.voters(1), [1])
 
+    def test_a_relay_does_not_hide_a_mistyped_address(self):
+        cluster = self.one_that_lists_three()
+        cluster.stop(1)
+        cluster.start(1, peers={2: free_address(), 3: cluster.address(3)})
+        cluster.start(2)
+        cluster.start(3)
+        cluster.wait_ready(1)
+        wait_until("node 3 relays", lambda: any(node.get("relay_id") for node in cluster.view(1)["non_voters"]))
+        self.check(cluster, "add-member 2 3 --wait 1s", 1, "Node 2 has no direct link to node 1")
+        self.assertEqual(cluster.voters(1), [1])
+
     def test_a_node_that_is_not_ready_gets_more_time_than_an_unreachable_one(self):
         cluster = self.one_that_lists_three()
         cluster.start(2, "--min_free_disk", "1024TiB")
