@@ -23,7 +23,8 @@ constexpr ChangeAdvice kChangeAdvice[] = {
      grpc::StatusCode::NOT_FOUND},
     {storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE, "NODE_NOT_REACHABLE",
      "The leader can't reach node {id}; nothing was done. Start it with an empty data directory, and check the "
-     "addresses in `peers`. Retry when `fila status` shows it as joining."},
+     "ids and addresses in `peers`, and the TLS settings. If it runs, look for peer_rejected in the nodes' logs. Retry "
+     "when `fila status` shows it as joining."},
     {storage::v1::CONFIGURATION_STATUS_NOT_READY, "NODE_NOT_READY",
      "Node {id} is catching up, is stopping, or has a problem with its disk; nothing was done. Retry when `fila "
      "status` shows that it has caught up."},
