@@ -25,6 +25,12 @@ def listing(*ids: int) -> list[str]:
     return ["peers = " + json.dumps([f"10.0.0.{node}:50051:{node}" for node in ids])]
 
 
+def prepare(servers: Servers, *ids: int) -> None:
+    _, wipe = procedure("Prepare a new server")
+    servers.install(*ids)
+    servers.on(ids, wipe)
+
+
 def use_tls(servers: Servers, *ids: int) -> None:
     create, _ = procedure("Certificates for new nodes")
     for node in ids:
@@ -56,12 +62,12 @@ class Checks(unittest.TestCase):
 
 class Resize(Checks):
     def grow_to_three(self, servers: Servers) -> None:
-        _, restart, wipe, add, check = procedure("Grow from one node to three")
-        servers.install(2, 3)
+        _, restart, start, add, check = procedure("Grow from one node to three")
+        prepare(servers, 2, 3)
         servers.configure(1)
         servers.on([1], restart)
         servers.fila("enqueue", "it serves alone")
-        servers.on([2, 3], wipe)
+        servers.on([2, 3], start)
         servers.on([1], add + check)
         self.assert_cluster_of(servers, *OLD)
 
@@ -83,55 +89,55 @@ class Resize(Checks):
         self.assertIn("nightly", servers.fila("schedule", "list"))
 
     def test_three_nodes_with_certificates_grow_to_five_and_shrink_again(self) -> None:
-        peers, restart, wipe, add, check = procedure("Grow from three nodes to five")
+        peers, restart, start, add, check = procedure("Grow from three nodes to five")
         servers = Servers(*OLD)
         servers.on([1], ["scripts/make-certificates.sh ca pki"])
         use_tls(servers, *OLD)
         with servers, self.serving(servers, *OLD):
-            servers.install(4, 5)
+            prepare(servers, 4, 5)
             use_tls(servers, 4, 5)
             servers.on(OLD, peers + restart)
-            servers.on([4, 5], peers + wipe)
+            servers.on([4, 5], peers + start)
             servers.on([1], add + check)
             self.assert_cluster_of(servers, *OLD, 4, 5)
             wait_until("node 5 leads", lambda: servers.leader() == 5)
             self.shrink_to_three(servers)
 
     def test_a_half_done_join_with_a_mistyped_address_is_cancelled(self) -> None:
-        (peers,), restart, wipe, (add,), _ = procedure("Grow from three nodes to five")
+        (peers,), restart, start, (add,), _ = procedure("Grow from three nodes to five")
         mistyped = [peers.replace("10.0.0.5:50051", free_address())]
         with Servers(*OLD) as servers, self.serving(servers, *OLD):
-            servers.install(4, 5)
+            prepare(servers, 4, 5)
             servers.on(OLD, mistyped + restart)
-            servers.on([4, 5], mistyped + wipe)
+            servers.on([4, 5], mistyped + start)
             servers.shell(f"! {add} --wait 1s && fila cluster add-member 4")
             wait_until("only node 4 was added", lambda: servers.voters(1) == [*OLD, 4])
             self.shrink_to_three(servers)
 
     def test_a_machine_that_is_gone_is_replaced_by_another(self) -> None:
-        remove, peers, restart, wipe, add = procedure("A machine is gone for good")
+        remove, peers, restart, start, add = procedure("A machine is gone for good")
         with Servers(*OLD) as servers, self.serving(servers, *OLD):
             servers.wait_ready()
             servers.kill(3)
             servers.on([1], remove)
             self.assertIn("must not stop", servers.run("cluster", "can-stop", "--node", "1").stderr)
-            servers.install(4)
+            prepare(servers, 4)
             for node in (1, 2):
                 servers.on([node], peers + restart)
                 servers.wait_ready(node)
-            servers.on([4], peers + wipe + add)
+            servers.on([4], peers + start + add)
             self.assert_cluster_of(servers, 1, 2, 4)
 
     def test_a_cluster_moves_to_other_machines(self) -> None:
-        _, restart, wipe, *_ = procedure("Grow from three nodes to five")
+        _, restart, start, *_ = procedure("Grow from three nodes to five")
         _, add, remove, peers = procedure("Move to other machines")
         _, retire, _, restart_again = procedure("Shrink")
         new = (4, 5, 6)
         with Servers(*OLD) as servers:
             with self.serving(servers, *OLD):
-                servers.install(*new)
+                prepare(servers, *new)
                 servers.on(OLD, listing(*OLD, *new) + restart)
-                servers.on(new, listing(*OLD, *new) + wipe)
+                servers.on(new, listing(*OLD, *new) + start)
                 servers.on([1], add)
                 servers.set_ids(*new)
                 servers.on([4], remove)
