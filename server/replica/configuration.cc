@@ -54,8 +54,11 @@ void Replica::Impl::StoreVoters(const Configuration& voters) {
 
 // Releases before 0.3.0 take a majority of the founders for a quorum, so they must refuse this disk from now on.
 void Replica::Impl::MarkIfResized(const Entry& entry) {
-  if (entry.header.kind != EntryKind::kConfig || metadata_.resized) return;
-  if (IdsOf(DecodeMembers(*entry.body).value_or(metadata_.members)) == IdsOf(metadata_.members)) return;
+  if (entry.header.kind == EntryKind::kConfig) MarkIfResized(DecodeMembers(*entry.body).value_or(metadata_.members));
+}
+
+void Replica::Impl::MarkIfResized(const std::vector<Member>& voters) {
+  if (metadata_.resized || voters.empty() || IdsOf(voters) == IdsOf(metadata_.members)) return;
   metadata_.resized = true;
   WriteToJournal(WriteMetadata{metadata_});
 }

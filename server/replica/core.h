@@ -157,6 +157,8 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void StoreVoters(const Configuration& voters);
   // Call this before the entry joins the log or is staged.
   void MarkIfResized(const Entry& entry);
+  // The same for the voters in a copied task state.
+  void MarkIfResized(const std::vector<Member>& voters);
   // How far the leader may commit. It stops before a CONFIG until its decision for that is synced.
   LogIndex Decide();
   void UseDecisionWhenSynced();

@@ -79,7 +79,7 @@ void Replica::Impl::ReportSynced() {
     if (state.accepted == leader()->epoch) leadership()->commit.OnPrepared(Self(), prepared);
     return;
   }
-  if (!peers_.contains(state.accepted.node)) return;  // no epoch yet, its own, or that of a node it no longer lists
+  if (state.accepted.node == options_.id || state.accepted.round == 0) return;
   if (reported_epoch_ == state.accepted && reported_prepared_ >= prepared && !report_again_) return;
   reported_epoch_ = state.accepted;
   reported_prepared_ = prepared;

@@ -26,7 +26,10 @@ bool Replica::Impl::QuorumConnected() const {
 
 // Relays only connect nodes that list each other. So with an outdated list, a follower can have a leader but no quorum.
 // If it waited for one, its request would hold up all later ones.
-size_t Replica::Impl::SectionQuorum() const { return ListsAllVoters() ? Quorum() : 1; }
+size_t Replica::Impl::SectionQuorum() const {
+  const bool maybe_unlisted = metadata_.resized && !Leading() && !QuorumConnected();
+  return maybe_unlisted || !ListsAllVoters() ? 1 : Quorum();
+}
 
 bool Replica::Impl::Returning() const {
   if (!LeaderAlive() || Leading()) return false;

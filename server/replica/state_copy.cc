@@ -19,6 +19,9 @@ constexpr size_t kCopyDoublingsMax = 10;
 
 // On the leader, whose journal no longer has what the peer asked for.
 void Replica::Impl::OfferState(NodeId to, LogIndex first_index) {
+  // Nobody can copy a damaged state, so this node may never get a quorum in step.
+  const bool stuck = !Serving() && now_.monotonic >= leadership()->since + 2 * options_.heartbeat_timeout;
+  if (stuck && state_damaged_) return Yield("state_damaged");
   peer::v1::Envelope envelope;
   ToWire(leader()->epoch, envelope.mutable_state_offer()->mutable_epoch());
   envelope.mutable_state_offer()->set_first_index(first_index);
@@ -81,6 +84,7 @@ void Replica::Impl::On(StateCopied& event) {
   copies_failed_ = 0;
   copy_->copy = std::move(event.copy);
   LearnVoters(copy_->copy->configuration);
+  MarkIfResized(copy_->copy->configuration.members);  // they may be older than the voters that this node knows
   progress_at_ = now_.monotonic;
   Trace(absl::StrCat("state_copied source=", ToInt(copy_->source), " index=", copy_->copy->state.index));
   UseCopy();

@@ -53,6 +53,37 @@ TEST(Voters, OneNodeGrowsToThreeAndLeavesItsTasksToTheOthers) {
   )");
 }
 
+TEST(Voters, ANodeStartsWithoutItsLastLeaderInItsList) {
+  Holds(Founded(3, 3) + R"(
+    kill 1 3
+    list 1 2 at 1
+    start 1
+    leader 2
+    enqueue a t1 at 1
+    a is done
+  )");
+}
+
+TEST(Voters, AVoterThatAnotherDoesNotListHoldsUpNoWrites) {
+  Holds(Founded(3, 5, "without preemption classic") + R"(
+    add h 4 at 3
+    add i 5 at 3
+    h answers admitted
+    i answers admitted
+    kill 1
+    list 1 2 3 at 1
+    start 1
+    run 300
+    kill 2 5                   # the leader has a quorum, but node 4 can't reach one
+    run 300
+    enqueue a t1 at 4
+    run 20
+    enqueue b t2 at 3
+    b is done
+    a is done
+  )");
+}
+
 TEST(Voters, OfTwoRivalChangesOnlyOneCounts) {
   HoldsUnless(PlantedBug::kConfigCountsAtOnce, Founded(3, 5) + R"(
     add h 4 at 3

@@ -56,6 +56,7 @@ void Links::Lose(NodeId peer) {
 }
 
 void Links::Send(NodeId to, peer::v1::Envelope envelope) {
+  if (!links_.contains(to)) return;  // the disk can name a node that is no longer listed
   switch (PathTo(to)) {
     case Path::kDirect:
       return Post(to, std::move(envelope));
