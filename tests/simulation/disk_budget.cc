@@ -22,6 +22,11 @@ bool DiskBudget::Allows(NodeId node, Harm harm) const {
     if (harms.back() == Harm::kLost || !world_->checks().IsMember(each->who())) continue;
     known = std::max(known, each->disk().durable().metadata().voters.index);
   }
+  if (!world_->checks().formed()) {
+    Configuration founders;
+    for (const Node* each : world_->Present()) founders.members.push_back({each->id(), each->who().incarnation});
+    return Survives(founders, harms);
+  }
   return std::ranges::all_of(world_->ConfigurationsFrom(known),
                              [&](const Configuration* voters) { return Survives(*voters, harms); });
 }
