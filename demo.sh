@@ -81,6 +81,7 @@ in_background() {
   echo "  ${bold}\$ $1${plain}      (in another terminal)"
   local own=exec
   [[ $1 != for* ]] || own=
+  : >"$2"
   eval "$own $1" >"$2" 2>&1 </dev/null &
   pid=$!
 }
@@ -208,6 +209,7 @@ step_1() {
 start_by_hand() {
   echo "  ${bold}\$ $run_local --nodes 3${plain}"
   echo "$handover" >"$work/flags"
+  : >"$work/terminal"  # or the wait below could find the lines of the last start
   set -m
   # shellcheck disable=SC2086  # a list of words
   $run_local --nodes "$nodes" -- $handover <&"$keys" >"$work/terminal" 2>&1 &
