@@ -64,7 +64,7 @@ export class Lives {
     return terms;
   }
 
-  // Who had no vote when, in the same form. `now`: the ids of those that have none now.
+  // The periods in which nodes had no vote, in the same form. `now`: the ids of the current non-voters.
   voteless(now) {
     const unexplained = now.filter((id) => !this.#voteless.some((span) => span.id === id));
     return [...this.#voteless, ...unexplained.map((id) => ({id, from: -Infinity, to: Infinity}))];
