@@ -119,7 +119,8 @@ void Progress::FindWorkingMajorities() {
   for (const auto& node : world_->nodes()) {
     const NodeId id = node->id();
     if (!node->gone()) present |= BitOf(id);
-    if (!node->works()) broken.push_back(BitOf(id));
+    const bool restarted = std::exchange(lives_[id], node->life()) != node->life();
+    if (!node->works() || restarted) broken.push_back(BitOf(id));
     for (const auto& other : world_->nodes()) {
       if (other->id() < id && !world_->network().CanTalk(id, other->id()))
         broken.push_back(BitOf(id) | BitOf(other->id()));

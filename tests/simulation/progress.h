@@ -52,6 +52,7 @@ class Progress {
   const Clients* clients_;
   size_t calls_seen_ = 0;
   std::vector<Majority> majorities_;  // every set of nodes, because any can become one
+  std::map<NodeId, uint64_t> lives_;  // at the last check; a restart can fit between two
   bool all_work_ = false;
   bool watching_ = false;
   LogIndex committed_ = 0;

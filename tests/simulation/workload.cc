@@ -12,7 +12,6 @@ namespace {
 
 const char* const kQueues[] = {"default", "mail"};
 constexpr size_t kOldLeasesMax = 16;
-constexpr Micros kDrainDeadline = 400 * kMillisecond;
 
 std::string WorkerOf(int client) { return absl::StrCat("w", client); }
 
@@ -23,6 +22,9 @@ Wish NextPart(Wish wish, const storage::v1::RedriveOutcome& outcome) {
   wish.tasks.erase(wish.tasks.begin(), wish.tasks.end() - outcome.left());
   return wish;
 }
+
+// On a slow disk, a call can wait for several entries, each behind a sync of the metadata.
+Micros DrainDeadline(const Profile& profile) { return std::max(400 * kMillisecond, 6 * profile.disk.sync.high); }
 
 // Enough for an attempt while the queues are drained. In classic mode, its ack can wait for every node's sync.
 Micros TimeLimitMin(const Profile& profile) {
@@ -407,12 +409,12 @@ Wish Workload::ChooseDrain(int client) {
     std::optional<Wish> end = EndSchedule(client);
     if (!end) end = CloseASet();
     if (end) {
-      end->deadline = kDrainDeadline;
+      end->deadline = DrainDeadline(world_->profile());
       return *end;
     }
   }
   Wish wish;
-  wish.deadline = kDrainDeadline;
+  wish.deadline = DrainDeadline(world_->profile());
   if (!me.held.empty()) {
     wish.kind = CallKind::kAck;
     wish.queue = me.held.front().queue;
@@ -426,11 +428,11 @@ Wish Workload::ChooseDrain(int client) {
   wish.queue = AnyQueue();
   if (world_->oracle().IsHeldUp(wish.queue)) {
     wish = LetFlow(wish.queue);
-    wish.deadline = kDrainDeadline;
+    wish.deadline = DrainDeadline(world_->profile());
     return wish;
   }
   if (std::optional<Wish> reset = FreeAGroup(client, wish.queue)) {
-    reset->deadline = kDrainDeadline;
+    reset->deadline = DrainDeadline(world_->profile());
     return *reset;
   }
   wish.max_tasks = 100;
@@ -440,7 +442,7 @@ Wish Workload::ChooseDrain(int client) {
   }
   wish.kind = CallKind::kDequeue;
   wish.wait = 20 * kMillisecond;
-  wish.lease = 2 * kDrainDeadline;
+  wish.lease = 2 * DrainDeadline(world_->profile());
   wish.worker_id = WorkerOf(client);
   return wish;
 }
