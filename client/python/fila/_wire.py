@@ -175,7 +175,7 @@ class GrpcWire(Wire):
             if isinstance(outcome, Answer) or (isinstance(outcome, Failure) and outcome.error.reason):
                 node.heard_at = self._clock
                 node.round_trip = min(node.round_trip, time.monotonic() - began)
-            if isinstance(outcome, Answer) and type(outcome.response) is type(node.status):
+            if isinstance(outcome, Answer) and isinstance(outcome.response, cluster_pb2.GetClusterStatusResponse):
                 node.status = outcome.response
                 self._forget_removed(node)
 
