@@ -51,6 +51,10 @@ def play(scenario, client, options, shared):
     return said
 
 
+def round_of(test):
+    return next((each.name for each in scenarios.ALL if each.heavy and test.endswith(f".{each.name}")), "")
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("patterns", nargs="*", help="run only these, such as 'go.*' or '*Frozen*'")
@@ -64,7 +68,7 @@ def main():
         shared.shared_node = shared.node()
         tests = {f"Behaviour/{client}.{scenario.name}": functools.partial(play, scenario, client, options, shared)
                  for scenario in scenarios.ALL for client in scenario.clients}
-        code = run(tests, jobs=1 if options.timed else options.jobs, patterns=options.patterns)
+        code = run(tests, jobs=1 if options.timed else options.jobs, patterns=options.patterns, round_of=round_of)
     if code == 0:
         shutil.rmtree(folder)
     sys.exit(code)

@@ -4,7 +4,7 @@ import collections
 
 import clients
 
-Scenario = collections.namedtuple("Scenario", "name function clients")
+Scenario = collections.namedtuple("Scenario", "name function clients heavy")
 ALL = []
 
 
@@ -23,15 +23,18 @@ def taking_part(without):
     return tuple(name for name in clients.ALL if name not in left_out)
 
 
-def scenario(*, without=None, **variants):
+def scenario(*, without=None, heavy=False, **variants):
     """Adds a scenario for every client, also for those that come later. To leave one out, say what it lacks by design:
-    without={"go": "it has no prefetch"}. Each variant is a name, and further arguments for the function."""
+    without={"go": "it has no prefetch"}. Each variant is a name, and further arguments for the function.
+
+    A heavy scenario fills two processors, so no other runs beside it: starved clients would miss their timeouts."""
     def add(function):
         if "only" in variants:
             raise TypeError(f"{function.__name__}: name the clients that it leaves out, as without={{CLIENT: REASON}}")
         names = taking_part(without or {})
         for variant, arguments in (variants or {"": ()}).items():
             name = "".join(word.capitalize() for word in f"{function.__name__}_{variant}".split("_"))
-            ALL.append(Scenario(name, lambda stage, client, more=arguments: function(stage, client, *more), names))
+            ALL.append(Scenario(name, lambda stage, client, more=arguments: function(stage, client, *more),
+                                names, heavy))
         return function
     return add

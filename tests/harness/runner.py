@@ -8,6 +8,7 @@ import concurrent.futures
 import contextlib
 import fnmatch
 import functools
+import itertools
 import re
 import shutil
 import sys
@@ -76,17 +77,19 @@ def _play(name, test, jobs):
     return end != FAILED
 
 
-def run(tests, *, jobs=1, patterns=None, stop_at_failure=False):
+def run(tests, *, jobs=1, patterns=None, stop_at_failure=False, round_of=lambda name: ""):
     """Runs {name: function}, so many at a time, and returns the exit code. The patterns default to the arguments.
 
     A test fails by raising, or is skipped by raising Skipped. If it returns a text, that is printed.
+    Tests run side by side only if `round_of` gives the same text for their names.
     """
-    names = _chosen(tests, patterns)
+    rounds = itertools.groupby(sorted(_chosen(tests, patterns), key=round_of), round_of)
     with contextlib.ExitStack() as stack:
         pool = concurrent.futures.ThreadPoolExecutor(jobs)
         stack.callback(pool.shutdown, cancel_futures=True)
         # One at a time, they stay on the main thread, which gets the signals.
-        passed = (map if jobs == 1 else pool.map)(lambda name: _play(name, tests[name], jobs), names)
+        play_all = functools.partial(map if jobs == 1 else pool.map, lambda name: _play(name, tests[name], jobs))
+        passed = itertools.chain.from_iterable(play_all(names) for _, names in rounds)
         return int(not all(passed if stop_at_failure else list(passed)))
 
 
