@@ -106,6 +106,9 @@ class Cluster {
     bool forgotten = false;    // no longer in peers_
   };
   struct RollCall {
+    std::shared_ptr<Peer> suspect = nullptr;
+    std::string cluster_id = {};  // that it has reported
+    SteadyTime until{};           // a question that fails before this is repeated
     size_t unanswered = 0;
     bool voter_answered = false;
   };
@@ -130,8 +133,9 @@ class Cluster {
 
   // In cluster_members.cc.
   void FollowCluster(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer);
-  // Asks all addresses once more. If no voter answers, switches to the suspect's cluster.
+  // Asks all addresses for a while. If no voter answers, switches to the suspect's cluster.
   void CallRoll(const PeerPtr& suspect);
+  void AskInRollCall(const std::string& address);
   void SwitchCluster(const std::string& cluster_id);
   bool InCluster(const Peer& peer) const;
   bool Votes(const Peer& peer) const { return roster_.Votes(peer.node_id); }

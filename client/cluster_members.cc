@@ -11,6 +11,7 @@ namespace {
 
 constexpr absl::Duration kRefresh = absl::Seconds(5);
 constexpr absl::Duration kRollCall = absl::Seconds(2);  // at least, for a voter to show that its cluster still runs
+constexpr absl::Duration kRollCallPause = absl::Milliseconds(200);
 
 }  // namespace
 
@@ -32,7 +33,6 @@ void Cluster::FollowCluster(const PeerPtr& peer, const v1::GetClusterStatusRespo
   SwitchCluster(peer->cluster_id);
 }
 
-// Uses new connections, because the old ones may still be waiting to reconnect after an outage.
 void Cluster::CallRoll(const PeerPtr& suspect) {
   if (roll_call_.unanswered > 0) return;
   std::set<std::string> addresses;
@@ -40,19 +40,33 @@ void Cluster::CallRoll(const PeerPtr& suspect) {
   for (const auto& [id, address] : roster_.voters()) {
     if (!address.empty() && addresses.size() < kNodesMax) addresses.insert(address);
   }
-  roll_call_ = {.unanswered = addresses.size(), .voter_answered = false};
-  const auto on_answer = [this, suspect, id = suspect->cluster_id](const StatusAnswer& answer) {
+  roll_call_ = {.suspect = suspect,
+                .cluster_id = suspect->cluster_id,
+                .until = Later(std::chrono::steady_clock::now(), kRollCall),
+                .unanswered = addresses.size()};
+  for (const std::string& address : addresses) AskInRollCall(address);
+}
+
+// Uses a new connection, because the old one may still be waiting to reconnect after an outage.
+void Cluster::AskInRollCall(const std::string& address) {
+  if (core_.stopping) return;
+  const auto on_answer = [this, address](const StatusAnswer& answer) {
+    RollCall& call = roll_call_;
     const bool ours = answer.status.ok() && answer.response.cluster_id() == roster_.cluster_id();
-    if (ours && roster_.Votes(answer.response.node_id())) roll_call_.voter_answered = true;
-    if (--roll_call_.unanswered > 0 || roll_call_.voter_answered || suspect->cluster_id != id) return;
-    SwitchCluster(id);
-    Ask(suspect);
+    if (ours && roster_.Votes(answer.response.node_id())) call.voter_answered = true;
+    if (!answer.status.ok() && !call.voter_answered && std::chrono::steady_clock::now() < call.until) {
+      core_.loop.After(kRollCallPause, [this, address] { AskInRollCall(address); });
+      return;
+    }
+    if (--call.unanswered > 0) return;
+    const RollCall ended = std::exchange(call, {});
+    if (ended.voter_answered || ended.suspect->cluster_id != ended.cluster_id) return;
+    SwitchCluster(ended.cluster_id);
+    Ask(ended.suspect);
   };
-  for (const std::string& address : addresses) {
-    auto node = std::make_shared<Node>(address, core_.options.security);
-    AskStatus(core_, node, std::max(kRollCall, patience_.ForNewConnection()), on_answer);
-    Retire(std::move(node));
-  }
+  auto node = std::make_shared<Node>(address, core_.options.security);
+  AskStatus(core_, node, std::max(kRollCall, patience_.ForNewConnection()), on_answer);
+  Retire(std::move(node));
 }
 
 void Cluster::SwitchCluster(const std::string& cluster_id) {
@@ -83,6 +97,7 @@ void Cluster::Learn(const v1::GetClusterStatusResponse& answer) {
   const PeerPtr current = FindPeer(chosen());
   const bool voted = current != nullptr && Votes(*current);
   roster_.Learn(answer);
+  if (!answer.cluster_id().empty() && roster_.Votes(answer.node_id())) roll_call_.voter_answered = true;
   AddVoters();
   if (voted && !Votes(*current)) {
     if (!Needed()) Unchoose(current->node);

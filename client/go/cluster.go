@@ -29,6 +29,8 @@ type cluster struct {
 	turn     atomic.Uint64
 	choices  atomic.Pointer[choices]
 
+	voterAnswers atomic.Uint64 // how often a voter has reported its status
+
 	mutex  sync.Mutex // taken before that of a node
 	nodes  []*node
 	roster roster

@@ -11,9 +11,10 @@ import (
 
 // This file decides which cluster is meant, and which addresses belong to it. No call waits for that.
 const (
-	refreshEvery = 5 * time.Second // also while idle: all nodes could be replaced before the next call
-	rollCallMax  = 3 * time.Second // for a voter to show that its cluster still runs
-	nodesMax     = 64              // further voters are ignored
+	refreshEvery  = 5 * time.Second // also while idle: all nodes could be replaced before the next call
+	rollCallMax   = 3 * time.Second // for a voter to show that its cluster still runs
+	rollCallPause = 200 * time.Millisecond
+	nodesMax      = 64 // further voters are ignored
 )
 
 func askStatus(ctx context.Context, l *link, timeout time.Duration) (*clusterStatus, error) {
@@ -71,26 +72,35 @@ func (c *cluster) follow(n *node, answer *clusterStatus) {
 	}
 }
 
-// callRoll reports whether a voter answers. It uses new connections, because the old ones may still be waiting to
-// reconnect after an outage.
+// callRoll reports whether a voter answers in time, to these questions or to others.
 func (c *cluster) callRoll(known roster, nodes []*node) bool {
+	ctx, cancel := context.WithTimeout(c.open, rollCallMax)
+	defer cancel()
+	before := c.voterAnswers.Load()
 	answers := make(chan *clusterStatus, len(nodes))
 	for _, n := range nodes {
-		go func() {
-			var answer *clusterStatus
-			if l, err := newLink(n.address, c.security); err == nil {
-				defer l.Close()
-				answer, _ = askStatus(c.open, l, rollCallMax)
-			}
-			answers <- answer
-		}()
+		go func() { answers <- c.askUntilAnswered(ctx, n.address) }()
 	}
 	for range nodes {
 		if known.fromVoter(<-answers) {
 			return true
 		}
 	}
-	return false
+	return c.voterAnswers.Load() != before
+}
+
+// askUntilAnswered returns nil if ctx ends first. It uses new connections, because an old one may still be waiting to
+// reconnect after an outage.
+func (c *cluster) askUntilAnswered(ctx context.Context, address string) (answer *clusterStatus) {
+	for {
+		if l, err := newLink(address, c.security); err == nil {
+			answer, _ = askStatus(ctx, l, rollCallMax)
+			l.Close()
+		}
+		if answer != nil || sleep(ctx, rollCallPause) != nil {
+			return answer
+		}
+	}
 }
 
 // note records a node's answer, or nil if it has stopped answering. It reports whether the client believes the answer.
@@ -98,6 +108,9 @@ func (c *cluster) note(n *node, answer *clusterStatus) bool {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	n.answer, n.believed = answer, c.roster.learn(answer)
+	if c.roster.fromVoter(answer) {
+		c.voterAnswers.Add(1)
+	}
 	before := c.nodes
 	c.nodes = c.nodesForVoters()
 	c.publish()

@@ -1,11 +1,45 @@
 package fila
 
 import (
+	"context"
 	"maps"
+	"net"
+	"sync/atomic"
 	"testing"
 
 	"fila.example/fila/filapb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
+
+// returningVoter fails its first question.
+type returningVoter struct {
+	filapb.UnimplementedClusterServiceServer
+	asked atomic.Bool
+}
+
+func (v *returningVoter) GetClusterStatus(context.Context, *filapb.GetClusterStatusRequest) (*clusterStatus, error) {
+	if !v.asked.Swap(true) {
+		return nil, status.Error(codes.Unavailable, "the connection broke")
+	}
+	return &clusterStatus{ClusterId: "ours", NodeId: 2}, nil
+}
+
+func TestARollCallOutlastsAFailedQuestion(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, address := grpc.NewServer(), listener.Addr().String()
+	filapb.RegisterClusterServiceServer(server, &returningVoter{})
+	go server.Serve(listener)
+	defer server.Stop()
+	c := cluster{security: &security{}, open: t.Context()}
+	if !c.callRoll(roster{clusterID: "ours", voters: map[uint32]string{2: address}}, []*node{{address: address}}) {
+		t.Error("the cluster counts as gone")
+	}
+}
 
 func TestARosterNeverGoesBackToOlderVoters(t *testing.T) {
 	type voters = map[uint32]string

@@ -87,7 +87,7 @@ def check_forgotten(nodes: Nodes, *removed: int) -> None:
         nodes.links[node].lead_to(nodes.address(node))
 
 
-@scenario()
+@scenario(heavy=True)
 def all_nodes_are_replaced(stage: Stage, client: Library) -> None:
     nodes = Nodes(stage, *OLD)
     given = nodes.links[1].address
@@ -115,7 +115,7 @@ def all_nodes_are_replaced(stage: Stage, client: Library) -> None:
     assert worker.process.running() and waiting.process.running()
 
 
-@scenario()
+@scenario(heavy=True)
 def a_wiped_founder_is_followed_only_when_the_cluster_is_gone(stage: Stage, client: Library) -> None:
     nodes = Nodes(stage, 1)
     nodes.join(2, 3)
@@ -132,11 +132,11 @@ def a_wiped_founder_is_followed_only_when_the_cluster_is_gone(stage: Stage, clie
     alone = nodes.queue(1)
     alone.add(untouched="echo")
     for _ in range(3):
+        for node in 2, 3:  # for less than a client's patience, only the founder answers
+            nodes.links[node].interrupt(0.7)
         task = producer.add("echo").task_id
         assert not alone.get(task), "the producer has followed the founder"
         nodes.queue(2).wait_for(task, "ACKED")
-        for node in 2, 3:  # for a moment, only the founder has a connection
-            nodes.links[node].lead_to(nodes.address(node))
     assert alone.state("untouched") == "READY" and not worker.attempts("untouched")
     for node in 2, 3:  # now it looks like a restore to one node
         nodes.kill(node)

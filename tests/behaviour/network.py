@@ -25,6 +25,7 @@ class Link:
         self._sockets = []
         self._uplink_free = 0.0
         self._silent = False
+        self._back_at = 0.0
         self.dials = []  # when connections came
         self.uploaded = 0  # bytes
         in_background(self._accept)
@@ -37,6 +38,11 @@ class Link:
         for one in sockets:
             end(one)
             one.close()
+
+    def interrupt(self, seconds):
+        """Breaks all connections, and closes new ones at once for this long."""
+        self._back_at = time.monotonic() + seconds
+        self.lead_to(self._target)
 
     def fall_silent(self):
         """Drops all bytes from now on, and closes nothing."""
@@ -56,7 +62,8 @@ class Link:
         self.dials.append(time.monotonic())
         with self._lock:
             try:
-                far = self._target and socket.create_connection(endpoint(self._target))
+                is_up = self._target and time.monotonic() >= self._back_at
+                far = is_up and socket.create_connection(endpoint(self._target))
             except OSError:
                 far = None
             if not far:

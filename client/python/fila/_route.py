@@ -14,13 +14,14 @@ from typing import Dict, Iterator, List, Optional, Sequence, Set, Tuple
 
 from fila import _roster
 from fila._roster import Roster, Status
-from fila._steps import Knock, Steps, Try
+from fila._steps import Knock, Pause, Steps, Try
 from fila.errors import Failure, no_answer, wrong_cluster
 from fila.v1 import cluster_pb2
 
 KNOCK_SECONDS = 0.5  # for a node to show that it is there, before the next one is asked too
 LOOK_SECONDS = 10.0  # at most, between tries to reach the leader; and between checks of a given address
 ROLL_CALL_SECONDS = 2.0  # for the voters to show that their cluster still runs
+ROLL_CALL_PAUSE = 0.2
 QUESTION_SECONDS = 5.0  # for one in the background
 
 log = logging.getLogger("fila")
@@ -35,6 +36,7 @@ class Route:
         self._roster = Roster()
         self._source = self._given[0]  # the given address that has reported the cluster
         self._ids: Dict[str, int] = {}  # of the cluster's nodes, by the address at which they last answered
+        self._last_voter: Dict[str, Status] = {}  # the last answer from a voter, by its address
         self._leader = ""  # as last heard
         self._failed: Dict[str, float] = {}  # when, for nodes that have not answered since
         self._look_at, self._look_pause = 0.0, KNOCK_SECONDS  # for a leader among these
@@ -158,13 +160,16 @@ class Route:
 
     def _call_roll(self) -> Steps[Dict[str, Status]]:
         """A voter that answers, if any. A call's deadline must not cut this short, or it would decide the matter."""
-        until = time.monotonic() + ROLL_CALL_SECONDS
-        for node in self._in_order():
-            with contextlib.suppress(Failure):
-                status = yield from self._knock(node, max(KNOCK_SECONDS, until - time.monotonic()))
-                if self._roster.is_from_voter(status):
-                    return {node: status}
-        return {}
+        until, before = time.monotonic() + ROLL_CALL_SECONDS, self._last_voter
+        while True:
+            for node in self._in_order():
+                with contextlib.suppress(Failure):
+                    yield from self._knock(node, KNOCK_SECONDS)
+                if self._last_voter is not before:  # it may have answered another call
+                    return self._last_voter
+            if time.monotonic() >= until:
+                return {}
+            yield Pause(ROLL_CALL_PAUSE)
 
     def _adopt(self, node: str, status: Status) -> None:
         if node in self._given and status.cluster_id:
@@ -183,6 +188,8 @@ class Route:
         if status.cluster_id == self._roster.cluster:
             self._ids[node] = status.node_id
             self._learn(self._roster.after(status))
+            if self._roster.is_from_voter(status):
+                self._last_voter = {node: status}
         else:
             self._ids.pop(node, None)
 
