@@ -45,7 +45,8 @@ source scripts/configure.sh
 # shellcheck source=scripts/tools.sh
 source scripts/tools.sh
 readonly logs=$PWD/build/test-logs log_tail_lines=60 ci=${CI:-}
-passed=0 failed=0 skipped=0 go_tools_job='' early_build_job=''
+readonly early_lint_log=$logs/early-lint.log
+passed=0 failed=0 skipped=0 go_tools_job='' early_build_job='' early_lint_job=''
 jobs=$(nproc)
 
 # count PATTERN: matching lines of the current log.
@@ -151,16 +152,23 @@ start_early_build() {
   early_build_job=$!
 }
 
-# The build's own stage does the rest with all processors, and reports errors.
-stop_early_build() {
-  [[ -n $early_build_job ]] || return 0
-  if kill -- "-$early_build_job"; then
-    echo 0 >"/proc/$early_build_job/autogroup"  # on a busy machine, it would get no time to end
+# The same for the linters. Their output is kept only if they pass.
+start_early_lint() {
+  # shellcheck disable=SC2016  # for the inner shell
+  scripts/when-idle.sh bash -c 'trap exit TERM; scripts/lint.py --build "$1" >"$2.part" && mv "$2.part" "$2"' \
+    lint "$bin/.." "$early_lint_log" >/dev/null 2>&1 </dev/null &
+  early_lint_job=$!
+}
+
+# stop_early JOB: its own stage does the rest with all processors, and reports errors.
+stop_early() {
+  jobs -pr | grep -qxF -- "$1" || return 0  # after its end, another process can have its id
+  if kill -- "-$1"; then
+    echo 0 >"/proc/$1/autogroup"  # on a busy machine, it would get no time to end
   else
-    kill "$early_build_job"  # it may have no session yet
+    kill "$1"  # it may have no session yet
   fi 2>/dev/null
-  wait "$early_build_job"
-  early_build_job=''
+  wait "$1"
 }
 
 # With the lowest priority, so that the build uses the time in which tests wait. A newcomer's --quick does without the tools.
@@ -188,7 +196,7 @@ prepare() {
       -) ;;
       go-tools) finish_go_tools ;;
       base-image) ! docker version >/dev/null 2>&1 || stage build 'base image' docker/make-base.sh ;;
-      *) stop_early_build; build_stage ${need//[:,]/ } ;;
+      *) stop_early "$early_build_job"; build_stage ${need//[:,]/ } ;;
     esac || return
   done
 }
@@ -209,6 +217,11 @@ chaos() {
     skip Chaos.OneWayCuts 'they need root, network namespaces, iproute2 and nftables; proxies cut both directions instead'
 }
 
+lint() {
+  stop_early "$early_lint_job"
+  cat "$early_lint_log" 2>/dev/null || scripts/lint.py --build "$bin/.."
+}
+
 with_tsan() { TSAN_OPTIONS='ignore_noninstrumented_modules=1 halt_on_error=1 report_thread_leaks=0' "$@"; }
 
 kubernetes() {
@@ -218,13 +231,16 @@ kubernetes() {
 
 # Ctrl-C ends the run, not one stage of it.
 trap 'exit 130' INT TERM
-trap 'stop_early_build; [[ $go_tools_job != [0-9]* ]] || kill "$go_tools_job" 2>/dev/null' EXIT
+trap 'stop_early "$early_build_job"; stop_early "$early_lint_job"
+  [[ $go_tools_job != [0-9]* ]] || kill "$go_tools_job" 2>/dev/null' EXIT
 mkdir -p "$logs"
+rm -f "$early_lint_log"
 fila_find_tools
 [[ -n $built ]] || { stage build packages install_packages && build_stage release; } || finish
 mapfile -t rows < <(chosen_suites)
 [[ ${rows[*]} != *go-tools* ]] || start_go_tools
 [[ ${rows[*]:1} != *asan:filad* ]] || start_early_build
+[[ " ${rows[*]:1}" != *' lint '* ]] || start_early_lint
 for row in "${rows[@]}"; do
   read -r suite _ needs command <<<"$row"
   prepare "$needs" && stage tests "$suite" eval "$command"

@@ -45,13 +45,14 @@ main(jobs=2)
 
 
 class Runner(unittest.TestCase):
-    def run_with(self, rows, *arguments, ci=""):
+    def run_with(self, rows, *arguments, ci="", lint=""):
         with tempfile.TemporaryDirectory(prefix="fila-runner-") as folder:
             tree = pathlib.Path(folder)
             shutil.copy(TOP / "run-tests.sh", tree)
             shutil.copytree(TOP / "scripts", tree / "scripts")
             idle = tree / "scripts/when-idle.sh"  # with the normal priority, because a busy machine has no idle time
             idle.write_text(idle.read_text().replace(" 19 ", " 0 ").replace("--idle", "--other"))
+            (tree / "scripts/lint.py").write_text(f"#!/bin/bash\necho ran >>early\n{lint}\n")
             (tree / "made/bin").mkdir(parents=True)
             (tree / "tests").mkdir()
             (tree / "tests/suites.txt").write_text("\n".join(rows) + "\n")
@@ -95,6 +96,15 @@ class Runner(unittest.TestCase):
     def test_an_interrupted_run_stops_the_early_build(self):
         code, said = self.run_with([f"a quick - {AWAITS_EARLY_BUILD} && kill $$", f"b quick asan:filad {PASSES}"])
         self.assertEqual((code, sorted(self.early)), (130, ["early", "early.stopped"]), said)
+
+    def test_the_linters_run_again_unless_they_have_passed_in_the_background(self):
+        ended = f"wait $early_lint_job; {PASSES}"
+        hangs_once = f"[[ -e early.hung ]] || {{ echo >early.hung; exec sleep 120; }}; {PASSES}"
+        hung = AWAITS_EARLY_BUILD.replace("early", "early.hung")
+        for lint, before, expected in ((PASSES, ended, (0, 1)), (f"{PASSES}; false", ended, (1, 2)),
+                                       (hangs_once, hung, (0, 2))):
+            code, said = self.run_with([f"a quick - {before}", "lint quick - lint"], lint=lint)
+            self.assertEqual((code, self.early["early"].count("ran")), expected, said)
 
     def test_idle_work_has_the_lowest_priority_also_among_sessions(self):
         own = list(pathlib.Path("/proc/self").glob("autogroup"))  # not every kernel has these
