@@ -228,6 +228,7 @@ class EntryService final : public MethodTable {
   template <typename Request>
   static bool IsDryRun(const Request& request) {
     if constexpr (requires { request.dry_run(); }) return request.dry_run();
+    if constexpr (requires { request.validate_only(); }) return request.validate_only();
     if constexpr (requires { request.selection().dry_run(); }) return request.selection().dry_run();
     return false;
   }

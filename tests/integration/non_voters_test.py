@@ -38,6 +38,8 @@ class NonVoters(unittest.TestCase):
             answer = cluster.call(f"cluster:{verb}", two, node=2)
             self.assertEqual(answer["voters"], voters)
             self.assertEqual(cluster.call(f"cluster:{verb}", two), {repeat: True, "index": "0", "voters": voters})
+        wait_until("the changes are audited", lambda: "audit method=RemoveMember" in cluster.log(1))
+        self.assertNotIn("validate_only", cluster.log(1))
 
     def test_probes_metrics_and_systemd_follow_a_node_in_and_out(self) -> None:
         cluster = self.enterContext(Cluster((1,)))
