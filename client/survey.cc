@@ -58,6 +58,7 @@ std::string Survey::Describe() const {
   std::map<uint32_t, std::string> members;  // by id, with their conditions
   std::set<uint32_t> responding;
   bool led = false;
+  std::string warnings;
   // Only the newest voters count. A blank node reports its whole list instead.
   const auto recency = [](const v1::GetClusterStatusResponse& answer) {
     return std::pair<bool, uint64_t>(!answer.cluster_id().empty(), answer.configuration_index());
@@ -75,7 +76,9 @@ std::string Survey::Describe() const {
       newest = recency(*finding.answer);
       members.clear();
       led = false;
+      warnings.clear();
     }
+    if (warnings.empty()) warnings = WarningsAboutPeers(*finding.answer);
     led = led || finding.answer->leader_id() != 0;
     for (const v1::Member& member : finding.answer->members()) {
       members[member.node_id()] = member.condition();
@@ -92,9 +95,18 @@ std::string Survey::Describe() const {
   const size_t there = members.size() - missing.size();
   const size_t needed = members.size() / 2 + 1;
   if (there >= needed && led) return "";
+  if (members.size() == 1 && there == 1) return absl::StrCat("the only voter does not lead yet", conditions, warnings);
   return absl::StrCat(there, " of ", members.size(), there == 1 ? " nodes responds, " : " nodes respond, ",
                       there < needed ? absl::StrCat(needed, " are needed") : "but they have not elected a leader yet",
-                      missing.empty() ? "" : absl::StrCat("; ", Nodes(missing), " unreachable"), conditions);
+                      missing.empty() ? "" : absl::StrCat("; ", Nodes(missing), " unreachable"), conditions, warnings);
+}
+
+std::string WarningsAboutPeers(const v1::GetClusterStatusResponse& answer) {
+  std::string text;
+  for (const std::string& warning : answer.warnings()) {
+    if (warning.find("`peers`") != std::string::npos) absl::StrAppend(&text, "; ", warning);
+  }
+  return text;
 }
 
 }  // namespace fila::client

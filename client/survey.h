@@ -35,6 +35,9 @@ class Survey {
   std::map<std::string, Finding> findings_;  // the last one for each address
 };
 
+// The node's warnings about `peers`, each after "; ". A node with an outdated list can miss a leader that others see.
+std::string WarningsAboutPeers(const v1::GetClusterStatusResponse& answer);
+
 }  // namespace fila::client
 
 #endif  // FILA_CLIENT_SURVEY_H_

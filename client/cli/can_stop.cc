@@ -13,6 +13,7 @@
 #include "client/cli/output.h"
 #include "client/cli/stop_verdict.h"
 #include "client/loop.h"
+#include "client/survey.h"
 #include "common/ids.h"
 #include "nlohmann/json.hpp"
 
@@ -138,6 +139,7 @@ int RunCanStop(const Common& common, const CanStopSettings& settings, Console& c
     }
     StopVerdict verdict = LookTwice(common, *cluster, question);
     const bool hopeless = question.members.size() - 1 < MajorityOf(question);
+    if (!verdict.can_stop) verdict.reason += client::WarningsAboutPeers(*cluster);
     if (hopeless && !verdict.can_stop) verdict.reason += AdviceForFewVoters(question);
     if (verdict.can_stop || hopeless || time_is_up()) return PrintVerdict(common, question, verdict, console);
     if (!std::exchange(said_why, true)) common.on_wait(verdict.reason);

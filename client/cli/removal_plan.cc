@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/nodes.h"
+#include "client/survey.h"
 
 namespace fila::cli {
 
@@ -19,6 +20,7 @@ RemovalPlan PlanRemoval(const v1::GetClusterStatusResponse& cluster, const std::
   }
   if (cluster.leader_id() == 0) {
     return {.problem = absl::StrCat("there is no leader, and a removal needs a majority of ", NameNodes(voters),
+                                    client::WarningsAboutPeers(cluster),
                                     ". Start those that are down; `fila status` says what to do if they are lost")};
   }
   RemovalPlan plan{.order = nodes};

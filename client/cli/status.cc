@@ -129,6 +129,9 @@ std::string NonVoterAdviceOf(const v1::GetClusterStatusResponse& status) {
     if (membership == v1::MEMBERSHIP_REMOVED) text = "no longer voting; safe to stop";
     if (membership == v1::MEMBERSHIP_JOINING) {
       text = absl::StrCat("not voting yet; run `fila cluster add-member ", absl::StrJoin(ids, " "), "`");
+      if ((VoterIds(status).size() + ids.size()) % 2 == 0 && groups.contains(v1::MEMBERSHIP_ABSENT)) {
+        text = "not voting yet; wait for another node, for an odd number of voters";
+      }
     }
     absl::StrAppend(&advice, NameNodes(ids), ": ", text, "\n");
   }

@@ -52,6 +52,20 @@ class Members(unittest.TestCase):
         self.check(cluster, "add-member 2 33", 3, "Node 33 is not in the leader's `peers`")
         self.assertEqual(cluster.voters(1), [1])
 
+    def test_commands_name_an_outdated_list_as_the_reason_for_no_leader(self):
+        cluster = self.enterContext(Cluster((1,)))
+        cluster.join(2, 3)
+        wait_until("the status advises it", lambda: "`fila cluster add-member 2 3`" in cluster.fila("status"))
+        self.check(cluster, "add-member 2 3")
+        wait_until("node 1 knows the voters", lambda: cluster.voters(1) == [1, 2, 3])
+        cluster.kill(2)
+        cluster.stop(1)
+        cluster.start(1, peers=(1, 2))
+        cluster.view(1)
+        for words in "cluster remove-member 3 --wait 0s", "cluster can-stop --node 1 --wait 0s", "enqueue --queue q x":
+            ran = cluster.run("--server", cluster.address(1), "--direct", "--timeout", "3s", *words.split())
+            self.assertIn("the `peers` of node 1 lack voter 3", ran.stderr, words)
+
     def test_a_relay_does_not_hide_a_mistyped_address(self):
         cluster = self.one_that_lists_three()
         cluster.stop(1)
@@ -131,7 +145,7 @@ class Members(unittest.TestCase):
         says("node_joining")
         for node in (1, 2):
             wait_until("all are shown", lambda: roles(cluster, node) == {1: "leader", 2: "joining", 3: "absent"})
-        self.assertIn("`fila cluster add-member 2`", cluster.fila("status"))
+        self.assertIn("node 2: not voting yet; wait for another node", cluster.fila("status"))
         self.assertEqual(self.check(cluster, "events", 0, "node_joining").stderr, "")
         for node in (2, 3):
             self.check(cluster, f"can-stop --node {node}", 0, "it is not a voter")

@@ -61,6 +61,12 @@ TEST(Survey, ReportsAMissingLeaderAndTheConditionsOfNodes) {
             "2 of 3 nodes respond, but they have not elected a leader yet; node 3 is unreachable; node 2: wiped");
 }
 
+TEST(Survey, ASingleVoterHasNobodyToElect) {
+  Survey survey;
+  survey.Answered("a:1", Answer(1, 1, {}));
+  EXPECT_EQ(survey.Describe(), "the only voter does not lead yet");
+}
+
 TEST(Survey, ShowsTheMostUnusualReasonIfNoNodeAnswers) {
   Survey survey;
   survey.Failed("a:1", "nobody answers at a:1");
