@@ -30,7 +30,7 @@ from harness import TOP, Failed, Skipped, is_free, run
 
 DOCUMENTS = {"README.md": ("Transcript.Readme", ()), "docs/QUEUES.md": ("Transcript.Queues", ()),
              "docs/PYTHON.md": ("Transcript.Python", ()), "docs/TRACING.md": ("Transcript.Tracing", ()),
-             "docs/API.md": ("Transcript.EveryCallWithGrpcurl", ("grpcurl", "ghz")),
+             "docs/reference/grpcurl.md": ("Transcript.EveryCallWithGrpcurl", ("grpcurl", "ghz")),
              "docs/HTTP.md": ("Transcript.HttpWithCurl", ("curl",))}
 SECONDS_MAX = 120
 PORT_SHOWN = 50051
