@@ -3,12 +3,27 @@
 
 import difflib
 import functools
+import pathlib
+import shutil
 import sys
+import tempfile
 
 sys.path += [f"{sys.path[0]}/..", f"{sys.path[0]}/../../scripts"]
 
 import reference
-from harness import PROGRAMS, Failed, run
+from harness import PROGRAMS, TOP, Failed, run
+from reference import api, errors
+
+ERRORS = "server/requests/errors.cc"
+# Changes that a generator must refuse: the generator, a file, its old and new text, and a part of the complaint.
+GAPS = {
+    "ANewReason": (errors, ERRORS, '"QUEUE_FULL"', '"QUEUE_CROWDED"', "no advice for QUEUE_CROWDED"),
+    "AReasonInANewForm": (errors, ERRORS, "namespace {", 'auto kOdd = Make("ODD");', "no advice for ODD"),
+    "AReasonWithoutACode": (errors, ERRORS, '"QUEUE_FULL"', 'Make("QUEUE_FULL")', "no code for QUEUE_FULL"),
+    "AdviceWithoutAReason": (errors, ERRORS, '"QUEUE_FULL"', '"OVERLOADED"', "no longer has QUEUE_FULL"),
+    "ACallWithoutAComment": (api, "protos/fila/v1/queue.proto", "  rpc Ack(", "\n  rpc Ack(", "Ack has no comment"),
+    "ACallWithoutARule": (api, "server/requests/methods.cc", "fila.v1.QueueService.Ack", "", "QueueService.Ack"),
+}
 
 
 def is_current(page, generator):
@@ -19,6 +34,22 @@ def is_current(page, generator):
         raise Failed(f"{''.join(changes)}docs/reference/{page} is out of date; run scripts/make-reference.py")
 
 
+def refuses(generator, path, old, new, complaint):
+    with tempfile.TemporaryDirectory(prefix="fila-reference-") as name:
+        top = pathlib.Path(name)
+        for folder in ("protos", "server", "scripts/reference"):
+            shutil.copytree(TOP / folder, top / folder, ignore=shutil.ignore_patterns("__pycache__"))
+        (top / path).write_text((TOP / path).read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
+        try:
+            generator.render(PROGRAMS, top)
+        except ValueError as error:
+            assert complaint in str(error), error
+        else:
+            raise Failed(f"{generator.PAGE} was generated although {path} had {new!r} for {old!r}")
+
+
 if __name__ == "__main__":
-    sys.exit(run({f"Reference.IsCurrent/{page}": functools.partial(is_current, page, generator)
-                  for page, generator in reference.generators().items()}))
+    tests = {f"Reference.IsCurrent/{page}": functools.partial(is_current, page, generator)
+             for page, generator in reference.generators().items()}
+    tests |= {f"Reference.Refuses{name}": functools.partial(refuses, *gap) for name, gap in GAPS.items()}
+    sys.exit(run(tests))
