@@ -87,7 +87,7 @@ const (
 	ExpiredTasks_EXPIRED_TASKS_UNSPECIFIED ExpiredTasks = 0
 	// They become dead letters.
 	ExpiredTasks_EXPIRED_TASKS_DEAD ExpiredTasks = 1
-	// They are dropped, and otherwise as cancelled ones.
+	// They are dropped, and count as cancelled.
 	ExpiredTasks_EXPIRED_TASKS_DROP ExpiredTasks = 2
 )
 
@@ -156,7 +156,7 @@ const (
 	WaitKind_WAIT_KIND_DELAY WaitKind = 8
 	// It has failed, and waits for its retry.
 	WaitKind_WAIT_KIND_RETRY WaitKind = 9
-	// A rule for tasks that may have killed their workers (docs/QUEUES.md).
+	// It is held back by a rule for suspects: tasks that may have killed their workers (docs/QUEUES.md).
 	WaitKind_WAIT_KIND_SUSPECT WaitKind = 10
 	// Tasks with a higher priority come first.
 	WaitKind_WAIT_KIND_PRIORITY WaitKind = 11
@@ -251,9 +251,10 @@ const (
 	TaskState_TASK_STATE_DELAYED TaskState = 3
 	// Finished. Until the dedup window ends, adding a task with the same id still counts as a duplicate.
 	TaskState_TASK_STATE_ACKED TaskState = 4
-	// A dead letter: it has used up its queue's max_attempts, and waits for RedriveTasks.
+	// A dead letter: it has used up its queue's max_attempts, was rejected, or was not delivered before its ttl ended. It
+	// waits for RedriveTasks.
 	TaskState_TASK_STATE_DEAD TaskState = 5
-	// Cancelled, and otherwise as TASK_STATE_ACKED.
+	// Cancelled. Like a finished task, it keeps its id until the dedup window ends.
 	TaskState_TASK_STATE_CANCELLED TaskState = 6
 )
 
@@ -316,7 +317,7 @@ const (
 	AttemptEnd_ATTEMPT_END_EXPIRED AttemptEnd = 1
 	// The worker returned the task.
 	AttemptEnd_ATTEMPT_END_NACKED AttemptEnd = 2
-	// This was no attempt: the ttl ended before the task was delivered.
+	// Not a real attempt: the ttl ended before the task was delivered.
 	AttemptEnd_ATTEMPT_END_TOO_LATE AttemptEnd = 3
 	// It took longer than its time limit.
 	AttemptEnd_ATTEMPT_END_TIMED_OUT AttemptEnd = 4
@@ -370,13 +371,14 @@ func (AttemptEnd) EnumDescriptor() ([]byte, []int) {
 // The settings of a queue. Responses contain all of them.
 type QueueSettings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How long a worker may keep a task if it does not say: 1s to 12 hours. 0: the default of the worker's node.
+	// How long a lease lasts if the worker asks for no duration: 1s to 12 hours. 0: the lease_default of the worker's
+	// node. `fila work` and the libraries' workers ask for their own.
 	LeaseDuration *durationpb.Duration `protobuf:"bytes,1,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	// The attempts after which a task becomes a dead letter: 1-1,000. 0: never. The default is the node's max_attempts.
 	MaxAttempts *uint32 `protobuf:"varint,2,opt,name=max_attempts,json=maxAttempts,proto3,oneof" json:"max_attempts,omitempty"`
-	// How long a task waits after it failed or its lease expired: 0 to 366 days. The cluster adds up to a quarter,
-	// so that tasks don't return together. A worker can ask for more, which is then exact, but not for less. After a time
-	// limit, the task waits at least 0.1 s, doubling with each attempt up to 7 minutes.
+	// How long a task waits after it failed or its lease expired: 0 to 366 days. The cluster adds up to a quarter, so
+	// that tasks don't return together. If a worker asks for a longer delay, it gets exactly that. It can't ask for a
+	// shorter one. After a time limit, the task waits at least 0.1 s, doubling with each attempt up to 7 minutes.
 	RetryDelay *durationpb.Duration `protobuf:"bytes,3,opt,name=retry_delay,json=retryDelay,proto3" json:"retry_delay,omitempty"`
 	// retry_delay doubles with each attempt, up to this: 0 to 366 days. 0: it stays the same.
 	RetryDelayMax *durationpb.Duration `protobuf:"bytes,9,opt,name=retry_delay_max,json=retryDelayMax,proto3" json:"retry_delay_max,omitempty"`
@@ -616,7 +618,7 @@ type CreateQueueRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in EnqueueRequest, but not empty.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// What is absent gets its default.
+	// Settings that are absent get their defaults.
 	Settings      *QueueSettings `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -728,8 +730,8 @@ type UpdateQueueRequest struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The new values.
 	Settings *QueueSettings `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
-	// Which settings to change, such as "max_attempts". A setting that is named here but absent above gets its default.
-	// If this is empty, the settings above are changed.
+	// Which settings to change, such as "max_attempts". A setting that is named here but absent from `settings` gets its
+	// default. If this is empty, the call changes those that are present in `settings`.
 	UpdateMask    *fieldmaskpb.FieldMask `protobuf:"bytes,3,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1330,7 +1332,7 @@ func (x *BlockingTask) GetWorkerId() string {
 // One thing that a task waits for.
 type WaitReason struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Which. Later releases can add kinds, so show `text` for one that you don't know.
+	// What it waits for. Later releases can add kinds, so show `text` for one that you don't know.
 	Kind WaitKind `protobuf:"varint,1,opt,name=kind,proto3,enum=fila.v1.WaitKind" json:"kind,omitempty"`
 	// The same for people, in a sentence. Its wording can change.
 	Text string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
@@ -2023,12 +2025,12 @@ func (x *Attempt) GetProgress() *TaskProgress {
 	return nil
 }
 
-// How far a worker is with a task, as in LeaseRef.progress.
+// A worker's progress on a task, as in LeaseRef.progress.
 type TaskProgress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Steps done.
 	Done uint64 `protobuf:"varint,1,opt,name=done,proto3" json:"done,omitempty"`
-	// Steps in all; 0: unknown.
+	// The total number of steps; 0 if unknown.
 	Total uint64 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
 	// For people.
 	Note          string `protobuf:"bytes,3,opt,name=note,proto3" json:"note,omitempty"`
@@ -2121,8 +2123,8 @@ type Task struct {
 	Set string `protobuf:"bytes,14,opt,name=set,proto3" json:"set,omitempty"`
 	// What its worker last reported, if it is leased.
 	Progress *TaskProgress `protobuf:"bytes,15,opt,name=progress,proto3" json:"progress,omitempty"`
-	// All that keeps a ready or delayed task from running, the most important first. Empty if nothing does.
-	// While the node can't know all workers, no reason is about them.
+	// Everything that keeps a ready or delayed task from running, the most important first. Empty if nothing does.
+	// Reasons about workers are left out while the node can't know all workers.
 	WaitsFor []*WaitReason `protobuf:"bytes,16,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
 	// How often it was snoozed.
 	Snoozes uint32 `protobuf:"varint,17,opt,name=snoozes,proto3" json:"snoozes,omitempty"`
@@ -3210,7 +3212,7 @@ func (x *ListGroupsResponse) GetIndex() uint64 {
 	return 0
 }
 
-// The settings of one group. Where one is absent, that of the queue applies.
+// The settings of one group. Where one is absent, the queue's setting applies.
 type GroupSettings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Replaces the queue's rate_per_group. With per_second 0, this group has no limit.
@@ -3218,7 +3220,7 @@ type GroupSettings struct {
 	// Replaces the queue's max_leased_per_group. 0: no limit. An ordered group still runs one task at a time.
 	MaxLeased *uint32 `protobuf:"varint,2,opt,name=max_leased,json=maxLeased,proto3,oneof" json:"max_leased,omitempty"`
 	// None of its tasks is delivered. New ones are accepted, and leased ones can be finished. Setting this to false also
-	// ends a snooze of the whole group, but not that of the task which asked for it.
+	// ends a snooze of the whole group, but the snoozed task itself keeps waiting.
 	Paused        *bool `protobuf:"varint,3,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3284,8 +3286,8 @@ type UpdateGroupRequest struct {
 	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
 	// The new values.
 	Settings *GroupSettings `protobuf:"bytes,3,opt,name=settings,proto3" json:"settings,omitempty"`
-	// Which settings to change, such as "rate". A setting that is named here but absent above is reset. If this is empty,
-	// the settings above are changed.
+	// Which settings to change, such as "rate". A setting that is named here but absent from `settings` is reset. If this
+	// is empty, the call changes those that are present in `settings`.
 	UpdateMask    *fieldmaskpb.FieldMask `protobuf:"bytes,4,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3854,10 +3856,11 @@ type RedriveTasksRequest struct {
 	// Change nothing, only count.
 	DryRun bool `protobuf:"varint,7,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// Put the tasks at the end of this queue, as new ones with the same id, payload, headers, priority and group. Empty:
-	// they return to their own. A dry_run does not ask whether this queue takes them.
+	// they return to their own. The caller needs the permission `enqueue` for this queue. A dry_run does not check
+	// whether it would take them.
 	ToQueue string `protobuf:"bytes,8,opt,name=to_queue,json=toQueue,proto3" json:"to_queue,omitempty"`
-	// Let the tasks of this call follow each other at this rate per second, 0.001-1,000,000, as delayed ones. 0: all are
-	// ready at once. Wait that long before the next call.
+	// Delay the tasks so that this many become ready per second: 0.001-1,000,000. 0: all are ready at once. The rate
+	// applies to this call only, so wait until its tasks are due before you make the next.
 	Rate          float64 `protobuf:"fixed64,9,opt,name=rate,proto3" json:"rate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -45,7 +45,8 @@ const (
 //
 // Shows and changes queues and their tasks. Any node answers. Each response contains the log index that it reflects.
 //
-// Every call can be repeated safely. Calls for a queue that does not exist get NOT_FOUND (QUEUE_NOT_FOUND).
+// Calls can be repeated safely; PurgeQueue and RedriveTasks need a request_id for that. Calls for a queue that does not
+// exist get NOT_FOUND (QUEUE_NOT_FOUND).
 type AdminServiceClient interface {
 	// Creates a queue. The first Enqueue does that too, with the default settings. If the queue exists with the same
 	// settings, this succeeds again; with others, it gets ALREADY_EXISTS (QUEUE_DIFFERS).
@@ -71,8 +72,8 @@ type AdminServiceClient interface {
 	// Shows a task with its payload and attempts. NOT_FOUND if the queue does not exist (QUEUE_NOT_FOUND) or has no such
 	// task (TASK_NOT_FOUND). Finished tasks are found until the dedup window ends.
 	GetTask(ctx context.Context, in *GetTaskRequest, opts ...grpc.CallOption) (*GetTaskResponse, error)
-	// Lists unfinished tasks in the order in which they were added, also with their payloads. This is no delivery and
-	// no attempt.
+	// Lists unfinished tasks in the order in which they were added, optionally with their payloads. This does not lease
+	// them, and does not count as an attempt.
 	ListTasks(ctx context.Context, in *ListTasksRequest, opts ...grpc.CallOption) (*ListTasksResponse, error)
 	// Lists the groups of a queue that have the most tasks.
 	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
@@ -267,7 +268,8 @@ func (c *adminServiceClient) RedriveTasks(ctx context.Context, in *RedriveTasksR
 //
 // Shows and changes queues and their tasks. Any node answers. Each response contains the log index that it reflects.
 //
-// Every call can be repeated safely. Calls for a queue that does not exist get NOT_FOUND (QUEUE_NOT_FOUND).
+// Calls can be repeated safely; PurgeQueue and RedriveTasks need a request_id for that. Calls for a queue that does not
+// exist get NOT_FOUND (QUEUE_NOT_FOUND).
 type AdminServiceServer interface {
 	// Creates a queue. The first Enqueue does that too, with the default settings. If the queue exists with the same
 	// settings, this succeeds again; with others, it gets ALREADY_EXISTS (QUEUE_DIFFERS).
@@ -293,8 +295,8 @@ type AdminServiceServer interface {
 	// Shows a task with its payload and attempts. NOT_FOUND if the queue does not exist (QUEUE_NOT_FOUND) or has no such
 	// task (TASK_NOT_FOUND). Finished tasks are found until the dedup window ends.
 	GetTask(context.Context, *GetTaskRequest) (*GetTaskResponse, error)
-	// Lists unfinished tasks in the order in which they were added, also with their payloads. This is no delivery and
-	// no attempt.
+	// Lists unfinished tasks in the order in which they were added, optionally with their payloads. This does not lease
+	// them, and does not count as an attempt.
 	ListTasks(context.Context, *ListTasksRequest) (*ListTasksResponse, error)
 	// Lists the groups of a queue that have the most tasks.
 	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)

@@ -25,17 +25,17 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// How a node's state compares.
+// How a node's store compares.
 type ReplicaCondition int32
 
 const (
 	// It is down, or did not answer in time.
 	ReplicaCondition_REPLICA_CONDITION_UNSPECIFIED ReplicaCondition = 0
-	// It has the same state as the majority.
+	// Its store matches the majority's.
 	ReplicaCondition_REPLICA_CONDITION_SAME ReplicaCondition = 1
-	// It has another state than the majority. If there is no majority, all nodes have this condition.
+	// Its store differs from the majority's. If there is no majority, all nodes have this condition.
 	ReplicaCondition_REPLICA_CONDITION_DIFFERS ReplicaCondition = 2
-	// It had another state, and now has the same.
+	// Its store differed, and was replaced.
 	ReplicaCondition_REPLICA_CONDITION_REPAIRED ReplicaCondition = 3
 )
 
@@ -207,7 +207,7 @@ func (Membership) EnumDescriptor() ([]byte, []int) {
 // Asks whether all nodes have the same tasks.
 type VerifyReplicasRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Replace states that differ from that of the majority.
+	// Replace the stores that differ from the majority's.
 	Repair        bool `protobuf:"varint,1,opt,name=repair,proto3" json:"repair,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -250,12 +250,12 @@ func (x *VerifyReplicasRequest) GetRepair() bool {
 	return false
 }
 
-// What came out.
+// The result of the comparison.
 type VerifyReplicasResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The log index at which the states were compared.
+	// The log index at which the stores were compared.
 	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// All nodes, by id.
+	// The voters, by id.
 	Replicas      []*ReplicaState `protobuf:"bytes,2,rep,name=replicas,proto3" json:"replicas,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -305,7 +305,7 @@ func (x *VerifyReplicasResponse) GetReplicas() []*ReplicaState {
 	return nil
 }
 
-// A node's task state.
+// The result for one node.
 type ReplicaState struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The node.

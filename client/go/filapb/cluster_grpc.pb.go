@@ -68,13 +68,14 @@ type ClusterServiceClient interface {
 	// the number of missed events in the metadata `missed`, and can call again. RESOURCE_EXHAUSTED (OVERLOADED): 64
 	// callers are already watching this node.
 	WatchEvents(ctx context.Context, in *WatchEventsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchEventsResponse], error)
-	// Sends a copy of all queues, tasks and schedules as they are at one moment, while the cluster goes on. It contains
-	// everything that was confirmed before the call. Write the data of all responses to a file, one after the other;
-	// `filad --restore` starts a cluster from it. RESOURCE_EXHAUSTED (OVERLOADED): this node is already sending two.
+	// Sends a copy of all queues, tasks, schedules and sets as they are at one moment, while the cluster goes on. It
+	// contains everything that was confirmed before the call. Write the data of all responses to a file, one after the
+	// other; `filad --restore` starts a cluster from it. RESOURCE_EXHAUSTED (OVERLOADED): this node is already sending
+	// two.
 	CreateSnapshot(ctx context.Context, in *CreateSnapshotRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CreateSnapshotResponse], error)
-	// Compares the task states of all nodes at one log index. They must be equal; if they are not, a disk, the memory or
-	// Fila has a fault. With `repair`, a node that differs from the majority gets a copy of the right state. The cluster
-	// goes on meanwhile. The nodes read everything that they have, so this can take minutes: set a long deadline.
+	// Compares the stores of all voters at one log index. They must be equal; if they are not, a disk, the memory or Fila
+	// has a fault. With `repair`, a node that differs from the majority gets a copy of the right store. The cluster goes
+	// on meanwhile. The nodes read everything that they have, so this can take minutes: set a long deadline.
 	// RESOURCE_EXHAUSTED (OVERLOADED): this node is already comparing.
 	VerifyReplicas(ctx context.Context, in *VerifyReplicasRequest, opts ...grpc.CallOption) (*VerifyReplicasResponse, error)
 }
@@ -222,13 +223,14 @@ type ClusterServiceServer interface {
 	// the number of missed events in the metadata `missed`, and can call again. RESOURCE_EXHAUSTED (OVERLOADED): 64
 	// callers are already watching this node.
 	WatchEvents(*WatchEventsRequest, grpc.ServerStreamingServer[WatchEventsResponse]) error
-	// Sends a copy of all queues, tasks and schedules as they are at one moment, while the cluster goes on. It contains
-	// everything that was confirmed before the call. Write the data of all responses to a file, one after the other;
-	// `filad --restore` starts a cluster from it. RESOURCE_EXHAUSTED (OVERLOADED): this node is already sending two.
+	// Sends a copy of all queues, tasks, schedules and sets as they are at one moment, while the cluster goes on. It
+	// contains everything that was confirmed before the call. Write the data of all responses to a file, one after the
+	// other; `filad --restore` starts a cluster from it. RESOURCE_EXHAUSTED (OVERLOADED): this node is already sending
+	// two.
 	CreateSnapshot(*CreateSnapshotRequest, grpc.ServerStreamingServer[CreateSnapshotResponse]) error
-	// Compares the task states of all nodes at one log index. They must be equal; if they are not, a disk, the memory or
-	// Fila has a fault. With `repair`, a node that differs from the majority gets a copy of the right state. The cluster
-	// goes on meanwhile. The nodes read everything that they have, so this can take minutes: set a long deadline.
+	// Compares the stores of all voters at one log index. They must be equal; if they are not, a disk, the memory or Fila
+	// has a fault. With `repair`, a node that differs from the majority gets a copy of the right store. The cluster goes
+	// on meanwhile. The nodes read everything that they have, so this can take minutes: set a long deadline.
 	// RESOURCE_EXHAUSTED (OVERLOADED): this node is already comparing.
 	VerifyReplicas(context.Context, *VerifyReplicasRequest) (*VerifyReplicasResponse, error)
 	mustEmbedUnimplementedClusterServiceServer()

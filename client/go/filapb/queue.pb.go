@@ -11,8 +11,8 @@
 // Errors contain google.rpc.ErrorInfo (domain "fila") and, if a retry helps, google.rpc.RetryInfo. UNAVAILABLE with an
 // ErrorInfo means that nothing was done. After UNAVAILABLE without one, DEADLINE_EXCEEDED, ABORTED, CANCELLED, UNKNOWN
 // and INTERNAL, the outcome is unknown: retry with the same ids. A field out of range gets INVALID_ARGUMENT with the
-// field and the range. Only text for people is cut instead. A zero counts as not set. Every response fits gRPC's
-// default limit of 4 MiB, unless one task alone is larger.
+// field and the range. Only text for people is cut instead. A zero counts as not set, except in optional fields and in
+// settings. Every response fits gRPC's default limit of 4 MiB, unless one task alone is larger.
 //
 // Cluster time can differ from your clock. Use it only to compare it with other cluster times.
 
@@ -46,7 +46,7 @@ const (
 type FirstTaskState int32
 
 const (
-	// The task is no duplicate, or a node of version 0.1.0 answered.
+	// The task is not a duplicate, or a node of version 0.1.0 answered.
 	FirstTaskState_FIRST_TASK_STATE_UNSPECIFIED FirstTaskState = 0
 	// It can be delivered now.
 	FirstTaskState_FIRST_TASK_STATE_READY FirstTaskState = 1
@@ -249,8 +249,9 @@ type NewTask struct {
 	Schedule isNewTask_Schedule `protobuf_oneof:"schedule"`
 	// 0-9. Tasks with a higher priority are delivered first, always. Those with the same one keep their order.
 	Priority uint32 `protobuf:"varint,4,opt,name=priority,proto3" json:"priority,omitempty"`
-	// The task is not delivered later than this after it was added: 1s to 366 days. It then becomes a dead letter, or is
-	// dropped if the queue says so. A worker that already has it can finish it. 0 or absent: the queue's default_ttl.
+	// How long the task can be delivered, counted from when it was added: 1s to 366 days. After that it becomes a dead
+	// letter, or is dropped if the queue says so. A worker that already has it can finish it. 0 or absent: the queue's
+	// default_ttl.
 	Ttl *durationpb.Duration `protobuf:"bytes,7,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// For example "customer-17": up to 128 bytes without control characters. The groups of a queue take turns, so a million
 	// tasks of one can't delay those of another. Tasks without a group take turns as if they were one.
@@ -270,8 +271,8 @@ type NewTask struct {
 	// delivered, that one is cancelled, and this one takes over its place and its enqueue time. The id of a task with a
 	// key is remembered for at least 10 minutes, and a repeat replaces nothing. Can't be used with `set`.
 	ReplaceKey string `protobuf:"bytes,13,opt,name=replace_key,json=replaceKey,proto3" json:"replace_key,omitempty"`
-	// With replace_key: whatever its delay, the task is due at most this long after the first of the tasks that replaced
-	// each other was added. Up to 366 days. 0 or absent: no limit.
+	// Keeps replacements from postponing a task forever: it is due at most this long after the first task of the series
+	// was added, even if its delay is longer. Needs a replace_key. Up to 366 days. 0 or absent: no limit.
 	MaxDelay      *durationpb.Duration `protobuf:"bytes,14,opt,name=max_delay,json=maxDelay,proto3" json:"max_delay,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -529,7 +530,8 @@ func (x *Receipt) GetFirstState() FirstTaskState {
 // Adds one task.
 type EnqueueRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// [a-z0-9]([a-z0-9._-]{0,78}[a-z0-9])?; empty means "default".
+	// 1-80 lower-case letters, digits, dots, underscores and dashes, with a letter or digit at both ends. Empty means
+	// "default".
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The task.
 	Task *NewTask `protobuf:"bytes,2,opt,name=task,proto3" json:"task,omitempty"`
@@ -640,7 +642,7 @@ func (x *EnqueueResponse) GetReceipt() *Receipt {
 // Adds 1 to 1,000 tasks, 4 MiB in total.
 type EnqueueBatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in EnqueueRequest.
+	// Empty means "default".
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The tasks, in the order in which they will be delivered.
 	Tasks []*NewTask `protobuf:"bytes,2,rep,name=tasks,proto3" json:"tasks,omitempty"`
@@ -837,9 +839,9 @@ func (x *EnqueueBatchResponse) GetResults() []*EnqueueResult {
 // One message of an EnqueueStream.
 type EnqueueStreamRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Chosen by the caller; must rise within the stream. 0 after the first message: one more than before.
+	// Chosen by the caller; must rise within the stream. After the first message, 0 means the previous number plus one.
 	Sequence uint64 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	// As in EnqueueRequest.
+	// Empty means "default".
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
 	// 1 to 1,000 tasks.
 	Tasks []*NewTask `protobuf:"bytes,3,rep,name=tasks,proto3" json:"tasks,omitempty"`
@@ -1085,14 +1087,14 @@ func (x *WorkerInfo) GetLibrary() string {
 // Asks for tasks.
 type DequeueRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in EnqueueRequest.
+	// Empty means "default".
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// 1-1,000; 0 means 1. The response has fewer if it could otherwise exceed 4 MiB.
 	MaxTasks uint32 `protobuf:"varint,2,opt,name=max_tasks,json=maxTasks,proto3" json:"max_tasks,omitempty"`
-	// 0-60 s, but no longer than the call's deadline minus 100 ms. 0 means don't wait.
+	// How long to wait: 0-60 s, but no longer than the call's deadline minus 100 ms. 0 means don't wait.
 	Wait *durationpb.Duration `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
-	// 1 s-12 h; 0 or absent means the queue's lease_duration or, if it has
-	// none, the node's lease_default (30 s).
+	// How long each lease lasts: 1 s-12 h. 0 or absent means the queue's lease_duration or, if it has none, the node's
+	// lease_default (30 s).
 	LeaseDuration *durationpb.Duration `protobuf:"bytes,4,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	// The name of the worker, up to 128 bytes without control characters. Shown in GetTask, and used with request_id to
 	// recognise a repeated call.
@@ -1100,7 +1102,7 @@ type DequeueRequest struct {
 	// Up to 128 bytes without control characters. A repeat with the same worker_id and request_id returns the same live
 	// leases instead of new ones.
 	RequestId string `protobuf:"bytes,6,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Optional.
+	// Optional: the worker's host and library, for ListWorkers.
 	WorkerInfo    *WorkerInfo `protobuf:"bytes,7,opt,name=worker_info,json=workerInfo,proto3" json:"worker_info,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1362,7 +1364,7 @@ func (x *LeasedTask) GetGroup() string {
 // Answers Dequeue.
 type DequeueResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The leased tasks, oldest first. Empty if none was ready in time.
+	// The leased tasks, in the order of delivery. Empty if none was ready in time.
 	Tasks         []*LeasedTask `protobuf:"bytes,1,rep,name=tasks,proto3" json:"tasks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1405,12 +1407,12 @@ func (x *DequeueResponse) GetTasks() []*LeasedTask {
 	return nil
 }
 
-// How far a worker is with a task.
+// A worker's progress on a task.
 type Progress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Steps done, in any unit.
 	Done uint64 `protobuf:"varint,1,opt,name=done,proto3" json:"done,omitempty"`
-	// Steps in all; 0: unknown.
+	// The total number of steps; 0 if unknown.
 	Total uint64 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
 	// For people. The first 256 bytes are kept.
 	Note          string `protobuf:"bytes,3,opt,name=note,proto3" json:"note,omitempty"`
@@ -1556,7 +1558,7 @@ func (x *LeaseRef) GetProgress() *Progress {
 // Finishes tasks.
 type AckRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in EnqueueRequest.
+	// Empty means "default".
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// 1-1,000 leases.
 	Leases        []*LeaseRef `protobuf:"bytes,2,rep,name=leases,proto3" json:"leases,omitempty"`
@@ -1721,7 +1723,7 @@ func (x *AckResponse) GetResults() []*AckResult {
 // Finishes a task and adds the next ones.
 type CompleteAndEnqueueRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in EnqueueRequest.
+	// Empty means "default".
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The task that is done.
 	Lease *LeaseRef `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
@@ -1852,11 +1854,11 @@ func (x *CompleteAndEnqueueResponse) GetResultProblem() string {
 // Waits for the end of a task.
 type WaitTaskRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in EnqueueRequest.
+	// Empty means "default".
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The task.
 	TaskId string `protobuf:"bytes,2,opt,name=task_id,json=taskId,proto3" json:"task_id,omitempty"`
-	// 0-60 s, but no longer than the call's deadline minus 100 ms. 0 means don't wait.
+	// How long to wait: 0-60 s, but no longer than the call's deadline minus 100 ms. 0 means don't wait.
 	Wait          *durationpb.Duration `protobuf:"bytes,3,opt,name=wait,proto3" json:"wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1998,7 +2000,7 @@ func (x *WaitTaskResponse) GetReplacedBy() string {
 // Returns tasks to their queue.
 type NackRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in EnqueueRequest.
+	// Empty means "default".
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// 1-1,000 leases.
 	Leases []*LeaseRef `protobuf:"bytes,2,rep,name=leases,proto3" json:"leases,omitempty"`
@@ -2222,7 +2224,7 @@ func (x *NackResponse) GetResults() []*NackResult {
 // Extends leases.
 type ExtendLeaseRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in EnqueueRequest.
+	// Empty means "default".
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// 1-1,000 leases.
 	Leases []*LeaseRef `protobuf:"bytes,2,rep,name=leases,proto3" json:"leases,omitempty"`
@@ -2231,7 +2233,7 @@ type ExtendLeaseRequest struct {
 	LeaseDuration *durationpb.Duration `protobuf:"bytes,3,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	// Optional: as in the Dequeue. It shows that a worker is alive while it is too busy to ask for tasks.
 	WorkerId string `protobuf:"bytes,4,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
-	// Optional.
+	// Optional: the worker's host and library, for ListWorkers.
 	WorkerInfo    *WorkerInfo `protobuf:"bytes,5,opt,name=worker_info,json=workerInfo,proto3" json:"worker_info,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2415,17 +2417,17 @@ func (x *ExtendLeaseResponse) GetResults() []*ExtendLeaseResult {
 // Begins a Consume.
 type ConsumeStart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in EnqueueRequest.
+	// Empty means "default".
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The name of the worker, up to 128 bytes without control characters. Shown in GetTask.
 	WorkerId string `protobuf:"bytes,2,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
-	// 1 s-12 h; 0 or absent means the queue's lease_duration or, if it has
-	// none, the node's lease_default (30 s).
+	// How long each lease lasts: 1 s-12 h. 0 or absent means the queue's lease_duration or, if it has none, the node's
+	// lease_default (30 s).
 	LeaseDuration *durationpb.Duration `protobuf:"bytes,3,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	// For workers that take many tasks in advance: when the stream ends, even because the worker was killed, the tasks
 	// that it has not begun return to the queue at once, and the attempts don't count. Use `begun` before you begin one.
 	ReturnUnbegun bool `protobuf:"varint,4,opt,name=return_unbegun,json=returnUnbegun,proto3" json:"return_unbegun,omitempty"`
-	// Optional.
+	// Optional: the worker's host and library, for ListWorkers.
 	WorkerInfo    *WorkerInfo `protobuf:"bytes,5,opt,name=worker_info,json=workerInfo,proto3" json:"worker_info,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2501,16 +2503,16 @@ type ConsumeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Required in the first message, and not allowed later.
 	Start *ConsumeStart `protobuf:"bytes,1,opt,name=start,proto3" json:"start,omitempty"`
-	// How many more tasks the node may send. At most 10,000 can be open.
+	// How many more tasks the node may send. The unused credit can be at most 10,000.
 	Credit uint32 `protobuf:"varint,2,opt,name=credit,proto3" json:"credit,omitempty"`
 	// How many more bytes of payloads and headers these tasks may have. If the first message grants none, there is no
 	// limit. The last task can exceed it.
 	CreditBytes uint64 `protobuf:"varint,3,opt,name=credit_bytes,json=creditBytes,proto3" json:"credit_bytes,omitempty"`
-	// With return_unbegun: you are about to begin this many of the tasks that the stream has sent, counted from its first.
-	// Begin them when a response has the same number. Leases don't wait for this: if tasks may have waited longer than
+	// With return_unbegun: how many of this stream's tasks you have begun or are about to begin, as a running total.
+	// Begin them once a response has the same number. Their leases run meanwhile: if tasks may have waited longer than
 	// their leases, extend them first, and begin only those with ACK_STATUS_OK.
 	Begun uint64 `protobuf:"varint,4,opt,name=begun,proto3" json:"begun,omitempty"`
-	// At most one update, as in the call of that name. `queue` can be empty: it is that of the stream.
+	// An update works like the call of that name. An empty `queue` in it means the stream's queue.
 	//
 	// Types that are valid to be assigned to Update:
 	//
@@ -2642,7 +2644,7 @@ func (*ConsumeRequest_Extend) isConsumeRequest_Update() {}
 // One response of a Consume.
 type ConsumeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Tasks that are now leased to the caller, oldest first.
+	// Tasks that are now leased to the caller, in the order of delivery.
 	Tasks []*LeasedTask `protobuf:"bytes,1,rep,name=tasks,proto3" json:"tasks,omitempty"`
 	// The last `begun` that the node has received.
 	Begun uint64 `protobuf:"varint,2,opt,name=begun,proto3" json:"begun,omitempty"`
@@ -2766,7 +2768,7 @@ type ConsumeResponse_Extend struct {
 }
 
 type ConsumeResponse_Error struct {
-	// The update failed as a whole. As after a call that fails with this status, repeat it if that can help.
+	// The update failed as a whole. Treat it like a call that failed with this status.
 	Error *status.Status `protobuf:"bytes,6,opt,name=error,proto3,oneof"`
 }
 

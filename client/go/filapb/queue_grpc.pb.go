@@ -11,8 +11,8 @@
 // Errors contain google.rpc.ErrorInfo (domain "fila") and, if a retry helps, google.rpc.RetryInfo. UNAVAILABLE with an
 // ErrorInfo means that nothing was done. After UNAVAILABLE without one, DEADLINE_EXCEEDED, ABORTED, CANCELLED, UNKNOWN
 // and INTERNAL, the outcome is unknown: retry with the same ids. A field out of range gets INVALID_ARGUMENT with the
-// field and the range. Only text for people is cut instead. A zero counts as not set. Every response fits gRPC's
-// default limit of 4 MiB, unless one task alone is larger.
+// field and the range. Only text for people is cut instead. A zero counts as not set, except in optional fields and in
+// settings. Every response fits gRPC's default limit of 4 MiB, unless one task alone is larger.
 //
 // Cluster time can differ from your clock. Use it only to compare it with other cluster times.
 
@@ -58,7 +58,8 @@ const (
 type QueueServiceClient interface {
 	// Adds a task to a queue, and creates the queue if necessary. Returns once a majority of the nodes has the task on
 	// disk. A repeat with the same task_id returns the same receipt with duplicate = true, until the task has finished
-	// and its queue's dedup window (10 minutes by default) is over. Another payload or other headers get ALREADY_EXISTS.
+	// and its queue's dedup window (10 minutes by default) is over. A repeat with another payload or other headers gets
+	// ALREADY_EXISTS (TASK_ID_CONFLICT).
 	Enqueue(ctx context.Context, in *EnqueueRequest, opts ...grpc.CallOption) (*EnqueueResponse, error)
 	// Adds 1 to 1,000 tasks to a queue, and returns one result per task, in order. An invalid task fails alone. If the
 	// batch is atomic, it fails as a whole, with the status of the first invalid task.
@@ -76,14 +77,14 @@ type QueueServiceClient interface {
 	// return them, repeat the call with the same request_id and without `wait`, and call Nack with not_begun for the
 	// tasks in the response. Fila's own client does this. Otherwise they are delivered again when their leases expire.
 	Dequeue(ctx context.Context, in *DequeueRequest, opts ...grpc.CallOption) (*DequeueResponse, error)
-	// Leases tasks as they become ready, and settles them on the same stream. The node sends tasks for as long as the
-	// caller has granted credit, and waits while there are none. It leases the next tasks only after the connection has
-	// taken the previous response, so a slow reader holds up nobody else.
+	// Leases tasks as they become ready, and takes their acks, nacks and extensions on the same stream. The node sends
+	// tasks for as long as the caller has granted credit, and waits while there are none. It leases the next tasks only
+	// after the connection has taken the previous response, so a slow reader holds up nobody else.
 	//
 	// If you close your side, the node uses up the credit, answers the last updates, and ends the stream. When the stream
-	// ends in any way, tasks that were not sent return to the queue at once, and the attempts don't count. Tasks that were
-	// sent stay leased: settle them with another call, or use return_unbegun. Only if the node itself dies do all tasks of
-	// its streams wait until their leases end.
+	// ends in any way, tasks that were not sent return to the queue at once, and the attempts don't count. Tasks that
+	// were sent stay leased: ack or nack them with another call, or use return_unbegun. If the node itself dies, all
+	// tasks of its streams wait until their leases end.
 	//
 	// If the node can't go on, the status says why; open a new stream. An invalid update gets an `error` as its answer,
 	// and a lease with an invalid task_id gets ACK_STATUS_NOT_FOUND. Only an invalid `start`, `credit` or `begun` ends the
@@ -93,11 +94,12 @@ type QueueServiceClient interface {
 	Ack(ctx context.Context, in *AckRequest, opts ...grpc.CallOption) (*AckResponse, error)
 	// Finishes a task and adds the next ones, in any queues: all of it, or nothing. So a pipeline neither loses nor
 	// repeats a step. If a follow-up task is refused, the call fails, and the task stays leased. After INVALID_ARGUMENT,
-	// ALREADY_EXISTS, FAILED_PRECONDITION (SET_NOT_OPEN) and PERMISSION_DENIED, it can never be added. After
-	// RESOURCE_EXHAUSTED (its queue is full or paused), try again later.
+	// ALREADY_EXISTS, FAILED_PRECONDITION (SET_NOT_OPEN) and PERMISSION_DENIED, that follow-up can never be added. After
+	// RESOURCE_EXHAUSTED (its queue is full or paused), try again later. The caller also needs the permission `enqueue`
+	// for the queues of the follow-ups.
 	CompleteAndEnqueue(ctx context.Context, in *CompleteAndEnqueueRequest, opts ...grpc.CallOption) (*CompleteAndEnqueueResponse, error)
-	// Waits until a task has ended, and returns its result. The caller needs the right to add tasks to the queue. NOT_FOUND:
-	// the queue does not have the task, or has forgotten it after its dedup window.
+	// Waits until a task has ended, and returns its result. The caller needs the permission `enqueue` for the queue.
+	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
 	WaitTask(ctx context.Context, in *WaitTaskRequest, opts ...grpc.CallOption) (*WaitTaskResponse, error)
 	// Returns tasks to the queue, now or after `delay`. Returns one status per lease, in order. If this was the last
 	// attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,
@@ -231,7 +233,8 @@ func (c *queueServiceClient) ExtendLease(ctx context.Context, in *ExtendLeaseReq
 type QueueServiceServer interface {
 	// Adds a task to a queue, and creates the queue if necessary. Returns once a majority of the nodes has the task on
 	// disk. A repeat with the same task_id returns the same receipt with duplicate = true, until the task has finished
-	// and its queue's dedup window (10 minutes by default) is over. Another payload or other headers get ALREADY_EXISTS.
+	// and its queue's dedup window (10 minutes by default) is over. A repeat with another payload or other headers gets
+	// ALREADY_EXISTS (TASK_ID_CONFLICT).
 	Enqueue(context.Context, *EnqueueRequest) (*EnqueueResponse, error)
 	// Adds 1 to 1,000 tasks to a queue, and returns one result per task, in order. An invalid task fails alone. If the
 	// batch is atomic, it fails as a whole, with the status of the first invalid task.
@@ -249,14 +252,14 @@ type QueueServiceServer interface {
 	// return them, repeat the call with the same request_id and without `wait`, and call Nack with not_begun for the
 	// tasks in the response. Fila's own client does this. Otherwise they are delivered again when their leases expire.
 	Dequeue(context.Context, *DequeueRequest) (*DequeueResponse, error)
-	// Leases tasks as they become ready, and settles them on the same stream. The node sends tasks for as long as the
-	// caller has granted credit, and waits while there are none. It leases the next tasks only after the connection has
-	// taken the previous response, so a slow reader holds up nobody else.
+	// Leases tasks as they become ready, and takes their acks, nacks and extensions on the same stream. The node sends
+	// tasks for as long as the caller has granted credit, and waits while there are none. It leases the next tasks only
+	// after the connection has taken the previous response, so a slow reader holds up nobody else.
 	//
 	// If you close your side, the node uses up the credit, answers the last updates, and ends the stream. When the stream
-	// ends in any way, tasks that were not sent return to the queue at once, and the attempts don't count. Tasks that were
-	// sent stay leased: settle them with another call, or use return_unbegun. Only if the node itself dies do all tasks of
-	// its streams wait until their leases end.
+	// ends in any way, tasks that were not sent return to the queue at once, and the attempts don't count. Tasks that
+	// were sent stay leased: ack or nack them with another call, or use return_unbegun. If the node itself dies, all
+	// tasks of its streams wait until their leases end.
 	//
 	// If the node can't go on, the status says why; open a new stream. An invalid update gets an `error` as its answer,
 	// and a lease with an invalid task_id gets ACK_STATUS_NOT_FOUND. Only an invalid `start`, `credit` or `begun` ends the
@@ -266,11 +269,12 @@ type QueueServiceServer interface {
 	Ack(context.Context, *AckRequest) (*AckResponse, error)
 	// Finishes a task and adds the next ones, in any queues: all of it, or nothing. So a pipeline neither loses nor
 	// repeats a step. If a follow-up task is refused, the call fails, and the task stays leased. After INVALID_ARGUMENT,
-	// ALREADY_EXISTS, FAILED_PRECONDITION (SET_NOT_OPEN) and PERMISSION_DENIED, it can never be added. After
-	// RESOURCE_EXHAUSTED (its queue is full or paused), try again later.
+	// ALREADY_EXISTS, FAILED_PRECONDITION (SET_NOT_OPEN) and PERMISSION_DENIED, that follow-up can never be added. After
+	// RESOURCE_EXHAUSTED (its queue is full or paused), try again later. The caller also needs the permission `enqueue`
+	// for the queues of the follow-ups.
 	CompleteAndEnqueue(context.Context, *CompleteAndEnqueueRequest) (*CompleteAndEnqueueResponse, error)
-	// Waits until a task has ended, and returns its result. The caller needs the right to add tasks to the queue. NOT_FOUND:
-	// the queue does not have the task, or has forgotten it after its dedup window.
+	// Waits until a task has ended, and returns its result. The caller needs the permission `enqueue` for the queue.
+	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
 	WaitTask(context.Context, *WaitTaskRequest) (*WaitTaskResponse, error)
 	// Returns tasks to the queue, now or after `delay`. Returns one status per lease, in order. If this was the last
 	// attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,

@@ -90,7 +90,7 @@ const (
 	Overlap_OVERLAP_UNSPECIFIED Overlap = 0
 	// It adds its task.
 	Overlap_OVERLAP_ALLOW Overlap = 1
-	// It is skipped, and never made up for. A dead letter counts as ended.
+	// It is skipped for good. A dead letter counts as ended.
 	Overlap_OVERLAP_SKIP Overlap = 2
 )
 
@@ -284,8 +284,8 @@ type CreateScheduleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The schedule.
 	Schedule *Schedule `protobuf:"bytes,1,opt,name=schedule,proto3" json:"schedule,omitempty"`
-	// If another one has the name, replace its definition. It stays paused if it was, and keeps its times if these are the
-	// same.
+	// If another one has the name, replace its definition. It stays paused if it was, and keeps its next tick unless you
+	// change when it ticks.
 	Replace       bool `protobuf:"varint,2,opt,name=replace,proto3" json:"replace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

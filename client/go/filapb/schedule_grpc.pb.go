@@ -33,16 +33,16 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Adds tasks at regular times, like cron. Each tick of a schedule adds exactly one task, even if the leader dies at that
-// moment. Any node answers. Every call can be repeated safely. A call for a schedule that does not exist gets NOT_FOUND
-// (SCHEDULE_NOT_FOUND).
+// Adds tasks at regular times, like cron. Each tick of a schedule adds exactly one task, even if the leader dies at
+// that moment. Any node answers. Calls can be repeated safely; RunSchedule needs a task_id for that. A call for a
+// schedule that does not exist gets NOT_FOUND (SCHEDULE_NOT_FOUND).
 type ScheduleServiceClient interface {
 	// Creates a schedule. If the same one exists, this succeeds again; if another one has the name, it gets ALREADY_EXISTS
 	// (SCHEDULE_DIFFERS), unless `replace` is set.
 	CreateSchedule(ctx context.Context, in *CreateScheduleRequest, opts ...grpc.CallOption) (*CreateScheduleResponse, error)
-	// Lists the schedules whose queues the caller may administer, by name.
+	// Lists the schedules by name. Leaves out those for which the caller lacks the permission.
 	ListSchedules(ctx context.Context, in *ListSchedulesRequest, opts ...grpc.CallOption) (*ListSchedulesResponse, error)
-	// Stops a schedule. Ticks during the pause are not made up for.
+	// Stops a schedule. Ticks during the pause are skipped for good.
 	PauseSchedule(ctx context.Context, in *PauseScheduleRequest, opts ...grpc.CallOption) (*PauseScheduleResponse, error)
 	// Ends a pause.
 	ResumeSchedule(ctx context.Context, in *ResumeScheduleRequest, opts ...grpc.CallOption) (*ResumeScheduleResponse, error)
@@ -125,16 +125,16 @@ func (c *scheduleServiceClient) DeleteSchedule(ctx context.Context, in *DeleteSc
 // All implementations must embed UnimplementedScheduleServiceServer
 // for forward compatibility.
 //
-// Adds tasks at regular times, like cron. Each tick of a schedule adds exactly one task, even if the leader dies at that
-// moment. Any node answers. Every call can be repeated safely. A call for a schedule that does not exist gets NOT_FOUND
-// (SCHEDULE_NOT_FOUND).
+// Adds tasks at regular times, like cron. Each tick of a schedule adds exactly one task, even if the leader dies at
+// that moment. Any node answers. Calls can be repeated safely; RunSchedule needs a task_id for that. A call for a
+// schedule that does not exist gets NOT_FOUND (SCHEDULE_NOT_FOUND).
 type ScheduleServiceServer interface {
 	// Creates a schedule. If the same one exists, this succeeds again; if another one has the name, it gets ALREADY_EXISTS
 	// (SCHEDULE_DIFFERS), unless `replace` is set.
 	CreateSchedule(context.Context, *CreateScheduleRequest) (*CreateScheduleResponse, error)
-	// Lists the schedules whose queues the caller may administer, by name.
+	// Lists the schedules by name. Leaves out those for which the caller lacks the permission.
 	ListSchedules(context.Context, *ListSchedulesRequest) (*ListSchedulesResponse, error)
-	// Stops a schedule. Ticks during the pause are not made up for.
+	// Stops a schedule. Ticks during the pause are skipped for good.
 	PauseSchedule(context.Context, *PauseScheduleRequest) (*PauseScheduleResponse, error)
 	// Ends a pause.
 	ResumeSchedule(context.Context, *ResumeScheduleRequest) (*ResumeScheduleResponse, error)

@@ -24,7 +24,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// How far a set is.
+// The state of a set.
 type SetState int32
 
 const (
@@ -86,7 +86,7 @@ type TaskSet struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its name.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// How far it is.
+	// Open, closed or finished.
 	State SetState `protobuf:"varint,2,opt,name=state,proto3,enum=fila.v1.SetState" json:"state,omitempty"`
 	// Members that have not ended.
 	Pending uint64 `protobuf:"varint,3,opt,name=pending,proto3" json:"pending,omitempty"`

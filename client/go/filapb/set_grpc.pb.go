@@ -36,8 +36,8 @@ const (
 // the set is finished: its follow-up task is added exactly once, in the same log entry, even if that queue is full or
 // paused. A closed set takes new members until then, so a member can add more before it ends.
 //
-// Any node answers. Every call can be repeated safely. The caller needs the right to add tasks to the follow-up's queue.
-// A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
+// Any node answers. Every call can be repeated safely. The caller needs the permission `enqueue` for the follow-up's
+// queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
 type SetServiceClient interface {
 	// Opens a set. If the same one exists, this succeeds again, whatever its state; if another one has the name, it gets
 	// ALREADY_EXISTS (SET_DIFFERS). A name is free again 10 minutes after its set has finished.
@@ -46,7 +46,7 @@ type SetServiceClient interface {
 	CloseSet(ctx context.Context, in *CloseSetRequest, opts ...grpc.CallOption) (*CloseSetResponse, error)
 	// Shows a set with its counts.
 	GetSet(ctx context.Context, in *GetSetRequest, opts ...grpc.CallOption) (*GetSetResponse, error)
-	// Lists the sets that the caller may see, by name.
+	// Lists the sets by name. Leaves out those for which the caller lacks the permission.
 	ListSets(ctx context.Context, in *ListSetsRequest, opts ...grpc.CallOption) (*ListSetsResponse, error)
 	// Forgets a set without adding its follow-up task. Its members stay in their queues.
 	DeleteSet(ctx context.Context, in *DeleteSetRequest, opts ...grpc.CallOption) (*DeleteSetResponse, error)
@@ -118,8 +118,8 @@ func (c *setServiceClient) DeleteSet(ctx context.Context, in *DeleteSetRequest, 
 // the set is finished: its follow-up task is added exactly once, in the same log entry, even if that queue is full or
 // paused. A closed set takes new members until then, so a member can add more before it ends.
 //
-// Any node answers. Every call can be repeated safely. The caller needs the right to add tasks to the follow-up's queue.
-// A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
+// Any node answers. Every call can be repeated safely. The caller needs the permission `enqueue` for the follow-up's
+// queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
 type SetServiceServer interface {
 	// Opens a set. If the same one exists, this succeeds again, whatever its state; if another one has the name, it gets
 	// ALREADY_EXISTS (SET_DIFFERS). A name is free again 10 minutes after its set has finished.
@@ -128,7 +128,7 @@ type SetServiceServer interface {
 	CloseSet(context.Context, *CloseSetRequest) (*CloseSetResponse, error)
 	// Shows a set with its counts.
 	GetSet(context.Context, *GetSetRequest) (*GetSetResponse, error)
-	// Lists the sets that the caller may see, by name.
+	// Lists the sets by name. Leaves out those for which the caller lacks the permission.
 	ListSets(context.Context, *ListSetsRequest) (*ListSetsResponse, error)
 	// Forgets a set without adding its follow-up task. Its members stay in their queues.
 	DeleteSet(context.Context, *DeleteSetRequest) (*DeleteSetResponse, error)

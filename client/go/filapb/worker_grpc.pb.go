@@ -30,7 +30,7 @@ const (
 //
 // Shows the workers. Nothing about them is in the log: each node remembers the ones that call it.
 type WorkerServiceClient interface {
-	// Lists the workers that wait for tasks, hold some, or were heard a short time ago. Any node answers for all nodes.
+	// Lists the workers that wait for tasks, hold some, or called recently. Any node answers for all nodes.
 	ListWorkers(ctx context.Context, in *ListWorkersRequest, opts ...grpc.CallOption) (*ListWorkersResponse, error)
 }
 
@@ -58,7 +58,7 @@ func (c *workerServiceClient) ListWorkers(ctx context.Context, in *ListWorkersRe
 //
 // Shows the workers. Nothing about them is in the log: each node remembers the ones that call it.
 type WorkerServiceServer interface {
-	// Lists the workers that wait for tasks, hold some, or were heard a short time ago. Any node answers for all nodes.
+	// Lists the workers that wait for tasks, hold some, or called recently. Any node answers for all nodes.
 	ListWorkers(context.Context, *ListWorkersRequest) (*ListWorkersResponse, error)
 	mustEmbedUnimplementedWorkerServiceServer()
 }

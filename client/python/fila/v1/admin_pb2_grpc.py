@@ -8,7 +8,8 @@ from fila.v1 import admin_pb2 as fila_dot_v1_dot_admin__pb2
 class AdminServiceStub(object):
     """Shows and changes queues and their tasks. Any node answers. Each response contains the log index that it reflects.
 
-    Every call can be repeated safely. Calls for a queue that does not exist get NOT_FOUND (QUEUE_NOT_FOUND).
+    Calls can be repeated safely; PurgeQueue and RedriveTasks need a request_id for that. Calls for a queue that does not
+    exist get NOT_FOUND (QUEUE_NOT_FOUND).
     """
 
     def __init__(self, channel):
@@ -102,7 +103,8 @@ class AdminServiceStub(object):
 class AdminServiceServicer(object):
     """Shows and changes queues and their tasks. Any node answers. Each response contains the log index that it reflects.
 
-    Every call can be repeated safely. Calls for a queue that does not exist get NOT_FOUND (QUEUE_NOT_FOUND).
+    Calls can be repeated safely; PurgeQueue and RedriveTasks need a request_id for that. Calls for a queue that does not
+    exist get NOT_FOUND (QUEUE_NOT_FOUND).
     """
 
     def CreateQueue(self, request, context):
@@ -175,8 +177,8 @@ class AdminServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def ListTasks(self, request, context):
-        """Lists unfinished tasks in the order in which they were added, also with their payloads. This is no delivery and
-        no attempt.
+        """Lists unfinished tasks in the order in which they were added, optionally with their payloads. This does not lease
+        them, and does not count as an attempt.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -322,7 +324,8 @@ def add_AdminServiceServicer_to_server(servicer, server):
 class AdminService(object):
     """Shows and changes queues and their tasks. Any node answers. Each response contains the log index that it reflects.
 
-    Every call can be repeated safely. Calls for a queue that does not exist get NOT_FOUND (QUEUE_NOT_FOUND).
+    Calls can be repeated safely; PurgeQueue and RedriveTasks need a request_id for that. Calls for a queue that does not
+    exist get NOT_FOUND (QUEUE_NOT_FOUND).
     """
 
     @staticmethod

@@ -123,18 +123,19 @@ class ClusterServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def CreateSnapshot(self, request, context):
-        """Sends a copy of all queues, tasks and schedules as they are at one moment, while the cluster goes on. It contains
-        everything that was confirmed before the call. Write the data of all responses to a file, one after the other;
-        `filad --restore` starts a cluster from it. RESOURCE_EXHAUSTED (OVERLOADED): this node is already sending two.
+        """Sends a copy of all queues, tasks, schedules and sets as they are at one moment, while the cluster goes on. It
+        contains everything that was confirmed before the call. Write the data of all responses to a file, one after the
+        other; `filad --restore` starts a cluster from it. RESOURCE_EXHAUSTED (OVERLOADED): this node is already sending
+        two.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def VerifyReplicas(self, request, context):
-        """Compares the task states of all nodes at one log index. They must be equal; if they are not, a disk, the memory or
-        Fila has a fault. With `repair`, a node that differs from the majority gets a copy of the right state. The cluster
-        goes on meanwhile. The nodes read everything that they have, so this can take minutes: set a long deadline.
+        """Compares the stores of all voters at one log index. They must be equal; if they are not, a disk, the memory or Fila
+        has a fault. With `repair`, a node that differs from the majority gets a copy of the right store. The cluster goes
+        on meanwhile. The nodes read everything that they have, so this can take minutes: set a long deadline.
         RESOURCE_EXHAUSTED (OVERLOADED): this node is already comparing.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

@@ -76,7 +76,8 @@ class QueueServiceServicer(object):
     def Enqueue(self, request, context):
         """Adds a task to a queue, and creates the queue if necessary. Returns once a majority of the nodes has the task on
         disk. A repeat with the same task_id returns the same receipt with duplicate = true, until the task has finished
-        and its queue's dedup window (10 minutes by default) is over. Another payload or other headers get ALREADY_EXISTS.
+        and its queue's dedup window (10 minutes by default) is over. A repeat with another payload or other headers gets
+        ALREADY_EXISTS (TASK_ID_CONFLICT).
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -114,14 +115,14 @@ class QueueServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def Consume(self, request_iterator, context):
-        """Leases tasks as they become ready, and settles them on the same stream. The node sends tasks for as long as the
-        caller has granted credit, and waits while there are none. It leases the next tasks only after the connection has
-        taken the previous response, so a slow reader holds up nobody else.
+        """Leases tasks as they become ready, and takes their acks, nacks and extensions on the same stream. The node sends
+        tasks for as long as the caller has granted credit, and waits while there are none. It leases the next tasks only
+        after the connection has taken the previous response, so a slow reader holds up nobody else.
 
         If you close your side, the node uses up the credit, answers the last updates, and ends the stream. When the stream
-        ends in any way, tasks that were not sent return to the queue at once, and the attempts don't count. Tasks that were
-        sent stay leased: settle them with another call, or use return_unbegun. Only if the node itself dies do all tasks of
-        its streams wait until their leases end.
+        ends in any way, tasks that were not sent return to the queue at once, and the attempts don't count. Tasks that
+        were sent stay leased: ack or nack them with another call, or use return_unbegun. If the node itself dies, all
+        tasks of its streams wait until their leases end.
 
         If the node can't go on, the status says why; open a new stream. An invalid update gets an `error` as its answer,
         and a lease with an invalid task_id gets ACK_STATUS_NOT_FOUND. Only an invalid `start`, `credit` or `begun` ends the
@@ -141,16 +142,17 @@ class QueueServiceServicer(object):
     def CompleteAndEnqueue(self, request, context):
         """Finishes a task and adds the next ones, in any queues: all of it, or nothing. So a pipeline neither loses nor
         repeats a step. If a follow-up task is refused, the call fails, and the task stays leased. After INVALID_ARGUMENT,
-        ALREADY_EXISTS, FAILED_PRECONDITION (SET_NOT_OPEN) and PERMISSION_DENIED, it can never be added. After
-        RESOURCE_EXHAUSTED (its queue is full or paused), try again later.
+        ALREADY_EXISTS, FAILED_PRECONDITION (SET_NOT_OPEN) and PERMISSION_DENIED, that follow-up can never be added. After
+        RESOURCE_EXHAUSTED (its queue is full or paused), try again later. The caller also needs the permission `enqueue`
+        for the queues of the follow-ups.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def WaitTask(self, request, context):
-        """Waits until a task has ended, and returns its result. The caller needs the right to add tasks to the queue. NOT_FOUND:
-        the queue does not have the task, or has forgotten it after its dedup window.
+        """Waits until a task has ended, and returns its result. The caller needs the permission `enqueue` for the queue.
+        NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

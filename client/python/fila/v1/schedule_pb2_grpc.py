@@ -6,9 +6,9 @@ from fila.v1 import schedule_pb2 as fila_dot_v1_dot_schedule__pb2
 
 
 class ScheduleServiceStub(object):
-    """Adds tasks at regular times, like cron. Each tick of a schedule adds exactly one task, even if the leader dies at that
-    moment. Any node answers. Every call can be repeated safely. A call for a schedule that does not exist gets NOT_FOUND
-    (SCHEDULE_NOT_FOUND).
+    """Adds tasks at regular times, like cron. Each tick of a schedule adds exactly one task, even if the leader dies at
+    that moment. Any node answers. Calls can be repeated safely; RunSchedule needs a task_id for that. A call for a
+    schedule that does not exist gets NOT_FOUND (SCHEDULE_NOT_FOUND).
     """
 
     def __init__(self, channel):
@@ -50,9 +50,9 @@ class ScheduleServiceStub(object):
 
 
 class ScheduleServiceServicer(object):
-    """Adds tasks at regular times, like cron. Each tick of a schedule adds exactly one task, even if the leader dies at that
-    moment. Any node answers. Every call can be repeated safely. A call for a schedule that does not exist gets NOT_FOUND
-    (SCHEDULE_NOT_FOUND).
+    """Adds tasks at regular times, like cron. Each tick of a schedule adds exactly one task, even if the leader dies at
+    that moment. Any node answers. Calls can be repeated safely; RunSchedule needs a task_id for that. A call for a
+    schedule that does not exist gets NOT_FOUND (SCHEDULE_NOT_FOUND).
     """
 
     def CreateSchedule(self, request, context):
@@ -64,14 +64,14 @@ class ScheduleServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def ListSchedules(self, request, context):
-        """Lists the schedules whose queues the caller may administer, by name.
+        """Lists the schedules by name. Leaves out those for which the caller lacks the permission.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def PauseSchedule(self, request, context):
-        """Stops a schedule. Ticks during the pause are not made up for.
+        """Stops a schedule. Ticks during the pause are skipped for good.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -140,9 +140,9 @@ def add_ScheduleServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class ScheduleService(object):
-    """Adds tasks at regular times, like cron. Each tick of a schedule adds exactly one task, even if the leader dies at that
-    moment. Any node answers. Every call can be repeated safely. A call for a schedule that does not exist gets NOT_FOUND
-    (SCHEDULE_NOT_FOUND).
+    """Adds tasks at regular times, like cron. Each tick of a schedule adds exactly one task, even if the leader dies at
+    that moment. Any node answers. Calls can be repeated safely; RunSchedule needs a task_id for that. A call for a
+    schedule that does not exist gets NOT_FOUND (SCHEDULE_NOT_FOUND).
     """
 
     @staticmethod

@@ -10,8 +10,8 @@ class SetServiceStub(object):
     the set is finished: its follow-up task is added exactly once, in the same log entry, even if that queue is full or
     paused. A closed set takes new members until then, so a member can add more before it ends.
 
-    Any node answers. Every call can be repeated safely. The caller needs the right to add tasks to the follow-up's queue.
-    A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
+    Any node answers. Every call can be repeated safely. The caller needs the permission `enqueue` for the follow-up's
+    queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
     """
 
     def __init__(self, channel):
@@ -52,8 +52,8 @@ class SetServiceServicer(object):
     the set is finished: its follow-up task is added exactly once, in the same log entry, even if that queue is full or
     paused. A closed set takes new members until then, so a member can add more before it ends.
 
-    Any node answers. Every call can be repeated safely. The caller needs the right to add tasks to the follow-up's queue.
-    A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
+    Any node answers. Every call can be repeated safely. The caller needs the permission `enqueue` for the follow-up's
+    queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
     """
 
     def OpenSet(self, request, context):
@@ -79,7 +79,7 @@ class SetServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def ListSets(self, request, context):
-        """Lists the sets that the caller may see, by name.
+        """Lists the sets by name. Leaves out those for which the caller lacks the permission.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -132,8 +132,8 @@ class SetService(object):
     the set is finished: its follow-up task is added exactly once, in the same log entry, even if that queue is full or
     paused. A closed set takes new members until then, so a member can add more before it ends.
 
-    Any node answers. Every call can be repeated safely. The caller needs the right to add tasks to the follow-up's queue.
-    A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
+    Any node answers. Every call can be repeated safely. The caller needs the permission `enqueue` for the follow-up's
+    queue. A call for a set that does not exist gets NOT_FOUND (SET_NOT_FOUND).
     """
 
     @staticmethod

@@ -27,7 +27,7 @@ class WorkerServiceServicer(object):
     """
 
     def ListWorkers(self, request, context):
-        """Lists the workers that wait for tasks, hold some, or were heard a short time ago. Any node answers for all nodes.
+        """Lists the workers that wait for tasks, hold some, or called recently. Any node answers for all nodes.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
