@@ -104,7 +104,7 @@ spec:
           ports:
             - {name: grpc, containerPort: 50051}
             - {name: http, containerPort: 8080}
-          # Each setting of docs/SETTINGS.md has a variable.
+          # Each setting of docs/reference/settings.md has a variable.
           env:
             - name: NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}

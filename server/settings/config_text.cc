@@ -100,7 +100,7 @@ std::string SettingsDocument() {
   std::string text =
       "# Settings of a node\n\n"
       "Set them as flags (`filad --port 50051`), as environment variables (`FILA_PORT=50051`), or in the file that\n"
-      "`--config` or `FILA_CONFIG` names; [docker/fila.toml](../docker/fila.toml) is a template. Flags override\n"
+      "`--config` or `FILA_CONFIG` names; [docker/fila.toml](../../docker/fila.toml) is a template. Flags override\n"
       "variables, and variables override the file. `filad --print-config` shows the values in effect and where each "
       "one\n"
       "comes from.\n\n"

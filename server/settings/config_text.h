@@ -15,7 +15,7 @@ std::string ConfigText(const NodeConfig& config, const std::map<std::string, std
 // Returns docker/fila.toml: every setting with its help and default, commented out.
 std::string ConfigTemplate();
 
-// Returns docs/SETTINGS.md: the same as a table.
+// Returns docs/reference/settings.md: the same as a table.
 std::string SettingsDocument();
 
 }  // namespace fila

@@ -253,7 +253,7 @@ void ExpectFile(const std::string& name, const std::string& text) {
 }
 
 TEST(SettingsFiles, TheTemplateIsUpToDate) { ExpectFile("docker/fila.toml", ConfigTemplate()); }
-TEST(SettingsFiles, TheDocumentIsUpToDate) { ExpectFile("docs/SETTINGS.md", SettingsDocument()); }
+TEST(SettingsFiles, TheDocumentIsUpToDate) { ExpectFile("docs/reference/settings.md", SettingsDocument()); }
 
 }  // namespace
 }  // namespace fila
