@@ -10,7 +10,7 @@
 namespace fila::rest {
 namespace {
 
-std::string NoJsonAt(size_t byte) { return absl::StrCat("is no JSON in UTF-8: at byte ", byte); }
+std::string NoJsonAt(size_t byte) { return absl::StrCat("is not valid JSON in UTF-8: at byte ", byte); }
 
 class JsonBuilder final : public nlohmann::json_sax<nlohmann::json> {
  public:

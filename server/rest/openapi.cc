@@ -200,8 +200,8 @@ Json PayloadFormParameter() {
   return {{"name", kPayloadFormParameter},
           {"in", "query"},
           {"description",
-           "The form of payloads and results in the answer. Those that are no JSON come as text, and those that are "
-           "not UTF-8 in base64."},
+           "The form of payloads and results in the answer. Those that are not valid JSON come as text, and those "
+           "that are not UTF-8 come in base64."},
           {"schema", {{"type", "string"}, {"enum", {"base64", "text", "json"}}, {"default", "base64"}}}};
 }
 

@@ -85,7 +85,7 @@ def nothing_selects_more_than_was_meant(node):
         refused(node, "few/tasks:cancel", '{"selection":{"filter":{%s}}}' % chosen, cause)
     for body, cause in (('{"task_ids":[null]}', "task_ids[0] must be text, not null"), ("[]", "JSON object"),
                         ('{"task_ids":[[]]}', "task_ids[0]"), ('{"task_ids":null}', "task_ids is null"),
-                        ("null", "JSON object"), ('{}\0{"task_ids":["a"]}', "no JSON")):
+                        ("null", "JSON object"), ('{}\0{"task_ids":["a"]}', "not valid JSON")):
         refused(node, "few/tasks:redrive", body, cause)
     group_a = '{"selection":{"task_ids":null,"filter":{"group":"a","group":"a","states":null}}}'
     refused(node, "few/tasks:cancel?selection.filter.group=b", group_a, "filter.group is given twice")

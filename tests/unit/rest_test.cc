@@ -175,7 +175,7 @@ TEST_F(RestTest, ErrorsAreThoseOfGrpcWithAMatchingStatus) {
 
 TEST_F(RestTest, RequestsThatFitNothingAreExplained) {
   const auto problem = [&](const std::string& body) { return Ask("POST", "/v1/queues/mail/tasks:batch", body).body; };
-  EXPECT_THAT(problem("{"), HasSubstr("The body is no JSON in UTF-8: at byte 2"));
+  EXPECT_THAT(problem("{"), HasSubstr("The body is not valid JSON in UTF-8: at byte 2"));
   EXPECT_THAT(problem(R"({"tasks":[{"payload":"se\ncret"}]})"), HasSubstr("tasks[0].payload must be text in base64"));
   EXPECT_THAT(problem(R"({"tasks":[{"payload":"se\ncret"}]})"), Not(HasSubstr("cret")));
   EXPECT_THAT(problem(R"({"tasks":[{"delay":"5"}]})"), HasSubstr("tasks[0].delay must be a duration"));
