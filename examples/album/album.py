@@ -31,7 +31,7 @@ def shrink(photo: bytes) -> bytes:
 
 
 def order(client: fila.Client, folder: Path, customer: str) -> str:
-    """Returns the name of the set. After a crash, call it again: no step has a second effect."""
+    """Returns the name of the set. After a crash, call it again: within 10 minutes, no task is added twice."""
     settings = admin_pb2.QueueSettings(max_leased_per_group=4)  # so one customer can't take all workers
     client.call(admin_pb2.CreateQueueRequest(queue="thumbnails", settings=settings))
     album = f"album-{hashlib.sha256(bytes(folder)).hexdigest()[:16]}"

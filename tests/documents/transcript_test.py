@@ -6,8 +6,9 @@ In a ```console block a line after "$ " is a command (a trailing backslash conti
 A ```python block runs with the package in client/python; "# prints X" says what it prints. If its first line is a name such as
 "# worker.py", it is saved as that file instead.
 
-Blocks of one document share a shell, in a folder that stands for the clone. The README starts its cluster and sets its paths itself;
-for the others that is done. Commands whose tool is missing are left out, and the document is then reported as skipped. Needs a build.
+Blocks of one document share a shell, in a folder that stands for the clone. The README and the tutorial start their
+cluster and set their paths themselves; for the others that is done.
+Commands whose tool is missing are left out, and the document is then reported as skipped. Needs a build.
 Nothing is left out of the README: its first command installs all that it uses.
 
 usage: transcript_test.py [DOCUMENT…]     such as README.md; without one, all
@@ -31,8 +32,10 @@ from harness import TOP, Failed, Skipped, is_free, run
 DOCUMENTS = {"README.md": ("Transcript.Readme", ()), "docs/QUEUES.md": ("Transcript.Queues", ()),
              "docs/PYTHON.md": ("Transcript.Python", ()), "docs/TRACING.md": ("Transcript.Tracing", ()),
              "docs/reference/grpcurl.md": ("Transcript.EveryCallWithGrpcurl", ("grpcurl", "ghz")),
+             "docs/TUTORIAL.md": ("Transcript.Tutorial", ()), "docs/RECIPES.md": ("Transcript.Recipes", ()),
              "docs/HTTP.md": ("Transcript.HttpWithCurl", ("curl",))}
-SECONDS_MAX = 120
+START_THEIR_OWN_CLUSTER = ("README.md", "docs/TUTORIAL.md")
+SECONDS_MAX = 300  # ends a document that hangs
 PORT_SHOWN = 50051
 HTTP_PORT_SHOWN = 8080
 JSON_PORT_SHOWN = 8000
@@ -70,6 +73,12 @@ def pattern(lines):
     return re.compile("".join(parts) + r"\Z")
 
 
+def comparable(printed):
+    """Without the notes that `fila` adds on a slow machine, and with the last newline that a task's result can lack."""
+    printed = re.sub(r"^fila: waiting: .*\n", "", printed, flags=re.M)
+    return printed and printed.removesuffix("\n") + "\n"
+
+
 def base_port():
     """A port for gRPC from which run-local.sh derives the others. Outgoing connections use lower ones, so a restart finds it free."""
     while True:
@@ -82,12 +91,14 @@ def play(found, port, folder, environment):
     """The first step that does not print what is shown, as text; None if all do."""
     shift = lambda text: re.sub(r"127\.0\.0\.1:(5005\d|808\d)\b", lambda m: f"127.0.0.1:{int(m[1]) - PORT_SHOWN + port}", text)
     script = "".join(f"printf '{MARK}'\n{shift(command)}\n" for command, _ in found) + f"printf '{MARK}end'"
+    # A worker that is left in the background would keep the output open for ever.
+    script = "trap 'exec 2>/dev/null; kill -9 $(jobs -p)' EXIT\n" + script
     # `timeout` ends the shell together with all that it started.
     done = subprocess.run(["timeout", "--signal=KILL", str(SECONDS_MAX), "bash", "-c", script], cwd=folder, env=environment,
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     _, *printed_each, end = done.stdout.split(MARK)
     for (command, expected), printed in zip(found, printed_each):
-        if not pattern([shift(line) for line in expected]).match(printed):
+        if not pattern([shift(line) for line in expected]).match(comparable(printed)):
             return f"$ {command}\n-- shown\n" + "\n".join(expected) + "\n-- printed\n" + printed
     if end != "end" or len(printed_each) != len(found):
         return f"the shell ended, or ran out of time, after {len(printed_each)} of {len(found)} commands:\n{end}"
@@ -106,7 +117,7 @@ def play_in_a_clone(document, found):
         run_local.chmod(0o755)
         environment = dict(os.environ, FILA_SERVERS=f"127.0.0.1:{port}", PYTHONPATH="", LC_ALL="C.UTF-8")
         try:
-            if document != "README.md":
+            if document not in START_THEIR_OWN_CLUSTER:
                 environment["PATH"] = f"{TOP}/build/release/bin{os.pathsep}{environment['PATH']}"
                 environment["PYTHONPATH"] = str(TOP / "client/python")
                 subprocess.run(command + ["--detach"], stdout=subprocess.DEVNULL, check=True, timeout=SECONDS_MAX)
@@ -126,9 +137,18 @@ def check(document):
         raise Skipped(f"{' and '.join(missing)} not at hand: {len(found)} of {len(shown)} commands ran")
 
 
+def tutorial_builds_the_album():
+    page = (TOP / "docs/TUTORIAL.md").read_text()
+    _, *functions, _ = (TOP / "examples/album/album.py").read_text().split("\n\n\n")
+    assert functions
+    for function in functions:
+        assert function in page, f"the tutorial differs from examples/album/album.py in:\n{function}"
+
+
 if __name__ == "__main__":
     # Debian's own Python has grpcio; another one on PATH may not.
     os.environ["PATH"] = os.pathsep.join(["/usr/bin", os.environ["PATH"], str(TOP / ".cache/bin")])
     os.environ["PYTHONDONTWRITEBYTECODE"] = "1"
-    sys.exit(run({name: functools.partial(check, document) for document, (name, _) in DOCUMENTS.items()},
+    transcripts = {name: functools.partial(check, document) for document, (name, _) in DOCUMENTS.items()}
+    sys.exit(run(transcripts | {"Transcript.TutorialBuildsTheAlbum": tutorial_builds_the_album},
                  patterns=[DOCUMENTS.get(word, [word])[0] for word in sys.argv[1:]]))
