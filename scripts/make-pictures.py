@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Takes the pictures of the web page for the documents: docs/pictures/*.png, for light and dark themes.
 
-Starts a cluster of this build, gives it work, and kills its leader. Takes about two minutes. Needs chromium,
-chromium-driver, python3-selenium, fonts-inter and pngquant.
+Starts a cluster of this build, gives it work, kills its leader, and lets two nodes join. Takes about four minutes.
+Needs chromium, chromium-driver, python3-selenium, fonts-inter and pngquant.
 """
 
 import itertools
@@ -25,6 +25,16 @@ WORK = [
     ("emails", 14, "sleep 0.02"),
     ("payments", 5, '[ "$FILA_ATTEMPT" -gt 1 ] || ! grep -q 7 || { echo "bank.example: HTTP 503" >&2; exit 1; }'),
     ("thumbnails", 8, "sleep 0.05"),
+]
+# The other pictures of docs/WEB-PAGE.md: name, address, a text that the view must show, and height.
+TOUR = [
+    ("queues", "queues", "exports", 340),
+    ("queue", "queues/exports?state=ready", "ana-stock", 1000),
+    ("task", "queues/exports/tasks/march-ana", "HTTP 507", 590),
+    ("workers", "workers", "exports-1", 400),
+    ("sets", "sets", "exports-april", 260),
+    ("schedules", "schedules", "reminders", 260),
+    ("joining", "", "add-member 4 5", 700),
 ]
 # Most people's systems have a font like this one. Debian's default is much wider.
 FONTS = """<?xml version="1.0"?>
@@ -62,7 +72,8 @@ class Load:
 
     def __enter__(self):
         for queue, per_second, command in WORK:
-            self.run("work", "--queue", queue, "--count", "0", "--parallel", "4", "--exec", command)
+            self.run("work", "--queue", queue, "--count", "0", "--parallel", "4", "--id", f"{queue}-1",
+                     "--exec", command)
             threading.Thread(target=self.produce, args=(queue, per_second), daemon=True).start()
         return self
 
@@ -73,10 +84,10 @@ class Load:
             process.wait()
 
 
-def take(browser, name, height):
+def take(browser, name, height, scale=2):
     """Saves what the browser shows, in both themes."""
     browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride",
-                            {"width": WIDTH, "height": height, "deviceScaleFactor": 2, "mobile": False})
+                            {"width": WIDTH, "height": height, "deviceScaleFactor": scale, "mobile": False})
     for theme in ("light", "dark"):
         set_theme(browser, theme)
         # Two frames later, everything is drawn in the new colors.
@@ -85,6 +96,29 @@ def take(browser, name, height):
         browser.save_screenshot(path)
         subprocess.run(["pngquant", "--force", "--skip-if-larger", "--output", path, "64", path], check=False)
         print(f"{path}: {os.path.getsize(path) >> 10} KiB")
+
+
+def add_trouble(cluster: Cluster, load: Load) -> None:
+    """Gives every view something to show: dead letters, customers at their limit, sets and schedules."""
+    cluster.shell("""set -e
+        fila queue create exports --max-attempts 3 --max-leased-per-group 1
+        fila set open exports-march --queue emails
+        fila set open exports-april --queue emails
+        seq 12 | fila enqueue --queue exports --set exports-march
+        fila work --queue exports --count 12
+        for customer in ana bob; do
+          fila enqueue --queue exports --group $customer --set exports-march --task-id march-$customer \\
+            '{"month": "March", "format": "csv"}'
+        done
+        fila set close exports-march
+        fila work --queue exports --id exports-1 --count 6 --exec 'echo storage.example: HTTP 507 >&2; exit 1' || true
+        for task in ana-orders ana-refunds ana-stock bob-orders bob-stock; do
+          fila enqueue --queue exports --group ${task%-*} --set exports-april --task-id $task '{"month": "April"}'
+        done
+        fila schedule create daily-report --cron '30 6 * * mon-fri' --time-zone Europe/Lisbon --queue exports sales
+        fila schedule create reminders --every 5s --overlap skip --queue emails remind""")
+    load.run("work", "--queue", "exports", "--count", "0", "--parallel", "4", "--id", "exports-1", "--grace", "1s",
+             "--exec", "echo 340/800 writing > $FILA_PROGRESS; sleep 600")
 
 
 def main():
@@ -112,6 +146,15 @@ def main():
             load.stop.wait(HISTORY_SECONDS)
             wait_until("a healthy cluster", lambda: "Everything is all right" in text())
             take(browser, "overview", 840)
+            add_trouble(cluster, load)
+            for name, address, shown, height in TOUR:
+                if name == "joining":
+                    cluster.join(4, 5)
+                    load.stop.wait(55)  # the restarts have emptied the charts
+                browser.get(f"{cluster.url(1)}/#/{address}")
+                wait_until(f"the view shows {shown}", lambda: shown in text())
+                load.stop.wait(5)  # rates need two readings
+                take(browser, name, height, scale=1)
     finally:
         browser.quit()
 
