@@ -5,35 +5,15 @@ usage: scripts/make-man.py PROGRAMS DIRECTORY     PROGRAMS has fila and filad; n
 """
 
 import os
+import pathlib
 import re
 import subprocess
 import sys
 
+from reference.help_text import help_of
+
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 DOCUMENTS = "/usr/share/doc/fila/docs"
-
-
-def help_of(program, *command):
-    """What --help prints, as (purpose, usage, {heading: [(name, help)]}, footer)."""
-    # Without the user's own variables, which change the defaults shown.
-    text = subprocess.run([program, *command, "--help"], capture_output=True, text=True, check=True,
-                          env={"LANG": "C.UTF-8"}).stdout
-    column = len(re.search(r"^  \S*--help +", text, re.MULTILINE)[0])
-    purpose, usage, sections, footer = [], "", {}, []
-    entries = None
-    for line in text.split("\n"):
-        if line.startswith("Usage: "):
-            usage = line.removeprefix("Usage: ").replace(program, os.path.basename(program))
-        elif re.fullmatch(r"[A-Z]\w+:", line):
-            entries = sections.setdefault(line.rstrip(":"), [])
-        elif re.match(r"  \S", line):
-            fits = line[column - 1:column] == " "  # otherwise the help is in the next line
-            entries.append([line[:column].strip(), line[column:]] if fits else [line.strip(), ""])
-        elif line.startswith("   "):
-            entries[-1][1] += line.strip()
-        elif line:
-            (footer if usage else purpose).append(line)
-    return " ".join(purpose), usage, sections, footer
 
 
 def plain(text):
@@ -41,22 +21,10 @@ def plain(text):
     return re.sub(r"([^\w\s])", r"\\\1", text)
 
 
-def definitions(entries):
-    """A list of options or commands. Names are bold, and the kind of their value is not."""
-    lines = []
-    for name, meaning in entries:
-        name, _, value = name.partition(" ")
-        value = re.sub(r" ?(REQUIRED|(Excludes|Needs): .*)", "", value)
-        value = re.sub(r"\w+:{(.*)}", lambda words: words[1].replace(",", "|"), value).split(":FLOAT")[0]
-        lines += [f"**{plain(name)}** {plain(value)}", f":   {plain(meaning)}", ""]
-    return "\n".join(lines)
-
-
-def options(sections):
-    """What --help lists, without arguments that can also be given as an option: the usage shows them."""
-    entries = [entry for entries in sections.values() for entry in entries if not entry[0].startswith("-h,")]
-    names = {name.split(" ")[0] for name, _ in entries}
-    return definitions(entry for entry in entries if f"--{entry[0].split(' ')[0]}" not in names)
+def options(command):
+    """A list of its options. Names are bold, and the kind of their value is not."""
+    return "\n".join(f"**{plain(option.name)}** {plain(option.value)}\n:   {plain(option.meaning)}\n"
+                     for option in command.options)
 
 
 def linked(link):
@@ -93,41 +61,38 @@ def write(directory, name, section, purpose, parts):
                     "--output", os.path.join(directory, f"{name}.{section}")], input=text, text=True, check=True)
 
 
-def command_page(directory, command, purpose):
+def command_page(directory, command):
     """The page of `fila COMMAND`, with all commands of a group."""
-    fila = os.path.join(PROGRAMS, "fila")
-    _, usage, sections, _ = help_of(fila, command)
-    parts = [f"# SYNOPSIS\n\n**{plain(usage)}**"]
-    for name, meaning in sections.pop("Subcommands", []):
-        _, usage, own, _ = help_of(fila, command, name)
-        parts.append(f"# {usage.split(' [')[0]}\n\n{plain(meaning)}\n\n**{plain(usage)}**\n\n"
-                     + options(own))
-    if own := options(sections):
+    group = help_of(PROGRAMS / "fila", command)
+    parts = [f"# SYNOPSIS\n\n**{plain(group.usage)}**"]
+    for name in group.commands:
+        inner = help_of(PROGRAMS / "fila", command, name)
+        parts.append(f"# fila {command} {name}\n\n{plain(inner.purpose)}\n\n**{plain(inner.usage)}**\n\n"
+                     + options(inner))
+    if own := options(group):
         parts.append(f"# OPTIONS\n\n{own}")
     parts += ["# SEE ALSO\n\n**fila**(1), which has the options of all commands"]
-    write(directory, f"fila-{command}", 1, purpose, parts)
+    write(directory, f"fila-{command}", 1, group.purpose, parts)
 
 
 def main():
     directory = sys.argv[2]
     os.makedirs(directory, exist_ok=True)
-    purpose, usage, sections, _ = help_of(os.path.join(PROGRAMS, "fila"))
-    commands = sections.pop("Subcommands")
-    pages = ", ".join(f"**fila-{command}**(1)" for command, _ in commands)
-    write(directory, "fila", 1, purpose[0].lower() + purpose[1:].rstrip("."),
-          [f"# SYNOPSIS\n\n**{plain(usage)}**", document("docs/CLI.md"), f"# OPTIONS\n\n{options(sections)}",
+    fila, filad = help_of(PROGRAMS / "fila"), help_of(PROGRAMS / "filad")
+    pages = ", ".join(f"**fila-{command}**(1)" for command in fila.commands)
+    write(directory, "fila", 1, fila.purpose[0].lower() + fila.purpose[1:].rstrip("."),
+          [f"# SYNOPSIS\n\n**{plain(fila.usage)}**", document("docs/CLI.md"), f"# OPTIONS\n\n{options(fila)}",
            f"# SEE ALSO\n\n{pages}, **filad**(8); the documents named here are in {plain(DOCUMENTS)}"])
-    for command, meaning in commands:
-        command_page(directory, command, meaning)
-    _, usage, sections, footer = help_of(os.path.join(PROGRAMS, "filad"))
+    for command in fila.commands:
+        command_page(directory, command)
     write(directory, "filad", 8, "a node of Fila, the replicated task queue",
-          [f"# SYNOPSIS\n\n**{plain(usage)}**", document("docs/OPERATING.md", "The service"),
-           f"# OPTIONS\n\n{options(sections)}", "\n\n".join(plain(line) for line in footer),
+          [f"# SYNOPSIS\n\n**{plain(filad.usage)}**", document("docs/OPERATING.md", "The service"),
+           f"# OPTIONS\n\n{options(filad)}", "\n\n".join(plain(line) for line in filad.footer),
            f"# SEE ALSO\n\n**fila**(1), **systemctl**(1); the documents named here are in {plain(DOCUMENTS)}"])
 
 
 if __name__ == "__main__":
     if len(sys.argv) != 3:
         sys.exit(__doc__)
-    PROGRAMS = os.path.abspath(sys.argv[1])
+    PROGRAMS = pathlib.Path(sys.argv[1]).absolute()
     main()
