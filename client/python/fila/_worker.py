@@ -33,11 +33,11 @@ class Worker:
     """Made by @worker. Calling it calls the handler, so tests need no queue."""
 
     handler: Handler  # a function runs on a thread, an `async def` on the event loop
-    queue: str
-    concurrency: int = 1
-    prefetch: int = 0
-    lease: float = 30.0
-    automatic_reserve: bool = False  # instead of `prefetch`
+    queue: str  # the queue whose tasks it handles
+    concurrency: int = 1  # how many tasks it handles at a time
+    prefetch: int = 0  # how many more it holds in reserve
+    lease: float = 30.0  # if it dies, others get its tasks after so many seconds
+    automatic_reserve: bool = False  # it sizes the reserve by the speed of its handlers, instead of by `prefetch`
 
     def __post_init__(self) -> None:
         names = ("__module__", "__name__", "__qualname__", "__doc__")

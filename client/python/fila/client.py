@@ -79,7 +79,7 @@ class Client:
         return self._carry_out(self._calls.sets.close(name))
 
     def get_set(self, name: str) -> TaskSet:
-        """Raises NotFound if there is no such set. A finished one is forgotten after 10 minutes."""
+        """Returns a set with its counts, or raises NotFound. A finished one is forgotten after 10 minutes."""
         return self._carry_out(self._calls.sets.get(name))
 
     def list_sets(self) -> List[TaskSet]:

@@ -25,8 +25,8 @@ class Error(Exception):
     def __init__(self, message: str, *, code: str = "", reason: str = "", metadata: Optional[Mapping[str, str]] = None,
                  retry_after: Optional[float] = None, maybe_done: bool = False) -> None:
         super().__init__(message)
-        self.code = code  # of gRPC, such as "NOT_FOUND"; empty if the error does not come from a call
-        self.reason = reason  # of Fila, such as "QUEUE_FULL"; empty if the error does not come from a node
+        self.code = code  # gRPC's code, such as "NOT_FOUND"; empty if the error does not come from a call
+        self.reason = reason  # Fila's reason, such as "QUEUE_FULL"; empty if the error does not come from a node
         self.metadata: Dict[str, str] = dict(metadata or {})  # more about the reason
         self.retry_after = retry_after  # seconds after which another try can succeed, if the node said so
         self.maybe_done = maybe_done  # the call may have taken effect; it is safe to repeat it with the same ids
@@ -79,7 +79,7 @@ class BatchFailed(Error):
         super().__init__(f"{len(errors)} tasks were not added{added}; the first error: {first}", code=first.code,
                          reason=first.reason, metadata=first.metadata, retry_after=first.retry_after,
                          maybe_done=any(error.maybe_done for error in errors.values()))
-        self.errors = errors  # by the position of the task
+        self.errors = errors  # the Error of each task that was not added, by its position
         self.receipts = receipts
         self._cause = cause
 

@@ -16,7 +16,7 @@ Edit = Callable[[queue_pb2.NewTask], None]
 class Enqueue:
     """One call that adds tasks."""
 
-    queue: str
+    queue: str  # the queue that gets the tasks
     follow_up: bool = False  # of a handler or a set: the cluster adds it later, after the hook has ended
 
 

@@ -11,11 +11,11 @@ from fila.tasks import Receipt
 class TaskSet:
     """A set with its counts, at the time of the call."""
 
-    name: str
+    name: str  # as given to Client.open_set
     state: str  # "open", "closed" or "finished"
     pending: int  # members that have not ended
-    done: int
+    done: int  # members that succeeded
     failed: int  # dead, cancelled, purged or expired
     follow_up: Receipt  # once the set has finished, Client.wait returns the result of this task
     parent: str = ""  # the set of which the follow-up task is a member
-    count_redriven: bool = False
+    count_redriven: bool = False  # as given to Client.open_set

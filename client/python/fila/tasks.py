@@ -39,7 +39,7 @@ class NewTask(NoPayload):
 
     payload: object  # bytes, str, or anything JSON
     id: Label = ""  # adding a task with the same id again has no effect; empty: a new id
-    headers: Mapping[str, str] = field(default_factory=dict)
+    headers: Mapping[str, str] = field(default_factory=dict)  # strings for the worker, beside the payload
     delay: Seconds = 0.0  # deliver it after this time
     at: Optional[datetime] = None  # or at this time
     priority: int = 0  # 0-9; higher ones are delivered first
@@ -48,12 +48,12 @@ class NewTask(NoPayload):
     time_limit: Optional[Seconds] = None  # an attempt that takes longer fails; None: the queue decides
     set: str = ""  # it becomes a member of this set (Client.open_set)
     traceparent: str = ""  # a W3C trace context for the worker; fila.otel fills it in
-    tracestate: str = ""
+    tracestate: str = ""  # the W3C trace state that goes with traceparent
     replace_key: Label = ""  # it replaces the queue's task with this key, unless that was ever delivered
     max_delay: Optional[Seconds] = None  # with replace_key: it is due at most this long after the first task was added
 
     def message(self) -> queue_pb2.NewTask:
-        """As it is sent. Raises TypeError or Invalid, with the name of the option."""
+        """The task as a message of the API. Raises TypeError or Invalid, with the name of the option."""
         message = queue_pb2.NewTask(task_id=_arguments.label("id", self.id), payload=encode(self.payload))
         if self.headers:
             message.headers.update(_arguments.headers(self.headers))
@@ -102,8 +102,8 @@ def new_task(task: object) -> NewTask:
 class Receipt:
     """Proof that a majority of the nodes has a task on disk."""
 
-    queue: str
-    task_id: str
+    queue: str  # the queue that has the task
+    task_id: str  # the id that you gave, or a new one
     duplicate: bool = False  # an earlier call had already added the task
     # What has become of that task: "ready", "leased", "delayed", "done", "dead" or "cancelled". Otherwise empty.
     first_state: str = field(default="", compare=False)
@@ -133,7 +133,7 @@ class _Body:
 class Result(_Body):
     """What the handler of a task returned."""
 
-    payload: bytes = field(repr=False)
+    payload: bytes = field(repr=False)  # the return value, encoded like a payload
     problem: str = ""  # why the payload is missing, although the task is done
 
     def json(self) -> Any:
@@ -147,8 +147,8 @@ class Result(_Body):
 class FinishedSet:
     """What a follow-up task knows about its set."""
 
-    name: str
-    done: int
+    name: str  # the set's name
+    done: int  # members that succeeded
     failed: int  # dead, cancelled, purged or expired
 
 
@@ -156,21 +156,21 @@ class FinishedSet:
 class Task(_Body):
     """A task that a worker has. Its lease is extended for as long as the handler runs."""
 
-    queue: str
-    id: str
-    payload: bytes = field(repr=False)
-    headers: Dict[str, str] = field(default_factory=dict)
+    queue: str  # the queue that it came from
+    id: str  # the same in every attempt
+    payload: bytes = field(repr=False)  # as enqueued; `text` and `json()` decode it
+    headers: Dict[str, str] = field(default_factory=dict)  # as enqueued
     attempt: int = 1  # 1 for the first delivery, and one more for each later one; a snoozed one does not count
-    lease_token: int = 0
-    leased_until: float = float("inf")  # by time.monotonic()
+    lease_token: int = 0  # identifies this lease; each later lease of the task has a greater one
+    leased_until: float = float("inf")  # when the lease ends unless it is extended, by time.monotonic()
     time_limit: Optional[float] = None  # seconds for this attempt
-    time_limit_at: float = field(default=float("inf"), repr=False)  # by time.monotonic()
-    set: str = ""  # of which it is a member
+    time_limit_at: float = field(default=float("inf"), repr=False)  # when it times out, by time.monotonic()
+    set: str = ""  # the set of which it is a member
     traceparent: str = ""  # the producer's W3C trace context; follow-ups without their own get it
-    tracestate: str = ""
+    tracestate: str = ""  # the W3C trace state that goes with traceparent
     deferred: bool = False  # with a traceparent: it was not due when its producer sent it
     snoozes: int = 0  # how often it was snoozed (Later)
-    group: str = ""
+    group: str = ""  # as enqueued
     _warned: bool = field(default=False, init=False, repr=False)  # the handler has seen that the lease is lost
     _progress: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)  # the last report
     _progress_sent: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)
@@ -211,7 +211,7 @@ class Done(NoPayload):
         return fila.Done("resized", then=[("upload", {"file": name})])
     """
 
-    result: object = None
+    result: object = None  # for Client.wait: bytes, str, or anything JSON
     then: Sequence[Tuple[str, object]] = ()  # up to 1,000 queues and payloads, or queues and NewTasks
 
 

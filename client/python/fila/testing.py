@@ -56,7 +56,7 @@ class Cluster:
         return ",".join(map(self._address, self._nodes))
 
     def url(self, node: int = 1) -> str:
-        """Of the node's web page and HTTP API."""
+        """The URL of the node's web page and HTTP API."""
         return f"http://127.0.0.1:{self._http_ports[node]}"
 
     def leader(self) -> int:
@@ -87,7 +87,7 @@ class Cluster:
         self._start(node, [*self._command, *self._place(node)], environment)
 
     def close(self) -> None:
-        """Can be repeated."""
+        """Ends the nodes and deletes their data. Can be repeated."""
         if os.getpid() != self._owner:  # a forked child is ending
             return
         atexit.unregister(self.close)
