@@ -234,7 +234,7 @@ func ExampleClient_Conn() {
 	// Output: 0 ready, 0 dead
 }
 
-// Each piece of Go in the tutorial is part of an example here, or of a program in examples/go.
+// Each piece of Go in the tutorial is part of an example here, or is a whole program of examples/go.
 func TestTheTutorialShowsTestedCode(t *testing.T) {
 	read := func(path string) string {
 		text, err := os.ReadFile(path)
@@ -247,11 +247,14 @@ func TestTheTutorialShowsTestedCode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var tested string
-	for _, path := range append(programs, "example_test.go") {
+	page, tested := read("../../docs/GO.md"), read("example_test.go")
+	for _, path := range programs {
+		if !strings.Contains(page, "```go\n"+read(path)+"```") {
+			t.Errorf("the tutorial does not show all of %s", path)
+		}
 		tested += read(path)
 	}
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/GO.md"), -1)
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(page, -1)
 	if len(blocks) == 0 {
 		t.Error("the tutorial shows no code")
 	}

@@ -1,15 +1,21 @@
 package fila_test
 
 import (
+	"bufio"
+	"context"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 )
 
-// As docs/GO.md says it, with a repository on this machine behind the URL.
+// As docs/GO.md says it, with a repository on this machine behind the URL. Then it runs the page's producer and
+// worker.
 func TestThePackageInstallsFromAGitURL(t *testing.T) {
 	const host = "git.fila.test"
 	top := t.TempDir()
@@ -28,7 +34,11 @@ func TestThePackageInstallsFromAGitURL(t *testing.T) {
 		}
 		return strings.TrimSpace(string(output))
 	}
-	for to, from := range map[string]string{filepath.Join(repository, "client/go"): ".", program: "../../examples/go/producer"} {
+	for to, from := range map[string]string{
+		filepath.Join(repository, "client/go"): ".",
+		filepath.Join(program, "producer"):     "../../examples/go/producer",
+		filepath.Join(program, "worker"):       "../../examples/go/worker",
+	} {
 		if err := os.CopyFS(to, os.DirFS(from)); err != nil {
 			t.Fatal(err)
 		}
@@ -47,12 +57,32 @@ func TestThePackageInstallsFromAGitURL(t *testing.T) {
 	run(program, "go", "mod", "init", "example.com/shop")
 	run(program, "go", "mod", "edit", "-replace", "fila.example/fila="+host+"/fila.git/client/go@"+run(repository, "git", "rev-parse", "HEAD"))
 	run(program, "go", "get", "fila.example/fila@v0.0.0")
-	run(program, "go", "build")
+	run(program, "go", "build", "-o", "bin/", "./producer", "./worker")
 
 	cluster := startCluster(t)
 	environment = append(environment, "FILA_SERVERS="+strings.Join(cluster.servers(), ","))
-	if added := strings.Fields(run(program, "./shop", "3")); len(added) != 3 {
-		t.Errorf("the program added %q", added)
+	added := strings.Fields(run(program, "bin/producer", "3"))
+	if len(added) != 3 {
+		t.Fatalf("the producer added %q", added)
+	}
+
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute) // kills a worker that hangs
+	defer cancel()
+	worker := exec.CommandContext(ctx, filepath.Join(program, "bin/worker"), "me")
+	worker.Env, worker.Stderr = environment, os.Stderr
+	output, err := worker.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := worker.Start(); err != nil {
+		t.Fatal(err)
+	}
+	for lines := bufio.NewScanner(output); len(added) > 0 && lines.Scan(); {
+		added = slices.DeleteFunc(added, func(id string) bool { return strings.HasPrefix(lines.Text(), id+" ") })
+	}
+	worker.Process.Signal(syscall.SIGTERM)
+	if err := worker.Wait(); err != nil || len(added) > 0 {
+		t.Errorf("the worker ended with %v, and did not print %q", err, added)
 	}
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Uses the C++ library from a project outside the tree, and runs the program on real nodes.
+"""Builds the project of docs/CPP.md outside the tree, and runs its producer and worker on a real node.
 
 usage: library_test.py BUILD_DIRECTORY [--compile]
 
@@ -8,36 +8,36 @@ Without --compile, the project that uses add_subdirectory is only configured, be
 
 import os
 import pathlib
+import re
+import shutil
+import subprocess
 import sys
 import tempfile
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import TOP, output_of, run
+from harness import PATIENCE_SECONDS, TOP, output_of, run, wait_until
 from harness.cluster import Cluster
 
-PROGRAM = """
-#include <iostream>
-#include "client/worker.h"
-int main(int, char** argv) {
-  using namespace fila::client;
-  Client client({.servers = {argv[1]}});
-  fila::v1::NewTask task;
-  task.set_payload("there and back");
-  if (!client.Enqueue("outside", task).ok()) return 1;
-  const auto print = [](const fila::v1::LeasedTask& leased) { std::cout << leased.payload(); return Verdict{}; };
-  return Worker(client, {.queue = "outside", .tasks_max = 1}, print, nullptr).Wait().ok() ? 0 : 1;
-}
-"""
+import fila
+
+EXAMPLE = TOP / "examples/cpp"
+FILES = ("CMakeLists.txt", "producer.cc", "worker.cc")
 SERVER_PACKAGES = ("RocksDB", "glog", "CLI11", "nlohmann_json", "tomlplusplus", "prometheus-cpp", "GTest")
 
 
+def page_shows_the_example():
+    shown = re.findall(r"^```(?:cmake|cpp)\n(.*?)^```$", (TOP / "docs/CPP.md").read_text(), re.M | re.S)
+    for name, code in zip(FILES, shown, strict=True):
+        assert code == (EXAMPLE / name).read_text(), f"docs/CPP.md differs from examples/cpp/{name}"
+
+
 def configure(folder, get_fila, *options):
-    """Returns the commands that would build the project."""
-    (folder / "main.cc").write_text(PROGRAM)
-    (folder / "CMakeLists.txt").write_text(
-        f"cmake_minimum_required(VERSION 3.25)\nproject(app CXX)\n{get_fila}\n"
-        "add_executable(app main.cc)\ntarget_link_libraries(app PRIVATE fila::client)\n")
+    """Returns the commands that would build the project. `get_fila` replaces its find_package line, which is {}."""
+    for name in FILES:
+        shutil.copy(EXAMPLE / name, folder)
+    project = folder / "CMakeLists.txt"
+    project.write_text(re.sub(r"find_package.*", lambda line: get_fila.replace("{}", line[0]), project.read_text()))
     output_of("cmake", "-G", "Ninja", "-S", folder, "-B", folder / "build", *options,
               *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in SERVER_PACKAGES))
     commands = output_of("ninja", "-C", folder / "build", "-t", "commands")
@@ -48,26 +48,41 @@ def configure(folder, get_fila, *options):
 
 def build_and_run(folder):
     output_of("cmake", "--build", folder / "build", "--parallel", os.cpu_count(), seconds=None)
-    with Cluster() as cluster:
-        assert output_of(folder / "build/app", cluster.address(1)) == "there and back"
+    with Cluster((1,)) as cluster:
+        producer = folder / "build/producer", cluster.address(1)
+        hello, empty = (output_of(*producer, text).strip() for text in ("hello", ""))
+        with subprocess.Popen([folder / "build/worker", cluster.address(1)], stdout=subprocess.PIPE) as worker:
+            try:
+                assert cluster.client.wait(fila.Receipt("examples", hello), PATIENCE_SECONDS).text == "printed"
+                [dead] = wait_until("a dead letter", lambda: cluster.json("dlq", "list", "examples"))
+                assert empty in str(dead) and "nothing to print" in str(dead), dead
+                worker.terminate()
+                printed = worker.communicate(timeout=PATIENCE_SECONDS)[0].decode()
+                assert worker.returncode == 0, worker.returncode
+                assert re.fullmatch(rf"({hello} \d+ hello\n)+", printed), printed
+            finally:
+                worker.kill()
 
 
 def find_package(folder):
     output_of("cmake", "--install", sys.argv[1], "--prefix", folder / "staged")
     (folder / "staged").rename(folder / "moved")
-    commands = configure(folder, "find_package(fila 0.2 REQUIRED)", f"-DCMAKE_PREFIX_PATH={folder / 'moved'}")
+    # A project that asks for an earlier version must find it too.
+    commands = configure(folder, "{}\nfind_package(fila 0.2 REQUIRED)", f"-DCMAKE_PREFIX_PATH={folder / 'moved'}")
     assert f"{TOP}/" not in commands, "the project needs the tree"
     build_and_run(folder)
 
 
 def add_subdirectory(folder):
     commands = configure(folder, f'add_subdirectory("{TOP}" fila)')
-    assert any(f"-I{TOP} " in line and line.endswith("/main.cc") for line in commands.splitlines()), commands[-2000:]
+    assert any(f"-I{TOP} " in line and line.endswith("/producer.cc")
+               for line in commands.splitlines()), commands[-2000:]
     if "--compile" in sys.argv:
         build_and_run(folder)
 
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="fila-library-") as one, tempfile.TemporaryDirectory() as other:
-        sys.exit(run({"Library.FindPackage": lambda: find_package(pathlib.Path(one)),
+        sys.exit(run({"Library.PageShowsTheExample": page_shows_the_example,
+                      "Library.FindPackage": lambda: find_package(pathlib.Path(one)),
                       "Library.AddSubdirectory": lambda: add_subdirectory(pathlib.Path(other))}, patterns=()))
