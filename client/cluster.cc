@@ -183,6 +183,8 @@ void Cluster::OnAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& 
     AskAgain(peer);
   } else if (answer.leader_id() != answer.node_id()) {
     newest_ = std::max(newest_, epoch);
+    // This can't be left to a search, which ends without a result if the client's calls pause.
+    if (Votes(*peer) && ChoseNonVoter()) Settle(peer);
     OnForeignLeader(peer, answer);
   } else if (epoch < newest_) {
     // It was deposed, but has not noticed yet.
@@ -190,7 +192,7 @@ void Cluster::OnAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& 
     AskAgain(peer);
   } else {
     newest_ = epoch;
-    if (searching_ || peer->node == chosen()) Settle(peer);
+    if (searching_ || peer->node == chosen() || ChoseNonVoter()) Settle(peer);
   }
 }
 

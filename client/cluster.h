@@ -2,7 +2,7 @@
 //
 // A search asks all known nodes at once, and repeats this after short, growing pauses, until a node says that it leads.
 // If a node names a leader that can't be reached within Options::leader_patience, the search chooses the node that
-// named it, which forwards calls. A node that does not vote is the last choice.
+// named it, which forwards calls. A node that does not vote is the last choice, and is kept only until a voter answers.
 //
 // The client learns the voters from the answers, and forgets all other addresses except the given servers. It also asks
 // while it is idle, because all nodes could be replaced before its next call.
@@ -139,6 +139,7 @@ class Cluster {
   void SwitchCluster(const std::string& cluster_id);
   bool InCluster(const Peer& peer) const;
   bool Votes(const Peer& peer) const { return roster_.Votes(peer.node_id); }
+  bool ChoseNonVoter() const;
   // Makes another cluster at this address refuse calls. A given server needs that only once the members have changed.
   void ExpectCluster(const Peer& peer) const;
   void Learn(const v1::GetClusterStatusResponse& answer);

@@ -89,6 +89,11 @@ bool Cluster::InCluster(const Peer& peer) const {
   return peer.cluster_id.empty() ? peer.given : peer.cluster_id == roster_.cluster_id();
 }
 
+bool Cluster::ChoseNonVoter() const {
+  const PeerPtr peer = FindPeer(chosen());
+  return peer != nullptr && !Votes(*peer);
+}
+
 void Cluster::ExpectCluster(const Peer& peer) const {
   peer.node->ExpectCluster(peer.given && !roster_.changed() ? "" : roster_.cluster_id());
 }
@@ -142,8 +147,8 @@ void Cluster::Refresh() {
   if (core_.stopping) return;
   core_.loop.After(kRefresh, [this] { Refresh(); });
   DropRetired();
-  // A busy client learns from its regular check.
-  if (Needed() && std::chrono::steady_clock::now() < Later(last_watch_, kRefresh / 2)) return;
+  // A busy client learns from its regular check, but that asks only the chosen node.
+  if (Needed() && !ChoseNonVoter() && std::chrono::steady_clock::now() < Later(last_watch_, kRefresh / 2)) return;
   for (const PeerPtr& peer : peers_) Ask(peer);
 }
 

@@ -164,3 +164,5 @@ def a_removed_node_at_a_given_address_is_the_last_resort(stage: Stage, client: L
     wait_until("the client prefers the voter", avoids_the_removed_node)
     follower.lead_to(None)
     assert nodes.queue(3).state(producer.add(payload).task_id) == "READY"
+    follower.lead_to(nodes.address(2))
+    wait_until("the client returns to the voter", avoids_the_removed_node)
