@@ -164,7 +164,7 @@ clean_data() {
   done
   ! grep -sqx '[1-9]' "$data_dir/nodes" || rm -f "$data_dir/nodes"
   rmdir "$data_dir" 2>/dev/null
-  echo "forgot the data in $data_dir"
+  echo "deleted the data in $data_dir"
 }
 
 build() {

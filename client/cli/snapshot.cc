@@ -140,7 +140,7 @@ int RunSnapshot(const Common& common, const SnapshotSettings& settings, Console&
 
 void DeclareSnapshot(Command cluster) {
   auto& to = cluster.New<SnapshotSettings>();
-  const char* help = "save all queues, tasks and schedules to a file; filad --restore starts a cluster from it";
+  const char* help = "save queues, tasks, sets and schedules to a file; filad --restore starts a cluster from it";
   const Command snapshot = cluster.Add("snapshot", help, to, RunSnapshot);
   snapshot.Text("file", to.file, "the file or pipe to write; - for stdout").Type("FILE").Required();
   snapshot.Flag("--local", to.local, "if the majority is lost: save what the node of --server with the newest log has");

@@ -421,7 +421,7 @@ void DeclareWork(Command fila) {
   const Command work = fila.Add(
       "work", "take tasks, print them, post them or run a command for each, and acknowledge them", to, RunWork);
   work.Queue("--queue", to.queue, "queue [default]");
-  work.Text("--id", to.worker_id, "name of this worker, shown by fila task get", WorkerIdProblem);
+  work.Text("--id", to.worker_id, "name of this worker, shown by fila worker list and fila task get", WorkerIdProblem);
   work.Number("--count", to.count,
               "stop after this many deliveries, retries included; 0: run until Ctrl-C or SIGTERM [1]", 0, kCountMax);
   const Option wait =
