@@ -9,12 +9,14 @@ import sys
 
 sys.path.append(f"{sys.path[0]}/..")
 
+import anchors
 import lists
 import rules
 import sharing
 from harness import TOP, Failed, Skipped, run
 
-RULES = (*rules.ALL, lists.every_suite_is_listed, lists.unlinted_files_exist, sharing.tests_use_the_harness)
+RULES = (*rules.ALL, lists.every_suite_is_listed, lists.unlinted_files_exist, sharing.tests_use_the_harness,
+         anchors.links_lead_to_headings)
 
 # What each rule must find: (rule, path, text with a violation, text without one).
 PLANTED = [
@@ -50,6 +52,8 @@ PLANTED = [
     (rules.comments_are_whole, "common/x.cc", "// --- Rows\n// -------", "// Rows.\n// - one"),
     (rules.documents_link_to_what_exists, "README.md", "[a](docs/ABSENT.md)", "[a](README.md) [b](https://a.b/c.md)"),
     (rules.documents_link_to_what_exists, "common/x.cc", "// docs/ABSENT.md", "// docs"),
+    (anchors.links_lead_to_headings, "docs/X.md", "# A `b`?\n[a](X.md#a)", "# A `b`?\n[a](X.md#a-b)"),
+    (anchors.links_lead_to_headings, "docs/X.md", "# A\n```\n# a\n```\n[a](#a-1)", "# A\n# a\n[a](#a-1)"),
     *((rules.algorithms_name_what_exists, "docs/ALGORITHMS.md", f"| a | b | c | d | e | f |\n{bad}", "")
       for bad in ("| A | p | `server/absent.h` | unit: – | – | – |", "| A | p | – | unit: `Absent` | – | – |",
                   "| A | p | – | unit: – | `absent` | – |", "| A | p | – | unit: – | – | `absent_event` |")),

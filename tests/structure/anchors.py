@@ -1,0 +1,25 @@
+"""A rule, like those of rules.py, for links to a part of a page."""
+
+import collections
+import os
+import re
+
+
+def without_code_blocks(text):
+    return re.sub(r"^```.*?^```", "", text, flags=re.M | re.S)
+
+
+def anchors_of(text):
+    """As GitHub names them: a repeated heading gets a number."""
+    headings = re.findall(r"^#+ (.*)", without_code_blocks(text), re.M)
+    names = collections.Counter(re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings)
+    return {f"{name}-{n}" if n else name for name, count in names.items() for n in range(count)}
+
+
+def links_lead_to_headings(tree):
+    pages = {path: anchors_of(text) for path, text in tree.items() if path.endswith(".md")}
+    for path in sorted(pages):
+        for link, anchor in re.findall(r"\]\(([^)#:\s]*)#([^)]*)\)", without_code_blocks(tree[path])):
+            page = os.path.normpath(os.path.join(os.path.dirname(path), link)) if link else path
+            if page in pages and anchor not in pages[page]:
+                yield f"{path}: {page} has no heading #{anchor}"
