@@ -46,7 +46,7 @@ source scripts/configure.sh
 source scripts/tools.sh
 readonly logs=$PWD/build/test-logs log_tail_lines=60 ci=${CI:-}
 readonly early_lint_log=$logs/early-lint.log
-passed=0 failed=0 skipped=0 go_tools_job='' early_build_job='' early_lint_job=''
+passed=0 failed=0 skipped=0 go_tools_job='' early_build_job='' early_lint_job='' shard_job=''
 jobs=$(nproc)
 
 # count PATTERN: matching lines of the current log.
@@ -211,6 +211,18 @@ skip() { printf '%s\n' "$2" "[  SKIPPED ] $1 (0 ms)"; }
 # simulate DIRECTORY SEEDS: the simulator without its planted bugs.
 simulate() { "$1/simulation_tests" '--gtest_filter=-*PlantedBugs*' "--seeds=$2" "--jobs=$jobs"; }
 
+# in_shards PROGRAM: divides a GoogleTest program's tests among two processes. The tests must share no files.
+in_shards() {
+  local code
+  GTEST_TOTAL_SHARDS=2 GTEST_SHARD_INDEX=1 "$@" >"$log.shard" 2>&1 &
+  shard_job=$!
+  GTEST_TOTAL_SHARDS=2 GTEST_SHARD_INDEX=0 "$@"
+  code=$?
+  wait "$shard_job" || code=1
+  shard_job=''
+  cat "$log.shard" && rm "$log.shard" && return "$code"
+}
+
 chaos() {
   "$bin/chaos_tests" "$@" || return
   ! grep -q 'links cut by proxies' "$log" ||
@@ -231,7 +243,7 @@ kubernetes() {
 
 # Ctrl-C ends the run, not one stage of it.
 trap 'exit 130' INT TERM
-trap 'stop_early "$early_build_job"; stop_early "$early_lint_job"
+trap 'stop_early "$early_build_job"; stop_early "$early_lint_job"; stop_early "$shard_job"
   [[ $go_tools_job != [0-9]* ]] || kill "$go_tools_job" 2>/dev/null' EXIT
 mkdir -p "$logs"
 rm -f "$early_lint_log"

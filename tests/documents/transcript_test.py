@@ -35,7 +35,7 @@ DOCUMENTS = {"README.md": ("Transcript.Readme", ()), "docs/QUEUES.md": ("Transcr
              "docs/TUTORIAL.md": ("Transcript.Tutorial", ()), "docs/RECIPES.md": ("Transcript.Recipes", ()),
              "docs/HTTP.md": ("Transcript.HttpWithCurl", ("curl",))}
 START_THEIR_OWN_CLUSTER = ("README.md", "docs/TUTORIAL.md")
-SECONDS_MAX = 300  # ends a document that hangs
+SECONDS_MAX = 120  # ends a document that hangs
 PORT_SHOWN = 50051
 HTTP_PORT_SHOWN = 8080
 JSON_PORT_SHOWN = 8000

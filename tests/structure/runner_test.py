@@ -85,6 +85,12 @@ class Runner(unittest.TestCase):
             self.assertEqual(code, 1, command)
             self.assertRegex(said, r"\nb .* 1 passed")
 
+    def test_both_shards_count_and_a_crash_of_either_fails(self):
+        for crashing, failed in (0, 1), (1, 1), (2, 0):
+            shard = f"{PASSES} && test \\$GTEST_SHARD_INDEX != {crashing}"
+            code, said = self.run_with([f'a quick - in_shards sh -c "{shard}"'])
+            self.assertEqual((code, said.splitlines()[-1]), (failed, f"2 passed, {failed} failed"), said)
+
     def test_an_unknown_suite_is_a_wrong_option(self):
         self.assertEqual(self.run_with([f"a quick - {PASSES}"], "b")[0], 2)
 

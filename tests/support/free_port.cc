@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <cstdlib>
 #include <mutex>
 #include <random>
 #include <set>
@@ -33,8 +34,11 @@ int FreePort() {
   static std::mt19937 random(std::random_device{}());
   static std::set<int> taken;
   const std::lock_guard lock(mutex);
+  // Two shards of a suite run side by side. One gets the even ports, the other the odd ones.
+  const char* const shard = std::getenv("GTEST_SHARD_INDEX");
   for (;;) {
     const int port = std::uniform_int_distribution<int>(kPortMin, kPortMax)(random);
+    if (shard != nullptr && port % 2 != std::atoi(shard) % 2) continue;
     if (!taken.contains(port) && CanListen(port)) {
       taken.insert(port);
       return port;
