@@ -34,6 +34,7 @@ ENTER or Ctrl-C stops the nodes. In the release archive, it installs and builds 
   -- FLAGS         flags for every node (see `filad --help`)
 
 To grow or shrink a cluster, give another number, odd or even. Nodes that run get the new list, one restart at a time.
+This script always runs nodes 1 to N, so remove the highest ids.
 
   grow             ./run-local.sh --detach --nodes 5 && fila cluster add-member 4 5
   shrink           fila cluster remove-member 4 5 && ./run-local.sh --detach --nodes 3

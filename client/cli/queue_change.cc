@@ -87,7 +87,7 @@ void DeclareQueueSettings(Command command, QueueChangeSettings& to) {
                  kCountMax);
   command.Number("--max-leased-per-group", to.max_leased_per_group, "the same for each group; 0: no limit", 0,
                  kCountMax);
-  const Option rate = command.Rate(to.rate, "deliver this many tasks per second, as 0.5; 0: no limit", 0);
+  const Option rate = command.Rate(to.rate, "deliver this many tasks per second, as 0.5 or 30/min; 0: no limit", 0);
   command
       .Number("--burst", to.burst, "with --rate: deliver this many at once after a pause [as many as in 0.1 s]", 1,
               kRateMax)

@@ -20,6 +20,9 @@ Every call and field of the package `fila.v1`, from [its protos](../../protos/fi
 [gRPC](../API.md) or to [HTTP](../HTTP.md). Other pages have [an example of each call](grpcurl.md), the
 [errors](errors.md), and [terms](../GLOSSARY.md) such as *epoch*, *log index* and *cluster time*.
 
+Over HTTP, write a duration in seconds (`"60s"`), and bytes in base64; for a payload, `payload_text` works too.
+If a route's body is only one field of the request, the other fields go into the query, as in `?replace=true`.
+
 Permissions apply only if the nodes have an [auth file](../SECURITY.md). `admin` for a queue includes `monitor` for it.
 Nodes [log who made](../OPERATING.md#who-did-that) the calls that are marked as *audited*.
 """
@@ -121,7 +124,7 @@ class Page:
             names = [f"`{field.name}`" for field in message.proto.field
                      if field.HasField("oneof_index") and field.oneof_index == position and not field.proto3_optional]
             if names:
-                yield f"Only one of {', '.join(names)} can be set (`{choice.proto.name}`). {self.describe(choice)}"
+                yield f"Oneof `{choice.proto.name}` (either {' or '.join(names)}): {self.describe(choice)}"
 
     def fields(self, name: str) -> str:
         message = self.messages[name]
