@@ -48,7 +48,7 @@ def parse() -> argparse.Namespace:
                         help="measure the other systems with all loads, and draw their chart")
     parser.add_argument("--data-dir", type=pathlib.Path, default=TOP / "build/ratios", metavar="DIR",
                         help="on the disk to measure; filled stores remain in it (default: build/ratios)")
-    parser.add_argument("--base-port", type=positive, default=50451, metavar="PORT",
+    parser.add_argument("--base-port", type=positive, default=19451, metavar="PORT",
                         help="the first of six ports (default: %(default)s)")
     options = parser.parse_intermixed_args()
     for name, sizes in SIZES.items():
