@@ -20,8 +20,8 @@ namespace {
 // gRPC parses all bytes that it has read, even after the connection is closed. Its default of 4 MiB has room for
 // 100,000 new streams.
 constexpr int kReadBytesMax = 16 << 10;
-// What a client's stream can send before the node reads it, and so about what it can send in one round trip. Left to itself,
-// gRPC raises this to many megabytes under load.
+// What a client's stream can send before the node reads it, and so about what it can send in one round trip. Left to
+// itself, gRPC raises this to many megabytes under load.
 constexpr int kUnreadBytesMax = 512 << 10;
 constexpr int kHandshakeTimeoutMs = 10'000;
 // A bearer token and tracing headers take 4 KiB at most. gRPC keeps the metadata of every open call in memory.

@@ -35,7 +35,8 @@ class FrameWriter {
   void Start();
   void Stop() { supply_.Stop(); }
 
-  // Returns the place of the next frame. Switches to the next segment if the frame does not fit into this one, or if frames have long been small and only the next one is filled with zeros.
+  // Returns the place of the next frame. Switches to the next segment if the frame does not fit into this one, or if
+  // frames have long been small and only the next one is filled with zeros.
   absl::StatusOr<FramePlace> MakeRoom(uint64_t frame_bytes);
 
   // Writes a frame with these records at that place, and fills in the slots' body offsets. Not durable until Sync.

@@ -31,8 +31,8 @@ struct OpenSegment {
   uint64_t filled_bytes = 0;  // the rest may be only reserved
 };
 
-// Creates a segment of `bytes`: reserves and syncs it under a temporary name, then renames it. It is filled only where the file system can't reserve space. CANCELLED:
-// `abandoned` became true in the meantime.
+// Creates a segment of `bytes`: reserves and syncs it under a temporary name, then renames it. It is filled only
+// where the file system can't reserve space. CANCELLED: `abandoned` became true in the meantime.
 absl::StatusOr<OpenSegment> MakeSegment(Disk& disk, const std::string& directory, SegmentKey key, uint64_t bytes,
                                         const std::atomic<bool>* abandoned = nullptr);
 
