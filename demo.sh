@@ -498,7 +498,11 @@ step_9() {
   must_print 'runs with other flags'
   run "$run_local --stop"
   need_cluster --mutex_mode=classic
-  local at enqueue shell shells=() id
+  local at enqueue shell shells=() id busy
+  explain "Single writes are so short that they rarely meet. So one more producer keeps node 3 writing without pause."
+  in_background "fila --direct --server $(server 3) bench --concurrency 16 --duration 5m" "$work/busy"
+  busy=$pid
+  must_log 1 'reply_cs to=3'
   for at in 1 3; do
     enqueue="fila --direct --server $(server $at) enqueue --queue turns --id 90$at\$p --payload \$p/\$n"
     in_background "for p in {1..5}; do for n in {1..$turns}; do $enqueue; done & done; wait" "$work/shell-$at"
@@ -512,6 +516,9 @@ step_9() {
   must_log 2 'reply_cs to='
   must_log_anywhere 'mutex_deferred from='
   must_log_anywhere 'release_cs ts=[0-9]+ deferred=[12]'
+  echo "  ${bold}Ctrl-C${plain} in the terminal of fila bench"
+  kill "$busy"
+  wait_until "$patience_seconds" "fila bench ends" is_gone "$busy"
   for shell in "${shells[@]}"; do wait_until 60 "the producers end" is_gone "$shell"; done
   for at in 1 3; do
     (($(grep -c '^ACK task_id=' "$work/shell-$at") == 5 * turns)) ||

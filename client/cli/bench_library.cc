@@ -26,9 +26,9 @@ client::Options LibraryOptions(const BenchRun& run) {
   return options;
 }
 
-v1::NewTask MakeTask(const BenchRun& run) {
+v1::NewTask MakeTask(BenchRun& run) {
   v1::NewTask task;
-  task.mutable_payload()->assign(run.settings.payload_bytes, 'x');
+  task.set_payload(run.payloads.Next());
   return task;
 }
 

@@ -13,6 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "client/cli/bench_payload.h"
 #include "client/cli/bench_recorder.h"
 #include "client/cli/bench_schedule.h"
 #include "client/cli/command.h"
@@ -37,6 +38,7 @@ class BenchRun {
   const Common& common;
   const BenchSettings& settings;
   std::string queue;
+  BenchPayloads payloads{settings.payload_bytes};
 
   // The queue for the next task. With --queues, they take turns.
   std::string NextQueue();

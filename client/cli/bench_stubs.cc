@@ -46,10 +46,7 @@ void Fail(BenchRun& run, const BenchTurn& turn, const client::Failure& failure, 
 // Makes one Enqueue call per task, all on one connection.
 class Unary {
  public:
-  explicit Unary(BenchRun& run) : run_(run), client_(OptionsOf(run.common)) {
-    request_.set_queue(run.queue);
-    request_.mutable_task()->set_payload(std::string(run.settings.payload_bytes, 'x'));
-  }
+  explicit Unary(BenchRun& run) : run_(run), client_(OptionsOf(run.common)) {}
 
   void Run() {
     Connect();
@@ -62,6 +59,7 @@ class Unary {
     client::Stubs* node;
     BenchTurn turn;
     grpc::ClientContext context;
+    v1::EnqueueRequest request;
     v1::EnqueueResponse response;
   };
 
@@ -81,10 +79,12 @@ class Unary {
     // Perhaps another node leads now. A callback must not wait for the answer to that.
     if (failed_ && std::this_thread::get_id() == thread_) Connect();
     Call* const call = new Call{.node = node_, .turn = turn};  // OnAnswer takes it over
+    call->request.set_queue(run_.queue);
+    call->request.mutable_task()->set_payload(run_.payloads.Next());
     if (run_.common.security != nullptr) run_.common.security->AddToken(&call->context);
     call->context.set_deadline(std::chrono::system_clock::now() + absl::ToChronoMilliseconds(run_.common.timeout));
     call->node->queue().async()->Enqueue(
-        &call->context, &request_, &call->response,
+        &call->context, &call->request, &call->response,
         [this, call](const grpc::Status& status) { OnAnswer(std::unique_ptr<Call>(call), status); });
   }
 
@@ -103,7 +103,6 @@ class Unary {
 
   BenchRun& run_;
   client::Client client_;
-  v1::EnqueueRequest request_;
   const std::thread::id thread_ = std::this_thread::get_id();  // of Run
   // By address. All are kept until the end, because none may be destroyed in a callback.
   std::map<std::string, std::unique_ptr<client::Stubs>> nodes_;
@@ -116,7 +115,7 @@ class Stream {
  public:
   explicit Stream(BenchRun& run) : run_(run), client_(OptionsOf(run.common)) {
     request_.set_queue(run.queue);
-    request_.add_tasks()->set_payload(std::string(run.settings.payload_bytes, 'x'));
+    request_.add_tasks();
   }
 
   void Run() {
@@ -165,6 +164,7 @@ class Stream {
       unconfirmed_.push_back(turn);
     }
     if (ended_) return FailUnconfirmed();
+    request_.mutable_tasks(0)->set_payload(run_.payloads.Next());
     request_.set_sequence(++last_);
     call_->Write(request_);  // if this fails, the reader notices too
   }

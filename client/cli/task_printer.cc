@@ -1,68 +1,36 @@
 #include "client/cli/task_printer.h"
 
-#include <algorithm>
-#include <ostream>
+#include <utility>
 
-#include "client/cli/json.h"
 #include "client/cli/output.h"
-#include "nlohmann/json.hpp"
+#include "client/cli/task_json.h"
 
 namespace fila::cli {
-namespace {
 
-// More than `parallel` tasks can wait to be printed while they fit into this: as much as an unread pipe holds.
-constexpr size_t kPendingBytesMax = size_t{64} << 10;
-
-}  // namespace
-
-TaskPrinter::TaskPrinter(Format format, int parallel, Console& console)
-    : format_(format), parallel_(static_cast<size_t>(parallel)), console_(console) {}
+TaskPrinter::TaskPrinter(Format format, int parallel, Console& console, ParallelPrinter::Unprinted unprinted)
+    : format_(format), parallel_(parallel), console_(console) {
+  if (format != Format::kJson || parallel == 1) return;
+  parallel_json_.emplace(ParallelPrinter::Options{.parallel = static_cast<size_t>(parallel),
+                                                  .ending_if_killed = Ending(Acked::kNo),
+                                                  .unprinted = std::move(unprinted)},
+                         console.out);
+}
 
 absl::Status TaskPrinter::Begin(const v1::LeasedTask& task) {
-  const std::string beginning = Beginning(task);
+  std::string beginning = Beginning(task);
+  if (parallel_json_.has_value()) return parallel_json_->Begin(task, std::move(beginning));
   std::unique_lock lock(mutex_);
-  if (Join(task, beginning)) return absl::OkStatus();
-  changed_.wait(lock, [this] { return !status_.ok() || pending_.empty(); });
+  changed_.wait(lock, [this] { return !open_; });
   if (status_.ok()) status_ = Write(console_.out, beginning);
-  if (!status_.ok() || (format_ == Format::kPeople && parallel_ > 1)) return status_;
-  pending_.push_back({.task_id = task.task_id(), .lease_token = task.lease_token()});
-  if (parallel_ > 1) {
-    if (!guard_.has_value()) guard_.emplace();
-    guard_->Hold(Ending(Acked::kNo));  // if this fails, nobody joins
-  }
+  open_ = status_.ok() && parallel_ == 1;
   return status_;
 }
 
-// Nobody joins after the first result, so that a steady flow of tasks can't delay the output.
-bool TaskPrinter::Join(const v1::LeasedTask& task, const std::string& beginning) {
-  if (!guard_.has_value() || guard_->held_bytes() == 0 || answered_ > 0) return false;
-  if (pending_.size() >= parallel_ && guard_->held_bytes() + beginning.size() > kPendingBytesMax) return false;
-  if (!guard_->Hold(beginning + Ending(Acked::kNo))) return false;
-  pending_.push_back({.task_id = task.task_id(), .lease_token = task.lease_token(), .unprinted = beginning});
-  return true;
-}
-
 void TaskPrinter::End(const v1::LeasedTask& task, Acked acked) {
+  if (parallel_json_.has_value()) return parallel_json_->End(task, Ending(acked));
   std::lock_guard lock(mutex_);
-  const auto ended = std::find_if(pending_.begin(), pending_.end(), [&task](const Pending& one) {
-    return one.lease_token == task.lease_token() && one.task_id == task.task_id() && !one.acked.has_value();
-  });
-  if (ended == pending_.end()) return;
-  ended->acked = acked;
-  if (++answered_ == pending_.size()) PrintPending();
-}
-
-// Writes line by line, so that the guard neither repeats many lines nor continues in the middle of one.
-void TaskPrinter::PrintPending() {
-  for (const Pending& one : pending_) {
-    const std::string text = one.unprinted + Ending(*one.acked);
-    if (status_.ok()) status_ = Write(console_.out, text);
-    if (!status_.ok() && !one.unprinted.empty()) console_.err << text << std::flush;
-    if (guard_.has_value() && guard_->held_bytes() > 0)
-      guard_->Release(one.unprinted.size() + Ending(Acked::kNo).size());
-  }
-  pending_.clear();
-  answered_ = 0;
+  if (!std::exchange(open_, false)) return;
+  status_ = Write(console_.out, Ending(acked));
   changed_.notify_all();
 }
 
@@ -71,16 +39,22 @@ void TaskPrinter::Print(const v1::LeasedTask& task, Acked acked) {
   if (status_.ok()) status_ = Write(console_.out, Beginning(task) + Ending(acked));
 }
 
+void TaskPrinter::Flush() {
+  if (parallel_json_.has_value()) parallel_json_->Flush();
+}
+
 absl::Status TaskPrinter::status() const {
+  if (parallel_json_.has_value()) return parallel_json_->status();
   std::lock_guard lock(mutex_);
   return status_;
 }
 
 std::string TaskPrinter::Beginning(const v1::LeasedTask& task) const {
   if (format_ == Format::kPeople) return ForOut(console_, task.payload(), Text::kLines) + "\n";
-  std::string text = cli::Print(ToJson(task));
+  std::string text = TaskJson(task);
   text.pop_back();  // the closing '}'
-  return text + R"(,"acked":)";
+  text += R"(,"acked":)";
+  return text;
 }
 
 std::string TaskPrinter::Ending(Acked acked) const {

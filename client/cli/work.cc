@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdlib>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <ostream>
 
@@ -68,7 +69,8 @@ class TaskHandler {
       : common_(common),
         settings_(settings),
         console_(console),
-        printer_(common.format, settings.parallel, console),
+        printer_(common.format, prints() ? settings.parallel : 1, console,
+                 [this](std::string_view text) { OnUnprinted(text); }),
         progress_(console, "worked", settings.count),
         // Payloads on the terminal are progress enough.
         show_progress_(settings.count != 1 && !(prints() && console.out_is_terminal)) {
@@ -108,6 +110,7 @@ class TaskHandler {
       if (!turn.held()) return {.kind = Verdict::Kind::kNack};  // the worker sends no verdict after a stop
       return shell_.has_value() ? RunCommand(task, stop, worker) : Post(task, stop, worker);
     }
+    worker_ = &worker;
     const absl::Status shown = printer_.Begin(task);
     if (!shown.ok()) return {.kind = Verdict::Kind::kNack, .reason = std::string(shown.message())};
     const bool leave = settings_.after == WorkSettings::After::kLeave;
@@ -135,6 +138,7 @@ class TaskHandler {
 
   // Called for one task at a time.
   void Report(const v1::LeasedTask& task, const Verdict& verdict, const client::Settlement& settlement) {
+    const std::lock_guard lock(stderr_mutex_);
     const absl::StatusOr<v1::AckStatus>& status = settlement.status;
     const bool done = status.ok() && (*status == v1::ACK_STATUS_OK || *status == v1::ACK_STATUS_ALREADY_DONE);
     if (verdict.kind == Verdict::Kind::kNotBegun) {
@@ -174,6 +178,9 @@ class TaskHandler {
     if (show_progress_) progress_.Update(acked_ + nacked_, nacked_);
   }
 
+  // Call this when the worker has ended. Waits for the reader of stdout.
+  void Flush() { printer_.Flush(); }
+
   // Called when the worker has ended with the status `ended`. Returns the exit code. `stopped`: a signal came.
   int Finish(const absl::Status& ended, const client::Worker& worker, bool stopped) {
     if (outage_.has_value() && outage_->Close() && !stopped) Count(kExitFailed);
@@ -211,6 +218,13 @@ class TaskHandler {
  private:
   bool prints() const { return settings_.prints(); }
   bool waits_on() const { return settings_.when_empty == client::WorkerOptions::WhenEmpty::kWaitOn; }
+
+  // Runs on the printer's thread, perhaps after the last Report. So nothing else would stop an idle worker.
+  void OnUnprinted(std::string_view text) {
+    worker_.load()->Stop();
+    const std::lock_guard lock(stderr_mutex_);
+    progress_.Write(text);
+  }
 
   static Verdict Hurried() {
     return {.kind = Verdict::Kind::kNack, .reason = "the worker was stopped", .delay = absl::ZeroDuration()};
@@ -344,6 +358,8 @@ class TaskHandler {
   std::unique_ptr<TaskPoster> poster_;  // with --post
   std::optional<Outage> outage_;        // with --post
   Turns turns_;
+  std::mutex stderr_mutex_;  // keeps unprinted tasks out of the messages of Report
+  std::atomic<client::Worker*> worker_{nullptr};
   std::atomic<bool> hurried_{false};
   std::atomic<bool> command_ran_{false};
   std::atomic<bool> unusable_{false};
@@ -408,6 +424,7 @@ int RunWork(const Common& common, const WorkSettings& settings, Console& console
         handler.Hurry();
       });
   const absl::Status ended = worker.Wait();
+  handler.Flush();
   signals.Forget();
   const int exit_code = handler.Finish(ended, worker, stopped);
   if (worker.abandoned() > 0) std::_Exit(exit_code);  // those threads still use `handler`; all output is flushed

@@ -14,6 +14,7 @@ FILA = Fila::V1::QueueService::Stub.new(
     "grpc.service_config" => File.read("#{__dir__}/../service_config.json"),
     "grpc.keepalive_time_ms" => 10000,
     "grpc.keepalive_timeout_ms" => 5000,
+    "grpc.http2.ping_timeout_ms" => 5000, # newer versions of gRPC use this one instead
     "grpc.http2.max_pings_without_data" => 0,
     "grpc.initial_reconnect_backoff_ms" => 100,
     "grpc.max_reconnect_backoff_ms" => 1000,

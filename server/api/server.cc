@@ -20,8 +20,8 @@ namespace {
 // gRPC parses all bytes that it has read, even after the connection is closed. Its default of 4 MiB has room for
 // 100,000 new streams.
 constexpr int kReadBytesMax = 16 << 10;
-// What a stream can send before the node reads it, and so about what it can send in one round trip. Left to itself,
-// gRPC raises this to many megabytes under load.
+// What a client's stream can send before the node reads it, and so about what it can send in one round trip. Left to
+// itself, gRPC raises this to many megabytes under load.
 constexpr int kUnreadBytesMax = 512 << 10;
 constexpr int kHandshakeTimeoutMs = 10'000;
 // A bearer token and tracing headers take 4 KiB at most. gRPC keeps the metadata of every open call in memory.
@@ -96,20 +96,16 @@ class GrpcApiServer final : public ApiServer {
     grpc::ServerBuilder builder;
     if (options.configure) options.configure(&builder);
     Configure(&builder);
-    for (grpc::Service* service :
-         std::initializer_list<grpc::Service*>{&queue_, &admin_, &schedules_, &sets_, &workers_, &broadcasts_,
-                                               &cluster_, &health_, reflection_v1_.get(), reflection_v1alpha_.get()}) {
-      builder.RegisterService(service);
-    }
+    builder.AddChannelArgument(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+    builder.AddChannelArgument(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kUnreadBytesMax);
+    RegisterPublicServices(&builder);
     for (grpc::Service* service : options.extra_services) builder.RegisterService(service);
-    if (options.credentials == nullptr) options.credentials = grpc::InsecureServerCredentials();
-    clients_ = builder.experimental().AddExternalConnectionAcceptor(kFromDescriptor, options.credentials);
-    if (options.peer_credentials != nullptr) {
-      peers_ = builder.experimental().AddExternalConnectionAcceptor(kFromDescriptor, options.peer_credentials);
-    }
+    clients_ = builder.experimental().AddExternalConnectionAcceptor(
+        kFromDescriptor, options.credentials != nullptr ? options.credentials : grpc::InsecureServerCredentials());
     const std::vector<int64_t> others = connections::StreamMeter::Servers();
     server_ = builder.BuildAndStart();
-    if (server_ == nullptr) return absl::InternalError("cannot serve gRPC; see the lines above");
+    if (server_ == nullptr || !ServePeers(options))
+      return absl::InternalError("cannot serve gRPC; see the lines above");
     return Accept(std::move(options), others);
   }
 
@@ -143,7 +139,9 @@ class GrpcApiServer final : public ApiServer {
       if (acceptor_ != nullptr) acceptor_->Stop();
       env_.large_enqueues.Stop();
       server_->Shutdown(absl::ToChronoTime(deadline));
+      if (peer_server_ != nullptr) peer_server_->Shutdown(absl::ToChronoTime(deadline));
       server_.reset();
+      peer_server_.reset();
     }
     env_.reads.Stop();
     env_.replier.Stop();
@@ -153,7 +151,34 @@ class GrpcApiServer final : public ApiServer {
   using HandOver = grpc::experimental::ExternalConnectionAcceptor;
   static constexpr auto kFromDescriptor = grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD;
 
-  static void Configure(grpc::ServerBuilder* builder) {
+  void RegisterPublicServices(grpc::ServerBuilder* builder) {
+    for (grpc::Service* service :
+         std::initializer_list<grpc::Service*>{&queue_, &admin_, &schedules_, &sets_, &workers_, &broadcasts_,
+                                               &cluster_, &health_, reflection_v1_.get(), reflection_v1alpha_.get()}) {
+      builder->RegisterService(service);
+    }
+  }
+
+  // gRPC has one setting of the window for all connections of a server. So nodes get a second server, where the window
+  // grows with the link. The first one has their services too, for nodes that don't mark their connections.
+  bool ServePeers(const ApiServerOptions& options) {
+    if (options.extra_services.empty() && options.peer_credentials == nullptr) return true;
+    grpc::ServerBuilder builder;
+    if (options.configure) options.configure(&builder);
+    Configure(&builder);
+    for (grpc::Service* service : options.extra_services) builder.RegisterService(service);
+    if (options.peer_credentials != nullptr) {
+      RegisterPublicServices(&builder);  // only a node's certificate gets here
+      peers_ = builder.experimental().AddExternalConnectionAcceptor(kFromDescriptor, options.peer_credentials);
+    } else if (options.credentials == nullptr) {
+      marked_ =
+          builder.experimental().AddExternalConnectionAcceptor(kFromDescriptor, grpc::InsecureServerCredentials());
+    }
+    peer_server_ = builder.BuildAndStart();
+    return peer_server_ != nullptr;
+  }
+
+  void Configure(grpc::ServerBuilder* builder) {
     builder->AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, connections::kStreamsPerConnectionMax);
     builder->AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kHandshakeTimeoutMs);
     builder->AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);
@@ -162,8 +187,6 @@ class GrpcApiServer final : public ApiServer {
     // The acceptor often reads gRPC's counters. Without this, it would have to skip gRPC's trace of events each time.
     builder->AddChannelArgument(GRPC_ARG_MAX_CHANNEL_TRACE_EVENT_MEMORY_PER_NODE, 0);
     builder->AddChannelArgument(GRPC_ARG_TCP_MAX_READ_CHUNK_SIZE, kReadBytesMax);
-    builder->AddChannelArgument(GRPC_ARG_HTTP2_BDP_PROBE, 0);
-    builder->AddChannelArgument(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kUnreadBytesMax);
     builder->AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, kMetadataBytesMax);
     builder->AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, kIdleMaxMs);
     // gRPC checks a message's size only after decompressing it, so decompression is off. Clients that compress get an
@@ -171,7 +194,7 @@ class GrpcApiServer final : public ApiServer {
     builder->AddChannelArgument(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
     builder->SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_DEFLATE, false);
     builder->SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_GZIP, false);
-    builder->SetResourceQuota(grpc::ResourceQuota("calls").Resize(kCallBytesMax));
+    builder->SetResourceQuota(quota_.Resize(kCallBytesMax));
     builder->SetMaxReceiveMessageSize(kMessageBytesMax);
     builder->SetMaxSendMessageSize(kMessageBytesMax);
   }
@@ -190,16 +213,15 @@ class GrpcApiServer final : public ApiServer {
   absl::Status Accept(ApiServerOptions options, const std::vector<int64_t>& others) {
     port_ = options.sockets.front().port();
     const int listener = options.sockets.front().fd();
-    std::unique_ptr<connections::StreamMeter> meter;
-    for (const int64_t server : connections::StreamMeter::Servers()) {
-      if (std::find(others.begin(), others.end(), server) != others.end()) continue;
-      meter = std::make_unique<connections::StreamMeter>(server);
-    }
+    std::vector<int64_t> ours = connections::StreamMeter::Servers();
+    std::erase_if(ours, [&](int64_t server) { return std::ranges::find(others, server) != others.end(); });
+    auto meter = std::make_unique<connections::StreamMeter>(std::move(ours));
     absl::StatusOr<std::unique_ptr<connections::Acceptor>> acceptor =
         connections::Acceptor::Start({.sockets = std::move(options.sockets),
                                       .caps = options.caps,
                                       .to_clients = PassTo(clients_.get(), listener),
                                       .to_peers = PassTo(peers_.get(), listener),
+                                      .to_marked = PassTo(marked_.get(), listener),
                                       .streams = std::move(meter)});
     if (!acceptor.ok()) return acceptor.status();
     acceptor_ = *std::move(acceptor);
@@ -220,8 +242,11 @@ class GrpcApiServer final : public ApiServer {
   std::unique_ptr<grpc::Service> reflection_v1alpha_;
   int port_ = 0;
   std::unique_ptr<HandOver> clients_;
-  std::unique_ptr<HandOver> peers_;  // null: other nodes connect like clients
+  std::unique_ptr<HandOver> peers_;   // with TLS between nodes
+  std::unique_ptr<HandOver> marked_;  // without any TLS
+  grpc::ResourceQuota quota_{"calls"};
   std::unique_ptr<grpc::Server> server_;
+  std::unique_ptr<grpc::Server> peer_server_;
   std::unique_ptr<connections::Acceptor> acceptor_;
 };
 

@@ -79,6 +79,7 @@ class EpollAcceptor final : public Acceptor {
   explicit EpollAcceptor(AcceptorOptions options)
       : options_(std::move(options)), to_clients_(options_.to_clients), ledger_(options_.caps) {
     if (options_.to_peers != nullptr) to_peers_.emplace(options_.to_peers);
+    if (options_.to_marked != nullptr) to_marked_.emplace(options_.to_marked);
     if (options_.streams != nullptr) watch_.emplace(std::move(options_.streams));
   }
   ~EpollAcceptor() override { Stop(); }
@@ -116,6 +117,7 @@ class EpollAcceptor final : public Acceptor {
     // These first: a hand-over may end only when the acceptor's thread cuts its connection.
     to_clients_.Stop();
     if (to_peers_.has_value()) to_peers_->Stop();
+    if (to_marked_.has_value()) to_marked_->Stop();
     const uint64_t one = 1;
     [[maybe_unused]] const ssize_t written = write(stop_.get(), &one, sizeof(one));
     thread_.join();
@@ -234,13 +236,16 @@ class EpollAcceptor final : public Acceptor {
   bool Identify(ConnectionId id, Connection* connection) {
     const ssize_t count = recv(connection->socket.get(), first_bytes_.data(), first_bytes_.size(), MSG_PEEK);
     if (count <= 0) return count < 0 && (errno == EAGAIN || errno == EINTR);
-    const FirstBytes first = ReadFirstBytes({first_bytes_.data(), static_cast<size_t>(count)});
+    const std::string_view bytes(first_bytes_.data(), static_cast<size_t>(count));
+    const FirstBytes first = ReadFirstBytes(bytes);
     if (first.kind == FirstBytes::Kind::kMore) return true;
     const bool peer = to_peers_.has_value() && first.server_name == kPeerServerName;
-    return HandTo(peer ? Route::kPeer : Route::kClient, id, connection);
+    if (peer) return HandTo(*to_peers_, Route::kPeer, id, connection);
+    const bool marked = to_marked_.has_value() && HasPeerMark(bytes);
+    return HandTo(marked ? *to_marked_ : to_clients_, Route::kClient, id, connection);
   }
 
-  bool HandTo(Route route, ConnectionId id, Connection* connection) {
+  bool HandTo(HandOverThread& server, Route route, ConnectionId id, Connection* connection) {
     if (const std::optional<Refusal> refused = ledger_.Identify(id, route, now_)) {
       Note(*refused, connection->from);
       return false;
@@ -254,7 +259,7 @@ class EpollAcceptor final : public Acceptor {
     }
     // Publish before handing over: gRPC may answer a call at once, and the counts must include this connection by then.
     Publish();
-    (route == Route::kPeer ? *to_peers_ : to_clients_).Add(id, std::move(theirs));
+    server.Add(id, std::move(theirs));
     if (route == Route::kClient && watch_.has_value()) watch_->Add(id, connection->from, ours);
     return true;
   }
@@ -300,6 +305,7 @@ class EpollAcceptor final : public Acceptor {
     connections_.erase(found);
     to_clients_.Withdraw(id);
     if (to_peers_.has_value()) to_peers_->Withdraw(id);
+    if (to_marked_.has_value()) to_marked_->Withdraw(id);
     if (watch_.has_value()) watch_->Remove(id);
     ledger_.Close(id, now_);
   }
@@ -320,6 +326,7 @@ class EpollAcceptor final : public Acceptor {
   AcceptorOptions options_;
   HandOverThread to_clients_;
   std::optional<HandOverThread> to_peers_;  // of their own, so that they never wait behind a client
+  std::optional<HandOverThread> to_marked_;
   Descriptor epoll_;
   Descriptor stop_;
   Descriptor spare_;

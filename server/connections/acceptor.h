@@ -25,7 +25,9 @@ struct AcceptorOptions {
   std::vector<ListeningSocket> sockets;
   ConnectionCaps caps;
   HandOver to_clients;
-  HandOver to_peers = nullptr;           // null: peers are handed to `to_clients`
+  HandOver to_peers = nullptr;  // null: peers are handed to `to_clients`
+  // For connections without TLS that have the mark of a node. They prove nothing, so they count as clients.
+  HandOver to_marked = nullptr;
   std::unique_ptr<StreamMeter> streams;  // null: streams are not counted
 };
 

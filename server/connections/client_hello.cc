@@ -3,6 +3,8 @@
 #include <optional>
 #include <utility>
 
+#include "common/peer_mark.h"
+
 namespace fila::connections {
 namespace {
 
@@ -10,6 +12,8 @@ using Kind = FirstBytes::Kind;
 
 // Every HTTP/2 client starts with this (RFC 9113, section 3.4).
 constexpr std::string_view kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+constexpr size_t kSettingsFrame = 4;
+constexpr size_t kHeaderTableSetting = 1;
 constexpr uint8_t kHandshakeRecord = 22;
 constexpr uint8_t kTlsMajorVersion = 3;
 constexpr size_t kRecordHeaderBytes = 5;
@@ -107,6 +111,20 @@ FirstBytes ReadFirstBytes(std::string_view bytes) {
   const std::optional<std::string> message = FirstHandshakeMessage(bytes);
   if (message.has_value()) return {.kind = Kind::kTls, .server_name = ServerNameOf(*message)};
   return {.kind = bytes.size() < kFirstBytesMax ? Kind::kMore : Kind::kTls, .server_name = {}};
+}
+
+bool HasPeerMark(std::string_view bytes) {
+  Reader frame(bytes);
+  if (frame.Take(kPreface.size()) != kPreface) return false;
+  const size_t length = frame.Number(3);
+  if (frame.Number(1) != kSettingsFrame) return false;
+  frame.Take(1 + 4);  // flags and stream
+  for (Reader settings(frame.Take(length)); settings.ok() && !settings.empty();) {
+    const size_t name = settings.Number(2);
+    const size_t value = settings.Number(4);
+    if (name == kHeaderTableSetting) return value == kPeerHeaderTableBytes;
+  }
+  return false;
 }
 
 }  // namespace fila::connections

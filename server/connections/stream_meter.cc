@@ -70,25 +70,30 @@ std::vector<int64_t> StreamMeter::Servers() {
 }
 
 uint64_t StreamMeter::Unanswered() const {
-  const json read = Read(grpc_channelz_get_server(server_));
-  const json& data = In(In(read, "server"), "data");
-  const int64_t unanswered = NumberIn(data, "callsStarted") - NumberIn(data, "callsSucceeded");
+  int64_t unanswered = 0;
+  for (const int64_t server : servers_) {
+    const json read = Read(grpc_channelz_get_server(server));
+    const json& data = In(In(read, "server"), "data");
+    unanswered += NumberIn(data, "callsStarted") - NumberIn(data, "callsSucceeded");
+  }
   return unanswered < 0 ? 0 : static_cast<uint64_t>(unanswered);
 }
 
 absl::flat_hash_map<Endpoint, int64_t> StreamMeter::Sockets() const {
   absl::flat_hash_map<Endpoint, int64_t> sockets;
-  int64_t from = 0;
-  for (bool more = true; more;) {
-    const json read = Read(grpc_channelz_get_server_sockets(server_, from, kSocketsPerPage));
-    const json& page = In(read, "socketRef");
-    for (const json& socket : page) {
-      const int64_t id = NumberIn(socket, "socketId");
-      from = id + 1;
-      const std::optional<Endpoint> endpoint = Endpoint::Parse(socket.value("name", ""));
-      if (endpoint.has_value()) sockets[*endpoint] = id;
+  for (const int64_t server : servers_) {
+    int64_t from = 0;
+    for (bool more = true; more;) {
+      const json read = Read(grpc_channelz_get_server_sockets(server, from, kSocketsPerPage));
+      const json& page = In(read, "socketRef");
+      for (const json& socket : page) {
+        const int64_t id = NumberIn(socket, "socketId");
+        from = id + 1;
+        const std::optional<Endpoint> endpoint = Endpoint::Parse(socket.value("name", ""));
+        if (endpoint.has_value()) sockets[*endpoint] = id;
+      }
+      more = !page.empty() && !read.contains("end");
     }
-    more = !page.empty() && !read.contains("end");
   }
   return sockets;
 }

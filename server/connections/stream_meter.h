@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -37,8 +38,8 @@ struct StreamCounts {
 // One thread at a time.
 class StreamMeter {
  public:
-  // `server` is channelz's number of a server in this process.
-  explicit StreamMeter(int64_t server) : server_(server) {}
+  // `servers` are channelz's numbers of servers in this process.
+  explicit StreamMeter(std::vector<int64_t> servers) : servers_(std::move(servers)) {}
 
   // The numbers of all current servers.
   static std::vector<int64_t> Servers();
@@ -51,7 +52,7 @@ class StreamMeter {
   static std::optional<StreamCounts> Of(int64_t socket);
 
  private:
-  const int64_t server_;
+  const std::vector<int64_t> servers_;
 };
 
 }  // namespace fila::connections

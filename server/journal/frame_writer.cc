@@ -1,5 +1,7 @@
 #include "server/journal/frame_writer.h"
 
+#include <fcntl.h>
+
 #include <cstring>
 #include <utility>
 
@@ -10,6 +12,11 @@ namespace {
 
 // Bytes between two attempts to prepare a spare segment, after a failure.
 constexpr uint64_t kSpareRetryBytes = uint64_t{4} << 20;
+// Under frames of this size, the zeros would take much of the disk's time.
+constexpr uint64_t kLargeFrameBytes = uint64_t{32} << 10;
+constexpr uint64_t kFramesAveraged = 16;
+// Leaving a segment early wastes its space, so a short lull is no reason.
+constexpr uint64_t kSmallFramesToLeave = 256;
 
 }  // namespace
 
@@ -27,7 +34,11 @@ void FrameWriter::Start() {
 
 absl::StatusOr<FramePlace> FrameWriter::MakeRoom(uint64_t frame_bytes) {
   FILA_INVARIANT(frame_bytes <= kSegmentBytesMax - kSegmentHeaderBytes, "a record fits in a segment");
-  if (offset_ + frame_bytes > active_.bytes) {
+  usual_frame_bytes_ = (usual_frame_bytes_ * (kFramesAveraged - 1) + frame_bytes) / kFramesAveraged;
+  small_frames_ = usual_frame_bytes_ < kLargeFrameBytes ? small_frames_ + 1 : 0;
+  supply_.SetFilling(small_frames_ > 0);
+  const bool leave = small_frames_ >= kSmallFramesToLeave && offset_ > active_.filled_bytes && supply_.HasFilledSpare();
+  if (leave || offset_ + frame_bytes > active_.bytes) {
     FILA_INVARIANT(active_.key.id < kSegmentIdMax, "segment ids last longer than disks");
     absl::StatusOr<OpenSegment> next = supply_.Take(active_.key.id + 1, frame_bytes);
     if (!next.ok()) return next.status();
@@ -65,7 +76,11 @@ absl::Status FrameWriter::Write(std::vector<Slot> slots, const std::vector<std::
   const absl::Status wrote = disk_.Write(active_.file, offset_, {buffer, frame.length});
   if (!wrote.ok()) return wrote;
   const bool retry = offset_ / kSpareRetryBytes != (offset_ + frame.length) / kSpareRetryBytes;
-  if (retry) supply_.Prepare(active_.key.id + 1);
+  if (retry) {
+    supply_.Prepare(active_.key.id + 1);
+    // Synced frames are rarely read again, and the kernel can use their pages for the next ones.
+    posix_fadvise(active_.file.fd(), 0, static_cast<off_t>(offset_), POSIX_FADV_DONTNEED);
+  }
   offset_ += frame.length;
   ++sequence_;
   return absl::OkStatus();

@@ -35,7 +35,8 @@ class FrameWriter {
   void Start();
   void Stop() { supply_.Stop(); }
 
-  // Returns the place of the next frame. Switches to the next segment if the frame does not fit into this one.
+  // Returns the place of the next frame. Switches to the next segment if the frame does not fit into this one, or if
+  // frames have long been small and only the next one is filled with zeros.
   absl::StatusOr<FramePlace> MakeRoom(uint64_t frame_bytes);
 
   // Writes a frame with these records at that place, and fills in the slots' body offsets. Not durable until Sync.
@@ -56,6 +57,8 @@ class FrameWriter {
   OpenSegment active_;
   uint64_t offset_;
   uint64_t sequence_;
+  uint64_t usual_frame_bytes_ = 0;  // a moving average
+  uint64_t small_frames_ = 0;       // since that average was last large
   SegmentSupply supply_;
   std::unique_ptr<char[]> buffer_;
   uint64_t buffer_bytes_ = 0;

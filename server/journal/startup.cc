@@ -60,7 +60,7 @@ absl::StatusOr<OpenSegment> ReopenSegment(const std::string& directory, SegmentK
   if (!file.ok()) return file.status();
   const absl::StatusOr<uint64_t> bytes = file->Size();
   if (!bytes.ok()) return bytes.status();
-  return OpenSegment{.key = key, .file = *std::move(file), .bytes = *bytes};
+  return OpenSegment{.key = key, .file = *std::move(file), .bytes = *bytes, .filled_bytes = *bytes};
 }
 
 }  // namespace
@@ -139,6 +139,9 @@ absl::StatusOr<std::unique_ptr<FrameWriter>> OpenWriter(Disk& disk, const Journa
     absl::StatusOr<OpenSegment> first = MakeSegment(disk, options.directory, {.id = 1, .incarnation = incarnation},
                                                     std::min(kFirstSegmentBytes, options.segment_bytes));
     if (!first.ok()) return first.status();
+    const absl::Status filled = WriteZeros(disk, first->file, first->filled_bytes, first->bytes);
+    if (!filled.ok()) return filled;
+    first->filled_bytes = first->bytes;
     return std::make_unique<FrameWriter>(disk, where, *std::move(first));
   }
   absl::StatusOr<OpenSegment> active = ReopenSegment(options.directory, {.id = tail, .incarnation = incarnation});

@@ -9,15 +9,19 @@ namespace fila::store {
 namespace {
 
 constexpr size_t kBlockBytes = size_t{256} << 10;
+// Finished tasks with larger payloads don't fill the buffer.
+constexpr size_t kSharedBytesMax = 8 << 10;
 // For a key and its row in either container.
 constexpr size_t kRowOverheadBytes = 48;
 
 }  // namespace
 
 char* ByteArena::Allocate(size_t bytes) {
-  if (bytes > kBlockBytes) {
+  if (bytes > kSharedBytesMax) {
     allocated_ += bytes;
-    return large_.emplace_back(new char[bytes]).get();
+    char* const start = new char[bytes];
+    large_[start].reset(start);
+    return start;
   }
   if (blocks_.empty() || kBlockBytes - used_ < bytes) {
     blocks_.emplace_back(new char[kBlockBytes]);
@@ -27,6 +31,10 @@ char* ByteArena::Allocate(size_t bytes) {
   char* start = blocks_.back().get() + used_;
   used_ += bytes;
   return start;
+}
+
+void ByteArena::Release(const char* start, size_t bytes) {
+  if (bytes > kSharedBytesMax && large_.erase(start) > 0) allocated_ -= bytes;
 }
 
 const BufferedRow* RowBuffer::Find(std::string_view key) const {
@@ -91,6 +99,7 @@ bool RowBuffer::Delete(std::string_view key) {
   }
   const auto found = looked_up_.find(key);
   if (found != looked_up_.end() && found->second.fresh) {
+    arena_.Release(found->second.data, found->second.capacity);
     looked_up_.erase(found);
     return false;
   }

@@ -16,17 +16,19 @@
 
 namespace fila::store {
 
-// Allocates bytes that are freed together with the arena.
+// Allocates bytes that are freed together with the arena. Large allocations can be freed earlier.
 class ByteArena {
  public:
   // Never null.
   char* Allocate(size_t bytes);
+  // Gives up an allocation. Only a large one is freed at once.
+  void Release(const char* start, size_t bytes);
   size_t allocated() const { return allocated_; }
 
  private:
   std::vector<std::unique_ptr<char[]>> blocks_;  // each of kBlockBytes
-  std::vector<std::unique_ptr<char[]>> large_;   // one for each string longer than a block
-  size_t used_ = 0;                              // bytes of the last block
+  absl::flat_hash_map<const char*, std::unique_ptr<char[]>> large_;
+  size_t used_ = 0;  // bytes of the last block
   size_t allocated_ = 0;
 };
 

@@ -3,6 +3,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include "common/names.h"
+#include "common/peer_mark.h"
 
 namespace fila::transport {
 namespace {
@@ -26,6 +27,7 @@ std::shared_ptr<grpc::Channel> MakePeerChannel(const PeerAddress& peer, const se
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kSilenceBeforePingMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kPingTimeoutMs);
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+  arguments.SetInt(GRPC_ARG_HTTP2_HPACK_TABLE_SIZE_DECODER, kPeerHeaderTableBytes);
   arguments.SetMaxReceiveMessageSize(kPeerMessageBytesMax);
   arguments.SetMaxSendMessageSize(kPeerMessageBytesMax);
   if (security != nullptr) arguments.SetSslTargetNameOverride(kPeerServerName);

@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/cli/bench_payload.h"
 #include "common/invariant.h"
 #include "fila/v1/queue.grpc.pb.h"
 
@@ -29,8 +30,6 @@ namespace {
 using Request = v1::EnqueueStreamRequest;
 using Response = v1::EnqueueStreamResponse;
 using Clock = std::chrono::steady_clock;
-
-constexpr size_t kPayloadBytes = 256;
 
 std::unique_ptr<v1::QueueService::Stub> Connect(const std::string& address) {
   return v1::QueueService::NewStub(grpc::CreateChannel(address, grpc::InsecureChannelCredentials()));
@@ -177,9 +176,11 @@ void Serve(const std::string& address, const std::string& path, const std::vecto
 }
 
 // Prints its figures under the names that `fila bench --json` uses. A quarter of `length` goes before, to warm up.
-void Load(const std::string& address, std::chrono::duration<double> length, int tasks_per_message, int in_progress) {
+void Load(const std::string& address, std::chrono::duration<double> length, int tasks_per_message, int in_progress,
+          size_t payload_bytes) {
+  cli::BenchPayloads payloads(payload_bytes);
   Request request;
-  for (int i = 0; i < tasks_per_message; ++i) request.add_tasks()->mutable_payload()->assign(kPayloadBytes, 'x');
+  for (int i = 0; i < tasks_per_message; ++i) request.add_tasks()->set_payload(payloads.Next());
   const auto stub = Connect(address);
   grpc::ClientContext context;
   context.set_wait_for_ready(true);
@@ -214,7 +215,8 @@ void Load(const std::string& address, std::chrono::duration<double> length, int 
   FILA_INVARIANT(!latencies.empty(), "nothing was confirmed");
   std::ranges::sort(latencies);
   std::cout << R"({"throughput_per_s": )" << static_cast<double>(latencies.size()) * tasks_per_message / length.count()
-            << R"(, "p50_ms": )" << latencies[latencies.size() / 2].count() << "}\n";
+            << R"(, "p50_ms": )" << latencies[latencies.size() / 2].count() << R"(, "p99_ms": )"
+            << latencies[latencies.size() * 99 / 100].count() << "}\n";
 }
 
 }  // namespace
@@ -224,11 +226,12 @@ int main(int argc, char** argv) {
   const std::vector<std::string> words(argv, argv + argc);
   if (words.size() >= 4 && words[1] == "node") {
     fila::Serve(words[2], words[3], {words.begin() + 4, words.end()});
-  } else if (words.size() == 6 && words[1] == "load") {
-    fila::Load(words[2], std::chrono::duration<double>(std::stod(words[3])), std::stoi(words[4]), std::stoi(words[5]));
+  } else if ((words.size() == 6 || words.size() == 7) && words[1] == "load") {
+    fila::Load(words[2], std::chrono::duration<double>(std::stod(words[3])), std::stoi(words[4]), std::stoi(words[5]),
+               words.size() == 7 ? std::stoul(words[6]) : 256);
   } else {
     std::cerr << "usage: bench_floor node ADDRESS FILE [FOLLOWER FOLLOWER]\n"
-                 "       bench_floor load ADDRESS SECONDS TASKS_PER_MESSAGE TASKS_IN_PROGRESS\n";
+                 "       bench_floor load ADDRESS SECONDS TASKS_PER_MESSAGE TASKS_IN_PROGRESS [PAYLOAD_BYTES]\n";
     return 2;
   }
 }

@@ -14,14 +14,15 @@ import sys
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from workloads.figures import Round, Setup
+from workloads.figures import Load, Round, Setup
 from workloads.processes import TOP, Failure
-from workloads.rows import ROWS, Pair, Row
+from workloads.rows import ROWS, Found, Row
 
-Results = dict[tuple[Row, pathlib.Path], list[Pair]]  # of each row and build, by round
+Results = dict[tuple[Row, pathlib.Path], list[Found]]  # of each row and build, by round
 
-SIZES = {"rounds": (5, 1), "seconds": (3, 1), "backlog": (60_000, 24_000), "stored": (35_000_000, 1_000_000),
+SIZES = {"rounds": (5, 1), "seconds": (5, 1), "backlog": (60_000, 24_000), "stored": (35_000_000, 1_000_000),
          "listed": (5_000_000, 200_000)}  # the default, and that of --quick
+CHARTED = [*(Load(256, tasks) for tasks in (1, 16, 64, 1000)), Load(256, 1000, cycle=True)]
 
 
 def positive(text: str) -> int:
@@ -32,7 +33,7 @@ def positive(text: str) -> int:
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
-                                     epilog="rows:\n" + "".join(f"  {row.name:18}{row.workload}\n" for row in ROWS))
+                                     epilog="rows:\n" + "".join(f"  {row.name:20}{row.workload}\n" for row in ROWS))
     parser.add_argument("rows", nargs="*", metavar="ROW", help="names or patterns, such as '*-drain' (default: all)")
     parser.add_argument("--programs", action="append", type=lambda text: pathlib.Path(text).resolve(), metavar="DIR",
                         help="folder with filad and fila (default: build/release/bin); give it twice to compare two "
@@ -47,8 +48,8 @@ def parse() -> argparse.Namespace:
                         help="measure the other systems with all loads, and draw their chart")
     parser.add_argument("--data-dir", type=pathlib.Path, default=TOP / "build/ratios", metavar="DIR",
                         help="on the disk to measure; filled stores remain in it (default: build/ratios)")
-    parser.add_argument("--base-port", type=positive, default=50451, metavar="PORT",
-                        help="the first of three ports (default: %(default)s)")
+    parser.add_argument("--base-port", type=positive, default=19451, metavar="PORT",
+                        help="the first of six ports (default: %(default)s)")
     options = parser.parse_intermixed_args()
     for name, sizes in SIZES.items():
         setattr(options, name, getattr(options, name) or sizes[options.quick])
@@ -65,32 +66,37 @@ def parse() -> argparse.Namespace:
     return options
 
 
-def compare(options: argparse.Namespace, figures: pathlib.Path) -> None:
-    """Lets compare/run measure all rounds of the rows about other systems. It prints its own table."""
-    loads = ",".join(str(row.compared_at) for row in options.rows if row.compared_at)
-    if not loads and not options.chart:
-        return
-    command = [TOP / "tests/benchmark/compare/run", "--rounds", options.rounds, "--seconds", options.seconds,
-               "--programs", ",".join(map(str, options.programs)), "--data-dir", options.data_dir, "--json", figures,
-               *(["--chart", options.chart] if options.chart else ["--in-progress", loads])]
-    if subprocess.run([str(word) for word in command], check=False).returncode != 0:
-        raise Failure("the comparison with other systems failed")
-    print(flush=True)
+def compare(options: argparse.Namespace, setup: Setup) -> None:
+    """Lets compare/run measure all rounds of the rows about other systems. It prints a table for each payload size."""
+    wanted = [row.compared for row in options.rows if row.compared]
+    if options.chart:
+        wanted += [("fila,rabbitmq,nats", load) for load in CHARTED]
+    for size in sorted({load.payload_bytes for _, load in wanted}):
+        systems = {system for system, load in wanted if load.payload_bytes == size}
+        loads = sorted({load for _, load in wanted if load.payload_bytes == size})
+        command = [TOP / "tests/benchmark/compare/run", "--rounds", options.rounds, "--seconds", options.seconds,
+                   "--programs", ",".join(map(str, options.programs)), "--data-dir", setup.data,
+                   "--json", setup.compared(size), "--payload-bytes", size,
+                   "--systems", ",".join({"fila-grpc", *systems}),
+                   "--in-progress", ",".join(f"{'cycle-' * load.cycle}{load.in_progress}" for load in loads),
+                   *(["--chart", options.chart] if options.chart and size == CHARTED[0].payload_bytes else [])]
+        if subprocess.run([str(word) for word in command], check=False).returncode != 0:
+            raise Failure("the comparison with other systems failed")
+        print(flush=True)
 
 
 def measure(options: argparse.Namespace, results: Results) -> None:
     options.data_dir.mkdir(parents=True, exist_ok=True)
-    compared = options.data_dir / "compared.json"
-    compare(options, compared)
     setup = Setup(options.data_dir.resolve(), options.base_port, options.seconds, options.backlog, options.stored,
                   options.listed)
+    compare(options, setup)
     for number in range(options.rounds):
         for row in options.rows:
             for programs in options.programs[::-1 if number % 2 else 1]:  # neither build is always first
-                figure, reference = row.measure(Round(setup, programs, number, compared))
-                results.setdefault((row, programs), []).append((figure, reference))
-                against = f" against {rounded(reference)}{row.unit}" if reference else ""
-                print(f"round {number + 1}, {row.name}, {programs}: {rounded(figure)}{row.unit}{against}",
+                found = row.measure(Round(setup, programs, number))
+                results.setdefault((row, programs), []).append(found)
+                against = f" against {rounded(found.reference)}{row.unit}" if found.reference else ""
+                print(f"round {number + 1}, {row.name}, {programs}: {rounded(found.figure)}{row.unit}{against}",
                       file=sys.stderr)
 
 
@@ -106,26 +112,40 @@ def with_spread(values: list[float], unit: str = "") -> str:
     return f"{text(statistics.median(values))}{unit}{spread}"
 
 
-def cells_of(row: Row, pairs: list[Pair]) -> list[str]:
-    """The figure and the ratio. The spread stands beside the ratio, if there is one."""
-    figures = [figure for figure, _ in pairs]
-    ratios = [figure / reference for figure, reference in pairs if reference]
+def ratios_of(rounds: list[Found]) -> list[float]:
+    return [found.figure / found.reference for found in rounds if found.reference]
+
+
+def cells_of(row: Row, rounds: list[Found]) -> list[str]:
+    """The figure, the latencies and the ratio. The spread stands beside the ratio, if there is one."""
+    figures, ratios = [found.figure for found in rounds], ratios_of(rounds)
+    times = zip(*((found.speed.median_ms, found.speed.p99_ms) for found in rounds if found.speed))
+    latencies = ", ".join(f"{rounded(statistics.median(values))} ms" for values in times)
     if not ratios:
-        return [with_spread(figures, row.unit), ""]
-    return [rounded(statistics.median(figures)) + row.unit, with_spread(ratios)]
+        return [with_spread(figures, row.unit), latencies, ""]
+    return [rounded(statistics.median(figures)) + row.unit, latencies, with_spread(ratios)]
+
+
+def verdict_of(row: Row, rounds: list[Found]) -> str:
+    if row.target is None:
+        return ""
+    ratio = round(statistics.median(ratios_of(rounds)), 2)
+    sign, met = ("≤", ratio <= row.target) if row.unit == " ms" else ("≥", ratio >= row.target)
+    return f"{sign} {row.target}{'' if met else ', **missed**'}"
 
 
 def print_table(options: argparse.Namespace, results: Results) -> None:
     *older, newest = options.programs
-    lines = [["workload / reference", "figure", "ratio", "target",
-              *(["older figure", "older ratio", "figure / older"] if older else [])]]
+    lines = [["workload", "reference", "figure", "median, p99", "ratio", "target",
+              *(["older figure", "older median, p99", "older ratio", "figure / older"] if older else [])]]
     lines.append(["---"] * len(lines[0]))
     for row in options.rows:
         if any((row, programs) not in results for programs in options.programs):
             continue
-        lines.append([row.workload, *cells_of(row, results[row, newest]), row.target])
+        rounds = results[row, newest]
+        lines.append([row.workload, row.reference, *cells_of(row, rounds), verdict_of(row, rounds)])
         for programs in older:
-            gains = [new[0] / old[0] for new, old in zip(results[row, newest], results[row, programs])]
+            gains = [new.figure / old.figure for new, old in zip(rounds, results[row, programs])]
             lines[-1] += [*cells_of(row, results[row, programs]), with_spread(gains)]
     if len(lines) > 2:
         print("\n".join(f"| {' | '.join(line)} |" for line in lines))

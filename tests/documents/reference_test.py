@@ -12,9 +12,10 @@ sys.path += [f"{sys.path[0]}/..", f"{sys.path[0]}/../../scripts"]
 
 import reference
 from harness import PROGRAMS, TOP, Failed, run
-from reference import api, errors
+from reference import api, errors, log
 
 ERRORS = "server/requests/errors.cc"
+ELECTION = "server/replica/election.cc"
 # Changes that a generator must refuse: the generator, a file, its old and new text, and a part of the complaint.
 GAPS = {
     "ANewReason": (errors, ERRORS, '"QUEUE_FULL"', '"QUEUE_CROWDED"', "no advice for QUEUE_CROWDED"),
@@ -23,6 +24,11 @@ GAPS = {
     "AdviceWithoutAReason": (errors, ERRORS, '"QUEUE_FULL"', '"OVERLOADED"', "no longer has QUEUE_FULL"),
     "ACallWithoutAComment": (api, "protos/fila/v1/queue.proto", "  rpc Ack(", "\n  rpc Ack(", "Ack has no comment"),
     "ACallWithoutARule": (api, "server/requests/methods.cc", "fila.v1.QueueService.Ack", "", "QueueService.Ack"),
+    "ANewEvent": (log, "server/main.cc", "namespace {", 'LOG(INFO) << "odd";', "does not explain odd"),
+    "ANewEventOfTheProtocol": (log, ELECTION, '"leader_timeout"', '"odd"', "does not explain odd"),
+    "AnEventInANewForm": (log, "common/invariant.cc", "namespace {", 'Say("odd key=1");', "does not explain odd"),
+    "ALineWithoutAnEvent": (log, ELECTION, '"election_start higher="', "kName", "names no event"),
+    "TextWithoutAnEvent": (log, ELECTION, '"leader_timeout"', '"election_start"', "no longer logs leader_timeout"),
 }
 
 
@@ -37,7 +43,7 @@ def is_current(page, generator):
 def refuses(generator, path, old, new, complaint):
     with tempfile.TemporaryDirectory(prefix="fila-reference-") as name:
         top = pathlib.Path(name)
-        for folder in ("protos", "server", "scripts/reference"):
+        for folder in ("common", "protos", "server", "scripts/reference"):
             shutil.copytree(TOP / folder, top / folder, ignore=shutil.ignore_patterns("__pycache__"))
         (top / path).write_text((TOP / path).read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
         try:

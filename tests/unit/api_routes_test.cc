@@ -6,7 +6,10 @@
 #include <memory>
 #include <string>
 
+#include "fila/peer/v1/roll_call.grpc.pb.h"
 #include "fila/v1/cluster.grpc.pb.h"
+#include "fila/v1/queue.grpc.pb.h"
+#include "server/transport/peer_channel.h"
 #include "tests/unit/api_fixture.h"
 
 namespace fila::api {
@@ -105,6 +108,36 @@ TEST_F(ApiRoutes, AClientIsServedInPlainTextOnTheSamePort) {
 TEST_F(ApiRoutes, ATlsClientWithAnotherServerNameGetsNoTls) {
   EXPECT_EQ(Call(tls_, "queue.example.org").error_code(), grpc::StatusCode::UNAVAILABLE);
   EXPECT_EQ(reading_.peers, 0U);
+}
+
+// The public services would let a client fill the wide window.
+TEST(PeerServer, AMarkedConnectionReachesOnlyTheServicesBetweenNodes) {
+  struct Answering : peer::v1::RollCallService::CallbackService {
+    grpc::ServerUnaryReactor* RollCall(grpc::CallbackServerContext* context,
+                                       const peer::v1::RollCallRequest* /*request*/,
+                                       peer::v1::RollCallResponse* /*response*/) override {
+      grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
+      reactor->Finish(grpc::Status::OK);
+      return reactor;
+    }
+  } service;
+  FakeBackend backend;
+  ApiServerOptions options = OnAnyPort();
+  options.extra_services = {&service};
+  const auto server = ApiServer::Start(std::move(options), &backend);
+  ASSERT_TRUE(server.ok()) << server.status();
+  const std::string address = "127.0.0.1:" + std::to_string((*server)->port());
+  for (const bool marked : {true, false}) {
+    const auto channel = marked ? transport::MakePeerChannel({.id = NodeId{1}, .address = address}, nullptr)
+                                : grpc::CreateChannel(address, grpc::InsecureChannelCredentials());
+    grpc::ClientContext as_node;
+    peer::v1::RollCallResponse workers;
+    EXPECT_TRUE(peer::v1::RollCallService::NewStub(channel)->RollCall(&as_node, {}, &workers).ok()) << marked;
+    grpc::ClientContext as_client;
+    v1::EnqueueResponse added;
+    EXPECT_EQ(v1::QueueService::NewStub(channel)->Enqueue(&as_client, {}, &added).error_code(),
+              marked ? grpc::StatusCode::UNIMPLEMENTED : grpc::StatusCode::INVALID_ARGUMENT);
+  }
 }
 
 }  // namespace

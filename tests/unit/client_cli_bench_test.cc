@@ -423,9 +423,9 @@ TEST_F(CliTest, BenchCountsRefusalsApartFromErrors) {
     const auto bench = [&](size_t errors, int retry_ms) {
       {
         const std::lock_guard lock(cluster_.mutex);
-        node_.task_errors["x"].assign(errors, FilaError(kResourceExhausted, "OVERLOADED", retry_ms));
+        node_.task_errors[""].assign(errors, FilaError(kResourceExhausted, "OVERLOADED", retry_ms));
       }
-      return Fila({"bench", "--mode", mode, "--messages", "20", "--payload-bytes", "1"});
+      return Fila({"bench", "--mode", mode, "--messages", "20", "--payload-bytes", "0"});
     };
     const Ran some = bench(3, 1);
     EXPECT_EQ(some.code, kExitDone) << mode << some.err;

@@ -76,6 +76,16 @@ TEST_F(CliTest, ParallelWorkAcknowledgesOnlyPrintedTasksIfTheDiskIsFull) {
   EXPECT_EQ(cluster_.acked.size() + cluster_.nacked.size() + cluster_.to_lease.size(), 4u);
 }
 
+TEST_F(CliTest, AnIdleParallelWorkerStopsIfItsLastLineCantBeFinished) {
+  Put("a");
+  const size_t line_bytes = Fila({"work", "--json"}).out.size();
+  Put("a");
+  Disk disk(line_bytes - 1);
+  const Ran ran = FilaOnto(disk, {"work", "--count", "0", "--parallel", "4", "--json"});
+  EXPECT_EQ(ran.code, kExitFailed);
+  EXPECT_TRUE(ran.out.ends_with(R"("acked":true})")) << ran.out;
+}
+
 TEST_F(CliTest, WorkPrintsAPayloadBeforeItsAckIsSent) {
   for (const bool json : {false, true}) {
     {

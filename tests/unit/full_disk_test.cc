@@ -171,5 +171,19 @@ TEST_P(FullDiskTest, AFailureAfterAnUnsyncedRecordEndsTheProcess) {
 INSTANTIATE_TEST_SUITE_P(Errors, FullDiskTest, ::testing::Values(ENOSPC, EDQUOT),
                          [](const auto& error) { return error.param == ENOSPC ? "NoSpace" : "OverQuota"; });
 
+TEST(RowBufferSpace, ALargePayloadThatIsDeletedNoLongerFillsTheBuffer) {
+  const std::string kind(1, static_cast<char>(queue::RowKind::kContent));
+  const std::string payload(64 << 10, 'p');
+  RowBuffer rows(0);
+  rows.Put(kind + "stays", payload);
+  const size_t before = rows.bytes();
+  for (int i = 0; i < 100; ++i) {
+    rows.Put(kind + std::to_string(i), std::string(payload.size(), 'q'));
+    rows.Delete(kind + std::to_string(i));
+  }
+  EXPECT_EQ(rows.bytes(), before);
+  EXPECT_TRUE(rows.Find(kind + "stays")->value() == payload);
+}
+
 }  // namespace
 }  // namespace fila::store

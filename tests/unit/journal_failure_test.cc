@@ -154,5 +154,59 @@ TEST_F(JournalFailureTest, AFailedMetadataWriteIsFinalToo) {
   EXPECT_EQ(opened.synced().back(), 1U);
 }
 
+class JournalZerosTest : public JournalTest {
+ protected:
+  static constexpr uint64_t kBytes = 4 << 20;
+
+  // Counts the zeros from segment 3 on. Segment 2 is prepared before the first frame.
+  struct CountingDisk : UnsyncedDisk {
+    absl::Status Write(const File& file, uint64_t offset, std::string_view bytes) override {
+      if (IsAllZero(bytes) && std::filesystem::path(file.path()).filename() >= "0000000003") zeros += bytes.size();
+      return Disk::Write(file, offset, bytes);
+    }
+    std::atomic<uint64_t> zeros = 0;
+  };
+
+  JournalOptions CountingOptions() {
+    JournalOptions options = Options();
+    options.disk = &disk_;
+    options.segment_bytes = kBytes;
+    return options;
+  }
+  void Add(Opened& opened, int frames, size_t bytes) {
+    for (int i = 0; i < frames; ++i) {
+      bodies_.emplace_back(bytes, static_cast<char>('a' + i % 26));
+      ASSERT_TRUE(opened.Await(opened.AppendEntry(chain_.Next(bodies_.back()))).ok());
+    }
+  }
+
+  CountingDisk disk_;
+  std::vector<std::string> bodies_;
+};
+
+TEST_F(JournalZerosTest, LargeFramesGetNoZerosAndSmallOnesMoveOnToAFilledSegment) {
+  {
+    Opened opened(CountingOptions());
+    Add(opened, 31, 256 << 10);  // 15 fit into a segment
+    ASSERT_EQ(Frames(3).size(), 1U);
+    ASSERT_TRUE(WaitForFile(Segment(4)));
+    EXPECT_EQ(disk_.zeros, 0U);
+    Add(opened, 100, 10);
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+    while (disk_.zeros < kBytes - kSegmentHeaderBytes) {
+      ASSERT_LT(std::chrono::steady_clock::now(), deadline) << "the spare segment is not filled";
+      std::this_thread::yield();
+    }
+    EXPECT_THAT(Frames(4), IsEmpty()) << "a short lull is no reason to leave";
+    while (Frames(4).empty() && !HasFailure()) Add(opened, 1, 10);
+    EXPECT_LT(Frames(3).back().end, kBytes - 4096);
+  }
+  const Opened again(CountingOptions());
+  ASSERT_TRUE(again.status.ok()) << again.status;
+  const absl::StatusOr<std::vector<Entry>> read = again.journal->Read(1, bodies_.size(), 4 * kBytes);
+  ASSERT_TRUE(read.ok()) << read.status();
+  EXPECT_TRUE(std::ranges::equal(*read, bodies_, {}, [](const Entry& entry) { return *entry.body; }));
+}
+
 }  // namespace
 }  // namespace fila::journal

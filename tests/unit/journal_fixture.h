@@ -165,7 +165,7 @@ class FailingDisk : public UnsyncedDisk {
   absl::Status part_status_;
 };
 
-// A disk that can hang. While it does, no sync returns, except of segments in preparation. Thread-safe.
+// A disk that can hang. While it does, no sync returns, except of segment 2, which is the spare one. Thread-safe.
 class HungDisk : public UnsyncedDisk {
  public:
   static constexpr std::chrono::seconds kHeldMax{60};  // so that a failing test ends
@@ -179,7 +179,7 @@ class HungDisk : public UnsyncedDisk {
   }
 
   absl::Status Sync(const File& file) override {
-    if (file.path().ends_with(kUnfinishedSuffix)) return UnsyncedDisk::Sync(file);
+    if (file.path().find("0000000002.seg") != std::string::npos) return UnsyncedDisk::Sync(file);
     std::unique_lock lock(mutex_);
     ++hung_;
     changed_.notify_all();

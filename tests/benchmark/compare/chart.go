@@ -79,6 +79,12 @@ func drawChart(results []*result) string {
 			rates, latencies = append(rates, one.perSecond), append(latencies, one.p99)
 		}
 	}
+	var counts []string
+	for _, load := range loads {
+		if !load.cycle {
+			counts = append(counts, fmt.Sprint(load.tasks))
+		}
+	}
 	x, y := newAxis(rates, left, right), newAxis(latencies, floor, top)
 
 	var svg strings.Builder
@@ -87,7 +93,7 @@ func drawChart(results []*result) string {
 	draw(`<title>Enqueue throughput and latency; further right and further down is better</title>`)
 	svg.WriteString(chartStyle)
 	draw(`<rect class="background" width="100%%" height="100%%" rx="8"/>`)
-	draw(`<text class="title" x="20" y="28">Throughput and latency with 1, 4, 16, 64, 256 and 1,000 tasks in progress</text>`)
+	draw(`<text class="title" x="20" y="28">Throughput and latency with %s tasks in progress</text>`, strings.Join(counts, ", "))
 	draw(`<text x="20" y="48">Further right and further down is better.</text>`)
 	draw(`<text class="small" x="20" y="%d">99 %% are confirmed within</text>`, top-12)
 	for _, tick := range x.ticks() {
@@ -99,18 +105,18 @@ func drawChart(results []*result) string {
 	draw(`<text class="small" x="%d" y="%d" text-anchor="end">confirmed tasks per second</text>`, right, floor+40)
 	systems := map[string]bool{}
 	for i, r := range results {
-		class := r.system
-		if systems[r.system] {
+		class := r.family()
+		if systems[r.family()] {
 			class += " variant"
 		}
-		systems[r.system] = true
+		systems[r.family()] = true
 		var path strings.Builder
 		for n, p := range curves[i] {
 			fmt.Fprintf(&path, "%c%.1f %.1f", "ML"[min(n, 1)], x.at(p.perSecond), y.at(p.p99))
 		}
 		draw(`<path class="curve %s" d="%s"/>`, class, path.String())
 		for _, p := range curves[i] {
-			draw(`<circle class="%s" cx="%.1f" cy="%.1f" r="4"/>`, r.system, x.at(p.perSecond), y.at(p.p99))
+			draw(`<circle class="%s" cx="%.1f" cy="%.1f" r="4"/>`, r.family(), x.at(p.perSecond), y.at(p.p99))
 		}
 		// The legend has two columns.
 		column, row := 20+i%2*(chartWidth/2), 68+i/2*20

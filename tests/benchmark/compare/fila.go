@@ -20,6 +20,8 @@ import (
 const (
 	// The limits of protos/fila/v1/queue.proto.
 	tasksOfMessageMax = 1000
+	// Well below the limit of a request.
+	bytesOfMessageMax = 1 << 20
 	// How many tasks the worker takes before it has acknowledged them.
 	creditOfWorker = 2000
 )
@@ -137,7 +139,7 @@ func (q *filaQueue) enqueue(ctx context.Context, payload []byte) error {
 
 func (q *filaQueue) send(stream fila.QueueService_EnqueueStreamClient) error {
 	for sequence := uint64(1); ; sequence++ {
-		tasks := take(q.ctx, q.waiting, tasksOfMessageMax)
+		tasks := take(q.ctx, q.waiting, min(tasksOfMessageMax, bytesOfMessageMax/payloadBytes))
 		if tasks == nil {
 			return q.ctx.Err()
 		}
@@ -233,30 +235,23 @@ func queueName(l load) string {
 func startFilaLibrary(ctx context.Context, c *cluster) (target, error) {
 	servers, _, version, err := startFilaNodes(ctx, c)
 	return target{version, func(ctx context.Context, l load) (figures, error) {
-		bench := func(tasks int) (figures, error) {
-			arguments := []string{"--server", strings.Join(servers, ","), "bench", "--json", "--payload-bytes", strconv.Itoa(payloadBytes),
-				"--concurrency", strconv.Itoa(l.tasks), "--messages", strconv.Itoa(tasks)}
-			if l.cycle {
-				arguments = append(arguments, "--mode", "cycle")
-			}
-			out, err := output(ctx, nil, filepath.Join(c.programs, "fila"), arguments...)
-			if err != nil {
-				return figures{}, err
-			}
-			var found struct {
-				PerSecond float64 `json:"throughput_per_s"`
-				P50       float64 `json:"p50_ms"`
-				P99       float64 `json:"p99_ms"`
-			}
-			err = json.Unmarshal(out, &found)
-			return figures{found.PerSecond, duration(found.P50), duration(found.P99)}, err
+		arguments := []string{"--server", strings.Join(servers, ","), "bench", "--json", "--payload-bytes", strconv.Itoa(payloadBytes),
+			"--concurrency", strconv.Itoa(l.tasks), "--duration", measurementLength.String(),
+			"--warm-up", fmt.Sprintf("%dms", measurementLength.Milliseconds()/4)}
+		if l.cycle {
+			arguments = append(arguments, "--mode", "cycle")
 		}
-		// It wants a number of tasks, not a time. A short run to warm up tells how many fit.
-		warmUp, err := bench(200 + 20*l.tasks)
+		out, err := output(ctx, nil, filepath.Join(c.programs, "fila"), arguments...)
 		if err != nil {
 			return figures{}, err
 		}
-		return bench(l.tasks + int(warmUp.perSecond*measurementLength.Seconds()))
+		var found struct {
+			PerSecond float64 `json:"throughput_per_s"`
+			P50       float64 `json:"p50_ms"`
+			P99       float64 `json:"p99_ms"`
+		}
+		err = json.Unmarshal(out, &found)
+		return figures{found.PerSecond, duration(found.P50), duration(found.P99)}, err
 	}}, err
 }
 

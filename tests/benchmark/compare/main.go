@@ -20,10 +20,15 @@ import (
 
 // contender is a line of the table.
 type contender struct {
-	system  string // its name in --systems
+	system  string // its name in --systems, where the part before a dash is enough
 	title   string // %s is the version
 	promise string // what its confirmation means
 	start   func(context.Context, *cluster) (target, error)
+}
+
+func (c contender) family() string {
+	family, _, _ := strings.Cut(c.system, "-")
+	return family
 }
 
 // target is a running cluster.
@@ -52,14 +57,14 @@ type result struct {
 }
 
 var contenders = []contender{
-	{"fila", "Fila %s, plain gRPC", "synced to disk on a majority", startFila},
-	{"fila", "Fila %s, C++ library", "synced to disk on a majority", startFilaLibrary},
+	{"fila-grpc", "Fila %s, plain gRPC", "synced to disk on a majority", startFila},
+	{"fila-library", "Fila %s, C++ library", "synced to disk on a majority", startFilaLibrary},
 	{"rabbitmq", "RabbitMQ %s, quorum queue", "synced to disk on a majority; acks are not confirmed", startRabbitmq},
-	{"nats", "NATS %s JetStream, sync_interval: always", "synced to disk on a majority", startNatsAlways},
-	{"nats", "NATS %s JetStream, default settings", "in memory on a majority; synced every 2 minutes", startNatsDefault},
+	{"nats-syncs", "NATS %s JetStream, sync_interval: always", "synced to disk on a majority", startNatsAlways},
+	{"nats-defaults", "NATS %s JetStream, default settings", "in memory on a majority; synced every 2 minutes", startNatsDefault},
 }
 
-var loads = []load{{tasks: 1}, {tasks: 4}, {tasks: 16}, {tasks: 64}, {tasks: 256}, {tasks: 1000}, {tasks: 1000, cycle: true}}
+var loads []load
 
 func (l load) String() string {
 	if l.cycle {
@@ -81,13 +86,16 @@ func main() {
 	data := flag.String("data-dir", "", "")
 	chart := flag.String("chart", "", "")
 	programs := flag.String("programs", "", "folders with filad and fila, separated by commas")
-	inProgress := flag.String("in-progress", "", "measure only enqueues, with these numbers of tasks in progress")
+	inProgress := flag.String("in-progress", "", "the loads, such as 1,64,cycle-64")
 	jsonPath := flag.String("json", "", "")
+	flag.IntVar(&payloadBytes, "payload-bytes", 256, "")
 	flag.Parse()
-	if *inProgress != "" {
-		loads = slices.DeleteFunc(loads, func(l load) bool {
-			return l.cycle || !slices.Contains(strings.Split(*inProgress, ","), strconv.Itoa(l.tasks))
-		})
+	for word := range strings.SplitSeq(*inProgress, ",") {
+		digits, cycle := strings.CutPrefix(word, "cycle-")
+		tasks, _ := strconv.Atoi(digits) // ./run has checked it
+		if one := (load{tasks, cycle}); !slices.Contains(loads, one) {
+			loads = append(loads, one)
+		}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
@@ -117,10 +125,10 @@ func main() {
 func choose(systems, builds []string) []*result {
 	var results []*result
 	for _, one := range contenders {
-		if !slices.Contains(systems, one.system) {
+		if !slices.Contains(systems, one.system) && !slices.Contains(systems, one.family()) {
 			continue
 		}
-		if one.system != "fila" {
+		if one.family() != "fila" {
 			results = append(results, &result{one, "", map[load][]figures{}})
 			continue
 		}
@@ -144,8 +152,8 @@ func writeRounds(path string, results []*result) error {
 	for _, r := range results {
 		for _, l := range loads {
 			for round, f := range r.rounds[l] {
-				all = append(all, map[string]any{"title": r.title, "programs": r.programs, "promise": r.promise, "round": round,
-					"in_progress": l.tasks, "cycle": l.cycle, "throughput_per_s": f.perSecond, "p50_ms": ms(f.p50)})
+				all = append(all, map[string]any{"system": r.system, "title": r.title, "programs": r.programs, "promise": r.promise, "round": round,
+					"in_progress": l.tasks, "cycle": l.cycle, "throughput_per_s": f.perSecond, "p50_ms": ms(f.p50), "p99_ms": ms(f.p99)})
 			}
 		}
 	}

@@ -2,19 +2,25 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/binary"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 )
 
-const (
-	payloadBytes     = 256
-	answerSecondsMax = 30
-)
+const answerSecondsMax = 30
+
+var payloadBytes int
+
+// Each payload is another piece of these bytes, so that no system can compress it, alone or with its neighbours.
+var noise = func() []byte {
+	bytes := make([]byte, 8<<20)
+	rand.NewChaCha8([32]byte{}).Read(bytes)
+	return bytes
+}()
 
 // How long each load is measured. A quarter of that time goes before, to warm up.
 var measurementLength time.Duration
@@ -81,9 +87,9 @@ func drive(ctx context.Context, q queue, l load) (figures, error) {
 // run has one task after the other in progress, and records those that are finished between begin and end.
 func (c *caller) run(ctx context.Context, q queue, l load, begin, end time.Time) error {
 	payload := make([]byte, payloadBytes)
-	rand.Read(payload) // so that no system can compress it
-	binary.BigEndian.PutUint32(payload, c.number)
 	for sequence := uint32(1); ; sequence++ {
+		copy(payload, noise[rand.IntN(len(noise)-payloadBytes):])
+		binary.BigEndian.PutUint32(payload, c.number)
 		binary.BigEndian.PutUint32(payload[4:], sequence)
 		c.waiting.Store(sequence)
 		start := time.Now()

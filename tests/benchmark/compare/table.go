@@ -12,15 +12,16 @@ import (
 
 // drawTable returns a table in Markdown, aligned for the terminal as well.
 func drawTable(results []*result) string {
-	rows := [][]string{{"", "a confirmed task is", "one at a time", "16 in progress", "64 in progress", "1,000 in progress", "1,000 in progress, full cycle"}}
+	rows := [][]string{{"", "a confirmed task is"}}
+	for _, l := range loads {
+		rows[0] = append(rows[0], l.String())
+	}
 	for _, r := range results {
-		rate := func(f figures) float64 { return f.perSecond }
-		rows = append(rows, []string{r.title, r.promise,
-			spread(r.rounds[load{tasks: 1}], func(f figures) float64 { return ms(f.p50) }, " ms"),
-			spread(r.rounds[load{tasks: 16}], rate, "/s"),
-			spread(r.rounds[load{tasks: 64}], rate, "/s"),
-			spread(r.rounds[load{tasks: 1000}], rate, "/s"),
-			spread(r.rounds[load{tasks: 1000, cycle: true}], rate, "/s")})
+		row := []string{r.title, r.promise}
+		for _, l := range loads {
+			row = append(row, cellOf(r.rounds[l]))
+		}
+		rows = append(rows, row)
 	}
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
@@ -44,11 +45,15 @@ func drawTable(results []*result) string {
 	return text.String()
 }
 
+// cellOf returns the throughput, and the latency as median and p99.
+func cellOf(rounds []figures) string {
+	return fmt.Sprintf("%s; %s ms, p99 %s ms", spread(rounds, func(f figures) float64 { return f.perSecond }, "/s"),
+		number(median(sorted(rounds, func(f figures) float64 { return ms(f.p50) }))),
+		number(median(sorted(rounds, func(f figures) float64 { return ms(f.p99) }))))
+}
+
 // spread returns the median with minimum and maximum, such as "21,400/s (19,800–24,000)"; of a single round only its value.
 func spread(rounds []figures, value func(figures) float64, unit string) string {
-	if len(rounds) == 0 {
-		return "–"
-	}
 	values := sorted(rounds, value)
 	text := number(median(values)) + unit
 	if len(values) > 1 {

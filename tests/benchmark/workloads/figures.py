@@ -8,16 +8,13 @@ import os
 import pathlib
 import re
 import shutil
-import tempfile
-import time
 from typing import Any, ContextManager, Iterator, NamedTuple
 
-from .processes import FLOOR, TOP, Cluster, cluster_in, new_cluster, new_floor, output_of
+from .processes import (FLOOR, TOP, Cluster, cluster_in, go_program, new_cluster, new_distant_cluster, new_floor,
+                        output_of)
 
-BULK = TOP / "build/compare/bulk"
 TASKS_OF_GROUP = 12
 STORED_PAYLOAD_BYTES = 16  # the cost of a large store is in its keys
-LARGE_BYTES_IN_PROGRESS = 16 << 20
 
 
 @dataclasses.dataclass(frozen=True)
@@ -29,10 +26,23 @@ class Setup:
     stored: int  # tasks in the large store
     listed: int  # tasks that a filter has to scan
 
+    def compared(self, payload_bytes: int) -> pathlib.Path:
+        """Where compare/run leaves its figures."""
+        return self.data / f"compared-{payload_bytes}.json"
+
+
+class Load(NamedTuple):
+    """A measurement of compare/run."""
+
+    payload_bytes: int
+    in_progress: int
+    cycle: bool = False
+
 
 class Speed(NamedTuple):
     per_second: float
     median_ms: float
+    p99_ms: float
 
 
 class Backlog(NamedTuple):
@@ -43,17 +53,18 @@ class Backlog(NamedTuple):
 
 
 def speed_in(figures: dict[str, Any]) -> Speed:
-    return Speed(figures["throughput_per_s"], figures["p50_ms"])
+    return Speed(figures["throughput_per_s"], figures["p50_ms"], figures["p99_ms"])
 
 
 @functools.cache
-def build_bulk() -> None:
-    output_of("go", "build", "-C", TOP / "tests/benchmark/compare", "-o", BULK, "./bulk")
+def floor_of(setup: Setup, _round: int, round_trip_ms: int, *load: int) -> Speed:
+    """Measured once in each round, for all builds."""
+    with new_floor(setup.data, setup.port, round_trip_ms) as leader:
+        return speed_in(json.loads(output_of(FLOOR, "load", leader, setup.seconds, *load)))
 
 
 def bulk(cluster: Cluster, tasks: int, *options: object) -> float:
-    build_bulk()
-    return float(output_of(BULK, "--server", cluster.leader, "--tasks", tasks, *options))
+    return float(output_of(go_program("bulk"), "--server", cluster.leader, "--tasks", tasks, *options))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -63,24 +74,28 @@ class Round:
     setup: Setup
     programs: pathlib.Path
     number: int
-    compared: pathlib.Path  # the JSON of compare/run, if a row needs it
 
     def cluster(self, nodes: int = 3) -> ContextManager[Cluster]:
         return new_cluster(self.setup.data, self.programs, self.setup.port, nodes)
 
-    @functools.cache
-    def bench(self, mode: str, in_progress: int, *options: object) -> Speed:
+    def bench_on(self, nodes: ContextManager[Cluster], mode: str, in_progress: int, *options: object) -> Speed:
         milliseconds = round(self.setup.seconds * 1000)
-        with self.cluster() as cluster:
+        with nodes as cluster:
             return speed_in(json.loads(cluster.fila(
                 "bench", "--json", "--mode", mode, "--concurrency", in_progress, "--duration", f"{milliseconds}ms",
                 "--warm-up", f"{milliseconds // 4}ms", *options)))
 
     @functools.cache
-    def floor(self, in_progress: int, tasks_per_message: int = 1) -> Speed:
-        with new_floor(self.setup.data, self.setup.port) as leader:
-            return speed_in(json.loads(
-                output_of(FLOOR, "load", leader, self.setup.seconds, tasks_per_message, in_progress)))
+    def bench(self, mode: str, in_progress: int, *options: object) -> Speed:
+        return self.bench_on(self.cluster(), mode, in_progress, *options)
+
+    def distant(self, round_trip_ms: int, leader: int, in_progress: int, payload_bytes: int, *options: object) -> Speed:
+        nodes = new_distant_cluster(self.setup.data, self.programs, self.setup.port, round_trip_ms, leader)
+        return self.bench_on(nodes, "library", in_progress, "--payload-bytes", payload_bytes, *options)
+
+    def floor(self, in_progress: int, tasks_per_message: int = 1, payload_bytes: int = 256,
+              round_trip_ms: int = 0) -> Speed:
+        return floor_of(self.setup, self.number, round_trip_ms, tasks_per_message, in_progress, payload_bytes)
 
     @functools.cache
     def backlog(self, kind: str) -> Backlog:
@@ -92,11 +107,11 @@ class Round:
             return Backlog(bulk(cluster, tasks, *options), bulk(cluster, tasks, "--drain"))
 
     @functools.cache
-    def command_line(self) -> Backlog:
+    def command_line(self, *options: str) -> Backlog:
         tasks = self.setup.backlog
         with self.cluster() as cluster:
             return Backlog(tasks / cluster.seconds_of("enqueue", "--count", tasks, "x" * 256),
-                           tasks / cluster.seconds_of("work", "--count", tasks, "--parallel", 8))
+                           tasks / cluster.seconds_of("work", "--count", tasks, "--parallel", 8, *options))
 
     def python_worker(self) -> tuple[float, float]:
         """Tasks per second with the defaults, and with prefetch=500."""
@@ -105,20 +120,6 @@ class Round:
                              self.setup.backlog // 6, env={**os.environ, "FILA_SERVERS": cluster.leader})
         default, fixed = re.findall(r"(\d+) tasks/s", text)
         return float(default), float(fixed)
-
-    def large_megabytes_per_second(self, payload_bytes: int) -> float:
-        speed = self.bench("cycle", LARGE_BYTES_IN_PROGRESS // payload_bytes, "--payload-bytes", payload_bytes)
-        return speed.per_second * payload_bytes / 1e6
-
-    @functools.cache
-    def disk_megabytes_per_second(self) -> float:
-        block, blocks = os.urandom(1_000_000), 256
-        with tempfile.TemporaryFile(dir=self.setup.data, buffering=0) as file:
-            began = time.monotonic()
-            for _ in range(blocks):
-                file.write(block)
-            os.fdatasync(file.fileno())
-            return blocks / (time.monotonic() - began)
 
     @contextlib.contextmanager
     def filled_node(self, tasks: int, *options: str) -> Iterator[Cluster]:
@@ -148,10 +149,9 @@ class Round:
         with self.filled_node(self.setup.listed) as cluster:
             return self.setup.listed / cluster.seconds_of("task", "list", "--queue", "stored", "--header", "no=such")
 
-    def against_others(self, in_progress: int) -> tuple[Speed, Speed]:
-        """Fila through plain gRPC, and the best figures of the other systems that sync."""
-        lines = [line for line in json.loads(self.compared.read_text()) if line["promise"].startswith("synced")
-                 and (line["round"], line["in_progress"], line["cycle"]) == (self.number, in_progress, False)]
-        ours = next(line for line in lines if line["programs"] == str(self.programs) and "plain" in line["title"])
-        others = [speed_in(line) for line in lines if not line["programs"]]
-        return speed_in(ours), Speed(max(one.per_second for one in others), min(one.median_ms for one in others))
+    def compared_at(self, system: str, load: Load) -> Speed:
+        """`system` is a line of compare/run's table."""
+        wanted = (system, self.number, load.in_progress, load.cycle)
+        return speed_in(next(line for line in json.loads(self.setup.compared(load.payload_bytes).read_text())
+                             if (line["system"], line["round"], line["in_progress"], line["cycle"]) == wanted
+                             and line["programs"] in ("", str(self.programs))))

@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import functools
 import json
 import pathlib
 import subprocess
@@ -27,11 +28,18 @@ def output_of(*command: object, env: Optional[dict[str, str]] = None) -> str:
     return done.stdout
 
 
+@functools.cache
+def go_program(name: str) -> pathlib.Path:
+    program = TOP / "build/compare" / name
+    output_of("go", "build", "-C", TOP / "tests/benchmark/compare", "-o", program, f"./{name}")
+    return program
+
+
 @contextlib.contextmanager
 def running(commands: list[list[object]], folder: pathlib.Path) -> Iterator[list[subprocess.Popen[bytes]]]:
     """Runs the commands side by side. Their output goes to a file in `folder`."""
     with contextlib.ExitStack() as stack:
-        log = stack.enter_context((folder / "log").open("wb"))
+        log = stack.enter_context((folder / "log").open("ab"))
         processes = []
         for command in commands:
             processes.append(subprocess.Popen([str(word) for word in command], stdout=log, stderr=log))
@@ -87,14 +95,43 @@ def new_cluster(data: pathlib.Path, programs: pathlib.Path, port: int, nodes: in
 
 
 @contextlib.contextmanager
-def new_floor(data: pathlib.Path, port: int) -> Iterator[str]:
+def delayed(port: int, round_trip_ms: int, folder: pathlib.Path) -> Iterator[list[str]]:
+    """Yields addresses that reach `port` and the next two over links with this round trip."""
+    near, far = ([f"127.0.0.1:{first + node}" for node in range(3)] for first in (port, port + 3))
+    if not round_trip_ms:
+        yield near
+        return
+    with running([[go_program("delay"), f"{round_trip_ms}ms", *map("=".join, zip(far, near))]], folder):
+        yield far
+
+
+@contextlib.contextmanager
+def new_distant_cluster(data: pathlib.Path, programs: pathlib.Path, port: int, round_trip_ms: int,
+                        leader: int) -> Iterator[Cluster]:
+    """Only the links between the nodes are delayed. The client is next to the leader."""
+    with tempfile.TemporaryDirectory(dir=data) as folder, delayed(port, round_trip_ms, pathlib.Path(folder)) as far:
+        nodes = harness.cluster.Cluster(programs=programs, folder=pathlib.Path(folder), ports=range(port, port + 3),
+                                        flags=("--http_port", 0, "--preempt", "false"))
+        with contextlib.closing(nodes):
+            for node in nodes.ids:
+                nodes.start(node, peers=dict(zip(nodes.ids, far)))
+            cluster = Cluster(programs, nodes.address(leader))
+            wait_until(f"node {leader} leads",
+                       lambda: nodes.run("cluster", "transfer", f"--to={leader}").returncode == 0
+                       and cluster.is_led_by(leader))
+            nodes.check_running()
+            yield cluster
+
+
+@contextlib.contextmanager
+def new_floor(data: pathlib.Path, port: int, round_trip_ms: int = 0) -> Iterator[str]:
     """Yields the leader's address."""
     if not FLOOR.exists():
         raise Failure("the floor is not built: cmake --preset release -DFILA_TESTS=ON && "
                       "ninja -C build/release bench_floor")
     leader, *followers = (f"127.0.0.1:{port + node}" for node in range(3))
-    with tempfile.TemporaryDirectory(dir=data) as name:
+    with tempfile.TemporaryDirectory(dir=data) as name, delayed(port, round_trip_ms, pathlib.Path(name)) as far:
         folder = pathlib.Path(name)
         commands: list[list[object]] = [[FLOOR, "node", address, folder / address] for address in followers]
-        with running([*commands, [FLOOR, "node", leader, folder / leader, *followers]], folder):
+        with running([*commands, [FLOOR, "node", leader, folder / leader, *far[1:]]], folder):
             yield leader

@@ -1,64 +1,114 @@
 """The workloads, each with its reference and its target."""
 
 import dataclasses
-from typing import Callable, Optional
+from typing import Callable, NamedTuple, Optional
 
-from .figures import Round
+from .figures import Load, Round, Speed
 
-Pair = tuple[float, Optional[float]]  # a figure and its reference
+KIB = 1 << 10
+NATS = ("nats-defaults", "NATS without syncs")
+RABBITMQ = ("rabbitmq", "RabbitMQ")
+
+
+class Found(NamedTuple):
+    figure: float
+    reference: Optional[float] = None
+    speed: Optional[Speed] = None  # for the latencies, where single tasks are timed
 
 
 @dataclasses.dataclass(frozen=True)
 class Row:
     name: str
     workload: str
-    target: str
-    measure: Callable[[Round], Pair]
+    reference: str
+    target: Optional[float]  # for the ratio: the most for a time, otherwise the least
+    measure: Callable[[Round], Found]
     unit: str = "/s"
-    compared_at: int = 0  # tasks in progress, if the figures come from compare/run
+    compared: Optional[tuple[str, Load]] = None  # what compare/run has to measure besides Fila
 
 
-def drain(kind: str) -> Callable[[Round], Pair]:
-    return lambda r: (r.backlog(kind).drain, r.backlog("plain").drain)
+def rate(ours: Speed, theirs: Optional[Speed] = None, scale: float = 1) -> Found:
+    return Found(ours.per_second * scale, theirs.per_second * scale if theirs else None, ours)
 
 
-def large(payload_bytes: int) -> Callable[[Round], Pair]:
-    # Three nodes write each payload to one disk.
-    return lambda r: (r.large_megabytes_per_second(payload_bytes), r.disk_megabytes_per_second() / 3)
+def median(ours: Speed, theirs: Speed) -> Found:
+    return Found(ours.median_ms, theirs.median_ms, ours)
 
 
-def streams(in_progress: int) -> Callable[[Round], Pair]:
-    return lambda r: (r.against_others(in_progress)[0].per_second, r.against_others(in_progress)[1].per_second)
+def p99(ours: Speed, theirs: Speed) -> Found:
+    return Found(ours.p99_ms, theirs.p99_ms, ours)
+
+
+def drain(kind: str, what: str) -> Row:
+    return Row(f"{kind}-drain", f"draining {what}", "plain tasks", 0.8,
+               lambda r: Found(r.backlog(kind).drain, r.backlog("plain").drain))
+
+
+def large(name: str, size: str, payload_bytes: int) -> Row:
+    tasks = (16 << 20) // payload_bytes
+    return Row(name, f"{size}, full cycle, 16 MiB in progress", "the floor's enqueues", None,
+               lambda r: rate(r.bench("cycle", tasks, "--payload-bytes", payload_bytes),
+                              r.floor(tasks, 1, payload_bytes), payload_bytes / 1e6), " MB/s")
+
+
+def other(name: str, workload: str, system: tuple[str, str], target: float, load: Load,
+          figure: Callable[[Speed, Speed], Found] = rate) -> Row:
+    return Row(f"others-{name}", workload, system[1], target,
+               lambda r: figure(r.compared_at("fila-grpc", load), r.compared_at(system[0], load)),
+               "/s" if figure is rate else " ms", (system[0], load))
+
+
+def links(ms: int) -> list[Row]:
+    """A node opens the connections to higher ids. So node 3 sends entries to gRPC's clients, node 1 to its servers."""
+    def latency(tasks: int) -> Row:
+        return Row(f"links-{ms}-{tasks}", f"{ms} ms apart, {tasks:,} in progress, median", "the round trip", None,
+                   lambda r: median(r.distant(ms, 3, tasks, 256), Speed(0, ms, ms)), " ms")
+
+    def volume(leader: int) -> Row:
+        return Row(f"links-{ms}-node{leader}", f"{ms} ms apart, 256 of 64 KiB in progress, node {leader} leads",
+                   "the floor", None, lambda r: rate(r.distant(ms, leader, 256, 64 * KIB),
+                                                     r.floor(256, 1, 64 * KIB, ms), 64 * KIB / 1e6), " MB/s")
+
+    steady = Row(f"links-{ms}-steady", f"{ms} ms apart, 2,000 tasks a second, median", "the round trip", None,
+                 lambda r: median(r.distant(ms, 3, 1000, 256, "--rate", 2000), Speed(0, ms, ms)), " ms")
+    return [latency(1), latency(64), steady, volume(3), volume(1)]
 
 
 ROWS = [
-    Row("plain-add", "adding plain tasks", "", lambda r: (r.backlog("plain").add, None)),
-    Row("plain-drain", "draining them", "", lambda r: (r.backlog("plain").drain, None)),
-    Row("plain-cycle", "full cycle, 1,000 in progress", "", lambda r: (r.bench("cycle", 1000).per_second, None)),
-    Row("ordered-drain", "draining ordered groups / plain tasks", "0.7", drain("ordered")),
-    Row("groups-drain", "draining unordered groups / plain tasks", "0.7", drain("groups")),
-    Row("priorities-drain", "draining ten priorities / plain tasks", "0.8", drain("priorities")),
-    Row("ordered-add", "adding to ordered groups / plain tasks", "0.8",
-        lambda r: (r.backlog("ordered").add, r.backlog("plain").add)),
-    Row("random-ids", "random ids, large / empty store", "0.8", Round.random_ids),
-    Row("large-64k", "64 KiB, full cycle / a third of the disk", "0.6", large(64 << 10), " MB/s"),
-    Row("large-1m", "1 MB, full cycle / a third of the disk", "0.6", large(1_000_000), " MB/s"),
-    Row("python", "Python worker, defaults / `prefetch=500`", "0.6", Round.python_worker),
-    Row("list", "tasks that a filter scans", "", lambda r: (r.tasks_filtered_per_second(), None)),
-    Row("work", "`fila work` / `fila enqueue`", "0.5", lambda r: (r.command_line().drain, r.command_line().add)),
-    Row("queues", "1,000 queues / one", "0.5",
-        lambda r: (r.bench("library", 1000, "--queues", 1000).per_second, r.bench("library", 1000).per_second)),
-    Row("single", "one at a time, median / floor", "≤ 1.3",
-        lambda r: (r.bench("stream", 1).median_ms, r.floor(1).median_ms), " ms"),
-    Row("unary", "64 unary calls / floor", "0.5", lambda r: (r.bench("unary", 64).per_second, r.floor(64).per_second)),
-    Row("library-1000", "library, 1,000 in progress / floor", "0.7",
-        lambda r: (r.bench("library", 1000).per_second, r.floor(1000, 10).per_second)),
-    Row("library-4000", "library, 4,000 / floor", "0.7",
-        lambda r: (r.bench("library", 4000).per_second, r.floor(4000, 10).per_second)),
-    Row("batches", "batches of 100 / floor", "0.5",
-        lambda r: (r.bench("batch", 10_000).per_second, r.floor(10_000, 100).per_second)),
-    Row("others-1", "one at a time, median / best other", "≤ 1",
-        lambda r: (r.against_others(1)[0].median_ms, r.against_others(1)[1].median_ms), " ms", compared_at=1),
-    Row("others-16", "plain gRPC, 16 in progress / best other", "1.5", streams(16), compared_at=16),
-    Row("others-64", "plain gRPC, 64 / best other", "1.5", streams(64), compared_at=64),
+    Row("plain-add", "adding plain tasks", "", None, lambda r: Found(r.backlog("plain").add)),
+    Row("plain-drain", "draining them", "", None, lambda r: Found(r.backlog("plain").drain)),
+    Row("plain-cycle", "full cycle, 1,000 in progress", "", None, lambda r: rate(r.bench("cycle", 1000))),
+    drain("ordered", "ordered groups"),
+    drain("groups", "unordered groups"),
+    drain("priorities", "ten priorities"),
+    Row("ordered-add", "adding to ordered groups", "plain tasks", 0.8,
+        lambda r: Found(r.backlog("ordered").add, r.backlog("plain").add)),
+    Row("random-ids", "one node, adding random ids to a large store", "an empty store", 0.8,
+        lambda r: Found(*r.random_ids())),
+    large("large-64k", "64 KiB", 64 * KIB),
+    large("large-1m", "1 MB", 1_000_000),
+    Row("python", "Python worker with its defaults", "`prefetch=500`", 0.6, lambda r: Found(*r.python_worker())),
+    Row("list", "one node, tasks that a filter scans", "", None, lambda r: Found(r.tasks_filtered_per_second())),
+    Row("work", "`fila work`", "`fila enqueue`", 0.5, lambda r: Found(r.command_line().drain, r.command_line().add)),
+    Row("work-json", "`fila work --json`", "`fila work`", 0.8,
+        lambda r: Found(r.command_line("--json").drain, r.command_line().drain)),
+    Row("queues", "adding to 1,000 queues", "one queue", 0.5,
+        lambda r: rate(r.bench("library", 1000, "--queues", 1000), r.bench("library", 1000))),
+    Row("single", "one at a time, median", "the floor", 1.3, lambda r: median(r.bench("stream", 1), r.floor(1)), " ms"),
+    Row("unary", "64 unary calls in progress", "the floor", 0.5, lambda r: rate(r.bench("unary", 64), r.floor(64))),
+    Row("library-1000", "library, 1,000 in progress", "the floor", 0.7,
+        lambda r: rate(r.bench("library", 1000), r.floor(1000, 10))),
+    Row("library-4000", "library, 4,000 in progress", "the floor", 0.7,
+        lambda r: rate(r.bench("library", 4000), r.floor(4000, 10))),
+    Row("batches", "batches of 100, 10,000 in progress", "the floor", 0.5,
+        lambda r: rate(r.bench("batch", 10_000), r.floor(10_000, 100))),
+    other("1", "256 bytes, one at a time, median", RABBITMQ, 1, Load(256, 1), median),
+    other("16", "256 bytes, 16 in progress", NATS, 1.2, Load(256, 16)),
+    other("64", "256 bytes, 64 in progress", NATS, 1.2, Load(256, 64)),
+    other("64-p99", "256 bytes, 64 in progress, p99", NATS, 1, Load(256, 64), p99),
+    other("large", "64 KiB, 64 in progress", NATS, 1.2, Load(64 * KIB, 64)),
+    other("large-cycle", "64 KiB, 64 in progress, full cycle", NATS, 1.2, Load(64 * KIB, 64, cycle=True)),
+    other("large-p99", "64 KiB, one at a time, p99", RABBITMQ, 1, Load(64 * KIB, 1), p99),
+    *links(2),
+    *links(20),
 ]
