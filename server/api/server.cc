@@ -94,18 +94,17 @@ class GrpcApiServer final : public ApiServer {
 
   absl::Status Serve(ApiServerOptions options) {
     grpc::ServerBuilder builder;
-    if (options.configure) options.configure(&builder);
-    Configure(&builder);
+    Configure(options, &builder);
     builder.AddChannelArgument(GRPC_ARG_HTTP2_BDP_PROBE, 0);
     builder.AddChannelArgument(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kUnreadBytesMax);
     RegisterPublicServices(&builder);
-    for (grpc::Service* service : options.extra_services) builder.RegisterService(service);
     clients_ = builder.experimental().AddExternalConnectionAcceptor(
         kFromDescriptor, options.credentials != nullptr ? options.credentials : grpc::InsecureServerCredentials());
     const std::vector<int64_t> others = connections::StreamMeter::Servers();
     server_ = builder.BuildAndStart();
-    if (server_ == nullptr || !ServePeers(options))
+    if (server_ == nullptr || !ServePeers(options)) {
       return absl::InternalError("cannot serve gRPC; see the lines above");
+    }
     return Accept(std::move(options), others);
   }
 
@@ -164,9 +163,7 @@ class GrpcApiServer final : public ApiServer {
   bool ServePeers(const ApiServerOptions& options) {
     if (options.extra_services.empty() && options.peer_credentials == nullptr) return true;
     grpc::ServerBuilder builder;
-    if (options.configure) options.configure(&builder);
-    Configure(&builder);
-    for (grpc::Service* service : options.extra_services) builder.RegisterService(service);
+    Configure(options, &builder);
     if (options.peer_credentials != nullptr) {
       RegisterPublicServices(&builder);  // only a node's certificate gets here
       peers_ = builder.experimental().AddExternalConnectionAcceptor(kFromDescriptor, options.peer_credentials);
@@ -178,7 +175,9 @@ class GrpcApiServer final : public ApiServer {
     return peer_server_ != nullptr;
   }
 
-  void Configure(grpc::ServerBuilder* builder) {
+  void Configure(const ApiServerOptions& options, grpc::ServerBuilder* builder) {
+    if (options.configure) options.configure(builder);
+    for (grpc::Service* service : options.extra_services) builder->RegisterService(service);
     builder->AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, connections::kStreamsPerConnectionMax);
     builder->AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kHandshakeTimeoutMs);
     builder->AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveTimeMs);

@@ -15,6 +15,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "common/peer_mark.h"
 #include "grpcpp/version_info.h"
 #include "tests/integration/cluster.h"
 #include "tests/support/http_get.h"
@@ -264,13 +265,15 @@ TEST_P(HostileStreams, OpenedAndResetInALoopAreRefusedWithoutHarmToOthers) {
 INSTANTIATE_TEST_SUITE_P(Methods, HostileStreams, ::testing::Values(kUnary, kStreaming),
                          [](const auto& method) { return method.param == kUnary ? "Unary" : "Streaming"; });
 
-TEST(Hostile, TheOpenStreamsOfAnAddressAreLimited) {
-  Cluster cluster(1);
-  StartOne(&cluster, {"--streams_per_address_max", "2000"});
+void ExpectOpenStreamsLimited(int nodes, const std::string& greeting, const char* method) {
+  Cluster cluster(nodes);
+  cluster.set_flags({"--streams_per_address_max", "2000"});
+  cluster.StartAll();
+  ASSERT_NE(cluster.WaitForLeader(), 0);
   Bystander bystander(&cluster);
-  std::vector<RawSocket> sockets = OpenMany(cluster.port(1), "127.0.0.2", 10, Http2Greeting());
+  std::vector<RawSocket> sockets = OpenMany(cluster.port(1), "127.0.0.2", 10, greeting);
   for (RawSocket& socket : sockets) {
-    Http2Calls calls(kUnary);
+    Http2Calls calls(method);
     std::string frames;
     for (int i = 0; i < 400; ++i) frames += calls.Open();
     socket.Send(frames);
@@ -279,6 +282,14 @@ TEST(Hostile, TheOpenStreamsOfAnAddressAreLimited) {
   bystander.AwaitCalls(20);
   EXPECT_GT(CountOpen(&sockets), 0U) << "some may stay";
   EXPECT_GE(Refused(&cluster, "streams"), 5);
+}
+
+TEST(Hostile, TheOpenStreamsOfAnAddressAreLimited) { ExpectOpenStreamsLimited(1, Http2Greeting(), kUnary); }
+
+TEST(Hostile, TheMarkOfANodeAllowsNoMoreStreams) {
+  const std::string mark = {0, 1, 0, 0, kPeerHeaderTableBytes >> 8, kPeerHeaderTableBytes & 0xFF};
+  ExpectOpenStreamsLimited(3, std::string(kHttp2Preface) + Http2Frame(4, 0, 0, mark),
+                           "/fila.peer.v1.RollCallService/RollCall");
 }
 
 TEST(Hostile, AClientThatCancelsAllItsCallsIsNotTakenForAnAttacker) {
