@@ -65,7 +65,7 @@ absl::StatusOr<size_t> File::ReadAt(uint64_t offset, char* into, size_t size) co
   return done;
 }
 
-void File::DropCache() const { posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED); }
+void File::DropCache(uint64_t bytes) const { posix_fadvise(fd_, 0, static_cast<off_t>(bytes), POSIX_FADV_DONTNEED); }
 
 Disk& Disk::Real() {
   static Disk& disk = *new Disk;

@@ -33,8 +33,8 @@ class File {
   // Reads `size` bytes, or fewer at the end of the file. Thread-safe.
   absl::StatusOr<size_t> ReadAt(uint64_t offset, char* into, size_t size) const;
 
-  // Drops the file from the page cache, so that the next read comes from the disk.
-  void DropCache() const;
+  // Drops the file's first `bytes` (0: all) from the page cache, so that the next read comes from the disk.
+  void DropCache(uint64_t bytes = 0) const;
 
  private:
   int fd_ = -1;

@@ -1,7 +1,5 @@
 #include "server/journal/frame_writer.h"
 
-#include <fcntl.h>
-
 #include <cstring>
 #include <utility>
 
@@ -79,7 +77,7 @@ absl::Status FrameWriter::Write(std::vector<Slot> slots, const std::vector<std::
   if (retry) {
     supply_.Prepare(active_.key.id + 1);
     // Synced frames are rarely read again, and the kernel can use their pages for the next ones.
-    posix_fadvise(active_.file.fd(), 0, static_cast<off_t>(offset_), POSIX_FADV_DONTNEED);
+    active_.file.DropCache(offset_);
   }
   offset_ += frame.length;
   ++sequence_;
