@@ -68,6 +68,25 @@ TEST(Gathering, RarelyDelaysProducersThatDoNotComeBack) {
   EXPECT_LE(held, 20);
 }
 
+TEST(Gathering, RarelyDelaysASteadyFlow) {
+  constexpr int64_t kTasks = 20'000;
+  constexpr int64_t kTasksUntilAnswer = 7;
+  Gathering gathering(absl::Milliseconds(4));
+  size_t waiting = 0;
+  int held = 0;
+  for (int64_t task = 1; task <= kTasks; ++task) {  // a batch has the number of its last task
+    const absl::Time now = AtMicros(500 * task);
+    if (task > kTasksUntilAnswer) gathering.OnAnswered(static_cast<LogIndex>(task - kTasksUntilAnswer), now);
+    if (gathering.Holds(100 * ++waiting, now)) {
+      ++held;
+      continue;
+    }
+    gathering.OnProposed({.index = static_cast<LogIndex>(task), .calls = waiting, .enqueue_bytes = 100 * waiting}, now);
+    waiting = 0;
+  }
+  EXPECT_LT(held, kTasks / 10);
+}
+
 TEST(PrepareTimer, AFollowerThatStopsAnsweringLooksSlowerAndSlower) {
   PrepareTimer timer;
   timer.OnSent(1, AtMicros(0));

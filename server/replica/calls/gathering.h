@@ -6,7 +6,8 @@
 // answer to that batch, and then at most as long as the batch took.
 //
 // Other producers don't come back, and holding only delays them. So after each wait in vain, it holds nothing for twice
-// as many batches as the last time.
+// as many batches as the last time. A wait that succeeds halves that pause, unless much arrived before the answer: a
+// steady flow fills a batch too, but gains nothing from it.
 #ifndef FILA_SERVER_REPLICA_CALLS_GATHERING_H_
 #define FILA_SERVER_REPLICA_CALLS_GATHERING_H_
 
@@ -39,12 +40,14 @@ class Gathering {
   bool Holds(uint64_t waiting_bytes, absl::Time now) {
     if (paused_batches_ > 0) return false;
     expected_bytes_ = std::max(expected_bytes_, waiting_bytes + unanswered_.enqueue_bytes);
+    if (unanswered_.index != 0) early_bytes_ = waiting_bytes;
     const bool complete = waiting_bytes >= expected_bytes_ - expected_bytes_ / 8;  // sizes vary a little
     if (!complete && now < until_) {
       holding_ = true;
       return true;
     }
-    if (holding_ && complete) next_pause_ = std::max(next_pause_ / 2, uint32_t{1});
+    const bool came_back = complete && early_bytes_ <= expected_bytes_ / 4;
+    if (holding_ && came_back) next_pause_ = std::max(next_pause_ / 2, uint32_t{1});
     if (holding_ && !complete) paused_batches_ = next_pause_ = std::min(2 * next_pause_, kPauseBatchesMax);
     holding_ = false;
     return false;
@@ -54,6 +57,7 @@ class Gathering {
     if (paused_batches_ > 0) --paused_batches_;
     holding_ = false;
     unanswered_ = batch;
+    early_bytes_ = 0;
     // A lone producer has nobody to wait for, even if its next task is smaller.
     expected_bytes_ = batch.calls > 1 ? batch.enqueue_bytes : 0;
     proposed_at_ = now;
@@ -75,6 +79,7 @@ class Gathering {
   Batch unanswered_;  // the last batch, until it is answered
   absl::Time proposed_at_;
   uint64_t expected_bytes_ = 0;
+  uint64_t early_bytes_ = 0;  // arrived before the last batch was answered
   bool holding_ = false;
   absl::Time until_ = absl::InfinitePast();
   uint32_t paused_batches_ = 0;
