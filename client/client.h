@@ -79,7 +79,8 @@ struct Options {
   std::shared_ptr<const Security> security = nullptr;  // null: no TLS and no token
   size_t outstanding_calls_max = 10'000;  // unanswered enqueues; at the limit, Enqueue waits and EnqueueAsync fails
   size_t outstanding_bytes_max = size_t{64} << 20;  // the same limit in bytes, with ids and headers
-  size_t messages_in_flight_max = 4;                // unanswered messages of batched enqueues
+  // Unanswered messages of batched enqueues. 0: four, and up to 64 small ones if answers take long.
+  size_t messages_in_flight_max = 0;
   // Called when calls have been waiting for a second, once per wait, with a reason for people to read. Runs on a thread
   // of the library; the rules for callbacks apply.
   std::function<void(const std::string&)> on_wait = nullptr;

@@ -16,6 +16,12 @@ using std::chrono::steady_clock;
 constexpr size_t kMessageTasksMax = 1000;  // the most that a node accepts (queue.proto)
 // With many queues, more messages than usual are in flight. A node reads up to 1,024 before it answers.
 constexpr size_t kMessagesMax = 1000;
+// By default, a few messages are sent at once. Over a long link, these are all on their way most of the time, so more
+// follow at intervals. That stops with a large backlog, which would only wait in the node instead.
+constexpr size_t kPromptMessages = 4;
+constexpr size_t kPacedMessagesMax = 64;
+constexpr size_t kPacedBacklogBytesMax = size_t{1} << 20;
+constexpr std::chrono::milliseconds kPace{2};
 // A larger task would break the stream for all tasks. The node's own limit is lower.
 constexpr size_t kTaskBytesMax = (size_t{4} << 20) - (size_t{64} << 10);
 constexpr size_t kTaskOverheadBytes = 64;                  // per task, in addition to its contents
@@ -81,7 +87,10 @@ absl::Status EnqueuePipeline::AwaitRoom(Lock& lock, size_t bytes, SteadyTime dea
 void EnqueuePipeline::Pump(Lock& lock) {
   if (stopping_ || !backlog_.has_waiting() || opening_ || pausing_ || draining_) return;
   if (stream_ == nullptr) return WantStream();
-  if (stream_->closed || stream_->ended || stream_->writing || !MaySend()) return;
+  if (stream_->closed || stream_->ended || stream_->writing) return;
+  const SteadyTime now = steady_clock::now();
+  if (const SteadyTime next = NextMessageAt(); now < next) return PumpAt(next);
+  sent_at_ = now;
   const v1::EnqueueStreamRequest* request = backlog_.Compose(cautious_ ? 1 : kMessageTasksMax);
   const std::shared_ptr<EnqueueStreamCall> stream = stream_;
   stream->writing = true;
@@ -93,9 +102,24 @@ void EnqueuePipeline::Pump(Lock& lock) {
 
 // Waiting makes the next message larger. That is no use to a queue that has none in flight: its tasks would only wait
 // for those of others.
-bool EnqueuePipeline::MaySend() const {
-  if (cautious_) return backlog_.in_flight() == 0;
-  return backlog_.in_flight() < (backlog_.next_is_idle() ? kMessagesMax : core_.options.messages_in_flight_max);
+SteadyTime EnqueuePipeline::NextMessageAt() const {
+  const auto below = [this](size_t most) {
+    return backlog_.in_flight() < most ? SteadyTime::min() : SteadyTime::max();
+  };
+  if (cautious_) return below(1);
+  if (backlog_.next_is_idle()) return below(kMessagesMax);
+  if (core_.options.messages_in_flight_max != 0) return below(core_.options.messages_in_flight_max);
+  const bool paced = backlog_.in_flight() < kPacedMessagesMax && backlog_.bytes() < kPacedBacklogBytesMax;
+  return std::min(below(kPromptMessages), paced ? sent_at_ + kPace : SteadyTime::max());
+}
+
+void EnqueuePipeline::PumpAt(SteadyTime when) {
+  if (when == SteadyTime::max() || std::exchange(pacing_, true)) return;
+  core_.loop.At(when, [this] {
+    Lock lock(mutex_);
+    pacing_ = false;
+    Pump(lock);
+  });
 }
 
 void EnqueuePipeline::WantStream() {

@@ -53,7 +53,8 @@ class EnqueuePipeline {
 
   // Sends as much as the limits allow. Opens a stream if there is none. Unlocks while it calls gRPC.
   void Pump(Lock& lock);
-  bool MaySend() const;
+  SteadyTime NextMessageAt() const;
+  void PumpAt(SteadyTime when);
   void WantStream();
   void OpenStream(const Node::Ptr& node);
   void CloseStream(Lock& lock);
@@ -89,6 +90,8 @@ class EnqueuePipeline {
   bool draining_ = false;  // another node was chosen, or the files were renewed: send nothing more on this stream
   bool cautious_ = false;  // sends one task at a time, to find the one that broke the last stream
   bool pausing_ = false;
+  bool pacing_ = false;  // PumpAt has set a timer
+  SteadyTime sent_at_;   // of the last message
   Backoff backoff_;
   SteadyTime next_expiry_ = SteadyTime::max();
 };

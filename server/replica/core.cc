@@ -287,6 +287,7 @@ absl::Time Replica::Impl::NextWake() const {
   }
   if (Leading()) {
     if (leadership()->superseded_at) sooner(*leadership()->superseded_at);
+    sooner(NextBatchAt());
     for (const auto& [id, peer] : peers_) {
       sooner(links_.monitor().LinkUpUntil(id));  // the quorum may be lost then
       if (peer.next <= log_.last_index()) sooner(peer.timer.last_sent_at() + options_.gather_interval);

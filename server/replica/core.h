@@ -353,6 +353,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void ProposeWhenDue();
   LogPosition Propose(EntryKind kind, std::string body);
   bool WindowOpen() const override;
+  absl::Time NextBatchAt() const;
   uint32_t ReplicasSynced(LogIndex index) const override;
   absl::Time AtClusterTime(int64_t cluster_us) const override { return clock_.MonotonicAt(cluster_us); }
 

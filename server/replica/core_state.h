@@ -131,6 +131,7 @@ struct Leadership {
   std::optional<absl::Time> superseded_at = std::nullopt;
   std::optional<peer::v1::HandoverReason> handed_over = std::nullopt;  // set if leadership came by a HANDOVER
   bool put_off_traced = false;
+  absl::Time proposed_at = absl::InfinitePast();  // of its last entry
 };
 
 // A leader that is handing over. It takes no new calls in the meantime.

@@ -85,6 +85,7 @@ LogPosition Replica::Impl::Propose(EntryKind kind, std::string body) {
                            .cluster_time_us = stamp},
                           std::move(body));
   MarkIfResized(entry);
+  leadership()->proposed_at = now_.monotonic;
   log_.Append(entry);
   WriteToJournal(AppendEntry{.entry = std::move(entry), .commit = commit_});
   return {.index = log_.last_index(), .hash = log_.last_hash()};
@@ -115,9 +116,24 @@ uint32_t Replica::Impl::ReplicasSynced(LogIndex index) const {
   return std::max(synced, static_cast<uint32_t>(Quorum()));
 }
 
-bool Replica::Impl::WindowOpen() const {
+// Rule 10: when the uncommitted batches allow another one. A paced batch helps only if the leader's own disk is idle.
+// It needs room for a full one, so pacing puts no more bytes in flight.
+absl::Time Replica::Impl::NextBatchAt() const {
+  const Limits& limits = options_.limits;
   const LogIndex uncommitted = log_.last_index() - commit_;
-  if (uncommitted >= options_.limits.batches_in_flight) return false;
+  if (uncommitted < limits.batches_in_flight) return absl::InfinitePast();
+  if (!Serving() || uncommitted >= limits.batches_in_flight + limits.paced_batches ||
+      SyncedLast() < log_.last_index()) {
+    return absl::InfiniteFuture();
+  }
+  uint64_t bytes = limits.batch_bytes;
+  for (LogIndex index = commit_ + 1; index <= log_.last_index(); ++index) bytes += log_.At(index).header.size;
+  if (bytes > limits.batches_in_flight * limits.batch_bytes) return absl::InfiniteFuture();
+  return leadership()->proposed_at + limits.paced_interval;
+}
+
+bool Replica::Impl::WindowOpen() const {
+  if (now_.monotonic < NextBatchAt()) return false;
   const LogIndex unsynced = log_.last_index() - SyncedLast();
   if (unsynced >= std::max(options_.limits.entries_unsynced, options_.limits.batches_in_flight)) return false;
   return to_apply_.HasRoom(options_.limits);

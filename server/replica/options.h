@@ -25,6 +25,9 @@ struct Limits {
   uint32_t batch_rows = 0;  // Batch.rows_max
   // Proposed and not yet committed. Enough to keep busy during a sync, and few enough that batches grow under load.
   uint64_t batches_in_flight = 4;
+  // Over a long link, those are all on their way most of the time. So many more can follow, one per interval.
+  uint64_t paced_batches = 60;
+  absl::Duration paced_interval = absl::Milliseconds(1);
   // Unfinished enqueues that a node takes on, in the unit of CallTable::enqueue_work. Less if they take too long.
   AimdLimit::Range enqueue_work = {.least = 1 << 20, .first = 16 << 20, .most = 128 << 20, .step = 1 << 20};
   // How many entries the leader's log may run ahead of its own disk, while the others commit them (rule 11).

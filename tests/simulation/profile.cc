@@ -53,6 +53,7 @@ void SetLimits(Profile* profile, Random* random) {
   sometimes(&limits.body_bytes_kept, 0, 2000);
   sometimes(&limits.identities_kept, 1, 30);
   sometimes(&limits.batch_rows, 1, 30);
+  limits.paced_batches = std::min(limits.paced_batches, limits.window_entries);
 }
 
 void SetNetwork(Profile* profile, Random* random) {

@@ -121,7 +121,7 @@ TEST(Client, OutstandingCallsShareMessagesAndKeepTheirOrder) {
   FakeCluster cluster;
   FakeNode node(cluster, 1);
   node.answering = false;
-  Client client({.servers = {node.address()}});
+  Client client({.servers = {node.address()}, .messages_in_flight_max = 4});
   Results results;
   for (int i = 0; i < 1000; ++i) {
     ASSERT_TRUE(client.EnqueueAsync("q", Task(absl::StrCat(i)), results.Slot(i)).ok());
@@ -136,6 +136,23 @@ TEST(Client, OutstandingCallsShareMessagesAndKeepTheirOrder) {
   EXPECT_LT(node.messages, 20u);
   ASSERT_EQ(cluster.accepted.size(), 1000u);
   for (int i = 0; i < 1000; ++i) EXPECT_EQ(cluster.accepted[static_cast<size_t>(i)].payload, absl::StrCat(i));
+}
+
+TEST(Client, SendsNoMoreMessagesThanItsOptionsAllow) {
+  FakeCluster cluster;
+  FakeNode node(cluster, 1);
+  node.answers_after = 1000;  // acks, so it answers nothing
+  Results results;
+  {
+    Client client({.servers = {node.address()}, .messages_in_flight_max = 2});
+    for (int i = 0; i < 3; ++i) {
+      ASSERT_TRUE(cluster.Await([&] { return std::cmp_equal(node.messages, i); }));
+      ASSERT_TRUE(client.EnqueueAsync("q", Task("x"), results.Slot(i)).ok());
+    }
+  }
+  ASSERT_TRUE(results.Await(3));
+  EXPECT_TRUE(OutcomeUnknown(results.at(1).status()));
+  EXPECT_FALSE(OutcomeUnknown(results.at(2).status())) << "it was sent";
 }
 
 // If they waited for the answers to others, a client with many queues would be slow.
