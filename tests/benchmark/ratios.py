@@ -20,7 +20,7 @@ from workloads.rows import ROWS, Found, Row
 
 Results = dict[tuple[Row, pathlib.Path], list[Found]]  # of each row and build, by round
 
-SIZES = {"rounds": (5, 1), "seconds": (5, 1), "backlog": (60_000, 24_000), "stored": (35_000_000, 1_000_000),
+SIZES = {"rounds": (5, 1), "seconds": (5, 1), "backlog": (300_000, 24_000), "stored": (35_000_000, 1_000_000),
          "listed": (5_000_000, 200_000)}  # the default, and that of --quick
 CHARTED = [*(Load(256, tasks) for tasks in (1, 16, 64, 1000)), Load(256, 1000, cycle=True)]
 
