@@ -562,7 +562,7 @@ TEST(Client, CallsFromCallbacksShareMessages) {
   FakeCluster cluster;
   FakeNode node(cluster, 1);
   node.answering = false;
-  Client client({.servers = {node.address()}});
+  Client client({.servers = {node.address()}, .messages_in_flight_max = 4});
   Results results;
   for (int i = 0; i < 500; ++i) {
     ASSERT_TRUE(client
