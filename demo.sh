@@ -368,7 +368,7 @@ sys.exit(any(member["committed_index"] < status["commit_index"] for member in st
 
 step_6() {
   explain "A worker takes a task and goes away without an ack. The task is nobody else's while the lease lives; then it is" \
-    "queued again (server/queue/task_due.cc), and the next worker gets the same task as attempt 2."
+    "queued again (server/queue/machine/task_due.cc), and the next worker gets the same task as attempt 2."
   need_cluster
   run 'fila enqueue --queue again --payload "do not lose me" --task-id precious'
   run 'fila work --queue again --id 9001 --no-ack --lease 3s'

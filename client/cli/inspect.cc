@@ -9,8 +9,8 @@
 #include "common/ids.h"
 #include "fila/storage/v1/command.pb.h"
 #include "nlohmann/json.hpp"
-#include "server/queue/task_machine.h"
-#include "server/queue/views.h"
+#include "server/queue/machine/task_machine.h"
+#include "server/queue/views/views.h"
 #include "server/store/overlay_table.h"
 #include "server/store/read_failure.h"
 

@@ -16,8 +16,8 @@
 #include "server/migration/exchange.h"
 #include "server/migration/files.h"
 #include "server/migration/task_state.h"
-#include "server/queue/lookup.h"
-#include "server/queue/views.h"
+#include "server/queue/rows/lookup.h"
+#include "server/queue/views/views.h"
 #include "server/store/live_store.h"
 #include "server/store/raw_store.h"
 #include "server/store/read_failure.h"
@@ -112,8 +112,8 @@ absl::Status WriteMetadata(journal::Disk& disk, const std::string& directory, co
 }
 
 // A state from format 1 has a hash of 0. A node that applies the whole log only gets there with the first batch
-// (server/queue/first_release.h). A state without queues may be from before that, so it is rebuilt from the log. If the
-// log's beginning is gone, there were batches.
+// (server/queue/rules/first_release.h). A state without queues may be from before that, so it is rebuilt from the log.
+// If the log's beginning is gone, there were batches.
 absl::Status DropStateWithoutQueues(const Migrated& migrated) {
   {
     const auto reader = store::RawReader::Open(migrated.store_path);

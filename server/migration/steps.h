@@ -10,7 +10,7 @@
 #include "absl/status/statusor.h"
 #include "common/record.h"
 #include "server/journal/disk.h"
-#include "server/queue/table.h"
+#include "server/queue/rows/table.h"
 
 namespace fila::migration {
 

@@ -1,5 +1,6 @@
-// Converts the rows of format 1 to format 5. It spells out both formats, so that later changes of server/queue/rows.h
-// don't affect it. server/queue/first_release.h is its counterpart for the entries that are applied afterwards.
+// Converts the rows of format 1 to format 5. It spells out both formats, so that later changes of
+// server/queue/rows/rows.h don't affect it. server/queue/rules/first_release.h is its counterpart for the entries that
+// are applied afterwards.
 //
 //   C N R A Z L D   stay as they are
 //   M               gets the counters of lanes and expiry, and a state hash of 0
@@ -17,7 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "fila/storage/v1/queue.pb.h"
 #include "server/migration/steps.h"
-#include "server/queue/row_bytes.h"
+#include "server/queue/rows/row_bytes.h"
 
 namespace fila::migration {
 namespace {

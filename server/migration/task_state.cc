@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/log.h"
 #include "server/migration/files.h"
-#include "server/queue/row_bytes.h"
+#include "server/queue/rows/row_bytes.h"
 #include "server/store/format_version.h"
 #include "server/store/raw_store.h"
 #include "server/store/read_failure.h"

@@ -1,9 +1,13 @@
 fila_layer(NAME fila_queue
-  SOURCES enqueue_parser.cc group_views.cc lease_deadlines.cc ledger.cc lookup.cc queue_cache.cc row_bytes.cc rows.cc task_attempt.cc
-          task_cancel.cc task_due.cc task_enqueue.cc task_lane.cc task_lease.cc task_limit.cc task_machine.cc task_queue.cc
-          table_rules.cc task_restore.cc task_schedule.cc task_update.cc task_views.cc views.cc
-          holdings.cc task_suspect.cc shifted_row.cc task_set.cc lane_heads.cc lane_index.cc task_group.cc task_turn.cc
-          task_text.cc task_budget.cc task_sweep.cc row_keys.cc ready_times.cc task_temporary.cc lease_views.cc
-          delivery_rules.cc delivery_view.cc demand.cc holders.cc holds.cc
-          debouncer.cc group_gates.cc group_row.cc set_book.cc snoozer.cc
+  SOURCES
+    machine/debouncer.cc machine/group_gates.cc machine/set_book.cc machine/snoozer.cc machine/task_attempt.cc
+    machine/task_budget.cc machine/task_cancel.cc machine/task_due.cc machine/task_enqueue.cc machine/task_group.cc
+    machine/task_lane.cc machine/task_lease.cc machine/task_limit.cc machine/task_machine.cc machine/task_queue.cc
+    machine/task_restore.cc machine/task_schedule.cc machine/task_set.cc machine/task_suspect.cc machine/task_sweep.cc
+    machine/task_temporary.cc machine/task_text.cc machine/task_turn.cc machine/task_update.cc
+    rows/enqueue_parser.cc rows/group_row.cc rows/ledger.cc rows/lookup.cc rows/queue_cache.cc rows/row_bytes.cc
+    rows/row_keys.cc rows/rows.cc rows/shifted_row.cc rows/table_rules.cc
+    rules/delivery_rules.cc rules/holdings.cc rules/lane_heads.cc rules/lane_index.cc rules/lease_deadlines.cc
+    views/delivery_view.cc views/demand.cc views/group_views.cc views/holders.cc views/holds.cc views/lease_views.cc
+    views/ready_times.cc views/task_views.cc views/views.cc
   LINK fila_common fila_messages absl::flat_hash_map absl::node_hash_map)

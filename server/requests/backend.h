@@ -148,7 +148,7 @@ class Backend {
   virtual absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& queue, const std::string& from) = 0;
   // Returns tasks that have not ended, with ages at the current cluster time.
   virtual absl::StatusOr<storage::v1::TaskPage> ListTasks(storage::v1::TaskQuery query) = 0;
-  // Returns a page of the workers that hold leases. See server/queue/lease_views.h.
+  // Returns a page of the workers that hold leases. See server/queue/views/lease_views.h.
   virtual absl::StatusOr<HolderPage> ListHolders(const std::string& from) = 0;
   // Returns a page of leases. An empty `queue` means all queues.
   virtual absl::StatusOr<LeasePage> ListLeases(const std::string& queue, const std::string& from) = 0;

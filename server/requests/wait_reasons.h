@@ -1,5 +1,5 @@
-// Tells a caller what a task waits for: turns its holds (server/queue/holds.h) and its queue's workers into reasons
-// with sentences. Pure.
+// Tells a caller what a task waits for: turns its holds (server/queue/views/holds.h) and its queue's workers into
+// reasons with sentences. Pure.
 #ifndef FILA_SERVER_REQUESTS_WAIT_REASONS_H_
 #define FILA_SERVER_REQUESTS_WAIT_REASONS_H_
 

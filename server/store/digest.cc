@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/crc32c.h"
-#include "server/queue/rows.h"
+#include "server/queue/rows/rows.h"
 
 namespace fila::store {
 namespace {

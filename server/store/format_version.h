@@ -1,4 +1,4 @@
-// The version of the rows in a task state (server/queue/rows.h). A new one needs a step in server/migration.
+// The version of the rows in a task state (server/queue/rows/rows.h). A new one needs a step in server/migration.
 #ifndef FILA_SERVER_STORE_FORMAT_VERSION_H_
 #define FILA_SERVER_STORE_FORMAT_VERSION_H_
 

@@ -15,7 +15,7 @@
 
 #include "absl/status/status.h"
 #include "rocksdb/db.h"
-#include "server/queue/rows.h"
+#include "server/queue/rows/rows.h"
 
 namespace fila::store {
 

@@ -6,9 +6,9 @@
 
 #include "common/invariant.h"
 #include "rocksdb/perf_context.h"
-#include "server/queue/hash.h"
-#include "server/queue/rows.h"
-#include "server/queue/table_rules.h"
+#include "server/queue/rows/hash.h"
+#include "server/queue/rows/rows.h"
+#include "server/queue/rows/table_rules.h"
 #include "server/store/rocks_slice.h"
 #include "server/store/rocks_status.h"
 

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "rocksdb/db.h"
-#include "server/queue/table.h"
+#include "server/queue/rows/table.h"
 #include "server/store/gaps.h"
 #include "server/store/row_buffer.h"
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "server/queue/table.h"
+#include "server/queue/rows/table.h"
 
 namespace fila::store {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/queue/row_bytes.h"
+#include "server/queue/rows/row_bytes.h"
 #include "server/store/read_failure.h"
 #include "server/store/rocks_open.h"
 #include "server/store/rocks_options.h"

@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "server/queue/table.h"
+#include "server/queue/rows/table.h"
 
 namespace fila::store {
 

@@ -13,7 +13,7 @@
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/slice_transform.h"
 #include "rocksdb/table.h"
-#include "server/queue/rows.h"
+#include "server/queue/rows/rows.h"
 #include "server/store/table_guard.h"
 
 // From RocksDB 8 on, cache.h only declares the class.

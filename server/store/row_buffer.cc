@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "server/queue/rows.h"
+#include "server/queue/rows/rows.h"
 
 namespace fila::store {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "rocksdb/db.h"
-#include "server/queue/table.h"
+#include "server/queue/rows/table.h"
 
 namespace fila::store {
 

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/sst_file_writer.h"
-#include "server/queue/rows.h"
+#include "server/queue/rows/rows.h"
 #include "server/store/rocks_options.h"
 #include "server/store/rocks_slice.h"
 #include "server/store/rocks_status.h"

@@ -7,7 +7,7 @@
 
 #include "common/crc32c.h"
 #include "common/view_guard.h"
-#include "server/queue/row_bytes.h"
+#include "server/queue/rows/row_bytes.h"
 #include "server/store/chunk_reader.h"
 #include "server/store/overlay_table.h"
 #include "server/store/read_failure.h"

@@ -16,10 +16,10 @@
 #include "common/lease_pages.h"
 #include "common/log_entry.h"
 #include "fila/storage/v1/task.pb.h"
-#include "server/queue/demand.h"
+#include "server/queue/machine/task_machine.h"
 #include "server/queue/outcome.h"
-#include "server/queue/task_machine.h"
-#include "server/queue/views.h"
+#include "server/queue/views/demand.h"
+#include "server/queue/views/views.h"
 #include "server/store/damage.h"
 #include "server/store/state_copy.h"
 

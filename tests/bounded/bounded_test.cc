@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "server/queue/holds.h"
-#include "server/queue/lookup.h"
+#include "server/queue/rows/lookup.h"
+#include "server/queue/views/holds.h"
 #include "server/replica/options.h"
 #include "server/schedules/ticks.h"
 #include "server/store/overlay_table.h"

@@ -3,7 +3,7 @@
 #include <array>
 #include <tuple>
 
-#include "server/queue/lookup.h"
+#include "server/queue/rows/lookup.h"
 #include "server/schedules/ticks.h"
 
 namespace fila::queue::testing {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "server/queue/lookup.h"
+#include "server/queue/rows/lookup.h"
 #include "tests/unit/machine_helper.h"
 
 namespace fila::queue::testing {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "server/queue/meter.h"
-#include "server/queue/task_machine.h"
+#include "server/queue/machine/task_machine.h"
+#include "server/queue/rows/meter.h"
 #include "tests/unit/disk_table.h"
 #include "tests/unit/machine_helper.h"
 

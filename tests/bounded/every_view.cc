@@ -1,11 +1,11 @@
 #include "tests/bounded/every_view.h"
 
-#include "server/queue/demand.h"
-#include "server/queue/group_views.h"
-#include "server/queue/holds.h"
-#include "server/queue/lease_views.h"
-#include "server/queue/lookup.h"
-#include "server/queue/views.h"
+#include "server/queue/rows/lookup.h"
+#include "server/queue/views/demand.h"
+#include "server/queue/views/group_views.h"
+#include "server/queue/views/holds.h"
+#include "server/queue/views/lease_views.h"
+#include "server/queue/views/views.h"
 #include "tests/bounded/states.h"
 
 namespace fila::queue::testing {

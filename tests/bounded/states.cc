@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
-#include "server/queue/lookup.h"
+#include "server/queue/rows/lookup.h"
 #include "tests/bounded/commands.h"
 
 namespace fila::queue::testing {

@@ -11,7 +11,7 @@
 
 #include "absl/strings/escaping.h"
 #include "rocksdb/db.h"
-#include "server/queue/views.h"
+#include "server/queue/views/views.h"
 #include "server/store/rocks_options.h"
 #include "server/store/rocks_version.h"
 #include "server/store/store.h"

@@ -3,7 +3,7 @@
 
 #include "common/invariant.h"
 #include "google/protobuf/stubs/logging.h"
-#include "server/queue/enqueue_parser.h"
+#include "server/queue/rows/enqueue_parser.h"
 #include "tests/fuzz/target.h"
 #include "tests/support/enqueue_comparison.h"
 

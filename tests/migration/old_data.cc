@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/crc32c.h"
 #include "server/node/storage.h"
-#include "server/queue/row_bytes.h"
+#include "server/queue/rows/row_bytes.h"
 #include "server/store/raw_store.h"
 #include "server/store/snapshot_file.h"
 #include "tests/integration/process.h"

@@ -18,7 +18,7 @@
 #include "server/journal/journal.h"
 #include "server/migration/task_state.h"
 #include "server/node/state_transfer.h"
-#include "server/queue/map_table.h"
+#include "server/queue/rows/map_table.h"
 #include "server/store/format_version.h"
 #include "server/store/raw_store.h"
 #include "tests/migration/old_data.h"
@@ -120,7 +120,7 @@ TEST(MigrationSteps, TheStoresOfAae15b6HaveFormat6AndItsNewRows) {
     EXPECT_EQ(rows["V"], "\6") << store;
     std::set<char> kinds;
     for (const auto& [key, row] : rows) kinds.insert(key.front());
-    // Lanes, schedules, sets and suspects: see server/queue/rows.h.
+    // Lanes, schedules, sets and suspects: see server/queue/rows/rows.h.
     EXPECT_THAT(kinds, ::testing::IsSupersetOf({'G', 'I', 'J', 'K', 'c', 'n', 's', 'u'})) << store;
   }
 }

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "server/queue/demand.h"
-#include "server/queue/holds.h"
-#include "server/queue/lookup.h"
-#include "server/queue/views.h"
+#include "server/queue/rows/lookup.h"
+#include "server/queue/views/demand.h"
+#include "server/queue/views/holds.h"
+#include "server/queue/views/views.h"
 #include "tests/simulation/violation.h"
 #include "tests/support/short_text.h"
 

@@ -1,11 +1,11 @@
 // Checks what views say about waiting tasks against what dequeues do. On a copy of the task state, workers ask for one
-// task at a time, and before each answer the tasks say what holds them back (server/queue/holds.h).
+// task at a time, and before each answer the tasks say what holds them back (server/queue/views/holds.h).
 #ifndef FILA_TESTS_SIMULATION_HOLD_CHECK_H_
 #define FILA_TESTS_SIMULATION_HOLD_CHECK_H_
 
 #include "common/log_entry.h"
 #include "common/planted_bug.h"
-#include "server/queue/map_table.h"
+#include "server/queue/rows/map_table.h"
 
 namespace fila::sim {
 

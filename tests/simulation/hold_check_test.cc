@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "server/queue/views.h"
+#include "server/queue/views/views.h"
 #include "tests/simulation/group_changes.h"
 #include "tests/simulation/queue_oracle.h"
 #include "tests/simulation/random.h"

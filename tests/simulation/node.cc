@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/queue/rows.h"
-#include "server/queue/views.h"
+#include "server/queue/rows/rows.h"
+#include "server/queue/views/views.h"
 #include "server/replica/damaged_state.h"
 #include "server/schedules/ticks.h"
 #include "tests/simulation/hold_check.h"

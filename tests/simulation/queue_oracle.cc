@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/unknown_field_set.h"
 #include "server/queue/apply_version.h"
-#include "server/queue/rows.h"
-#include "server/queue/views.h"
+#include "server/queue/rows/rows.h"
+#include "server/queue/views/views.h"
 #include "tests/support/short_text.h"
 
 namespace fila::sim {

@@ -1,7 +1,7 @@
 // How attempts end: time limits, suspects and dead letters.
 #include <algorithm>
 
-#include "server/queue/retry_delay.h"
+#include "server/queue/rules/retry_delay.h"
 #include "tests/simulation/queue_oracle.h"
 
 namespace fila::sim {

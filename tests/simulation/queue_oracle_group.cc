@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "server/queue/demand.h"
-#include "server/queue/group_views.h"
+#include "server/queue/views/demand.h"
+#include "server/queue/views/group_views.h"
 #include "tests/simulation/queue_oracle.h"
 #include "tests/support/short_text.h"
 

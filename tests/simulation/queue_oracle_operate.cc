@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "server/queue/rows.h"
-#include "server/queue/task_machine.h"
+#include "server/queue/machine/task_machine.h"
+#include "server/queue/rows/rows.h"
 #include "tests/simulation/queue_oracle.h"
 
 namespace fila::sim {

@@ -1,7 +1,7 @@
 // Which tasks a dequeue must get: priorities, ordered groups, and the limit per group.
 #include <algorithm>
 
-#include "server/queue/task_machine.h"
+#include "server/queue/machine/task_machine.h"
 #include "tests/simulation/queue_oracle.h"
 
 namespace fila::sim {

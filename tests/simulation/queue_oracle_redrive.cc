@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "server/queue/views.h"
+#include "server/queue/views/views.h"
 #include "tests/simulation/queue_oracle.h"
 
 namespace fila::sim {

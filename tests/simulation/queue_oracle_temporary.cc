@@ -1,7 +1,7 @@
 // Temporary queues go when they have been empty for a while, and are forgotten after their dedup window.
 #include <algorithm>
 
-#include "server/queue/lookup.h"
+#include "server/queue/rows/lookup.h"
 #include "tests/simulation/queue_oracle.h"
 
 namespace fila::sim {

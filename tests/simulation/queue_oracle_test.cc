@@ -4,9 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "server/queue/map_table.h"
-#include "server/queue/rows.h"
-#include "server/queue/task_machine.h"
+#include "server/queue/machine/task_machine.h"
+#include "server/queue/rows/map_table.h"
+#include "server/queue/rows/rows.h"
 
 namespace fila::sim {
 namespace {

@@ -3,7 +3,7 @@
 #include <tuple>
 
 #include "fila/storage/v1/command.pb.h"
-#include "server/queue/task_machine.h"
+#include "server/queue/machine/task_machine.h"
 
 namespace fila::sim {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "common/log_entry.h"
-#include "server/queue/map_table.h"
+#include "server/queue/rows/map_table.h"
 
 namespace fila::sim {
 

@@ -5,9 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/queue/apply_version.h"
-#include "server/queue/map_table.h"
-#include "server/queue/rows.h"
-#include "server/queue/task_machine.h"
+#include "server/queue/machine/task_machine.h"
+#include "server/queue/rows/map_table.h"
+#include "server/queue/rows/rows.h"
 #include "tests/simulation/group_changes.h"
 
 namespace fila::sim {

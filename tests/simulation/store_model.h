@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/queue/map_table.h"
-#include "server/queue/task_machine.h"
+#include "server/queue/machine/task_machine.h"
+#include "server/queue/rows/map_table.h"
 
 namespace fila::sim {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/queue/task_machine.h"
+#include "server/queue/machine/task_machine.h"
 #include "server/schedules/ticks.h"
 
 namespace fila::sim {

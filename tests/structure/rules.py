@@ -36,7 +36,7 @@ INTERFACES = {
     # `fila inspect` and `fila cluster snapshot --data-dir` read a stopped node's disk.
     "client": {"server/journal/data_directory.h", "server/journal/journal.h", "server/store/live_store.h",
                "server/store/store.h", "server/store/overlay_table.h", "server/store/snapshot_file.h",
-               "server/queue/table.h", "server/queue/task_machine.h", "server/queue/views.h",
+               "server/queue/rows/table.h", "server/queue/machine/task_machine.h", "server/queue/views/views.h",
                "server/store/read_failure.h"},
 }
 # Folders with pure code: its results depend only on its arguments.

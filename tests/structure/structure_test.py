@@ -29,7 +29,7 @@ PLANTED = [
     (rules.purity, "server/replica/x.cc", "auto t = absl::Now();", "// absl::Now() is the node's\n"),
     (rules.purity, "server/replica/x.cc", "#include <thread>", "#include <vector>"),
     (rules.purity, "server/algorithms/x.cc", "std::mutex m;", "int m;"),
-    (rules.purity, "server/queue/x.cc", '#include "rocksdb/db.h"', '#include "server/queue/table.h"'),
+    (rules.purity, "server/queue/x.cc", '#include "rocksdb/db.h"', '#include "server/queue/rows/table.h"'),
     (rules.purity, "server/queue/x.cc", "LOG(INFO) << 1;", "LogIndex index;"),
     (rules.purity, "server/queue/x.cc", "auto t = std::chrono::steady_clock::now();", "int t;"),
     (rules.libraries_in_their_place, "server/node/x.h", "#include <grpcpp/grpcpp.h>", "#include <vector>"),

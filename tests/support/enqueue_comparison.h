@@ -8,7 +8,7 @@
 #include "common/invariant.h"
 #include "google/protobuf/text_format.h"
 #include "google/protobuf/util/message_differencer.h"
-#include "server/queue/enqueue_parser.h"
+#include "server/queue/rows/enqueue_parser.h"
 
 namespace fila::test {
 

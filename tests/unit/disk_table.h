@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "server/queue/table.h"
+#include "server/queue/rows/table.h"
 
 namespace fila::queue::testing {
 

@@ -1,4 +1,4 @@
-#include "server/queue/enqueue_parser.h"
+#include "server/queue/rows/enqueue_parser.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

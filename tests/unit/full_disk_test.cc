@@ -13,7 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "server/queue/rows.h"
+#include "server/queue/rows/rows.h"
 #include "server/store/manifest_guard.h"
 #include "server/store/rocks_errors.h"
 #include "server/store/rocks_options.h"

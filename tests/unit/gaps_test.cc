@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/queue/rows.h"
+#include "server/queue/rows/rows.h"
 #include "tests/unit/disk_table.h"
 
 namespace fila::queue {

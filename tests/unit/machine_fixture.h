@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "server/queue/task_machine.h"
-#include "server/queue/views.h"
+#include "server/queue/machine/task_machine.h"
+#include "server/queue/views/views.h"
 #include "tests/unit/machine_helper.h"
 #include "tests/unit/mirrored_table.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/queue/rows.h"
+#include "server/queue/rows/rows.h"
 
 namespace fila::queue::testing {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/queue/map_table.h"
+#include "server/queue/rows/map_table.h"
 #include "tests/unit/disk_table.h"
 
 namespace fila::queue::testing {

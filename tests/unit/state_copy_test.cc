@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "rocksdb/db.h"
-#include "server/queue/rows.h"
+#include "server/queue/rows/rows.h"
 #include "server/store/rocks_version.h"
 #include "server/store/store.h"
 #include "tests/unit/machine_helper.h"

@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "rocksdb/db.h"
-#include "server/queue/map_table.h"
+#include "server/queue/rows/map_table.h"
 #include "server/store/manifest_guard.h"
 #include "server/store/rocks_options.h"
 #include "server/store/rocks_version.h"

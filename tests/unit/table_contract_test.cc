@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "common/view_guard.h"
-#include "server/queue/map_table.h"
-#include "server/queue/rows.h"
+#include "server/queue/rows/map_table.h"
+#include "server/queue/rows/rows.h"
 #include "server/store/overlay_table.h"
 #include "tests/simulation/store_model.h"
 #include "tests/unit/disk_table.h"

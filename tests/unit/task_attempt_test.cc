@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "server/queue/task_machine.h"
+#include "server/queue/machine/task_machine.h"
 #include "tests/unit/machine_fixture.h"
 
 namespace fila::queue {

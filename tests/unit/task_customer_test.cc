@@ -1,8 +1,8 @@
 // Snoozes, the rates and settings of groups, and keys in the task state.
 #include <gmock/gmock.h>
 
-#include "server/queue/demand.h"
-#include "server/queue/shifted_row.h"
+#include "server/queue/rows/shifted_row.h"
+#include "server/queue/views/demand.h"
 #include "tests/unit/machine_fixture.h"
 
 namespace fila::queue::testing {

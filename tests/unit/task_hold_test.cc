@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "server/queue/demand.h"
-#include "server/queue/holders.h"
-#include "server/queue/holds.h"
+#include "server/queue/views/demand.h"
+#include "server/queue/views/holders.h"
+#include "server/queue/views/holds.h"
 #include "tests/unit/machine_fixture.h"
 
 namespace fila::queue::testing {

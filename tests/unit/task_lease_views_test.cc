@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "server/queue/lease_views.h"
+#include "server/queue/views/lease_views.h"
 #include "tests/unit/machine_fixture.h"
 
 namespace fila::queue::testing {

@@ -1,4 +1,4 @@
-#include "server/queue/task_machine.h"
+#include "server/queue/machine/task_machine.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "server/queue/ready_times.h"
-#include "server/queue/shifted_row.h"
+#include "server/queue/rows/shifted_row.h"
+#include "server/queue/views/ready_times.h"
 #include "tests/unit/machine_fixture.h"
 
 namespace fila::queue::testing {

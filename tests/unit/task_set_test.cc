@@ -1,7 +1,7 @@
 // Sets in the task state: each member counts once, and the follow-up task is added once.
 #include <gmock/gmock.h>
 
-#include "server/queue/map_table.h"
+#include "server/queue/rows/map_table.h"
 #include "tests/unit/machine_fixture.h"
 
 namespace fila::queue::testing {

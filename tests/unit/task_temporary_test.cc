@@ -1,7 +1,7 @@
 // Temporary queues delete themselves, but recognise repeats for their dedup window.
 #include <gmock/gmock.h>
 
-#include "server/queue/lookup.h"
+#include "server/queue/rows/lookup.h"
 #include "tests/unit/machine_fixture.h"
 
 namespace fila::queue::testing {

@@ -3,7 +3,7 @@
 
 #include <gmock/gmock.h>
 
-#include "server/queue/content.h"
+#include "server/queue/rows/content.h"
 #include "server/requests/enqueue_plan.h"
 #include "tests/unit/machine_fixture.h"
 

@@ -1,0 +1,50 @@
+// A task with a key replaces the one with that key that was never delivered (docs/PROTOCOL.md, Tasks).
+//
+// It inherits the place and the enqueue time. So a busy key moves up in its queue like any task, and max_delay counts
+// from the first task of the series.
+#ifndef FILA_SERVER_QUEUE_MACHINE_DEBOUNCER_H_
+#define FILA_SERVER_QUEUE_MACHINE_DEBOUNCER_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "server/queue/machine/machine_parts.h"
+#include "server/queue/rows/enqueue_parser.h"
+
+namespace fila::queue {
+
+// The least time for which the id of an ended task with a key is remembered. A repeat that is taken for a new task
+// would not only run twice, but replace a newer one.
+inline constexpr int64_t kKeyedIdKeptUs = 600'000'000;
+
+// Not thread-safe.
+class Debouncer {
+ public:
+  explicit Debouncer(const MachineParts& machine) : machine_(machine) {}
+
+  // Whether the task replaces the one with its key, and can be replaced. A redriven one may have an older payload.
+  bool Handles(const TaskToAddView& task) const;
+  // The size of the task that a new one with this key would replace, if there is one.
+  std::optional<uint64_t> BytesOfWaiting(const CachedQueue& queue, std::string_view key);
+  // Cancels the waiting task, if any, and lets `row` inherit from it. `write` must add the new task for that time.
+  void Add(CachedQueue* queue, const TaskToAddView& task, TaskRow* row,
+           const std::function<void(int64_t due_us)>& write);
+  // The task can no longer be replaced. Call this before it is leased, dies or ends.
+  void Withdraw(const CachedQueue& queue, std::string_view task_id, const TaskRow& row);
+
+ private:
+  // `task_id` is also set if that task was purged.
+  bool FindWaiting(const CachedQueue& queue, std::string_view key, std::string* task_id, TaskRow* row);
+
+  MachineParts machine_;
+  std::string key_;
+  std::string value_;
+  std::string row_bytes_;  // read by FindWaiting
+};
+
+}  // namespace fila::queue
+
+#endif  // FILA_SERVER_QUEUE_MACHINE_DEBOUNCER_H_

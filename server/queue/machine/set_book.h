@@ -1,0 +1,55 @@
+// Keeps the sets and counts their members (docs/PROTOCOL.md, Tasks). Their commands are in task_set.cc.
+//
+// A set inside another is a member of it from the moment it is opened, and hands that on to its follow-up task. The
+// outer set must exist first, so there are no cycles. Finishing a set ends no member, so nothing cascades.
+#ifndef FILA_SERVER_QUEUE_MACHINE_SET_BOOK_H_
+#define FILA_SERVER_QUEUE_MACHINE_SET_BOOK_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "fila/storage/v1/set.pb.h"
+#include "server/queue/machine/machine_parts.h"
+
+namespace fila::queue {
+
+// Where a function takes the number of a set, that can be 0, or the set can be gone. Not thread-safe.
+class SetBook {
+ public:
+  explicit SetBook(const MachineParts& machine) : machine_(machine) {}
+
+  bool Find(std::string_view name, storage::v1::SetState* set);
+  void Put(const storage::v1::SetState& set);
+  // Stores a new set.
+  void Open(storage::v1::SetState* set);
+  // If it has not finished, it fails as a member of its parent.
+  void Forget(storage::v1::SetState* set);
+  // Forgets the set if its time has come.
+  void Look(std::string_view name);
+  // Moves the set's due row to its `forget_us`.
+  void PlanLook(storage::v1::SetState* set);
+
+  // Counts a new member, and returns the set's number.
+  uint64_t Join(storage::v1::SetState* set);
+  // Counts a member as done if it was acked, else as failed. Returns whether a redrive would make it count again.
+  bool Leave(uint64_t number, LeaseEnd end);
+  // Counts a failed member as pending again. Returns the set's number, or 0 if it no longer waits.
+  uint64_t Rejoin(uint64_t number);
+  // The closed sets whose last member has left since the last call.
+  std::vector<std::string> TakeEmptied() { return std::exchange(emptied_, {}); }
+
+ private:
+  bool FindByNumber(uint64_t number, storage::v1::SetState* set);
+
+  MachineParts machine_;
+  std::vector<std::string> emptied_;
+  std::string key_;
+  std::string value_;
+};
+
+}  // namespace fila::queue
+
+#endif  // FILA_SERVER_QUEUE_MACHINE_SET_BOOK_H_

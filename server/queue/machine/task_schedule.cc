@@ -1,0 +1,202 @@
+// Schedules add tasks at regular times (docs/PROTOCOL.md, Tasks). The leader's clock decides when; this makes sure that
+// each tick counts once.
+#include <algorithm>
+#include <utility>
+
+#include "server/queue/machine/task_machine.h"
+
+namespace fila::queue {
+namespace {
+
+using storage::v1::ScheduleOutcome;
+using storage::v1::ScheduleState;
+
+// After this time, the leader tries again what a queue refused, or its time-zone data did not have.
+constexpr int64_t kRetryUs = 1'000'000;
+constexpr int64_t kRetryTimeZoneUs = 60'000'000;
+// One command begins no further schedule after this. That is as much as a client can enqueue with one call.
+constexpr Work kTickBudget = {.rows = kBudget.rows, .bytes = uint64_t{4} << 20};
+// How many tasks from RunSchedule a schedule remembers, so that no tick overlaps them.
+constexpr int kRunsKeptMax = 16;
+
+// Whether two definitions mean the same.
+bool IsSame(storage::v1::Schedule a, storage::v1::Schedule b) {
+  a.clear_start_us();
+  b.clear_start_us();
+  return a.SerializeAsString() == b.SerializeAsString();
+}
+
+bool HasSameTimes(const storage::v1::Schedule& a, const storage::v1::Schedule& b) {
+  return a.cron() == b.cron() && a.time_zone() == b.time_zone() && a.every_us() == b.every_us();
+}
+
+// Why the queue took no task, if so. A task that it already had counts as added.
+storage::v1::ScheduleProblem ProblemIn(const storage::v1::EnqueueOutcome& outcome) {
+  if (outcome.exceptions().empty()) return storage::v1::SCHEDULE_PROBLEM_UNSPECIFIED;
+  switch (outcome.exceptions(0).kind()) {
+    case storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED:
+      return storage::v1::SCHEDULE_PROBLEM_QUEUE_PAUSED;
+    case storage::v1::ENQUEUE_EXCEPTION_KIND_FULL:
+      return storage::v1::SCHEDULE_PROBLEM_QUEUE_FULL;
+    default:
+      return storage::v1::SCHEDULE_PROBLEM_UNSPECIFIED;
+  }
+}
+
+}  // namespace
+
+void TaskMachine::ChangeSchedule(const storage::v1::ChangeScheduleCommand& command, CommandResult* result) {
+  if (FindOutcome(kNoQueue, command.request_id(), CommandResult::kSchedule, result)) return;
+  Change(command, result->mutable_schedule());
+  KeepOutcome(kNoQueue, command.request_id(), *result, &outcomes_);
+}
+
+void TaskMachine::Change(const storage::v1::ChangeScheduleCommand& command, ScheduleOutcome* outcome) {
+  outcome->set_index(index_);
+  outcome->set_status(storage::v1::SCHEDULE_STATUS_OK);
+  ScheduleState state;
+  const bool known = FindSchedule(command.name(), &state);
+  if (command.has_create()) {
+    if (known) return Redefine(command, &state, outcome);
+    state.set_name(command.name());
+    state.set_number(meta_.next_token++);
+    outcome->set_number(state.number());
+    *state.mutable_schedule() = command.create();
+  } else if (!known) {
+    return outcome->set_status(storage::v1::SCHEDULE_STATUS_NOT_FOUND);
+  } else if (command.resume() && !state.paused()) {
+    return outcome->set_next_us(state.next_us());
+  } else {
+    ledger_.Delete(DueKey(RowKind::kTickDue, state.look_us(), state.number(), &key_));
+    if (command.remove()) return ledger_.Delete(ScheduleKey(command.name(), &key_));
+  }
+  state.set_paused(command.pause());
+  state.set_next_us(command.pause() ? 0 : command.next_us());
+  state.set_look_us(state.next_us());
+  state.set_problem(storage::v1::SCHEDULE_PROBLEM_UNSPECIFIED);
+  outcome->set_next_us(state.next_us());
+  PutSchedule(state);
+}
+
+// The schedule stays paused if it was, and goes on at the same times if these have not changed. So a script can define
+// it again and again.
+void TaskMachine::Redefine(const storage::v1::ChangeScheduleCommand& command, ScheduleState* state,
+                           ScheduleOutcome* outcome) {
+  const storage::v1::Schedule before = state->schedule();
+  if (!IsSame(before, command.create())) {
+    if (command.replaces() != before.enqueue().queue()) {
+      return outcome->set_status(storage::v1::SCHEDULE_STATUS_DIFFERENT);
+    }
+    if (!state->paused()) ledger_.Delete(DueKey(RowKind::kTickDue, state->look_us(), state->number(), &key_));
+    *state->mutable_schedule() = command.create();
+    state->set_number(meta_.next_token++);  // so that a tick of the old definition comes too late
+    outcome->set_number(state->number());
+    if (HasSameTimes(before, command.create())) {
+      state->mutable_schedule()->set_start_us(before.start_us());
+    } else if (!state->paused()) {
+      state->set_next_us(command.next_us());
+      state->set_look_us(command.next_us());
+      state->set_problem(storage::v1::SCHEDULE_PROBLEM_UNSPECIFIED);
+    }
+    PutSchedule(*state);
+  }
+  outcome->set_next_us(state->next_us());
+}
+
+void TaskMachine::Tick(const storage::v1::TickCommand& command, storage::v1::TickOutcome* outcome) {
+  const Work before = work();
+  for (const storage::v1::Tick& tick : command.ticks()) {
+    // The other schedules stay due, so the leader's next command has them.
+    if (apply_version_ >= kApplyVersionOfBudgets && (work() - before).Reaches(kTickBudget)) return;
+    ScheduleState state;
+    const bool is_next = FindSchedule(tick.schedule(), &state) && state.number() == tick.number() && !state.paused() &&
+                         (state.next_us() == tick.seen_us() || Planted(PlantedBug::kTickDoneAgain));
+    if (!is_next) continue;
+    ledger_.Delete(DueKey(RowKind::kTickDue, state.look_us(), state.number(), &key_));
+    state.set_problem(tick.problem());
+    state.set_ticked_us(tick.now_us());
+    state.set_next_us(tick.next_us());
+    AddTasksOf(tick, &state, outcome);
+    const int64_t retry_us = tick.problem() == storage::v1::SCHEDULE_PROBLEM_TIME_ZONE ? kRetryTimeZoneUs : kRetryUs;
+    state.set_look_us(state.problem() == storage::v1::SCHEDULE_PROBLEM_UNSPECIFIED ? state.next_us()
+                                                                                   : tick.now_us() + retry_us);
+    PutSchedule(state);
+  }
+}
+
+// Stops at a task that the queue refuses: it stays the next one.
+void TaskMachine::AddTasksOf(const storage::v1::Tick& tick, ScheduleState* state, storage::v1::TickOutcome* outcome) {
+  storage::v1::EnqueueCommand command = state->schedule().enqueue();
+  command.clear_call();   // a queue remembers whose task it has refused, but this one may come again
+  bool overlaps = false;  // no task ends during this command
+  for (const storage::v1::TickTask& task : tick.tasks()) {
+    // A node whose clock is behind resumed the schedule, so it returned to an earlier tick. But if the earlier clock
+    // was far ahead, `last_us` is still to come.
+    const bool had_it = task.time_us() <= state->last_us() && state->last_us() <= tick.now_us();
+    if (had_it && !Planted(PlantedBug::kTickDoneAgain)) continue;
+    overlaps = overlaps || WouldOverlap(state);
+    if (overlaps) {
+      state->set_skipped(state->skipped() + 1);
+      continue;
+    }
+    command.mutable_tasks(0)->set_task_id(task.task_id());
+    ViewEnqueue(command, &enqueue_);
+    storage::v1::EnqueueOutcome* added = outcome->add_added();
+    Enqueue(enqueue_, added);
+    state->set_problem(ProblemIn(*added));
+    if (state->problem() != storage::v1::SCHEDULE_PROBLEM_UNSPECIFIED && !Planted(PlantedBug::kRefusedTickLost)) {
+      return state->set_next_us(task.time_us());
+    }
+    state->set_last_us(task.time_us());
+    if (state->schedule().skip_overlap() && apply_version_ >= kApplyVersionOfSkippedTicks) {
+      state->set_last_task_id(task.task_id());
+    }
+    state->set_tasks(state->tasks() + 1);
+    ++counts_.scheduled;
+  }
+}
+
+bool TaskMachine::WouldOverlap(ScheduleState* state) {
+  if (!state->schedule().skip_overlap() || Planted(PlantedBug::kTicksOverlap)) return false;
+  if (IsUnderWay(*state, state->last_task_id())) return true;
+  ForgetEndedRuns(state);
+  return !state->run_task_ids().empty();
+}
+
+void TaskMachine::NoteRun(const EnqueueView& command) {
+  if (command.run_of.empty() || command.tasks.empty() || apply_version_ < kApplyVersionOfCountedRuns) return;
+  ScheduleState state;
+  if (!FindSchedule(command.run_of, &state) || !state.schedule().skip_overlap()) return;
+  const std::string_view task_id = command.tasks.front().task_id;
+  auto* runs = state.mutable_run_task_ids();
+  if (std::find(runs->begin(), runs->end(), task_id) != runs->end()) return;
+  runs->Add()->assign(task_id);
+  ForgetEndedRuns(&state);
+  if (runs->size() > kRunsKeptMax) runs->erase(runs->begin());
+  PutSchedule(state);
+}
+
+void TaskMachine::ForgetEndedRuns(ScheduleState* state) {
+  auto* runs = state->mutable_run_task_ids();
+  const auto ended = [&](const std::string& task_id) { return !IsUnderWay(*state, task_id); };
+  runs->erase(std::remove_if(runs->begin(), runs->end(), ended), runs->end());
+}
+
+bool TaskMachine::IsUnderWay(const ScheduleState& state, std::string_view task_id) {
+  if (task_id.empty()) return false;
+  const CachedQueue* queue = queues_.Find(state.schedule().enqueue().queue());
+  TaskRow row;
+  return queue != nullptr && FindTask(*queue, task_id, &row) && row.state != TaskState::kEnded &&
+         row.state != TaskState::kDead;
+}
+
+bool TaskMachine::FindSchedule(std::string_view name, ScheduleState* state) {
+  return ledger_.Get(ScheduleKey(name, &key_), &value_) && state->ParseFromString(value_);
+}
+
+void TaskMachine::PutSchedule(const ScheduleState& state) {
+  ledger_.Put(ScheduleKey(state.name(), &key_), state.SerializeAsString());
+  if (!state.paused()) ledger_.Put(DueKey(RowKind::kTickDue, state.look_us(), state.number(), &key_), state.name());
+}
+
+}  // namespace fila::queue

@@ -1,0 +1,244 @@
+#include "server/queue/rows/enqueue_parser.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace fila::queue {
+namespace {
+
+constexpr uint32_t kVarint = 0;
+constexpr uint32_t kBytes = 2;
+constexpr uint32_t kFixed32 = 5;
+constexpr uint32_t Tag(uint32_t field, uint32_t type) { return field << 3 | type; }
+
+// Reads protobuf fields. After any unexpected byte, good() stays false.
+class WireReader {
+ public:
+  explicit WireReader(std::string_view in) : in_(in) {}
+  bool good() const { return good_; }
+  bool done() const { return in_.empty() || !good_; }
+
+  // All tags used here have one byte.
+  uint32_t NextTag() {
+    const auto tag = static_cast<uint8_t>(in_.front());
+    in_.remove_prefix(1);
+    return tag;
+  }
+  uint64_t Varint() {
+    uint64_t value = 0;
+    for (int shift = 0; shift < 63; shift += 7) {
+      if (in_.empty()) break;
+      const auto byte = static_cast<uint8_t>(in_.front());
+      in_.remove_prefix(1);
+      if (byte == 0 && shift > 0) break;  // padded; protobuf refuses some of these
+      value |= uint64_t{byte & 0x7fU} << shift;
+      if (byte < 0x80) return value;
+    }
+    good_ = false;
+    return 0;
+  }
+  uint32_t Fixed32() {
+    uint32_t value = 0;
+    if (in_.size() < sizeof(value)) good_ = false;
+    if (!good_) return 0;
+    for (size_t i = sizeof(value); i > 0; --i) value = value << 8 | static_cast<uint8_t>(in_[i - 1]);
+    in_.remove_prefix(sizeof(value));
+    return value;
+  }
+  std::string_view Bytes() {
+    const uint64_t size = Varint();
+    if (size > in_.size()) good_ = false;
+    if (!good_) return {};
+    const std::string_view bytes = in_.substr(0, size);
+    in_.remove_prefix(size);
+    return bytes;
+  }
+  // Protobuf checks strings for valid UTF-8. This function only accepts ASCII, so it never accepts what protobuf would
+  // refuse.
+  std::string_view Text() {
+    const std::string_view text = Bytes();
+    if (std::any_of(text.begin(), text.end(), [](char c) { return (c & 0x80) != 0; })) good_ = false;
+    return text;
+  }
+  void Fail() { good_ = false; }
+
+ private:
+  std::string_view in_;
+  bool good_ = true;
+};
+
+// Calls `field(tag, reader)` for each field. Tags must come in order, and only the repeated field may come more than
+// once.
+template <typename OnField>
+bool ReadFields(std::string_view in, uint32_t repeated_tag, const OnField& field) {
+  WireReader reader(in);
+  uint32_t last = 0;
+  while (!reader.done()) {
+    const uint32_t tag = reader.NextTag();
+    if (tag < last || (tag == last && tag != repeated_tag)) return false;
+    last = tag;
+    field(tag, &reader);
+  }
+  return reader.good();
+}
+
+bool ReadHeader(std::string_view in, HeaderView* header) {
+  return ReadFields(in, 0, [&](uint32_t tag, WireReader* reader) {
+    switch (tag) {
+      case Tag(1, kBytes):
+        header->name = reader->Text();
+        return;
+      case Tag(2, kBytes):
+        header->value = reader->Text();
+        return;
+      default:
+        reader->Fail();
+    }
+  });
+}
+
+bool ReadTask(std::string_view in, EnqueueView* view) {
+  TaskToAddView task;
+  task.headers_from = view->headers.size();
+  const bool read = ReadFields(in, Tag(3, kBytes), [&](uint32_t tag, WireReader* reader) {
+    switch (tag) {
+      case Tag(1, kBytes):
+        task.task_id = reader->Text();
+        return;
+      case Tag(2, kBytes):
+        task.payload = reader->Bytes();
+        return;
+      case Tag(3, kBytes):
+        if (!ReadHeader(reader->Bytes(), &view->headers.emplace_back())) reader->Fail();
+        return;
+      case Tag(4, kVarint):
+        task.delay_us = static_cast<int64_t>(reader->Varint());
+        return;
+      case Tag(5, kVarint):
+        task.priority = static_cast<uint32_t>(reader->Varint());
+        return;
+      case Tag(6, kVarint):
+        task.ttl_us = static_cast<int64_t>(reader->Varint());
+        return;
+      case Tag(7, kBytes):
+        task.group = reader->Text();
+        return;
+      case Tag(8, kVarint):
+        task.time_limit_us = static_cast<int64_t>(reader->Varint());
+        return;
+      case Tag(9, kBytes):
+        task.set = reader->Text();
+        return;
+      case Tag(10, kBytes):
+        task.trace.parent = reader->Text();
+        return;
+      case Tag(11, kBytes):
+        task.trace.state = reader->Text();
+        return;
+      case Tag(12, kBytes):
+        task.replace_key = reader->Text();
+        return;
+      case Tag(13, kVarint):
+        task.max_delay_us = static_cast<int64_t>(reader->Varint());
+        return;
+      default:
+        reader->Fail();
+    }
+  });
+  task.headers_size = view->headers.size() - task.headers_from;
+  view->tasks.push_back(task);
+  return read;
+}
+
+// Resets every field, but keeps the memory of the lists.
+void Clear(EnqueueView* view) {
+  view->tasks.clear();
+  view->headers.clear();
+  *view = {.queue = {}, .tasks = std::move(view->tasks), .headers = std::move(view->headers)};
+}
+
+}  // namespace
+
+bool ReadBatch(std::string_view body, uint32_t* apply_version, std::vector<std::string_view>* commands) {
+  *apply_version = 0;
+  commands->clear();
+  return ReadFields(body, Tag(2, kBytes), [&](uint32_t tag, WireReader* reader) {
+    switch (tag) {
+      case Tag(1, kVarint):
+        *apply_version = static_cast<uint32_t>(reader->Varint());
+        return;
+      case Tag(2, kBytes):
+        commands->push_back(reader->Bytes());
+        return;
+      default:
+        reader->Fail();
+    }
+  });
+}
+
+bool ReadEnqueue(std::string_view command, EnqueueView* view) {
+  WireReader outer(command);
+  if (outer.done() || outer.NextTag() != Tag(1, kBytes)) return false;
+  const std::string_view enqueue = outer.Bytes();
+  if (!outer.good() || !outer.done()) return false;
+  Clear(view);
+  return ReadFields(enqueue, Tag(2, kBytes), [&](uint32_t tag, WireReader* reader) {
+    switch (tag) {
+      case Tag(1, kBytes):
+        view->queue = reader->Text();
+        return;
+      case Tag(2, kBytes):
+        if (!ReadTask(reader->Bytes(), view)) reader->Fail();
+        return;
+      case Tag(3, kVarint):
+        view->atomic = reader->Varint() != 0;
+        return;
+      case Tag(4, kVarint):
+        view->dedup_window_us = static_cast<int64_t>(reader->Varint());
+        return;
+      case Tag(5, kVarint):
+        view->max_attempts = static_cast<uint32_t>(reader->Varint());
+        return;
+      case Tag(6, kFixed32):
+        view->call = reader->Fixed32();
+        return;
+      case Tag(7, kBytes):
+        view->run_of = reader->Text();
+        return;
+      case Tag(8, kVarint):
+        view->temporary = reader->Varint() != 0;
+        return;
+      default:
+        reader->Fail();
+    }
+  });
+}
+
+void ViewEnqueue(const storage::v1::EnqueueCommand& command, EnqueueView* view) {
+  Clear(view);
+  view->queue = command.queue();
+  view->atomic = command.atomic();
+  view->dedup_window_us = command.dedup_window_us();
+  view->max_attempts = command.max_attempts();
+  view->call = command.call();
+  view->run_of = command.run_of();
+  view->temporary = command.temporary();
+  for (const storage::v1::TaskToAdd& task : command.tasks()) {
+    view->tasks.push_back({.task_id = task.task_id(),
+                           .payload = task.payload(),
+                           .headers_from = view->headers.size(),
+                           .headers_size = static_cast<size_t>(task.headers_size()),
+                           .delay_us = task.delay_us(),
+                           .priority = task.priority(),
+                           .ttl_us = task.ttl_us(),
+                           .group = task.group(),
+                           .time_limit_us = task.time_limit_us(),
+                           .set = task.set(),
+                           .trace = {.parent = task.traceparent(), .state = task.tracestate()},
+                           .replace_key = task.replace_key(),
+                           .max_delay_us = task.max_delay_us()});
+    for (const storage::v1::Header& header : task.headers()) view->headers.push_back({header.name(), header.value()});
+  }
+}
+
+}  // namespace fila::queue

@@ -1,0 +1,37 @@
+// The row of a group that has settings of its own, is snoozed, or has used some of its rate (group_gates.h).
+#ifndef FILA_SERVER_QUEUE_ROWS_GROUP_ROW_H_
+#define FILA_SERVER_QUEUE_ROWS_GROUP_ROW_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "fila/storage/v1/queue.pb.h"
+#include "server/queue/rows/token_bucket.h"
+
+namespace fila::queue {
+
+// The default stands for a group without a row.
+struct GroupRow {
+  bool has_settings() const {
+    return settings.has_deliveries_per_1000s() || settings.has_max_leased() || settings.paused();
+  }
+  // When its rate allows the next delivery; 0 if it did when the row was written.
+  int64_t next_us() const { return bucket.NextUs(written_us); }
+  bool stopped() const { return settings.paused() || snoozed_until_us != 0; }
+  // It delivers nothing. Time alone does not change this: the row must be written again, which wakes its lanes.
+  bool closed() const { return stopped() || next_us() != 0; }
+
+  storage::v1::GroupSettings settings;
+  TokenBucket bucket;
+  int64_t written_us = 0;
+  int64_t snoozed_until_us = 0;
+  int64_t look_us = 0;  // the time of its row of kind kGroupDue; 0: it has none
+  bool exists = false;  // not stored
+};
+void Encode(const GroupRow& row, std::string* out);
+GroupRow DecodeGroup(std::string_view bytes);
+
+}  // namespace fila::queue
+
+#endif  // FILA_SERVER_QUEUE_ROWS_GROUP_ROW_H_

@@ -1,0 +1,136 @@
+#include "server/queue/rules/delivery_rules.h"
+
+#include <algorithm>
+
+#include "common/invariant.h"
+#include "server/queue/apply_version.h"
+#include "server/queue/rows/token_bucket.h"
+
+namespace fila::queue {
+
+bool DeliveryRules::IsPaused(const CachedQueue& queue) const {
+  return queue.settings.deliveries_paused() && !Planted(PlantedBug::kPauseIgnored);
+}
+
+std::optional<uint64_t> DeliveryRules::RoomInQueue(const CachedQueue& queue) const {
+  const uint64_t limit = queue.settings.max_leased();
+  if (limit == 0 || Planted(PlantedBug::kTooManyLeased)) return std::nullopt;
+  return limit - std::min(limit, queue.row.leased);
+}
+
+uint64_t DeliveryRules::Leasable(const CachedQueue& queue) const {
+  return IsPaused(queue) ? 0 : std::min(queue.row.ready, RoomInQueue(queue).value_or(queue.row.ready));
+}
+
+uint64_t DeliveryRules::Deliverable(const CachedQueue& queue, int64_t now_us) const {
+  return std::min(Leasable(queue), TokenBucket(queue).Allows(now_us));
+}
+
+LaneRow DeliveryRules::ReadLane(uint32_t number, std::string* bytes) {
+  const bool known = ledger_->Get(NumberKey(RowKind::kLane, number, &key_), bytes);
+  FILA_INVARIANT(known, "a task is in a lane that does not exist");
+  return DecodeLane(*bytes);
+}
+
+bool DeliveryRules::IsOrdered(const CachedQueue& queue, const LaneRow& lane) const {
+  return queue.settings.ordered_groups() && !lane.group.empty() && !Planted(PlantedBug::kGroupOverlaps);
+}
+
+uint32_t DeliveryRules::GroupLimit(const CachedQueue& queue) const {
+  if (*apply_version_ < kApplyVersionOfGroupLimits || Planted(PlantedBug::kGroupLimitIgnored)) return 0;
+  return queue.settings.max_leased_per_group();
+}
+
+uint32_t DeliveryRules::GroupLimit(const CachedQueue& queue, std::string_view group) {
+  if (queue.row.groups == 0) return GroupLimit(queue);
+  const GroupRow row = ReadGroup(queue, group);
+  return row.settings.has_max_leased() ? row.settings.max_leased() : GroupLimit(queue);
+}
+
+DeliveryRate DeliveryRules::GroupRate(const CachedQueue& queue) const {
+  if (*apply_version_ < kApplyVersionOfGroupGates) return {};
+  return {.per_1000s = queue.settings.group_deliveries_per_1000s(), .burst = queue.settings.group_burst()};
+}
+
+DeliveryRate DeliveryRules::GroupRate(const CachedQueue& queue, const GroupRow& group) const {
+  if (!group.settings.has_deliveries_per_1000s()) return GroupRate(queue);
+  return {.per_1000s = group.settings.deliveries_per_1000s(), .burst = group.settings.burst()};
+}
+
+GroupRow DeliveryRules::ReadGroup(const CachedQueue& queue, std::string_view group) {
+  if (queue.row.groups == 0 || group.empty()) return {};
+  return ledger_->Get(NameKey(RowKind::kGroup, queue.row.number, group, &key_), &value_) ? DecodeGroup(value_)
+                                                                                         : GroupRow();
+}
+
+bool DeliveryRules::IsGroupBusy(const LaneRow& lane) {
+  if (lane.busy > 0) return true;
+  std::string bytes;
+  return std::ranges::any_of(lanes_->Siblings(lane), [&](uint32_t other) { return ReadLane(other, &bytes).busy > 0; });
+}
+
+std::optional<uint64_t> DeliveryRules::RoomInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane) {
+  if (!HasGates(queue) || lane.group.empty()) return PlacesInGroup(queue, number, lane);
+  const GroupRow group = ReadGroup(queue, lane.group);
+  if (group.closed()) return 0;
+  // An open group has room even if a lower burst has yet to close it, or nothing would wake its parked lanes.
+  const uint64_t allowed = std::max<uint64_t>(1, group.bucket.At(*now_us_, GroupRate(queue, group)).Allows(*now_us_));
+  return std::min(allowed, PlacesInGroup(queue, number, lane).value_or(allowed));
+}
+
+// A ready suspect keeps its slot. Otherwise the other tasks of its group, which pass it, would leave it none.
+std::optional<uint64_t> DeliveryRules::PlacesInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane) {
+  if (IsOrdered(queue, lane)) return IsGroupBusy(lane) ? 0 : 1;
+  const uint64_t limit = GroupLimit(queue, lane.group);
+  if (limit == 0 || lane.group.empty()) return std::nullopt;
+  uint64_t used = holdings_->LeasedIn(number) + lane.suspects;
+  std::string bytes;
+  for (const uint32_t other : lanes_->Siblings(lane)) {
+    used += holdings_->LeasedIn(other) + ReadLane(other, &bytes).suspects;
+  }
+  return limit - std::min(limit, used);
+}
+
+bool DeliveryRules::HasRoomForSuspect(const CachedQueue& queue, uint32_t number) {
+  if (number == 0) return true;
+  std::string bytes;
+  const LaneRow lane = ReadLane(number, &bytes);
+  return !IsClosed(queue, lane.group) && HasPlaceForSuspect(queue, number, lane);
+}
+
+// Two tasks of an ordered group can be suspects, or one of them leased, if it was not ordered when they were leased.
+bool DeliveryRules::HasPlaceForSuspect(const CachedQueue& queue, uint32_t number, const LaneRow& lane) {
+  const uint64_t limit = IsOrdered(queue, lane) ? 1 : GroupLimit(queue, lane.group);
+  if (limit == 0 || lane.group.empty()) return true;
+  uint64_t leased = holdings_->LeasedIn(number);
+  for (const uint32_t other : lanes_->Siblings(lane)) leased += holdings_->LeasedIn(other);
+  return leased < limit;
+}
+
+uint32_t DeliveryRules::LaneAhead(const LaneRow& lane) {
+  std::string bytes;
+  for (const uint32_t number : lanes_->Siblings(lane)) {
+    const LaneRow other = ReadLane(number, &bytes);
+    if (other.priority > lane.priority && other.ready > 0) return number;
+  }
+  return 0;
+}
+
+bool DeliveryRules::HasRoomForTrial(const CachedQueue& queue) const {
+  return holdings_->TrialsOf(queue.row.number).size() < kTrialsMax;
+}
+
+bool DeliveryRules::IsFreeingWorker(const CachedQueue& queue) const {
+  return queue.row.freed_worker.has_value() && holdings_->HoldsAny(queue.row.number, *queue.row.freed_worker);
+}
+
+Allowed DeliveryRules::AllowedFor(const CachedQueue& queue, std::string_view worker_id) const {
+  if (Planted(PlantedBug::kSuspectsTogether)) return Allowed::kAll;
+  if (queue.row.freed_worker == worker_id && IsFreeingWorker(queue)) return Allowed::kNothing;
+  const Holdings::Trials& trials = holdings_->TrialsOf(queue.row.number);
+  const auto trial = trials.find(worker_id);
+  if (trial == trials.end()) return HasRoomForTrial(queue) ? Allowed::kAll : Allowed::kOthers;
+  return trial->second.alone ? Allowed::kNothing : Allowed::kOthers;
+}
+
+}  // namespace fila::queue

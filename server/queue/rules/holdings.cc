@@ -1,0 +1,57 @@
+#include "server/queue/rules/holdings.h"
+
+namespace fila::queue {
+namespace {
+
+template <typename Counts, typename Key>
+void CountDown(Counts* counts, const Key& key) {
+  const auto found = counts->find(key);
+  if (found != counts->end() && --found->second == 0) counts->erase(found);
+}
+
+}  // namespace
+
+void Holdings::Add(uint32_t queue, const TaskRow& row) {
+  OfQueue& held = queues_[queue];
+  auto worker = held.leases.find(row.worker_id);
+  if (worker == held.leases.end()) worker = held.leases.emplace(row.worker_id, 0).first;
+  ++worker->second;
+  if (row.lane != 0) ++in_lane_[row.lane];
+  if (row.suspicion != Suspicion::kNone) held.trials.emplace(row.worker_id, Trial{row.sequence, row.alone});
+  held.places.insert(held.places.end(), {row.lane, row.sequence});
+}
+
+void Holdings::Remove(uint32_t queue, const TaskRow& row) {
+  OfQueue& held = queues_[queue];
+  CountDown(&held.leases, row.worker_id);
+  if (row.lane != 0) CountDown(&in_lane_, row.lane);
+  if (row.suspicion != Suspicion::kNone) held.trials.erase(std::string(row.worker_id));
+  held.places.erase({row.lane, row.sequence});
+  if (held.leases.empty()) queues_.erase(queue);
+}
+
+bool Holdings::HoldsAny(uint32_t queue, std::string_view worker_id) const {
+  const auto held = queues_.find(queue);
+  return held != queues_.end() && held->second.leases.contains(worker_id);
+}
+
+const Holdings::Trials& Holdings::TrialsOf(uint32_t queue) const {
+  const auto held = queues_.find(queue);
+  return held == queues_.end() ? nothing_.trials : held->second.trials;
+}
+
+const Holdings::Places& Holdings::Leases(uint32_t queue) const {
+  const auto held = queues_.find(queue);
+  return held == queues_.end() ? nothing_.places : held->second.places;
+}
+
+void Holdings::VisitHolders(uint32_t queue, std::string_view worker_id, const HolderVisitor& visit) const {
+  for (auto held = queues_.lower_bound(queue); held != queues_.end(); ++held) {
+    const auto& leases = held->second.leases;
+    for (auto at = leases.lower_bound(held->first == queue ? worker_id : ""); at != leases.end(); ++at) {
+      if (!visit(held->first, at->first, at->second)) return;
+    }
+  }
+}
+
+}  // namespace fila::queue
