@@ -3,10 +3,10 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
-#include "client/cli/completion.h"
-#include "client/cli/options.h"
-#include "client/cli/output.h"
-#include "client/cli/suggest.h"
+#include "client/cli/base/completion.h"
+#include "client/cli/base/options.h"
+#include "client/cli/base/output.h"
+#include "client/cli/base/suggest.h"
 #include "common/version.h"
 
 namespace fila::cli {

@@ -7,9 +7,9 @@
 #include <iostream>
 
 #include "absl/synchronization/mutex.h"
-#include "client/cli/command.h"
-#include "client/cli/interruptible_input.h"
-#include "client/cli/output.h"
+#include "client/cli/base/command.h"
+#include "client/cli/base/interruptible_input.h"
+#include "client/cli/base/output.h"
 #include "common/bundled_zones.h"
 #include "common/library_log.h"
 

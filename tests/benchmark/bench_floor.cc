@@ -20,7 +20,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/cli/bench_payload.h"
+#include "client/cli/bench/bench_payload.h"
 #include "common/invariant.h"
 #include "fila/v1/queue.grpc.pb.h"
 

@@ -10,10 +10,10 @@
 #include <thread>
 #include <vector>
 
-#include "client/cli/bench_recorder.h"
-#include "client/cli/bench_report.h"
-#include "client/cli/bench_run.h"
-#include "client/cli/bench_schedule.h"
+#include "client/cli/bench/bench_recorder.h"
+#include "client/cli/bench/bench_report.h"
+#include "client/cli/bench/bench_run.h"
+#include "client/cli/bench/bench_schedule.h"
 #include "client_cli_fixture.h"
 
 namespace fila::cli {

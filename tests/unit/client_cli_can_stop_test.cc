@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/cli/stop_verdict.h"
+#include "client/cli/cluster/stop_verdict.h"
 #include "client_cli_fixture.h"
 
 namespace fila::cli {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/command.h"
+#include "client/cli/base/command.h"
 #include "client_cli_fixture.h"
 #include "client_helper.h"
 

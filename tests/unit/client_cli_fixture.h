@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/command.h"
+#include "client/cli/base/command.h"
 #include "client_helper.h"
 #include "nlohmann/json.hpp"
 #include "server/requests/bounds.h"

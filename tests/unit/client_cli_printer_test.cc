@@ -12,9 +12,9 @@
 #include <sstream>
 #include <string>
 
-#include "client/cli/json.h"
-#include "client/cli/task_json.h"
-#include "client/cli/task_printer.h"
+#include "client/cli/base/json.h"
+#include "client/cli/work/task_json.h"
+#include "client/cli/work/task_printer.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

@@ -14,8 +14,8 @@
 #include <thread>
 #include <vector>
 
-#include "client/cli/output.h"
-#include "client/cli/shell.h"
+#include "client/cli/base/output.h"
+#include "client/cli/exec/shell.h"
 
 namespace fila::cli {
 namespace {

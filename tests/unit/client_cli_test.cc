@@ -11,10 +11,10 @@
 #include <sstream>
 #include <thread>
 
-#include "client/cli/command.h"
-#include "client/cli/interruptible_input.h"
-#include "client/cli/json.h"
-#include "client/cli/table.h"
+#include "client/cli/base/command.h"
+#include "client/cli/base/interruptible_input.h"
+#include "client/cli/base/json.h"
+#include "client/cli/base/table.h"
 #include "client_cli_fixture.h"
 #include "tests/support/certificates.h"
 

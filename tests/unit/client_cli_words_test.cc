@@ -4,10 +4,10 @@
 #include <cstdlib>
 #include <fstream>
 
-#include "client/cli/arguments.h"
-#include "client/cli/output.h"
-#include "client/cli/suggest.h"
-#include "client/cli/table.h"
+#include "client/cli/base/arguments.h"
+#include "client/cli/base/output.h"
+#include "client/cli/base/suggest.h"
+#include "client/cli/base/table.h"
 #include "client_cli_fixture.h"
 
 namespace fila::cli {

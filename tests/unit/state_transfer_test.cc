@@ -21,7 +21,7 @@
 
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
-#include "client/cli/command.h"
+#include "client/cli/base/command.h"
 #include "server/node/clock.h"
 #include "server/node/storage.h"
 #include "server/transport/server_settings.h"

@@ -1,0 +1,378 @@
+// `fila status`: the nodes and the queues, as one node sees them.
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cmath>
+#include <condition_variable>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <ostream>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "client/cli/base/arguments.h"
+#include "client/cli/base/json.h"
+#include "client/cli/base/options.h"
+#include "client/cli/base/output.h"
+#include "client/cli/base/stop_signals.h"
+#include "client/cli/base/table.h"
+#include "client/cli/cluster/nodes.h"
+#include "common/proto_time.h"
+#include "common/version.h"
+#include "nlohmann/json.hpp"
+
+namespace fila::cli {
+namespace {
+
+struct StatusSettings {
+  enum class Repeat { kOnce, kWatch } repeat = Repeat::kOnce;
+};
+
+constexpr uint32_t kQueuesMax = 1000;
+// A smaller lag is normal, because entries are always in flight.
+constexpr uint64_t kLagShownMin = 100;
+constexpr auto kPeriod = std::chrono::seconds(1);
+// Escape sequences for the terminal.
+constexpr char kToTop[] = "\033[H";
+constexpr char kClearRest[] = "\033[K";
+constexpr char kClearBelow[] = "\033[J";
+constexpr char kColourOff[] = "\033[0m";
+
+std::string RoleOf(const v1::Member& member) {
+  if (member.membership() == v1::MEMBERSHIP_JOINING) return "joining";
+  if (member.membership() == v1::MEMBERSHIP_REMOVED) return "removed";
+  if (member.membership() == v1::MEMBERSHIP_ABSENT) return "absent";
+  const std::string name = v1::MemberRole_Name(member.role());
+  const std::string role = absl::AsciiStrToLower(absl::StripPrefix(name, "MEMBER_ROLE_"));
+  return role == "unspecified" ? "-" : role;
+}
+
+// Such as "+12.345 ms +-0.210".
+std::string ClockOf(const v1::Member& member) {
+  if (!member.has_clock_offset()) return "-";
+  return absl::StrFormat("%+.3f ms +-%.3f", absl::ToDoubleMilliseconds(FromProto(member.clock_offset())),
+                         absl::ToDoubleMilliseconds(FromProto(member.clock_error())));
+}
+
+// The highest commit index of all nodes. The node that was asked may lag behind.
+uint64_t NewestOf(const v1::GetClusterStatusResponse& status) {
+  uint64_t newest = status.commit_index();
+  for (const v1::Member& member : AllNodes(status)) newest = std::max(newest, member.committed_index());
+  return newest;
+}
+
+std::string RatesOf(const v1::TaskRates& rates) {
+  return absl::StrCat("tasks per second: ", Rate(rates.enqueued()), " enqueued, ", Rate(rates.leased()), " leased, ",
+                      Rate(rates.acked()), " acked  (last 10 s)");
+}
+
+// One node's answers, and when they came.
+struct Seen {
+  v1::GetClusterStatusResponse status;
+  absl::StatusOr<v1::ListQueuesResponse> queues;
+  absl::Time at;
+};
+
+enum class Ink { kPlain, kBold, kGreen, kYellow, kRed };
+
+// Colours text, unless the terminal or the user doesn't want that (no-color.org).
+class Painter {
+ public:
+  explicit Painter(const Console& console)
+      : colored_(console.out_is_terminal && EnvironmentVariable("NO_COLOR").empty() &&
+                 EnvironmentVariable("TERM") != "dumb") {}
+
+  // Formats a table. The first row is bold, the others have the colours in `inks`.
+  std::string Table(std::vector<std::vector<std::string>> rows, const std::vector<Ink>& inks) const {
+    const std::vector<std::string> lines = absl::StrSplit(cli::Table(std::move(rows)), '\n', absl::SkipEmpty());
+    std::string text;
+    for (size_t i = 0; i < lines.size(); ++i) {
+      absl::StrAppend(&text, Line(lines[i], i == 0 ? Ink::kBold : inks[i - 1]), "\n");
+    }
+    return text;
+  }
+
+  std::string Line(const std::string& line, Ink ink) const {
+    if (!colored_ || ink == Ink::kPlain) return line;
+    const char* const code = ink == Ink::kBold ? "1" : ink == Ink::kGreen ? "32" : ink == Ink::kYellow ? "33" : "31";
+    return absl::StrCat("\033[", code, "m", line, kColourOff);
+  }
+
+ private:
+  const bool colored_;
+};
+
+std::string ReachOf(const v1::Member& member) {
+  if (!member.reachable()) return "no";
+  return member.relay_id() == 0 ? "yes" : absl::StrCat("via ", member.relay_id());
+}
+
+Ink InkOf(const v1::Member& member) {
+  if (member.membership() == v1::MEMBERSHIP_ABSENT) return Ink::kPlain;
+  if (!member.reachable()) return Ink::kRed;
+  if (!member.condition().empty() || member.relay_id() != 0) return Ink::kYellow;
+  return member.role() == v1::MEMBER_ROLE_LEADER ? Ink::kGreen : Ink::kPlain;
+}
+
+// What to do with the nodes that don't vote.
+std::string NonVoterAdviceOf(const v1::GetClusterStatusResponse& status) {
+  std::map<v1::Membership, std::vector<uint32_t>> groups;
+  for (const v1::Member& node : status.non_voters()) groups[node.membership()].push_back(node.node_id());
+  std::string advice;
+  for (const auto& [membership, ids] : groups) {
+    std::string text = "no vote and no answer; start, or drop from `peers`";
+    if (membership == v1::MEMBERSHIP_REMOVED) text = "no longer voting; safe to stop";
+    if (membership == v1::MEMBERSHIP_JOINING) {
+      text = absl::StrCat("not voting yet; run `fila cluster add-member ", absl::StrJoin(ids, " "), "`");
+      if ((VoterIds(status).size() + ids.size()) % 2 == 0 && groups.contains(v1::MEMBERSHIP_ABSENT)) {
+        text = "not voting yet; wait for another node, for an odd number of voters";
+      }
+    }
+    absl::StrAppend(&advice, NameNodes(ids), ": ", text, "\n");
+  }
+  return advice;
+}
+
+// What the operator must know about the cluster as a whole.
+std::string AdviceOf(const v1::GetClusterStatusResponse& status, const Console& console) {
+  std::string advice = NonVoterAdviceOf(status);
+  for (const std::string& warning : status.warnings()) {
+    absl::StrAppend(&advice, Painter(console).Line("warning: " + ForOut(console, warning), Ink::kYellow), "\n");
+  }
+  if (!status.restore_problem().empty()) {
+    absl::StrAppend(&advice, "node ", status.node_id(), ": ", ForOut(console, status.restore_problem()), "\n");
+  }
+  const auto votes = [](const v1::Member& member) {
+    return member.reachable() && member.role() != v1::MEMBER_ROLE_BLANK;
+  };
+  const auto voters = std::count_if(status.members().begin(), status.members().end(), votes);
+  const auto has_log = [](const v1::Member& member) { return member.prepared_index() > 0; };
+  if (status.leader_id() == 0 && voters <= status.members_size() / 2 &&
+      std::any_of(status.members().begin(), status.members().end(), has_log)) {
+    absl::StrAppend(&advice, "There is no majority: start the missing nodes. If their disks are lost, save the tasks\n",
+                    "with `fila cluster snapshot --local FILE`, and start a new cluster from that file.\n");
+  }
+  return advice;
+}
+
+// Fits in 80 columns. A node's condition is a sentence, so it gets its own line.
+std::string NodesOf(const Seen& seen, const Console& console) {
+  const Painter painter(console);
+  const uint64_t newest = NewestOf(seen.status);
+  std::vector<std::vector<std::string>> rows = {
+      {"node", "address", "role", "reachable", "lag", "clock offset", "version"}};
+  std::vector<Ink> inks;
+  std::string conditions;
+  for (const v1::Member& member : AllNodes(seen.status)) {
+    // Nothing is known about a silent node: it has no role, and its zeros mean nothing.
+    const bool heard = member.role() != v1::MEMBER_ROLE_UNSPECIFIED;
+    const std::string address = member.address().empty() ? "-" : ForOut(console, member.address());
+    rows.push_back({absl::StrCat(member.node_id()), address, RoleOf(member), ReachOf(member),
+                    heard ? absl::StrCat(newest - member.committed_index()) : "-", ClockOf(member),
+                    member.version().empty() ? "-" : ForOut(console, member.version())});
+    inks.push_back(InkOf(member));
+    if (member.condition().empty()) continue;
+    const std::string condition = absl::StrCat("node ", member.node_id(), ": ", ForOut(console, member.condition()));
+    absl::StrAppend(&conditions, painter.Line(condition, Ink::kYellow), "\n");
+  }
+  return absl::StrCat(painter.Table(std::move(rows), inks), conditions, AdviceOf(seen.status, console));
+}
+
+uint64_t TasksOf(const v1::QueueSummary& queue) {
+  return queue.ready() + queue.leased() + queue.delayed() + queue.dead();
+}
+
+// Such as "+35/s": how fast the number of tasks grows. "-" if the queue did not exist before.
+std::string GrowthOf(const v1::QueueSummary& queue, const Seen& seen, const Seen& before) {
+  if (!before.queues.ok() || seen.at <= before.at) return "-";
+  for (const v1::QueueSummary& old : before.queues->queues()) {
+    if (old.queue() != queue.queue()) continue;
+    const double more = static_cast<double>(TasksOf(queue)) - static_cast<double>(TasksOf(old));
+    return absl::StrFormat("%+d/s", std::llround(more / absl::ToDoubleSeconds(seen.at - before.at)));
+  }
+  return "-";
+}
+
+// A pause leaves no demand beyond the leased tasks.
+bool LacksWorkers(const v1::QueueSummary& queue) {
+  return queue.has_workers() && queue.workers() == 0 && queue.demand() > queue.leased();
+}
+
+std::string WorkerAdviceOf(const v1::ListQueuesResponse& queues, const Console& console) {
+  constexpr size_t kNamesMax = 5;
+  std::vector<std::string> names;
+  for (const v1::QueueSummary& queue : queues.queues()) {
+    if (LacksWorkers(queue)) names.push_back(queue.queue());
+  }
+  if (names.empty()) return "";
+  const std::string more = names.size() > kNamesMax ? absl::StrCat(" and ", names.size() - kNamesMax, " more") : "";
+  names.resize(std::min(names.size(), kNamesMax));
+  const std::string advice = absl::StrCat("ready tasks, but no worker: ", absl::StrJoin(names, ", "), more);
+  return Painter(console).Line(advice, Ink::kYellow) + "\n";
+}
+
+// The queues, as far as the answering node has applied the log. `before`: an earlier look, or null.
+std::string QueuesOf(const Seen& seen, const Seen* before, const Console& console) {
+  const v1::ListQueuesResponse& queues = *seen.queues;
+  if (queues.queues().empty()) return "no queues yet\n";
+  std::vector<std::vector<std::string>> rows = {{"queue", "ready", "leased", "delayed", "dead", "oldest", "workers"}};
+  if (before != nullptr) rows[0].push_back("growth");
+  std::vector<Ink> inks;
+  for (const v1::QueueSummary& queue : queues.queues()) {
+    const bool paused = queue.deliveries_paused() || queue.enqueues_paused();
+    rows.push_back({absl::StrCat(queue.queue(), paused ? " (paused)" : ""), absl::StrCat(queue.ready()),
+                    absl::StrCat(queue.leased()), absl::StrCat(queue.delayed()), absl::StrCat(queue.dead()),
+                    queue.ready() > 0 ? Age(queue.oldest_age()) : "-",
+                    queue.has_workers() ? absl::StrCat(queue.workers()) : "?"});
+    if (before != nullptr) rows.back().push_back(GrowthOf(queue, seen, *before));
+    inks.push_back(queue.dead() > 0 || LacksWorkers(queue) ? Ink::kYellow : Ink::kPlain);
+  }
+  std::string text = Painter(console).Table(std::move(rows), inks) + WorkerAdviceOf(queues, console);
+  if (!queues.next_page_token().empty()) absl::StrAppend(&text, "(more: fila queue list)\n");
+  const uint64_t newest = NewestOf(seen.status);
+  if (newest > queues.index() + kLagShownMin) {
+    absl::StrAppend(&text, "(as of index ", queues.index(), ": the node asked is ", newest - queues.index(),
+                    " entries behind)\n");
+  }
+  return text;
+}
+
+// Asks a member for its own version. Leaves it empty if there is no answer.
+void AskVersion(const Common& common, const std::string& cluster_id, v1::Member* member) {
+  if (!member->reachable() || !client::CheckAddress(member->address()).ok()) return;
+  client::Client direct({.servers = {member->address()}, .security = common.security});
+  const auto answer = direct.GetClusterStatus();
+  if (!answer.ok() || answer->cluster_id() != cluster_id || answer->node_id() != member->node_id()) return;
+  for (const v1::Member& listed : answer->members()) {
+    if (listed.node_id() != member->node_id()) continue;
+    member->set_version(listed.version().empty() ? kUnreportedVersion : listed.version());
+    member->set_feature_level(listed.feature_level());
+  }
+}
+
+// A node of version 0.1.0 reports no versions, so the other members have to be asked for theirs.
+void AddVersions(const Common& common, v1::GetClusterStatusResponse* status) {
+  const auto has_version = [](const v1::Member& member) { return !member.version().empty(); };
+  if (std::ranges::any_of(AllNodes(*status), has_version)) return;
+  for (v1::Member& member : *status->mutable_members()) {
+    if (member.node_id() == status->node_id()) {
+      member.set_version(kUnreportedVersion);
+    } else {
+      AskVersion(common, status->cluster_id(), &member);
+    }
+  }
+}
+
+absl::StatusOr<Seen> Look(const Common& common, client::Client& client) {
+  auto status = client.GetClusterStatus();
+  if (!status.ok()) return status.status();
+  AddVersions(common, &*status);
+  v1::ListQueuesRequest request;
+  request.set_page_size(kQueuesMax);
+  return Seen{.status = *std::move(status), .queues = client.ListLocalQueues(std::move(request)), .at = absl::Now()};
+}
+
+// The complete output.
+std::string Describe(const Seen& seen, const Seen* before, Format format, const Console& console) {
+  const v1::GetClusterStatusResponse& status = seen.status;
+  if (format == Format::kJson) {
+    nlohmann::ordered_json json = ToJson(status);
+    json["queues"] = seen.queues.ok() ? ToJson(*seen.queues)["queues"] : nlohmann::ordered_json::array();
+    return Print(json) + "\n";
+  }
+  const std::string leader = status.leader_id() == 0 ? "none" : absl::StrCat("node ", status.leader_id());
+  const std::string heading =
+      absl::StrCat("leader ", leader, "  epoch ", status.epoch().empty() ? "-" : status.epoch(), "  committed index ",
+                   status.commit_index(), "  (as node ", status.node_id(), " sees it)");
+  const std::string_view why(seen.queues.status().message().data(), seen.queues.status().message().size());
+  return absl::StrCat(
+      Painter(console).Line(heading, status.leader_id() == 0 ? Ink::kRed : Ink::kPlain), "\n", RatesOf(status.rates()),
+      "\n\n", NodesOf(seen, console), "\n",
+      seen.queues.ok() ? QueuesOf(seen, before, console) : absl::StrCat("queues: ", ForOut(console, why), "\n"));
+}
+
+// The first `columns` visible characters of a line. Colour codes take no room.
+std::string Cut(const std::string& line, size_t columns) {
+  size_t shown = 0;
+  bool escape = false;
+  for (size_t i = 0; i < line.size(); ++i) {
+    const char c = line[i];
+    escape = escape || c == '\033';
+    const bool begins = !escape && (static_cast<unsigned char>(c) & 0xC0) != 0x80;
+    if (begins && ++shown > columns) return line.substr(0, i) + kColourOff;
+    if (escape && c == 'm') escape = false;
+  }
+  return line;
+}
+
+// Draws `text` over the current contents of the terminal, without flicker. Cuts off what does not fit.
+std::string Frame(const std::string& text) {
+  winsize size = {};
+  const bool known = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0;
+  const size_t rows = known && size.ws_row > 2 ? size.ws_row : SIZE_MAX;
+  const size_t columns = known && size.ws_col > 0 ? size.ws_col : SIZE_MAX;
+  std::vector<std::string> lines = absl::StrSplit(absl::StripSuffix(text, "\n"), '\n');
+  if (lines.size() >= rows) {
+    const size_t left_out = lines.size() - (rows - 2);
+    lines.resize(rows - 2);
+    lines.push_back(absl::StrCat("(", left_out, " more lines; \"fila status\" shows all)"));
+  }
+  std::string frame = kToTop;
+  for (const std::string& line : lines) absl::StrAppend(&frame, Cut(line, columns), kClearRest, "\n");
+  return frame + kClearBelow;
+}
+
+int Watch(const Common& common, client::Client& client, StopSignals& signals, Console& console) {
+  std::mutex mutex;
+  std::condition_variable changed;
+  bool stopped = false;
+  signals.OnStop([&] {
+    std::lock_guard lock(mutex);
+    stopped = true;
+    changed.notify_one();
+  });
+  const bool redraw =
+      common.format == Format::kPeople && console.out_is_terminal && EnvironmentVariable("TERM") != "dumb";
+  std::optional<Seen> before;
+  std::unique_lock lock(mutex);
+  while (!stopped) {
+    lock.unlock();
+    auto seen = Look(common, client);
+    if (seen.ok()) {
+      const std::string text = Describe(*seen, before.has_value() ? &*before : nullptr, common.format, console);
+      if (!Write(console.out, redraw ? Frame(text) : text).ok()) break;  // Run reports the error
+      before = *std::move(seen);
+    } else {
+      if (redraw) console.out << kToTop << kClearBelow << std::flush;
+      Fail(console, "status", seen.status());
+    }
+    lock.lock();
+    changed.wait_for(lock, kPeriod, [&] { return stopped; });
+  }
+  return kExitDone;
+}
+
+int RunStatus(const Common& common, const StatusSettings& settings, Console& console) {
+  StopSignals signals;
+  client::Client client(OptionsOf(common));
+  if (settings.repeat == StatusSettings::Repeat::kWatch) return Watch(common, client, signals, console);
+  const auto seen = Look(common, client);
+  if (!seen.ok()) return Fail(console, "status", seen.status());
+  console.out << Describe(*seen, /*before=*/nullptr, common.format, console) << std::flush;
+  return kExitDone;
+}
+
+}  // namespace
+
+void DeclareStatus(Command fila) {
+  auto& to = fila.New<StatusSettings>();
+  fila.Add("status", "show the nodes, the leader and the queues", to, RunStatus)
+      .Flag("--watch", to.repeat, StatusSettings::Repeat::kWatch, "refresh every second");
+}
+
+}  // namespace fila::cli

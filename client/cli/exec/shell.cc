@@ -1,0 +1,332 @@
+#include "client/cli/exec/shell.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "client/cli/exec/command_guard.h"
+#include "common/cut_text.h"
+#include "common/names.h"
+
+extern char** environ;
+
+namespace fila::cli {
+namespace {
+
+constexpr size_t kTailBytes = 4096;   // how much of stderr to keep for LastLines
+constexpr size_t kReasonBytes = 200;  // the longest reason; a node keeps 256 bytes per attempt
+constexpr size_t kReportBytes = 512;  // of a line of progress: two numbers, and more than a node keeps of a note
+// The exit codes of a shell that could not find or run a command (POSIX, 2.8.2).
+constexpr int kCanNotRun = 126;
+constexpr int kNotFound = 127;
+
+std::string Describe(const char* what, int error) { return absl::StrCat("could not ", what, ": ", strerror(error)); }
+
+// Both ends of a pipe. The destructor closes them, and commands don't inherit them.
+struct Pipe {
+  int read_end = -1;
+  int write_end = -1;
+
+  Pipe() {
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) != 0) return;
+    read_end = ends[0];
+    write_end = ends[1];
+  }
+  ~Pipe() {
+    Close(&read_end);
+    Close(&write_end);
+  }
+  Pipe(const Pipe&) = delete;
+  Pipe& operator=(const Pipe&) = delete;
+
+  bool valid() const { return read_end >= 0; }
+  static void Close(int* end) {
+    if (*end >= 0) close(*end);
+    *end = -1;
+  }
+};
+
+// The pipes between `fila` and a command.
+struct Pipes {
+  Pipe input;                         // its stdin
+  Pipe output;                        // its stdout
+  Pipe errors;                        // its stderr
+  Pipe reports;                       // FILA_PROGRESS
+  int end = eventfd(0, EFD_CLOEXEC);  // only for the Relay: readable when the command has ended
+  // FILA_SNOOZE. A file, because it is only read after the end.
+  int snooze = memfd_create("snooze", MFD_CLOEXEC);
+
+  ~Pipes() {
+    Pipe::Close(&end);
+    Pipe::Close(&snooze);
+  }
+  bool valid() const {
+    return input.valid() && output.valid() && errors.valid() && reports.valid() && end >= 0 && snooze >= 0;
+  }
+};
+
+std::string StartOfFile(int file) {
+  std::array<char, kReportBytes> bytes{};
+  return {bytes.data(), static_cast<size_t>(std::max<ssize_t>(pread(file, bytes.data(), bytes.size(), 0), 0))};
+}
+
+// Writes everything, or returns false.
+bool WriteAll(int to, std::string_view text) {
+  while (!text.empty()) {
+    const ssize_t written = write(to, text.data(), text.size());
+    if (written < 0 && errno != EINTR) return false;
+    if (written > 0) text.remove_prefix(static_cast<size_t>(written));
+  }
+  return true;
+}
+
+// Writes to a command's stdin, and reads its stdout, stderr and reports. Uses its own thread, because the command can
+// wait for any of them.
+class Relay {
+ public:
+  Relay(std::string_view input, Pipes& pipes, ShellOutput where, size_t kept_max, const Shell::Show& show,
+        const Shell::Show& report)
+      : input_(input),
+        to_(pipes.input.write_end),
+        output_(pipes.output.read_end),
+        errors_(pipes.errors.read_end),
+        reports_(pipes.reports.read_end),
+        end_(pipes.end),
+        where_(where),
+        kept_max_(kept_max),
+        show_(show),
+        report_(report) {
+    thread_ = std::thread([this] {
+      Run();
+      if (!line_.empty()) EndReport();
+    });
+  }
+
+  // Call this when the command has ended, before the other functions.
+  void Finish() {
+    eventfd_write(end_, 1);
+    thread_.join();
+  }
+  // The first part of the command's stdout.
+  std::string& kept() { return kept_; }
+  bool output_lost() const { return output_lost_; }
+  // The last part of its stderr.
+  const std::string& tail() const { return tail_; }
+
+ private:
+  void Run() {
+    fcntl(to_, F_SETFL, O_NONBLOCK);
+    while (output_ >= 0 || errors_ >= 0 || reports_ >= 0 || to_ >= 0) {
+      if (input_.empty()) Pipe::Close(&to_);
+      pollfd ends[] = {{.fd = output_, .events = POLLIN, .revents = 0},
+                       {.fd = errors_, .events = POLLIN, .revents = 0},
+                       {.fd = to_, .events = POLLOUT, .revents = 0},
+                       {.fd = end_, .events = POLLIN, .revents = 0},
+                       {.fd = reports_, .events = POLLIN, .revents = 0}};
+      if (poll(ends, std::size(ends), -1) < 0) continue;  // EINTR
+      if (ends[3].revents != 0) return ReadRest();
+      if (ends[0].revents != 0) TakeOutput();
+      if (ends[1].revents != 0) TakeErrors();
+      if (ends[2].revents != 0) Feed();
+      if (ends[4].revents != 0) TakeReports();
+    }
+  }
+
+  // Reads only what is in the pipe now: a process that the command left behind could write forever.
+  void ReadRest() {
+    ReadRest(output_, &Relay::TakeOutput);
+    ReadRest(errors_, &Relay::TakeErrors);
+    ReadRest(reports_, &Relay::TakeReports);
+  }
+  void ReadRest(const int& from, size_t (Relay::*take)()) {
+    int left = 0;
+    if (from < 0 || ioctl(from, FIONREAD, &left) != 0) return;
+    while (left > 0 && from >= 0) left -= static_cast<int>((this->*take)());
+  }
+
+  void Feed() {
+    const ssize_t written = write(to_, input_.data(), input_.size());
+    if (written >= 0) return input_.remove_prefix(static_cast<size_t>(written));
+    if (errno != EINTR && errno != EAGAIN) input_ = {};  // the command has closed its stdin
+  }
+
+  std::string_view Read(int* from) {
+    const ssize_t size = read(*from, bytes_.data(), bytes_.size());
+    if (size == 0 || (size < 0 && errno != EINTR)) Pipe::Close(from);
+    return {bytes_.data(), static_cast<size_t>(std::max<ssize_t>(size, 0))};
+  }
+
+  size_t TakeErrors() {
+    const std::string_view text = Read(&errors_);
+    if (!text.empty()) show_(text);
+    tail_ += text;
+    if (tail_.size() > kTailBytes) tail_.erase(0, tail_.size() - kTailBytes);
+    return text.size();
+  }
+
+  size_t TakeReports() {
+    const std::string_view text = Read(&reports_);
+    for (const char c : text) {
+      if (c == '\n') {
+        EndReport();
+      } else if (line_.size() < kReportBytes) {
+        line_ += c;
+      }
+    }
+    return text.size();
+  }
+
+  void EndReport() {
+    if (report_ != nullptr) report_(line_);
+    line_.clear();
+  }
+
+  size_t TakeOutput() {
+    const std::string_view text = Read(&output_);
+    kept_ += text.substr(0, kept_max_ - kept_.size());
+    if (where_ == ShellOutput::kWithErrors) {
+      if (!text.empty()) show_(text);
+    } else if (!WriteAll(where_ == ShellOutput::kStderr ? STDERR_FILENO : STDOUT_FILENO, text)) {
+      Pipe::Close(&output_);  // the command learns it in the same way
+      output_lost_ = true;
+    }
+    return text.size();
+  }
+
+  std::string_view input_;
+  int& to_;
+  int& output_;
+  int& errors_;
+  int& reports_;
+  const int end_;
+  const ShellOutput where_;
+  const size_t kept_max_;
+  const Shell::Show& show_;
+  const Shell::Show& report_;
+  std::array<char, kTailBytes> bytes_;
+  std::string kept_;
+  bool output_lost_ = false;
+  std::string tail_;
+  std::string line_;  // an unfinished report
+  std::thread thread_;
+};
+
+// This process's environment with the "NAME=VALUE" of `added`, for execve. The process may itself have been started for
+// a task, so it can have variables with these names.
+std::vector<char*> EnvironmentWith(std::vector<std::string>& added) {
+  std::vector<char*> environment;
+  for (std::string& one : added) environment.push_back(one.data());
+  for (char** one = environ; *one != nullptr; ++one) {
+    const std::string_view entry = *one;
+    const std::string_view name = entry.substr(0, entry.find('=') + 1);
+    const bool replaced = std::ranges::any_of(added, [name](const std::string& own) { return own.starts_with(name); });
+    const bool of_task = name.starts_with(kHeaderPrefix) || name == "TRACEPARENT=" || name == "TRACESTATE=";
+    if (!replaced && !of_task) environment.push_back(*one);
+  }
+  environment.push_back(nullptr);
+  return environment;
+}
+
+// Removes control characters from a line, and makes it valid UTF-8.
+std::string Clean(std::string_view line) {
+  std::string clean;
+  while (!line.empty()) {
+    size_t length = 1;
+    while (length < 4 && !IsUtf8(line.substr(0, length))) ++length;
+    const std::string_view character = line.substr(0, length);
+    if (!IsUtf8(character)) {
+      clean += '?';
+      length = 1;
+    } else if (IsPrintable(character)) {
+      clean += character;
+    } else if (character == "\t") {
+      clean += ' ';
+    }
+    line.remove_prefix(length);
+  }
+  return clean;
+}
+
+}  // namespace
+
+std::string LastLines(std::string_view written, size_t bytes_max) {
+  constexpr absl::string_view kBetween = " | ";
+  std::string lines;
+  while (!written.empty()) {
+    const size_t newline = written.rfind('\n');
+    const size_t begin = newline == std::string_view::npos ? 0 : newline + 1;
+    const std::string line = Clean(written.substr(begin));
+    written = written.substr(0, newline == std::string_view::npos ? 0 : newline);
+    if (line.find_first_not_of(' ') == std::string::npos) continue;
+    if (lines.empty()) {
+      lines = line;
+      if (lines.size() > bytes_max) return std::string(CutText(lines, bytes_max));
+      continue;
+    }
+    if (line.size() + kBetween.size() + lines.size() > bytes_max) break;
+    lines = absl::StrCat(line, kBetween, lines);
+  }
+  return lines;
+}
+
+Shell::Shell(std::string command, ShellOutput output, Show show, size_t kept_max)
+    : command_(std::move(command)), output_(output), show_(std::move(show)), kept_max_(kept_max) {}
+
+CommandEnd Shell::Run(std::string_view input, const Variables& variables, const std::stop_token& stop,
+                      const Show& report) {
+  Pipes pipes;
+  if (!pipes.valid()) return {Describe("be given its input", errno)};
+  std::vector<std::string> added = {absl::StrCat("FILA_PROGRESS=/dev/fd/", pipes.reports.write_end),
+                                    absl::StrCat("FILA_SNOOZE=/dev/fd/", pipes.snooze)};
+  for (const auto& [name, value] : variables) added.push_back(absl::StrCat(name, "=", value));
+  const std::vector<char*> environment = EnvironmentWith(added);
+  std::string names[] = {"sh", "-c", command_};
+  char* const arguments[] = {names[0].data(), names[1].data(), names[2].data(), nullptr};
+  CommandGuard guard({.arguments = arguments,
+                      .environment = environment.data(),
+                      .input = pipes.input.read_end,
+                      .output = pipes.output.write_end,
+                      .errors = pipes.errors.write_end,
+                      .reports = pipes.reports.write_end,
+                      .snooze = pipes.snooze});
+  if (guard.error() != 0) return {Describe("be started", guard.error())};
+  const std::stop_callback on_stop(stop, [&guard] { guard.Kill(); });
+  const std::stop_callback on_end_all(end_all_.get_token(), [&guard] { guard.Kill(); });
+  Pipe::Close(&pipes.input.read_end);
+  Pipe::Close(&pipes.output.write_end);
+  Pipe::Close(&pipes.errors.write_end);
+  Pipe::Close(&pipes.reports.write_end);
+  Relay relay(input, pipes, output_, kept_max_, show_, report);
+  const std::optional<int> status = guard.Wait();
+  relay.Finish();
+  if (!status) return {"was killed together with its parent process"};
+  const bool exited = WIFEXITED(*status);
+  const int number = exited ? WEXITSTATUS(*status) : WTERMSIG(*status);
+  if (exited && number == 0) {
+    return {.problem = "",
+            .output = std::move(relay.kept()),
+            .output_lost = relay.output_lost(),
+            .snooze = StartOfFile(pipes.snooze)};
+  }
+  const std::string errors = LastLines(relay.tail(), kReasonBytes);
+  return {.problem = absl::StrCat(exited ? "exited with " : "was killed by signal ", number, errors.empty() ? "" : ": ",
+                                  errors),
+          .started = !exited || (number != kCanNotRun && number != kNotFound),
+          .rejects = exited && number == kExitReject,
+          .output_lost = relay.output_lost()};
+}
+
+}  // namespace fila::cli

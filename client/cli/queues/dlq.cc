@@ -1,0 +1,169 @@
+// `fila dlq list` and `fila dlq redrive`: tasks that failed for good.
+#include <algorithm>
+#include <chrono>
+#include <ostream>
+#include <set>
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "client/cli/base/json.h"
+#include "client/cli/base/options.h"
+#include "client/cli/base/output.h"
+#include "client/cli/base/table.h"
+#include "nlohmann/json.hpp"
+
+namespace fila::cli {
+namespace {
+
+struct DlqSettings {
+  TasksSettings tasks;         // which dead letters
+  std::string to_queue;        // for a redrive; empty: their own
+  std::optional<double> rate;  // for a redrive, per second; unset: at once
+};
+
+constexpr size_t kTasksPerCall = 1000;
+
+std::vector<std::string> Row(const v1::ListedTask& listed, const Console& console) {
+  const v1::Task& task = listed.task();
+  return {ForOut(console, task.task_id()),
+          Age(task.age()),
+          absl::StrCat(task.attempt()),
+          ForOut(console, task.last_attempt().worker_id()),
+          ForOut(console, HowItEnded(task.last_attempt())),
+          PreviewCell(listed, console)};
+}
+
+// Adds up the results of several calls. Only the last call knows how many tasks are still dead.
+void Add(const v1::RedriveTasksResponse& one, v1::RedriveTasksResponse* sum) {
+  sum->set_redriven(sum->redriven() + one.redriven());
+  sum->set_not_dead(sum->not_dead() + one.not_dead());
+  sum->set_not_found(sum->not_found() + one.not_found());
+  sum->set_refused(sum->refused() + one.refused());
+  sum->set_dead(one.dead());
+  sum->set_next_page_token(one.next_page_token());
+}
+
+bool HasFilter(const TasksSettings& tasks) {
+  return !tasks.headers.empty() || tasks.priority.has_value() || !tasks.group.empty() ||
+         tasks.min_age > absl::ZeroDuration();
+}
+
+// What all calls of a redrive have in common.
+v1::RedriveTasksRequest RequestOf(const DlqSettings& settings) {
+  v1::RedriveTasksRequest request;
+  request.set_queue(settings.tasks.queue);
+  request.set_to_queue(settings.to_queue);
+  request.set_rate(settings.rate.value_or(0));
+  request.set_dry_run(settings.tasks.dry_run);
+  if (HasFilter(settings.tasks)) *request.mutable_filter() = FilterOf(settings.tasks);
+  return request;
+}
+
+// Makes a call, and waits until its tasks are ready.
+absl::Status Redrive(client::Client& client, const DlqSettings& settings, const v1::RedriveTasksRequest& request,
+                     v1::RedriveTasksResponse* sum) {
+  const auto redriven = client.RedriveTasks(request);
+  if (!redriven.ok()) return redriven.status();
+  Add(*redriven, sum);
+  const bool more = !redriven->next_page_token().empty();
+  if (settings.rate.has_value() && more && !settings.tasks.dry_run) {
+    std::this_thread::sleep_for(
+        std::chrono::duration<double>(static_cast<double>(redriven->redriven()) / *settings.rate));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RedriveNamed(client::Client& client, const DlqSettings& settings, v1::RedriveTasksResponse* sum) {
+  // Remove duplicates: the second redrive of a task would count as "not dead".
+  const std::set<std::string> task_ids(settings.tasks.task_ids.begin(), settings.tasks.task_ids.end());
+  for (auto at = task_ids.begin(); at != task_ids.end();) {
+    v1::RedriveTasksRequest request = RequestOf(settings);
+    for (size_t i = 0; i < kTasksPerCall && at != task_ids.end(); ++i, ++at) request.add_task_ids(*at);
+    if (const absl::Status status = Redrive(client, settings, request, sum); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+// Goes through the dead letters once. Those that die again meanwhile stay dead.
+absl::Status RedriveFound(client::Client& client, const DlqSettings& settings, v1::RedriveTasksResponse* sum) {
+  v1::RedriveTasksRequest request = RequestOf(settings);
+  if (!request.has_filter()) request.mutable_filter();  // so that there are pages
+  do {
+    if (const absl::Status status = Redrive(client, settings, request, sum); !status.ok()) return status;
+    request.set_page_token(sum->next_page_token());
+  } while (!request.page_token().empty());
+  return absl::OkStatus();
+}
+
+int RunDlqList(const Common& common, const DlqSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  std::vector<std::vector<std::string>> rows = {{"task", "age", "attempts", "last worker", "last attempt", "payload"}};
+  v1::ListTasksRequest request;
+  request.set_queue(settings.tasks.queue);
+  *request.mutable_filter() = FilterOf(settings.tasks);
+  request.mutable_filter()->add_states(v1::TASK_STATE_DEAD);
+  request.set_page_size(kPageSize);
+  request.set_with_preview(common.format == Format::kPeople);
+  do {
+    const auto page = client.ListTasks(request);
+    if (!page.ok()) return FailNamed(console, "dlq list", page.status());
+    for (const v1::ListedTask& listed : page->tasks()) {
+      if (common.format == Format::kJson) {
+        console.out << Print(ToJson(listed.task())) << '\n';
+      } else {
+        rows.push_back(Row(listed, console));
+      }
+    }
+    request.set_page_token(page->next_page_token());
+  } while (!request.page_token().empty());
+  if (common.format == Format::kPeople) {
+    console.out << (rows.size() == 1 ? std::string("no dead letters\n") : SparseTable(std::move(rows), 1));
+  }
+  console.out.flush();
+  return kExitDone;
+}
+
+int RunDlqRedrive(const Common& common, const DlqSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::RedriveTasksResponse sum;
+  const absl::Status status =
+      settings.tasks.task_ids.empty() ? RedriveFound(client, settings, &sum) : RedriveNamed(client, settings, &sum);
+  if (!status.ok()) {
+    if (sum.redriven() > 0) console.err << "fila: dlq redrive: " << sum.redriven() << " tasks were redriven, then:\n";
+    return FailNamed(console, "dlq redrive", status);
+  }
+  if (common.format == Format::kJson) {
+    console.out << Print(ToJson(sum)) << std::endl;
+  } else {
+    console.out << (settings.tasks.dry_run ? "would be redriven " : "redriven ") << sum.redriven() << ", dead "
+                << sum.dead();
+    if (sum.refused() > 0) {
+      console.out << ", refused " << sum.refused() << " (" << settings.to_queue
+                  << " is full or paused, or knows other tasks with these ids)";
+    }
+    if (!settings.tasks.task_ids.empty()) {
+      console.out << ", not dead " << sum.not_dead() << ", not found " << sum.not_found();
+    }
+    console.out << std::endl;
+  }
+  return sum.redriven() == 0 ? kExitNothing : kExitDone;
+}
+
+}  // namespace
+
+void DeclareDlq(Command fila) {
+  auto& to = fila.New<DlqSettings>();
+  const Command dlq = fila.Group("dlq", "show and retry dead letters: tasks that failed for good");
+  const Command list = dlq.Add("list", "show the dead letters of a queue, oldest first", to, RunDlqList);
+  list.Queue("--queue,queue", to.tasks.queue, "queue [default]");
+  DeclareFilter(list, to.tasks);
+  const Command redrive = dlq.Add("redrive", "return dead letters to their queue", to, RunDlqRedrive);
+  redrive.Queue("--queue,queue", to.tasks.queue, "queue [default]");
+  redrive.Texts("--task-id", to.tasks.task_ids, "return only this task; can be repeated [all]", TaskIdProblem);
+  DeclareFilter(redrive, to.tasks);
+  redrive.Queue("--to", to.to_queue, "put them into this queue instead");
+  redrive.Rate(to.rate, "at most this many per second, as 0.5 [all at once]", 0.001);
+  redrive.Flag("--dry-run", to.tasks.dry_run, "change nothing, only count");
+}
+
+}  // namespace fila::cli

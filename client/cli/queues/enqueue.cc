@@ -1,0 +1,564 @@
+// `fila enqueue`: adds one task, copies of it, one task per file or one per line of stdin.
+#include <algorithm>
+#include <atomic>
+#include <condition_variable>
+#include <cstdlib>
+#include <deque>
+#include <istream>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <ostream>
+
+#include "absl/strings/cord.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/cli/base/interruptible_input.h"
+#include "client/cli/base/json.h"
+#include "client/cli/base/options.h"
+#include "client/cli/base/output.h"
+#include "client/cli/base/progress.h"
+#include "client/cli/base/stop_signals.h"
+#include "client/cli/queues/caller_trace.h"
+#include "client/cli/queues/line_reader.h"
+#include "common/proto_time.h"
+#include "common/uuid.h"
+#include "nlohmann/json.hpp"
+
+namespace fila::cli {
+namespace {
+
+struct EnqueueSettings {
+  std::string queue;
+  uint64_t source_id = 0;
+  std::string payload;
+  std::vector<std::string> files;  // each contains one payload
+  std::string task_id;
+  std::string set;
+  std::optional<absl::Time> at;
+  TaskFields task;
+  uint64_t count = 1;
+  InputKind kind = InputKind::kDetect;
+  enum class Source { kText, kLines, kFiles } source = Source::kText;
+  enum class Until { kAdded, kEnded } until = Until::kAdded;  // kEnded: wait for the task's result
+};
+
+constexpr size_t kWindowTasks = 4000;              // tasks that were read but not answered yet
+constexpr size_t kWindowBytes = size_t{16} << 20;  // the same limit in bytes, on a fast link
+constexpr size_t kWindowBytesFirst = size_t{256} << 10;
+constexpr size_t kWindowBytesMin = size_t{32} << 10;
+constexpr size_t kBytesBesidePayload = 48;  // mostly the id
+constexpr size_t kReceiptBytes = 8 << 10;   // write receipts at this size, or when all answers are in
+constexpr absl::Duration kWaitAtATime = absl::Seconds(20);
+constexpr char kSourceHeader[] = "source";  // contains the value of --id
+
+std::string ReceiptLine(const Common& common, const client::Enqueued& enqueued) {
+  if (common.format == Format::kPeople) {
+    return absl::StrCat("ACK task_id=", enqueued.receipt.task_id(), " lamport=", enqueued.lamport,
+                        enqueued.receipt.duplicate() ? " duplicate" : "");
+  }
+  nlohmann::ordered_json json = ToJson(enqueued.receipt);
+  json["lamport"] = enqueued.lamport;
+  return Print(json);
+}
+
+// Says what became of the task that a duplicate repeats. Empty if there is nothing to say.
+std::string DuplicateNote(const v1::Receipt& receipt, const TaskFields& fields) {
+  const auto note = [&receipt](const char* state) {
+    return absl::StrCat("task ", receipt.task_id(), " was added before and ", state);
+  };
+  switch (receipt.first_state()) {
+    case v1::FIRST_TASK_STATE_READY:
+      return note("is ready");
+    case v1::FIRST_TASK_STATE_LEASED:
+      return note("is leased to a worker");
+    case v1::FIRST_TASK_STATE_DELAYED:
+      return note("is delayed");
+    case v1::FIRST_TASK_STATE_DONE:
+      return note("is done");
+    case v1::FIRST_TASK_STATE_DEAD:
+      return note("is a dead letter, so nothing will run; use fila dlq redrive, or another --task-id");
+    case v1::FIRST_TASK_STATE_CANCELLED:
+      if (!fields.replace_key.empty()) return note("was replaced or cancelled; this repeat replaces nothing");
+      return note("was cancelled, so nothing will run; use another --task-id");
+    default:
+      return "";
+  }
+}
+
+// Advice for a task that may have been added: with the same id, it can't be added twice.
+std::string RepeatAdvice(const std::string& task_id) { return absl::StrCat("repeat it with --task-id ", task_id); }
+
+v1::NewTask MakeTask(const EnqueueSettings& settings, std::string payload) {
+  v1::NewTask task = ToTask(settings.task, std::move(payload));
+  // Create the id here instead of in the library, because an error message must contain it.
+  task.set_task_id(settings.task_id.empty() ? MakeUuid() : settings.task_id);
+  task.set_set(settings.set);
+  if (settings.source_id != 0) (*task.mutable_headers())[kSourceHeader] = absl::StrCat(settings.source_id);
+  if (settings.at.has_value()) *task.mutable_deliver_at() = ToProto(*settings.at);
+  return task;
+}
+
+// Rewrites a node's error about a request, so that it fits a single task. The user did not see the request: the
+// position in it means nothing to them, and advice to split it doesn't help.
+absl::Status DescribeForTask(const absl::Status& status, size_t payload_bytes) {
+  std::string message(status.message());
+  if (const size_t place = message.find("]."); absl::StartsWith(message, "tasks[") && place != std::string::npos) {
+    message = message.substr(place + 2);
+  } else if (absl::StartsWith(message, "request: ") || absl::StrContains(message, "message larger than max")) {
+    message = absl::StrCat("payload: ", payload_bytes,
+                           " bytes are more than the nodes allow (--max_payload_bytes, 1 MiB by default)");
+  }
+  absl::Status rewritten(status.code(), message);
+  status.ForEachPayload(
+      [&rewritten](absl::string_view type, const absl::Cord& cord) { rewritten.SetPayload(type, cord); });
+  return rewritten;
+}
+
+// Whether all tasks were sent.
+enum class Extent { kAll, kUntilSignal };
+
+// Sends tasks with the library, and prints the answers in the order of the tasks. The number of unanswered tasks is
+// limited.
+class OrderedSender {
+ public:
+  OrderedSender(const Common& common, const EnqueueSettings& settings, Console& console, uint64_t total)
+      : common_(common),
+        settings_(settings),
+        console_(console),
+        progress_(console, "enqueue", total),
+        trace_(console),
+        client_(OptionsOf(common)) {}
+
+  // Sends a task. Returns false, without sending it, if stdout can't be written: nobody would see the receipt.
+  bool Send(std::string payload) {
+    const size_t bytes = payload.size();
+    // The library sends tasks with the same key one by one, so those read ahead would only use up their timeouts.
+    const size_t window_tasks = settings_.task.replace_key.empty() ? kWindowTasks : 1;
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [&] {
+      const size_t in_flight = bytes_ + slots_.size() * kBytesBesidePayload;
+      return slots_.empty() ||
+             (slots_.size() < window_tasks && in_flight + bytes <= window_bytes_ && first_ >= resent_until_);
+    });
+    if (!output_.ok()) return false;
+    bytes_ += bytes;
+    const uint64_t number = first_ + slots_.size();
+    v1::NewTask task = MakeTask(settings_, std::move(payload));
+    slots_.push_back({.bytes = bytes, .task_id = task.task_id(), .result = std::nullopt});
+    if (trace_.active()) {
+      slots_.back().untraced = std::make_unique<v1::NewTask>(task);
+      trace_.Stamp(&task);
+    }
+    lock.unlock();
+    Submit(number, std::move(task));
+    return true;
+  }
+
+  // Like Send, for a task that could not be read: reports `why` in its place.
+  bool Skip(const absl::Status& why) {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [&] { return slots_.size() < kWindowTasks; });
+    if (!output_.ok()) return false;
+    const uint64_t number = first_ + slots_.size();
+    slots_.push_back({.bytes = 0, .task_id = "", .result = std::nullopt});
+    lock.unlock();
+    Put(number, absl::InvalidArgumentError(why.message()));
+    return true;
+  }
+
+  void Say(const std::string& what) {
+    std::lock_guard lock(mutex_);
+    progress_.Clear();
+    console_.err << "fila: enqueue: " << what << std::endl;
+  }
+
+  // Waits for the last answer, at most for --timeout, and returns the exit code. `stopped`: whether a signal came. It
+  // can also come during the wait.
+  int Finish(Extent extent, const std::atomic<bool>& stopped) {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [&] { return slots_.empty(); });
+    WriteOut();
+    if (!output_.ok()) {
+      console_.err << "fila: enqueue: " << output_.message() << "; the first " << first_ - 1
+                   << " tasks were sent and confirmed" << (failed_ > 0 ? ", except those named here" : "") << std::endl;
+    }
+    if (failed_ > 0) {
+      console_.err << "fila: " << failed_ << " of " << first_ - 1 << " tasks failed" << std::endl;
+    }
+    if (!stopped) return exit_code_;
+    progress_.Clear();
+    const bool all = extent == Extent::kAll;
+    console_.err << "fila: enqueue: " << (all ? "a signal came after the last task: " : "stopped by a signal: ")
+                 << first_ - 1 << " tasks were "
+                 << (settings_.source == EnqueueSettings::Source::kLines ? "read and sent, " : "sent, ")
+                 << first_ - 1 - failed_ << " are confirmed" << (all ? "" : "; the rest was not sent") << std::endl;
+    return exit_code_ == kExitDone && !all ? kExitStopped : exit_code_;
+  }
+
+ private:
+  struct Slot {
+    size_t bytes;
+    std::string task_id;
+    std::optional<absl::StatusOr<client::Enqueued>> result;
+    std::chrono::steady_clock::time_point sent_at = std::chrono::steady_clock::now();
+    std::unique_ptr<v1::NewTask> untraced = nullptr;  // to send if its trace context is refused
+  };
+
+  void Submit(uint64_t number, v1::NewTask task) {
+    const absl::Status accepted = client_.EnqueueAsync(
+        settings_.queue, std::move(task),
+        [this, number](absl::StatusOr<client::Enqueued> result) { Put(number, std::move(result)); });
+    if (!accepted.ok()) Put(number, accepted);
+  }
+
+  // A task's timeout runs while it waits behind others. So send only as much ahead as the link carries well within it.
+  void AdaptWindow(const Slot& confirmed) {
+    const size_t bytes = confirmed.bytes + kBytesBesidePayload;
+    const bool quick = absl::FromChrono(std::chrono::steady_clock::now() - confirmed.sent_at) < common_.timeout / 6;
+    const size_t adapted = quick ? window_bytes_ + bytes : window_bytes_ - std::min(window_bytes_, bytes / 2);
+    window_bytes_ = std::clamp(adapted, kWindowBytesMin, kWindowBytes);
+  }
+
+  void Put(uint64_t number, absl::StatusOr<client::Enqueued> result) {
+    std::unique_lock lock(mutex_);
+    if (slots_[number - first_].untraced != nullptr && trace_.Refused(result.status())) {
+      const std::unique_ptr<v1::NewTask> task = std::move(slots_[number - first_].untraced);
+      resent_until_ = first_ + slots_.size();
+      lock.unlock();
+      return Submit(number, std::move(*task));
+    }
+    slots_[number - first_].result = std::move(result);
+    if (number != first_) return;
+    while (!slots_.empty() && slots_.front().result.has_value()) {
+      Report(slots_.front());
+      bytes_ -= slots_.front().bytes;
+      slots_.pop_front();
+      ++first_;
+    }
+    if (console_.out_is_terminal || slots_.empty() || receipts_.size() >= kReceiptBytes) WriteOut();
+    progress_.Update(first_ - 1, failed_);
+    changed_.notify_all();
+  }
+
+  void Report(const Slot& slot) {
+    const absl::StatusOr<client::Enqueued>& result = *slot.result;
+    if (result.ok()) {
+      absl::StrAppend(&receipts_, ReceiptLine(common_, *result), "\n");
+      AdaptWindow(slot);
+      // These ids are new, so a duplicate is a retry of ours, and matters only if the task is gone.
+      const v1::FirstTaskState state = result->receipt.first_state();
+      if (state == v1::FIRST_TASK_STATE_DEAD || state == v1::FIRST_TASK_STATE_CANCELLED) {
+        progress_.Clear();
+        console_.err << "fila: " << DuplicateNote(result->receipt, settings_.task) << std::endl;
+      }
+      return;
+    }
+    ++failed_;
+    const std::string name = settings_.files.size() > 1 ? ForErr(console_, settings_.files[first_ - 1])
+                             : settings_.source == EnqueueSettings::Source::kLines ? absl::StrCat("line ", first_)
+                                                                                   : absl::StrCat("task ", first_);
+    progress_.Clear();
+    // The exit code of an unknown outcome has priority over that of a failure.
+    exit_code_ = std::max(
+        exit_code_, Fail(console_, name, DescribeForTask(result.status(), slot.bytes), RepeatAdvice(slot.task_id)));
+  }
+
+  void WriteOut() {
+    if (console_.out_is_terminal) progress_.Clear();
+    if (output_.ok()) output_ = Write(console_.out, receipts_);
+    if (!output_.ok()) exit_code_ = std::max(exit_code_, kExitFailed);
+    receipts_.clear();
+  }
+
+  const Common& common_;
+  const EnqueueSettings& settings_;
+  Console& console_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::deque<Slot> slots_;
+  uint64_t first_ = 1;         // number of the task in the first slot
+  uint64_t resent_until_ = 0;  // new tasks wait for those before this number, so that they don't overtake them
+  size_t bytes_ = 0;
+  size_t window_bytes_ = kWindowBytesFirst;
+  uint64_t failed_ = 0;
+  std::string receipts_;  // not yet written
+  absl::Status output_;   // the result of writing to stdout
+  int exit_code_ = kExitDone;
+  Progress progress_;
+  CallerTrace trace_;
+  client::Client client_;  // last, because its callbacks use the other members
+};
+
+enum class Ending { kEnd, kUnreadable, kStopped };
+
+// Sends the lines of stdin. Does not send a line that was cut off by the signal.
+Ending SendLines(OrderedSender& sender, InputKind kind, const std::atomic<bool>& stopped, const Console& console) {
+  LineReader reader(*console.in.rdbuf(), kind, [&sender](const std::string& what) {
+    sender.Say(what + "; --text reads the input as Windows text, and --raw turns this warning off");
+  });
+  while (std::optional<absl::StatusOr<std::string>> line = reader.Next()) {
+    if (!line->ok() && !absl::IsInvalidArgument(line->status())) {
+      sender.Say(absl::StrCat("stdin ", line->status().message()));
+      return Ending::kUnreadable;
+    }
+    if (stopped || !(line->ok() ? sender.Send(**std::move(line)) : sender.Skip(line->status())))
+      return Ending::kStopped;
+  }
+  return console.in_buffer != nullptr && console.in_buffer->cut_short() ? Ending::kStopped : Ending::kEnd;
+}
+
+// A file can contain anything, so it keeps its bytes unless --text is given.
+absl::StatusOr<std::string> PayloadOf(const std::string& path, InputKind kind, Console& console) {
+  absl::StatusOr<std::string> payload = ReadPayload(path, console);
+  if (payload.ok() && kind == InputKind::kText) payload = DecodeText(*payload);
+  return payload;
+}
+
+// Sends copies of `payload`, or the files. Returns how that ended.
+Ending SendNumbered(OrderedSender& sender, const EnqueueSettings& settings, const std::string& payload,
+                    const std::atomic<bool>& stopped, Console& console) {
+  const bool files = settings.source == EnqueueSettings::Source::kFiles && settings.files.size() > 1;
+  const uint64_t count = files ? settings.files.size() : settings.count;
+  for (uint64_t sent = 0; sent < count; ++sent) {
+    if (stopped) return Ending::kStopped;
+    const absl::StatusOr<std::string> next = files ? PayloadOf(settings.files[sent], settings.kind, console) : payload;
+    if (!next.ok() && !absl::IsOutOfRange(next.status())) {
+      sender.Say(absl::StrCat(ForErr(console, settings.files[sent]), " ", next.status().message()));
+      return Ending::kUnreadable;
+    }
+    if (stopped) return Ending::kStopped;  // what came from stdin may be cut off
+    if (!(next.ok() ? sender.Send(*next) : sender.Skip(next.status()))) return Ending::kStopped;
+  }
+  return Ending::kEnd;
+}
+
+// Sends many tasks. The first signal stops reading, and the program waits for the answers to tasks already sent. The
+// second signal ends the program.
+int SendMany(const Common& common, const EnqueueSettings& settings, const std::string& payload, Console& console) {
+  const bool lines = settings.source == EnqueueSettings::Source::kLines;
+  std::atomic<bool> stopped{false};
+  StopSignals signals;
+  signals.OnStop([&stopped, &console] {
+    stopped = true;
+    if (console.in_buffer != nullptr) console.in_buffer->End();
+  });
+  OrderedSender sender(common, settings, console, lines ? 0 : std::max(settings.count, settings.files.size()));
+  const Ending read = lines ? SendLines(sender, settings.kind, stopped, console)
+                            : SendNumbered(sender, settings, payload, stopped, console);
+  const int code = sender.Finish(read == Ending::kEnd ? Extent::kAll : Extent::kUntilSignal, stopped);
+  if (read != Ending::kUnreadable) return code;
+  console.err << "fila: " << (lines ? "can't read the rest of stdin; the lines" : "the files before it")
+              << " with an ACK were added, the rest was not" << std::endl;
+  return code == kExitDone ? kExitFailed : code;
+}
+
+// Decides where the tasks come from, and checks that the other options fit that.
+std::string ChooseSource(EnqueueSettings& to, Option payload, const Console& console) {
+  using Source = EnqueueSettings::Source;
+  if (!to.files.empty()) {
+    to.source = Source::kFiles;
+  } else if (to.payload == "-" || (!payload.given() && console.in_has_data)) {
+    to.source = Source::kLines;
+  } else if (!payload.given()) {
+    return "enqueue: a payload is needed, as in: fila enqueue hello";
+  } else if (to.kind == InputKind::kText) {
+    return "--text: is for stdin and --file, not for a payload on the command line";
+  }
+  if (!to.set.empty() && !to.task.replace_key.empty()) {
+    return "--replace-key: can't be used with --set, because a replaced member would count as failed";
+  }
+  const bool many = to.source == Source::kLines || to.files.size() > 1;
+  if (!to.task_id.empty() && (many || to.count != 1)) {
+    return "--task-id: can't be used with lines of stdin, several files or --count, because it names one task";
+  }
+  if (to.until == EnqueueSettings::Until::kEnded && (many || to.count != 1)) {
+    return "--wait: waits for one task; it can't be used with lines of stdin, several files or --count";
+  }
+  return many && to.count != 1 ? "--count: can't be used with lines of stdin or several files" : "";
+}
+
+// Sends one task in its own call, so that the Lamport time of its answer is exact. The first signal ends the call, and
+// the outcome is printed as far as it is known.
+int SendOne(const Common& common, const EnqueueSettings& settings, std::string payload, Console& console) {
+  std::mutex mutex;
+  std::condition_variable changed;
+  bool stopped = false;
+  std::optional<absl::StatusOr<client::Enqueued>> result;
+  StopSignals signals;
+  signals.OnStop([&] {
+    std::lock_guard lock(mutex);
+    stopped = true;
+    changed.notify_all();
+  });
+  auto client = std::make_unique<client::Client>(OptionsOf(common));
+  v1::EnqueueBatchRequest request;
+  request.set_queue(settings.queue);
+  *request.add_tasks() = MakeTask(settings, std::move(payload));
+  const std::string advice = RepeatAdvice(request.tasks(0).task_id());
+  const size_t payload_bytes = request.tasks(0).payload().size();
+  const auto on_answer = [&](absl::StatusOr<std::vector<absl::StatusOr<client::Enqueued>>> all) {
+    std::lock_guard lock(mutex);
+    if (all.ok()) {
+      result = std::move(all->front());
+    } else {
+      result = all.status();
+    }
+    changed.notify_all();
+  };
+  for (CallerTrace trace(console);;) {
+    trace.Stamp(request.mutable_tasks(0));
+    client->EnqueueBatchAsync(request, on_answer);
+    std::unique_lock lock(mutex);
+    changed.wait(lock, [&] { return stopped || result.has_value(); });
+    if (stopped || !trace.Refused(result->status())) break;
+    result.reset();
+  }
+  client = nullptr;  // ends the call if it is unfinished; its status then says whether it was sent
+  std::lock_guard lock(mutex);
+  if (const std::string note = result->ok() ? DuplicateNote((*result)->receipt, settings.task) : ""; !note.empty()) {
+    console.err << "fila: " << note << std::endl;
+  }
+  if (result->ok() && settings.until == EnqueueSettings::Until::kEnded) return kExitDone;
+  if (result->ok()) {
+    const absl::Status written = Write(console.out, ReceiptLine(common, **result) + "\n");
+    if (written.ok()) return kExitDone;
+    console.err << "fila: enqueue: " << written.message()
+                << "; the task was added: task_id=" << (*result)->receipt.task_id() << std::endl;
+    return kExitFailed;
+  }
+  const absl::Status status = DescribeForTask(result->status(), payload_bytes);
+  if (!stopped) return Fail(console, "enqueue", status, advice);
+  if (!absl::IsCancelled(status) || client::OutcomeUnknown(status)) {
+    return Fail(console, "enqueue: stopped by a signal", status, advice);
+  }
+  console.err << "fila: enqueue: stopped by a signal: the task was not added" << std::endl;
+  return kExitStopped;
+}
+
+// Waits until a task has ended. If it was replaced, its work is still to come: `request` then moves on to the new task.
+absl::StatusOr<v1::WaitTaskResponse> AwaitEnd(const Common& common, v1::WaitTaskRequest& request, Console& console) {
+  client::Client client(OptionsOf(common));
+  while (true) {
+    absl::StatusOr<v1::WaitTaskResponse> ended = client.WaitTask(request);
+    if (ended.ok() && ended->end() == v1::TASK_END_UNSPECIFIED) continue;
+    if (!ended.ok() || ended->replaced_by().empty()) return ended;
+    console.err << "fila: task " << ForErr(console, request.task_id()) << " was replaced by "
+                << ForErr(console, ended->replaced_by()) << "; waiting for that task" << std::endl;
+    request.set_task_id(ended->replaced_by());
+  }
+}
+
+// Waits until a task has ended, and prints its result. A signal ends only the waiting.
+int AwaitResult(const Common& common, const EnqueueSettings& settings, Console& console) {
+  StopSignals signals;
+  signals.OnStop([&] {
+    console.err << "fila: task " << settings.task_id << " goes on; to wait for it again, repeat this with --task-id "
+                << settings.task_id << std::endl;
+    std::_Exit(kExitStopped);
+  });
+  if (console.err_is_terminal) {
+    console.err << "fila: waiting for task " << settings.task_id << "; Ctrl-C stops only the waiting" << std::endl;
+  }
+  v1::WaitTaskRequest request;
+  request.set_queue(settings.queue);
+  request.set_task_id(settings.task_id);
+  *request.mutable_wait() = ToProto(kWaitAtATime);
+  const absl::StatusOr<v1::WaitTaskResponse> ended = AwaitEnd(common, request, console);
+  const std::string name = absl::StrCat("task ", ForErr(console, request.task_id()));
+  if (!ended.ok()) return Fail(console, absl::StrCat(name, " was added, but its end is unknown"), ended.status());
+  if (common.format == Format::kJson) {
+    nlohmann::ordered_json json = ToJson(*ended);
+    json["task_id"] = request.task_id();
+    console.out << Print(json) << std::endl;
+  }
+  if (ended->end() == v1::TASK_END_DONE) {
+    if (!ended->result_problem().empty()) {
+      console.err << "fila: " << name
+                  << " is done, but its result is missing or incomplete: " << ForErr(console, ended->result_problem())
+                  << std::endl;
+    }
+    if (common.format == Format::kJson) return kExitDone;
+    const absl::Status written = Write(console.out, ForOut(console, ended->result(), Text::kLines));
+    if (written.ok()) return kExitDone;
+    console.err << "fila: enqueue: " << written.message() << "; " << name << " is done" << std::endl;
+    return kExitFailed;
+  }
+  const bool dead = ended->end() == v1::TASK_END_DEAD;
+  console.err << "fila: " << name << (dead ? " failed for good" : " was cancelled")
+              << (ended->reason().empty() ? "" : ": ") << ForErr(console, ended->reason()) << std::endl;
+  return kExitFailed;
+}
+
+int RunEnqueue(const Common& common, const EnqueueSettings& settings, Console& console) {
+  IgnoreSigpipe();
+  if (settings.source == EnqueueSettings::Source::kLines || settings.files.size() > 1) {
+    return SendMany(common, settings, "", console);
+  }
+  auto read = settings.files.empty() ? settings.payload : PayloadOf(settings.files[0], settings.kind, console);
+  if (absl::IsOutOfRange(read.status())) {
+    return Fail(console, "enqueue", absl::InvalidArgumentError(read.status().message()));
+  }
+  if (!read.ok()) return FailToRead(console, settings.files[0], read.status());
+  std::string payload = *std::move(read);
+  if (settings.until == EnqueueSettings::Until::kEnded) {
+    EnqueueSettings named = settings;
+    if (named.task_id.empty()) named.task_id = MakeUuid();
+    const int sent = SendOne(common, named, std::move(payload), console);
+    return sent == kExitDone ? AwaitResult(common, named, console) : sent;
+  }
+  if (settings.count == 1) return SendOne(common, settings, std::move(payload), console);
+  return SendMany(common, settings, payload, console);
+}
+
+}  // namespace
+
+Option DeclareTaskFields(Command command, TaskFields& to) {
+  command.Headers(to.headers, "add a header; can be repeated");
+  command.Number("--priority", to.priority, "higher ones are delivered first [0]", 0, 9);
+  command.Duration("--ttl", to.ttl, "don't deliver the task later than this [the queue decides]", absl::Seconds(1),
+                   kScheduleMax);
+  command.Duration("--time-limit", to.time_limit, "an attempt that takes longer fails [the queue decides]",
+                   absl::Seconds(1), kScheduleMax);
+  command.Text("--group", to.group, "groups take turns, such as customer-17", NameProblem);
+  const Option key =
+      command.Text("--replace-key", to.replace_key,
+                   "debounce: replace the queue's task with this key, unless it has begun", TaskIdProblem);
+  command
+      .Duration("--max-delay", to.max_delay,
+                "with --replace-key: replacements put the work off at most this long; 0: no limit",
+                absl::ZeroDuration(), kScheduleMax)
+      .Needs(key);
+  return command.Duration("--delay", to.delay, "deliver the task after this time", absl::ZeroDuration(), kScheduleMax);
+}
+
+void DeclareEnqueue(Command fila) {
+  auto& to = fila.New<EnqueueSettings>();
+  const Command command = fila.Add("enqueue", "add tasks to a queue", to, RunEnqueue);
+  command.Queue("--queue", to.queue, "queue [default]");
+  command.Number("--id", to.source_id, "a number that identifies the sender, stored in the header \"source\"", 0, kAny);
+  const Option payload = command.Text("--payload,payload", to.payload,
+                                      "the payload; without it, or with -, each line of stdin becomes a task");
+  command.Texts("--file", to.files, "add one task per file; - is all of stdin", FileProblem)
+      .List()
+      .Type("FILE")
+      .Excludes(payload);
+  const Option as_text =
+      command.Flag("--text", to.kind, InputKind::kText, "read stdin or the files as Windows text: CRLF, UTF-16");
+  command.Flag("--raw", to.kind, InputKind::kRaw, "keep the bytes of lines that look like Windows text")
+      .Excludes(as_text);
+  const Option delay = DeclareTaskFields(command, to.task);
+  command.Text("--task-id", to.task_id, "id of the task; adding it again has no effect [a new id]", TaskIdProblem);
+  command.Text("--set", to.set, "make the tasks members of this set; see fila set", SetProblem).Type("SET");
+  const Option at = command.Value(
+      "--at",
+      "deliver the task at this local time: 18:30 (today or tomorrow), \"2026-12-24 18:30\" or 2026-12-24T18:30:00Z",
+      [&to](const std::string& text) { return Store(text, MomentNear(text, absl::Now()), to.at); });
+  at.Type("TIME").Excludes(delay);
+  command.Number("--count", to.count, "add this many copies [1]", 1, kCountMax);
+  command.Flag("--wait", to.until, EnqueueSettings::Until::kEnded,
+               "wait until the task is done, and print its result; exit code 1 if it fails for good");
+  command.Check([&to, payload](const Console& console) { return ChooseSource(to, payload, console); });
+}
+
+}  // namespace fila::cli

@@ -1,0 +1,157 @@
+// `fila group`: shows the groups of a queue, and limits or pauses one of them.
+#include <ostream>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/cli/base/options.h"
+#include "client/cli/base/output.h"
+#include "client/cli/base/report.h"
+#include "client/cli/base/table.h"
+#include "client/cli/queues/task.h"
+
+namespace fila::cli {
+namespace {
+
+struct GroupArguments {
+  std::string queue;
+  std::string group;
+  // list
+  uint32_t limit = 100;
+  bool restricted = false;
+  // update
+  std::optional<double> rate;
+  uint32_t burst = 0;
+  std::optional<uint32_t> max_leased;
+  // reset
+  bool reset_rate = false;
+  bool reset_max_leased = false;
+};
+
+std::string OwnRate(const v1::GroupSettings& own, const std::string& absent) {
+  return own.has_rate() ? RateText(own.rate()) : absent;
+}
+
+std::string OwnLimit(const v1::GroupSettings& own, const std::string& absent) {
+  if (!own.has_max_leased()) return absent;
+  return own.max_leased() == 0 ? "no limit" : absl::StrCat(own.max_leased());
+}
+
+std::string HoldsOf(const v1::GroupSummary& group) {
+  const auto append = [](std::string* to, const v1::WaitReason& reason) { *to += WaitLabel(reason); };
+  return group.waits_for().empty() ? "-" : absl::StrJoin(group.waits_for(), "; ", append);
+}
+
+int RunGroupList(const Common& common, const GroupArguments& arguments, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::ListGroupsRequest request;
+  request.set_queue(arguments.queue);
+  request.set_max_groups(arguments.limit);
+  request.set_group(arguments.group);
+  request.set_only_restricted(arguments.restricted);
+  const auto listed = client.ListGroups(request);
+  if (!listed.ok()) return FailNamed(console, "group list", listed.status());
+  std::vector<std::vector<std::string>> rows = {
+      {"group", "tasks", "ready", "in progress", "own rate", "own max leased", "held by"}};
+  for (const v1::GroupSummary& group : listed->groups()) {
+    if (common.format == Format::kJson) console.out << Print(ToJson(group)) << '\n';
+    rows.push_back({ForOut(console, group.group()), absl::StrCat(group.tasks()), absl::StrCat(group.ready()),
+                    absl::StrCat(group.in_progress()), OwnRate(group.settings(), "-"), OwnLimit(group.settings(), "-"),
+                    HoldsOf(group)});
+  }
+  if (common.format == Format::kPeople) {
+    console.out << (rows.size() == 1 ? std::string("no groups\n") : SparseTable(std::move(rows), 3));
+  }
+  console.out.flush();
+  if (listed->total_groups() > arguments.limit) {
+    console.err << "fila: these are the fullest of " << listed->total_groups() << " groups" << std::endl;
+  }
+  return kExitDone;
+}
+
+std::string OwnSettingsTable(const v1::UpdateGroupResponse& updated) {
+  const v1::GroupSettings& own = updated.settings();
+  return Table({{"rate", OwnRate(own, "as the queue says")},
+                {"max leased", OwnLimit(own, "as the queue says")},
+                {"paused", own.paused() ? "yes" : "no"}},
+               Numbers::kLeft);
+}
+
+int ChangeGroup(const Common& common, const GroupArguments& arguments, Console& console, const std::string& what,
+                v1::UpdateGroupRequest request) {
+  client::Client client(OptionsOf(common));
+  request.set_queue(arguments.queue);
+  request.set_group(arguments.group);
+  return Report<v1::UpdateGroupResponse>(common, console, what, client.UpdateGroup(std::move(request)),
+                                         OwnSettingsTable);
+}
+
+int RunGroupUpdate(const Common& common, const GroupArguments& arguments, Console& console) {
+  v1::UpdateGroupRequest request;
+  v1::GroupSettings& own = *request.mutable_settings();
+  if (arguments.rate.has_value()) {
+    own.mutable_rate()->set_per_second(*arguments.rate);
+    own.mutable_rate()->set_burst(arguments.burst);
+  }
+  if (arguments.max_leased.has_value()) own.set_max_leased(*arguments.max_leased);
+  return ChangeGroup(common, arguments, console, "group update", std::move(request));
+}
+
+int RunGroupPause(const Common& common, const GroupArguments& arguments, Console& console) {
+  v1::UpdateGroupRequest request;
+  request.mutable_settings()->set_paused(true);
+  return ChangeGroup(common, arguments, console, "group pause", std::move(request));
+}
+
+int RunGroupResume(const Common& common, const GroupArguments& arguments, Console& console) {
+  v1::UpdateGroupRequest request;
+  request.mutable_settings()->set_paused(false);
+  return ChangeGroup(common, arguments, console, "group resume", std::move(request));
+}
+
+int RunGroupReset(const Common& common, const GroupArguments& arguments, Console& console) {
+  v1::UpdateGroupRequest request;
+  const bool all = !arguments.reset_rate && !arguments.reset_max_leased;
+  if (all || arguments.reset_rate) request.mutable_update_mask()->add_paths("rate");
+  if (all || arguments.reset_max_leased) request.mutable_update_mask()->add_paths("max_leased");
+  if (all) request.mutable_update_mask()->add_paths("paused");
+  return ChangeGroup(common, arguments, console, "group reset", std::move(request));
+}
+
+}  // namespace
+
+void DeclareGroup(Command fila) {
+  auto& to = fila.New<GroupArguments>();
+  const Command group = fila.Group("group", "show the groups of a queue; limit or pause one");
+  const Command list = group.Add("list", "show groups, the fullest first, with their own settings and what holds them",
+                                 to, RunGroupList);
+  list.Queue("--queue,queue", to.queue, "queue [default]");
+  list.Text("--group,group", to.group, "only this group", NameProblem);
+  list.Flag("--restricted", to.restricted, "only groups that are held, or have settings of their own");
+  list.Number("--limit", to.limit, "show at most this many [100]", 1, 1000);
+  const auto add = [&](const char* name, const char* help, Command::Runner<GroupArguments> run) {
+    const Command command = group.Add(name, help, to, run);
+    command.Queue("--queue,queue", to.queue, "the queue").Required();
+    command.Text("--group,group", to.group, "the group; it need not have tasks", NameProblem).Required();
+    return command;
+  };
+  const Command update =
+      add("update", "give one group a rate or limit of its own; other settings stay", RunGroupUpdate);
+  const Option rate = update.Rate(to.rate, "deliver this many of its tasks per second, as 0.5; 0: no limit", 0);
+  update
+      .Number("--burst", to.burst, "with --rate: deliver this many at once after a pause [as many as in 0.1 s]", 1,
+              kRateMax)
+      .Needs(rate);
+  const Option limit = update.Number("--max-leased", to.max_leased,
+                                     "let workers have this many of its tasks at a time; 0: no limit", 0, kCountMax);
+  update.Check([rate, limit](const Console&) {
+    return rate.given() || limit.given() ? ""
+                                         : "update: say what to change, as in: fila group update mail ana --rate 5";
+  });
+  add("pause", "stop the deliveries of one group; running tasks go on, and new ones are accepted", RunGroupPause);
+  add("resume", "end a pause, or a snooze of the whole group", RunGroupResume);
+  const Command reset = add("reset", "return a group to the settings of its queue, and resume it", RunGroupReset);
+  reset.Flag("--rate", to.reset_rate, "only reset its rate and burst");
+  reset.Flag("--max-leased", to.reset_max_leased, "only reset its limit");
+}
+
+}  // namespace fila::cli

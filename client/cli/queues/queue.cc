@@ -1,0 +1,134 @@
+// `fila queue list` and `fila queue stats`. queue_change.cc has the commands that change a queue.
+#include <ostream>
+
+#include "absl/strings/str_cat.h"
+#include "client/cli/base/json.h"
+#include "client/cli/base/options.h"
+#include "client/cli/base/output.h"
+#include "client/cli/base/table.h"
+#include "client/cli/queues/task.h"
+#include "common/proto_time.h"
+#include "nlohmann/json.hpp"
+
+namespace fila::cli {
+namespace {
+
+const std::vector<std::string>& Headings() {
+  static const auto& headings = *new std::vector<std::string>{"queue",  "ready",  "leased", "delayed", "dead",
+                                                              "oldest", "paused", "demand", "workers"};
+  return headings;
+}
+
+template <typename Counts>
+std::string PausedIn(const Counts& counts) {
+  if (counts.deliveries_paused() && counts.enqueues_paused()) return "all";
+  return counts.deliveries_paused() ? "deliveries" : counts.enqueues_paused() ? "enqueues" : "-";
+}
+
+// A setting of 0 is shown as `zero`.
+std::string Shown(const google::protobuf::Duration& duration, const std::string& zero) {
+  const absl::Duration shown = FromProto(duration);
+  return shown == absl::ZeroDuration() ? zero : absl::FormatDuration(shown);
+}
+
+std::string Limit(uint64_t most) { return most == 0 ? "no limit" : absl::StrCat(most); }
+
+template <typename Counts>
+std::vector<std::string> Row(const Counts& counts) {
+  return {counts.queue(),
+          absl::StrCat(counts.ready()),
+          absl::StrCat(counts.leased()),
+          absl::StrCat(counts.delayed()),
+          absl::StrCat(counts.dead()),
+          counts.ready() > 0 ? Age(counts.oldest_age()) : "-",
+          PausedIn(counts),
+          counts.has_demand() ? absl::StrCat(counts.demand()) : "?",
+          counts.has_workers() ? absl::StrCat(counts.workers()) : "?"};
+}
+
+int RunQueueList(const Common& common, Console& console) {
+  client::Client client(OptionsOf(common));
+  std::vector<std::vector<std::string>> rows = {Headings()};
+  v1::ListQueuesRequest request;
+  request.set_page_size(kPageSize);
+  do {
+    const auto page = client.ListQueues(request);
+    if (!page.ok()) return Fail(console, "queue list", page.status());
+    for (const v1::QueueSummary& queue : page->queues()) {
+      if (common.format == Format::kJson) console.out << Print(ToJson(queue)) << '\n';
+      rows.push_back(Row(queue));
+    }
+    request.set_page_token(page->next_page_token());
+  } while (!request.page_token().empty());
+  if (common.format == Format::kPeople) console.out << Table(rows);
+  console.out.flush();
+  return kExitDone;
+}
+
+// Empty if nothing holds the oldest task back.
+std::string OldestTable(const v1::GetQueueStatsResponse& stats, Console& console) {
+  std::vector<std::vector<std::string>> rows = WaitRows(stats.waits_for(), console);
+  if (rows.empty()) return "";
+  const std::string id = stats.oldest_task_id().empty() ? "-" : ForOut(console, stats.oldest_task_id());
+  rows.insert(rows.begin(), {"oldest task", id});
+  return Table(rows, Numbers::kLeft) + "\n";
+}
+
+int RunQueueStats(const Common& common, const std::string& queue, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::GetQueueStatsRequest request;
+  request.set_queue(queue);
+  const auto stats = client.GetQueueStats(std::move(request));
+  if (!stats.ok()) return FailNamed(console, "queue stats", stats.status());
+  if (common.format == Format::kJson) {
+    console.out << Print(ToJson(*stats)) << std::endl;
+  } else {
+    console.out << Table({Headings(), Row(*stats)}) << "with " << stats->bytes() << " bytes of payloads and headers\n\n"
+                << OldestTable(*stats, console) << SettingsTable(stats->settings()) << std::flush;
+  }
+  return kExitDone;
+}
+
+}  // namespace
+
+std::string RateText(const v1::Rate& rate) {
+  if (rate.per_second() == 0) return "no limit";
+  return absl::StrCat(rate.per_second(), " per second, ", rate.burst(), " at once");
+}
+
+std::string SettingsTable(const v1::QueueSettings& settings) {
+  std::string retry = Shown(settings.retry_delay(), "at once");
+  if (FromProto(settings.retry_delay_max()) > FromProto(settings.retry_delay())) {
+    absl::StrAppend(&retry, ", doubling up to ", Shown(settings.retry_delay_max(), ""));
+  }
+  std::string leased = Limit(settings.max_leased());
+  if (const uint32_t most = settings.max_leased_per_group(); most > 0) {
+    leased = absl::StrCat(settings.max_leased() == 0 ? "" : leased + ", and ", most, " per group");
+  }
+  return Table({{"lease", Shown(settings.lease_duration(), "as the node says (lease_default)")},
+                {"max attempts", Limit(settings.max_attempts())},
+                {"time limit", Shown(settings.time_limit(), "none")},
+                {"retry after", retry},
+                {"dedup window", Shown(settings.dedup_window(), "0s")},
+                {"ttl", Shown(settings.default_ttl(), "none")},
+                {"expired tasks", settings.expired_tasks() == v1::EXPIRED_TASKS_DROP ? "dropped" : "dead letters"},
+                {"groups", settings.ordered_groups() ? "in order, one task at a time" : "take turns"},
+                {"dead letters", Shown(settings.dead_letter_retention(), "kept")},
+                {"max tasks", Limit(settings.max_tasks())},
+                {"max bytes", Limit(settings.max_bytes())},
+                {"max leased", leased},
+                {"rate", RateText(settings.rate())},
+                {"group rate", RateText(settings.rate_per_group())}},
+               Numbers::kLeft);
+}
+
+void DeclareQueue(Command fila) {
+  auto& name = fila.New<std::string>();
+  const Command queue = fila.Group("queue", "show and change queues");
+  queue.Add("list", "show all queues", RunQueueList);
+  queue.Add("stats", "show one queue, what its oldest task waits for, and its settings", name, RunQueueStats)
+      .Queue("--queue,queue", name, "queue [default]");
+  DeclareQueueChanges(queue);
+}
+
+}  // namespace fila::cli

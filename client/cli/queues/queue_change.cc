@@ -1,0 +1,192 @@
+// `fila queue create`, `update`, `pause`, `resume`, `purge` and `delete`.
+#include "absl/strings/str_cat.h"
+#include "client/cli/base/options.h"
+#include "client/cli/base/report.h"
+#include "common/proto_time.h"
+#include "common/values.h"
+
+namespace fila::cli {
+namespace {
+
+struct QueueChangeSettings {
+  std::string queue;
+  // create and update
+  absl::Duration lease = kUnset;
+  absl::Duration retry_delay = kUnset;
+  absl::Duration retry_delay_max = kUnset;
+  absl::Duration dedup_window = kUnset;
+  absl::Duration ttl = kUnset;
+  absl::Duration time_limit = kUnset;
+  absl::Duration dead_retention = kUnset;
+  std::optional<uint32_t> max_attempts;
+  std::optional<uint64_t> max_tasks;
+  std::optional<uint64_t> max_bytes;
+  std::optional<uint32_t> max_leased;
+  std::optional<uint32_t> max_leased_per_group;
+  std::optional<double> rate;
+  uint32_t burst = 0;
+  std::optional<double> rate_per_group;
+  uint32_t burst_per_group = 0;
+  std::string expired;  // "dead", "drop" or empty
+  std::optional<bool> ordered_groups;
+  // pause and resume
+  bool deliveries = false;
+  bool enqueues = false;
+  // delete
+  bool force = false;
+};
+
+void FillSettings(const QueueChangeSettings& from, v1::QueueSettings* to) {
+  if (from.lease != kUnset) *to->mutable_lease_duration() = ToProto(from.lease);
+  if (from.max_attempts.has_value()) to->set_max_attempts(*from.max_attempts);
+  if (from.retry_delay != kUnset) *to->mutable_retry_delay() = ToProto(from.retry_delay);
+  if (from.retry_delay_max != kUnset) *to->mutable_retry_delay_max() = ToProto(from.retry_delay_max);
+  if (from.dedup_window != kUnset) *to->mutable_dedup_window() = ToProto(from.dedup_window);
+  if (from.ttl != kUnset) *to->mutable_default_ttl() = ToProto(from.ttl);
+  if (from.time_limit != kUnset) *to->mutable_time_limit() = ToProto(from.time_limit);
+  if (from.dead_retention != kUnset) *to->mutable_dead_letter_retention() = ToProto(from.dead_retention);
+  if (from.max_tasks.has_value()) to->set_max_tasks(*from.max_tasks);
+  if (from.max_bytes.has_value()) to->set_max_bytes(*from.max_bytes);
+  if (from.max_leased.has_value()) to->set_max_leased(*from.max_leased);
+  if (from.max_leased_per_group.has_value()) to->set_max_leased_per_group(*from.max_leased_per_group);
+  if (from.rate.has_value()) {
+    to->mutable_rate()->set_per_second(*from.rate);
+    to->mutable_rate()->set_burst(from.burst);
+  }
+  if (from.rate_per_group.has_value()) {
+    to->mutable_rate_per_group()->set_per_second(*from.rate_per_group);
+    to->mutable_rate_per_group()->set_burst(from.burst_per_group);
+  }
+  if (from.expired == "dead") to->set_expired_tasks(v1::EXPIRED_TASKS_DEAD);
+  if (from.expired == "drop") to->set_expired_tasks(v1::EXPIRED_TASKS_DROP);
+  if (from.ordered_groups.has_value()) to->set_ordered_groups(*from.ordered_groups);
+}
+
+void DeclareQueueSettings(Command command, QueueChangeSettings& to) {
+  const absl::Duration zero;
+  command.Duration("--lease", to.lease, "lease duration of workers that ask for none; 0: the node's default", zero,
+                   absl::Hours(12));
+  command.Number("--max-attempts", to.max_attempts, "attempts before a task is a dead letter; 0: no limit", 0, 1000);
+  command.Duration("--time-limit", to.time_limit, "an attempt that takes longer fails; 0: no limit", zero,
+                   kScheduleMax);
+  command.Duration("--retry-delay", to.retry_delay, "let failed tasks wait at least this long", zero, kScheduleMax);
+  command.Duration("--retry-delay-max", to.retry_delay_max, "double the delay with each attempt, up to this", zero,
+                   kScheduleMax);
+  command.Duration("--ttl", to.ttl, "don't deliver tasks later than this after they were added; 0: no limit", zero,
+                   kScheduleMax);
+  command.Choice("--expired", to.expired, "make tasks that were too late dead letters, or drop them", {"dead", "drop"});
+  const auto ordered = [&to](const std::string& text) { return Store(text, ParseSwitch(text), to.ordered_groups); };
+  command.Value("--ordered-groups", "process each group in order, one task at a time", ordered).Type("TEXT:{yes,no}");
+  command.Duration("--dead-retention", to.dead_retention, "drop dead letters after this time; 0: never", zero,
+                   kScheduleMax);
+  command.Duration("--dedup-window", to.dedup_window, "remember the ids of finished tasks for this time",
+                   absl::Seconds(1), kWeek);
+  command.Number("--max-tasks", to.max_tasks, "refuse new tasks while the queue has this many; 0: no limit", 0, kAny);
+  command.Size("--max-bytes", to.max_bytes, "the same for their payloads and headers; 0: no limit", kAny);
+  command.Number("--max-leased", to.max_leased, "let workers have this many tasks at a time; 0: no limit", 0,
+                 kCountMax);
+  command.Number("--max-leased-per-group", to.max_leased_per_group, "the same for each group; 0: no limit", 0,
+                 kCountMax);
+  const Option rate = command.Rate(to.rate, "deliver this many tasks per second, as 0.5 or 30/min; 0: no limit", 0);
+  command
+      .Number("--burst", to.burst, "with --rate: deliver this many at once after a pause [as many as in 0.1 s]", 1,
+              kRateMax)
+      .Needs(rate);
+  const Option per_group =
+      command.Rate(to.rate_per_group, "as --rate, for each group; 0: no limit", 0, "--rate-per-group");
+  command.Number("--burst-per-group", to.burst_per_group, "as --burst, with --rate-per-group", 1, kRateMax)
+      .Needs(per_group);
+}
+
+int RunQueueCreate(const Common& common, const QueueChangeSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::CreateQueueRequest request;
+  request.set_queue(settings.queue);
+  FillSettings(settings, request.mutable_settings());
+  return Report<v1::CreateQueueResponse>(common, console, "queue create", client.CreateQueue(std::move(request)),
+                                         [](const auto& created) { return SettingsTable(created.settings()); });
+}
+
+int RunQueueUpdate(const Common& common, const QueueChangeSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::UpdateQueueRequest request;
+  request.set_queue(settings.queue);
+  FillSettings(settings, request.mutable_settings());
+  return Report<v1::UpdateQueueResponse>(common, console, "queue update", client.UpdateQueue(std::move(request)),
+                                         [](const auto& updated) { return SettingsTable(updated.settings()); });
+}
+
+int RunQueuePause(const Common& common, const QueueChangeSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::PauseQueueRequest request;
+  request.set_queue(settings.queue);
+  request.set_deliveries(settings.deliveries);
+  request.set_enqueues(settings.enqueues);
+  return Report<v1::PauseQueueResponse>(
+      common, console, "queue pause", client.PauseQueue(std::move(request)), [&](const auto&) {
+        v1::GetQueueStatsRequest ask;
+        ask.set_queue(settings.queue);
+        const auto stats = client.GetQueueStats(std::move(ask));
+        const uint64_t leased = stats.ok() ? stats->leased() : 0;
+        if (leased == 0) return std::string("paused\n");
+        return absl::StrCat("paused; workers still have ", leased, leased == 1 ? " task\n" : " tasks\n");
+      });
+}
+
+int RunQueueResume(const Common& common, const QueueChangeSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::ResumeQueueRequest request;
+  request.set_queue(settings.queue);
+  request.set_deliveries(settings.deliveries);
+  request.set_enqueues(settings.enqueues);
+  return Report<v1::ResumeQueueResponse>(common, console, "queue resume", client.ResumeQueue(std::move(request)),
+                                         [](const auto&) { return "resumed\n"; });
+}
+
+int RunQueuePurge(const Common& common, const QueueChangeSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::PurgeQueueRequest request;
+  request.set_queue(settings.queue);
+  return Report<v1::PurgeQueueResponse>(
+      common, console, "queue purge", client.PurgeQueue(std::move(request)),
+      [](const auto& purged) { return "cancelled " + std::to_string(purged.cancelled()) + "\n"; });
+}
+
+int RunQueueDelete(const Common& common, const QueueChangeSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::DeleteQueueRequest request;
+  request.set_queue(settings.queue);
+  request.set_force(settings.force);
+  return Report<v1::DeleteQueueResponse>(common, console, "queue delete", client.DeleteQueue(std::move(request)),
+                                         [](const auto&) { return "deleted\n"; });
+}
+
+}  // namespace
+
+void DeclareQueueChanges(Command queue) {
+  auto& to = queue.New<QueueChangeSettings>();
+  const auto add = [&](const char* name, const char* help, Command::Runner<QueueChangeSettings> run) {
+    const Command command = queue.Add(name, help, to, run);
+    command.Queue("--queue,queue", to.queue, "the queue").Required();
+    return command;
+  };
+  DeclareQueueSettings(add("create", "create a queue; the first task does that too, with defaults", RunQueueCreate),
+                       to);
+  const Command update = add("update", "change settings of a queue; others stay", RunQueueUpdate);
+  DeclareQueueSettings(update, to);
+  update.Check([update](const Console&) {
+    return update.options_given() > 1 ? ""
+                                      : "update: say what to change, as in: fila queue update mail --max-attempts 5";
+  });
+  const Command pause =
+      add("pause", "stop deliveries, or new tasks with --enqueues; running tasks go on", RunQueuePause);
+  pause.Flag("--deliveries", to.deliveries, "stop deliveries (the default)");
+  pause.Flag("--enqueues", to.enqueues, "refuse new tasks");
+  const Command resume = add("resume", "end a pause", RunQueueResume);
+  resume.Flag("--deliveries", to.deliveries, "only deliver again");
+  resume.Flag("--enqueues", to.enqueues, "only accept new tasks again");
+  add("purge", "cancel all tasks of a queue", RunQueuePurge);
+  add("delete", "delete a queue and its settings", RunQueueDelete).Flag("--force", to.force, "delete its tasks, too");
+}
+
+}  // namespace fila::cli

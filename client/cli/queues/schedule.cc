@@ -1,0 +1,169 @@
+// `fila schedule`: tasks at regular times.
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "client/cli/base/options.h"
+#include "client/cli/base/output.h"
+#include "client/cli/base/report.h"
+#include "client/cli/base/table.h"
+#include "common/proto_time.h"
+
+namespace fila::cli {
+namespace {
+
+struct ScheduleSettings {
+  std::string name;
+  std::string cron;  // empty: `every` is set
+  std::string time_zone;
+  absl::Duration every = kUnset;
+  std::string queue;
+  std::string payload;
+  TaskFields task;
+  std::string missed = "latest";  // or "skip" or "all"
+  std::string overlap = "allow";  // or "skip"
+  bool replace = false;
+};
+
+std::string TimeOf(const google::protobuf::Timestamp& time) {
+  return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", FromProto(time), absl::UTCTimeZone());
+}
+
+template <typename Response>
+std::string NextOf(const Response& response) {
+  if (!response.has_next_time()) return "the schedule is paused\n";
+  return absl::StrCat("next task at ", TimeOf(response.next_time()), "\n");
+}
+
+std::string TimesOf(const v1::Schedule& schedule) {
+  if (schedule.has_every()) return absl::StrCat("every ", absl::FormatDuration(FromProto(schedule.every())));
+  return absl::StrCat(schedule.cron(), schedule.time_zone().empty() ? "" : " ", schedule.time_zone());
+}
+
+std::vector<std::string> Row(const v1::ListedSchedule& listed, const Console& console) {
+  const v1::Schedule& schedule = listed.schedule();
+  return {schedule.name(),
+          ForOut(console, TimesOf(schedule)),
+          schedule.queue(),
+          listed.paused() ? "paused" : TimeOf(listed.next_time()),
+          absl::StrCat(listed.tasks(), listed.skipped() == 0 ? "" : absl::StrCat(" (", listed.skipped(), " skipped)")),
+          listed.problem().empty() ? "-" : ForOut(console, listed.problem())};
+}
+
+template <typename Request>
+Request Named(const ScheduleSettings& settings) {
+  Request request;
+  request.set_name(settings.name);
+  return request;
+}
+
+int RunScheduleCreate(const Common& common, const ScheduleSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::CreateScheduleRequest request;
+  v1::Schedule* schedule = request.mutable_schedule();
+  schedule->set_name(settings.name);
+  schedule->set_queue(settings.queue);
+  if (settings.every != kUnset) {
+    *schedule->mutable_every() = ToProto(settings.every);
+  } else {
+    schedule->set_cron(settings.cron);
+    schedule->set_time_zone(settings.time_zone);
+  }
+  const absl::StatusOr<std::string> payload = settings.payload == "-" ? ReadPayload("-", console) : settings.payload;
+  if (!payload.ok()) return FailToRead(console, "-", payload.status());
+  *schedule->mutable_task() = ToTask(settings.task, *payload);
+  v1::MissedTicks missed = v1::MISSED_TICKS_UNSPECIFIED;
+  std::ignore = v1::MissedTicks_Parse("MISSED_TICKS_" + absl::AsciiStrToUpper(settings.missed), &missed);
+  schedule->set_missed(missed);
+  if (settings.overlap == "skip") schedule->set_overlap(v1::OVERLAP_SKIP);
+  request.set_replace(settings.replace);
+  return Report<v1::CreateScheduleResponse>(common, console, "schedule create",
+                                            client.CreateSchedule(std::move(request)),
+                                            NextOf<v1::CreateScheduleResponse>);
+}
+
+int RunScheduleList(const Common& common, Console& console) {
+  client::Client client(OptionsOf(common));
+  std::vector<std::vector<std::string>> rows = {{"schedule", "when", "queue", "next", "tasks", "problem"}};
+  v1::ListSchedulesRequest request;
+  request.set_page_size(kPageSize);
+  do {
+    const auto page = client.ListSchedules(request);
+    if (!page.ok()) return Fail(console, "schedule list", page.status());
+    for (const v1::ListedSchedule& schedule : page->schedules()) {
+      if (common.format == Format::kJson) console.out << Print(ToJson(schedule)) << '\n';
+      rows.push_back(Row(schedule, console));
+    }
+    request.set_page_token(page->next_page_token());
+  } while (!request.page_token().empty());
+  if (common.format == Format::kPeople) console.out << Table(rows, Numbers::kLeft);
+  console.out.flush();
+  return kExitDone;
+}
+
+int RunSchedulePause(const Common& common, const ScheduleSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  return Report<v1::PauseScheduleResponse>(common, console, "schedule pause",
+                                           client.PauseSchedule(Named<v1::PauseScheduleRequest>(settings)),
+                                           [](const auto&) { return "paused\n"; });
+}
+
+int RunScheduleResume(const Common& common, const ScheduleSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  return Report<v1::ResumeScheduleResponse>(common, console, "schedule resume",
+                                            client.ResumeSchedule(Named<v1::ResumeScheduleRequest>(settings)),
+                                            NextOf<v1::ResumeScheduleResponse>);
+}
+
+int RunScheduleRun(const Common& common, const ScheduleSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  return Report<v1::RunScheduleResponse>(
+      common, console, "schedule run", client.RunSchedule(Named<v1::RunScheduleRequest>(settings)),
+      [](const auto& run) { return absl::StrCat("added task ", run.receipt().task_id(), "\n"); });
+}
+
+int RunScheduleDelete(const Common& common, const ScheduleSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  return Report<v1::DeleteScheduleResponse>(common, console, "schedule delete",
+                                            client.DeleteSchedule(Named<v1::DeleteScheduleRequest>(settings)),
+                                            [](const auto&) { return "deleted\n"; });
+}
+
+}  // namespace
+
+void DeclareSchedule(Command fila) {
+  auto& to = fila.New<ScheduleSettings>();
+  const Command schedule = fila.Group("schedule", "add tasks at regular times, like cron");
+  const auto add = [&](const char* name, const char* help, Command::Runner<ScheduleSettings> run) {
+    const Command command = schedule.Add(name, help, to, run);
+    command.Text("name", to.name, "name of the schedule", QueueProblem).Type("SCHEDULE").Required();
+    return command;
+  };
+  const Command create = add("create", "create a schedule", RunScheduleCreate);
+  create.Text("--payload,payload", to.payload, "the payload of its tasks; - reads it from stdin");
+  const Option cron = create.Text(
+      "--cron", to.cron,
+      "minute, hour, day of the month, month and day of the week, as \"30 6 * * mon-fri\"; or @daily and the like");
+  create.Text("--time-zone", to.time_zone, "for --cron, such as Europe/Lisbon [UTC]").Needs(cron);
+  const Option every =
+      create.Duration("--every", to.every, "add a task each time this long has passed", absl::Seconds(1), kScheduleMax);
+  every.Excludes(cron);
+  create.Queue("--queue", to.queue, "queue [default]");
+  DeclareTaskFields(create, to.task);
+  create.Choice("--missed", to.missed,
+                "if tasks could not be added for over a minute: add none of them, the latest, or all [latest]",
+                {"skip", "latest", "all"});
+  create.Choice("--overlap", to.overlap, "while the previous task has not ended: add the next one, or skip it [allow]",
+                {"allow", "skip"});
+  create.Flag("--replace", to.replace,
+              "change the schedule with this name, if there is one; it stays paused if it was");
+  create.Check([cron, every](const Console&) {
+    return cron.given() || every.given() ? "" : "create: say when, as in: fila schedule create report --every 10m";
+  });
+  schedule.Add("list", "show all schedules", RunScheduleList);
+  add("pause", "stop a schedule; what it misses is not made up for", RunSchedulePause);
+  add("resume", "end a pause", RunScheduleResume);
+  add("run", "add the task of a schedule now", RunScheduleRun);
+  add("delete", "delete a schedule; its tasks stay in their queue", RunScheduleDelete);
+}
+
+}  // namespace fila::cli

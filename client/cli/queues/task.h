@@ -1,0 +1,22 @@
+// What `fila task get` shares with `fila queue stats` and `fila group list`.
+#ifndef FILA_CLIENT_CLI_QUEUES_TASK_H_
+#define FILA_CLIENT_CLI_QUEUES_TASK_H_
+
+#include <string>
+#include <vector>
+
+#include "client/cli/base/command.h"
+#include "fila/v1/admin.pb.h"
+
+namespace fila::cli {
+
+// Such as "group snooze, until 2026-12-24 18:30:00.000 UTC".
+std::string WaitLabel(const v1::WaitReason& reason);
+
+// One row of a table for each reason.
+std::vector<std::vector<std::string>> WaitRows(const google::protobuf::RepeatedPtrField<v1::WaitReason>& reasons,
+                                               Console& console);
+
+}  // namespace fila::cli
+
+#endif  // FILA_CLIENT_CLI_QUEUES_TASK_H_
