@@ -1,12 +1,9 @@
-// Features that every member must have before a client can use them. Heartbeats carry each node's level, and the node
-// that receives a call refuses it while it knows a member with a lower one.
-//
-// A member that was never heard does not count, so that a node that is down blocks nothing. A feature that changes what
-// a command does therefore needs an apply version as well (server/queue/apply_version.h). If ignoring it would break a
-// promise, it also waits for Upgrade::kComplete.
+// Features that every member must have before a client can use them. Heartbeats carry each node's feature level and
+// apply version. The node that receives a call compares them with the feature's own, in api::Require.
 #ifndef FILA_COMMON_FEATURES_H_
 #define FILA_COMMON_FEATURES_H_
 
+#include <array>
 #include <cstdint>
 #include <string_view>
 
@@ -14,20 +11,54 @@
 
 namespace fila {
 
+// What a member of unknown version means for a feature.
+enum class Unheard : uint8_t {
+  kAllows,  // a node that is down blocks nothing, but the feature may then have no effect
+  kBlocks,  // refused until the cluster has agreed on the feature's apply version
+};
+
 struct Feature {
   uint32_t level = 0;
-  std::string_view name;   // for people, in the plural
-  std::string_view since;  // the first version with this level
+  std::string_view name;       // for people, in the plural
+  std::string_view since;      // the first version with this level
+  uint32_t apply_version = 0;  // the first with its rules (server/queue/apply_version.h); 0 if it needs none
+  Unheard unheard = Unheard::kAllows;
 };
 
 // Version 0.1.0 accepts such tasks, and then aborts.
-inline constexpr Feature kPrioritiesAndGroups = {.level = 1, .name = "Priorities and groups", .since = "0.2.0"};
-// Version 0.1.0 ignores them.
-inline constexpr Feature kTimeLimits = {.level = 2, .name = "Time limits", .since = "0.2.0"};
+inline constexpr Feature kPrioritiesAndGroups = {1, "Priorities and groups", "0.2.0", 0, Unheard::kAllows};
+// Version 0.1.0 can't read these, so such a schedule would stand still while one of its nodes leads.
+inline constexpr Feature kCronLetters = {1, "Schedules with ? or L", "0.2.0", 0, Unheard::kAllows};
+// Version 0.1.0 ignores these.
+inline constexpr Feature kTimeLimits = {2, "Time limits", "0.2.0", 5, Unheard::kAllows};
+inline constexpr Feature kSets = {2, "Sets", "0.2.0", 5, Unheard::kAllows};
+inline constexpr Feature kGroupLimits = {2, "Limits per group", "0.2.0", 5, Unheard::kAllows};
+inline constexpr Feature kSkippedTicks = {2, "Schedules that skip", "0.2.0", 5, Unheard::kAllows};
+
 // Version 0.2.0 would not pass them on.
-inline constexpr Feature kBroadcasts = {.level = 3, .name = "Broadcasts", .since = "0.3.0"};
-// Version 0.2.0 would go on counting the nodes in its `peers`.
-inline constexpr Feature kMemberChanges = {.level = 3, .name = "Changes of the members", .since = "0.3.0"};
+inline constexpr Feature kBroadcasts = {3, "Broadcasts", "0.3.0", 0, Unheard::kAllows};
+// Version 0.2.0 does not report its workers.
+inline constexpr Feature kWorkerLists = {3, "Lists of workers", "0.3.0", 0, Unheard::kAllows};
+// Version 0.2.0 would create an ordinary queue.
+inline constexpr Feature kTemporaryQueues = {3, "Temporary queues", "0.3.0", 6, Unheard::kAllows};
+// Version 0.2.0 would drop them.
+inline constexpr Feature kTraces = {3, "Trace contexts", "0.3.0", 6, Unheard::kAllows};
+// Version 0.2.0 would ignore these, and so break their promises.
+inline constexpr Feature kSnoozes = {3, "Snoozes", "0.3.0", 6, Unheard::kBlocks};
+inline constexpr Feature kGroupRates = {3, "Rates per group", "0.3.0", 6, Unheard::kBlocks};
+inline constexpr Feature kGroupSettings = {3, "Settings of a group", "0.3.0", 6, Unheard::kBlocks};
+inline constexpr Feature kReplaceKeys = {3, "Replace keys", "0.3.0", 6, Unheard::kBlocks};
+inline constexpr Feature kNestedSets = {3, "Sets with a parent", "0.3.0", 6, Unheard::kBlocks};
+inline constexpr Feature kRedrivenMembers = {3, "Sets that count redriven tasks", "0.3.0", 6, Unheard::kBlocks};
+// Version 0.2.0 would go on counting the nodes in its `peers`. Here the leader decides instead of Require, because the
+// last old node can be removed while it is down (rule 20).
+inline constexpr Feature kMemberChanges = {3, "Changes of the members", "0.3.0", 6, Unheard::kBlocks};
+
+// Every feature above.
+inline constexpr std::array kFeatures = {
+    kPrioritiesAndGroups, kCronLetters,     kTimeLimits,   kSets,    kGroupLimits, kSkippedTicks,  kBroadcasts,
+    kWorkerLists,         kTemporaryQueues, kTraces,       kSnoozes, kGroupRates,  kGroupSettings, kReplaceKeys,
+    kNestedSets,          kRedrivenMembers, kMemberChanges};
 
 // The level of this build: that of the newest feature above.
 inline constexpr uint32_t kFeatureLevel = 3;
@@ -38,8 +69,7 @@ struct OldestMember {
   uint32_t level = kFeatureLevel;
 };
 
-// Whether commands are applied by this build's rules. Here, a member that was never heard does count, unless the task
-// state shows that all have agreed before.
+// Whether the cluster has agreed on a feature's apply version.
 enum class Upgrade : uint8_t {
   kComplete,
   kIncomplete,

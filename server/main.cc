@@ -344,7 +344,8 @@ absl::Status Process::Start(size_t connections_max) {
   options.workers = opened_.workers;
   options.census = census_;
   options.settings.oldest_member = [this] { return node_.oldest_member(); };
-  options.settings.upgrade = [this] { return node_.upgrade(); };
+  options.settings.agreed_version = [this] { return node_.agreed_version(); };
+  options.settings.ready = [this] { return node_.ready(); };
   absl::StatusOr<std::unique_ptr<api::ApiServer>> server = api::ApiServer::Start(std::move(options), &node_);
   if (!server.ok()) return server.status();
   server_ = *std::move(server);

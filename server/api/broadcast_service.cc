@@ -35,7 +35,7 @@ Refusal CheckKey(const std::string& key, std::string field) {
 
 // A node without a leader is probably cut off from most of those who publish and listen.
 Refusal CheckCanBroadcast(const ApiEnv& env) {
-  if (Refusal refusal = CheckFeature(kBroadcasts, env.settings.oldest_member())) return refusal;
+  if (Refusal refusal = Require(kBroadcasts, env.settings)) return refusal;
   if (env.backend->leader().id == kNoNode) return FromCallEnd(CallEnd::kNoLeader);
   return std::nullopt;
 }

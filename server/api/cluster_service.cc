@@ -56,7 +56,7 @@ grpc::ServerUnaryReactor* ChangeMember(const Arrival& arrival, storage::v1::Chan
   if (const Refusal refusal = CheckLeaderChangesMembers(arrival.env->backend->ClusterStatus())) {
     return Refuse(arrival, *refusal);
   }
-  change.set_upgraded(arrival.env->settings.upgrade() == Upgrade::kComplete);
+  change.set_upgraded(arrival.env->settings.agreed_version() >= kMemberChanges.apply_version);
   const auto answer = [change, response](const storage::v1::CommandResult& result) {
     const storage::v1::ConfigurationOutcome& outcome = result.configuration();
     if (const Refusal refusal = RefusalOfChange(change, outcome)) return ToGrpcStatus(*refusal);

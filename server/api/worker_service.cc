@@ -34,7 +34,7 @@ grpc::Status ReadWorkers(ApiEnv* env, const security::Caller& caller, const Work
 
 grpc::ServerUnaryReactor* ListWorkers(const Arrival& arrival, const v1::ListWorkersRequest&, WorkerQuery&& query,
                                       v1::ListWorkersResponse* response) {
-  if (const Refusal refusal = CheckFeature(kWorkerLists, arrival.env->settings.oldest_member())) {
+  if (const Refusal refusal = Require(kWorkerLists, arrival.env->settings)) {
     return Refuse(arrival, *refusal);
   }
   return ReadCall::StartView(arrival, v1::READ_CONSISTENCY_LOCAL, response,

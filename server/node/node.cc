@@ -10,7 +10,6 @@
 #include "common/quoted.h"
 #include "server/node/clock.h"
 #include "server/node/fault.h"
-#include "server/queue/apply_version.h"
 
 namespace fila::node {
 namespace {
@@ -253,15 +252,7 @@ bool Node::ready() const {
   return published_.leader().id != kNoNode && loop_.caught_up() && !store_unusable_ && restore_problem().empty();
 }
 
-Upgrade Node::upgrade() const {
-  if (state_upgraded_ || published_.all_upgraded()) return Upgrade::kComplete;
-  if (!ready()) return Upgrade::kUnknown;
-  return state_upgraded_ ? Upgrade::kComplete : Upgrade::kIncomplete;  // it may have caught up just now
-}
-
-void Node::NoteUpgrade() {
-  if (!state_upgraded_) state_upgraded_ = store_->kept_version() >= queue::kApplyVersion;
-}
+void Node::NoteUpgrade() { published_.NoteKeptVersion(store_->kept_version()); }
 
 v1::GetClusterStatusResponse Node::ClusterStatus() const {
   v1::GetClusterStatusResponse status = loop_.ClusterStatus();

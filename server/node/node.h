@@ -80,7 +80,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   bool alive() const;
   // Any thread; never blocks.
   OldestMember oldest_member() const { return published_.oldest_member(); }
-  Upgrade upgrade() const;
+  uint32_t agreed_version() const { return published_.agreed_version(); }
   // Whether no other node votes, so that none can take over or is sure to have a copy of lost data. Any thread.
   bool alone() const { return !has_peers_ || published_.sole_voter(); }
   // Whether the peer neither votes nor is connected. Any thread.
@@ -193,8 +193,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   std::unique_ptr<Restorer> restorer_;  // null: there is no snapshot to restore
   std::atomic<bool> restoring_{false};
   std::atomic<bool> restore_refused_{false};
-  std::atomic<bool> half_restored_{false};   // the cluster has only a part of a snapshot
-  std::atomic<bool> state_upgraded_{false};  // a batch has named this build's apply version
+  std::atomic<bool> half_restored_{false};  // the cluster has only a part of a snapshot
   std::atomic<bool> store_unusable_{false};
   std::atomic<uint64_t> store_repairs_{0};
   JobThread reader_{"fila:read"};

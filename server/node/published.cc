@@ -7,7 +7,7 @@ namespace fila::node {
 bool Published::Update(const replica::View& view) {
   RaiseLamport(view.lamport);
   oldest_member_.store(view.oldest);
-  all_upgraded_.store(view.all_upgraded);
+  reported_version_.store(view.reported_version);
   sole_voter_.store(view.member && view.voters.members.size() == 1);
   std::lock_guard lock(mutex_);
   if (leader_.cluster_id != view.cluster_id) leader_.cluster_id = view.cluster_id;
@@ -48,6 +48,12 @@ uint64_t Published::NextLamport(uint64_t observed) {
   uint64_t next = std::max(now, observed) + 1;
   while (!lamport_.compare_exchange_weak(now, next)) next = std::max(now, observed) + 1;
   return next;
+}
+
+uint32_t Published::agreed_version() const { return std::max(kept_version_.load(), reported_version_.load()); }
+
+void Published::NoteKeptVersion(uint32_t version) {
+  if (version > kept_version_.load()) kept_version_.store(version);
 }
 
 void Published::NoteConnected(NodeId peer) {

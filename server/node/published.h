@@ -34,7 +34,11 @@ class Published {
   // The highest stamp seen here. The replica's next one must be above it.
   uint64_t lamport() const { return lamport_.load(); }
   OldestMember oldest_member() const { return oldest_member_.load(); }
-  bool all_upgraded() const { return all_upgraded_.load(); }
+  // The newest apply version that all members are known to have: the one that the task state keeps, or the lowest that
+  // they report, whichever is higher.
+  uint32_t agreed_version() const;
+  // One thread at a time. A lower version than before changes nothing.
+  void NoteKeptVersion(uint32_t version);
 
   void NoteConnected(NodeId peer);
   void NoteDisconnected(NodeId peer);
@@ -56,7 +60,8 @@ class Published {
   std::map<NodeId, std::string> refusals_;
   std::atomic<uint64_t> lamport_{0};
   std::atomic<OldestMember> oldest_member_{OldestMember{}};
-  std::atomic<bool> all_upgraded_{false};
+  std::atomic<uint32_t> reported_version_{0};
+  std::atomic<uint32_t> kept_version_{0};
   std::atomic<bool> sole_voter_{false};
 };
 

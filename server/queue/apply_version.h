@@ -10,6 +10,8 @@
 
 #include <cstdint>
 
+#include "common/features.h"
+
 namespace fila::queue {
 
 // The newest version that this build knows.
@@ -39,17 +41,17 @@ inline constexpr uint32_t kApplyVersionOfLargeSweeps = 4;
 inline constexpr uint32_t kApplyVersionOfOwnLeaseFloor = 4;
 inline constexpr uint32_t kApplyVersionOfKeptReleases = 4;
 inline constexpr uint32_t kApplyVersionOfTextLeases = 5;
-inline constexpr uint32_t kApplyVersionOfTimeLimits = 5;
+inline constexpr uint32_t kApplyVersionOfTimeLimits = kTimeLimits.apply_version;
 inline constexpr uint32_t kApplyVersionOfSuspects = 5;
 inline constexpr uint32_t kApplyVersionOfVariedDelays = 5;
 inline constexpr uint32_t kApplyVersionOfResultProblems = 5;
 inline constexpr uint32_t kApplyVersionOfShiftedRestores = 5;
 inline constexpr uint32_t kApplyVersionOfBoundedPayloads = 5;
-inline constexpr uint32_t kApplyVersionOfSets = 5;
-inline constexpr uint32_t kApplyVersionOfSkippedTicks = 5;
+inline constexpr uint32_t kApplyVersionOfSets = kSets.apply_version;
+inline constexpr uint32_t kApplyVersionOfSkippedTicks = kSkippedTicks.apply_version;
 inline constexpr uint32_t kApplyVersionOfProgress = 5;
 inline constexpr uint32_t kApplyVersionOfAddedCounts = 5;
-inline constexpr uint32_t kApplyVersionOfGroupLimits = 5;
+inline constexpr uint32_t kApplyVersionOfGroupLimits = kGroupLimits.apply_version;
 inline constexpr uint32_t kApplyVersionOfCopiedStates = 5;
 inline constexpr uint32_t kApplyVersionOfBudgets = 6;
 inline constexpr uint32_t kApplyVersionOfSweepTurns = 6;
@@ -60,13 +62,15 @@ inline constexpr uint32_t kApplyVersionOfKeptProgress = 6;
 inline constexpr uint32_t kApplyVersionOfReadyTimes = 6;
 inline constexpr uint32_t kApplyVersionOfNotedDrops = 6;
 inline constexpr uint32_t kApplyVersionOfCountedRuns = 6;
-inline constexpr uint32_t kApplyVersionOfTemporaryQueues = 6;
-inline constexpr uint32_t kApplyVersionOfTraces = 6;
-inline constexpr uint32_t kApplyVersionOfSnoozes = 6;
-inline constexpr uint32_t kApplyVersionOfGroupGates = 6;
-inline constexpr uint32_t kApplyVersionOfReplaceKeys = 6;
-inline constexpr uint32_t kApplyVersionOfComposedSets = 6;
-inline constexpr uint32_t kApplyVersionOfMemberChanges = 6;  // a node that has it knows rule 20
+inline constexpr uint32_t kApplyVersionOfTemporaryQueues = kTemporaryQueues.apply_version;
+inline constexpr uint32_t kApplyVersionOfTraces = kTraces.apply_version;
+inline constexpr uint32_t kApplyVersionOfSnoozes = kSnoozes.apply_version;
+inline constexpr uint32_t kApplyVersionOfGroupGates = kGroupRates.apply_version;
+inline constexpr uint32_t kApplyVersionOfReplaceKeys = kReplaceKeys.apply_version;
+inline constexpr uint32_t kApplyVersionOfComposedSets = kNestedSets.apply_version;
+inline constexpr uint32_t kApplyVersionOfMemberChanges = kMemberChanges.apply_version;  // rule 20
+static_assert(kGroupSettings.apply_version == kApplyVersionOfGroupGates);
+static_assert(kRedrivenMembers.apply_version == kApplyVersionOfComposedSets);
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.
 inline constexpr uint32_t kApplyVersionKept = 5;
 constexpr uint8_t FormatOfKeptVersion(uint32_t version) { return static_cast<uint8_t>(version + 1); }

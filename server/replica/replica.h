@@ -61,10 +61,10 @@ struct View {
   ClusterClock clock;  // on the leader, cluster time itself; elsewhere, an estimate
   std::string cluster_id;
   OldestMember oldest;
-  bool all_upgraded = false;    // every member has reported this build's apply version, or a later one
-  bool caught_up = false;       // has applied what the leader had committed a moment ago
-  ClockPair remembered_clocks;  // as in the metadata
-  Configuration voters;         // the newest configuration known to be committed; no members while blank
+  uint32_t reported_version = 0;  // the lowest apply version of all members; the oldest if one is not known
+  bool caught_up = false;         // has applied what the leader had committed a moment ago
+  ClockPair remembered_clocks;    // as in the metadata
+  Configuration voters;           // the newest configuration known to be committed; no members while blank
 };
 
 class Replica {

@@ -56,16 +56,16 @@ View Replica::Impl::view() const {
   view.caught_up = lag_.caught_up();
   view.voters = voters_.committed();
   view.cluster_id = metadata_.cluster_id;
+  view.reported_version = ListsAllVoters() ? options_.apply_version : queue::kApplyVersionOldest;
   for (const auto& [id, peer] : peers_) {
-    if (peer.version.empty() || peer.feature_level >= view.oldest.level || !TakesPart(id)) continue;
-    view.oldest = {.node = id, .level = peer.feature_level};
+    if (!TakesPart(id)) continue;
+    if (!peer.version.empty() && peer.feature_level < view.oldest.level) {
+      view.oldest = {.node = id, .level = peer.feature_level};
+    }
+    // The leader names the version of a batch, and may never have heard a member that is gone.
+    const bool known = Leading() || Reachable(id);
+    view.reported_version = std::min(view.reported_version, known ? peer.apply_version : queue::kApplyVersionOldest);
   }
-  // The leader names the version of a batch, and may never have heard a member that is gone.
-  view.all_upgraded =
-      ListsAllVoters() && std::ranges::all_of(peers_, [this](const auto& peer) {
-        if (!TakesPart(peer.first)) return true;
-        return peer.second.apply_version >= options_.apply_version && (Leading() || Reachable(peer.first));
-      });
   calls_.Describe(&view);
   return view;
 }

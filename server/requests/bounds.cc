@@ -17,6 +17,13 @@ constexpr char kNameRule[] =
     "must match [a-z0-9]([a-z0-9._-]{0,78}[a-z0-9])?: 1-80 lower-case letters, digits, dots, underscores and dashes, "
     "the first and last a letter or digit";
 
+Upgrade UpgradeTo(uint32_t version, const ApiSettings& settings) {
+  if (settings.agreed_version() >= version) return Upgrade::kComplete;
+  if (!settings.ready()) return Upgrade::kUnknown;
+  // The node may have caught up just now.
+  return settings.agreed_version() >= version ? Upgrade::kComplete : Upgrade::kIncomplete;
+}
+
 }  // namespace
 
 Refusal CheckQueue(const std::string& queue) {
@@ -60,9 +67,11 @@ Refusal CheckName(std::string_view text, size_t bytes_max, std::string_view fiel
                   absl::StrCat("must have at most ", bytes_max, " bytes and no control characters"));
 }
 
-Refusal CheckUpgraded(const Feature& feature, const ApiSettings& settings) {
-  if (Refusal refusal = CheckFeature(feature, settings.oldest_member())) return refusal;
-  const Upgrade upgrade = settings.upgrade();
+Refusal Require(const Feature& feature, const ApiSettings& settings) {
+  const OldestMember oldest = settings.oldest_member();
+  if (oldest.level < feature.level) return MemberTooOld(feature, oldest.node);
+  if (feature.unheard == Unheard::kAllows) return std::nullopt;
+  const Upgrade upgrade = UpgradeTo(feature.apply_version, settings);
   if (upgrade == Upgrade::kComplete) return std::nullopt;
   if (upgrade == Upgrade::kIncomplete) return VersionUnknown(feature);
   Error error = FromCallEnd(CallEnd::kNoLeader);
@@ -109,7 +118,7 @@ Refusal CopyTimeLimit(const google::protobuf::Duration& limit, const ApiSettings
                     "must be from 1s to 366 days (31622400s); 0 means that it is not set");
   }
   *limit_us = ToMicrosUp(*span);
-  return CheckFeature(kTimeLimits, settings.oldest_member());
+  return Require(kTimeLimits, settings);
 }
 
 bool IsRate(double per_second) { return per_second == 0 || (per_second >= kRateMin && per_second <= kRateMax); }

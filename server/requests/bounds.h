@@ -18,21 +18,9 @@ namespace fila::api {
 
 inline constexpr std::string_view kDefaultQueue = "default";
 
-// These came with the same version as time limits. An older member would ignore them.
-inline constexpr Feature kSets = {.level = kTimeLimits.level, .name = "Sets", .since = kTimeLimits.since};
-inline constexpr Feature kGroupLimits = {.level = kSets.level, .name = "Limits per group", .since = kSets.since};
-inline constexpr Feature kSkippedTicks = {.level = kSets.level, .name = "Schedules that skip", .since = kSets.since};
-
-// Version 0.2.0 would ignore these, and so break their promises. Check them with CheckUpgraded.
-inline constexpr Feature kSnoozes = {.level = 3, .name = "Snoozes", .since = "0.3.0"};
-inline constexpr Feature kGroupRates = {.level = 3, .name = "Rates per group", .since = "0.3.0"};
-inline constexpr Feature kGroupSettings = {.level = 3, .name = "Settings of a group", .since = "0.3.0"};
-inline constexpr Feature kReplaceKeys = {.level = 3, .name = "Replace keys", .since = "0.3.0"};
-inline constexpr Feature kNestedSets = {.level = 3, .name = "Sets with a parent", .since = "0.3.0"};
-inline constexpr Feature kRedrivenMembers = {.level = 3, .name = "Sets that count redriven tasks", .since = "0.3.0"};
-
-// Like CheckFeature, but also refuses while a member's version is not known.
-Refusal CheckUpgraded(const Feature& feature, const ApiSettings& settings);
+// Refuses a call that uses `feature` while a member lacks it, or may lack it (Feature::unheard). The refusal is
+// UNAVAILABLE if this node must catch up before it can tell.
+Refusal Require(const Feature& feature, const ApiSettings& settings);
 
 // Checks the name of a queue. An empty name is allowed, and means kDefaultQueue.
 Refusal CheckQueue(const std::string& queue);

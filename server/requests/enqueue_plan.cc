@@ -15,11 +15,6 @@
 namespace fila::api {
 namespace {
 
-// Version 0.2.0 would create an ordinary queue.
-constexpr Feature kTemporaryQueues = {.level = 3, .name = "Temporary queues", .since = "0.3.0"};
-// Version 0.2.0 would drop them.
-constexpr Feature kTraces = {.level = 3, .name = "Trace contexts", .since = "0.3.0"};
-
 // A task's position in its request. Used to name its fields in errors.
 struct TaskPlace {
   int position = -1;  // -1: the request has one task
@@ -105,7 +100,7 @@ Refusal CopyTrace(const v1::NewTask& task, TaskPlace place, const ApiSettings& s
   }
   out->set_traceparent(task.traceparent());
   out->set_tracestate(*std::move(state));
-  Refusal refusal = CheckFeature(kTraces, settings.oldest_member());
+  Refusal refusal = Require(kTraces, settings);
   // By this, clients know that the task would be accepted without its context.
   if (refusal) refusal->metadata.emplace_back("feature", "traces");
   return refusal;
@@ -127,7 +122,7 @@ Refusal CopyReplaceKey(const v1::NewTask& task, TaskPlace place, const ApiSettin
   if (!max_delay_us) return BadDelay(place.Field("max_delay"));
   out->set_replace_key(task.replace_key());
   out->set_max_delay_us(*max_delay_us);
-  return CheckUpgraded(kReplaceKeys, settings);
+  return Require(kReplaceKeys, settings);
 }
 
 Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& settings, absl::Time now,
@@ -141,7 +136,7 @@ Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& se
   if (Refusal refusal = CopySchedule(task, place, now, out)) return refusal;
   if (Refusal refusal = CopyOrder(task, place, out)) return refusal;
   if (task.priority() > 0 || !task.group().empty()) {
-    if (Refusal refusal = CheckFeature(kPrioritiesAndGroups, settings.oldest_member())) return refusal;
+    if (Refusal refusal = Require(kPrioritiesAndGroups, settings)) return refusal;
   }
   if (task.has_time_limit()) {
     int64_t limit_us = 0;
@@ -150,7 +145,7 @@ Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& se
   }
   if (!task.set().empty()) {
     if (Refusal refusal = CheckSetName(task.set(), place.Field("set"))) return refusal;
-    if (Refusal refusal = CheckFeature(kSets, settings.oldest_member())) return refusal;
+    if (Refusal refusal = Require(kSets, settings)) return refusal;
     out->set_set(task.set());
   }
   if (Refusal refusal = CopyReplaceKey(task, place, settings, out)) return refusal;
@@ -247,7 +242,7 @@ Refusal FillEnqueue(const v1::EnqueueRequest& request, const ApiSettings& settin
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
   if (!request.has_task()) return BadField("task", "TASK_MISSING", "is missing");
   if (request.temporary_queue()) {
-    if (Refusal refusal = CheckFeature(kTemporaryQueues, settings.oldest_member())) return refusal;
+    if (Refusal refusal = Require(kTemporaryQueues, settings)) return refusal;
     command->set_temporary(true);
   }
   FillCommand(request.queue(), settings, command);

@@ -237,14 +237,13 @@ Error NoSuchNode(uint32_t node_id) {
   return error;
 }
 
-Refusal CheckFeature(const Feature& feature, OldestMember oldest) {
-  if (oldest.level >= feature.level) return std::nullopt;
+Error MemberTooOld(const Feature& feature, NodeId node) {
   Error error{.code = StatusCode::FAILED_PRECONDITION,
               .reason = "UPGRADE_NEEDED",
               .message = absl::StrCat(std::string(feature.name), " need version ", std::string(feature.since),
-                                      " on all nodes, but node ", ToInt(oldest.node),
+                                      " on all nodes, but node ", ToInt(node),
                                       " has an older one; nothing was done. Upgrade that node, then retry.")};
-  error.metadata.emplace_back("node_id", absl::StrCat(ToInt(oldest.node)));
+  error.metadata.emplace_back("node_id", absl::StrCat(ToInt(node)));
   error.metadata.emplace_back("version", feature.since);
   return error;
 }

@@ -98,9 +98,9 @@ Error NoSuchNode(uint32_t node_id);
 // The leader can't reach the node. Nothing was done.
 Error NodeNotReachable(uint32_t node_id);
 
-// Refuses a call that uses `feature` if a member does not have it yet.
-Refusal CheckFeature(const Feature& feature, OldestMember oldest);
-// The state machine refused `feature`: a member has an older version, or the leader has not heard from it.
+// `node` does not have `feature` yet.
+Error MemberTooOld(const Feature& feature, NodeId node);
+// The cluster has not agreed on `feature`: a member has an older version, or has not reported its own.
 Error VersionUnknown(const Feature& feature);
 
 // Too many calls or readers are waiting. Nothing was done.

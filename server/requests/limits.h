@@ -86,7 +86,8 @@ struct ApiSettings {
   uint32_t max_attempts = 20;
   // Not flags: they decide which features calls can use at the moment. Any thread.
   std::function<OldestMember()> oldest_member = [] { return OldestMember{}; };
-  std::function<Upgrade()> upgrade = [] { return Upgrade::kComplete; };
+  std::function<uint32_t()> agreed_version = [] { return UINT32_MAX; };  // the apply version that all members know
+  std::function<bool()> ready = [] { return true; };                     // if not, agreed_version may be too low
 };
 
 }  // namespace fila::api

@@ -76,7 +76,7 @@ Refusal CheckLeaderChangesMembers(const v1::GetClusterStatusResponse& cluster) {
     // Just after its start, a node can follow a leader that does not count as reachable yet.
     const bool runs = member.reachable() || member.node_id() == cluster.leader_id();
     if (!runs || member.version().empty() || member.feature_level() >= kMemberChanges.level) continue;
-    return CheckFeature(kMemberChanges, {.node = NodeId{member.node_id()}, .level = member.feature_level()});
+    return MemberTooOld(kMemberChanges, NodeId{member.node_id()});
   }
   return std::nullopt;
 }

@@ -158,11 +158,11 @@ Refusal CopyGroupRate(const v1::QueueSettings& from, const ApiSettings& settings
   if (each.deliveries_per_1000s() == 0) return std::nullopt;
   to->set_group_deliveries_per_1000s(each.deliveries_per_1000s());
   to->set_group_burst(each.burst());
-  return CheckUpgraded(kGroupRates, settings);
+  return Require(kGroupRates, settings);
 }
 
 Refusal ResetGroupRate(const ApiSettings& settings, storage::v1::QueueSettings* to) {
-  if (Refusal refusal = CheckUpgraded(kGroupRates, settings)) {
+  if (Refusal refusal = Require(kGroupRates, settings)) {
     // No queue has such a rate before the upgrade.
     return refusal->code == grpc::StatusCode::UNAVAILABLE ? refusal : std::nullopt;
   }
@@ -175,12 +175,12 @@ Refusal CopyQueueTimeLimit(const v1::QueueSettings& from, const ApiSettings& set
   int64_t us = 0;
   if (Refusal refusal = CopyTimeLimit(from.time_limit(), settings, "settings.time_limit", &us)) return refusal;
   // An older member would store even a 0, which the others leave out. No queue has a limit while there is one.
-  if (settings.oldest_member().level >= kTimeLimits.level) to->set_time_limit_us(us);
+  if (!Require(kTimeLimits, settings).has_value()) to->set_time_limit_us(us);
   return std::nullopt;
 }
 
 Refusal CopyGroupLimit(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
-  const Refusal too_old = CheckFeature(kGroupLimits, settings.oldest_member());
+  const Refusal too_old = Require(kGroupLimits, settings);
   // As with the time limit, an older member must not get even a 0.
   if (!too_old) to->set_max_leased_per_group(from.max_leased_per_group());
   return from.max_leased_per_group() > 0 ? too_old : std::nullopt;
@@ -331,7 +331,7 @@ Refusal PlanQueueChange(const v1::UpdateGroupRequest& request, const ApiSettings
   configure->set_group(request.group());
   configure->set_request_id(MakeUuid());
   *command = made.SerializeAsString();
-  return CheckUpgraded(kGroupSettings, settings);
+  return Require(kGroupSettings, settings);
 }
 
 Refusal PlanQueueChange(const v1::PurgeQueueRequest& request, storage::v1::Command* command) {

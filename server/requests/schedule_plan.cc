@@ -34,7 +34,7 @@ Refusal CopyTimes(const v1::Schedule& from, const ApiSettings& settings, absl::T
     const absl::StatusOr<schedules::Cron> cron = schedules::Cron::Parse(from.cron());
     if (!cron.ok()) return BadField("schedule.cron", "CRON_INVALID", std::string(cron.status().message()));
     if (cron->has_letters()) {
-      if (Refusal refusal = CheckFeature(schedules::kCronLetters, settings.oldest_member())) return refusal;
+      if (Refusal refusal = Require(kCronLetters, settings)) return refusal;
     }
     to->set_cron(from.cron());
     if (!from.time_zone().empty()) {
@@ -61,7 +61,7 @@ Refusal CopyOverlap(const v1::Schedule& from, const ApiSettings& settings, stora
   }
   if (from.overlap() != v1::OVERLAP_SKIP) return std::nullopt;
   to->set_skip_overlap(true);
-  return CheckFeature(kSkippedTicks, settings.oldest_member());
+  return Require(kSkippedTicks, settings);
 }
 
 std::string ProblemOf(const storage::v1::ScheduleState& state) {

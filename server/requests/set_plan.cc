@@ -36,9 +36,9 @@ Refusal PlanOpenSet(const v1::OpenSetRequest& request, const ApiSettings& settin
   change->mutable_open()->set_count_redriven(request.count_redriven());
   change->set_name(request.name());
   change->set_request_id(MakeUuid());
-  if (!request.task().set().empty()) return CheckUpgraded(kNestedSets, settings);
-  if (request.count_redriven()) return CheckUpgraded(kRedrivenMembers, settings);
-  return CheckFeature(kSets, settings.oldest_member());
+  if (!request.task().set().empty()) return Require(kNestedSets, settings);
+  if (request.count_redriven()) return Require(kRedrivenMembers, settings);
+  return Require(kSets, settings);
 }
 
 void FillSet(const storage::v1::SetState& from, v1::TaskSet* to) {

@@ -136,7 +136,7 @@ Refusal FillUpdate(const v1::NackRequest& request, const ApiSettings& settings, 
   made->mutable_nack()->set_reason(std::string(CutText(request.reason(), kReasonBytesMax)));
   made->mutable_nack()->set_snooze(request.snooze());
   made->mutable_nack()->set_whole_group(request.whole_group());
-  return request.snooze() ? CheckUpgraded(kSnoozes, settings) : std::nullopt;
+  return request.snooze() ? Require(kSnoozes, settings) : std::nullopt;
 }
 
 Refusal FillUpdate(const v1::ExtendLeaseRequest& request, const ApiSettings& settings, BadLeases bad,

@@ -15,9 +15,6 @@
 
 namespace fila::api {
 
-// Version 0.2.0 does not report its workers.
-inline constexpr Feature kWorkerLists = {.level = 3, .name = "Lists of workers", .since = "0.3.0"};
-
 // Of one worker in a list (worker.proto).
 inline constexpr int kHeldTasksShownMax = 10;
 inline constexpr int kWorkerQueuesShownMax = 100;

@@ -8,12 +8,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/civil_time.h"
 #include "absl/time/time.h"
-#include "common/features.h"
 
 namespace fila::schedules {
-
-// Version 0.1.0 can't read these, so such a schedule would stand still while one of its nodes leads.
-inline constexpr Feature kCronLetters = {.level = 1, .name = "Schedules with ? or L", .since = "0.2.0"};
 
 // Five fields as in crontab(5): minute, hour, day of the month, month, day of the week. Each is "*" or a list of
 // numbers and ranges, perhaps with a step: "0,30", "9-17", "*/5". Months and days of the week have names, too. If both

@@ -95,7 +95,8 @@ TEST(ApiFeatures, ProgressCostsNoWorkerItsLeaseBesideAnOldMember) {
 }
 
 ApiSettings DuringUpgrade(Upgrade upgrade) {
-  return {.upgrade = [upgrade] { return upgrade; }};
+  return {.agreed_version = [upgrade] { return upgrade == Upgrade::kComplete ? 6U : 5U; },
+          .ready = [upgrade] { return upgrade != Upgrade::kUnknown; }};
 }
 
 TEST(ApiFeatures, WhatAnOldMemberWouldIgnoreWaitsUntilAllAreKnownToHaveIt) {

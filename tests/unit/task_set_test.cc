@@ -326,9 +326,9 @@ TEST_F(TaskSetTest, ADeadFollowUpMovesWithAllItsContent) {
 }
 
 TEST_F(TaskSetTest, FinishingSetsDoesNotCopyTheirFollowUps) {
-  constexpr size_t kSets = 20;
+  constexpr size_t kSetCount = 20;
   const std::string large(64 << 10, 'x');
-  for (size_t i = 0; i < kSets; ++i) {
+  for (size_t i = 0; i < kSetCount; ++i) {
     const std::string name = std::to_string(i);
     Command close = Close();
     close.mutable_change_set()->set_name(name);
@@ -336,7 +336,7 @@ TEST_F(TaskSetTest, FinishingSetsDoesNotCopyTheirFollowUps) {
     Run({Join({name}, "q", name), close});
   }
   Command ack;
-  const LeaseOutcome members = Take(kSets);
+  const LeaseOutcome members = Take(kSetCount);
   for (const LeasedTaskOutcome& task : members.tasks()) Name(ack.mutable_ack(), task.task_id(), task.token(), "q");
   const MapTable::Rows before = table_.rows();
   Run({ack});
@@ -344,8 +344,8 @@ TEST_F(TaskSetTest, FinishingSetsDoesNotCopyTheirFollowUps) {
   for (const auto& [key, value] : table_.rows()) {
     if (!before.contains(key) || before.at(key) != value) written += key.size() + value.size();
   }
-  EXPECT_LT(written, kSets * 1024);
-  EXPECT_EQ(FollowUps(), kSets);
+  EXPECT_LT(written, kSetCount * 1024);
+  EXPECT_EQ(FollowUps(), kSetCount);
   EXPECT_TRUE(TakeFollowUps().tasks(0).payload() == large);
 }
 
