@@ -47,7 +47,8 @@ class FakeBackend : public Backend {
                 .lamport = lamport,
                 .done = std::move(done)};
     const bool parsed = asked.command.ParseFromString(command) && asked.command.kind_case() != 0;
-    EXPECT_TRUE(parsed || command_class == CommandClass::kReplaceMember) << "a node would skip it";
+    EXPECT_TRUE(parsed || command_class == CommandClass::kReplaceMember || command_class == CommandClass::kChangeMember)
+        << "a node would skip it";
     if (before_command) before_command(asked.command);
     return Add(std::move(asked));
   }

@@ -30,6 +30,7 @@ class ApiTest : public ::testing::Test {
   void SetUp() override {
     ApiServerOptions options = OnAnyPort();
     options.access = access;
+    options.settings = server_settings_;
     auto server = ApiServer::Start(std::move(options), &backend_);
     ASSERT_TRUE(server.ok()) << server.status();
     server_ = *std::move(server);
@@ -43,6 +44,7 @@ class ApiTest : public ::testing::Test {
   }
 
   const security::Access* access = nullptr;  // set before SetUp; null: everybody has all permissions
+  ApiSettings server_settings_;              // set before SetUp
   FakeBackend backend_;
   std::unique_ptr<ApiServer> server_;
   std::shared_ptr<grpc::Channel> channel_;

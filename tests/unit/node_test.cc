@@ -113,10 +113,12 @@ class FakeStore final : public store::Store {
     return absl::NotFoundError("");
   }
   uint64_t task_count() const override { return 0; }
+  uint32_t kept_version() const override { return kept; }
   queue::RestoreState restore_state() const override { return restore; }
   absl::Status VisitTasks(const queue::TaskVisitor&) override { return absl::OkStatus(); }
 
   std::atomic<queue::RestoreState> restore{queue::RestoreState::kNone};
+  uint32_t kept = 0;
   int flushes = 0;
   int queues = 1;
 
@@ -213,6 +215,22 @@ TEST_F(NodeTest, ANodeAloneLeadsAndAnswers) {
   EXPECT_EQ(node_->ClusterId(), "cluster");
   EXPECT_EQ(node_->ClusterStatus().leader_id(), 1u);
   EXPECT_GT(node_->Lamport(1000), 1000u);
+}
+
+TEST_F(NodeTest, TheAgreedVersionIsTheStoresWhileAMemberIsUnheard) {
+  for (uint32_t version = queue::kApplyVersionKept; version <= queue::kApplyVersion; ++version) {
+    node_.reset();
+    store_.kept = version;
+    replica::Options options;
+    options.id = NodeId{1};
+    options.members = {NodeId{1}, NodeId{2}, NodeId{3}};
+    replica::Recovered recovered;
+    recovered.log.metadata.id = NodeId{1};
+    recovered.log.metadata.incarnation = Incarnation{7};
+    node_ = std::make_unique<Node>(HousekeeperOptions{.data_dir = ::testing::TempDir(), .min_free_disk = 0},
+                                   std::move(options), std::move(recovered), &journal_, &store_);
+    EXPECT_EQ(node_->agreed_version(), version);
+  }
 }
 
 TEST_F(NodeTest, ANodeIsNotReadyWhileTheClusterHasOnlyAPartOfASnapshot) {
