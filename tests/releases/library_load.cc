@@ -99,9 +99,9 @@ void ExampleLoad::StopWorker() {
   EXPECT_EQ(ReadFile(path_ + "-worker.log"), "") << path_;
 }
 
-WorkflowLoad::WorkflowLoad(const Cluster& cluster, const std::string& program)
+WorkflowLoad::WorkflowLoad(const Cluster& cluster, const std::string& program, const std::string& release)
     : path_(cluster.directory() + "/workflows") {
-  process_.Start({program, cluster.addresses(), absl::StrCat(kStoriesAtOnce)}, path_ + ".out", path_ + ".log");
+  process_.Start({program, cluster.addresses(), absl::StrCat(kStoriesAtOnce), release}, path_ + ".out", path_ + ".log");
 }
 
 bool WorkflowLoad::WaitForStory() const {

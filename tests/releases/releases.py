@@ -14,6 +14,11 @@ EXPECTED = "expected.json.xz"  # what is in them
 PROTOS = "protos.binpb.gz"  # an image for `buf breaking`
 
 
+def named(name):
+    """None if there is no such release."""
+    return next((release for release in RELEASES if release["name"] == name), None)
+
+
 def stored(release, name):
     return HERE / "data" / release["name"] / name
 
@@ -21,6 +26,11 @@ def stored(release, name):
 def has_workflows(release):
     """Whether it can store sets, limits per group, time limits, progress and suspects."""
     return release["formats"]["store"] >= 6
+
+
+def has_controls(release):
+    """Whether it can store snoozes, settings of groups, replace keys, nested sets, traces and temporary queues."""
+    return release["formats"]["store"] >= 7
 
 
 def find_buf():

@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -76,6 +77,12 @@ class MixedCluster : public Cluster {
         }
       }
       return true;
+    });
+  }
+
+  bool MakeLeader(int id) const {
+    return WaitUntil(kPatience, [&] {
+      return Fila(*this, {"cluster", "transfer", "--to", absl::StrCat(id)}).exit_code == 0;
     });
   }
 
@@ -148,8 +155,8 @@ class Loads {
                       .producer = {Setting("GO_EXAMPLES") + "/producer"},
                       .worker = {Setting("GO_EXAMPLES") + "/worker", "go"}}) {}
 
-  // Only if no node is older than aae15b6.
-  void AddWorkflows() { workflows_.emplace(cluster_, Setting("WORKFLOW_LOAD")); }
+  // `release` is that of the oldest node: aae15b6 or a later one.
+  void AddWorkflows(const std::string& release) { workflows_.emplace(cluster_, Setting("WORKFLOW_LOAD"), release); }
 
   // Waits until every producer and worker has got further.
   bool WaitForProgress() const {
@@ -209,9 +216,7 @@ void Roll(MixedCluster* cluster, const Loads& loads, const Build& build, const s
     cluster->Replace(id, build);
     ASSERT_TRUE(cluster->WaitUntilWhole());
     ASSERT_TRUE(loads.WaitForProgress());
-    ASSERT_TRUE(WaitUntil(kPatience, [&] {
-      return Fila(*cluster, {"cluster", "transfer", "--to", absl::StrCat(id)}).exit_code == 0;
-    }));
+    ASSERT_TRUE(cluster->MakeLeader(id));
     ASSERT_TRUE(loads.WaitForProgress());
     cluster->ExpectVersions();
     cluster->ExpectSameStates();
@@ -246,7 +251,7 @@ TEST(FromAae15b6, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
   MixedCluster cluster(previous);
   ASSERT_TRUE(cluster.WaitUntilWhole());
   Loads loads(cluster);
-  loads.AddWorkflows();
+  loads.AddWorkflows("aae15b6");
   ASSERT_TRUE(loads.WaitForProgress());
   ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 2}));
   ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, previous, {1, 2}));
@@ -445,6 +450,82 @@ TEST(FromAae15b6, SnoozesGroupsKeysAndNestedSetsWaitForTheLastNodeEvenIfItIsDown
 }
 
 TEST(FromAae15b6, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("RELEASE_aae15b6")); }
+
+// CI runs this suite, so only one node goes back.
+TEST(From0eaba79, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
+  const Build previous = Release("RELEASE_0eaba79");
+  ASSERT_NE(previous.version, ThisBuild().version);
+  MixedCluster cluster(previous);
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  Loads loads(cluster);
+  loads.AddWorkflows("0eaba79");
+  ASSERT_TRUE(loads.WaitForProgress());
+  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 2}));
+  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, previous, {1}));
+  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {3, 1}));
+  loads.Finish();
+  cluster.ExpectSameStates();
+}
+
+// Node 3 accepts every feature that 0eaba79 added for clients. It must lead, because `fila` calls the leader.
+void ExpectFeaturesOf0eaba79(MixedCluster* cluster, const std::string& name) {
+  SCOPED_TRACE(name);
+  ASSERT_TRUE(cluster->MakeLeader(3));
+  TryControls(cluster, name, "");
+  Api& api = cluster->api(3);
+  v1::EnqueueRequest reply;
+  reply.set_queue(name + "-replies");
+  reply.set_temporary_queue(true);
+  reply.mutable_task()->set_traceparent("00-11111111111111112222222222222222-3333333333333333-01");
+  v1::EnqueueResponse enqueued;
+  v1::PublishRequest broadcast;
+  broadcast.set_channel("news");
+  broadcast.add_messages();
+  v1::PublishResponse published;
+  v1::ListWorkersResponse workers;
+  grpc::ClientContext enqueueing, publishing, listing;
+  const auto expect_ok = [](const grpc::Status& status) { EXPECT_TRUE(status.ok()) << status.error_message(); };
+  expect_ok(api.queue().Enqueue(&enqueueing, reply, &enqueued));
+  expect_ok(v1::BroadcastService::NewStub(api.channel())->Publish(&publishing, broadcast, &published));
+  expect_ok(v1::WorkerService::NewStub(api.channel())->ListWorkers(&listing, {}, &workers));
+}
+
+TEST(From0eaba79, ItsFeaturesAreNeverRefusedEvenIfAnOldNodeIsDown) {
+  MixedCluster cluster(Release("RELEASE_0eaba79"));
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  for (const int id : {3, 2, 1}) {
+    cluster.Replace(id, ThisBuild());
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    cluster.ExpectVersions();
+    ExpectFeaturesOf0eaba79(&cluster, absl::StrCat("up-", id));
+    // After this restart, the others don't know the version of node 1.
+    cluster.KillAll();
+    for (const int other : {2, 3}) cluster.Start(other);
+    ExpectFeaturesOf0eaba79(&cluster, absl::StrCat("down-", id));
+    cluster.Start(1);
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    cluster.ExpectSameStates();
+  }
+}
+
+TEST(From0eaba79, EitherBuildRemovesAndAddsANodeOfTheOther) {
+  MixedCluster cluster(Release("RELEASE_0eaba79"));
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  cluster.Replace(3, ThisBuild());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  cluster.ExpectVersions();
+  for (const auto& [leader, subject] : {std::pair{3, "1"}, std::pair{2, "3"}}) {
+    ASSERT_TRUE(cluster.MakeLeader(leader));
+    for (const char* change : {"remove-member", "add-member"}) {
+      const RunResult result = cluster.Ask(leader, {"cluster", change, subject});
+      ASSERT_EQ(result.exit_code, 0) << change << ' ' << subject << ": " << result.error;
+      EXPECT_EQ(cluster.Ask(leader, {"enqueue", change}).exit_code, 0);
+    }
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    cluster.ExpectVersions();
+    cluster.ExpectSameStates();
+  }
+}
 
 TEST(From1c5c0f4, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
   const Build previous = Release("RELEASE_1c5c0f4");

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""A load for upgrade_test.cc with what release aae15b6 added: sets, limits, progress, suspects and skipped ticks.
+"""A load for upgrade_test.cc with sets, limits, progress, suspects and skipped ticks, and with what later releases added.
 
-usage: workflow_load.py SERVERS THREADS
+usage: workflow_load.py SERVERS THREADS RELEASE     RELEASE is that of the oldest node: aae15b6 or a later one
 
 Each thread runs one story after the other, and prints its name at the end. One more story stays half done until
 SIGTERM. A wrong answer or a failed call ends the program. No check depends on how fast the cluster answers.
@@ -17,11 +17,13 @@ import threading
 sys.path.append(f"{sys.path[0]}/..")
 
 import fila
+import releases
 from fila.v1 import admin_pb2, queue_pb2, schedule_pb2
 from harness import wait_until
 
 HOUR = 3600
 PATIENCE_SECONDS = 30
+TRACEPARENT = "00-11111111111111112222222222222222-3333333333333333-01"
 
 
 def expect(found, expected):
@@ -96,11 +98,60 @@ class Story:
         return self._client.call(admin_pb2.GetQueueStatsRequest(queue=queue))
 
 
-def run_stories(client, thread, stop):
+class ControlStory(Story):
+    """Also uses what 0eaba79 added. It makes plain calls, because a worker would turn a refused snooze into a retry."""
+
+    def __init__(self, client, name):
+        super().__init__(client, name)
+        self._queue, self._parent, self._child = (f"{name}-{part}" for part in ("controls", "parent", "child"))
+
+    def begin(self):
+        """Also leaves three groups held back, each in another way, a task with a key, and nested sets."""
+        client, queue = self._client, self._queue
+        client.call(admin_pb2.CreateQueueRequest(queue=queue, settings={"rate_per_group": {"per_second": 0.001}}))
+        self._update_group("paused", paused=True)
+        self._update_group("snoozed", rate={})
+        client.enqueue(queue, "", id="draft", group="paused", replace_key="key")
+        client.enqueue_many(queue, [fila.NewTask("", id=f"slow-{number}", group="slow") for number in (1, 2)])
+        self._ack(self._take(queue))
+        client.enqueue_many(queue, [fila.NewTask("", id="early", group="snoozed", traceparent=TRACEPARENT)])
+        [early] = self._take(queue)
+        client.call(queue_pb2.NackRequest(queue=queue, leases=[{"task_id": "early", "lease_token": early.lease_token}],
+                                          snooze=True, whole_group=True, delay={"seconds": HOUR}))
+        client.open_set(self._parent, queue, count_redriven=True)
+        client.open_set(self._child, queue, parent=self._parent)
+        super().begin()
+
+    def finish(self):
+        super().finish()
+        client, queue = self._client, self._queue
+        client.enqueue(queue, "", id="final", group="paused", replace_key="key")
+        expect(self._task(queue, "draft").replaced_by, "final")
+        client.call(admin_pb2.RunTasksRequest(queue=queue, selection={"task_ids": ["early"]}))
+        expect(self._take(queue), [])
+        for group in ("paused", "slow", "snoozed"):
+            self._update_group(group, paused=False, rate={})
+        tasks = self._take(queue)
+        expect({task.task_id: (task.attempt, task.snoozes, task.traceparent) for task in tasks},
+               {"final": (1, 0, ""), "slow-2": (1, 0, ""), "early": (1, 1, TRACEPARENT)})
+        self._ack(tasks)
+
+        expect(client.close_set(self._parent).pending, 1)
+        client.close_set(self._child)
+        for name in (self._child, self._parent):
+            [follow_up] = self._take(queue)
+            expect(follow_up.headers["fila-set"], name)
+            self._ack([follow_up])
+
+    def _update_group(self, group, **settings):
+        self._client.call(admin_pb2.UpdateGroupRequest(queue=self._queue, group=group, settings=settings))
+
+
+def run_stories(kind, client, thread, stop):
     try:
         for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
             name = f"story-{thread}-{number}"
-            story = Story(client, name)
+            story = kind(client, name)
             story.begin()
             story.finish()
             sys.stdout.write(f"{name}\n")
@@ -116,10 +167,11 @@ def main():
     # Nobody takes its first task, so every leader must skip its ticks.
     client.call(schedule_pb2.CreateScheduleRequest(schedule={
         "name": "careful", "every": {"seconds": 1}, "queue": "careful", "overlap": schedule_pb2.OVERLAP_SKIP}))
-    longest = Story(client, "longest")
+    kind = ControlStory if releases.has_controls(releases.named(sys.argv[3])) else Story
+    longest = kind(client, "longest")
     longest.begin()
     with concurrent.futures.ThreadPoolExecutor(threads) as pool:
-        list(pool.map(lambda thread: run_stories(client, thread, stop), range(threads)))
+        list(pool.map(lambda thread: run_stories(kind, client, thread, stop), range(threads)))
     longest.finish()
     [careful] = client.call(schedule_pb2.ListSchedulesRequest()).schedules
     assert careful.tasks == 1 and careful.skipped > 0, careful
