@@ -112,23 +112,31 @@ TEST(MigrationSteps, TheRowsAreTheSameAtWhicheverIndexAStoreIsMigrated) {
   }
 }
 
-TEST(MigrationSteps, TheStoresOfAae15b6HaveFormat6AndItsNewRows) {
+// server/queue/rows/rows.h lists the kinds of rows.
+void ExpectStoresOf(const std::string& release, char format, const std::set<char>& new_kinds) {
   const TempFolder folder;
-  ASSERT_NO_FATAL_FAILURE(UnpackRelease("aae15b6", folder));
+  ASSERT_NO_FATAL_FAILURE(UnpackRelease(release, folder));
   for (const char* store : {"1/store", "2/store", "3/store"}) {
     Rows rows = RowsOf(folder / store);
-    EXPECT_EQ(rows["V"], "\6") << store;
+    EXPECT_EQ(rows["V"], std::string(1, format)) << store;
     std::set<char> kinds;
     for (const auto& [key, row] : rows) kinds.insert(key.front());
-    // Lanes, schedules, sets and suspects: see server/queue/rows/rows.h.
-    EXPECT_THAT(kinds, ::testing::IsSupersetOf({'G', 'I', 'J', 'K', 'c', 'n', 's', 'u'})) << store;
+    EXPECT_THAT(kinds, ::testing::IsSupersetOf(new_kinds)) << store;
   }
 }
 
+TEST(MigrationSteps, TheStoresOfAae15b6HaveFormat6AndItsNewRows) {
+  ExpectStoresOf("aae15b6", 6, {'G', 'I', 'J', 'K', 'c', 'n', 's', 'u'});  // lanes, schedules, sets and suspects
+}
+
+TEST(MigrationSteps, TheStoresOf0eaba79HaveFormat7AndItsNewRows) {
+  ExpectStoresOf("0eaba79", 7, {'g', 'h', 'k'});  // groups and replace keys
+}
+
 // Node 1 flushed halfway through the log, and node 3 near its end, for a backup. So the nodes of a mixed cluster agree.
-TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAsAae15b6) {
+void ExpectSameRowsFromTheLogOf(const std::string& release) {
   const TempFolder folder;
-  ASSERT_NO_FATAL_FAILURE(UnpackRelease("aae15b6", folder));
+  ASSERT_NO_FATAL_FAILURE(UnpackRelease(release, folder));
   LogIndex reached = 0;
   for (const uint32_t id : {1U, 3U}) {
     const std::string node = folder / absl::StrCat(id);
@@ -140,6 +148,9 @@ TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAsAae15b6) {
     EXPECT_EQ(FirstDifference(RowsOf(node + "/store"), RowsOf(folder / "applied")), "") << "at index " << index;
   }
 }
+
+TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAsAae15b6) { ExpectSameRowsFromTheLogOf("aae15b6"); }
+TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs0eaba79) { ExpectSameRowsFromTheLogOf("0eaba79"); }
 
 // The order in which a batch changes its queues is part of the keys of their ended tasks.
 TEST(MigrationSteps, AnOldRedriveThatFindsNothingChangesNoRow) {
