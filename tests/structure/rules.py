@@ -3,15 +3,21 @@
 import os
 import re
 
+QUEUE = {"server/queue", "server/queue/rows", "server/queue/rules", "server/queue/machine", "server/queue/views"}
+COMMAND = {"client/cli/base", "client", "common", "protos"}
 # Which folders a folder can include. "protos" means generated headers, except those of gRPC services.
 ARROWS = {
     "common": {"protos"},
     "server/algorithms": {"common", "protos"},
     "server/queue": {"common", "protos"},
-    "server/replica": {"server/algorithms", "server/queue", "common", "protos"},
+    "server/queue/rows": {"server/queue", "common", "protos"},
+    "server/queue/rules": {"server/queue/rows", "server/queue", "common", "protos"},
+    "server/queue/machine": {"server/queue/rules", "server/queue/rows", "server/queue", "common", "protos"},
+    "server/queue/views": {"server/queue/rules", "server/queue/rows", "server/queue", "common", "protos"},
+    "server/replica": {"server/algorithms", *QUEUE, "common", "protos"},
     "server/journal": {"common", "protos"},
-    "server/store": {"server/queue", "common", "protos"},
-    "server/migration": {"server/journal", "server/store", "server/queue", "common", "protos"},
+    "server/store": {*QUEUE, "common", "protos"},
+    "server/migration": {"server/journal", "server/store", *QUEUE, "common", "protos"},
     "server/security": {"common"},
     "server/transport": {"server/security", "common", "protos"},
     "server/connections": {"common"},
@@ -24,20 +30,32 @@ ARROWS = {
     "server/http": {"server/connections", "server/security", "common"},
     "server/rest": {"server/requests", "server/connections", "server/http", "server/security", "common", "protos"},
     "server/web": {"server/http", "common"},
-    "server/node": {"server/migration", "server/replica", "server/journal", "server/schedules", "server/store", "server/queue", "common", "protos"},
+    "server/node": {"server/migration", "server/replica", "server/journal", "server/schedules", "server/store", *QUEUE, "common", "protos"},
     "client": {"common", "protos"},
+    "client/cli": COMMAND,
+    "client/cli/base": COMMAND,
+    "client/cli/bench": COMMAND,
+    "client/cli/cluster": COMMAND,
+    "client/cli/queues": COMMAND,
+    "client/cli/exec": COMMAND,
+    "client/cli/post": {"client/cli/exec", *COMMAND},
+    "client/cli/work": {"client/cli/exec", "client/cli/post", *COMMAND},
 }
 # Single headers that a folder can include as well, such as the interfaces between node, api and transport.
 INTERFACES = {
     "server/node": {"server/metrics/instruments.h", "server/metrics/reading.h", "server/metrics/task_rates.h", "server/metrics/task_times.h", "server/requests/backend.h", "server/transport/mesh.h", "server/transport/peer_events.h",
                     "server/transport/state_copy.h"},
+    # Some commands find their tasks as a listing does, and the views share the machine's limits.
+    "server/queue/machine": {"server/queue/views/views.h"},
+    "server/queue/views": {"server/queue/machine/task_machine.h"},
     # The handshake refuses nodes whose rules are too old.
     "server/transport": {"server/queue/apply_version.h"},
     # `fila inspect` and `fila cluster snapshot --data-dir` read a stopped node's disk.
-    "client": {"server/journal/data_directory.h", "server/journal/journal.h", "server/store/live_store.h",
-               "server/store/store.h", "server/store/overlay_table.h", "server/store/snapshot_file.h",
-               "server/queue/rows/table.h", "server/queue/machine/task_machine.h", "server/queue/views/views.h",
-               "server/store/read_failure.h"},
+    "client/cli/cluster": {
+        "server/journal/data_directory.h", "server/journal/journal.h", "server/store/live_store.h",
+        "server/store/store.h", "server/store/overlay_table.h", "server/store/snapshot_file.h",
+        "server/queue/rows/table.h", "server/queue/machine/task_machine.h", "server/queue/views/views.h",
+        "server/store/read_failure.h"},
 }
 # Folders with pure code: its results depend only on its arguments.
 PURE = ("server/algorithms/", "server/replica/", "server/queue/")
