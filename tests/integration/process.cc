@@ -24,8 +24,7 @@ constexpr int kPollIntervalMs = 10;
 [[noreturn]] void Become(char* const* argv, const char* out_path, const char* error_path, const sigset_t& mask) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   setpgid(0, 0);  // Ctrl-C only reaches the test, which then ends its children
-  signal(SIGINT, SIG_DFL);
-  signal(SIGTERM, SIG_DFL);
+  for (int number = 1; number < NSIG; ++number) signal(number, SIG_DFL);
   sigprocmask(SIG_SETMASK, &mask, nullptr);
   const int in = open("/dev/null", O_RDONLY);
   const int out = open(out_path, O_WRONLY | O_CREAT | O_APPEND, 0644);
