@@ -615,12 +615,6 @@ clean_up() {
   ((failed > 0)) || rm -rf "$work"
 }
 
-free_ports() {
-  local at
-  for ((at = port; at <= link_port; at++)); do (exec 3<>"/dev/tcp/127.0.0.1/$at") 2>/dev/null && return 1; done
-  return 0
-}
-
 cd "$top" || exit 1
 # shellcheck source=scripts/packages.sh
 source scripts/packages.sh
@@ -631,9 +625,9 @@ fila_install python3 && fila_build_programs || exit 1
 passed=0 failed=0 step=''
 work=$(mktemp -d "${TMPDIR:-/tmp}/fila-demo-XXXXXX") || exit 1
 data=$work/data
-# Below those of other tests, and so low that ./run-local.sh gives the nodes no JSON gateway.
-port=$((12000 + RANDOM % 7000)) link_port=$((port + nodes_grown))
-until free_ports; do port=$((12000 + RANDOM % 7000)) link_port=$((port + nodes_grown)); done
+# So low that ./run-local.sh gives the nodes no JSON gateway.
+port=$(tests/harness/ports.py $$) || exit 1
+link_port=$((port + nodes_grown))
 run_local="./run-local.sh --base-port $port --data-dir $data"
 # A node that was lost and back within a minute would have to wait for it; who shows it has no minute.
 handover='--handover_interval 5s'

@@ -81,10 +81,16 @@ func (c *cluster) killLeader(client *fila.Client) {
 	}
 }
 
-// freePorts returns the first of some ports in a row at which nobody listens.
+// freePorts returns the first of some ports in a row at which nobody listens. It claims them as
+// tests/harness/ports.py does.
 func freePorts(t *testing.T) int {
 	for range 100 {
-		first := 20000 + rand.IntN(10000)
+		first := 10100 + 100*rand.IntN(89)
+		claim, err := net.Listen("unix", fmt.Sprint("@fila-test-ports-", first))
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { claim.Close() })
 		free := 0
 		for ; free < nodesOfCluster; free++ {
 			listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", first+free))

@@ -38,7 +38,7 @@ case $language in
     producer=("$work/go/producer") worker=("$work/go/worker") ;;
 esac
 
-port=$(base_port 3)
+port=$(base_port)
 export FILA_SERVERS=127.0.0.1:$port,127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2))
 cluster --detach >"$work/start.log" 2>&1 || fail "the cluster does not start: $(tail -n 1 "$work/start.log")"
 

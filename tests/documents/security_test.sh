@@ -32,7 +32,7 @@ hash=$(tr -d '\n' <billing.token | sha256sum | cut -d ' ' -f 1)
 block 2 | sed "s/sha256:7f3a…/sha256:$hash/" >auth.toml
 grep -q "$hash" auth.toml || fail "the auth file of the document has no token's hash to replace"
 
-port=$(base_port 3)
+port=$(base_port)
 servers=127.0.0.1:$port,127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2))
 for id in 1 2 3; do
   peers=''

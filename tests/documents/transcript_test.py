@@ -17,7 +17,6 @@ usage: transcript_test.py [DOCUMENT…]     such as README.md; without one, all
 import functools
 import os
 import pathlib
-import random
 import re
 import shlex
 import shutil
@@ -27,7 +26,7 @@ import tempfile
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import TOP, Failed, Skipped, is_free, run
+from harness import TOP, Failed, Skipped, local_base_port, run
 
 DOCUMENTS = {"README.md": ("Transcript.Readme", ()), "docs/QUEUES.md": ("Transcript.Queues", ()),
              "docs/PYTHON.md": ("Transcript.Python", ()), "docs/TRACING.md": ("Transcript.Tracing", ()),
@@ -37,8 +36,6 @@ DOCUMENTS = {"README.md": ("Transcript.Readme", ()), "docs/QUEUES.md": ("Transcr
 START_THEIR_OWN_CLUSTER = ("README.md", "docs/TUTORIAL.md")
 SECONDS_MAX = 120  # ends a document that hangs
 PORT_SHOWN = 50051
-HTTP_PORT_SHOWN = 8080
-JSON_PORT_SHOWN = 8000
 MARK = "\001"
 
 
@@ -79,12 +76,7 @@ def comparable(printed):
     return printed and printed.removesuffix("\n") + "\n"
 
 
-def base_port():
-    """A port for gRPC from which run-local.sh derives the others. Outgoing connections use lower ones, so a restart finds it free."""
-    while True:
-        port = random.randrange(62000, 63000)
-        if all(is_free(port + i - PORT_SHOWN + shown) for i in range(3) for shown in (PORT_SHOWN, HTTP_PORT_SHOWN, JSON_PORT_SHOWN)):
-            return port
+base_port = functools.cache(local_base_port)  # the documents are played one after the other
 
 
 def play(found, port, folder, environment):

@@ -1,24 +1,19 @@
-"""Paths, waiting, ports, HTTP and commands. All of it is thread-safe."""
+"""Paths, waiting, HTTP and commands. All of it is thread-safe."""
 
 import contextlib
 import json
+import os
 import pathlib
-import random
-import socket
 import subprocess
-import threading
 import time
 import urllib.parse
 from http.client import HTTPConnection, HTTPSConnection
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 PROGRAMS = TOP / "build/release/bin"
-FILA, FILAD = PROGRAMS / "fila", PROGRAMS / "filad"
+FILA = PROGRAMS / "fila"
+FILAD = pathlib.Path(os.environ.get("TESTED_FILAD") or PROGRAMS / "filad").absolute()  # such as one with a sanitizer
 PATIENCE_SECONDS = 120  # ends a test that hangs; it is no check of speed
-
-BLOCK_PORTS = 100
-BLOCKS = range(10000, 18000, BLOCK_PORTS)  # below the ports of fila.testing, the other tests, and outgoing connections
-_ports_lock, _claims, _unused_ports = threading.Lock(), [], []
 
 
 def wait_until(what, condition, seconds=PATIENCE_SECONDS):
@@ -30,39 +25,6 @@ def wait_until(what, condition, seconds=PATIENCE_SECONDS):
         time.sleep(pause)
         pause = min(pause * 1.2, 0.1)
     return found
-
-
-def is_free(port):
-    with contextlib.suppress(OSError), socket.socket() as probe:
-        probe.bind(("127.0.0.1", port))
-        return True
-    return False
-
-
-def _claim_block():
-    """Other test programs stay out of the block until this one ends, because an abstract socket's name is unique."""
-    claim = socket.socket(socket.AF_UNIX)
-    for first in random.SystemRandom().sample(BLOCKS, len(BLOCKS)):
-        with contextlib.suppress(OSError):
-            claim.bind(f"\0fila-test-ports-{first}")
-            _claims.append(claim)
-            return range(first, first + BLOCK_PORTS)
-    raise OSError("other tests hold all blocks of ports")
-
-
-def free_ports(count):
-    """The first of `count` free ports in a row. No test gets them again, so a node finds them free after a restart."""
-    with _ports_lock:
-        while True:
-            if len(_unused_ports) < count:
-                _unused_ports[:] = _claim_block()
-            ports, _unused_ports[:] = _unused_ports[:count], _unused_ports[count:]
-            if all(map(is_free, ports)):
-                return ports[0]
-
-
-def free_address():
-    return f"127.0.0.1:{free_ports(1)}"
 
 
 def http(url, body=None, *, method=None, headers=None, token=None, **connection_options):

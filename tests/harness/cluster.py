@@ -11,7 +11,8 @@ import signal
 import subprocess
 import sys
 
-from .basics import PATIENCE_SECONDS, PROGRAMS, TOP, free_ports, http, output_of, wait_until
+from .basics import FILAD, PATIENCE_SECONDS, PROGRAMS, TOP, http, output_of, wait_until
+from .ports import free_ports
 
 sys.path.insert(0, str(TOP / "client/python"))
 
@@ -57,7 +58,7 @@ class Cluster(fila.testing.Cluster):
         self.processes, self.node_environment, self.token = {}, {}, None
         self._given_folder, self._given_ports = folder, ports
         self._handover = ["--handover_interval", f"{handover_seconds}s"] if handover_seconds else []
-        super().__init__(len(ids), filad=programs / "filad")
+        super().__init__(len(ids), filad=FILAD if programs.resolve() == PROGRAMS else programs / "filad")
         self.folder = pathlib.Path(self._folder)
         self.environment = own_environment() | {"FILA_SERVERS": self.servers} | (environment or {})
 
@@ -75,8 +76,17 @@ class Cluster(fila.testing.Cluster):
     def close(self):
         for node in self.processes:
             self.kill(node)
+        if "SANITIZER_REPORTS" in os.environ:
+            self._collect_reports(os.environ["SANITIZER_REPORTS"])
         if not self.keep:
             super().close()
+
+    def _collect_reports(self, path):
+        """A test can pass although a sanitizer has ended one of its nodes."""
+        with open(path, "a") as reports:
+            for log in self.folder.glob("*.log"):
+                reports.writelines(re.findall(r"(?m)^.*(?:Sanitizer|runtime error:)(?:.*\n){1,100}",
+                                              log.read_text(errors="replace")))
 
     def guard(self, token, *callers):
         """Gives the nodes an auth file with these entries, and `fila` and call() the token. Returns the cluster."""

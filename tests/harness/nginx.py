@@ -6,7 +6,8 @@ import pathlib
 import subprocess
 import tempfile
 
-from .basics import TOP, free_address, wait_until
+from .basics import TOP, wait_until
+from .ports import free_address
 from .runner import need
 
 

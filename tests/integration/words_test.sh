@@ -28,19 +28,6 @@ clean_up() {
 }
 script_is_test Words.EveryWordIsDeliveredAndAcknowledged
 
-# run-local.sh moves the JSON and HTTP ports (8000, 8080) along with the base port (50051), so low ones get none. These
-# are above the ports that Linux gives to clients.
-base_port_with_http() {
-  local base first i busy=yes
-  while [[ $busy == yes ]]; do
-    busy=no base=$((61000 + RANDOM % 900))
-    for first in 50051 8000 8080; do
-      for ((i = 0; i < nodes; i++)); do (exec 3<>"/dev/tcp/127.0.0.1/$((base - 50051 + first + i))") 2>/dev/null && busy=yes; done
-    done
-  done
-  echo "$base"
-}
-
 lines_of() { wc -l <"$1"; }
 
 receipts() { cat "$work"/receipts-* | wc -l; }
@@ -100,7 +87,7 @@ restart() {
 
 [[ -r $list ]] || fail "no word list $list (apt install wamerican)"
 total=$(lines_of "$list")
-port=$(base_port_with_http)
+port=$(base_port --local)
 servers=$(server 1),$(server 2),$(server 3)
 
 cluster --detach >"$work/start.log" 2>&1 || fail "the cluster does not start: $(tail -n 1 "$work/start.log")"

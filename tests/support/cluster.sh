@@ -2,15 +2,10 @@
 # shellcheck source=tests/support/results.sh
 source "$(dirname "${BASH_SOURCE[0]}")/results.sh"
 
-# base_port COUNT: prints the first of so many ports in a row at which nobody listens.
-base_port() {
-  local port i busy=yes
-  while [[ $busy == yes ]]; do
-    busy=no port=$((20000 + RANDOM % 10000))
-    for ((i = 0; i < $1; i++)); do (exec 3<>"/dev/tcp/127.0.0.1/$((port + i))") 2>/dev/null && busy=yes; done
-  done
-  echo "$port"
-}
+ports_program=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../harness/ports.py")
+
+# base_port [--local]: prints the first of 100 ports that no other test gets while this script runs.
+base_port() { "$ports_program" $$ "$@"; }
 
 # leader FILA SERVERS SECONDS: prints the id of the node that leads, waiting for one as long as that, because leadership may
 # be changing hands; nothing if none does.

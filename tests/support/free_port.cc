@@ -3,18 +3,37 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
-#include <cstdlib>
+#include <cstddef>
 #include <mutex>
 #include <random>
-#include <set>
+#include <stdexcept>
+#include <string>
 
 namespace fila::testing {
 namespace {
 
-constexpr int kPortMin = 20'000;
-constexpr int kPortMax = 32'000;  // outgoing connections get higher ones
+// As in tests/harness/ports.py, which explains the claims.
+constexpr int kFirstPort = 10'100;
+constexpr int kBlockPorts = 100;
+constexpr int kBlocks = 89;
+
+// Returns the first port of a block that is ours until this program ends.
+int ClaimBlock() {
+  const int claim = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int start = static_cast<int>(std::random_device()() % kBlocks);
+  for (int i = 0; i < kBlocks; ++i) {
+    const int first = kFirstPort + (start + i) % kBlocks * kBlockPorts;
+    const std::string name = "fila-test-ports-" + std::to_string(first);
+    sockaddr_un address{.sun_family = AF_UNIX};
+    const size_t size = offsetof(sockaddr_un, sun_path) + 1 + name.copy(address.sun_path + 1, name.size());
+    if (bind(claim, reinterpret_cast<const sockaddr*>(&address), static_cast<socklen_t>(size)) == 0) return first;
+  }
+  close(claim);
+  throw std::runtime_error("other tests hold all blocks of ports");
+}
 
 bool CanListen(int port) {
   const int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -31,18 +50,12 @@ bool CanListen(int port) {
 
 int FreePort() {
   static std::mutex mutex;
-  static std::mt19937 random(std::random_device{}());
-  static std::set<int> taken;
+  static int next = 0;
   const std::lock_guard lock(mutex);
-  // Two shards of a suite run side by side. One gets the even ports, the other the odd ones.
-  const char* const shard = std::getenv("GTEST_SHARD_INDEX");
   for (;;) {
-    const int port = std::uniform_int_distribution<int>(kPortMin, kPortMax)(random);
-    if (shard != nullptr && port % 2 != std::atoi(shard) % 2) continue;
-    if (!taken.contains(port) && CanListen(port)) {
-      taken.insert(port);
-      return port;
-    }
+    if (next % kBlockPorts == 0) next = ClaimBlock();
+    const int port = next++;
+    if (CanListen(port)) return port;
   }
 }
 
