@@ -2,13 +2,15 @@
 """Runs clang-tidy, shellcheck, flake8, eslint and mypy.
 
 Without arguments, it checks every source file that tests/structure/unlinted.txt does not list. mypy leaves tests out.
-clang-tidy needs a built tree, for the compiler's flags and the generated headers.
+clang-tidy needs a built tree, for the compiler's flags and the generated headers. It does not check again what has
+passed with the same input; ~/.cache/fila/clang-tidy remembers that.
 """
 
 import argparse
 import collections
 import concurrent.futures
 import functools
+import hashlib
 import json
 import os
 import pathlib
@@ -25,6 +27,7 @@ sys.path.append(f"{sys.path[0]}/../tests")
 from harness import TOP, Failed, Skipped, run  # noqa: E402
 
 UNLINTED = TOP / "tests/structure/unlinted.txt"
+CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "fila")
 GENERATED = re.compile(r"_pb2(_grpc)?\.pyi?$")
 LANGUAGES = {".cc": "c++", ".h": "c++", ".sh": "shell", ".py": "python", ".pyi": "python", ".js": "js", ".mjs": "js"}
 ENTRY_POINT = re.compile(r"\bmain\(|LLVMFuzzerTestOneInput")
@@ -84,6 +87,38 @@ def nearest_flags(path: pathlib.Path, flags: dict[pathlib.Path, Flags]) -> Flags
     return tuple(dict.fromkeys([*flags[nearest], *includes]))
 
 
+def tidy_input(paths: list[pathlib.Path], flags: Flags) -> str | None:
+    """A hash of all that clang-tidy's verdict depends on, the same in every clone. None if an include is missing."""
+    listed = subprocess.run(["c++", "-xc++", "-M", "-MTunit", *flags, "-"], capture_output=True, text=True, check=False,
+                            input="".join(f'#include "{path}"\n' for path in paths))
+    if listed.returncode != 0:
+        return None
+    names = [name.replace("\\ ", " ") for name in re.findall(r"(?:\\ |[^\s\\])+", listed.stdout)[1:]]
+    names += [__file__, ".clang-tidy", str(shutil.which("clang-tidy"))]
+    if not all(map(os.path.isfile, names)):
+        return None
+    digest = hashlib.sha256(repr((paths, flags)).replace(str(TOP), "").encode())
+    for name in names:
+        digest.update(hash_of(name))
+    return digest.hexdigest()
+
+
+@functools.cache
+def hash_of(name: str) -> bytes:
+    return hashlib.sha256(pathlib.Path(name).read_bytes()).digest()
+
+
+def tidy_unless_passed(paths: list[pathlib.Path], flags: Flags) -> str:
+    key, passed = tidy_input(paths, flags), CACHE / "clang-tidy"
+    if key and (passed / key).exists():
+        return ""
+    found = tidy_together(paths, flags)
+    if key and not found:
+        passed.mkdir(parents=True, exist_ok=True)
+        (passed / key).touch()
+    return found
+
+
 def tidy_together(paths: list[pathlib.Path], flags: Flags) -> str:
     """Checks the files as one, because nearly all the time goes into the libraries' headers."""
     with tempfile.NamedTemporaryFile("w", prefix="fila-lint-", suffix=".cc") as unit:
@@ -106,7 +141,7 @@ def clang_tidy(paths: list[pathlib.Path], build: pathlib.Path) -> str:
         is_program = path.suffix == ".cc" and ENTRY_POINT.search(path.read_text())
         groups[path if is_program else path.parent, nearest_flags(path, flags)].append(path)
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        return "".join(pool.map(tidy_together, groups.values(), [key[1] for key in groups]))
+        return "".join(pool.map(tidy_unless_passed, groups.values(), [key[1] for key in groups]))
 
 
 def mypy(paths: list[pathlib.Path]) -> str:
@@ -144,6 +179,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("files", nargs="*", type=pathlib.Path, help="check only these")
     parser.add_argument("--build", type=pathlib.Path, default=TOP / "build/release", help="default: build/release")
+    parser.add_argument("--only", metavar="LINTER,…", default="", help="run only these linters")
     arguments = parser.parse_args()
     for path in arguments.files:
         if not path.is_file():
@@ -162,7 +198,7 @@ def main() -> int:
         ("clang-tidy", lambda paths: clang_tidy(paths, build), files["c++"]),
     ]
     return run({f"Lint.{name}": functools.partial(lint, name, check, paths) for name, check, paths in linters if paths},
-               patterns=())
+               patterns=arguments.only.replace(",", " ").split())
 
 
 if __name__ == "__main__":

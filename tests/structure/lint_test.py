@@ -2,6 +2,7 @@
 """Shows that scripts/lint.py finds a planted fault in each language, in new files only, in a tree without git."""
 
 import json
+import os
 import pathlib
 import shutil
 import subprocess
@@ -39,7 +40,8 @@ class Lint(unittest.TestCase):
         return path
 
     def lint(self):
-        done = subprocess.run([sys.executable, self.tree / "scripts/lint.py"], capture_output=True, text=True)
+        done = subprocess.run([sys.executable, self.tree / "scripts/lint.py"], capture_output=True, text=True,
+                              env={**os.environ, "XDG_CACHE_HOME": str(self.tree / ".cache")})
         if "SKIPPED" in done.stdout:
             self.skipTest(next(line for line in done.stdout.splitlines() if "not installed" in line))
         return done.returncode, (done.stdout + done.stderr).replace("\n[", "\n  [")
@@ -70,6 +72,18 @@ class Lint(unittest.TestCase):
     def test_checks_cpp_outside_the_build_with_the_flags_of_its_neighbour(self):
         self.write("a/fine.cc", "int Fine() { return FROM_THE_BUILD; }\n")
         self.assert_finds("a/new.h", f"#ifdef FROM_THE_BUILD\n{MOVED.format('New')}#endif\n", "use-after-move")
+
+    def test_checks_again_after_a_change_of_an_included_file_and_after_a_failure(self):
+        self.write("a/switch.inc", "")
+        text = f'#include "switch.inc"\n#ifdef ON\n{MOVED.format("New")}#endif\n'
+        self.write("a/new.cc", text)
+        self.assertEqual(self.lint()[0], 0)
+        mark, = self.tree.glob(".cache/fila/clang-tidy/*")
+        os.utime(mark, (0, 0))
+        self.assertEqual((self.lint()[0], mark.stat().st_mtime), (0, 0))
+        self.write("a/switch.inc", "#define ON\n")
+        for _ in range(2):
+            self.assert_finds("a/new.cc", text, "use-after-move")
 
     def test_accepts_cpp_files_that_use_the_same_name(self):
         for name in ("a/one.cc", "a/two.cc"):
