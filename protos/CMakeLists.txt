@@ -21,11 +21,18 @@ function(fila_generate OUT_SOURCES)
     if(proto STREQUAL "fila/v1/admin.proto" AND NOT ARG_GRPC)
       set(amend COMMAND sed -i -f ${CMAKE_CURRENT_SOURCE_DIR}/listed_task.sed ${GENERATED}/${stem}.pb.h)
     endif()
+    # Our messages compile as one unit per folder, which needs other names for the two tables that every file has. Other
+    # versions of protoc have other tables. Third parties' messages stay apart, because a user's program may have them too.
+    if(NOT ARG_GRPC AND Protobuf_VERSION MATCHES "^3\\.21\\." AND proto MATCHES "^fila/([a-z0-9]+)/")
+      set_source_files_properties(${GENERATED}/${stem}.pb.cc PROPERTIES UNITY_GROUP ${CMAKE_MATCH_1})
+      string(MAKE_C_IDENTIFIER ${stem} suffix)
+      list(APPEND amend COMMAND sed -i -E "s/ (schemas|file_default_instances)(\\[]|,)/ \\1_${suffix}\\2/g" ${GENERATED}/${stem}.pb.cc)
+    endif()
     add_custom_command(
       OUTPUT ${made}
       COMMAND ${PROTOC} -I ${CMAKE_CURRENT_SOURCE_DIR} -I ${CMAKE_CURRENT_SOURCE_DIR}/third_party ${how} ${proto}
       ${amend}
-      DEPENDS ${ARG_ROOT}/${proto})
+      DEPENDS ${ARG_ROOT}/${proto} VERBATIM)
     list(GET made 0 source)
     list(APPEND sources ${source})
   endforeach()
@@ -53,7 +60,7 @@ fila_generate(SERVICES_THIRD GRPC ROOT ${THIRD} PROTOS
 add_library(fila_messages STATIC ${MESSAGES} ${MESSAGES_THIRD})
 target_include_directories(fila_messages SYSTEM PUBLIC $<BUILD_INTERFACE:${GENERATED}>)
 target_link_libraries(fila_messages PUBLIC protobuf::libprotobuf)
-set_target_properties(fila_messages PROPERTIES UNITY_BUILD OFF)  # protoc gives each file's tables the same names
+set_target_properties(fila_messages PROPERTIES UNITY_BUILD_MODE GROUP)
 
 add_library(fila_services STATIC ${SERVICES} ${SERVICES_THIRD})
 target_link_libraries(fila_services PUBLIC fila_messages $<TARGET_NAME_IF_EXISTS:fila_tsan_grpc> gRPC::grpc++)

@@ -26,7 +26,7 @@ void SetNext(const storage::v1::ScheduleOutcome& outcome, Response* response) {
 }
 
 template <typename Response>
-grpc::Status Answer(const std::string& name, const storage::v1::CommandResult& result, Response* response) {
+grpc::Status AnswerSchedule(const std::string& name, const storage::v1::CommandResult& result, Response* response) {
   switch (result.schedule().status()) {
     case storage::v1::SCHEDULE_STATUS_OK:
       response->set_index(result.schedule().index());
@@ -44,7 +44,7 @@ grpc::Status Answer(const std::string& name, const storage::v1::CommandResult& r
 grpc::ServerUnaryReactor* CreateSchedule(const Arrival& arrival, const v1::CreateScheduleRequest& request,
                                          storage::v1::Command&& command, v1::CreateScheduleResponse* response) {
   const auto answer = [&request, response](const auto& result) {
-    return Answer(request.schedule().name(), result, response);
+    return AnswerSchedule(request.schedule().name(), result, response);
   };
   if (!request.replace()) return StartCommand(arrival, CommandClass::kFollowUp, command.SerializeAsString(), answer);
   const auto read = [backend = arrival.env->backend, permit = arrival.permit, command](std::string* made) mutable {
@@ -74,7 +74,7 @@ storage::v1::ChangeScheduleCommand* BeginChange(const SchedulePage& found, stora
 template <typename Request, typename Response>
 grpc::Status AnswerChange(const Request& request, const NoPlan&, const storage::v1::CommandResult& result,
                           Response* response) {
-  return Answer(request.name(), result, response);
+  return AnswerSchedule(request.name(), result, response);
 }
 
 grpc::Status PauseSchedule(const SchedulePage& found, const NoPlan&, storage::v1::Command* command) {

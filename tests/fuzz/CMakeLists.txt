@@ -2,7 +2,7 @@
 
 # The parsers whose layers would bring in gRPC, RocksDB or CLI11, which take minutes to compile.
 set(PARSERS
-  connections/client_hello.cc gateway/legacy_message.cc queue/enqueue_parser.cc rest/routes.cc rest/translation.cc
+  connections/client_hello.cc gateway/legacy_message.cc queue/rows/enqueue_parser.cc rest/routes.cc rest/translation.cc
   security/auth_file.cc settings/config_file.cc settings/config_text.cc settings/node_config.cc settings/setting_kinds.cc
   settings/setting_table.cc store/snapshot_file.cc requests/methods.cc rest/json_fields.cc rest/json_value.cc rest/payload_form.cc)
 list(TRANSFORM PARSERS PREPEND ${CMAKE_SOURCE_DIR}/server/)
@@ -21,5 +21,5 @@ set_target_properties(fuzz fuzz_parsers PROPERTIES UNITY_BUILD OFF)
 # Only the product's code guides the fuzzer. Generated code would take longer to instrument than all the rest.
 if(CMAKE_CXX_FLAGS_DEBUG MATCHES "fuzzer")
   target_compile_options(fila_messages PRIVATE -O0 -g0 -fno-sanitize=all -fno-sanitize=fuzzer-no-link)
-  target_compile_options(fuzz PRIVATE -O0 -fno-sanitize=undefined,fuzzer-no-link -Wno-unknown-warning-option)
+  target_compile_options(fuzz PRIVATE -O0 -fno-sanitize=undefined,fuzzer-no-link)
 endif()

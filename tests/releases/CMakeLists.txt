@@ -6,9 +6,8 @@ target_link_libraries(shifted_clock PRIVATE absl::time)
 # Run by upgrade_test.sh.
 fila_test(NAME upgrade_tests
   SOURCES library_load.cc upgrade_test.cc ../chaos/caller.cc ../chaos/clients.cc ../chaos/ledger.cc ../chaos/promises.cc
-    ../integration/api.cc ../integration/cluster.cc ../integration/load.cc ../integration/process.cc ../integration/proxy.cc
-  LINK fila_client fila_common fila_services fila_test_support)
-target_compile_options(upgrade_tests PRIVATE -O0)
+  LINK fila_client fila_common fila_services fila_test_cluster)
+fila_compile_quickly(upgrade_tests)
 add_dependencies(upgrade_tests filad fila)
 
 # What users wrote against the C++ library in each release.

@@ -23,7 +23,7 @@ using storage::v1::Hold;
 using storage::v1::TaskDetails;
 
 constexpr char kUnsaid[] = "21 a task that nothing holds back is delivered";
-constexpr char kInvented[] = "21 a task that is held back is not delivered";
+constexpr char kInventedHold[] = "21 a task that is held back is not delivered";
 constexpr char kHolders[] = "21 a hold names the tasks that cause it";
 constexpr char kDemand[] = "21 demand counts the tasks that workers can get";
 
@@ -113,9 +113,10 @@ class HoldProbe {
 
   void CheckEnd(const TaskDetails& task, const Hold& hold) const {
     if (hold.kind() == Hold::KIND_SNOOZE) {
-      RequireOf(task, task.snoozes() > 0 && hold.until_us() == task.due_us(), kInvented, "its snooze is wrong");
+      RequireOf(task, task.snoozes() > 0 && hold.until_us() == task.due_us(), kInventedHold, "its snooze is wrong");
     } else if (hold.kind() == Hold::KIND_GROUP_SNOOZE || hold.kind() == Hold::KIND_GROUP_RATE) {
-      RequireOf(task, !task.group().empty() && hold.until_us() > header_.cluster_time_us, kInvented, "a hold is over");
+      RequireOf(task, !task.group().empty() && hold.until_us() > header_.cluster_time_us, kInventedHold,
+                "a hold is over");
     }
   }
 
@@ -154,7 +155,7 @@ class HoldProbe {
       const bool named =
           std::ranges::any_of(hold.holders(), [&](const auto& by) { return by.worker_id() == worker_id; });
       const bool applies = IsForAllWorkers(hold) || named || (hold.kind() == Hold::KIND_LAST_ATTEMPT && is_busy);
-      RequireOf(task, !applies, kInvented, "worker '" + worker_id + "' gets it");
+      RequireOf(task, !applies, kInventedHold, "worker '" + worker_id + "' gets it");
     }
   }
 

@@ -9,9 +9,4 @@ set_source_files_properties(algorithms_test.cc preemption_limit_test.cc ricart_a
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # This one includes the entry, whose names the other tests of the API use for their own helpers.
 set_source_files_properties(api_entry_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-# Optimising the tests themselves would double their compile time; the code under test is optimised all the same. Not
-# with the thread sanitizer: without inlining, the tests would share functions with gRPC's libraries, which are not
-# instrumented, so it would report false races.
-if(NOT CMAKE_CXX_FLAGS_DEBUG MATCHES "-fsanitize=thread")
-  target_compile_options(unit_tests PRIVATE -O0)
-endif()
+fila_compile_quickly(unit_tests)

@@ -12,7 +12,7 @@ namespace {
 using std::chrono::steady_clock;
 
 constexpr auto kRedraw = std::chrono::milliseconds(100);
-constexpr uint64_t kWidth = 30;
+constexpr uint64_t kBarWidth = 30;
 constexpr char kClearLine[] = "\r\033[K";
 
 }  // namespace
@@ -64,8 +64,9 @@ void Progress::Draw(uint64_t done, std::string_view text) {
   visible_ = true;
   std::string line = absl::StrCat(what_, " ");
   if (total_ > 0) {
-    const uint64_t filled = std::min(done, total_) * kWidth / total_;
-    absl::StrAppend(&line, "[", std::string(filled, '#'), std::string(kWidth - filled, '.'), "] ", done, "/", total_);
+    const uint64_t filled = std::min(done, total_) * kBarWidth / total_;
+    absl::StrAppend(&line, "[", std::string(filled, '#'), std::string(kBarWidth - filled, '.'), "] ", done, "/",
+                    total_);
   } else {
     absl::StrAppend(&line, done);
   }

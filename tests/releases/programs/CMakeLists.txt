@@ -1,9 +1,12 @@
 # The C++ program of each release, compiled against today's headers. Nobody can edit it, so a warning is not an error.
 file(GLOB programs CONFIGURE_DEPENDS */library.cc)
+add_custom_target(release_programs)
 foreach(program ${programs})
   cmake_path(GET program PARENT_PATH folder)
   cmake_path(GET folder FILENAME release)
   add_executable(library_${release} ${program})
   target_link_libraries(library_${release} PRIVATE fila_client)
+  fila_compile_quickly(library_${release})
+  add_dependencies(release_programs library_${release})
   set_source_files_properties(${program} PROPERTIES COMPILE_OPTIONS -Wno-error)
 endforeach()
