@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(fila VERSION 0.3.0 DESCRIPTION "A replicated task queue" LANGUAGES C CXX)
+project(fila VERSION 0.4.0 DESCRIPTION "A replicated task queue" LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -15,7 +15,10 @@ set(FILA_VERSION "" CACHE STRING "What filad and fila report as their version; e
 
 find_program(CCACHE ccache)
 if(CCACHE AND PROJECT_IS_TOP_LEVEL)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
+  # With relative paths, all clones share what one of them has compiled.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})
+  file(RELATIVE_PATH TOP_FROM_BUILD ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
+  add_compile_options(-ffile-prefix-map=${TOP_FROM_BUILD}=)
 endif()
 
 find_package(Threads REQUIRED)
@@ -45,7 +48,7 @@ if(FILA_PROGRAMS)
 endif()
 
 # Messages name source files from the top of the tree, so the programs are the same wherever they were built.
-add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
+add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND PROJECT_IS_TOP_LEVEL)
   include(packaging/hardening.cmake)
 endif()
@@ -56,7 +59,7 @@ endif()
 add_library(fila_flags INTERFACE)
 if(PROJECT_IS_TOP_LEVEL)
   set(WARNINGS -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers
-    -Wno-maybe-uninitialized $<$<BOOL:${FILA_WERROR}>:-Werror>)
+    $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized> $<$<BOOL:${FILA_WERROR}>:-Werror>)
   target_compile_options(fila_flags INTERFACE "$<BUILD_INTERFACE:${WARNINGS}>")
 endif()
 target_compile_features(fila_flags INTERFACE cxx_std_20)
@@ -101,5 +104,9 @@ endif()
 if(FILA_TESTS AND FILA_PROGRAMS)
   enable_testing()
   add_subdirectory(tests)
-  include(tests/suites.cmake)
+  file(CONFIGURE OUTPUT suites.cmake CONTENT [[
+set(built "@PROJECT_BINARY_DIR@")
+include("@PROJECT_SOURCE_DIR@/tests/suites.cmake")
+]])
+  set_property(DIRECTORY PROPERTY TEST_INCLUDE_FILES ${PROJECT_BINARY_DIR}/suites.cmake)
 endif()

@@ -9,23 +9,27 @@ fila_configured() {
   [[ -f build/$1/build.ninja ]] && grep -qsxF "CMAKE_HOME_DIRECTORY:INTERNAL=$PWD" "build/$1/CMakeCache.txt"
 }
 
+# True if warnings are errors: in CI, and on its system, where they are known not to occur. Equal flags let both share a cache.
+fila_is_strict() { [[ ${CI:-} == true || "$(fila_system VERSION_CODENAME) $(uname -m) ${CXX:-}${CXXFLAGS:-}" == 'bookworm x86_64 ' ]]; }
+
 # fila_configure PRESET OPTION…: configures build/PRESET from the start.
 fila_configure() {
+  ! fila_is_strict || set -- "$1" -DFILA_WERROR=ON "${@:2}"
   cmake --fresh --preset "$@" && return
   fila_has_apt || fila_name_libraries
   return 1
 }
 
-# fila_build_for_tests JOBS PRESET TARGET…: configures if need be; without targets builds everything.
+# fila_build_for_tests PRESET TARGET…: configures if need be; without targets builds everything.
 fila_build_for_tests() {
-  local at_once=$1 preset=$2 options=(FILA_TESTS:BOOL=ON) option
-  shift 2
+  local preset=$1 options=(FILA_TESTS:BOOL=ON) option
+  shift
   [[ ${CI:-} != true ]] || options+=(FILA_WERROR:BOOL=ON)
   for option in "${options[@]}"; do
     fila_configured "$preset" && grep -qsxF "$option" "build/$preset/CMakeCache.txt" && continue
     fila_configure "$preset" "${options[@]/#/-D}" || return
   done
-  ninja -C "build/$preset" -j "$at_once" "$@"
+  ninja -C "build/$preset" -j "$(nproc)" "$@"
 }
 
 # Builds filad and fila; installs and configures what is missing.

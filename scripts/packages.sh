@@ -39,8 +39,8 @@ fila_test_packages=(
 # Not every system has these, and their tests say so: Debian 13 lacks this formatter, and Ubuntu's Chromium is a snap.
 fila_format_packages=(clang-format-14)
 fila_browser_packages=(chromium chromium-driver)
-# To run the tests of --full.
-fila_full_packages=(clang libclang-rt-dev)  # for the fuzzers
+# For the fuzzers. llvm has the program that names the functions in a sanitizer's report.
+fila_fuzz_packages=(clang libclang-rt-dev llvm)
 
 fila_has_apt() { command -v dpkg-query >/dev/null && command -v apt-get >/dev/null; }
 

@@ -9,6 +9,8 @@ fila_go_tools=(
 )
 readonly fila_go_seconds_max=1800
 fila_tool_directory=$PWD/.cache/bin
+# For what takes long to make, and is the same in every clone.
+fila_shared_cache=${XDG_CACHE_HOME:-${HOME:-$PWD}/.cache}/fila
 
 # Puts on PATH where this file, Go's installer and `go install` put programs.
 fila_find_tools() {

@@ -1,11 +1,61 @@
-# ctest runs each suite through run-tests.sh. Labels name the runs that include it: `ctest -L quick`.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS tests/suites.txt)
-file(STRINGS tests/suites.txt suites REGEX "^[a-z]")
+# Turns suites.txt into tests, and their needs into fixtures. CTest reads this when it starts, so nothing has to be configured.
+# Labels name the runs that include a suite: `ctest -L quick`.
+#
+# chosen  the suites; default: all
+# built   a build directory to take as it is; default: build/release, with the targets that the suites need
+# mode    quick, default or full
+cmake_policy(VERSION 3.25)
 set(runs_from_quick quick default full)
 set(runs_from_default default full)
 set(runs_from_full full)
-foreach(row IN LISTS suites)
-  string(REGEX MATCH "^([^ ]+) +([a-z]+)" row "${row}")
-  add_test(NAME ${CMAKE_MATCH_1} COMMAND ${PROJECT_SOURCE_DIR}/run-tests.sh --built ${CMAKE_BINARY_DIR} ${CMAKE_MATCH_1})
-  set_tests_properties(${CMAKE_MATCH_1} PROPERTIES LABELS "${runs_from_${CMAKE_MATCH_2}}" RUN_SERIAL ON SKIP_RETURN_CODE 77)
+set(programs build/release)
+if(built)
+  set(programs ${built})
+endif()
+if(NOT mode)
+  set(mode default)
+endif()
+set(step ${CMAKE_CURRENT_LIST_DIR}/run-step.sh ${programs} ${mode})
+
+# What computes gets only the time that the nodes of other suites leave.
+set(prefix_computes nice -n 19)
+set(locks_computes processors)
+set(properties_alone RUN_SERIAL ON)
+
+file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/suites.txt rows REGEX "^[a-z]" ENCODING UTF-8)
+foreach(row IN LISTS rows)
+  string(REGEX MATCHALL "[^ ]+" words "${row}")
+  list(POP_FRONT words name from load needs)
+  if(chosen AND NOT name IN_LIST chosen)
+    continue()
+  endif()
+  string(REPLACE "+" ";" needs ${needs})
+  list(TRANSFORM needs REPLACE "^nodes$" "release:filad,fila")
+  list(REMOVE_ITEM needs -)
+  set(required "")
+  set(locks ${locks_${load}})
+  foreach(need IN LISTS needs)
+    string(REGEX MATCHALL "[^:,]+" targets ${need})
+    list(POP_FRONT targets fixture)
+    if(fixture STREQUAL "image")
+      list(APPEND locks docker)
+    endif()
+    if(NOT (built AND fixture STREQUAL "release"))
+      list(APPEND required ${fixture})
+      list(APPEND targets_${fixture} ${targets})
+    endif()
+  endforeach()
+  list(APPEND fixtures ${required})
+  add_test(${name} ${prefix_${load}} ${step} ${name})
+  set_tests_properties(${name} PROPERTIES LABELS "${runs_from_${from}}" SKIP_RETURN_CODE 77 FIXTURES_REQUIRED "${required}"
+    RESOURCE_LOCK "${locks}" ${properties_${load}})
+endforeach()
+
+# One build at a time, because each uses all processors. Most suites wait for the release build, so that is first.
+list(REMOVE_DUPLICATES fixtures)
+foreach(fixture IN LISTS fixtures)
+  list(REMOVE_DUPLICATES targets_${fixture})
+  add_test(build-${fixture} ${prefix_computes} ${step} build-${fixture} ${targets_${fixture}})
+  string(COMPARE EQUAL ${fixture} release is_first)
+  set_tests_properties(build-${fixture} PROPERTIES FIXTURES_SETUP ${fixture} RESOURCE_LOCK compiler COST ${is_first})
 endforeach()

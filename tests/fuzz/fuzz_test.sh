@@ -4,6 +4,8 @@
 # build/fuzz/runs/TARGET has the log, the inputs found so far, and any input that broke a check. To check one again:
 # build/fuzz/bin/fuzz --target=TARGET FILE
 #
+# FUZZ_SEED fixes the seed; 0, the default, takes a random one.
+#
 # usage: fuzz_test.sh SECONDS [TARGET...]     SECONDS for each target; all targets if none is named
 set -u
 script=$(realpath "${BASH_SOURCE[0]}")
@@ -22,10 +24,7 @@ source scripts/configure.sh
 source tests/support/results.sh
 
 build() {
-  # llvm has the program that names the functions in a sanitizer's report.
-  fila_install "${fila_build_packages[@]}" "${fila_full_packages[@]}" libgtest-dev libgmock-dev llvm || return
-  fila_configured fuzz || fila_configure fuzz ON || return
-  ninja -C build/fuzz -j "$(nproc)" fuzz
+  fila_install "${fila_build_packages[@]}" "${fila_fuzz_packages[@]}" libgtest-dev libgmock-dev && fila_build_for_tests fuzz fuzz
 }
 
 # fuzz TARGET: prints how many inputs it tried, or what it found.
@@ -33,7 +32,7 @@ build() {
 fuzz() {
   local run=build/fuzz/runs/$1
   "$program" "--target=$1" "--prepare=$run" || return
-  if TMPDIR=$scratch "$program" "--target=$1" "-max_total_time=$seconds" "-max_len=$input_bytes_max" \
+  if TMPDIR=$scratch "$program" "--target=$1" "-max_total_time=$seconds" "-max_len=$input_bytes_max" "-seed=${FUZZ_SEED:-0}" \
     "-timeout=$input_seconds_max" "-dict=$run/words" "-artifact_prefix=$run/" "$run/corpus" &>"$run/log"; then
     grep -E '^#[0-9]+\s+DONE' "$run/log"
   else

@@ -1,13 +1,14 @@
 # A copy of this tree, without git's history, in a bare Debian container. Sourced by the tests that build there, at the top of
 # the tree.
 #
-# They need a Docker engine; docker/make-base.sh makes the images. Compiled files stay in CCACHE_DIR (default:
-# .cache/bare-ccache), so only the first run is slow. DOCKER_RUN_OPTIONS has more options for `docker run`, such as --cpus=1.
+# They need a Docker engine; docker/make-base.sh makes the images. Compiled files stay in this machine's ccache, so only the first
+# run is slow. DOCKER_RUN_OPTIONS has more options for `docker run`, such as --cpus=1.
 # shellcheck shell=bash
 # shellcheck source=tests/support/results.sh
 source tests/support/results.sh
 read -ra docker_options <<<"${DOCKER_RUN_OPTIONS:-}"
-readonly cache=${CCACHE_DIR:-$PWD/.cache/bare-ccache}
+cache=$(ccache --get-config cache_dir 2>/dev/null) || cache=${CCACHE_DIR:-$PWD/.cache/bare-ccache}
+((EUID == 0)) || cache+=-of-containers  # their files belong to root
 container='' keep=no failures=0
 
 inside() { docker exec "$container" nice "$@"; }
@@ -33,7 +34,7 @@ begin_suite() {
 ItIsBare() {
   docker/make-base.sh "$release" && mkdir -p "$cache" || return
   docker run --detach --init --name "$container" --volume={/usr/{bin,include,lib,libexec,share},/var,/src} --workdir /src/fila \
-    --volume "$cache:/ccache" --env CCACHE_DIR=/ccache --env CCACHE_BASEDIR=/src --env CCACHE_NOHASHDIR=1 \
+    --volume "$cache:/ccache" --env CCACHE_DIR=/ccache --cpu-shares=16 \
     "${docker_options[@]}" "debian:$release-slim" sleep infinity || return
   tar -c --anchored --exclude={./.git,./.cache,./build,./data} . | docker exec -i "$container" tar -x --no-same-owner || return
   # shellcheck disable=SC2016  # the container's shell expands it

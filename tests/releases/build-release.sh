@@ -1,32 +1,59 @@
 #!/usr/bin/env bash
-# Builds filad and fila of a release from git, once, and prints the folder that has them.
+# Builds filad and fila of releases from git, once, and prints the folders that have them.
 #
-# usage: tests/releases/build-release.sh NAME     a name from releases.json
-# Builds are kept in .cache/releases/NAME. If FILA_RELEASES names another folder with that layout, it is used instead.
+# usage: tests/releases/build-release.sh [--check | --names] NAME…     names from releases.json, or last, or earlier
+#
+# --check only fails if one can't be had here, and --names only prints their names.
+# Builds are kept in ~/.cache/fila/releases/NAME. If FILA_RELEASES names another folder with that layout, it is used instead.
 set -euo pipefail
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.."
+# shellcheck source=scripts/tools.sh
+source scripts/tools.sh
 
 fail() {
   echo "build-release.sh: $1" >&2
   exit 1
 }
 
-(($# == 1)) || fail "usage: tests/releases/build-release.sh NAME"
-commit=$(python3 -c '
-import json, sys
-print(*(release["commit"] for release in json.load(sys.stdin) if release["name"] == sys.argv[1]))
-' "$1" <tests/releases/releases.json)
-[[ -n $commit ]] || fail "tests/releases/releases.json has no release $1"
-tree=$(realpath -m "${FILA_RELEASES:-.cache/releases}/$1")
-programs=$tree/build/release/bin
+# Without Python, because run-tests.sh asks before it installs anything.
+field() { sed -n "s/^ *\"$1\": \"\(.*\)\",$/\1/p" tests/releases/releases.json; }
 
-if [[ ! -x $programs/filad || ! -x $programs/fila ]]; then
-  [[ -z ${FILA_RELEASES:-} ]] || fail "$programs lacks filad or fila; unset FILA_RELEASES to build them"
-  git cat-file -e "$commit^{commit}" 2>/dev/null || fail "git does not have $commit; try \`git fetch --unshallow\`"
+# Prints the name and commit of each release that the word stands for.
+releases_of() {
+  paste -d ' ' <(field name) <(field commit) | case $1 in
+    last) tail -n 1 ;;
+    earlier) head -n -1 ;;
+    *) grep "^$1 " || fail "tests/releases/releases.json has no release $1" ;;
+  esac
+}
+
+is_built() { [[ -x $tree/build/release/bin/filad && -x $tree/build/release/bin/fila ]]; }
+
+build() {
   mkdir -p "$tree"
-  git archive "$commit" | tar -x -C "$tree"
-  # A release may need other packages than this build, so its own script installs them.
-  (cd "$tree" && bash -c 'source scripts/packages.sh && fila_install "${fila_build_packages[@]}"' &&
-    cmake --preset release -DFILA_TESTS=OFF && ninja -j "$(nproc)" -C build/release filad fila) >&2
-fi
-echo "$programs"
+  (
+    exec 9<"$tree" && flock 9  # another clone may be building it
+    ! is_built || exit 0
+    git archive "$commit" | tar -x -C "$tree"
+    cd "$tree"
+    # A release may need other packages than this build, so its own script installs them.
+    bash -c 'source scripts/packages.sh && fila_install "${fila_build_packages[@]}"'
+    cmake --preset release -DFILA_TESTS=OFF
+    ninja -j "$(nproc)" -C build/release filad fila
+  ) </dev/null >&2
+}
+
+only=''
+case ${1:-} in --check | --names) only=$1 && shift ;; esac
+(($#)) || fail "usage: tests/releases/build-release.sh [--check | --names] NAME…"
+for word; do releases_of "$word"; done | while read -r name commit; do
+  [[ $only != --names ]] || { echo "$name" && continue; }
+  tree=$(realpath -m "${FILA_RELEASES:-$fila_shared_cache/releases}/$name")
+  if [[ -n ${FILA_RELEASES:-} ]]; then
+    [[ $only == --check ]] || is_built || fail "$tree/build/release/bin lacks filad or fila; unset FILA_RELEASES to build them"
+  else
+    git cat-file -e "$commit^{commit}" 2>/dev/null || fail "git does not have $commit; try \`git fetch --unshallow\`"
+    [[ $only == --check ]] || build
+  fi
+  [[ $only == --check ]] || echo "$tree/build/release/bin"
+done

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Upgrades clusters from the releases to this build, and back. Builds the releases and the Go examples first.
 #
-# usage: tests/releases/upgrade_test.sh [NAME…] [GOOGLETEST FLAGS]     names from releases.json; default: all
+# usage: tests/releases/upgrade_test.sh [NAME…] [GOOGLETEST FLAGS]     names from releases.json, or last, or earlier; default: all
 # Needs Go and the target upgrade_tests of build/release.
 set -euo pipefail
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.."
@@ -9,11 +9,13 @@ cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.."
 source tests/support/results.sh
 
 command -v go >/dev/null || skip_suite Upgrade "Go is missing"
-[[ -n ${FILA_RELEASES:-} ]] || git cat-file -e ffd9fe8 2>/dev/null || skip_suite Upgrade "the releases are not in this git history"
 
 names=()
 while [[ ${1:--} != -* ]]; do names+=("$1") && shift; done
-((${#names[@]})) || mapfile -t names < <(sed -n 's/^ *"name": "\(.*\)",$/\1/p' tests/releases/releases.json)
+((${#names[@]})) || names=(earlier last)
+listed=$(tests/releases/build-release.sh --names "${names[@]}")
+mapfile -t names <<<"$listed"
+tests/releases/build-release.sh --check "${names[@]}" || skip_suite Upgrade "the releases are not in this git history"
 
 tests=$(build/release/bin/upgrade_tests --gtest_list_tests)
 GTEST_FILTER=''

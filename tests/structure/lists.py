@@ -13,12 +13,13 @@ def entries(tree, path):
 def every_suite_is_listed(tree):
     """The table has every test script and test program. A suite's script can run them instead."""
     rows = entries(tree, SUITES)
-    yield from (f"{SUITES}: not a name, a run, needs and a command: {row}" for row in rows
-                if not re.fullmatch(r"[a-z][\w-]* +(quick|default|full) +\S+ +[^;\[\]]+", row))
+    form = r"[a-z][\w-]* +(quick|default|full) +(first|waits|computes|alone) +\S+ +[^;\[\]]+"
+    yield from (f"{SUITES}: not a name, a run, a load, needs and a command: {row}" for row in rows
+                if not re.fullmatch(form, row))
     table = "\n".join(rows)
     scripts = set(re.findall(r"[\w/]+\.(?:py|sh)\b", table))
     yield from (f"{SUITES}: there is no {script}" for script in sorted(scripts) if script.lstrip("/") not in tree)
-    commands = table + tree.get("run-tests.sh", "")
+    commands = "\n".join(row.split(maxsplit=4)[-1] for row in rows) + tree.get("tests/run-step.sh", "")
     for path, text in sorted(tree.items()):
         if re.search(r"test\.(py|sh)$", path) and text.startswith("#!") and path not in scripts:
             yield f"{path} is not in {SUITES}"

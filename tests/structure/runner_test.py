@@ -4,7 +4,7 @@
 import os
 import pathlib
 import re
-import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -12,18 +12,11 @@ import unittest
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import TOP, main
+from harness import TOP, free_ports, main, output_of, ports, wait_until
 
 PASSES = "echo '[       OK ] A.B (1 ms)'"
 SKIPS = "skip A.C 'it needs a moon'"
-# With one job, it notes its arguments, and works until it is stopped. Otherwise it passes only after that has ended.
-NINJA = """#!/bin/bash
-[[ $4 == 1 && ! -e early ]] || { [[ -e early.stopped ]]; exit; }
-trap 'trap "" TERM; python3 -c pass; touch early.stopped; exit 1' TERM
-echo "$*" >early
-timeout --foreground 120 tail -f /dev/null & wait
-"""
-AWAITS_EARLY_BUILD = f"timeout 120 sh -c 'until [ -s early ]; do sleep 0.05; done' && {PASSES}"
+NINJA = '#!/bin/sh\necho "$2" $(shift 4; echo "$@") >>built; [ ! -e broken ]\n'
 SUITE = """
 import threading, unittest
 from harness import main
@@ -44,82 +37,111 @@ main(jobs=2)
 """
 
 
+def awaits(file):
+    return f"timeout 120 tail -s 0.05 -F {file} | grep -q ."
+
+
 class Runner(unittest.TestCase):
-    def run_with(self, rows, *arguments, ci="", lint=""):
-        with tempfile.TemporaryDirectory(prefix="fila-runner-") as folder:
-            tree = pathlib.Path(folder)
-            shutil.copy(TOP / "run-tests.sh", tree)
-            shutil.copytree(TOP / "scripts", tree / "scripts")
-            idle = tree / "scripts/when-idle.sh"  # with the normal priority, because a busy machine has no idle time
-            idle.write_text(idle.read_text().replace(" 19 ", " 0 ").replace("--idle", "--other"))
-            (tree / "scripts/lint.py").write_text(f"#!/bin/bash\necho ran >>early\n{lint}\n")
-            (tree / "made/bin").mkdir(parents=True)
-            (tree / "tests").mkdir()
-            (tree / "tests/suites.txt").write_text("\n".join(rows) + "\n")
-            for name, script in (("cmake", "#!/bin/sh\n"), ("ninja", NINJA)):
-                (tree / "made/bin" / name).write_text(script)
-                (tree / "made/bin" / name).chmod(0o755)
-            done = subprocess.run([tree / "run-tests.sh", "--built", "made", *arguments],
-                                  env={**os.environ, "CI": ci, "PATH": f"{tree}/made/bin:{os.environ['PATH']}"},
-                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-            self.early = {file.name: file.read_text() for file in tree.glob("early*")}
-        return done.returncode, done.stdout
+    def setUp(self):
+        self.tree = tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="fila runner ")))
+        output_of("cp", "-r", "--parents", "run-tests.sh", "scripts", "tests/run-step.sh", "tests/suites.cmake",
+                  "tests/support", "tests/releases/build-release.sh", "tests/releases/releases.json", tree, cwd=TOP)
+        with (tree / "scripts/packages.sh").open("a") as packages:
+            packages.write("fila_has_apt() { false; }\n")
+        (tree / "made/bin").mkdir(parents=True)
+        # With the normal priority, because a busy machine has no time to spare.
+        for name, script in ("cmake", "#!/bin/sh\n"), ("ninja", NINJA), ("nice", '#!/bin/sh\nshift 2; exec "$@"\n'):
+            (tree / "made/bin" / name).write_text(script)
+            (tree / "made/bin" / name).chmod(0o755)
+
+    def start(self, rows, *arguments, ci=""):
+        (self.tree / "tests/suites.txt").write_text("\n".join(rows) + "\n")
+        environment = {"CI": ci, "CTEST_PARALLEL_LEVEL": "4", "PATH": f"{self.tree}/made/bin:{os.environ['PATH']}"}
+        return subprocess.Popen(["env", "--default-signal", self.tree / "run-tests.sh", *arguments], env=environment,
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, process_group=0)
+
+    def run_with(self, rows, *arguments, ci=""):
+        with self.start(rows, *arguments, ci=ci) as run:
+            said = run.communicate()[0]
+        return run.returncode, said
+
+    def take(self, file):
+        lines = (self.tree / file).read_text().splitlines()
+        (self.tree / file).unlink()
+        return lines
 
     def test_a_larger_run_includes_the_smaller_ones(self):
-        rows = [f"a quick - {PASSES}", f"b default - {PASSES}", f"c full - {PASSES}"]
+        rows = [f"a quick waits - {PASSES}", f"b default waits - {PASSES}", f"c full waits - {PASSES}"]
         for arguments, count in ((["--quick"], 1), ([], 2), (["--full"], 3), (["c"], 1)):
             code, said = self.run_with(rows, *arguments, ci="true")
             self.assertEqual((code, said.splitlines()[-1]), (0, f"{count} passed, 0 failed"))
 
     def test_a_skip_is_printed_with_its_reason(self):
-        code, said = self.run_with([f"a quick - {PASSES} && {SKIPS}"])
+        code, said = self.run_with([f"a quick waits - {PASSES} && {SKIPS}"], "--built", "made")
         self.assertEqual(code, 77)
         self.assertIn("skipped A.C: it needs a moon", said)
 
     def test_a_skip_fails_in_ci(self):
-        self.assertEqual(self.run_with([f"a quick - {PASSES} && {SKIPS}"], ci="true")[0], 1)
+        self.assertEqual(self.run_with([f"a quick waits - {PASSES} && {SKIPS}"], ci="true")[0], 1)
 
     def test_a_suite_that_is_absent_or_silent_or_crashes_fails(self):
         for command in ("./absent_test.sh", "true", f"{PASSES} && false"):
-            code, said = self.run_with([f"a quick - {command}", f"b quick - {PASSES}"])
+            code, said = self.run_with([f"a quick waits - {command}", f"b quick waits - {PASSES}"])
             self.assertEqual(code, 1, command)
             self.assertRegex(said, r"\nb .* 1 passed")
 
-    def test_both_shards_count_and_a_crash_of_either_fails(self):
-        for crashing, failed in (0, 1), (1, 1), (2, 0):
-            shard = f"{PASSES} && test \\$GTEST_SHARD_INDEX != {crashing}"
-            code, said = self.run_with([f'a quick - in_shards sh -c "{shard}"'])
-            self.assertEqual((code, said.splitlines()[-1]), (failed, f"2 passed, {failed} failed"), said)
-
     def test_an_unknown_suite_is_a_wrong_option(self):
-        self.assertEqual(self.run_with([f"a quick - {PASSES}"], "b")[0], 2)
+        self.assertEqual(self.run_with([f"a quick waits - {PASSES}"], "b")[0], 2)
 
-    def test_the_sanitized_node_is_built_in_the_background_until_a_suite_needs_it(self):
-        code, said = self.run_with([f"a quick - {AWAITS_EARLY_BUILD}", f"b quick asan:filad {PASSES}"])
-        self.assertEqual((code, said.splitlines()[-1]), (0, "2 passed, 0 failed"), said)
-        self.assertEqual(self.early["early"], "-C build/asan -j 1 filad\n")
+    def test_suites_that_wait_run_side_by_side(self):
+        rows = [f"{a} quick waits - echo here >{a} && {awaits(b)} && {PASSES}" for a, b in ("ab", "ba")]
+        code, said = self.run_with(rows)
+        self.assertEqual(code, 0, said)
 
-    def test_an_interrupted_run_stops_the_early_build(self):
-        code, said = self.run_with([f"a quick - {AWAITS_EARLY_BUILD} && kill $$", f"b quick asan:filad {PASSES}"])
-        self.assertEqual((code, sorted(self.early)), (130, ["early", "early.stopped"]), said)
+    def test_a_suite_that_needs_a_quiet_machine_runs_alone(self):
+        rows = [f"{name} quick {load} - echo {name} >>ran && python3 -c 'import unittest' && echo {name} >>ran "
+                f"&& {PASSES}" for name, load in zip("abcd", ("waits", "alone", "computes", "alone"))]
+        self.assertEqual(self.run_with(rows)[0], 0)
+        ran = "".join(self.take("ran"))
+        for name in "bd":
+            before, _ = ran.split(name * 2)
+            self.assertEqual(len(before), 2 * len(set(before)), ran)
 
-    def test_the_linters_run_again_unless_they_have_passed_in_the_background(self):
-        ended = f"wait $early_lint_job; {PASSES}"
-        hangs_once = f"[[ -e early.hung ]] || {{ echo >early.hung; exec sleep 120; }}; {PASSES}"
-        hung = AWAITS_EARLY_BUILD.replace("early", "early.hung")
-        for lint, before, expected in ((PASSES, ended, (0, 1)), (f"{PASSES}; false", ended, (1, 2)),
-                                       (hangs_once, hung, (0, 2))):
-            code, said = self.run_with([f"a quick - {before}", "lint quick - lint"], lint=lint)
-            self.assertEqual((code, self.early["early"].count("ran")), expected, said)
+    def test_builds_once_and_only_what_the_chosen_suites_need(self):
+        rows = [f"a quick waits nodes test -e built && {PASSES}", f"b quick waits release:x,fila+asan:y {PASSES}",
+                f"c full waits release:z+tsan:y {PASSES}"]
+        self.assertEqual(self.run_with(rows)[0], 0)
+        self.assertEqual(self.take("built"), ["build/release filad fila x", "build/asan y"])
 
-    def test_idle_work_has_the_lowest_priority_also_among_sessions(self):
-        own = list(pathlib.Path("/proc/self").glob("autogroup"))  # not every kernel has these
-        before = [file.read_text() for file in own]
-        stat, *groups = subprocess.check_output([TOP / "scripts/when-idle.sh", "cat", "/proc/self/stat", *own],
-                                                text=True).splitlines()
-        self.assertEqual(int(stat.split()[40]), os.SCHED_IDLE)
-        self.assertEqual([group.split()[-1] for group in groups], ["19"] * len(own))
-        self.assertEqual([file.read_text() for file in own], before)
+    def test_a_failed_build_fails_the_run_without_its_suites(self):
+        (self.tree / "broken").touch()
+        code, said = self.run_with([f"a quick waits nodes {PASSES}"])
+        self.assertEqual((code, said.splitlines()[-1]), (1, "0 passed, 1 failed"))
+
+    def test_a_cheap_check_ends_the_run_before_any_build(self):
+        code, said = self.run_with([f"a quick waits nodes {PASSES}", "b quick first - false"])
+        self.assertEqual((code, (self.tree / "built").exists()), (1, False))
+        self.assertIn("suites not reached: 1", said)
+
+    def test_repeats_what_has_not_passed_at_its_size(self):
+        rows = [f"{name} quick {load} - echo {name} $mode >>ran && {check} && {PASSES}" for name, load, check in
+                (("a", "first", "true"), ("b", "first", "test -e fixed"), ("c", "waits", "true"))]
+        self.assertEqual((self.run_with(rows, "--full")[0], self.run_with(rows, "a")[0]), (1, 0))
+        (self.tree / "ran").rename(self.tree / "fixed")
+        self.assertEqual((self.run_with(rows, "--failed")[0], self.take("ran")), (0, ["b full", "c full"]))
+        self.assertEqual(self.run_with(rows, "--failed"), (0, "nothing to repeat: no suite has failed\n"))
+
+    def test_passes_without_history_and_says_what_it_left_out(self):
+        code, said = self.run_with([f"a quick waits - {PASSES}", "b quick alone old:last false"], ci="true")
+        self.assertEqual(code, 0, said)
+        self.assertRegex(said, "left out, .*history.*: b\n")
+
+    def test_ctrl_c_ends_the_suites(self):
+        with self.start(["a quick waits - flock held sh -c 'touch began && tail -f /dev/null'"]) as run:
+            wait_until("the suite runs", (self.tree / "began").exists)
+            os.killpg(run.pid, signal.SIGINT)
+            self.assertEqual(run.wait(), 130)
+        output_of("flock", self.tree / "held", "true")
 
     def test_a_missing_package_is_noticed_by_a_script_that_stops_at_errors(self):
         script = "source scripts/packages.sh; cat <(fila_missing_packages no-such-package)"
@@ -138,6 +160,16 @@ class Harness(unittest.TestCase):
         self.assertEqual(self.run_with("Meet")[0], 0)
         self.assertEqual((self.said.count("set up"), self.said.count("cleaned up"), self.said.count(" OK ")), (1, 1, 2))
 
+    def test_a_script_holds_its_ports_until_it_ends(self):
+        def claim_of(port):
+            return re.findall(rf"\d+ @fila-test-ports-{port - port % 100}\n", output_of("cat", "/proc/net/unix"))
+
+        with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as script:
+            port = int(output_of(ports.__file__, script.pid))
+            claim, = claim_of(port)
+            self.assertNotEqual(claim_of(free_ports(1))[0], claim)
+        wait_until("the claim has ended", lambda: claim not in claim_of(port))
+
     def test_reports_failures_and_skips(self):
         self.assertEqual(self.run_with("Odd"), (1, {"FAILED": "FailsInAPart", "SKIPPED": "IsSkipped"}))
         self.assertIn("it needs a moon\n[  SKIPPED ]", self.said)
@@ -150,4 +182,4 @@ class Harness(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    main()
+    main(jobs=2)

@@ -20,6 +20,10 @@ RULES = (*rules.ALL, lists.every_suite_is_listed, lists.unlinted_files_exist, sh
 
 # What each rule must find: (rule, path, text with a violation, text without one).
 PLANTED = [
+    (rules.arrows, "server/queue/rows/x.cc", '#include "server/queue/rules/holdings.h"', '#include "server/queue/outcome.h"'),
+    (rules.arrows, "server/queue/views/x.cc", '#include "server/queue/machine/snoozer.h"', '#include "server/queue/rows/rows.h"'),
+    (rules.arrows, "client/cli/base/x.cc", '#include "client/cli/work/turns.h"', '#include "client/client.h"'),
+    (rules.arrows, "client/x.cc", '#include "client/cli/base/json.h"', '#include "client/client.h"'),
     (rules.arrows, "server/queue/x.cc", '#include "server/replica/replica.h"', '#include "common/ids.h"'),
     (rules.arrows, "server/api/x.cc", '#include "server/node/node.h"', '#include "server/requests/backend.h"'),
     (rules.arrows, "server/gateway/x.cc", '#include "server/api/entry.h"', '#include "server/requests/validation.h"'),
@@ -61,8 +65,8 @@ PLANTED = [
     (rules.translation_shows_the_same, "docs/pt-BR/ROTEIRO.md", "| B | `fila absent` |", "> `fila`"),
     (lists.every_suite_is_listed, "tests/x/x_test.py", "#!/usr/bin/python3", '"""A module of a suite."""'),
     (lists.every_suite_is_listed, "tests/x/CMakeLists.txt", "fila_test(NAME x_tests SOURCES x.cc)", "add_library(x x.cc)"),
-    (lists.every_suite_is_listed, "tests/suites.txt", "x quick - tests/x/absent_test.sh", "x quick - true"),
-    (lists.every_suite_is_listed, "tests/suites.txt", "x defualt - true", "# x defualt - true"),
+    (lists.every_suite_is_listed, "tests/suites.txt", "x quick waits - tests/x/absent_test.sh", "x quick waits - true"),
+    (lists.every_suite_is_listed, "tests/suites.txt", "x defualt waits - true", "# x defualt waits - true"),
     (lists.unlinted_files_exist, "tests/structure/unlinted.txt", "common/absent.h", "# common/absent.h"),
     *((sharing.tests_use_the_harness, path, bad, good) for path, bad, good in (
         ("tests/x/x.py", "def wait_until(what):", "def wait_until_empty():"),
@@ -102,13 +106,17 @@ def tool(*names):
 
 def output_of(command):
     done = subprocess.run(command, cwd=TOP, capture_output=True, text=True, check=False)
-    return [] if done.returncode == 0 else (done.stdout + done.stderr).strip().split("\n")
+    said = (done.stdout + done.stderr).splitlines()
+    return [] if done.returncode == 0 else [*said, f"{command[0]}: error: it ended with {done.returncode}"]
 
 
-def clang_format(tree):
-    formatter = tool("clang-format-14")
+def clang_format(tree, formatter="clang-format-14"):
     files = [path for path in tree if path.endswith((".h", ".cc", ".js"))]
-    return [line for line in output_of([formatter, "--dry-run", "-Werror", *files]) if ": error:" in line]
+    return [line for line in output_of([tool(formatter), "--dry-run", "-Werror", *files]) if ": error:" in line]
+
+
+def a_formatter_that_dies_is_noticed(tree):
+    return [] if clang_format(tree, "false") else ["a formatter that fails without a word passes"]
 
 
 def buf_lint(_):
@@ -136,7 +144,8 @@ def check(test, tree):
 
 def main():
     tree = tracked_files()
-    tests = [(f"Tree.{rule.__name__}", rule) for rule in (*RULES, clang_format, buf_lint, alert_rules)]
+    tests = [(f"Tree.{rule.__name__}", rule) for rule in (*RULES, clang_format, alert_rules)]
+    tests += [("Protos.buf_lint", buf_lint), ("Planted.dead_formatter", a_formatter_that_dies_is_noticed)]
     tests += [(f"Planted.{case[0].__name__}/{n}", planted(*case)) for n, case in enumerate(PLANTED)]
     uncovered = set(RULES) - {case[0] for case in PLANTED}
     tests.append(("Planted.every_rule_is_tested", lambda _: [rule.__name__ for rule in uncovered]))

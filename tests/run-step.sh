@@ -1,0 +1,92 @@
+#!/usr/bin/env bash
+# Runs one step for CTest (tests/suites.cmake), with its output in build/test-logs. People use ./run-tests.sh.
+#
+# usage: tests/run-step.sh BUILD_DIRECTORY quick|default|full (SUITE | build-NEED [TARGET…])
+#
+# Under run-tests.sh, it adds a line to $FOLDER_OF_RUN/results: name, wall and processor seconds, passed, failed, skipped.
+# shellcheck disable=SC2317  # the table's commands call these functions
+set -u
+cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/.." || exit 1
+# shellcheck source=tests/support/suites.sh
+source tests/support/suites.sh
+# shellcheck source=tests/support/results.sh
+source tests/support/results.sh
+bin=$(realpath -m --relative-to=. "$1/bin") mode=$2 step=$3 jobs=$(nproc)
+shift 3
+[[ -z ${FOLDER_OF_RUN:-} || ! -e $pending/$step ]] || mode=$(<"$pending/$step")
+# Python is Debian's, because another one on PATH may not have grpcio.
+# shellcheck disable=SC2034
+readonly log=$logs/$step.log python=/usr/bin/python3 untimed='-FailoverTiming.*:FullSize.*'
+
+# by_run QUICK DEFAULT FULL: prints the one for this run.
+by_run() {
+  case $mode in
+    quick) echo "$1" ;;
+    default) echo "$2" ;;
+    full) echo "$3" ;;
+  esac
+}
+
+skip() { (skip_suite "$@"); }
+
+# simulate DIRECTORY SEEDS: the simulator without its planted bugs.
+simulate() { "$1/simulation_tests" '--gtest_filter=-*PlantedBugs*' "--seeds=$2" "--jobs=$jobs"; }
+
+chaos() {
+  "$bin/chaos_tests" "$@" || return
+  ! grep -q 'links cut by proxies' "$log" ||
+    skip Chaos.OneWayCuts 'they need root, network namespaces, iproute2 and nftables; proxies cut both directions instead'
+}
+
+with_tsan() { TSAN_OPTIONS='ignore_noninstrumented_modules=1 halt_on_error=1 report_thread_leaks=0' "$@"; }
+
+# sanitized PRESET SUITE…: runs Python suites on the node of that build. The harness collects the logs with a report.
+sanitized() {
+  local suite code=0
+  local -x TESTED_FILAD=$PWD/build/$1/bin/filad SANITIZER_REPORTS=$logs/$step.reports
+  : >"$SANITIZER_REPORTS"
+  for suite in "${@:2}"; do with_tsan run_suite "$suite" || code=1; done
+  run_test Sanitizer.ReportsNothing diff /dev/null "$SANITIZER_REPORTS" && return "$code"
+}
+
+kubernetes() {
+  fila_has_go 1.24 || { skip Kubernetes 'Go 1.24 is not at hand'; return; }
+  go run -C tests/kubernetes . "$PWD"
+}
+
+run_suite() {
+  local command
+  read -r _ _ _ _ command < <(suites "$1") && eval "$command"
+}
+
+# build NEED TARGET…: a tool or Docker engine that is missing fails nothing here, because its tests say that they are skipped.
+build() {
+  case $1 in
+    go-tools)
+      [[ $mode != quick || ${CI:-} == true ]] || return 0  # a newcomer's --quick does without them
+      timeout --foreground "$fila_go_seconds_max" bash -c 'source scripts/tools.sh && fila_install_go_tools' || true ;;
+    image) ! docker version >/dev/null 2>&1 || printf '%s\n' "${@:2}" | xargs -n 1 docker/make-base.sh ;;
+    old) tests/releases/build-release.sh "${@:2}" ;;
+    *) fila_build_for_tests "$@" ;;
+  esac
+}
+
+run_step() { if [[ $step == build-* ]]; then build "${step#build-}" "$@"; else run_suite "$step"; fi; }
+
+count() { grep -acE "^\[ +$1 +\] .*\([0-9]+ ms" "$log"; }
+
+mkdir -p "$logs"
+TIMEFORMAT='%0R %0U %0S'
+times=$({ time { (run_step "$@") >"$log" 2>&1 </dev/null; }; } 2>&1)
+code=$?
+read -r wall user system <<<"${times##*$'\n'}"
+ok=$(count OK) bad=$(count FAILED) skipped=$(count SKIPPED)
+# A crash, or a suite without any test, counts as one failure.
+[[ $step == build-* ]] || ((ok + bad + skipped > 0)) || code=1
+((code == 0 || bad > 0)) || bad=1
+[[ -z ${FOLDER_OF_RUN:-} ]] || echo "$step $wall $((user + system)) $ok $bad $skipped" >>"$FOLDER_OF_RUN/results"
+((bad == 0)) || { show_failure "$step"; exit 1; }
+show_notes "$step"
+[[ $skipped == 0 || ${CI:-} != true ]] || exit 1
+rm -f "$pending/$step"
+((skipped == 0)) || exit 77
