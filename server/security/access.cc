@@ -163,9 +163,9 @@ void Access::Reload() {
     LOG(ERROR) << "auth_file_unchanged reason=" << Quoted(table.status().message());
     return;
   }
-  LOG(INFO) << "auth_file_read file=" << Quoted(file_.path());
   const std::lock_guard lock(mutex_);
   table_ = *std::move(table);
+  LOG(INFO) << "auth_file_read file=" << Quoted(file_.path());
 }
 
 }  // namespace fila::security

@@ -148,9 +148,9 @@ void TrustFile::Reload() {
                << " reason=" << Quoted(absl::StrCat("it ", trust.status().message()));
     return;
   }
-  LOG(INFO) << "authorities_read file=" << Quoted(file_.path());
   const std::lock_guard lock(mutex_);
   trust_ = *std::move(trust);
+  LOG(INFO) << "authorities_read file=" << Quoted(file_.path());
 }
 
 }  // namespace fila::security

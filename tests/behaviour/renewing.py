@@ -116,6 +116,7 @@ def certificates_work_for_as_long_as_they_are_renewed(stage, client):
     second.revoke(certificate)
     put(secret.folder / "tls_ca", second.pem())
     node.accept(second)
+    wait_until("the node has ended the streams", lambda: node.metric(1, "fila_open_streams") == 0)
     application.producer.process.send(["echo"])
     for process in application.worker.process, application.producer.process:
         assert process.finish() != 0 and "certificate revoked" in process.log(), process.log()
