@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A load for upgrade_test.cc with sets, limits, progress, suspects and skipped ticks, and with what later releases added.
+"""A load for upgrade_test.cc: sets, limits, progress, suspects, skipped ticks, and what later releases added.
 
 usage: workflow_load.py SERVERS THREADS RELEASE     RELEASE is that of the oldest node: aae15b6 or a later one
 
@@ -104,6 +104,7 @@ class ControlStory(Story):
     def __init__(self, client, name):
         super().__init__(client, name)
         self._queue, self._parent, self._child = (f"{name}-{part}" for part in ("controls", "parent", "child"))
+        self._used_up_rate = []
 
     def begin(self):
         """Also leaves three groups held back, each in another way, a task with a key, and nested sets."""
@@ -113,7 +114,8 @@ class ControlStory(Story):
         self._update_group("snoozed", rate={})
         client.enqueue(queue, "", id="draft", group="paused", replace_key="key")
         client.enqueue_many(queue, [fila.NewTask("", id=f"slow-{number}", group="slow") for number in (1, 2)])
-        self._ack(self._take(queue))
+        self._used_up_rate = self._take(queue)  # empty if a node that stopped gave the task back
+        assert len(self._used_up_rate) <= 1, self._used_up_rate
         client.enqueue_many(queue, [fila.NewTask("", id="early", group="snoozed", traceparent=TRACEPARENT)])
         [early] = self._take(queue)
         client.call(queue_pb2.NackRequest(queue=queue, leases=[{"task_id": "early", "lease_token": early.lease_token}],
@@ -131,9 +133,9 @@ class ControlStory(Story):
         expect(self._take(queue), [])
         for group in ("paused", "slow", "snoozed"):
             self._update_group(group, paused=False, rate={})
-        tasks = self._take(queue)
+        tasks = self._used_up_rate + self._take(queue)
         expect({task.task_id: (task.attempt, task.snoozes, task.traceparent) for task in tasks},
-               {"final": (1, 0, ""), "slow-2": (1, 0, ""), "early": (1, 1, TRACEPARENT)})
+               {"final": (1, 0, ""), "slow-1": (1, 0, ""), "slow-2": (1, 0, ""), "early": (1, 1, TRACEPARENT)})
         self._ack(tasks)
 
         expect(client.close_set(self._parent).pending, 1)
