@@ -17,31 +17,39 @@ import time
 sys.path.append(f"{sys.path[0]}/..")
 
 import releases
+import resized
 from contents import FLAGS, Contents
+from control_contents import ControlContents
 from nodes import IDS, Nodes
 from workflow_contents import WorkflowContents
 
 
-def check_journal_is_ahead(folder):
+def check_journal_is_ahead(folder, ids):
     """The second half must not be in the store's tables. Only the last node may have flushed, to make the backup."""
     restarted_at = (folder / "restarted").stat().st_mtime
-    for node in IDS[:-1]:
+    for node in ids[:-1]:
         tables = list((folder / str(node) / "store").glob("*.sst"))
         assert tables and all(table.stat().st_mtime < restarted_at for table in tables), "the store was flushed again"
 
 
-def archive(folder, target):
+def archive(folder, entries, target):
     """The journal's segments are mostly zeros, so they are stored with holes."""
     with tempfile.TemporaryDirectory() as sparse:
-        names = [str(node) for node in IDS]
+        names = [str(entry) for entry in entries]
         subprocess.run(["cp", "-r", "--sparse=always", *names, sparse], cwd=folder, check=True)
         subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
                         "--exclude=store/LOG*", "-cJf", target, *names], cwd=sparse, check=True)
 
 
+def contents_of(release):
+    if releases.has_controls(release):
+        return ControlContents
+    return WorkflowContents if releases.has_workflows(release) else Contents
+
+
 def make(release, programs, folder):
     with Nodes(programs, folder, FLAGS) as nodes:
-        contents = (WorkflowContents if releases.has_workflows(release) else Contents)(nodes, release)
+        contents = contents_of(release)(nodes, release)
         contents.fill_first_half()
         assert nodes.end(signal.SIGTERM) == [0, 0, 0]
         nodes.start_all()
@@ -52,14 +60,20 @@ def make(release, programs, folder):
             releases.stored(release, releases.BACKUP).write_bytes(lzma.compress((folder / "backup").read_bytes()))
         contents.add_ready_lanes()
         nodes.end(signal.SIGKILL)
-    check_journal_is_ahead(folder)
-    archive(folder, releases.stored(release, releases.NODES))
+    check_journal_is_ahead(folder, IDS)
+    archive(folder, IDS, releases.stored(release, releases.NODES))
     expected = {**contents.expected, "made_at": int(time.time())}
     releases.stored(release, releases.EXPECTED).write_bytes(lzma.compress(json.dumps(expected, indent=1).encode()))
 
 
+def make_resized(release, programs, folder):
+    resized.fill(programs, folder)
+    check_journal_is_ahead(folder, resized.VOTERS)
+    archive(folder, (*resized.IDS, "backup"), releases.stored(release, releases.RESIZED))
+
+
 def main():
-    release = next((release for release in releases.RELEASES if [release["name"]] == sys.argv[1:]), None)
+    release = releases.named(sys.argv[1]) if len(sys.argv) == 2 else None
     if release is None:
         sys.exit(__doc__)
     built = subprocess.check_output([releases.HERE / "build-release.sh", release["name"]], text=True)
@@ -67,6 +81,9 @@ def main():
     releases.stored(release, "").mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory() as folder:
         make(release, programs, pathlib.Path(folder))
+    if releases.can_resize(release):
+        with tempfile.TemporaryDirectory() as folder:
+            make_resized(release, programs, pathlib.Path(folder))
     buf = releases.find_buf() or sys.exit("make-data.py: buf is missing; ./run-tests.sh installs it if Go is there")
     subprocess.run([buf, "build", "--exclude-source-info", "-o", releases.stored(release, releases.PROTOS)],
                    cwd=programs.parents[2], check=True)

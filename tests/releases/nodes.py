@@ -77,7 +77,13 @@ class Nodes(Cluster):
         found = self.call("GetTask", node, queue=queue, task_id=task_id)
         del found["index"]
         found["task"].pop("age", None)
+        del found["task"]["waits_for"]
         return found
+
+    def groups(self, queue, node=3):
+        """The groups of a queue. Of what they wait for, only the kinds: texts and times can change."""
+        return [group | {"waits_for": [reason["kind"] for reason in group["waits_for"]]}
+                for group in self.call("ListGroups", node, queue=queue)["groups"]]
 
     def schedule(self, name):
         return next(found for found in self.call("ListSchedules")["schedules"] if found["schedule"]["name"] == name)

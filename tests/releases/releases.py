@@ -11,6 +11,7 @@ RELEASES = json.loads((HERE / "releases.json").read_text())  # oldest first
 NODES = "nodes.tar.xz"  # the data directories of three nodes that were killed
 BACKUP = "backup.xz"  # made just before that, if the release has backups
 EXPECTED = "expected.json.xz"  # what is in them
+RESIZED = "resized.tar.xz"  # the data directories and a backup of a cluster whose members have changed
 PROTOS = "protos.binpb.gz"  # an image for `buf breaking`
 
 
@@ -31,6 +32,11 @@ def has_workflows(release):
 def has_controls(release):
     """Whether it can store snoozes, settings of groups, replace keys, nested sets, traces and temporary queues."""
     return release["formats"]["store"] >= 7
+
+
+def can_resize(release):
+    """Whether it can add and remove members."""
+    return release["formats"]["apply"] >= 6
 
 
 def find_buf():

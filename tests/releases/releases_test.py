@@ -1,13 +1,12 @@
 #!/usr/bin/python3
 """This build opens what each release stored, and keeps its protos, headers and formats.
 
-usage: tests/releases/releases_test.py [TEST]     FILA_BIN names the folder with the programs [build/release/bin]
+usage: tests/releases/releases_test.py [TEST]
 """
 
 import collections
 import json
 import lzma
-import os
 import pathlib
 import re
 import subprocess
@@ -23,13 +22,14 @@ import grpc
 
 import releases
 from contents import LAST_QUEUE
+from control_checks import ControlChecks
 from formats import Formats, Guard  # noqa: F401
-from harness import main, wait_until
+from harness import PROGRAMS, main, wait_until
 from nodes import IDS, Nodes, shifted_clock
 from releases import RELEASES, TOP
+from resized import ResizedChecks
 from workflow_checks import WorkflowChecks
 
-PROGRAMS = pathlib.Path(os.environ.get("FILA_BIN", TOP / "build/release/bin")).resolve()
 YEAR = 366 * 86400
 OPEN_STATES = ("ready", "leased", "delayed", "dead")
 BACKUP_FORMAT_AT = 18  # after the magic, the head of a frame, and the tag of SnapshotHeader.format
@@ -64,12 +64,14 @@ class StoredData:
         self.expected = json.loads(expected, object_hook=with_reason)
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="fila-releases-")))
 
-    def start(self, flags=(), seconds_later=60):
-        shift = self.expected["made_at"] + seconds_later - int(time.time())
-        self.nodes = self.enterContext(Nodes(PROGRAMS, self.folder, flags, shifted_clock(PROGRAMS, shift)))
+    def clock(self, seconds_later):
+        return shifted_clock(PROGRAMS, self.expected["made_at"] + seconds_later - int(time.time()))
 
-    def unpack(self):
-        subprocess.run(["tar", "-xJf", releases.stored(self.release, releases.NODES)], cwd=self.folder, check=True)
+    def start(self, flags=(), seconds_later=60):
+        self.nodes = self.enterContext(Nodes(PROGRAMS, self.folder, flags, self.clock(seconds_later)))
+
+    def unpack(self, name=releases.NODES):
+        subprocess.run(["tar", "-xJf", releases.stored(self.release, name)], cwd=self.folder, check=True)
 
     def test_its_data_directories_open_whole(self):
         self.unpack()
@@ -165,7 +167,8 @@ def add_tests_of(release):
     if release["formats"]["backup"]:
         members["test_its_backup_restores_whole"] = StoredData.check_backup
     name = f"Release_{release['name']}"
-    more = [WorkflowChecks] if releases.has_workflows(release) else []
+    more = [checks for checks, applies in ((ResizedChecks, releases.can_resize), (ControlChecks, releases.has_controls),
+                                           (WorkflowChecks, releases.has_workflows)) if applies(release)]
     globals()[name] = type(name, (*more, StoredData, unittest.TestCase), members)
 
 
@@ -178,6 +181,7 @@ class Releases(unittest.TestCase):
         wanted = [releases.stored(release, name) for release in RELEASES
                   for name in (releases.NODES, releases.EXPECTED, releases.PROTOS, releases.BACKUP)
                   if name != releases.BACKUP or release["formats"]["backup"]]
+        wanted += [releases.stored(release, releases.RESIZED) for release in RELEASES if releases.can_resize(release)]
         self.assertCountEqual(releases.HERE.glob("data/*/*"), wanted, "run tests/releases/make-data.py NAME")
 
     def test_the_protos_of_the_newest_are_not_broken(self):
