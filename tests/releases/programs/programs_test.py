@@ -20,12 +20,16 @@ import sys
 
 sys.path.append(f"{sys.path[0]}/../..")
 
-from harness import TOP, Skipped, free_ports, run, wait_until
+from harness import PROGRAMS, TOP, Skipped, free_ports, run, wait_until
 from harness.cluster import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
 REQUIRED = ("library.cc", "commands.sh", "stubs.py")
 SECONDS_MAX = 900  # Go may have to compile gRPC first
+
+
+def programs_of(tree):
+    return PROGRAMS if tree == TOP else tree / "build/release/bin"
 
 
 def go_command(program, tree):
@@ -39,7 +43,7 @@ def go_command(program, tree):
 
 # How to run each kind of program. Other files are data. Debian's Python is the one that has grpcio.
 COMMANDS = {
-    ".cc": lambda program, tree: [tree / f"build/release/bin/{program.stem}_{program.parent.name}"],
+    ".cc": lambda program, tree: [programs_of(tree) / f"{program.stem}_{program.parent.name}"],
     ".go": go_command,
     ".py": lambda program, _: ["/usr/bin/python3", "-B", program],
     ".sh": lambda program, _: ["bash", program],
@@ -70,7 +74,7 @@ def main():
     tree = options.tree.resolve()
     codes = []
     for release in [options.release] if options.release else listed:
-        cluster, json_port = Cluster(flags=("--max_attempts", "2"), programs=tree / "build/release/bin"), free_ports(1)
+        cluster, json_port = Cluster(flags=("--max_attempts", "2"), programs=programs_of(tree)), free_ports(1)
         tests = {f"Programs/{release}.exist": functools.partial(has_programs, release)}
         tests |= {f"Programs/{release}.{path.stem}": functools.partial(run_program, path, tree, cluster, json_port)
                   for path in sorted((HERE / release).glob("*")) if path.suffix in COMMANDS}

@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
 #include "client/client.h"
 #include "client/worker.h"
 
@@ -46,18 +47,27 @@ void Debounce(client::Client& fila) {
   Expect(TaskOf(fila, "old").replaced_by() == "new", "the new task replaces the old one");
 }
 
+// The list can be half a second old.
+bool WaitUntilWorkerIsListed(client::Client& fila) {
+  for (const absl::Time until = absl::Now() + absl::Minutes(1); absl::Now() < until;) {
+    const v1::ListWorkersResponse listed = fila.ListWorkers(ForTheQueue<v1::ListWorkersRequest>()).value();
+    if (listed.workers_size() == 1 && listed.workers(0).leased() == 1) return true;
+  }
+  return false;
+}
+
 // The first attempt throws, and the second one snoozes its group.
 void Work(client::Client& fila) {
   std::promise<client::Worker*> started;
   const std::shared_future<client::Worker*> self = started.get_future();
   v1::LeasedTask last;
-  v1::ListWorkersResponse listed;
+  bool listed = false;
   const auto handle = [&](const v1::LeasedTask& task) {
     self.get()->Pause();
     self.get()->Resume();
     if (task.attempt() == 1) throw std::runtime_error("no luck");
     last = task;
-    listed = fila.ListWorkers(ForTheQueue<v1::ListWorkersRequest>()).value();
+    listed = WaitUntilWorkerIsListed(fila);
     return client::Verdict{
         .kind = client::Verdict::Kind::kSnooze, .reason = "busy", .delay = absl::Hours(1), .whole_group = true};
   };
@@ -70,7 +80,7 @@ void Work(client::Client& fila) {
   started.set_value(&worker);
   Expect(worker.Wait().ok() && worker.abandoned() == 0, "the worker ends well");
   Expect(last.group() == "ana" && last.traceparent() == kTraceparent, "the task has its group and its context");
-  Expect(listed.workers_size() == 1 && listed.workers(0).leased() == 1, "the worker is listed with its task");
+  Expect(listed, "the worker is listed with its task");
   const v1::Task task = TaskOf(fila, "new");
   Expect(absl::StrContains(task.last_attempt().reason(), "no luck"), "an exception fails the attempt");
   Expect(task.attempt() == 1 && task.snoozes() == 1 && task.snooze_reason() == "busy", "a snooze is no attempt");
