@@ -17,8 +17,8 @@ if(NOT mode)
 endif()
 set(step ${CMAKE_CURRENT_LIST_DIR}/run-step.sh ${programs} ${mode})
 
-# What computes gets only the time that the nodes of other suites leave.
-set(prefix_computes nice -n 19)
+# What computes yields to the nodes of other suites. With the lowest priority it would starve, and finish last.
+set(prefix_computes nice -n 6)
 set(locks_computes processors)
 set(properties_alone RUN_SERIAL ON)
 
