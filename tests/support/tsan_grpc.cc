@@ -5,7 +5,8 @@
 // that covers those would cover what our callbacks do wrong, too. So the functions of gRPC's core through which
 // operations start are replaced by ones that note the order and go on to the real ones:
 //
-//   an operation's start, by its tag     before  the callback of that tag
+//   an operation's start, by its tag     before  the callback of that tag, or its return from a completion queue
+//   sending a message                    before  reading it: the HTTP API's channel passes on the very same bytes
 //   a server's start                     before  each call that it brings
 //   the end of a server's calls          before  the end of the server
 //   a call's handler                     before  word that the call is cancelled
@@ -44,6 +45,20 @@ char call_done;
 template <typename Function>
 Function Real(const char* name) {
   return reinterpret_cast<Function>(dlsym(RTLD_NEXT, name));
+}
+
+// Stands for a mutex or a message's bytes. Not their own address: gRPC gives memory back without the sanitizer seeing
+// it, and what that had noted there would be taken for the next owner's. Two may share a place; then it misses some
+// races between them.
+void* PlaceOf(const void* object) {
+  static char places[size_t{1} << 16];
+  return &places[(reinterpret_cast<uintptr_t>(object) / sizeof(void*)) % sizeof(places)];
+}
+
+__attribute__((no_sanitize("thread"))) void NoteSlices(const grpc_byte_buffer* message, void (*note)(void*)) {
+  if (message == nullptr) return;
+  const grpc_slice_buffer& all = message->data.raw.slice_buffer;
+  for (size_t i = 0; i < all.count; ++i) note(PlaceOf(GRPC_SLICE_START_PTR(all.slices[i])));
 }
 
 // The callbacks' real functions. gRPC has two kinds of tags whose code is in our binary.
@@ -131,14 +146,6 @@ Function RealOfAbseil(const std::string& name) {
   return Real<Function>(("_ZN4absl" + std::to_string(version.size()) + version + name).c_str());
 }
 
-// Stands for a mutex. Not its own address: gRPC gives memory back without the sanitizer seeing it, and what that had
-// noted there would be taken for the next owner's. Two mutexes may share a place; then it misses some races between
-// them.
-void* PlaceOf(const Mutex* mutex) {
-  static char places[size_t{1} << 16];
-  return &places[(reinterpret_cast<uintptr_t>(mutex) / sizeof(Mutex)) % sizeof(places)];
-}
-
 }  // namespace
 
 void Mutex::Lock() {
@@ -198,7 +205,23 @@ grpc_call_error grpc_call_start_batch(grpc_call* call, const grpc_op* ops, size_
     Divert(static_cast<grpc_completion_queue_functor*>(tag));
     __tsan_release(tag);
   }
+  for (size_t i = 0; i < nops; ++i) {
+    if (ops[i].op == GRPC_OP_SEND_MESSAGE) NoteSlices(ops[i].data.send_message.send_message, __tsan_release);
+  }
   return real(call, ops, nops, tag, reserved);
+}
+
+grpc_event grpc_completion_queue_next(grpc_completion_queue* queue, gpr_timespec deadline, void* reserved) {
+  static const auto real = Real<decltype(&grpc_completion_queue_next)>("grpc_completion_queue_next");
+  const grpc_event event = real(queue, deadline, reserved);
+  if (event.type == GRPC_OP_COMPLETE) __tsan_acquire(event.tag);
+  return event;
+}
+
+int grpc_byte_buffer_reader_init(grpc_byte_buffer_reader* reader, grpc_byte_buffer* message) {
+  static const auto real = Real<decltype(&grpc_byte_buffer_reader_init)>("grpc_byte_buffer_reader_init");
+  NoteSlices(message, __tsan_acquire);
+  return real(reader, message);
 }
 
 void grpc_server_start(grpc_server* server) {
