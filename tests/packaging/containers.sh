@@ -34,7 +34,7 @@ begin_suite() {
 ItIsBare() {
   docker/make-base.sh "$release" && mkdir -p "$cache" || return
   docker run --detach --init --name "$container" --volume={/usr/{bin,include,lib,libexec,share},/var,/src} --workdir /src/fila \
-    --volume "$cache:/ccache" --env CCACHE_DIR=/ccache --cpu-shares=16 \
+    --volume "$cache:/ccache" --env CCACHE_DIR=/ccache \
     "${docker_options[@]}" "debian:$release-slim" sleep infinity || return
   tar -c --anchored --exclude={./.git,./.cache,./build,./data} . | docker exec -i "$container" tar -x --no-same-owner || return
   # shellcheck disable=SC2016  # the container's shell expands it
