@@ -38,7 +38,8 @@ chaos() {
     skip Chaos.OneWayCuts 'they need root, network namespaces, iproute2 and nftables; proxies cut both directions instead'
 }
 
-with_tsan() { TSAN_OPTIONS='ignore_noninstrumented_modules=1 halt_on_error=1 report_thread_leaks=0' "$@"; }
+# Some tests fork, and start threads in the child.
+with_tsan() { TSAN_OPTIONS='ignore_noninstrumented_modules=1 halt_on_error=1 report_thread_leaks=0 die_after_fork=0' "$@"; }
 
 # sanitized PRESET SUITE…: runs Python suites on the node of that build. The harness collects the logs with a report.
 sanitized() {

@@ -165,7 +165,8 @@ TEST(Hostile, ANodeCopesWithFiveThousandIdleConnections) {
   const auto served = [&] { return Metric(&cluster, "fila_connections{kind=\"client\"}") >= 2'500; };
   EXPECT_TRUE(WaitUntil(kPatience, served)) << Metric(&cluster, "fila_connections{kind=\"client\"}");
   bystander.AwaitCalls(20);
-  EXPECT_LT(ResidentMiB(&cluster), 400U);
+  // The thread sanitizer keeps four more bytes for each one in use.
+  EXPECT_LT(ResidentMiB(&cluster), getenv("TSAN_OPTIONS") == nullptr ? 400U : 5 * 400U);
   EXPECT_EQ(CountOpen(&all[1]), 625U) << "those that sent a greeting stay open";
   EXPECT_EQ(Refused(&cluster, "too_many_of_address"), 0);
 }

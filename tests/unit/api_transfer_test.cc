@@ -1,3 +1,5 @@
+#include <atomic>
+
 #include "fila/v1/cluster.grpc.pb.h"
 #include "gtest/gtest.h"
 #include "tests/unit/api_fixture.h"
@@ -7,14 +9,20 @@ namespace {
 
 class ApiCluster : public ApiTest {
  protected:
+  ApiCluster() {
+    backend_.answer_at_once = [this](const storage::v1::Command&) { return Ended(end_); };
+  }
+
   // Asks for a transfer to node 2. The fake node's outcome is `end`.
   grpc::Status Transfer(CallEnd end, v1::TransferLeadershipResponse* response) {
-    backend_.answer_at_once = [end](const storage::v1::Command&) { return Ended(end); };
+    end_ = end;
     grpc::ClientContext context;
     v1::TransferLeadershipRequest request;
     request.set_node_id(2);
     return v1::ClusterService::NewStub(channel_)->TransferLeadership(&context, request, response);
   }
+
+  std::atomic<CallEnd> end_{};
 };
 
 TEST_F(ApiCluster, ATransferReturnsTheNewLeader) {
