@@ -59,7 +59,8 @@ std::string JsonReplyHostsText(const NodeConfig& config) {
 absl::Status SetHttpAllowedHosts(absl::string_view text, NodeConfig* config) {
   config->http_allowed_hosts.clear();
   for (const absl::string_view part : absl::StrSplit(text, ',', absl::SkipWhitespace())) {
-    std::string name = absl::AsciiStrToLower(absl::StripSuffix(absl::StripAsciiWhitespace(part), "."));
+    std::string name = absl::AsciiStrToLower(absl::StripAsciiWhitespace(part));
+    while (name.ends_with('.')) name.pop_back();
     if (name.empty() || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-") != std::string::npos) {
       return BadValue("http_allowed_hosts", text,
                       "give host names without a scheme, port or wildcard, such as fila.example.com");

@@ -237,6 +237,12 @@ TEST_F(SettingsTest, ThePrintedSettingsAreAValidFileWithTheSameMeaning) {
   EXPECT_EQ(config_.data_dir, "a \"b\" \\ c\t#");
 }
 
+TEST_F(SettingsTest, AllowedHostsLoseAllFinalDotsSoThatTheyReadBackTheSame) {
+  ASSERT_EQ(Read({"--http_allowed_hosts", "a.example, B.example.,c.example.."}), std::nullopt) << err_.str();
+  EXPECT_THAT(config_.http_allowed_hosts, ::testing::ElementsAre("a.example", "b.example", "c.example"));
+  EXPECT_THAT(Refused("http_allowed_hosts = 'a.example,...'\n"), HasSubstr("give host names"));
+}
+
 TEST_F(SettingsTest, PrintingReportsMistakesAsAStartWould) {
   EXPECT_EQ(Read({"--print-config", "--host", "0.0.0.0"}), kExitWrongUse);
   EXPECT_THAT(err_.str(), HasSubstr("--allow_insecure_bind"));
