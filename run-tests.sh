@@ -16,7 +16,8 @@ tests/suites.txt). The checks that need no build come first, and end the run if 
   --full       also more tests with the sanitizers, two minutes of each fuzzer, 100,000 simulated runs, failover times, a copy
                of 1 GiB of tasks, upgrades from all releases, the Go examples, containers, the package, and bare systems
   --failed     the suites that failed or were not reached, and have not passed since; each at the size that it had
-  --built DIR  take the test programs from the build directory DIR as they are, and install no packages
+  --built DIR  take the test programs from the build directory DIR as they are, and install no packages; a relative path
+               starts at the top of the tree
 
 Suites run side by side; CTEST_PARALLEL_LEVEL=1 runs one at a time. A test that can't run here is skipped, with its reason.
 With CI=true, a skip fails the run, and warnings are errors. Without git's history, the upgrades are left out.
@@ -33,9 +34,14 @@ while (($#)); do
   case $1 in
     --quick | --full) mode=${1#--} ;;
     --failed) repeat=yes ;;
-    --built) [[ -d ${2:-}/bin ]] || wrong "--built needs a build directory"; built=$(realpath -- "$2"); shift ;;
+    --built)
+      [[ -n ${2:-} ]] || wrong '--built needs a build directory'
+      built=$(realpath -m -- "$2")
+      [[ -d $built/bin ]] || wrong "--built needs a build directory, but there is no $built/bin"
+      shift ;;
     --help | -h) usage; exit 0 ;;
-    *) suites | cut -d ' ' -f 1 | grep -qxF -- "$1" || wrong "unknown argument '$1'"; chosen+=("$1") ;;
+    -*) wrong "unknown option '$1'" ;;
+    *) suites | cut -d ' ' -f 1 | grep -qxF -- "$1" || wrong "tests/suites.txt has no suite '$1'"; chosen+=("$1") ;;
   esac
   shift
 done
@@ -116,7 +122,7 @@ choose
 ((${#chosen[@]} + ${#left_out[@]})) || { echo 'nothing to repeat: no suite has failed'; exit 0; }
 ((${#chosen[@]})) || finish
 [[ -n $built ]] || install_packages || finish
-echo "logs are in $logs; a first build takes many minutes"
+echo "logs are in $logs$([[ -n $built ]] || echo '; a first build takes many minutes')"
 mapfile -t first < <(suites "${chosen[@]}" | awk '$3 == "first" { print $1 }')
 mapfile -t others < <(suites "${chosen[@]}" | awk '$3 != "first" { print $1 }')
 run_suites "${first[@]}" && run_suites "${others[@]}"

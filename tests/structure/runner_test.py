@@ -90,8 +90,14 @@ class Runner(unittest.TestCase):
             self.assertEqual(code, 1, command)
             self.assertRegex(said, r"\nb .* 1 passed")
 
-    def test_an_unknown_suite_is_a_wrong_option(self):
-        self.assertEqual(self.run_with([f"a quick waits - {PASSES}"], "b")[0], 2)
+    def test_a_wrong_option_is_explained(self):
+        for arguments, advice in ((["b"], "tests/suites.txt"), (["--quik"], "unknown option"),
+                                  (["--built"], "needs a build"), (["--built", ""], "needs a build"),
+                                  (["--built", "absent"], "/absent/bin")):
+            with self.subTest(arguments):
+                code, said = self.run_with([f"a quick waits - {PASSES}"], *arguments)
+                self.assertEqual(code, 2, said)
+                self.assertIn(advice, said)
 
     def test_suites_that_wait_run_side_by_side(self):
         rows = [f"{a} quick waits - echo here >{a} && {awaits(b)} && {PASSES}" for a, b in ("ab", "ba")]
