@@ -15,8 +15,9 @@ set(FILA_VERSION "" CACHE STRING "What filad and fila report as their version; e
 
 find_program(CCACHE ccache)
 if(CCACHE AND PROJECT_IS_TOP_LEVEL)
-  # With relative paths, all clones share what one of them has compiled.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})
+  # With relative paths and one locale, all clones and containers share what one of them has compiled.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env -u LC_ALL -u LC_CTYPE -u LC_MESSAGES LANG=C.UTF-8
+    CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})
   file(RELATIVE_PATH TOP_FROM_BUILD ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
   add_compile_options(-ffile-prefix-map=${TOP_FROM_BUILD}=)
 endif()
