@@ -84,7 +84,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
             self.unwatch(source)
             self._hub.add_reader(source, receive)
             self._watched[source] = (self._hub.call_repeatedly(health.LOOK_SECONDS, source.look)
-                                     if source is consuming.link else None)
+                                     if consuming.link and source is consuming.link else None)
 
     def unwatch(self, source: Any) -> None:
         if source in self._watched and source.fileno() >= 0:  # in a forked child it is closed, and the parent's
