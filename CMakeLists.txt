@@ -81,6 +81,9 @@ if(CMAKE_CXX_FLAGS_DEBUG MATCHES "-fsanitize=thread")
   target_link_options(fila_tsan_grpc INTERFACE LINKER:--undefined=grpc_call_start_batch)
   # The sanitizer does not know Asio's fences; the mutex of an io_context orders its handlers without them.
   target_compile_definitions(fila_flags INTERFACE BOOST_ASIO_DISABLE_FENCED_BLOCK)
+  # The preset hides the sanitizer from all headers. But libstdc++ must know of it, or shared_ptr reads its two counts as one
+  # word, which looks like a race with a weak_ptr.
+  add_compile_definitions(_GLIBCXX_TSAN=1)
 endif()
 
 # The allocator of both programs (ADR 18). Sanitizers bring their own.
