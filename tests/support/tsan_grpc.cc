@@ -8,6 +8,7 @@
 //   an operation's start, by its tag     before  the callback of that tag, or its return from a completion queue
 //   sending a message                    before  reading it: the HTTP API's channel passes on the very same bytes
 //   a server's start                     before  each call that it brings
+//   a call that a test's body starts     before  its handler, if the server is in the same process
 //   the end of a server's calls          before  the end of the server
 //   a call's handler                     before  word that the call is cancelled
 //   what gRPC defers to its own threads  before  its run, here on a thread that the sanitizer sees
@@ -18,6 +19,7 @@
 #include <grpcpp/support/client_callback.h>
 #include <grpcpp/support/server_callback.h>
 #include <sanitizer/tsan_interface.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <condition_variable>
@@ -39,7 +41,7 @@ namespace {
 
 using Run = void (*)(grpc_completion_queue_functor*, int);
 
-char server_started;
+char before_calls;
 char call_done;
 
 template <typename Function>
@@ -207,6 +209,8 @@ grpc_call_error grpc_call_start_batch(grpc_call* call, const grpc_op* ops, size_
   }
   for (size_t i = 0; i < nops; ++i) {
     if (ops[i].op == GRPC_OP_SEND_MESSAGE) NoteSlices(ops[i].data.send_message.send_message, __tsan_release);
+    // This comes before the handlers of all later calls. So only on the main thread, where a node starts none.
+    if (ops[i].op == GRPC_OP_SEND_INITIAL_METADATA && gettid() == getpid()) __tsan_release(&before_calls);
   }
   return real(call, ops, nops, tag, reserved);
 }
@@ -226,7 +230,7 @@ int grpc_byte_buffer_reader_init(grpc_byte_buffer_reader* reader, grpc_byte_buff
 
 void grpc_server_start(grpc_server* server) {
   static const auto real = Real<decltype(&grpc_server_start)>("grpc_server_start");
-  __tsan_release(&server_started);
+  __tsan_release(&before_calls);
   real(server);
 }
 
@@ -239,7 +243,7 @@ void grpc_server_destroy(grpc_server* server) {
 // The first thing that is done for a call that a server brings.
 void grpc_call_ref(grpc_call* call) {
   static const auto real = Real<decltype(&grpc_call_ref)>("grpc_call_ref");
-  __tsan_acquire(&server_started);
+  __tsan_acquire(&before_calls);
   real(call);
 }
 
