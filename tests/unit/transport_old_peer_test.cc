@@ -42,7 +42,10 @@ TEST(OldPeer, TheFirstReleaseIsRefusedUntilItIsUpgraded) {
   TestNode two(2, addresses);
   HandDialer first(addresses[1]);
   IntroduceOldNode(&first, 2);
-  EXPECT_EQ(first.Finish().error_message(), kStopAll);
+  // The node cancels the stream instead if gRPC has not yet reported that its Hello is written.
+  const grpc::Status end = first.Finish();
+  EXPECT_TRUE(end.error_message() == kStopAll || end.error_code() == grpc::StatusCode::CANCELLED)
+      << end.error_message();
   EXPECT_THAT(two.events.recorded(), ::testing::ElementsAre("rejected 1"));
 
   HandDialer again(addresses[1]);
