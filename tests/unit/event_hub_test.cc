@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include <array>
@@ -145,6 +146,8 @@ TEST(EventHub, ALogThatHangsHoldsUpNobody) {
       for (size_t i = 0; i < kEvents; ++i) hub.Publish({{.text = "hung"}});
     });
     EXPECT_EQ(published.wait_for(std::chrono::seconds(20)), std::future_status::ready);
+    pollfd first_line = {.fd = ends[0], .events = POLLIN};
+    EXPECT_EQ(poll(&first_line, 1, /*timeout=*/20'000), 1) << "the log's thread has written nothing";
     dup2(log, STDERR_FILENO);
     close(ends[1]);
     reader = std::jthread(read_all);
