@@ -19,7 +19,9 @@ namespace {
 std::atomic<const char*> part_to_remove = nullptr;
 
 void RemovePartAndEnd(int number) {
+  const int errno_before = errno;
   if (const char* const part = part_to_remove.load(); part != nullptr) unlink(part);
+  errno = errno_before;
   std::signal(number, SIG_DFL);
   std::raise(number);
 }
