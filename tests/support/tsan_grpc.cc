@@ -247,6 +247,9 @@ void grpc_call_ref(grpc_call* call) {
   real(call);
 }
 
+// `fila work --exec` calls this. The sanitizer knows only fork, and would leave its own locks held in the child.
+pid_t _Fork() noexcept { return fork(); }
+
 }  // extern "C"
 
 // gRPC's library calls the copies of Abseil's inline functions that our binary has, which are instrumented; its own
