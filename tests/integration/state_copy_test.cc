@@ -68,7 +68,8 @@ int PutWhatNodeOneMisses(Cluster& cluster, int tasks) {
   // A node flushes its task state when it stops.
   for (const int node : {2, 3}) EXPECT_EQ(cluster.Terminate(node), 0);
   for (const int node : {2, 3}) cluster.Start(node);
-  const int leader = cluster.WaitForLeader();
+  const int leader = 3;  // node 2 may win first, but then hands over
+  EXPECT_TRUE(WaitUntil(kPatience, [&] { return cluster.WaitForLeader() == leader; }));
   for (const int node : {2, 3}) {
     EXPECT_TRUE(WaitUntil(kPatience, [&] { return FirstSegmentIsGone(cluster, node); })) << node;
   }
