@@ -22,7 +22,7 @@ import time
 sys.path.append(f"{sys.path[0]}/..")
 
 from cluster import BASE, NODES, Compose, Images, check, docker, need_engine
-from harness import FILA, TOP, named, run, wait_until
+from harness import FILA, TOP, freeze, named, run, wait_until
 from load import PATIENCE_SECONDS, Load, check_history, leases_of
 
 IMAGE_BYTES_MAX = 120 << 20  # beyond the base
@@ -200,7 +200,7 @@ def lease_from_before_a_pause_is_stale(cluster):
             return json.loads(out), error
 
         early, let_early_go = worker("early", cluster.server(leader))
-        early.send_signal(signal.SIGSTOP)
+        freeze(early)
         docker("pause", cluster.container(f"node{leader}"))
         stack.callback(lambda: early.send_signal(signal.SIGCONT))
         late, let_late_go = worker("late", others)

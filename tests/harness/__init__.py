@@ -21,9 +21,9 @@
 Tests that are plain functions go to `run` instead. Only harness.cluster needs more than Python's own library.
 """
 
-from .basics import FILA, FILAD, PATIENCE_SECONDS, PROGRAMS, TOP, http, output_of, wait_until
+from .basics import FILA, FILAD, PATIENCE_SECONDS, PROGRAMS, TOP, freeze, http, output_of, wait_until
 from .ports import free_address, free_ports, local_base_port
 from .runner import Failed, Skipped, main, named, need, run
 
 __all__ = ["FILA", "FILAD", "PATIENCE_SECONDS", "PROGRAMS", "TOP", "Failed", "Skipped", "free_address", "free_ports",
-           "http", "local_base_port", "main", "named", "need", "output_of", "run", "wait_until"]
+           "freeze", "http", "local_base_port", "main", "named", "need", "output_of", "run", "wait_until"]

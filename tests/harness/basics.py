@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import signal
 import subprocess
 import time
 import urllib.parse
@@ -25,6 +26,13 @@ def wait_until(what, condition, seconds=PATIENCE_SECONDS):
         time.sleep(pause)
         pause = min(pause * 1.2, 0.1)
     return found
+
+
+def freeze(process):
+    """Sends SIGSTOP to a child, and waits for the effect: its threads go on until one of them has taken the signal."""
+    process.send_signal(signal.SIGSTOP)
+    wait_until(f"process {process.pid} is frozen",
+               lambda: os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT))
 
 
 def http(url, body=None, *, method=None, headers=None, token=None, **connection_options):

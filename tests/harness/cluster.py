@@ -11,7 +11,7 @@ import signal
 import subprocess
 import sys
 
-from .basics import FILAD, PATIENCE_SECONDS, PROGRAMS, TOP, http, output_of, wait_until
+from .basics import FILAD, PATIENCE_SECONDS, PROGRAMS, TOP, freeze, http, output_of, wait_until
 from .ports import free_ports
 
 sys.path.insert(0, str(TOP / "client/python"))
@@ -179,7 +179,10 @@ class Cluster(fila.testing.Cluster):
             wait_until(f"node {node} is ready", lambda: self.check_running(node) or self.is_ready(node))
 
     def kill(self, node, number=signal.SIGKILL):
-        """Sends a signal. After SIGKILL, it waits until the node is gone."""
+        """Sends a signal. After SIGKILL, it waits until the node is gone, and after SIGSTOP until it is frozen."""
+        if number == signal.SIGSTOP:
+            freeze(self.processes[node])
+            return
         self.processes[node].send_signal(number)
         if number == signal.SIGKILL:
             self.processes[node].wait()

@@ -37,6 +37,12 @@ constexpr int kPollIntervalMs = 10;
   _exit(127);
 }
 
+// Whether all threads of a child are stopped, or it has ended.
+bool StandsStill(pid_t child) {
+  siginfo_t found{};
+  return waitid(P_PID, child, &found, WSTOPPED | WEXITED | WNOHANG | WNOWAIT) == 0 && found.si_pid == child;
+}
+
 int ExitCode(int status) { return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status); }
 
 }  // namespace
@@ -67,7 +73,10 @@ void Process::Start(const std::vector<std::string>& argv, const std::string& out
 }
 
 void Process::Signal(int signal) {
-  if (running()) kill(pid_, signal);
+  if (!running()) return;
+  kill(pid_, signal);
+  if (signal != SIGSTOP) return;
+  FILA_INVARIANT(WaitUntil(absl::Minutes(1), [this] { return StandsStill(pid_); }), "a child can be frozen");
 }
 
 std::optional<int> Process::Wait(absl::Duration bound) {

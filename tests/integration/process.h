@@ -33,6 +33,7 @@ class Process {
 
   bool running() const { return pid_ > 0; }
   pid_t pid() const { return pid_; }
+  // After SIGSTOP, waits until the process is frozen: its threads go on until one of them has taken the signal.
   void Signal(int signal);
   // Waits up to `bound`. Returns the exit code, or 128 + N after signal N, or nullopt if the process still runs.
   std::optional<int> Wait(absl::Duration bound);

@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """Real nodes whose followers answer late: how much goes on its way meanwhile. They are frozen, so nothing is timed."""
 
-import os
 import signal
 import subprocess
 import sys
@@ -21,8 +20,6 @@ class LateFollowers(unittest.TestCase):
     def signal_followers(self, number):
         for node in 1, 2:
             self.cluster.kill(node, number)
-            if number == signal.SIGSTOP:  # its other threads go on until one has taken the signal
-                os.waitid(os.P_PID, self.cluster.processes[node].pid, os.WSTOPPED | os.WNOWAIT)
 
     def uncommitted(self):
         return self.cluster.metric(3, "fila_prepared_index") - self.cluster.metric(3, "fila_committed_index")
