@@ -19,9 +19,9 @@ class Process:
     def __init__(self, command, environment, files):
         self._out, self._err = pathlib.Path(f"{files}.out"), pathlib.Path(f"{files}.err")
         with self._out.open("w") as out, self._err.open("w") as err:
+            # No session of its own: Linux would give it as much processor time as all other suites get together.
             self._process = subprocess.Popen([str(word) for word in command], env=own_environment() | environment,
-                                             stdin=subprocess.PIPE, stdout=out, stderr=err, text=True,
-                                             start_new_session=True)
+                                             stdin=subprocess.PIPE, stdout=out, stderr=err, text=True, process_group=0)
         self.pid = self._process.pid
 
     def send(self, lines):
