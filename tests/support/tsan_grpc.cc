@@ -1,4 +1,4 @@
-// Thread sanitizer builds only: tells the sanitizer of the order that gRPC guarantees.
+// Thread sanitizer builds only: tells the sanitizer of the order that gRPC guarantees, and of calls to _Fork.
 //
 // gRPC's libraries are not instrumented, so the sanitizer does not see that a callback comes after the operation it
 // belongs to; gRPC's headers are compiled into our code, so it would report every callback as a race. A suppression
