@@ -80,7 +80,7 @@ void RowBuffer::Put(std::string_view key, std::string_view value) {
     row->data = arena_.Allocate(value.size());
     row->capacity = static_cast<uint32_t>(value.size());
   }
-  std::memcpy(row->data, value.data(), value.size());
+  std::ranges::copy(value, row->data);  // an empty value may have no address, which memcpy forbids
   row->size = static_cast<uint32_t>(value.size());
   row->deleted = false;
 }
