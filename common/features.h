@@ -54,14 +54,17 @@ inline constexpr Feature kRedrivenMembers = {3, "Sets that count redriven tasks"
 // last old node can be removed while it is down (rule 20).
 inline constexpr Feature kMemberChanges = {3, "Changes of the members", "0.3.0", 6, Unheard::kBlocks};
 
+// Version 0.3.0 only talks to the nodes in its `peers`.
+inline constexpr Feature kIntroductions = {4, "Introductions of nodes", "0.4.0", 0, Unheard::kAllows};
+
 // Every feature above.
 inline constexpr std::array kFeatures = {
-    kPrioritiesAndGroups, kCronLetters,     kTimeLimits,   kSets,    kGroupLimits, kSkippedTicks,  kBroadcasts,
-    kWorkerLists,         kTemporaryQueues, kTraces,       kSnoozes, kGroupRates,  kGroupSettings, kReplaceKeys,
-    kNestedSets,          kRedrivenMembers, kMemberChanges};
+    kPrioritiesAndGroups, kCronLetters,     kTimeLimits,    kSets,         kGroupLimits, kSkippedTicks,  kBroadcasts,
+    kWorkerLists,         kTemporaryQueues, kTraces,        kSnoozes,      kGroupRates,  kGroupSettings, kReplaceKeys,
+    kNestedSets,          kRedrivenMembers, kMemberChanges, kIntroductions};
 
 // The level of this build: that of the newest feature above.
-inline constexpr uint32_t kFeatureLevel = 3;
+inline constexpr uint32_t kFeatureLevel = 4;
 
 // The member with the lowest level, as last reported.
 struct OldestMember {

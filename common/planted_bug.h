@@ -64,6 +64,10 @@ enum class PlantedBug : uint8_t {
   kCutBelowConfig,             // a CONFIG needs no majority of its own, and damaged entries below it are cut off
   kIdsWithoutDisks,            // any disk counts if its node's id is that of a voter
   kNonVoterGetsPromises,       // a node that is not a voter stands for election, and the voters follow it
+  kOtherHistoryCounts,         // an older copy of a sole voter takes part like any other node, with the log that it has
+  kOtherClusterIgnored,        // a node goes on serving although the voters of another cluster claim its id
+  kLateChangeCounts,           // a late copy of a member change takes effect again
+  kRestoreJoinsAnyCluster,     // a blank node that waits to restore a backup joins a cluster without a leader
 };
 
 // True if `planted` is this bug. Always false in builds without planted bugs.

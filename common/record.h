@@ -36,6 +36,16 @@ struct DiskClaim {
   friend bool operator==(const DiskClaim&, const DiskClaim&) = default;
 };
 
+// An address that an operator has introduced (rule 22).
+struct KnownAddress {
+  NodeId id = kNoNode;
+  std::string address;   // empty: forgotten
+  uint64_t version = 0;  // the higher one counts
+  uint32_t setting = 0;  // CRC32C of what `peers` said about the node when this address was learned
+
+  friend bool operator==(const KnownAddress&, const KnownAddress&) = default;
+};
+
 // A node's identity and membership. The node is blank while `cluster_id` is empty.
 struct Metadata {
   NodeId id = kNoNode;
@@ -53,6 +63,11 @@ struct Metadata {
   Configuration voters = {};
   bool resized = false;  // the disk may hold a configuration with other ids, which releases before 0.3.0 would misread
   bool removed = false;  // this disk was a voter, and was removed
+  // Rule 21. A majority of another cluster's voters has claimed this node's id.
+  bool displaced = false;
+  // Rule 21. This disk is an older copy of a sole voter, and no leader's log has matched its own since.
+  bool may_have_forked = false;
+  std::vector<KnownAddress> addresses = {};  // sorted by id
 
   bool WasOldCopy() const { return first_incarnation != Incarnation{0}; }
   // The one in the journal's checksums, which never changes.

@@ -78,6 +78,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void On(PeerConnected& event);
   void On(PeerDisconnected& event);
   void On(PeerRefusedConnection& event);
+  void On(PeerAnswered&) {}
   void On(DiskSpace& event) { disk_low_ = event.low; }
   // Acts on everything that happened since the last Drained.
   void On(Drained&);

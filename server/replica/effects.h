@@ -3,6 +3,7 @@
 #define FILA_SERVER_REPLICA_EFFECTS_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -54,16 +55,18 @@ struct TraceEvent {
 };
 
 struct Effects {
-  std::vector<PositionedRecord> append;        // 1. for the journal; JournalSynced reports the sync
-  std::vector<peer::v1::Envelope> send;        // 2. claims nothing that is not yet synced
-  std::vector<Reply> reply;                    // 3.
-  std::vector<ApplyEntry> apply;               // 4. committed, and synced here; answered by Applied
-  std::vector<ReadLog> read;                   // 5. answered by LogRead
-  std::vector<CopyState> copy;                 // 6. at most one
-  std::vector<InstallState> install;           // 7. at most one; no `apply` follows until it is answered
-  std::vector<TraceEvent> trace;               // 8.
-  std::optional<absl::Time> wake_at;           // 9. monotonic: call Step(Drained) no later than this
-  std::optional<Incarnation> incarnation;      // rule 14: the disk's new one; reopen all streams with it, before `send`
+  std::vector<PositionedRecord> append;    // 1. for the journal; JournalSynced reports the sync
+  std::vector<peer::v1::Envelope> send;    // 2. claims nothing that is not yet synced
+  std::vector<Reply> reply;                // 3.
+  std::vector<ApplyEntry> apply;           // 4. committed, and synced here; answered by Applied
+  std::vector<ReadLog> read;               // 5. answered by LogRead
+  std::vector<CopyState> copy;             // 6. at most one
+  std::vector<InstallState> install;       // 7. at most one; no `apply` follows until it is answered
+  std::vector<TraceEvent> trace;           // 8.
+  std::optional<absl::Time> wake_at;       // 9. monotonic: call Step(Drained) no later than this
+  std::optional<Incarnation> incarnation;  // rule 14: the disk's new one; reopen all streams with it, before `send`
+  std::optional<std::map<NodeId, std::string>>
+      peers;                                   // rule 22: whom to talk to from now on, by address, before `send`
   uint64_t received_lamport = 0;               // for information: Lamport time of receiving the PeerMessage; 0: none
   std::vector<uint32_t> batch_calls;           // for information: calls per proposed batch
   std::optional<absl::Duration> section_wait;  // for information: how long entering the write section took

@@ -46,6 +46,15 @@ struct PeerRefusedConnection {
   NodeId peer;
 };
 
+// What a listed peer without a stream has said about itself (rule 21). Comes again and again while there is no stream.
+struct PeerAnswered {
+  NodeId peer;
+  bool silent = false;              // it no longer answers; the other fields are empty
+  std::string refusal = {};         // it does not talk to this node, for this reason; the other fields are empty
+  std::string cluster_id = {};      // empty: it is blank
+  std::vector<NodeId> voters = {};  // of that cluster
+};
+
 // A client's command. The reply carries the same ticket.
 struct SubmitCommand {
   Ticket ticket = 0;
@@ -155,7 +164,7 @@ struct Stop {};
 using Event =
     std::variant<PeerMessage, PeerConnected, PeerDisconnected, PeerRefusedConnection, SubmitCommand, SubmitDequeue,
                  SubmitRead, SubmitTransfer, CancelCall, JournalSynced, LogRead, Applied, StateCopied, StateInstalled,
-                 ReplaceState, DiskSpace, Drained, Leave, Stop, StateDamaged, StoreLag>;
+                 ReplaceState, DiskSpace, Drained, Leave, Stop, StateDamaged, StoreLag, PeerAnswered>;
 
 }  // namespace fila::replica
 

@@ -3,6 +3,7 @@
 #define FILA_SERVER_REPLICA_OPTIONS_H_
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -64,6 +65,9 @@ struct Options {
   NodeId id = kNoNode;
   std::vector<NodeId> members;     // the nodes that this one talks to, and itself; sorted. The log says who votes
   std::string advertised_address;  // host:port that clients use
+  std::map<NodeId, std::string> addresses = {};  // of the other `members`, as far as they matter (rule 22)
+  bool awaits_restore = false;                   // it was started with a backup to restore (rule 0a)
+  bool checks_callers = false;                   // it has an auth file
 
   absl::Duration heartbeat_interval = absl::Milliseconds(100);
   absl::Duration heartbeat_timeout = absl::Milliseconds(400);

@@ -57,6 +57,7 @@ struct View {
   size_t calls_waiting = 0;             // client calls that wait for a leader (rule 19)
   size_t mail_kept = 0;                 // messages for nodes that can't be reached (rule 19)
   bool member = false;                  // this disk is in a committed configuration
+  bool set_aside = false;               // its data may have another history, so it serves nothing (rule 21)
   uint64_t lamport = 0;
   ClusterClock clock;  // on the leader, cluster time itself; elsewhere, an estimate
   std::string cluster_id;

@@ -23,6 +23,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	ClusterService_GetClusterStatus_FullMethodName   = "/fila.v1.ClusterService/GetClusterStatus"
 	ClusterService_ReplaceMember_FullMethodName      = "/fila.v1.ClusterService/ReplaceMember"
+	ClusterService_IntroduceNode_FullMethodName      = "/fila.v1.ClusterService/IntroduceNode"
 	ClusterService_AddMember_FullMethodName          = "/fila.v1.ClusterService/AddMember"
 	ClusterService_RemoveMember_FullMethodName       = "/fila.v1.ClusterService/RemoveMember"
 	ClusterService_TransferLeadership_FullMethodName = "/fila.v1.ClusterService/TransferLeadership"
@@ -41,19 +42,29 @@ type ClusterServiceClient interface {
 	GetClusterStatus(ctx context.Context, in *GetClusterStatusRequest, opts ...grpc.CallOption) (*GetClusterStatusResponse, error)
 	// Lets a node vote again after its disk was wiped or replaced. Until then the node copies the log, but counts in no
 	// quorum. A majority of the other members must be up. Repeating the call does no harm. NOT_FOUND: no voter has this
-	// id. FAILED_PRECONDITION: the leader can't reach the node; start it first.
+	// id. FAILED_PRECONDITION: NODE_NOT_REACHABLE (start it first), NODE_SET_ASIDE or MEMBERS_CHANGED.
 	ReplaceMember(ctx context.Context, in *ReplaceMemberRequest, opts ...grpc.CallOption) (*ReplaceMemberResponse, error)
-	// Makes a joining node a voter. The node must be running, have caught up, and be in the `peers` setting of the
-	// voters. Repeating the call does no harm. A refusal changes nothing, and its message says what to do.
+	// Tells all nodes the address of a new node, or the new address of a known one, so that none has to restart. They
+	// remember it until RemoveMember. The node must be running there. It then copies the data, and waits for AddMember or
+	// ReplaceMember. Repeating the call does no harm. A refusal changes nothing, and its message says what to do.
 	//
-	// NOT_FOUND (NO_SUCH_NODE): the leader's `peers` lack the node. FAILED_PRECONDITION: NODE_NOT_REACHABLE,
-	// NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, MAJORITY_AT_RISK or UPGRADE_NEEDED.
+	// FAILED_PRECONDITION: NODE_NOT_REACHABLE, NODE_REFUSED (its settings or data don't fit), NODE_ID_IN_USE,
+	// TOO_MANY_NODES or UPGRADE_NEEDED.
+	IntroduceNode(ctx context.Context, in *IntroduceNodeRequest, opts ...grpc.CallOption) (*IntroduceNodeResponse, error)
+	// Makes a joining node a voter. The node must be running and have caught up. The voters must know it, from
+	// IntroduceNode or their `peers` setting. Repeating the call does no harm. A refusal changes nothing, and its message
+	// says what to do.
+	//
+	// NOT_FOUND (NO_SUCH_NODE): the leader does not know the node. FAILED_PRECONDITION: NODE_NOT_REACHABLE,
+	// NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, NODE_SET_ASIDE, MAJORITY_AT_RISK, MEMBERS_CHANGED
+	// or UPGRADE_NEEDED.
 	AddMember(ctx context.Context, in *AddMemberRequest, opts ...grpc.CallOption) (*AddMemberResponse, error)
 	// Takes a node's vote away, whether it is running or gone. If it leads, it hands over first. Afterwards you can stop
 	// it and delete its data. Repeating the call does no harm. A refusal changes nothing, and its message says what to
 	// do.
 	//
-	// FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet) or UPGRADE_NEEDED.
+	// FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet), MEMBERS_CHANGED or
+	// UPGRADE_NEEDED.
 	RemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*RemoveMemberResponse, error)
 	// Hands leadership to another node. No call fails: those that arrive meanwhile wait. Returns when the other node
 	// leads. Repeating the call with a node_id does no harm. The new leader keeps leadership even if a node with a higher
@@ -71,7 +82,7 @@ type ClusterServiceClient interface {
 	// Sends a copy of all queues, tasks, schedules and sets as they are at one moment, while the cluster goes on. It
 	// contains everything that was confirmed before the call. Write the data of all responses to a file, one after the
 	// other; `filad --restore` starts a cluster from it. RESOURCE_EXHAUSTED (OVERLOADED): this node is already sending
-	// two.
+	// two. FAILED_PRECONDITION: a restore is unfinished, or `local` is set and this node has no log.
 	CreateSnapshot(ctx context.Context, in *CreateSnapshotRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CreateSnapshotResponse], error)
 	// Compares the stores of all voters at one log index. They must be equal; if they are not, a disk, the memory or Fila
 	// has a fault. With `repair`, a node that differs from the majority gets a copy of the right store. The cluster goes
@@ -102,6 +113,16 @@ func (c *clusterServiceClient) ReplaceMember(ctx context.Context, in *ReplaceMem
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ReplaceMemberResponse)
 	err := c.cc.Invoke(ctx, ClusterService_ReplaceMember_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterServiceClient) IntroduceNode(ctx context.Context, in *IntroduceNodeRequest, opts ...grpc.CallOption) (*IntroduceNodeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(IntroduceNodeResponse)
+	err := c.cc.Invoke(ctx, ClusterService_IntroduceNode_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -196,19 +217,29 @@ type ClusterServiceServer interface {
 	GetClusterStatus(context.Context, *GetClusterStatusRequest) (*GetClusterStatusResponse, error)
 	// Lets a node vote again after its disk was wiped or replaced. Until then the node copies the log, but counts in no
 	// quorum. A majority of the other members must be up. Repeating the call does no harm. NOT_FOUND: no voter has this
-	// id. FAILED_PRECONDITION: the leader can't reach the node; start it first.
+	// id. FAILED_PRECONDITION: NODE_NOT_REACHABLE (start it first), NODE_SET_ASIDE or MEMBERS_CHANGED.
 	ReplaceMember(context.Context, *ReplaceMemberRequest) (*ReplaceMemberResponse, error)
-	// Makes a joining node a voter. The node must be running, have caught up, and be in the `peers` setting of the
-	// voters. Repeating the call does no harm. A refusal changes nothing, and its message says what to do.
+	// Tells all nodes the address of a new node, or the new address of a known one, so that none has to restart. They
+	// remember it until RemoveMember. The node must be running there. It then copies the data, and waits for AddMember or
+	// ReplaceMember. Repeating the call does no harm. A refusal changes nothing, and its message says what to do.
 	//
-	// NOT_FOUND (NO_SUCH_NODE): the leader's `peers` lack the node. FAILED_PRECONDITION: NODE_NOT_REACHABLE,
-	// NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, MAJORITY_AT_RISK or UPGRADE_NEEDED.
+	// FAILED_PRECONDITION: NODE_NOT_REACHABLE, NODE_REFUSED (its settings or data don't fit), NODE_ID_IN_USE,
+	// TOO_MANY_NODES or UPGRADE_NEEDED.
+	IntroduceNode(context.Context, *IntroduceNodeRequest) (*IntroduceNodeResponse, error)
+	// Makes a joining node a voter. The node must be running and have caught up. The voters must know it, from
+	// IntroduceNode or their `peers` setting. Repeating the call does no harm. A refusal changes nothing, and its message
+	// says what to do.
+	//
+	// NOT_FOUND (NO_SUCH_NODE): the leader does not know the node. FAILED_PRECONDITION: NODE_NOT_REACHABLE,
+	// NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, NODE_SET_ASIDE, MAJORITY_AT_RISK, MEMBERS_CHANGED
+	// or UPGRADE_NEEDED.
 	AddMember(context.Context, *AddMemberRequest) (*AddMemberResponse, error)
 	// Takes a node's vote away, whether it is running or gone. If it leads, it hands over first. Afterwards you can stop
 	// it and delete its data. Repeating the call does no harm. A refusal changes nothing, and its message says what to
 	// do.
 	//
-	// FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet) or UPGRADE_NEEDED.
+	// FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet), MEMBERS_CHANGED or
+	// UPGRADE_NEEDED.
 	RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error)
 	// Hands leadership to another node. No call fails: those that arrive meanwhile wait. Returns when the other node
 	// leads. Repeating the call with a node_id does no harm. The new leader keeps leadership even if a node with a higher
@@ -226,7 +257,7 @@ type ClusterServiceServer interface {
 	// Sends a copy of all queues, tasks, schedules and sets as they are at one moment, while the cluster goes on. It
 	// contains everything that was confirmed before the call. Write the data of all responses to a file, one after the
 	// other; `filad --restore` starts a cluster from it. RESOURCE_EXHAUSTED (OVERLOADED): this node is already sending
-	// two.
+	// two. FAILED_PRECONDITION: a restore is unfinished, or `local` is set and this node has no log.
 	CreateSnapshot(*CreateSnapshotRequest, grpc.ServerStreamingServer[CreateSnapshotResponse]) error
 	// Compares the stores of all voters at one log index. They must be equal; if they are not, a disk, the memory or Fila
 	// has a fault. With `repair`, a node that differs from the majority gets a copy of the right store. The cluster goes
@@ -248,6 +279,9 @@ func (UnimplementedClusterServiceServer) GetClusterStatus(context.Context, *GetC
 }
 func (UnimplementedClusterServiceServer) ReplaceMember(context.Context, *ReplaceMemberRequest) (*ReplaceMemberResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ReplaceMember not implemented")
+}
+func (UnimplementedClusterServiceServer) IntroduceNode(context.Context, *IntroduceNodeRequest) (*IntroduceNodeResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method IntroduceNode not implemented")
 }
 func (UnimplementedClusterServiceServer) AddMember(context.Context, *AddMemberRequest) (*AddMemberResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method AddMember not implemented")
@@ -320,6 +354,24 @@ func _ClusterService_ReplaceMember_Handler(srv interface{}, ctx context.Context,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ClusterServiceServer).ReplaceMember(ctx, req.(*ReplaceMemberRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ClusterService_IntroduceNode_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(IntroduceNodeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).IntroduceNode(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_IntroduceNode_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).IntroduceNode(ctx, req.(*IntroduceNodeRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -432,6 +484,10 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReplaceMember",
 			Handler:    _ClusterService_ReplaceMember_Handler,
+		},
+		{
+			MethodName: "IntroduceNode",
+			Handler:    _ClusterService_IntroduceNode_Handler,
 		},
 		{
 			MethodName: "AddMember",

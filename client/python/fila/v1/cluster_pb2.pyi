@@ -23,12 +23,14 @@ REPLICA_CONDITION_SAME: ReplicaCondition
 REPLICA_CONDITION_UNSPECIFIED: ReplicaCondition
 
 class AddMemberRequest(_message.Message):
-    __slots__ = ["node_id", "validate_only"]
+    __slots__ = ["node_id", "seen_configuration_index", "validate_only"]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    SEEN_CONFIGURATION_INDEX_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     node_id: int
+    seen_configuration_index: int
     validate_only: bool
-    def __init__(self, node_id: _Optional[int] = ..., validate_only: bool = ...) -> None: ...
+    def __init__(self, node_id: _Optional[int] = ..., validate_only: bool = ..., seen_configuration_index: _Optional[int] = ...) -> None: ...
 
 class AddMemberResponse(_message.Message):
     __slots__ = ["already_member", "index", "voters"]
@@ -81,7 +83,7 @@ class GetClusterStatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetClusterStatusResponse(_message.Message):
-    __slots__ = ["cluster_id", "commit_index", "configuration_index", "epoch", "leader_id", "members", "node_id", "non_voters", "rates", "restore_problem", "warnings"]
+    __slots__ = ["cluster_id", "commit_index", "configuration_index", "epoch", "leader_id", "members", "node_id", "non_voters", "rates", "restore_problem", "set_aside", "warnings"]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     COMMIT_INDEX_FIELD_NUMBER: _ClassVar[int]
     CONFIGURATION_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -92,6 +94,7 @@ class GetClusterStatusResponse(_message.Message):
     NON_VOTERS_FIELD_NUMBER: _ClassVar[int]
     RATES_FIELD_NUMBER: _ClassVar[int]
     RESTORE_PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    SET_ASIDE_FIELD_NUMBER: _ClassVar[int]
     WARNINGS_FIELD_NUMBER: _ClassVar[int]
     cluster_id: str
     commit_index: int
@@ -103,11 +106,26 @@ class GetClusterStatusResponse(_message.Message):
     non_voters: _containers.RepeatedCompositeFieldContainer[Member]
     rates: TaskRates
     restore_problem: str
+    set_aside: bool
     warnings: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, cluster_id: _Optional[str] = ..., leader_id: _Optional[int] = ..., epoch: _Optional[str] = ..., commit_index: _Optional[int] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ..., rates: _Optional[_Union[TaskRates, _Mapping]] = ..., restore_problem: _Optional[str] = ..., non_voters: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., configuration_index: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
+    def __init__(self, cluster_id: _Optional[str] = ..., leader_id: _Optional[int] = ..., epoch: _Optional[str] = ..., commit_index: _Optional[int] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ..., rates: _Optional[_Union[TaskRates, _Mapping]] = ..., restore_problem: _Optional[str] = ..., non_voters: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., configuration_index: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ..., set_aside: bool = ...) -> None: ...
+
+class IntroduceNodeRequest(_message.Message):
+    __slots__ = ["address", "node_id"]
+    ADDRESS_FIELD_NUMBER: _ClassVar[int]
+    NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    address: str
+    node_id: int
+    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ...) -> None: ...
+
+class IntroduceNodeResponse(_message.Message):
+    __slots__ = ["already_known"]
+    ALREADY_KNOWN_FIELD_NUMBER: _ClassVar[int]
+    already_known: bool
+    def __init__(self, already_known: bool = ...) -> None: ...
 
 class Member(_message.Message):
-    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "feature_level", "membership", "node_id", "prepared_index", "reachable", "relay_id", "role", "version"]
+    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "feature_level", "membership", "node_id", "prepared_index", "reachable", "relay_id", "role", "unfit", "version"]
     ADDRESS_FIELD_NUMBER: _ClassVar[int]
     CLOCK_ERROR_FIELD_NUMBER: _ClassVar[int]
     CLOCK_OFFSET_FIELD_NUMBER: _ClassVar[int]
@@ -120,6 +138,7 @@ class Member(_message.Message):
     REACHABLE_FIELD_NUMBER: _ClassVar[int]
     RELAY_ID_FIELD_NUMBER: _ClassVar[int]
     ROLE_FIELD_NUMBER: _ClassVar[int]
+    UNFIT_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     address: str
     clock_error: _duration_pb2.Duration
@@ -133,14 +152,17 @@ class Member(_message.Message):
     reachable: bool
     relay_id: int
     role: MemberRole
+    unfit: str
     version: str
-    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., relay_id: _Optional[int] = ..., version: _Optional[str] = ..., feature_level: _Optional[int] = ..., membership: _Optional[_Union[Membership, str]] = ...) -> None: ...
+    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., relay_id: _Optional[int] = ..., version: _Optional[str] = ..., feature_level: _Optional[int] = ..., membership: _Optional[_Union[Membership, str]] = ..., unfit: _Optional[str] = ...) -> None: ...
 
 class RemoveMemberRequest(_message.Message):
-    __slots__ = ["node_id"]
+    __slots__ = ["node_id", "seen_configuration_index"]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    SEEN_CONFIGURATION_INDEX_FIELD_NUMBER: _ClassVar[int]
     node_id: int
-    def __init__(self, node_id: _Optional[int] = ...) -> None: ...
+    seen_configuration_index: int
+    def __init__(self, node_id: _Optional[int] = ..., seen_configuration_index: _Optional[int] = ...) -> None: ...
 
 class RemoveMemberResponse(_message.Message):
     __slots__ = ["index", "not_member", "voters"]
@@ -153,10 +175,12 @@ class RemoveMemberResponse(_message.Message):
     def __init__(self, not_member: bool = ..., index: _Optional[int] = ..., voters: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class ReplaceMemberRequest(_message.Message):
-    __slots__ = ["node_id"]
+    __slots__ = ["node_id", "seen_configuration_index"]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    SEEN_CONFIGURATION_INDEX_FIELD_NUMBER: _ClassVar[int]
     node_id: int
-    def __init__(self, node_id: _Optional[int] = ...) -> None: ...
+    seen_configuration_index: int
+    def __init__(self, node_id: _Optional[int] = ..., seen_configuration_index: _Optional[int] = ...) -> None: ...
 
 class ReplaceMemberResponse(_message.Message):
     __slots__ = ["already_member", "index"]

@@ -25,6 +25,11 @@ class ClusterServiceStub(object):
                 request_serializer=fila_dot_v1_dot_cluster__pb2.ReplaceMemberRequest.SerializeToString,
                 response_deserializer=fila_dot_v1_dot_cluster__pb2.ReplaceMemberResponse.FromString,
                 )
+        self.IntroduceNode = channel.unary_unary(
+                '/fila.v1.ClusterService/IntroduceNode',
+                request_serializer=fila_dot_v1_dot_cluster__pb2.IntroduceNodeRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_cluster__pb2.IntroduceNodeResponse.FromString,
+                )
         self.AddMember = channel.unary_unary(
                 '/fila.v1.ClusterService/AddMember',
                 request_serializer=fila_dot_v1_dot_cluster__pb2.AddMemberRequest.SerializeToString,
@@ -71,18 +76,32 @@ class ClusterServiceServicer(object):
     def ReplaceMember(self, request, context):
         """Lets a node vote again after its disk was wiped or replaced. Until then the node copies the log, but counts in no
         quorum. A majority of the other members must be up. Repeating the call does no harm. NOT_FOUND: no voter has this
-        id. FAILED_PRECONDITION: the leader can't reach the node; start it first.
+        id. FAILED_PRECONDITION: NODE_NOT_REACHABLE (start it first), NODE_SET_ASIDE or MEMBERS_CHANGED.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def IntroduceNode(self, request, context):
+        """Tells all nodes the address of a new node, or the new address of a known one, so that none has to restart. They
+        remember it until RemoveMember. The node must be running there. It then copies the data, and waits for AddMember or
+        ReplaceMember. Repeating the call does no harm. A refusal changes nothing, and its message says what to do.
+
+        FAILED_PRECONDITION: NODE_NOT_REACHABLE, NODE_REFUSED (its settings or data don't fit), NODE_ID_IN_USE,
+        TOO_MANY_NODES or UPGRADE_NEEDED.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AddMember(self, request, context):
-        """Makes a joining node a voter. The node must be running, have caught up, and be in the `peers` setting of the
-        voters. Repeating the call does no harm. A refusal changes nothing, and its message says what to do.
+        """Makes a joining node a voter. The node must be running and have caught up. The voters must know it, from
+        IntroduceNode or their `peers` setting. Repeating the call does no harm. A refusal changes nothing, and its message
+        says what to do.
 
-        NOT_FOUND (NO_SUCH_NODE): the leader's `peers` lack the node. FAILED_PRECONDITION: NODE_NOT_REACHABLE,
-        NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, MAJORITY_AT_RISK or UPGRADE_NEEDED.
+        NOT_FOUND (NO_SUCH_NODE): the leader does not know the node. FAILED_PRECONDITION: NODE_NOT_REACHABLE,
+        NODE_NOT_READY (it is catching up), NODE_NOT_LISTED, NODE_WIPED, NODE_SET_ASIDE, MAJORITY_AT_RISK, MEMBERS_CHANGED
+        or UPGRADE_NEEDED.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -93,7 +112,8 @@ class ClusterServiceServicer(object):
         it and delete its data. Repeating the call does no harm. A refusal changes nothing, and its message says what to
         do.
 
-        FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet) or UPGRADE_NEEDED.
+        FAILED_PRECONDITION: MAJORITY_AT_RISK, LAST_VOTER, NODE_NOT_READY (no other node can lead yet), MEMBERS_CHANGED or
+        UPGRADE_NEEDED.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -126,7 +146,7 @@ class ClusterServiceServicer(object):
         """Sends a copy of all queues, tasks, schedules and sets as they are at one moment, while the cluster goes on. It
         contains everything that was confirmed before the call. Write the data of all responses to a file, one after the
         other; `filad --restore` starts a cluster from it. RESOURCE_EXHAUSTED (OVERLOADED): this node is already sending
-        two.
+        two. FAILED_PRECONDITION: a restore is unfinished, or `local` is set and this node has no log.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -154,6 +174,11 @@ def add_ClusterServiceServicer_to_server(servicer, server):
                     servicer.ReplaceMember,
                     request_deserializer=fila_dot_v1_dot_cluster__pb2.ReplaceMemberRequest.FromString,
                     response_serializer=fila_dot_v1_dot_cluster__pb2.ReplaceMemberResponse.SerializeToString,
+            ),
+            'IntroduceNode': grpc.unary_unary_rpc_method_handler(
+                    servicer.IntroduceNode,
+                    request_deserializer=fila_dot_v1_dot_cluster__pb2.IntroduceNodeRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_cluster__pb2.IntroduceNodeResponse.SerializeToString,
             ),
             'AddMember': grpc.unary_unary_rpc_method_handler(
                     servicer.AddMember,
@@ -227,6 +252,23 @@ class ClusterService(object):
         return grpc.experimental.unary_unary(request, target, '/fila.v1.ClusterService/ReplaceMember',
             fila_dot_v1_dot_cluster__pb2.ReplaceMemberRequest.SerializeToString,
             fila_dot_v1_dot_cluster__pb2.ReplaceMemberResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def IntroduceNode(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.ClusterService/IntroduceNode',
+            fila_dot_v1_dot_cluster__pb2.IntroduceNodeRequest.SerializeToString,
+            fila_dot_v1_dot_cluster__pb2.IntroduceNodeResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 
