@@ -46,6 +46,10 @@ class HeartbeatMonitor {
     for (NodeId peer : peers) peers_[peer];
   }
 
+  // After Start, the new peer is suspected until it is heard.
+  void AddPeer(NodeId peer) { peers_[peer]; }
+  bool Knows(NodeId peer) const { return peers_.contains(peer); }
+
   // Starts the clock. Nobody is suspected until a timeout has passed.
   void Start(absl::Time now);
 

@@ -53,6 +53,9 @@ class RicartAgrawala {
   RicartAgrawala(NodeId self, std::vector<NodeId> peers, Permissions permissions)
       : self_(self), peers_(std::move(peers)), permissions_kind_(permissions) {}
 
+  // This node lacks the new peer's permission until it asks for it, or a new epoch begins.
+  void AddPeer(NodeId peer) { peers_.push_back(peer); }
+
   // Starts a new epoch and forgets everything. With kKept, its leader `owner` starts with all permissions: promising or
   // following an epoch gives the permission to its leader.
   void Begin(NodeId owner);

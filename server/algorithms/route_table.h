@@ -31,6 +31,7 @@ class RouteTable {
 
   // `others`: all nodes except this one.
   explicit RouteTable(const std::vector<NodeId>& others) : others_(others) {}
+  void AddPeer(NodeId peer) { others_.push_back(peer); }
 
   // The most hops that a message can need: through every node.
   uint32_t hops_max() const { return static_cast<uint32_t>(others_.size()); }

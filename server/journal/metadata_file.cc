@@ -82,6 +82,15 @@ storage::v1::NodeMetadata ToMessage(const Metadata& metadata, const JournalBase&
   for (const DiskClaim& claim : metadata.claims) WriteClaim(claim, message.add_claims());
   if (!metadata.voters.members.empty()) WriteVoters(metadata.voters, message.mutable_voters());
   message.set_removed(metadata.removed);
+  message.set_displaced(metadata.displaced);
+  message.set_may_have_forked(metadata.may_have_forked);
+  for (const KnownAddress& known : metadata.addresses) {
+    storage::v1::KnownAddress* stored = message.add_addresses();
+    stored->set_node_id(ToInt(known.id));
+    stored->set_address(known.address);
+    stored->set_version(known.version);
+    stored->set_setting(known.setting);
+  }
   return message;
 }
 
@@ -104,6 +113,11 @@ Metadata FromMessage(const storage::v1::NodeMetadata& message) {
   metadata.voters = ReadVoters(message.voters());
   metadata.resized = message.format_version() == kResizedFormat;
   metadata.removed = message.removed();
+  metadata.displaced = message.displaced();
+  metadata.may_have_forked = message.may_have_forked();
+  for (const storage::v1::KnownAddress& known : message.addresses()) {
+    metadata.addresses.push_back({NodeId{known.node_id()}, known.address(), known.version(), known.setting()});
+  }
   return metadata;
 }
 

@@ -47,6 +47,12 @@ void Replica::Impl::RunCandidacy() {
     // A replaced disk was put back.
     return Yield("disk_replaced");  // its next epoch would interrupt the election of the others
   }
+  if (const NodeId best = candidacy()->promises.Best(options_.id); !candidacy()->best && LacksCommitted(best)) {
+    Trace(absl::StrCat("promise_refused from=", ToInt(best), " reason=\"another history\""));
+    if (best == options_.id) return Yield("other_voters");
+    candidacy()->promises.Remove(best);
+    return RunCandidacy();
+  }
   ChooseLog();
   if (FirstMissing() != 0) return FetchMissing();
   Establish();
@@ -89,6 +95,7 @@ void Replica::Impl::NotePromiser(NodeId id, const peer::v1::Promise& promise) {
   if (promise.page() != 0) return;
   promiser.configuration = FromWire(promise.configuration());
   promiser.voters_index = promise.has_voters() ? std::optional(promise.voters().index()) : std::nullopt;
+  promiser.has_voters = promise.configuration().committed() || promiser.configuration.index > promise.voters().index();
   LearnVoters(promise.configuration().committed() ? promiser.configuration : ReadVoters(promise.voters()));
   const bool known = promise.time_known() && !promise.time_remembered();
   promiser.time = {.us = promise.time_us(), .at = now_.monotonic, .known = known};
@@ -105,7 +112,7 @@ void Replica::Impl::AddOwnPromise() {
     own.above.push_back({.hash = log_.At(index).hash, .faulty = log_.At(index).faulty});
   }
   candidacy()->promisers[options_.id] = {metadata_.incarnation, PromisedConfiguration(), voters_.committed().index,
-                                         OwnTime()};
+                                         OwnTime(), voters_.InLog()};
   candidacy()->promises.AddPage(options_.id, std::move(own), 0, 1);
 }
 
@@ -183,9 +190,14 @@ void Replica::Impl::ChooseLog() {
   candidacy()->best = best;
   candidacy()->give_up_at = now_.monotonic + 10 * options_.election_timeout;
   candidacy()->last_index = log.last_index;
+  // Rule 20: a sole voter knows that it has not committed its CONFIG. If the newcomer is lost, it never could.
+  const Configuration* pending = voters_.pending();
+  if (SoleVoter() && pending != nullptr && metadata_.voters.index < pending->index) {
+    candidacy()->last_index = pending->index - 1;
+  }
   // Logs accepted in the same epoch are prefixes of each other. Otherwise, only what is committed here is surely
   // shared.
-  const LogIndex base = log.accepted == accepted_ ? std::min(log.last_index, log_.last_index()) : commit_;
+  const LogIndex base = log.accepted == accepted_ ? std::min(candidacy()->last_index, log_.last_index()) : commit_;
   staging_ = Staging{
       .epoch = candidacy()->promises.epoch(), .base = base, .base_hash = log_.HashAt(base).value_or(0), .entries = {}};
 }

@@ -16,6 +16,7 @@ bool Replica::Impl::CountsAs(Member member) const {
 }
 
 bool Replica::Impl::MayPromise() const {
+  if (IsSetAside()) return false;
   // A promise must name the voters. But their entry can be damaged, or in a task state that can't be opened.
   if (log_.configurations().Committed(metadata_.configuration).index > voters_.committed().index) return false;
   if (admitted_by_ > voters_.committed().index) return true;
@@ -82,6 +83,9 @@ LogIndex Replica::Impl::Decide() {
 void Replica::Impl::UseDecisionWhenSynced() {
   if (!decision_position_ || disk_.synced_position() < *decision_position_) return;
   decision_position_.reset();
+  for (const NodeId id : IdsOf(voters_.committed().members)) {
+    if (metadata_.voters.index > voters_.committed().index && !metadata_.voters.HasId(id)) ForgetAddress(id);
+  }
   LearnVoters(metadata_.voters);
 }
 
@@ -93,7 +97,7 @@ bool Replica::Impl::TakesPart(NodeId peer) const {
 }
 
 bool Replica::Impl::Lists(NodeId node, NodeId other) const {
-  if (node == options_.id) return other == node || peers_.contains(other);
+  if (node == options_.id) return other == node || listed_.contains(other);
   const auto peer = peers_.find(node);
   if (peer == peers_.end() || !peer->second.heartbeat) return true;
   const auto& listed = peer->second.heartbeat->listed();

@@ -1,5 +1,6 @@
 #include "server/replica/configurations.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/invariant.h"
@@ -40,6 +41,16 @@ void Configurations::OnRepair(const Entry& entry) {
 
 const Configuration& Configurations::Committed(LogIndex commit) const {
   return newest().index <= commit || stack_.size() == 1 ? newest() : stack_[stack_.size() - 2];
+}
+
+LogIndex Configurations::LastChangeOf(NodeId id) const {
+  const auto disk_in = [id](const Configuration& configuration) {
+    const auto member = std::ranges::find(configuration.members, id, &Member::id);
+    return member == configuration.members.end() ? Incarnation{0} : member->incarnation;
+  };
+  size_t change = stack_.size() - 1;
+  while (change > 0 && disk_in(stack_[change - 1]) == disk_in(newest())) --change;
+  return stack_[change].index;
 }
 
 }  // namespace fila::replica

@@ -26,6 +26,9 @@ class Configurations {
   // The newest configuration that is committed, if the log is up to `commit`. One that has a successor always is
   // (rule 20). It has no members if its entry is damaged, or if it is in a task state that can't be opened.
   const Configuration& Committed(LogIndex commit) const;
+  // The index of the newest configuration that adds, removes or replaces the node. If that is no longer known, the
+  // index of the oldest one that is.
+  LogIndex LastChangeOf(NodeId id) const;
 
  private:
   std::vector<Configuration> stack_;  // by index; the oldest are dropped

@@ -34,6 +34,11 @@ Replica::Impl::Impl(Options options, Recovered recovered)
   disk_ = DiskTracker(StateOnceSynced());
   disk_at_start_ = OwnDisk();
   for (NodeId id : options_.OtherMembers()) peers_[id];
+  setting_ = options_.addresses;
+  for (NodeId id : options_.OtherMembers()) setting_.try_emplace(id);
+  listed_ = setting_;
+  NoteAgreement(setting_, &metadata_.addresses);
+  ListPeers();
   voters_.Learn(FormationOf(metadata_));
   voters_.Learn(metadata_.voters);
   voters_.Learn(log_.configurations().Committed(ConfigurationCommit()));
@@ -71,7 +76,7 @@ void Replica::Impl::Start() {
   // Rule 14: give a leader one timeout to be heard before starting an election.
   election_not_before_ = now_.monotonic + options_.heartbeat_timeout;
   progress_at_ = remembered_at_ = now_.monotonic;
-  if (options_.members.size() == 1) {
+  if (peers_.empty()) {
     FormIfAllBlank();
     election_not_before_ = now_.monotonic;
   }
@@ -96,9 +101,11 @@ void Replica::Impl::On(Drained&) {
   RememberWhenDue();
 }
 
-// Rules 0a, 1 and 19.
+// Rules 0a, 1, 19 and 21.
 void Replica::Impl::KeepInTouch() {
   FormIfAllBlank();
+  CheckDisplaced();
+  CheckForked();
   if (links_.ChooseRoutes()) heartbeat_at_ = now_.monotonic;
   if (now_.monotonic >= heartbeat_at_) SendHeartbeats(false);
   links_.DeliverMail();
@@ -162,6 +169,7 @@ void Replica::Impl::OnNewDisk(NodeId id) {
 void Replica::Impl::Receive(NodeId from, peer::v1::Envelope& envelope, Came came) {
   using Body = peer::v1::Envelope;
   if (!Formed() && envelope.body_case() != Body::kHeartbeat && envelope.body_case() != Body::kForm) return;
+  if (IgnoresAsOutdated(from, envelope)) return;
   NoteClaimIn(from, envelope, came);
   if (!TrustsOwnDisk(from, envelope)) return;
   if (envelope.body_case() != Body::kHeartbeat) NotePath(from, came);
@@ -233,6 +241,7 @@ void Replica::Impl::On(PeerConnected& event) {
   links_.OnConnected(event);
   peers_.at(event.peer).heartbeat.reset();  // it may be a new process, or have a new disk
   peers_.at(event.peer).on_stream.reset();
+  peers_.at(event.peer).answer.reset();
   calls_.OnPeerConnected();
   if (!started_) return;
   SendHeartbeat(event.peer, false);

@@ -6,6 +6,8 @@
 //   configuration.cc  rules 14, 20: learns who votes, and commits a change
 //   membership.cc     rules 14, 20: proposes to add, remove or replace a voter
 //   old_copy.cc       rule 14: notices that a disk is an older copy of itself
+//   set_aside.cc      rule 21: keeps a node with another history out of the cluster
+//   introductions.cc  rule 22: learns the addresses of new nodes
 //   heartbeats.cc     rule 1: heartbeats, links, quorum connectivity
 //   election.cc       rules 2-3: suspicion, Bully, prevote
 //   candidate.cc      rules 4-7: collects promises for an epoch, and adopts a log
@@ -20,6 +22,7 @@
 //   journal_reads.cc  reads entries that are no longer in memory
 //   handover.cc       rules 15-16: leadership moves to another node while all are up
 //   status.cc         what people and tests see
+//   advice.cc         what is wrong with the nodes, and what an operator should do
 //   links/            rule 19: sends messages to the other nodes; reports through LinkObserver
 //   calls/            client calls; they use this class through Protocol
 //
@@ -49,6 +52,7 @@
 #include "server/algorithms/preemption_limit.h"
 #include "server/algorithms/prevote.h"
 #include "server/algorithms/two_phase_commit.h"
+#include "server/replica/address_book.h"
 #include "server/replica/apply_window.h"
 #include "server/replica/calls/client_calls.h"
 #include "server/replica/core_state.h"
@@ -78,7 +82,6 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void On(PeerConnected& event);
   void On(PeerDisconnected& event);
   void On(PeerRefusedConnection& event);
-  void On(PeerAnswered&) {}
   void On(DiskSpace& event) { disk_low_ = event.low; }
   // Acts on everything that happened since the last Drained.
   void On(Drained&);
@@ -179,6 +182,8 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   bool ReachesDirectly(NodeId node, NodeId other) const;
   NodeFacts FactsOf(NodeId id, const storage::v1::ChangeMember& change) const;
   bool HandOverToLeave();
+  // Whether the node was added, removed or replaced after the configuration at `seen`.
+  bool ChangedSince(NodeId id, LogIndex seen) const;
   // Proposes that the node votes with `disk` or, without one, no longer votes.
   LogPosition ProposeConfig(NodeId id, std::optional<Incarnation> disk);
 
@@ -191,6 +196,34 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void CheckClaims(NodeId from, const peer::v1::Heartbeat& heartbeat);
   void RenewIncarnation();
   void UseIncarnationWhenSynced();
+
+  // set_aside.cc
+  bool IsSetAside() const;
+  void On(PeerAnswered& event);
+  bool IsOfOtherCluster(const Peer& peer) const;
+  // Whether the peer belongs to another cluster, in which this node's id is that of a voter.
+  bool ClaimsOwnId(const Peer& peer) const;
+  bool MajorityClaimsOwnId() const;
+  void CheckDisplaced();
+  void CheckForked();
+  bool HasForgottenVoters(const peer::v1::Heartbeat& heartbeat) const;
+  // Whether the message must be dropped, because its sender takes itself for the sole voter, which it no longer is.
+  bool IgnoresAsOutdated(NodeId from, const peer::v1::Envelope& envelope);
+  // Whether the log that node `id` has promised this nominee is known to lack a committed entry.
+  bool LacksCommitted(NodeId id) const;
+  // No leader may replace the log up to here. A sole voter has committed all of its own.
+  LogIndex KeptThrough() const { return metadata_.may_have_forked ? log_.last_index() : commit_; }
+
+  // introductions.cc
+  storage::v1::ConfigurationStatus Introduce(const storage::v1::ChangeMember& change);
+  void ForgetAddress(NodeId id);
+  void SetAddress(NodeId id, const std::string& address);
+  void NoteAddress(const KnownAddress& known);
+  void ListPeers();
+  // Sorted, and with this node's own.
+  std::vector<NodeId> ListedIds() const;
+  void AddAddresses(peer::v1::Heartbeat* heartbeat) const;
+  void NoteAddresses(const peer::v1::Heartbeat& heartbeat);
 
   // heartbeats.cc
   bool QuorumConnected() const;
@@ -401,7 +434,16 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void DescribeSelf(const Now& now, v1::Member* member) const;
   void DescribePeer(NodeId id, const Now& now, v1::Member* member) const;
   v1::Membership MembershipOf(NodeId id, const Now& now) const;
+  // The leader that this node's clients can use; kNoNode if there is none.
+  NodeId ServingLeader() const;
+
+  // advice.cc
+  std::string WipedCondition(NodeId id, bool old_copy) const;
+  std::string OwnCondition() const;
+  std::string ConditionOf(NodeId id) const;
+  std::string ConditionWithoutLink(NodeId id) const;
   void AddWarnings(v1::GetClusterStatusResponse* status) const;
+  void WarnOfOpenNodes(v1::GetClusterStatusResponse* status) const;
 
   StepContext step_;
   const Options& options_ = step_.options;
@@ -452,8 +494,10 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   // Time, peers, elections.
   ClusterClock clock_;
   CristianClock cristian_;
-  Epoch cristian_epoch_;  // of the leader that it asks
-  std::map<NodeId, Peer> peers_;
+  Epoch cristian_epoch_;          // of the leader that it asks
+  Addresses setting_;             // `peers`
+  Addresses listed_;              // the same with what operators have introduced
+  std::map<NodeId, Peer> peers_;  // all that this process has ever listed
   absl::Time heartbeat_at_ = absl::InfinitePast();
   BullyElection bully_;
   absl::Time election_not_before_ = absl::InfinitePast();

@@ -47,6 +47,9 @@ struct Peer {
   std::optional<PeerProcess> on_stream;  // at the other end of the direct stream
   bool claims_checked = false;           // it has said what it knows about this node's disk
   bool joining_traced = false;
+  std::optional<PeerAnswered> answer;  // while there is no stream to it
+  bool outdated = false;               // it takes itself for the sole voter, which it no longer is
+  absl::Time set_aside_at;             // since when its heartbeats say that it is set aside
   // Only used while this node leads:
   Flow flow = Flow::kProbe;
   LogIndex next = 0;             // the next entry to send
@@ -54,7 +57,7 @@ struct Peer {
   LogIndex sent_commit = 0;
   PrepareTimer timer;
   absl::Time handover_failed_at = absl::InfinitePast();
-  bool other_history = false;      // it reported a log with another history (traced once)
+  bool other_history = false;      // it has a log with another history (traced once)
   std::optional<uint64_t> read;    // the ReadLog that its SYNC waits for
   LogIndex unreadable = 0;         // the last entry it asked for that is damaged here
   LogIndex known_commit = 0;       // the last commit index that its current disk reported
@@ -89,6 +92,7 @@ struct Promiser {
   Configuration configuration;
   std::optional<LogIndex> voters_index;  // of the newest one that it knew to be committed; unset before version 0.3.0
   ReportedTime time;
+  bool has_voters = false;  // its log has the CONFIG at voters_index
 };
 
 // The roles of a node. It has one at a time.

@@ -51,7 +51,8 @@ void Replica::Impl::RepairState() {
   std::vector<std::tuple<bool, bool, NodeId>> sources;  // the best is first
   for (const auto& [id, peer] : peers_) {
     if (!links_.IsNeighbour(id) || !peer.heartbeat || (peer.heartbeat->state_damaged() && !state_unusable_)) continue;
-    if (peer.heartbeat->applied() < std::max<LogIndex>(to_apply_.last_given(), 1)) continue;
+    if (peer.heartbeat->set_aside() || peer.heartbeat->applied() < std::max<LogIndex>(to_apply_.last_given(), 1))
+      continue;
     sources.emplace_back(peer.heartbeat->state_damaged(), !leader() || leader()->epoch.node != id, id);
   }
   if (sources.empty()) return;

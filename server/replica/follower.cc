@@ -107,14 +107,14 @@ void Replica::Impl::AskForSync() {
   peer::v1::SyncRequest& request = *envelope.mutable_sync_request();
   ToWire(leader()->epoch, request.mutable_epoch());
   ToWire(accepted_, request.mutable_accepted());
-  LogIndex base = commit_;
-  std::optional<uint64_t> hash = log_.HashAt(commit_);
+  LogIndex base = KeptThrough();
+  std::optional<uint64_t> hash = log_.HashAt(base);
   if (accepted_ == leader()->epoch) {
     base = log_.last_index();
     hash = log_.last_hash();
     request.set_stage_base(base);
   } else {
-    request.set_stage_base(commit_);
+    request.set_stage_base(base);
     if (staging_ && staging_->epoch == leader()->epoch) {
       base = staging_->last_index();
       hash = staging_->last_hash();

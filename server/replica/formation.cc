@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/save_first.h"
 #include "common/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/wire.h"
@@ -10,6 +11,14 @@
 namespace fila::replica {
 
 std::string Replica::Impl::WhyNoFormation() const {
+  for (const auto& [id, peer] : peers_) {
+    const bool formed = Reachable(id) && peer.heartbeat && peer.heartbeat->role() != peer::v1::ROLE_BLANK;
+    if (!options_.awaits_restore || !formed || peer.heartbeat->leader() != 0) continue;
+    if (Incarnation{peer.heartbeat->admitted()} == metadata_.incarnation) continue;  // its FORM is on the way
+    return absl::StrCat("the restore waits for node ", ToInt(id),
+                        ", which still belongs to the old cluster: ", "stop it, ", kSaveThenEmpty,
+                        ", and start it with --restore");
+  }
   for (const auto& [id, peer] : peers_) {
     if (!peer.heartbeat || peer.heartbeat->role() != peer::v1::ROLE_BLANK || peer.heartbeat->listed().empty()) continue;
     std::vector<NodeId> listed;
@@ -57,9 +66,14 @@ void Replica::Impl::OnForm(NodeId from, const peer::v1::Form& form) {
   for (const auto& member : form.members()) {
     members.push_back({NodeId{member.node_id()}, Incarnation{member.incarnation()}});
   }
+  // A cluster without a leader may be the one that the backup is to replace. A new disk can't help it anyway.
+  const auto& heartbeat = peers_.at(from).heartbeat;
+  const bool led = heartbeat && heartbeat->leader() != 0;
+  const bool waits = options_.awaits_restore && !step_.Planted(PlantedBug::kRestoreJoinsAnyCluster);
+  if (waits && !led && std::ranges::count(members, Self()) == 0) return;
   JoinCluster(form.cluster_id(), std::move(members));
   // The founders may no longer be the voters.
-  if (const auto& heartbeat = peers_.at(from).heartbeat) LearnVoters(ReadVoters(heartbeat->voters()));
+  if (heartbeat) LearnVoters(ReadVoters(heartbeat->voters()));
   if (SelfIsMember()) return Trace(absl::StrCat("cluster_joined cluster_id=", metadata_.cluster_id));
   // It copies the log but counts in no quorum. If the cluster has another incarnation of this node, its disk was wiped.
   Trace(absl::StrCat(voters_.HasId(options_.id) ? "wiped_node" : "node_joining", " cluster_id=", metadata_.cluster_id,

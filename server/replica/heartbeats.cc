@@ -73,7 +73,7 @@ void Replica::Impl::SendHeartbeat(NodeId to, bool answer_now) {
     reach.set_node(ToInt(node));
     reach.set_hops(hops);
   }
-  heartbeat.set_leader(leader() && leader()->serving ? ToInt(leader()->epoch.node) : 0);
+  heartbeat.set_leader(ToInt(ServingLeader()));
   if (Leading()) {
     heartbeat.set_cluster_time_us(clock_.At(now_.monotonic));
     peer.sent_commit = heartbeat.commit();
@@ -97,7 +97,10 @@ void Replica::Impl::SendHeartbeat(NodeId to, bool answer_now) {
 }
 
 void Replica::Impl::AddMembership(NodeId to, peer::v1::Heartbeat* heartbeat) const {
-  for (const NodeId id : options_.members) heartbeat->add_listed(ToInt(id));
+  for (const NodeId id : ListedIds()) heartbeat->add_listed(ToInt(id));
+  AddAddresses(heartbeat);
+  heartbeat->set_set_aside(IsSetAside());
+  heartbeat->set_checks_callers(options_.checks_callers);
   heartbeat->set_removed(metadata_.removed);
   const Configuration& voters = voters_.committed();
   if (voters.index > 0 && !step_.Planted(PlantedBug::kHeartbeatLacksVoters))
@@ -108,6 +111,7 @@ void Replica::Impl::AddMembership(NodeId to, peer::v1::Heartbeat* heartbeat) con
 }
 
 void Replica::Impl::NoteMembership(NodeId from, const peer::v1::Heartbeat& heartbeat) {
+  NoteAddresses(heartbeat);
   if (heartbeat.voters().index() > voters_.committed().index) LearnVoters(ReadVoters(heartbeat.voters()));
   if (Incarnation{heartbeat.admitted()} == metadata_.incarnation) {
     admitted_by_ = std::max<LogIndex>(admitted_by_, heartbeat.configuration());
@@ -136,15 +140,16 @@ void Replica::Impl::OnHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbea
   if (heartbeat.old_copy() && !(peer.heartbeat && peer.heartbeat->old_copy()) && !IsMember(from, links_.disk(from))) {
     Trace(absl::StrCat("peer_has_old_copy node=", ToInt(from), " counted=false"));
   }
+  if (heartbeat.set_aside() && !(peer.heartbeat && peer.heartbeat->set_aside())) peer.set_aside_at = now_.monotonic;
   peer.heartbeat = heartbeat;
   peer.apply_version = std::max(heartbeat.apply_version(), queue::kApplyVersionOldest);
   peer.version = heartbeat.version().empty() ? kUnreportedVersion : heartbeat.version();
   peer.feature_level = heartbeat.feature_level();
-  if (heartbeat.commit() > 0) peer.known_commit = heartbeat.commit();
+  if (heartbeat.commit() > 0 && !heartbeat.set_aside()) peer.known_commit = heartbeat.commit();
   links_.Learn(from, heartbeat, beat);
   if (heartbeat.answer_now()) SendHeartbeat(from, false);
   if (heartbeat.role() == peer::v1::ROLE_BLANK) {
-    if (disk_.state().formed) {
+    if (disk_.state().formed && !IsSetAside()) {
       peer::v1::Envelope envelope;
       ToWire(metadata_, envelope.mutable_form());
       Send(from, std::move(envelope));

@@ -193,6 +193,7 @@ void Replica::Impl::ServeSync(NodeId to, LogIndex stage_base, LogIndex base, uin
   if (base > log_.last_index()) return;
   const std::optional<uint64_t> own = log_.HashAt(base);
   if (own && *own != base_hash) {
+    if (std::exchange(peer.other_history, true)) return;
     Trace(absl::StrCat("sync_request_refused from=", ToInt(to), " base=", base, " reason=\"another history\""));
     return;
   }

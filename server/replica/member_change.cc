@@ -40,6 +40,7 @@ ConfigurationOutcome JudgeNewVoters(const std::vector<NodeFacts>& voters) {
 }  // namespace
 
 ConfigurationOutcome JudgeAddition(const std::vector<NodeFacts>& voters, const NodeFacts& node) {
+  if (node.set_aside) return Verdict(storage::v1::CONFIGURATION_STATUS_SET_ASIDE);
   if (std::ranges::count(voters, node.id, &NodeFacts::id) > 0) {
     return Verdict(node.linked && !node.counts ? storage::v1::CONFIGURATION_STATUS_WIPED
                                                : storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER);

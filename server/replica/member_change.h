@@ -20,6 +20,7 @@ struct NodeFacts {
   bool ready = false;      // it is within handover_lag, and its disk and store are sound
   bool upgraded = false;   // it is known to have rule 20
   bool acquainted = true;  // it has a direct link to the node to add
+  bool set_aside = false;  // its data has another history
 };
 
 // Each returns CONFIGURATION_STATUS_POSSIBLE, or why nothing is to be done. `voters` include the leader.

@@ -31,9 +31,18 @@ std::variant<NotYet, CallOutcome, LogPosition> Replica::Impl::ReplaceMember(cons
   if (!MayProposeConfig()) return NotYet{};
   if (!voters_.HasId(id)) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NOT_MEMBER);
   if (!links_.monitor().LinkUp(id, now_.monotonic) || !peer->second.heartbeat) {
-    return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE);
+    return OutcomeOf(IsOfOtherCluster(peer->second) ? storage::v1::CONFIGURATION_STATUS_SET_ASIDE
+                                                    : storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE);
   }
   if (IsMember(id, links_.disk(id))) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER);
+  if (replace.has_seen_index() && ChangedSince(id, replace.seen_index())) {
+    return OutcomeOf(storage::v1::CONFIGURATION_STATUS_LATE_COPY);
+  }
+  if (peer->second.heartbeat->set_aside()) {
+    // Rule 21: that ends as soon as its log turns out to match.
+    if (now_.monotonic < peer->second.set_aside_at + 4 * options_.prepare_timeout) return NotYet{};
+    return OutcomeOf(storage::v1::CONFIGURATION_STATUS_SET_ASIDE);
+  }
   if (!CanSpareOne(voters_)) return NotYet{};  // this node has lost its quorum, and will step down
   return ProposeConfig(id, links_.disk(id));
 }
@@ -44,7 +53,7 @@ void Replica::Impl::ReadmitWiped() {
   for (const auto& [id, peer] : peers_) {
     const bool formed = peer.heartbeat && peer.heartbeat->role() != peer::v1::ROLE_BLANK;
     const bool wiped = voters_.HasId(id) && !IsMember(id, links_.disk(id));
-    if (!formed || !wiped || !links_.monitor().LinkUp(id, now_.monotonic)) continue;
+    if (!formed || !wiped || peer.heartbeat->set_aside() || !links_.monitor().LinkUp(id, now_.monotonic)) continue;
     ProposeConfig(id, links_.disk(id));
     return;
   }
@@ -53,8 +62,12 @@ void Replica::Impl::ReadmitWiped() {
 std::variant<NotYet, CallOutcome, LogPosition> Replica::Impl::ChangeMember(const std::string& wish) {
   storage::v1::ChangeMember change;
   if (!change.ParseFromString(wish)) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NO_SUCH_NODE);
+  if (!change.address().empty()) return OutcomeOf(Introduce(change));
   if (!MayProposeConfig()) return NotYet{};
   const NodeId id{change.node_id()};
+  const bool late = change.has_seen_index() && ChangedSince(id, change.seen_index());
+  if (late && change.remove() == voters_.HasId(id)) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_LATE_COPY);
+  if (!late && change.remove() && !voters_.HasId(id)) ForgetAddress(id);
   std::vector<NodeFacts> voters;
   for (const Member& voter : voters_.committed().members) voters.push_back(FactsOf(voter.id, change));
   CallOutcome outcome;
@@ -70,6 +83,10 @@ std::variant<NotYet, CallOutcome, LogPosition> Replica::Impl::ChangeMember(const
   if (now_.monotonic < leadership()->since + options_.heartbeat_timeout) return NotYet{};
   for (const NodeFacts& voter : voters) verdict.add_voters(ToInt(voter.id));
   return outcome;
+}
+
+bool Replica::Impl::ChangedSince(NodeId id, LogIndex seen) const {
+  return log_.configurations().LastChangeOf(id) > seen && !step_.Planted(PlantedBug::kLateChangeCounts);
 }
 
 // A relay would hide a wrong address until the node that relays fails.
@@ -95,12 +112,14 @@ NodeFacts Replica::Impl::FactsOf(NodeId id, const storage::v1::ChangeMember& cha
   }
   if (id == options_.id || !facts.listed) return facts;
   const Peer& peer = peers_.at(id);
+  facts.set_aside = IsOfOtherCluster(peer);
   if (!peer.version.empty()) facts.upgraded = peer.apply_version >= queue::kApplyVersionOfMemberChanges;
   if (!peer.heartbeat || !Reachable(id) || !links_.monitor().LinkUp(id, now_.monotonic)) return facts;
   const peer::v1::Heartbeat& heartbeat = *peer.heartbeat;
   const Limits& limits = options_.limits;
   const LogIndex prepared = PreparedBy(id);
   facts.linked = true;
+  facts.set_aside = heartbeat.set_aside();
   facts.counts = Counts(id);
   facts.keeps_up = prepared >= leadership()->barrier && prepared + limits.returning_lag >= commit_ &&
                    !heartbeat.leaving() && !heartbeat.state_damaged();

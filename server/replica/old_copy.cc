@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/disk_claim_proto.h"
+#include "common/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/disk_claims.h"
 #include "server/replica/wire.h"
@@ -81,6 +82,12 @@ bool Replica::Impl::TrustsOwnDisk(NodeId from, const peer::v1::Envelope& envelop
 void Replica::Impl::CheckClaims(NodeId from, const peer::v1::Heartbeat& heartbeat) {
   peers_.at(from).claims_checked = true;
   if (step_.Planted(PlantedBug::kOldCopyCounts)) return;
+  if (HasForgottenVoters(heartbeat)) {
+    Trace(absl::StrCat("old_copy witness=", ToInt(from), " configuration=", voters_.committed().index,
+                       " had_configuration=", heartbeat.voters().index(), " counted=false"));
+    RenewIncarnation();
+    return LearnVoters(ReadVoters(heartbeat.voters()));
+  }
   for (const storage::v1::DiskClaim& message : heartbeat.claims()) {
     const DiskClaim claim = ReadClaim(message);
     if (claim.member.incarnation != metadata_.incarnation) continue;
@@ -98,6 +105,7 @@ void Replica::Impl::RenewIncarnation() {
   StepDown("old_copy");
   promise_owed_.reset();
   admitted_by_ = 0;
+  if (SoleVoter() && !step_.Planted(PlantedBug::kOtherHistoryCounts)) metadata_.may_have_forked = true;
   metadata_.first_incarnation = metadata_.JournalIncarnation();
   // The time differs even if this process was taken back.
   const auto time = static_cast<uint64_t>(absl::ToUnixNanos(now_.wall));

@@ -67,6 +67,7 @@ void Replica::Impl::BeginCopy(NodeId leader) {
 }
 
 void Replica::Impl::BeginCopyFrom(NodeId source) {
+  if (metadata_.may_have_forked) return;  // rule 21: the copy could replace tasks that only this node has
   copy_ = StateCopy{.request = ++last_copy_, .source = source, .copy = std::nullopt};
   out_.copy.push_back({.request = copy_->request, .source = source});
   Trace(absl::StrCat("state_copy_start source=", ToInt(source), " last_index=", log_.last_index()));

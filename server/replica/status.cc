@@ -2,12 +2,10 @@
 #include <algorithm>
 #include <set>
 
-#include "absl/strings/str_cat.h"
 #include "common/proto_time.h"
 #include "common/version.h"
 #include "common/voters_proto.h"
 #include "server/replica/core.h"
-#include "server/replica/damaged_state.h"
 #include "server/replica/wire.h"
 
 namespace fila::replica {
@@ -18,12 +16,11 @@ void SetClock(absl::Duration offset, absl::Duration error, v1::Member* member) {
   *member->mutable_clock_error() = ToProto(error);
 }
 
-std::string WipedCondition(NodeId id, bool old_copy) {
-  return absl::StrCat("wiped: ", old_copy ? "came back with an older copy of its data, and " : "",
-                      "can't vote until you run `fila cluster replace-member --node ", ToInt(id), "`");
-}
-
 }  // namespace
+
+NodeId Replica::Impl::ServingLeader() const {
+  return leader() && leader()->serving && !IsSetAside() ? leader()->epoch.node : kNoNode;
+}
 
 View Replica::Impl::view() const {
   View view;
@@ -32,8 +29,9 @@ View Replica::Impl::view() const {
               : Serving()                ? v1::MEMBER_ROLE_LEADER
               : candidacy() || Leading() ? v1::MEMBER_ROLE_CANDIDATE
                                          : v1::MEMBER_ROLE_FOLLOWER;
-  if (leader() && leader()->serving) {
-    view.leader = leader()->epoch.node;
+  view.set_aside = IsSetAside();
+  view.leader = ServingLeader();
+  if (view.leader != kNoNode) {
     view.leader_address =
         view.leader == options_.id ? options_.advertised_address : links_.advertised_address(view.leader);
   }
@@ -71,7 +69,7 @@ View Replica::Impl::view() const {
 }
 
 Standing Replica::Impl::standing() const {
-  return {.leader = leader() ? std::optional(*leader()) : std::nullopt,
+  return {.leader = leader() && !IsSetAside() ? std::optional(*leader()) : std::nullopt,
           .leads = Leading(),
           .admits = Admitting(),
           .commit = commit_,
@@ -82,12 +80,16 @@ Standing Replica::Impl::standing() const {
 v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const {
   v1::GetClusterStatusResponse status;
   status.set_cluster_id(metadata_.cluster_id);
-  status.set_leader_id(leader() && leader()->serving ? ToInt(leader()->epoch.node) : 0);
+  status.set_leader_id(ToInt(ServingLeader()));
+  status.set_set_aside(IsSetAside());
   status.set_epoch(ToString(leader() ? leader()->epoch : metadata_.promised));
   status.set_commit_index(commit_);
   status.set_node_id(ToInt(options_.id));
   status.set_configuration_index(voters_.committed().index);
-  std::set<NodeId> ids(options_.members.begin(), options_.members.end());
+  std::set<NodeId> ids = {options_.id};
+  for (const auto& [id, peer] : peers_) {
+    if (listed_.contains(id) || Reachable(id)) ids.insert(id);
+  }
   for (const Member& voter : voters_.committed().members) ids.insert(voter.id);
   for (const NodeId id : ids) {
     v1::Member* member = !Formed() || voters_.HasId(id) ? status.add_members() : status.add_non_voters();
@@ -109,11 +111,7 @@ void Replica::Impl::DescribeSelf(const Now& now, v1::Member* member) const {
   member->set_prepared_index(disk_.state().last_index);
   member->set_committed_index(commit_);
   if (const std::optional<ClockOffset> clock = WallClockOffset(now)) SetClock(clock->offset, clock->error, member);
-  if (voters_.HasId(options_.id) && !SelfIsMember())
-    member->set_condition(WipedCondition(options_.id, metadata_.WasOldCopy()));
-  if (disk_low_) member->set_condition("disk low");
-  if (!faulty_.empty()) member->set_condition(absl::StrCat(faulty_.size(), " damaged log entries"));
-  if (state_damaged_) member->set_condition(kStoreDamagedCondition);
+  member->set_condition(OwnCondition());
 }
 
 void Replica::Impl::DescribePeer(NodeId id, const Now& now, v1::Member* member) const {
@@ -124,7 +122,7 @@ void Replica::Impl::DescribePeer(NodeId id, const Now& now, v1::Member* member) 
   member->set_reachable(links_.monitor().LinkUp(id, now.monotonic));
   if (member->reachable()) member->set_relay_id(ToInt(links_.RelayTo(id)));
   // The last heartbeat of a node that is gone no longer says what it is doing.
-  if (!peer.heartbeat || !Reachable(id)) return;
+  if (!peer.heartbeat || !Reachable(id)) return member->set_condition(ConditionWithoutLink(id));
   const bool wiped = voters_.HasId(id) && !IsMember(id, links_.disk(id));
   switch (peer.heartbeat->role()) {
     case peer::v1::ROLE_LEADER:
@@ -140,13 +138,9 @@ void Replica::Impl::DescribePeer(NodeId id, const Now& now, v1::Member* member) 
       member->set_role(v1::MEMBER_ROLE_BLANK);
       break;
   }
-  if (Formed() && !voters_.HasId(id)) member->set_role(v1::MEMBER_ROLE_BLANK);
-  if (wiped) {
-    member->set_role(v1::MEMBER_ROLE_BLANK);
-    member->set_condition(WipedCondition(id, peer.heartbeat->old_copy()));
-  }
-  if (peer.heartbeat->disk_low()) member->set_condition("disk low");
-  if (peer.heartbeat->state_damaged()) member->set_condition(kStoreDamagedCondition);
+  if (wiped || (Formed() && !voters_.HasId(id))) member->set_role(v1::MEMBER_ROLE_BLANK);
+  member->set_condition(ConditionOf(id));
+  if (peer.heartbeat->set_aside()) return;  // its indexes are those of another log
   member->set_prepared_index(peer.heartbeat->last_index());
   member->set_committed_index(peer.heartbeat->commit());
   if (peer.heartbeat->has_clock_offset_us()) {
@@ -164,27 +158,6 @@ v1::Membership Replica::Impl::MembershipOf(NodeId id, const Now& now) const {
   // It may not have heard of its removal yet.
   const Configuration believed = heartbeat->has_voters() ? ReadVoters(heartbeat->voters()) : FormationOf(metadata_);
   return heartbeat->removed() || believed.Has({id, links_.disk(id)}) ? v1::MEMBERSHIP_REMOVED : v1::MEMBERSHIP_JOINING;
-}
-
-void Replica::Impl::AddWarnings(v1::GetClusterStatusResponse* status) const {
-  if (!Formed()) {
-    if (!formation_problem_.empty()) status->add_warnings(formation_problem_);
-    return;
-  }
-  if (voters_.size() % 2 == 0) {
-    status->add_warnings(absl::StrCat("the number of voters is even: ", voters_.size(), " voters are no safer than ",
-                                      voters_.size() - 1, ". Add or remove one"));
-  }
-  const std::vector<NodeId> voters = IdsOf(voters_.committed().members);
-  for (const NodeId id : options_.members) {
-    if (id != options_.id && (!voters_.HasId(id) || !Reachable(id))) continue;
-    std::vector<NodeId> missing = voters;
-    std::erase_if(missing, [&](NodeId voter) { return Lists(id, voter); });
-    if (missing.empty()) continue;
-    status->add_warnings(absl::StrCat("the `peers` of node ", ToInt(id), " lack ",
-                                      missing.size() == 1 ? "voter " : "voters ", JoinIds(missing),
-                                      ": complete the list, and restart node ", ToInt(id)));
-  }
 }
 
 }  // namespace fila::replica

@@ -50,8 +50,7 @@ void ClientCalls::On(SubmitRead& event) {
 
 void ClientCalls::On(SubmitTransfer& event) {
   step_.lamport.Observe(event.lamport);
-  const auto& members = options_.members;
-  if (event.target != kNoNode && std::find(members.begin(), members.end(), event.target) == members.end()) {
+  if (event.target != kNoNode && event.target != options_.id && !protocol_.monitor().Knows(event.target)) {
     return step_.Reply(event.ticket, Ended(CallEnd::kNoSuchNode));
   }
   Call call{.id = event.ticket, .request = TransferCall{.to = event.target}};

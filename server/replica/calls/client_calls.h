@@ -69,6 +69,7 @@ class ClientCalls {
   void ForwardAgain();
   // The leader's messages now come through a relay, so answers may have been lost on the way before.
   void OnAnswersLost() { answers_lost_until_ = forward_check_at_ = now_.monotonic; }
+  void AddPeer(NodeId peer) { section_.AddPeer(peer); }
   void OnPeerConnected() { ask_at_ = now_.monotonic; }
   // `origin` can't be reached. It will send its calls again.
   void DropCallsOf(NodeId origin);

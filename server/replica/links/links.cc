@@ -19,6 +19,12 @@ Links::Links(StepContext* step, LinkObserver* observer, Incarnation disk)
   for (const NodeId peer : options_.OtherMembers()) links_[peer];
 }
 
+void Links::AddPeer(NodeId peer) {
+  links_[peer];
+  monitor_.AddPeer(peer);
+  routes_.AddPeer(peer);
+}
+
 void Links::On(PeerMessage& event) {
   const NodeId from{event.envelope.source()};
   if (links_.count(from) == 0) return;

@@ -48,6 +48,8 @@ class Links {
   const HeartbeatMonitor& monitor() const { return monitor_; }
 
   void set_own_disk(Incarnation disk) { disk_ = disk; }
+  // Rule 22. The peer must be new.
+  void AddPeer(NodeId peer);
 
   void On(PeerMessage& event);
   void OnConnected(const PeerConnected& event);

@@ -1,0 +1,106 @@
+// What is wrong with the nodes, and what an operator should do about it. tests/operating/mistakes_test.py follows
+// this advice.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "common/save_first.h"
+#include "server/replica/core.h"
+#include "server/replica/damaged_state.h"
+
+namespace fila::replica {
+namespace {
+
+std::string SetAsideCondition(const char* why) {
+  return absl::StrCat("set aside: ", why, ". Stop it, ", kSaveThenEmpty, ", and start it again");
+}
+
+constexpr char kForkedData[] = "its data is from the time when it was the only voter";
+
+}  // namespace
+
+// Only a majority of the other voters can let a new disk vote.
+std::string Replica::Impl::WipedCondition(NodeId id, bool old_copy) const {
+  const auto may_be_intact = [this](Member voter) {
+    if (voter.id == options_.id) return voter == Self();
+    return !peers_.contains(voter.id) || !Reachable(voter.id) || !peers_.at(voter.id).heartbeat ||
+           links_.disk(voter.id) == voter.incarnation;
+  };
+  const auto intact = static_cast<size_t>(std::ranges::count_if(voters_.committed().members, may_be_intact));
+  return absl::StrCat(
+      "wiped: ", old_copy ? "came back with an older copy of its data, and " : "",
+      leader() || intact >= voters_.quorum()
+          ? absl::StrCat("can't vote until you run `fila cluster replace-member --node ", ToInt(id), "`")
+          : "can't vote, and too few voters are left to let it");
+}
+
+std::string Replica::Impl::OwnCondition() const {
+  if (metadata_.displaced) return SetAsideCondition("its data belongs to another cluster than that of its `peers`");
+  if (IsSetAside()) return SetAsideCondition(kForkedData);
+  if (state_damaged_) return kStoreDamagedCondition;
+  if (!faulty_.empty()) return absl::StrCat(faulty_.size(), " damaged log entries");
+  if (disk_low_) return "disk low";
+  return voters_.HasId(options_.id) && !SelfIsMember() ? WipedCondition(options_.id, metadata_.WasOldCopy()) : "";
+}
+
+std::string Replica::Impl::ConditionOf(NodeId id) const {
+  const peer::v1::Heartbeat& heartbeat = *peers_.at(id).heartbeat;
+  if (heartbeat.set_aside()) return SetAsideCondition(kForkedData);
+  if (heartbeat.state_damaged()) return kStoreDamagedCondition;
+  if (heartbeat.disk_low()) return "disk low";
+  return voters_.HasId(id) && !IsMember(id, links_.disk(id)) ? WipedCondition(id, heartbeat.old_copy()) : "";
+}
+
+// This node can be the wrong one, and must then not advise emptying the others.
+std::string Replica::Impl::ConditionWithoutLink(NodeId id) const {
+  const Peer& peer = peers_.at(id);
+  if (!peer.answer || Reachable(id)) return "";
+  if (!peer.answer->refusal.empty()) return !Formed() || SelfIsMember() ? peer.answer->refusal : "";
+  if (!IsOfOtherCluster(peer)) return "";
+  if (ClaimsOwnId(peer) && (ServingLeader() == kNoNode || !voters_.HasId(id))) {
+    return absl::StrCat("belongs to another cluster, in which id ", ToInt(options_.id), " is that of a voter");
+  }
+  return absl::StrCat("belongs to another cluster. To make it join this one, stop it, ", kSaveThenEmpty,
+                      ", and start it again");
+}
+
+void Replica::Impl::WarnOfOpenNodes(v1::GetClusterStatusResponse* status) const {
+  std::vector<NodeId> open;
+  if (!options_.checks_callers) open.push_back(options_.id);
+  bool others_check = options_.checks_callers;
+  for (const auto& [id, peer] : peers_) {
+    if (!Reachable(id) || !peer.heartbeat || !peer.heartbeat->has_checks_callers()) continue;
+    others_check = others_check || peer.heartbeat->checks_callers();
+    if (!peer.heartbeat->checks_callers()) open.push_back(id);
+  }
+  if (!others_check) return;
+  for (const NodeId id : open) {
+    status->add_warnings(absl::StrCat("node ", ToInt(id), " lacks the auth file of the others: its callers can do ",
+                                      "anything. Set its `auth_file`, and restart it"));
+  }
+}
+
+void Replica::Impl::AddWarnings(v1::GetClusterStatusResponse* status) const {
+  if (!Formed()) {
+    if (!formation_problem_.empty()) status->add_warnings(formation_problem_);
+    return;
+  }
+  WarnOfOpenNodes(status);
+  if (voters_.size() % 2 == 0) {
+    status->add_warnings(absl::StrCat("the number of voters is even: ", voters_.size(), " voters are no safer than ",
+                                      voters_.size() - 1, ". Add or remove one"));
+  }
+  const std::vector<NodeId> voters = IdsOf(voters_.committed().members);
+  for (const NodeId id : ListedIds()) {
+    if (id != options_.id && (!voters_.HasId(id) || !Reachable(id))) continue;
+    std::vector<NodeId> missing = voters;
+    std::erase_if(missing, [&](NodeId voter) { return Lists(id, voter); });
+    if (missing.empty()) continue;
+    status->add_warnings(absl::StrCat("the `peers` of node ", ToInt(id), " lack ",
+                                      missing.size() == 1 ? "voter " : "voters ", JoinIds(missing),
+                                      ": complete the list, and restart node ", ToInt(id)));
+  }
+}
+
+}  // namespace fila::replica
