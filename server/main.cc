@@ -19,6 +19,7 @@
 #include "common/listen.h"
 #include "common/log.h"
 #include "common/quoted.h"
+#include "common/save_first.h"
 #include "common/uuid.h"
 #include "common/version.h"
 #include "server/api/server.h"
@@ -34,6 +35,7 @@
 #include "server/node/node.h"
 #include "server/node/state_transfer.h"
 #include "server/node/storage.h"
+#include "server/replica/address_book.h"
 #include "server/requests/worker_census.h"
 #include "server/rest/page_entry.h"
 #include "server/rest/rest_api.h"
@@ -72,7 +74,8 @@ int StartFailed(const absl::Status& status) {
     return WrongUse(
         absl::StrCat(status.message(),
                      ". This disk has lost data, and nothing on it was changed. To copy everything from the "
-                     "other nodes, start with an empty --data_dir, then run `fila cluster replace-member`"));
+                     "other nodes, ",
+                     kSaveThenEmpty, ", start it again, then run `fila cluster replace-member`"));
   }
   const bool fault =
       absl::IsInternal(status) || absl::IsUnknown(status) || absl::IsResourceExhausted(status) || MayWorkLater(status);
@@ -81,11 +84,25 @@ int StartFailed(const absl::Status& status) {
   return node::kExitFault;
 }
 
-replica::Options ReplicaOptions(const NodeConfig& config) {
+replica::Addresses PeersSetting(const NodeConfig& config) {
+  replica::Addresses peers;
+  for (const PeerConfig& peer : config.peers) peers[peer.id] = peer.address;
+  return peers;
+}
+
+// With those that operators have introduced.
+replica::Addresses AllPeers(const NodeConfig& config, const node::Storage& storage) {
+  return replica::PeersOf(config.id, PeersSetting(config), storage.recovered.log.metadata.addresses);
+}
+
+replica::Options ReplicaOptions(const NodeConfig& config, const store::SnapshotFile* snapshot) {
   replica::Options options;
   options.id = config.id;
   options.members = config.Members();
   options.advertised_address = config.advertise;
+  options.addresses = PeersSetting(config);
+  options.awaits_restore = snapshot != nullptr;
+  options.checks_callers = !config.auth_file.empty();
   options.heartbeat_interval = config.heartbeat_interval;
   options.heartbeat_timeout = config.heartbeat_timeout;
   options.election_timeout = config.election_timeout;
@@ -115,15 +132,16 @@ std::string PageUrl(const NodeConfig& config) {
   return absl::StrCat(config.tls_cert.empty() ? "http://" : "https://", host, ":", *config.http_port);
 }
 
-transport::MeshOptions MeshOptions(const NodeConfig& config, Incarnation incarnation,
+transport::MeshOptions MeshOptions(const NodeConfig& config, const node::Storage& storage,
                                    const security::PeerSecurity* security) {
   transport::MeshOptions options;
   options.security = security;
   options.self = config.id;
-  options.incarnation = incarnation;
+  options.incarnation = storage.recovered.log.metadata.incarnation;
   options.advertised_address = config.advertise;
   options.page_url = PageUrl(config);
-  for (const PeerConfig& peer : config.peers) options.peers.push_back({.id = peer.id, .address = peer.address});
+  options.peers.Set(AllPeers(config, storage));
+  options.stream_silence = std::max(options.stream_silence, absl::ToChronoNanoseconds(config.heartbeat_timeout));
   return options;
 }
 
@@ -264,6 +282,9 @@ absl::StatusOr<Opened> Open(const NodeConfig& config, const connections::Wishes&
                                                              .members = config.Members(),
                                                              .journal_retain = config.journal_retain});
   if (!storage.ok()) return storage.status();
+  if (const std::string why = WhyNoPeer(config); !why.empty() && !AllPeers(config, *storage).empty()) {
+    return absl::FailedPreconditionError("this node remembers peers that were introduced to it, but " + why);
+  }
   // A cluster that has everything from the file needs it no longer. It refuses another one. A migration extends the id.
   const bool is_another = snapshot.ok() && *snapshot != nullptr &&
                           !storage->store->restored_id().starts_with((*snapshot)->header().snapshot_id());
@@ -298,20 +319,20 @@ class Process {
   const NodeConfig& config_;
   Opened opened_;
   node::Storage& storage_ = opened_.storage;
-  const transport::MeshOptions mesh_options_ =
-      MeshOptions(config_, storage_.recovered.log.metadata.incarnation, opened_.security->peers());
+  const transport::MeshOptions mesh_options_ = MeshOptions(config_, storage_, opened_.security->peers());
   const std::unique_ptr<transport::StateClient> state_client_ = transport::StateClient::Make(mesh_options_);
   node::StateTransfer states_{storage_.directory->store_path(), config_.min_free_disk, storage_.store.get(),
                               state_client_.get()};
   node::JournalHold hold_;
   node::Node node_{{.data_dir = config_.data_dir, .min_free_disk = config_.min_free_disk, .hold = &hold_},
-                   ReplicaOptions(config_),
+                   ReplicaOptions(config_, opened_.snapshot.get()),
                    std::move(storage_.recovered),
                    storage_.journal.get(),
                    storage_.store.get(),
                    &states_};
   const std::unique_ptr<transport::Mesh> mesh_ = transport::Mesh::Make(mesh_options_, &node_);
-  node::StateGiver state_giver_{storage_.store.get(), &hold_, [this] { return node_.ClusterId(); }};
+  node::StateGiver state_giver_{storage_.store.get(), &hold_, [this] { return node_.ClusterId(); },
+                                mesh_options_.peers};
   const std::unique_ptr<transport::StateServer> state_server_ =
       transport::StateServer::Make(config_.id, &state_giver_, opened_.security->peers());
   const std::shared_ptr<api::BroadcastHub> broadcasts_ = std::make_shared<api::BroadcastHub>();
@@ -335,7 +356,7 @@ absl::Status Process::Start(size_t connections_max) {
   // A single node can have an auth file without certificates for peers, so it must give its state to nobody. The mesh
   // admits only known peers, and tells the others why.
   std::vector<grpc::Service*> for_peers = {mesh_->service()};
-  if (!config_.peers.empty()) {
+  if (WhyNoPeer(config_).empty()) {
     for_peers.insert(for_peers.end(), {state_server_->service(), relay_->service(), roll_call_->service()});
   }
   auto options = ServerOptions(config_, *opened_.security, *std::move(sockets), connections_max, std::move(for_peers));
@@ -345,6 +366,7 @@ absl::Status Process::Start(size_t connections_max) {
   options.census = census_;
   options.settings.oldest_member = [this] { return node_.oldest_member(); };
   options.settings.agreed_version = [this] { return node_.agreed_version(); };
+  options.settings.why_no_peer = [this](const std::string& host) { return WhyNoPeer(config_, host); };
   options.settings.ready = [this] { return node_.ready(); };
   absl::StatusOr<std::unique_ptr<api::ApiServer>> server = api::ApiServer::Start(std::move(options), &node_);
   if (!server.ok()) return server.status();

@@ -4,6 +4,7 @@
 
 #include "server/api/entry.h"
 #include "server/api/events_call.h"
+#include "server/api/introduce_call.h"
 #include "server/api/snapshot_call.h"
 #include "server/requests/member_errors.h"
 
@@ -16,11 +17,20 @@ grpc::ServerUnaryReactor* GetClusterStatus(const Arrival& arrival, const v1::Get
   return FinishAtOnce(arrival.context, arrival.env->backend, arrival.lamport, grpc::Status::OK);
 }
 
+// A node without a leader may not have heard of the last changes.
+template <typename Request, typename Command>
+void NoteSeenIndex(const Arrival& arrival, const Request& request, Command* command) {
+  if (request.has_seen_configuration_index()) return command->set_seen_index(request.seen_configuration_index());
+  const v1::GetClusterStatusResponse cluster = arrival.env->backend->ClusterStatus();
+  if (cluster.leader_id() != 0) command->set_seen_index(cluster.configuration_index());
+}
+
 grpc::ServerUnaryReactor* ReplaceMember(const Arrival& arrival, const v1::ReplaceMemberRequest& request, NoPlan&&,
                                         v1::ReplaceMemberResponse* response) {
   if (request.node_id() == 0) return Refuse(arrival, BadField("node_id", "NODE_ID_MISSING", "1 or more"));
   storage::v1::ReplaceMember command;
   command.set_node_id(request.node_id());
+  NoteSeenIndex(arrival, request, &command);
   const auto answer = [&request, response](const storage::v1::CommandResult& result) {
     switch (result.configuration().status()) {
       case storage::v1::CONFIGURATION_STATUS_ADMITTED:
@@ -36,7 +46,9 @@ grpc::ServerUnaryReactor* ReplaceMember(const Arrival& arrival, const v1::Replac
       case storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE:
         return ToGrpcStatus(NodeNotReachable(request.node_id()));
       default:
-        return ToGrpcStatus(Unreadable());
+        storage::v1::ChangeMember change;
+        change.set_node_id(request.node_id());
+        return ToGrpcStatus(RefusalOfChange(change, result.configuration()).value_or(Unreadable()));
     }
   };
   return StartCommand(arrival, CommandClass::kReplaceMember, command.SerializeAsString(), answer);
@@ -73,6 +85,7 @@ grpc::ServerUnaryReactor* AddMember(const Arrival& arrival, const v1::AddMemberR
   storage::v1::ChangeMember change;
   change.set_node_id(request.node_id());
   change.set_validate_only(request.validate_only());
+  NoteSeenIndex(arrival, request, &change);
   return ChangeMember(arrival, std::move(change), response);
 }
 
@@ -81,6 +94,7 @@ grpc::ServerUnaryReactor* RemoveMember(const Arrival& arrival, const v1::RemoveM
   storage::v1::ChangeMember change;
   change.set_node_id(request.node_id());
   change.set_remove(true);
+  NoteSeenIndex(arrival, request, &change);
   return ChangeMember(arrival, std::move(change), response);
 }
 
@@ -150,6 +164,7 @@ class VerifyCall final : public grpc::ServerUnaryReactor {
 void AddClusterMethods(EntryService* service) {
   service->Unary("GetClusterStatus", nullptr, &GetClusterStatus, Deadline::kIgnored);
   service->Unary("ReplaceMember", nullptr, &ReplaceMember);
+  service->Unary("IntroduceNode", nullptr, &IntroduceNode);
   service->Unary("AddMember", nullptr, &AddMember);
   service->Unary("RemoveMember", nullptr, &RemoveMember);
   service->Unary("TransferLeadership", nullptr, &TransferCall::Start);

@@ -7,6 +7,7 @@
 
 #include "common/logged_view.h"
 #include "server/api/read_call.h"
+#include "server/requests/member_errors.h"
 
 namespace fila::api {
 namespace {
@@ -63,6 +64,7 @@ void SnapshotCall::StartThread() {
 grpc::Status SnapshotCall::Send() {
   const absl::StatusOr<std::unique_ptr<SnapshotSource>> source = env_->backend->ReadSnapshot(request_);
   if (absl::IsFailedPrecondition(source.status())) return ToGrpcStatus(FromCallEnd(CallEnd::kRestoring));
+  if (absl::IsNotFound(source.status()) && request_.local()) return ToGrpcStatus(NoLogToSave());
   if (!source.ok()) return SnapshotFailed(source.status());
   v1::CreateSnapshotResponse response = (*source)->summary();
   for (;;) {

@@ -137,6 +137,7 @@ void Loop::Step(const replica::Now& now, replica::Event event) {
   MoveToEnd(&effects.copy, &round_.copy);
   MoveToEnd(&effects.install, &round_.install);
   if (effects.incarnation.has_value()) round_.incarnation = effects.incarnation;
+  if (effects.peers.has_value()) round_.peers = std::move(effects.peers);
   round_.wake_at = effects.wake_at;
 }
 
@@ -157,6 +158,7 @@ void Loop::Perform() {
                     "confirmed; it can't vote until you run `fila cluster replace-member`\"";
     outputs_.mesh->ChangeIncarnation(*incarnation);
   }
+  if (const auto peers = std::exchange(round_.peers, std::nullopt)) outputs_.mesh->SetPeers(*peers);
   for (peer::v1::Envelope& envelope : round_.send) outputs_.mesh->Send(std::move(envelope));
   round_.send.clear();
   for (auto& [done, outcome] : answers_) done(std::move(outcome));

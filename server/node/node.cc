@@ -84,6 +84,7 @@ void Node::Announce(std::string text) { events_.Publish({{.text = std::move(text
 Node::~Node() { Stop().IgnoreError(); }
 
 void Node::Start(transport::Mesh* mesh, std::function<void()> on_change) {
+  mesh_ = mesh;
   StartJournal();
   WatchStore();
   LoopOutputs outputs;
@@ -240,6 +241,12 @@ void Node::Submit(Lane lane, uint64_t bytes, replica::Event event, api::Done don
   inbox_.PushBehindCalls(std::move(arrival));
 }
 
+void Node::CheckNewcomer(NodeId id, const std::string& address, const api::NewcomerChecked& done) {
+  transport::Mesh* const mesh = mesh_.load();
+  if (mesh == nullptr) return done(absl::UnavailableError("the node that took the call is still starting"));
+  mesh->CheckNewcomer({.id = id, .address = address}, done);
+}
+
 void Node::Cancel(Ticket ticket) {
   inbox_.PushBehindCalls({.event = replica::CancelCall{.ticket = ticket}, .done = nullptr});
 }
@@ -257,6 +264,7 @@ void Node::NoteUpgrade() { published_.NoteKeptVersion(store_->kept_version()); }
 v1::GetClusterStatusResponse Node::ClusterStatus() const {
   v1::GetClusterStatusResponse status = loop_.ClusterStatus();
   published_.AddRefusals(&status);
+  published_.AddTwins(MonotonicNow(), &status);
   status.set_restore_problem(restore_problem());
   *status.mutable_rates() = rates_.Read(MonotonicNow());
   return status;
@@ -318,6 +326,18 @@ void Node::OnPeerRefusedConnection(NodeId peer) { inbox_.PushOwn(replica::PeerRe
 
 void Node::OnPeerRejected(NodeId peer, const std::string& reason) {
   LOG(WARNING) << "peer_rejected peer=" << ToInt(peer) << " reason=" << Quoted(reason);
+}
+
+void Node::OnPeerAnswered(const transport::PeerAnswer& answer) {
+  inbox_.PushOwn(replica::PeerAnswered{.peer = answer.peer,
+                                       .silent = answer.silent,
+                                       .refusal = answer.refusal,
+                                       .cluster_id = answer.cluster_id,
+                                       .voters = answer.voters});
+}
+
+void Node::OnTwin(NodeId id, const std::string& used, const std::string& refused) {
+  published_.NoteTwin(id, used, refused, MonotonicNow());
 }
 
 std::string Node::ClusterId() const { return published_.cluster_id(); }

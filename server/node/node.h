@@ -82,7 +82,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   OldestMember oldest_member() const { return published_.oldest_member(); }
   uint32_t agreed_version() const { return published_.agreed_version(); }
   // Whether no other node votes, so that none can take over or is sure to have a copy of lost data. Any thread.
-  bool alone() const { return !has_peers_ || published_.sole_voter(); }
+  bool alone() const { return published_.sole_voter() || (!has_peers_ && published_.voters().size() <= 1); }
   // Whether the peer neither votes nor is connected. Any thread.
   bool IsAbsent(NodeId peer) const { return published_.IsAbsent(peer); }
   // Adds an event of this process, `event key=value …`, to the protocol's events.
@@ -99,6 +99,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
                        api::Done done) override;
   Ticket SubmitRead(absl::Duration remaining, uint64_t lamport, api::Done done) override;
   Ticket SubmitTransfer(NodeId target, absl::Duration remaining, uint64_t lamport, api::Done done) override;
+  void CheckNewcomer(NodeId id, const std::string& address, const api::NewcomerChecked& done) override;
   void Cancel(Ticket ticket) override;
   uint64_t Lamport(uint64_t observed) override;
   api::LeaderHint leader() const override;
@@ -139,6 +140,9 @@ class Node final : public api::Backend, public transport::PeerEvents {
   void OnPeerRefusedConnection(NodeId peer) override;
   void OnPeerRejected(NodeId peer, const std::string& reason) override;
   void OnPeerTooOld(NodeId peer, const std::string& advice) override { published_.SetRefusal(peer, advice); }
+  void OnPeerAnswered(const transport::PeerAnswer& answer) override;
+  void OnTwin(NodeId id, const std::string& used, const std::string& refused) override;
+  bool IsVoter(NodeId id, Incarnation disk) const override { return published_.IsVoter({id, disk}); }
   std::string ClusterId() const override;
   std::vector<NodeId> Voters() const override { return published_.voters(); }
   bool Resized() const override { return loop_.resized(); }
@@ -170,6 +174,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   journal::Journal* const journal_;
   store::Store* const store_;
   StateTransfer* const states_;
+  std::atomic<transport::Mesh*> mesh_{nullptr};  // from Start on
 
   metrics::Instruments instruments_;
   metrics::TaskRates rates_{&instruments_};

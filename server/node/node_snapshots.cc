@@ -34,6 +34,7 @@ absl::StatusOr<std::unique_ptr<api::SnapshotSource>> Node::ReadSnapshot(const v1
     return absl::FailedPreconditionError("a snapshot is being restored");
   }
   const replica::View view = loop_.ReplicaView();
+  if (request.local() && view.synced_last_index == 0) return absl::NotFoundError("this node has no log");
   const auto read = [this](LogIndex from, LogIndex to) { return journal_->Read(from, to, kTailReadBytesMax); };
   absl::StatusOr<std::unique_ptr<store::StateReader>> state =
       request.local() ? store_->CopyStateAhead({.last = view.synced_last_index, .read = read}) : store_->CopyState();
@@ -89,8 +90,8 @@ std::string Node::restore_problem() const {
            "--restore and the same file";
   }
   if (!restore_refused_) return "";
-  return "the snapshot was not restored, because the cluster has other data; start without --restore, or start all "
-         "nodes with empty data directories";
+  return "the snapshot was not restored, because the cluster has other data; start without --restore, or save that "
+         "data with `fila cluster snapshot FILE`, stop all nodes, and start them with empty data directories";
 }
 
 }  // namespace fila::node

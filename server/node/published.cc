@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
+
 namespace fila::node {
 
 bool Published::Update(const replica::View& view) {
@@ -36,6 +38,11 @@ std::string Published::cluster_id() const {
 std::vector<NodeId> Published::voters() const {
   const std::lock_guard lock(mutex_);
   return IdsOf(voters_.members);
+}
+
+bool Published::IsVoter(Member member) const {
+  const std::lock_guard lock(mutex_);
+  return voters_.Has(member);
 }
 
 int64_t Published::ClusterTimeUs(absl::Time monotonic) const {
@@ -84,6 +91,20 @@ void Published::AddRefusals(v1::GetClusterStatusResponse* status) const {
       const auto refusal = refusals_.find(NodeId{member.node_id()});
       if (refusal != refusals_.end() && !member.reachable()) member.set_condition(refusal->second);
     }
+  }
+}
+
+void Published::NoteTwin(NodeId id, const std::string& used, const std::string& refused, absl::Time now) {
+  const std::lock_guard lock(mutex_);
+  twins_[id] = {
+      absl::StrCat("two nodes have id ", ToInt(id), ": the one at ", used, " is in use. Stop the one at ", refused),
+      now + absl::Seconds(3)};
+}
+
+void Published::AddTwins(absl::Time now, v1::GetClusterStatusResponse* status) const {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [id, twin] : twins_) {
+    if (now < twin.second) status->add_warnings(twin.first);
   }
 }
 

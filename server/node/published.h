@@ -25,6 +25,7 @@ class Published {
   std::string cluster_id() const;
   // Sorted. Empty while this node is blank.
   std::vector<NodeId> voters() const;
+  bool IsVoter(Member member) const;
   bool sole_voter() const { return sole_voter_.load(); }
   // This node's estimate of the current cluster time, in microseconds since 1970. Far in the past while no leader's
   // clock is known.
@@ -48,6 +49,9 @@ class Published {
   // Says why the transport refuses a peer, for the cluster status, until it connects.
   void SetRefusal(NodeId peer, const std::string& advice);
   void AddRefusals(v1::GetClusterStatusResponse* status) const;
+  // The status warns of two nodes with one id for some seconds after each note. Times are monotonic.
+  void NoteTwin(NodeId id, const std::string& used, const std::string& refused, absl::Time now);
+  void AddTwins(absl::Time now, v1::GetClusterStatusResponse* status) const;
 
  private:
   void RaiseLamport(uint64_t at_least);
@@ -58,6 +62,7 @@ class Published {
   Configuration voters_;
   std::set<NodeId> connected_;
   std::map<NodeId, std::string> refusals_;
+  std::map<NodeId, std::pair<std::string, absl::Time>> twins_;  // each warning, and when it ends
   std::atomic<uint64_t> lamport_{0};
   std::atomic<OldestMember> oldest_member_{OldestMember{}};
   std::atomic<uint32_t> reported_version_{0};

@@ -48,17 +48,20 @@ class StateTransfer {
 // Sends this node's state to peers.
 class StateGiver final : public transport::StateGiver {
  public:
-  // `store` and `hold` outlive this; `cluster_id` is thread-safe.
-  StateGiver(store::Store* store, JournalHold* hold, std::function<std::string()> cluster_id)
-      : store_(store), hold_(hold), cluster_id_(std::move(cluster_id)) {}
+  // `store` and `hold` outlive this; `cluster_id` is thread-safe. Without `peers`, any node gets a copy.
+  StateGiver(store::Store* store, JournalHold* hold, std::function<std::string()> cluster_id,
+             std::optional<transport::PeerDirectory> peers = std::nullopt)
+      : store_(store), hold_(hold), cluster_id_(std::move(cluster_id)), peers_(std::move(peers)) {}
 
   absl::StatusOr<std::unique_ptr<transport::StateParts>> GiveState() override;
   std::string ClusterId() const override { return cluster_id_(); }
+  bool Lists(NodeId node) const override { return !peers_ || peers_->Find(node); }
 
  private:
   store::Store* const store_;
   JournalHold* const hold_;
   const std::function<std::string()> cluster_id_;
+  const std::optional<transport::PeerDirectory> peers_;
 };
 
 }  // namespace fila::node

@@ -7,8 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/log.h"
+#include "common/save_first.h"
 #include "common/uuid.h"
 #include "server/migration/directory.h"
+#include "server/replica/address_book.h"
 #include "server/replica/damaged_state.h"
 #include "server/store/lost_store.h"
 
@@ -19,10 +21,14 @@ const std::vector<Member>& StoredVoters(const Metadata& metadata) {
   return metadata.voters.members.empty() ? metadata.members : metadata.voters.members;
 }
 
+bool HasNoPeers(const Metadata& metadata, const std::vector<NodeId>& configured) {
+  return configured.size() == 1 && replica::PeersOf(metadata.id, {}, metadata.addresses).empty();
+}
+
 // A sole voter commits alone, so it can't rely on the copies of nodes that are joining.
 bool HasOnlyCopy(const Metadata& metadata, const StorageOptions& options) {
   const std::vector<Member> self = {{.id = metadata.id, .incarnation = metadata.incarnation}};
-  return options.members.size() == 1 || StoredVoters(metadata) == self;
+  return HasNoPeers(metadata, options.members) || StoredVoters(metadata) == self;
 }
 
 absl::Status At(const std::string& path, const absl::Status& status) {
@@ -108,12 +114,13 @@ absl::Status CheckState(const RecoveredLog& log, const StorageOptions& options, 
     return At(options.data_dir, CheckAppliedIsLogged(*state, log));
   }
   if (!HasOnlyCopy(log.metadata, options)) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat(WhyLost(log, states).message(),
-                   ". The store is damaged, and a single node has no peer to copy it from. ", "Nothing was changed. ",
-                   log.first_index == 1 ? absl::StrCat("The journal is complete: to rebuild the store, move ",
-                                                       states.path, " elsewhere and start again")
-                                        : "Restore a backup into an empty --data_dir"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      WhyLost(log, states).message(), ". The store is damaged, and a single node has no peer to copy it from. ",
+      "Nothing was changed. ",
+      log.first_index == 1
+          ? absl::StrCat("The journal is complete: to rebuild the store, move ", states.path,
+                         " elsewhere and start again")
+          : "Keep this directory, which may hold newer tasks, and restore a backup into another --data_dir"));
 }
 
 // `options` and `states` must outlive the call of Journal::Open.
@@ -191,10 +198,11 @@ absl::Status OpenStore(const States& states, Storage* storage) {
 absl::Status CheckMembers(const Metadata& metadata, const std::vector<NodeId>& configured) {
   if (metadata.cluster_id.empty()) return absl::OkStatus();  // blank: not a member yet
   const std::vector<NodeId> voters = IdsOf(StoredVoters(metadata));
-  if (configured.size() > 1 || voters == configured) return absl::OkStatus();
-  const char* advice = metadata.removed
-                           ? "It was removed: to use it as a new cluster, give it an empty --data_dir"
-                           : "List them in --peers. To shrink a cluster, run `fila cluster remove-member` first";
+  if (!HasNoPeers(metadata, configured) || voters == configured) return absl::OkStatus();
+  const std::string advice =
+      metadata.removed
+          ? absl::StrCat("It was removed: to use it as a new cluster, ", kSaveThenEmpty, ", and start it again")
+          : "List them in --peers. To shrink a cluster, run `fila cluster remove-member` first";
   return absl::FailedPreconditionError(absl::StrCat("this node belongs to a cluster of members ", JoinIds(voters),
                                                     ", but --peers names no other node. ", advice));
 }

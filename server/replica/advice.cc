@@ -57,6 +57,11 @@ std::string Replica::Impl::ConditionWithoutLink(NodeId id) const {
   const Peer& peer = peers_.at(id);
   if (!peer.answer || Reachable(id)) return "";
   if (!peer.answer->refusal.empty()) return !Formed() || SelfIsMember() ? peer.answer->refusal : "";
+  if (!Formed() && !peer.answer->cluster_id.empty() && std::ranges::count(peer.answer->voters, options_.id) > 0) {
+    return absl::StrCat("does not connect to node ", ToInt(options_.id),
+                        ". If that has moved, run `fila cluster replace-member --node ", ToInt(options_.id),
+                        " --address ", options_.advertised_address, "`");
+  }
   if (!IsOfOtherCluster(peer)) return "";
   if (ClaimsOwnId(peer) && (ServingLeader() == kNoNode || !voters_.HasId(id))) {
     return absl::StrCat("belongs to another cluster, in which id ", ToInt(options_.id), " is that of a voter");

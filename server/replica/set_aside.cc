@@ -17,7 +17,7 @@ bool Replica::Impl::IsSetAside() const { return metadata_.displaced || (metadata
 
 void Replica::Impl::On(PeerAnswered& event) {
   const auto peer = peers_.find(event.peer);
-  if (peer == peers_.end()) return;
+  if (peer == peers_.end() || links_.connected(event.peer)) return;
   peer->second.answer = event.silent ? std::nullopt : std::optional(std::move(event));
 }
 

@@ -26,6 +26,10 @@ namespace fila::api {
 // progress when Cancel returns, so keep the state that `done` uses until it is called or destroyed.
 using Done = std::function<void(CallOutcome&&)>;
 
+// Gets the disk of a node that may become a peer. UNAVAILABLE: it does not answer. ALREADY_EXISTS: another process votes
+// with its id. FAILED_PRECONDITION: it does not fit. Called once, on any thread. Must not block.
+using NewcomerChecked = std::function<void(absl::StatusOr<Incarnation>)>;
+
 // The leader, as far as this node knows.
 struct LeaderHint {
   std::string address;  // advertised host:port; empty if unknown
@@ -112,6 +116,10 @@ class Backend {
   virtual Ticket SubmitRead(absl::Duration remaining, uint64_t lamport, Done done) = 0;
   // Transfers leadership to `target`. kNoNode means the highest other node that is ready.
   virtual Ticket SubmitTransfer(NodeId target, absl::Duration remaining, uint64_t lamport, Done done) = 0;
+  // Asks node `id` at `address` who it is.
+  virtual void CheckNewcomer(NodeId /*id*/, const std::string& /*address*/, const NewcomerChecked& done) {
+    done(absl::UnavailableError("there are no peers"));
+  }
   // Call this when the caller is gone. Drops `done` without calling it, and releases the tasks that the call still
   // leases.
   virtual void Cancel(Ticket ticket) = 0;
@@ -135,7 +143,7 @@ class Backend {
   virtual absl::StatusOr<QueueStatsPage> ListQueues(const std::string& from, uint32_t queues_max) = 0;
   // Returns one task, or none if the queue does not have it.
   virtual absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string& queue, const std::string& task_id) = 0;
-  // FAILED_PRECONDITION: the cluster is itself being restored.
+  // FAILED_PRECONDITION: the cluster is itself being restored. NOT_FOUND: for a local one, this node has no log.
   virtual absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadSnapshot(const v1::CreateSnapshotRequest& request) = 0;
   // Compares the nodes' task states, and repairs them if asked to. Blocks for up to `limit`. RESOURCE_EXHAUSTED:
   // another call does that. FAILED_PRECONDITION: the cluster is being restored. Another error: no leader.

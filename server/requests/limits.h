@@ -88,6 +88,8 @@ struct ApiSettings {
   std::function<OldestMember()> oldest_member = [] { return OldestMember{}; };
   std::function<uint32_t()> agreed_version = [] { return UINT32_MAX; };  // the apply version that all members know
   std::function<bool()> ready = [] { return true; };                     // if not, agreed_version may be too low
+  // Why this node's settings rule out a peer on this host; empty if they don't.
+  std::function<std::string(const std::string&)> why_no_peer = [](const std::string&) { return ""; };
 };
 
 }  // namespace fila::api

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "common/save_first.h"
 
 namespace fila::api {
 namespace {
@@ -18,11 +19,11 @@ struct ChangeAdvice {
 
 constexpr ChangeAdvice kChangeAdvice[] = {
     {storage::v1::CONFIGURATION_STATUS_NO_SUCH_NODE, "NO_SUCH_NODE",
-     "Node {id} is not in the leader's `peers`; nothing was done. Add it to `peers` on every node, restart them one at "
-     "a time, then retry.",
+     "Node {id} is not in the leader's `peers`, and was not introduced; nothing was done. Start it, and name its "
+     "address: `fila cluster add-member HOST:PORT:{id}`.",
      grpc::StatusCode::NOT_FOUND},
     {storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE, "NODE_NOT_REACHABLE",
-     "The leader can't reach node {id}; nothing was done. Start it with an empty data directory, and check the "
+     "The leader can't reach node {id}; nothing was done. Start it, and check the "
      "ids and addresses in `peers`, and the TLS settings. If it runs, look for peer_rejected in the nodes' logs. Retry "
      "when `fila status` shows it as joining."},
     {storage::v1::CONFIGURATION_STATUS_NOT_READY, "NODE_NOT_READY",
@@ -45,6 +46,19 @@ constexpr ChangeAdvice kChangeAdvice[] = {
     {storage::v1::CONFIGURATION_STATUS_UPGRADE_NEEDED, "UPGRADE_NEEDED",
      "Adding and removing nodes needs version {version}, which {nodes} {are} not known to have; nothing was done. "
      "Upgrade and start {them}, then retry. If only one such node is left, you can also stop it and remove it."},
+    {storage::v1::CONFIGURATION_STATUS_LATE_COPY, "MEMBERS_CHANGED",
+     "Node {id} was added, removed or replaced since this call was first made; nothing was done. Look at `fila "
+     "status`, "
+     "and call again if you still want the change."},
+    {storage::v1::CONFIGURATION_STATUS_SET_ASIDE, "NODE_SET_ASIDE",
+     "The data of node {id} has another history than the cluster's; nothing was done. Stop it, {save}, start it "
+     "again, then retry."},
+    {storage::v1::CONFIGURATION_STATUS_IN_USE, "NODE_ID_IN_USE",
+     "Another machine votes as node {id}, and works; nothing was done. Give the new node another id, or first stop the "
+     "old one."},
+    {storage::v1::CONFIGURATION_STATUS_TOO_MANY, "TOO_MANY_NODES",
+     "The leader already lists 10 nodes; nothing was done. First remove one with `fila cluster remove-member`, and "
+     "take it out of `peers`."},
 };
 
 Error Explain(const ChangeAdvice& advice, const storage::v1::ChangeMember& change,
@@ -60,7 +74,8 @@ Error Explain(const ChangeAdvice& advice, const storage::v1::ChangeMember& chang
                                                            {"{are}", one ? "is" : "are"},
                                                            {"{them}", one ? "it" : "them"},
                                                            {"{Changing}", change.remove() ? "Removing" : "Adding"},
-                                                           {"{version}", version}}),
+                                                           {"{version}", version},
+                                                           {"{save}", kSaveThenEmpty}}),
               .metadata = {{"node_id", id}}};
   if (!outcome.nodes().empty()) error.metadata.emplace_back("nodes", absl::StrJoin(outcome.nodes(), ","));
   if (advice.status == storage::v1::CONFIGURATION_STATUS_UPGRADE_NEEDED) {
@@ -87,6 +102,8 @@ Refusal RefusalOfChange(const storage::v1::ChangeMember& change, const storage::
     case storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER:
     case storage::v1::CONFIGURATION_STATUS_NOT_MEMBER:
     case storage::v1::CONFIGURATION_STATUS_POSSIBLE:
+    case storage::v1::CONFIGURATION_STATUS_INTRODUCED:
+    case storage::v1::CONFIGURATION_STATUS_ALREADY_KNOWN:
       return std::nullopt;
     default:
       break;
@@ -103,6 +120,34 @@ Error NoVoterToReplace(uint32_t node_id) {
       absl::StrCat("Node ", node_id, " is not a voter; nothing was done. To make it one, run `fila cluster add-member ",
                    node_id, "`.");
   return error;
+}
+
+Error NewcomerRefused(const storage::v1::ChangeMember& change, const absl::Status& why) {
+  if (absl::IsAlreadyExists(why)) {
+    storage::v1::ConfigurationOutcome outcome;
+    outcome.set_status(storage::v1::CONFIGURATION_STATUS_IN_USE);
+    return RefusalOfChange(change, outcome).value_or(Unreadable());
+  }
+  const std::string id = absl::StrCat(change.node_id());
+  Error error{.code = grpc::StatusCode::FAILED_PRECONDITION,
+              .reason = "NODE_REFUSED",
+              .message = absl::StrCat("Node ", id, " at ", change.address(),
+                                      " can't join; nothing was done. The reason: ", why.message(), "."),
+              .metadata = {{"node_id", id}}};
+  if (!absl::IsUnavailable(why)) return error;
+  error.reason = "NODE_NOT_REACHABLE";
+  error.message =
+      absl::StrCat("Node ", id, " does not answer at ", change.address(),
+                   "; nothing was done. Start it, and check the address and the TLS settings (", why.message(), ").");
+  return error;
+}
+
+Error NoLogToSave() {
+  return {.code = grpc::StatusCode::FAILED_PRECONDITION,
+          .reason = "NO_LOG",
+          .message =
+              "This node has no log, so it has no tasks to save. Ask a node that still has its data, or restore "
+              "your last backup."};
 }
 
 }  // namespace fila::api

@@ -21,6 +21,11 @@ Refusal RefusalOfChange(const storage::v1::ChangeMember& change, const storage::
 // ReplaceMember named a node that is listed, but does not vote.
 Error NoVoterToReplace(uint32_t node_id);
 
+// `why` is as in NewcomerChecked.
+Error NewcomerRefused(const storage::v1::ChangeMember& change, const absl::Status& why);
+
+Error NoLogToSave();
+
 }  // namespace fila::api
 
 #endif  // FILA_SERVER_REQUESTS_MEMBER_ERRORS_H_

@@ -70,6 +70,7 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.ClusterService.WatchEvents", kMonitor, kAllQueues, kQuiet, "GET", "/v1/cluster/events"},
     {"fila.v1.ClusterService.TransferLeadership", kAdmin, kAllQueues, kAudited, "POST", "/v1/cluster:transfer", "*"},
     {"fila.v1.ClusterService.ReplaceMember", kAdmin, kAllQueues, kAudited, "POST", "/v1/cluster:replace", "*"},
+    {"fila.v1.ClusterService.IntroduceNode", kAdmin, kAllQueues, kAudited, "POST", "/v1/cluster:introduceNode", "*"},
     {"fila.v1.ClusterService.AddMember", kAdmin, kAllQueues, kAudited, "POST", "/v1/cluster:addMember", "*"},
     {"fila.v1.ClusterService.RemoveMember", kAdmin, kAllQueues, kAudited, "POST", "/v1/cluster:removeMember", "*"},
     {"fila.v1.ClusterService.VerifyReplicas", kAdmin, kAllQueues, kAudited, "POST", "/v1/cluster:verify", "*"},

@@ -202,4 +202,22 @@ absl::Status CompleteNodeConfig(NodeConfig* config) {
   return absl::OkStatus();
 }
 
+std::string WhyNoPeer(const NodeConfig& config, const std::string& host) {
+  NodeConfig with_peer = config;
+  with_peer.peers.emplace_back();
+  const std::string node = absl::StrCat("node ", ToInt(config.id));
+  if (const absl::Status known = CheckPeersKnown(with_peer); !known.ok()) {
+    return absl::StrCat("on ", node, ", ", known.message());
+  }
+  const absl::StatusOr<HostPort> advertised = ParseHostPort(config.advertise);
+  const std::optional<IpAddress> own = advertised.ok() ? IpAddress::Parse(advertised->host) : std::nullopt;
+  if (config.peers.empty() && own.has_value() && !own->is_one_host()) {
+    return absl::StrCat("nobody can connect to ", node, " at ", config.advertise,
+                        ". Set its --advertise, and restart it");
+  }
+  const std::optional<IpAddress> other = IpAddress::Parse(host);
+  if (!OnLoopback(config) || !other.has_value() || other->is_loopback()) return "";
+  return absl::StrCat(node, " only listens on ", config.host, ". Set its --host, and restart it");
+}
+
 }  // namespace fila

@@ -91,6 +91,10 @@ struct NodeConfig {
 // setting all values. INVALID_ARGUMENT, with one sentence that names the flags and says what to do.
 absl::Status CompleteNodeConfig(NodeConfig* config);
 
+// For a complete config: why it rules out a peer that an operator introduces on `host`; empty if it does not. With an
+// empty `host`, why it rules out any peer.
+std::string WhyNoPeer(const NodeConfig& config, const std::string& host = "");
+
 }  // namespace fila
 
 #endif  // FILA_SERVER_SETTINGS_NODE_CONFIG_H_

@@ -77,7 +77,8 @@ std::optional<std::string> CheckEnds(const LocalIdentity& local, NodeId expected
   return std::nullopt;
 }
 
-// Checks that both nodes belong to the same cluster.
+}  // namespace
+
 std::optional<std::string> CheckCluster(const LocalIdentity& local, const LocalCluster& cluster, const Hello& hello) {
   const std::vector<uint32_t> ours = MemberInts(local, cluster);
   std::vector<uint32_t> theirs(hello.members().begin(), hello.members().end());
@@ -100,8 +101,6 @@ std::optional<std::string> CheckCluster(const LocalIdentity& local, const LocalC
   return std::nullopt;
 }
 
-}  // namespace
-
 Envelope MakeHello(const LocalIdentity& local, const LocalCluster& cluster, NodeId target) {
   Envelope envelope;
   envelope.set_source(ToInt(local.self));
@@ -118,6 +117,7 @@ Envelope MakeHello(const LocalIdentity& local, const LocalCluster& cluster, Node
   hello.set_advertised_address(local.advertised_address);
   hello.set_page_url(local.page_url);
   hello.set_apply_version(queue::kApplyVersion);
+  hello.set_process(local.process);
   return envelope;
 }
 

@@ -30,6 +30,7 @@ struct LocalIdentity {
   std::string advertised_address;
   std::string page_url;
   std::vector<NodeId> members;  // all configured nodes including this one, sorted
+  uint64_t process = 0;         // as in Hello
 };
 
 // This node's cluster at the moment. Empty while the node is blank.
@@ -47,6 +48,10 @@ peer::v1::Envelope MakeHello(const LocalIdentity& local, const LocalCluster& clu
 // acceptor. Both sides check the cluster in the same way, so it does not matter which one checks first.
 std::optional<std::string> CheckHello(const LocalIdentity& local, const LocalCluster& cluster, NodeId expected,
                                       const peer::v1::Envelope& first);
+
+// Checks only that both nodes belong to the same cluster, or that one of them is blank.
+std::optional<std::string> CheckCluster(const LocalIdentity& local, const LocalCluster& cluster,
+                                        const peer::v1::Hello& hello);
 
 // The refusal for a peer below kPeerApplyVersionMin.
 std::string TooOld(NodeId self, NodeId peer);

@@ -6,7 +6,6 @@
 #include <atomic>
 #include <condition_variable>
 #include <functional>
-#include <list>
 #include <map>
 #include <mutex>
 #include <random>
@@ -16,11 +15,13 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/invariant.h"
+#include "common/uuid.h"
 #include "fila/peer/v1/peer.grpc.pb.h"
 #include "server/transport/accepted_stream.h"
 #include "server/transport/backoff.h"
 #include "server/transport/dialed_stream.h"
 #include "server/transport/handshake.h"
+#include "server/transport/inquiries.h"
 #include "server/transport/name_lookup.h"
 #include "server/transport/peer_link.h"
 #include "server/transport/peer_stream.h"
@@ -51,20 +52,13 @@ constexpr milliseconds kLookupPatience{200};
 constexpr milliseconds kLookupPoll{2};
 // A first lookup that takes longer than this is reported.
 constexpr seconds kLookupSlow{2};
+// How often a peer without a stream is asked who it is. After each question without an answer, the pause grows by as
+// much, up to the limit.
+constexpr milliseconds kInquireEvery{1'000};
+constexpr int kInquiryPausesMax = 5;
 // Limits on open and half-open streams: so many for each peer, plus the spare ones.
 constexpr size_t kStreamsPerPeerMax = 4;
 constexpr size_t kStreamsSpare = 16;
-
-LocalIdentity MakeIdentity(const MeshOptions& options) {
-  LocalIdentity identity{.self = options.self,
-                         .incarnation = options.incarnation,
-                         .advertised_address = options.advertised_address,
-                         .page_url = options.page_url,
-                         .members = {options.self}};
-  for (const PeerAddress& peer : options.peers) identity.members.push_back(peer.id);
-  std::sort(identity.members.begin(), identity.members.end());
-  return identity;
-}
 
 // Whether the connection failed only because of the certificate at its other end. gRPC reports every failure to connect
 // with the same code, so this looks at the text.
@@ -82,38 +76,31 @@ bool NameIsGone(const NameLookup::Answer& found) {
 class GrpcMesh final : public Mesh, private StreamHost, private peer::v1::PeerService::CallbackService {
  public:
   GrpcMesh(const MeshOptions& options, PeerEvents* events)
-      : identities_{MakeIdentity(options)}, security_(options.security), events_(events) {
-    for (const PeerAddress& peer : options.peers) {
-      FILA_INVARIANT(peer.id != kNoNode && peer.id != options.self, "a peer is another node");
-      links_.emplace(peer.id, std::make_shared<PeerLink>(peer, events));
-      names_.try_emplace(peer.id, peer.address);
-    }
-    FILA_INVARIANT(links_.size() == options.peers.size(), "the ids of peers differ");
+      : options_(options), incarnation_(options.incarnation), security_(options.security), events_(events) {
+    SetPeers(options.peers.All());
   }
 
   ~GrpcMesh() override { Stop(); }
 
   grpc::Service* service() override { return this; }
 
-  void Start() override {
-    timer_.Start();
-    for (const auto& [id, link] : links_) {
-      names_.at(id).Refresh();
-      if (identity().self < id) ScheduleDial(link, nanoseconds(0));
-    }
-  }
+  void Start() override { timer_.Start(); }
 
   void Send(peer::v1::Envelope envelope) override {
-    envelope.set_source(ToInt(identity().self));
-    envelope.set_incarnation(ToInt(identity().incarnation));
-    const auto link = links_.find(NodeId{envelope.target()});
-    if (link == links_.end()) {
+    envelope.set_source(ToInt(self()));
+    envelope.set_incarnation(ToInt(incarnation_.load()));
+    const std::shared_ptr<PeerLink> link = LinkTo(NodeId{envelope.target()});
+    if (link == nullptr) {
       unaddressed_.fetch_add(1, std::memory_order_relaxed);
       return;
     }
-    link->second->Send(std::move(envelope));
+    link->Send(std::move(envelope));
   }
 
+  void SetPeers(const PeerAddresses& peers) override;
+  void CheckNewcomer(const PeerAddress& node, const std::function<void(absl::StatusOr<Incarnation>)>& done) override {
+    inquiries_.CheckNewcomer(node, done);
+  }
   void Recheck() override;
   void ChangeIncarnation(Incarnation incarnation) override;
   void Stop() override;
@@ -127,38 +114,63 @@ class GrpcMesh final : public Mesh, private StreamHost, private peer::v1::PeerSe
     Backoff rejected{kRetryRejected};
   };
 
-  ExchangeReactor* Exchange(grpc::CallbackServerContext* context) override;
+  // When to ask a peer who it is.
+  struct Inquiry {
+    bool open = false;
+    int unanswered = 0;  // in a row
+    int pauses_left = 0;
+  };
 
-  const LocalIdentity& identity() const override { return *identity_.load(); }
+  ExchangeReactor* Exchange(grpc::CallbackServerContext* context) override;
+  grpc::ServerUnaryReactor* Inquire(grpc::CallbackServerContext* context, const peer::v1::InquireRequest* request,
+                                    peer::v1::InquireResponse* response) override {
+    grpc::ServerUnaryReactor* const call = context->DefaultReactor();
+    call->Finish(inquiries_.Answer(*context, request->hello(), response));
+    return call;
+  }
+
+  NodeId self() const override { return options_.self; }
+  LocalIdentity identity() const override;
   LocalCluster cluster() const override {
     return {.id = events_->ClusterId(), .voters = events_->Voters(), .resized = events_->Resized()};
   }
   std::shared_ptr<PeerLink> LinkTo(NodeId peer) override;
   std::optional<std::string> CheckCertificate(NodeId peer, const Certificate& certificate,
                                               StreamSide side) const override;
+  std::optional<peer::v1::Hello> TwinOf(const peer::v1::Hello& hello) override;
+  void InquireSoon(NodeId peer) override;
   void ReportRejection(NodeId peer, const std::string& reason) override;
   void ReportAccepted(NodeId peer) override;
   void OnStreamDone(PeerStream* stream, const StreamEnd& end) override;
 
   void ScheduleDial(std::shared_ptr<PeerLink> link, nanoseconds delay);
-  // Looks the peer's name up, and calls `use` on the timer's thread.
-  using UseAnswer = std::function<void(const NameLookup::Answer&)>;
-  void LookUp(NodeId peer, UseAnswer use);
-  void AwaitAnswer(NodeId peer, UseAnswer use);
-  void Dial(const std::shared_ptr<PeerLink>& link, const NameLookup::Answer& found);
+  std::map<NodeId, std::shared_ptr<PeerLink>> Links() const;
+  // Looks the peer's name up, and calls `use` on the timer's thread. Returns false instead if the peer is not listed.
+  using UseAnswer = std::function<void(const PeerAddress&, const NameLookup::Answer&)>;
+  bool LookUp(NodeId id, UseAnswer use);
+  void AwaitAnswer(const PeerAddress& peer, UseAnswer use);
+  void Dial(const PeerAddress& peer, const NameLookup::Answer& found);
   // Checks whether the dialer of a broken stream is still alive.
-  void ProbeDialer(const std::shared_ptr<PeerLink>& link, const NameLookup::Answer& found);
+  void ProbeDialer(const PeerAddress& peer, const NameLookup::Answer& found);
+  // These two run on the timer's thread.
+  void InquireRegularly(NodeId peer);
+  void AskWhoItIs(NodeId peer);
   // Adds a stream to streams_ and limits the time for its handshake. Null while stopping or if `streams_max` are open.
   std::shared_ptr<PeerStream> AddStream(StreamSide side, NodeId dialed, size_t streams_max);
   // Reports why a dialed stream ended, if people or the node must know, and returns when to dial again.
   nanoseconds AfterDialed(const StreamEnd& end);
 
-  std::list<LocalIdentity> identities_;  // guarded by mutex_; other threads may still read an earlier one
-  std::atomic<const LocalIdentity*> identity_{&identities_.back()};
+  const MeshOptions options_;
+  const uint64_t process_ = RandomNumber() | 1;
+  std::atomic<Incarnation> incarnation_;
   const security::PeerSecurity* const security_;  // null: peers are trusted without a check
   PeerEvents* const events_;
-  std::map<NodeId, std::shared_ptr<PeerLink>> links_;  // constant after construction
-  std::map<NodeId, NameLookup> names_;                 // the same
+  mutable std::mutex links_mutex_;                     // no other is locked while it is held
+  std::map<NodeId, std::shared_ptr<PeerLink>> links_;  // only grows
+  bool links_muted_ = false;
+  std::map<std::string, NameLookup> names_;  // by address; only for the timer's thread
+  std::map<NodeId, Inquiry> asked_;          // the same
+  Inquiries inquiries_{this, events_, security_};
   std::atomic<uint64_t> unaddressed_{0};
   std::set<NodeId> nameless_;  // non-voters whose failed lookup was reported; only for the timer's thread
   Timer timer_;
@@ -178,6 +190,45 @@ class GrpcMesh final : public Mesh, private StreamHost, private peer::v1::PeerSe
   std::minstd_rand random_{std::random_device{}()};
 };
 
+LocalIdentity GrpcMesh::identity() const {
+  LocalIdentity local{.self = self(),
+                      .incarnation = incarnation_.load(),
+                      .advertised_address = options_.advertised_address,
+                      .page_url = options_.page_url,
+                      .members = {self()},
+                      .process = process_};
+  for (const auto& [id, address] : options_.peers.All()) local.members.push_back(id);
+  std::sort(local.members.begin(), local.members.end());
+  return local;
+}
+
+// A peer has its link before it is listed.
+void GrpcMesh::SetPeers(const PeerAddresses& peers) {
+  FILA_INVARIANT(!peers.contains(kNoNode) && !peers.contains(self()), "a peer is another node");
+  const PeerAddresses before = options_.peers.All();
+  std::vector<std::shared_ptr<PeerLink>> added;
+  {
+    const std::lock_guard lock(links_mutex_);
+    if (links_muted_) return;
+    for (const auto& [id, address] : peers) {
+      if (!links_.contains(id)) added.push_back(links_[id] = std::make_shared<PeerLink>(id, events_));
+    }
+  }
+  options_.peers.Set(peers);
+  for (const auto& [id, address] : peers) {
+    if (self() < id && before.contains(id) && before.at(id) != address) LinkTo(id)->Cut();
+  }
+  for (const std::shared_ptr<PeerLink>& link : added) {
+    if (self() < link->peer()) ScheduleDial(link, nanoseconds(0));
+    timer_.After(nanoseconds(0), [this, id = link->peer()] { InquireRegularly(id); });
+  }
+}
+
+std::map<NodeId, std::shared_ptr<PeerLink>> GrpcMesh::Links() const {
+  const std::lock_guard lock(links_mutex_);
+  return links_;
+}
+
 void GrpcMesh::Recheck() {
   if (security_ == nullptr) return;
   std::vector<std::shared_ptr<PeerStream>> streams;
@@ -191,9 +242,7 @@ void GrpcMesh::Recheck() {
 
 void GrpcMesh::ChangeIncarnation(Incarnation incarnation) {
   const std::lock_guard lock(mutex_);
-  LocalIdentity& next = identities_.emplace_back(identity());
-  next.incarnation = incarnation;
-  identity_ = &next;
+  incarnation_ = incarnation;
   for (const auto& [key, stream] : streams_) stream->Cut();
 }
 
@@ -202,12 +251,17 @@ void GrpcMesh::Stop() {
     std::lock_guard lock(mutex_);
     stopping_ = true;
   }
-  for (const auto& [id, link] : links_) link->Mute();
+  {
+    std::lock_guard lock(links_mutex_);
+    links_muted_ = true;
+  }
+  for (const auto& [id, link] : Links()) link->Mute();
   {
     std::lock_guard lock(rejections_mutex_);
     muted_ = true;
   }
   timer_.Stop();
+  inquiries_.Stop();
   std::unique_lock lock(mutex_);
   for (const auto& [key, stream] : streams_) stream->Cut();
   for (const auto& probe : probes_) probe->Cancel();
@@ -217,7 +271,7 @@ void GrpcMesh::Stop() {
 MeshStats GrpcMesh::Stats() const {
   MeshStats sum;
   sum.dropped_unconnected = unaddressed_.load(std::memory_order_relaxed);
-  for (const auto& [id, link] : links_) {
+  for (const auto& [id, link] : Links()) {
     const MeshStats one = link->Stats();
     sum.queued += one.queued;
     sum.dropped_unconnected += one.dropped_unconnected;
@@ -230,7 +284,7 @@ MeshStats GrpcMesh::Stats() const {
 
 std::map<NodeId, std::string> GrpcMesh::PageUrls() const {
   std::map<NodeId, std::string> urls;
-  for (const auto& [id, link] : links_) urls.emplace(id, link->page_url());
+  for (const auto& [id, link] : Links()) urls.emplace(id, link->page_url());
   return urls;
 }
 
@@ -239,13 +293,14 @@ ExchangeReactor* GrpcMesh::Exchange(grpc::CallbackServerContext* context) {
     const auto node = security_->Identify(security::CertificateOf(*context->auth_context()), security::Role::kClient);
     if (!node.ok()) return RefuseStream({grpc::StatusCode::UNAUTHENTICATED, std::string(node.status().message())});
   }
-  const size_t streams_max = links_.size() * kStreamsPerPeerMax + kStreamsSpare;
+  const size_t streams_max = Links().size() * kStreamsPerPeerMax + kStreamsSpare;
   std::shared_ptr<PeerStream> stream = AddStream(StreamSide::kAcceptor, kNoNode, streams_max);
   if (stream == nullptr) return RefuseStream({grpc::StatusCode::UNAVAILABLE, "too many peer streams are open"});
   return AcceptStream(context, std::move(stream));
 }
 
 std::shared_ptr<PeerLink> GrpcMesh::LinkTo(NodeId peer) {
+  const std::lock_guard lock(links_mutex_);
   const auto found = links_.find(peer);
   return found == links_.end() ? nullptr : found->second;
 }
@@ -261,6 +316,44 @@ std::optional<std::string> GrpcMesh::CheckCertificate(NodeId peer, const Certifi
   return absl::StrCat("a node says that it is ", ToInt(peer), " and shows the certificate of node ", ToInt(*node));
 }
 
+// The process that works keeps its stream, unless only the other one has the voter's disk.
+std::optional<peer::v1::Hello> GrpcMesh::TwinOf(const peer::v1::Hello& hello) {
+  const NodeId id{hello.node_id()};
+  const std::shared_ptr<PeerLink> link = LinkTo(id);
+  if (link == nullptr) return std::nullopt;
+  std::optional<peer::v1::Hello> twin =
+      link->RivalOf(hello, std::chrono::steady_clock::now() - options_.stream_silence);
+  const auto votes = [&](const peer::v1::Hello& of) { return events_->IsVoter(id, Incarnation{of.incarnation()}); };
+  return twin && votes(hello) && !votes(*twin) ? std::nullopt : twin;
+}
+
+void GrpcMesh::InquireRegularly(NodeId peer) {
+  timer_.After(kInquireEvery, [this, peer] { InquireRegularly(peer); });
+  if (--asked_[peer].pauses_left <= 0) AskWhoItIs(peer);
+}
+
+// If the peer answered last time, it is asked often enough. Otherwise two nodes would ask each other without end.
+void GrpcMesh::InquireSoon(NodeId peer) {
+  timer_.After(nanoseconds(0), [this, peer] {
+    if (asked_[peer].unanswered > 0) AskWhoItIs(peer);
+  });
+}
+
+void GrpcMesh::AskWhoItIs(NodeId peer) {
+  if (asked_[peer].open || LinkTo(peer)->IsOpen()) return;
+  const auto done = [this, peer](bool answered) {
+    timer_.After(nanoseconds(0), [this, peer, answered] {
+      const int unanswered = answered ? 0 : std::min(asked_[peer].unanswered + 1, kInquiryPausesMax);
+      asked_[peer] = {.unanswered = unanswered, .pauses_left = unanswered};
+    });
+  };
+  asked_[peer].open = LookUp(peer, [this, done](const PeerAddress& address, const NameLookup::Answer& found) {
+    if (found.target.ok()) return inquiries_.AskPeer(address, *found.target, done);
+    events_->OnPeerAnswered({.peer = address.id, .silent = true});
+    done(false);
+  });
+}
+
 void GrpcMesh::ReportRejection(NodeId peer, const std::string& reason) {
   std::lock_guard lock(rejections_mutex_);
   if (muted_ || !rejections_.Admit(peer, reason, RejectionLog::Clock::now())) return;
@@ -274,23 +367,26 @@ void GrpcMesh::ReportAccepted(NodeId peer) {
 
 void GrpcMesh::ScheduleDial(std::shared_ptr<PeerLink> link, nanoseconds delay) {
   timer_.After(delay, [this, link = std::move(link)] {
-    LookUp(link->peer().id, [this, link](const NameLookup::Answer& found) { Dial(link, found); });
+    if (!LookUp(link->peer(), std::bind_front(&GrpcMesh::Dial, this))) ScheduleDial(link, kRetry.max);
   });
 }
 
-void GrpcMesh::LookUp(NodeId peer, UseAnswer use) {
-  names_.at(peer).Refresh();
-  AwaitAnswer(peer, std::move(use));
+bool GrpcMesh::LookUp(NodeId id, UseAnswer use) {
+  const std::optional<PeerAddress> peer = options_.peers.Find(id);
+  if (!peer) return false;
+  names_.try_emplace(peer->address, peer->address).first->second.Refresh();
+  AwaitAnswer(*peer, std::move(use));
+  return true;
 }
 
-void GrpcMesh::AwaitAnswer(NodeId peer, UseAnswer use) {
-  const NameLookup::Answer found = names_.at(peer).Newest();
-  if (found.pending_for == nanoseconds(0) || found.pending_for >= kLookupPatience) return use(found);
+void GrpcMesh::AwaitAnswer(const PeerAddress& peer, UseAnswer use) {
+  const NameLookup::Answer found = names_.at(peer.address).Newest();
+  if (found.pending_for == nanoseconds(0) || found.pending_for >= kLookupPatience) return use(peer, found);
   timer_.After(kLookupPoll, [this, peer, use = std::move(use)] { AwaitAnswer(peer, use); });
 }
 
-void GrpcMesh::Dial(const std::shared_ptr<PeerLink>& link, const NameLookup::Answer& found) {
-  const PeerAddress& peer = link->peer();
+void GrpcMesh::Dial(const PeerAddress& peer, const NameLookup::Answer& found) {
+  const std::shared_ptr<PeerLink> link = LinkTo(peer.id);
   if (found.target.ok()) {
     std::shared_ptr<PeerStream> stream = AddStream(StreamSide::kDialer, peer.id, SIZE_MAX);
     if (stream != nullptr) DialStream(peer, security_, *found.target, std::move(stream));
@@ -324,11 +420,12 @@ std::shared_ptr<PeerStream> GrpcMesh::AddStream(StreamSide side, NodeId dialed, 
   return stream;
 }
 
-void GrpcMesh::ProbeDialer(const std::shared_ptr<PeerLink>& link, const NameLookup::Answer& found) {
+void GrpcMesh::ProbeDialer(const PeerAddress& peer, const NameLookup::Answer& found) {
+  const std::shared_ptr<PeerLink> link = LinkTo(peer.id);
   if (link->IsOpen()) return;
   if (NameIsGone(found)) link->ReportRefusedConnection();
   if (!found.target.ok()) return;
-  const std::shared_ptr<Probe> probe = Probe::Make(link->peer(), security_, *found.target);
+  const std::shared_ptr<Probe> probe = Probe::Make(peer, security_, *found.target);
   {
     std::lock_guard lock(mutex_);
     if (stopping_) return;
@@ -349,9 +446,7 @@ void GrpcMesh::OnStreamDone(PeerStream* stream, const StreamEnd& end) {
   if (end.dialed != kNoNode) {
     ScheduleDial(LinkTo(end.dialed), AfterDialed(end));
   } else if (end.peer != kNoNode) {
-    timer_.After(kProbeAfter, [this, link = LinkTo(end.peer)] {
-      LookUp(link->peer().id, [this, link](const NameLookup::Answer& found) { ProbeDialer(link, found); });
-    });
+    timer_.After(kProbeAfter, [this, id = end.peer] { LookUp(id, std::bind_front(&GrpcMesh::ProbeDialer, this)); });
   }
   // This must come last: once the last stream is gone, Stop returns.
   std::lock_guard lock(mutex_);
@@ -368,7 +463,7 @@ nanoseconds GrpcMesh::AfterDialed(const StreamEnd& end) {
     }
     if (code == grpc::StatusCode::FAILED_PRECONDITION) rejection = end.status.error_message();
     if (code == grpc::StatusCode::UNIMPLEMENTED) {
-      rejection = absl::StrCat("no node of Fila answers at ", LinkTo(end.dialed)->peer().address,
+      rejection = absl::StrCat("no node of Fila answers at ", options_.peers.All()[end.dialed],
                                ": check the addresses of the peers");
     }
   }

@@ -3,15 +3,19 @@
 #ifndef FILA_SERVER_TRANSPORT_MESH_H_
 #define FILA_SERVER_TRANSPORT_MESH_H_
 
+#include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "common/ids.h"
 #include "fila/peer/v1/peer.pb.h"
 #include "server/security/credentials.h"
+#include "server/transport/peer_directory.h"
 #include "server/transport/peer_events.h"
 
 namespace grpc {
@@ -20,19 +24,16 @@ class Service;
 
 namespace fila::transport {
 
-struct PeerAddress {
-  NodeId id = kNoNode;
-  std::string address;  // host:port for peers
-};
-
 struct MeshOptions {
   NodeId self = kNoNode;
   Incarnation incarnation{0};
   std::string advertised_address;  // of this node, for clients
   std::string page_url = {};       // of this node; empty: it has no web page
-  std::vector<PeerAddress> peers;  // all other nodes; the lower id of a pair opens the stream
+  PeerDirectory peers = {};        // all other nodes; the lower id of a pair opens the stream
   // Checks which peer is at the other end. Null: no check. Outlives everything made from these options.
   const security::PeerSecurity* security = nullptr;
+  // A stream that has delivered a message this recently is not given up for another process with the peer's id.
+  std::chrono::nanoseconds stream_silence = std::chrono::seconds(1);
 };
 
 // Bytes that can wait for one peer. Beyond this, bulk messages (not control) are dropped; the protocol asks again.
@@ -72,6 +73,15 @@ class Mesh {
   virtual void Recheck() {}
   // Rule 14: reopens all streams with this incarnation. Thread-safe; any time.
   virtual void ChangeIncarnation(Incarnation /*incarnation*/) {}
+  // Rule 22: changes MeshOptions::peers. The open stream of a peer that is no longer listed goes on until it breaks.
+  // Thread-safe; any time.
+  virtual void SetPeers(const PeerAddresses& /*peers*/) {}
+  // Checks that `node` runs at its address and may become a peer, and calls `done` with its disk, on any thread.
+  // UNAVAILABLE: no answer. ALREADY_EXISTS: another process votes with that id. FAILED_PRECONDITION: it does not fit.
+  virtual void CheckNewcomer(const PeerAddress& /*node*/,
+                             const std::function<void(absl::StatusOr<Incarnation>)>& done) {
+    done(absl::UnavailableError("there are no peers"));
+  }
   // Ends all streams and waits until they are gone. No event follows. Don't call it from an event.
   virtual void Stop() = 0;
   // The sum over all peers. Thread-safe.

@@ -4,7 +4,6 @@
 
 #include <grpcpp/server_context.h>
 
-#include <algorithm>
 #include <memory>
 #include <string>
 
@@ -23,8 +22,7 @@ grpc::Status CheckPeerCall(const MeshOptions& options, const std::string& cluste
         options.security->Identify(security::CertificateOf(*connection), security::Role::kClient);
     if (!node.ok() || *node != sender) return {grpc::StatusCode::UNAUTHENTICATED, "not that node's certificate"};
   }
-  const bool is_peer = std::any_of(options.peers.begin(), options.peers.end(),
-                                   [sender](const PeerAddress& peer) { return peer.id == sender; });
+  const bool is_peer = options.peers.Find(sender).has_value();
   if (is_peer && NodeId{request.target_id()} == options.self && request.cluster_id() == cluster_id) return {};
   return {grpc::StatusCode::FAILED_PRECONDITION, "the call is meant for another node or cluster"};
 }

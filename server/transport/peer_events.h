@@ -10,6 +10,15 @@
 
 namespace fila::transport {
 
+// Only one of `silent`, `refusal`, and the last two fields together, is set.
+struct PeerAnswer {
+  NodeId peer = kNoNode;
+  bool silent = false;
+  std::string refusal = {};     // why it does not talk to this node, and what to do
+  std::string cluster_id = {};  // empty: it is blank
+  std::vector<NodeId> voters = {};
+};
+
 // Called on gRPC's threads; must not block. Thread-safe.
 class PeerEvents {
  public:
@@ -27,6 +36,12 @@ class PeerEvents {
   virtual void OnPeerRejected(NodeId peer, const std::string& reason) = 0;
   // Comes before the OnPeerRejected of a member that must be upgraded before it can connect.
   virtual void OnPeerTooOld(NodeId /*peer*/, const std::string& /*advice*/) {}
+  // Rule 21: what a listed peer without a stream has said about itself.
+  virtual void OnPeerAnswered(const PeerAnswer& /*answer*/) {}
+  // Two processes run with this id. `used` and `refused` say where. Comes about once a second while that lasts.
+  virtual void OnTwin(NodeId /*id*/, const std::string& /*used*/, const std::string& /*refused*/) {}
+  // Whether the node votes with this disk.
+  virtual bool IsVoter(NodeId /*id*/, Incarnation /*disk*/) const { return false; }
   // The id of this node's cluster, for its Hello. Empty while the node is blank.
   virtual std::string ClusterId() const = 0;
   // The ids of the voters, sorted. Empty while the node is blank.

@@ -5,7 +5,7 @@
 
 namespace fila::transport {
 
-PeerLink::PeerLink(PeerAddress peer, PeerEvents* events) : peer_(std::move(peer)), events_(events) {}
+PeerLink::PeerLink(NodeId peer, PeerEvents* events) : peer_(peer), events_(events) {}
 
 void PeerLink::Send(peer::v1::Envelope envelope) {
   std::shared_ptr<PeerStream> stream;
@@ -47,31 +47,48 @@ bool PeerLink::IsOpen() const {
 
 std::string PeerLink::page_url() const {
   std::lock_guard lock(mutex_);
-  return page_url_;
+  return hello_.page_url();
 }
 
-bool PeerLink::Open(const std::shared_ptr<PeerStream>& stream, const std::string& advertised_address,
-                    const std::string& page_url) {
+bool PeerLink::Open(const std::shared_ptr<PeerStream>& stream, const peer::v1::Hello& hello) {
   std::lock_guard events_lock(events_mutex_);
   if (muted_ || (current_ && current_->number() > stream->number())) return false;
   const std::shared_ptr<PeerStream> old = current_;
   {
     std::lock_guard lock(mutex_);
     current_ = stream;
-    page_url_ = page_url;
+    hello_ = hello;
     too_old_.reset();
   }
   if (old) {
     old->Cut();
-    events_->OnPeerDisconnected(peer_.id);
+    events_->OnPeerDisconnected(peer_);
   }
-  events_->OnPeerConnected(peer_.id, advertised_address);
+  events_->OnPeerConnected(peer_, hello.advertised_address());
   return true;
+}
+
+void PeerLink::Cut() {
+  std::unique_lock lock(mutex_);
+  const std::shared_ptr<PeerStream> stream = current_;
+  lock.unlock();
+  if (stream != nullptr) stream->Cut();
+}
+
+// Releases before 0.4.0 don't name their process, so only another disk shows it.
+std::optional<peer::v1::Hello> PeerLink::RivalOf(const peer::v1::Hello& hello,
+                                                 std::chrono::steady_clock::time_point since) const {
+  const std::lock_guard lock(mutex_);
+  const bool same =
+      hello.process() == hello_.process() && (hello.process() != 0 || hello.incarnation() == hello_.incarnation());
+  if (current_ == nullptr || same || heard_at_.load() < since) return std::nullopt;
+  return hello_;
 }
 
 void PeerLink::Deliver(const PeerStream& stream, peer::v1::Envelope envelope) {
   std::lock_guard events_lock(events_mutex_);
   if (muted_ || current_.get() != &stream) return;
+  heard_at_.store(std::chrono::steady_clock::now(), std::memory_order_relaxed);
   events_->OnPeerMessage(std::move(envelope));
 }
 
@@ -84,17 +101,17 @@ void PeerLink::Close(const PeerStream& stream) {
     old = std::move(current_);
     current_ = nullptr;
   }
-  if (!muted_) events_->OnPeerDisconnected(peer_.id);
+  if (!muted_) events_->OnPeerDisconnected(peer_);
 }
 
 void PeerLink::ReportRefusedConnection() {
   std::lock_guard events_lock(events_mutex_);
-  if (!muted_ && !current_) events_->OnPeerRefusedConnection(peer_.id);
+  if (!muted_ && !current_) events_->OnPeerRefusedConnection(peer_);
 }
 
 void PeerLink::ReportTooOld(Incarnation disk, const std::string& advice) {
   const std::lock_guard events_lock(events_mutex_);
-  if (!muted_) events_->OnPeerTooOld(peer_.id, advice);
+  if (!muted_) events_->OnPeerTooOld(peer_, advice);
   const std::lock_guard lock(mutex_);
   too_old_ = disk;
 }

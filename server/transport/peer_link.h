@@ -2,6 +2,8 @@
 #ifndef FILA_SERVER_TRANSPORT_PEER_LINK_H_
 #define FILA_SERVER_TRANSPORT_PEER_LINK_H_
 
+#include <atomic>
+#include <chrono>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -20,9 +22,9 @@ namespace fila::transport {
 class PeerLink {
  public:
   // `events` outlives the link.
-  PeerLink(PeerAddress peer, PeerEvents* events);
+  PeerLink(NodeId peer, PeerEvents* events);
 
-  const PeerAddress& peer() const { return peer_; }
+  NodeId peer() const { return peer_; }
 
   // Drops the message if no stream is open.
   void Send(peer::v1::Envelope envelope);
@@ -33,8 +35,12 @@ class PeerLink {
 
   // Makes `stream` the link's stream. If another one was open, cuts it and reports its end first. Returns false and
   // reports nothing if the open one is newer, or after Mute.
-  bool Open(const std::shared_ptr<PeerStream>& stream, const std::string& advertised_address,
-            const std::string& page_url);
+  bool Open(const std::shared_ptr<PeerStream>& stream, const peer::v1::Hello& hello);
+  // Ends the open stream, if there is one.
+  void Cut();
+  // The Hello of the open stream, if that is of another process than `hello` and has delivered a message since `since`.
+  std::optional<peer::v1::Hello> RivalOf(const peer::v1::Hello& hello,
+                                         std::chrono::steady_clock::time_point since) const;
   // Reports a message, unless its stream has been replaced.
   void Deliver(const PeerStream& stream, peer::v1::Envelope envelope);
   // Reports the stream's end, unless it has been replaced.
@@ -48,19 +54,20 @@ class PeerLink {
   void Mute();
 
  private:
-  const PeerAddress peer_;
+  const NodeId peer_;
   PeerEvents* const events_;
 
   // Held while an event is reported. Lock it before mutex_.
   std::mutex events_mutex_;
   bool muted_ = false;
+  std::atomic<std::chrono::steady_clock::time_point> heard_at_{};
 
   // Changed with both mutexes held, read with either.
   std::shared_ptr<PeerStream> current_;
 
   mutable std::mutex mutex_;
   MeshStats stats_;
-  std::string page_url_;
+  peer::v1::Hello hello_;  // of the last stream
   std::optional<Incarnation> too_old_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "server/transport/peer_link.h"
 
 namespace fila::transport {
@@ -60,13 +61,16 @@ void PeerStream::Greet(const Envelope& first) {
   StreamHost& host = *options_.host;
   auto why = CheckHello(host.identity(), host.cluster(), options_.dialed, first);
   if (!why) why = CheckCertificate(NodeId{first.hello().node_id()});
+  if (!why && options_.side == StreamSide::kAcceptor && host.TwinOf(first.hello())) {
+    why = absl::StrCat("node ", ToInt(host.self()), " already talks to another node with id ", first.source(),
+                       ": each node needs its own id");
+  }
   if (why) {
     return Refuse(options_.dialed != kNoNode ? options_.dialed : NodeId{first.hello().node_id()}, *why);
   }
   peer_ = NodeId{first.source()};
   peer_incarnation_ = Incarnation{first.incarnation()};
-  peer_address_ = first.hello().advertised_address();
-  peer_page_url_ = first.hello().page_url();
+  peer_hello_ = first.hello();
   peer_has_fixed_members_ = first.hello().listed().empty();
   link_ = host.LinkTo(peer_);
   peer_apply_version_ = first.hello().apply_version();
@@ -140,7 +144,7 @@ void PeerStream::Advance(Phase phase) {
 
 bool PeerStream::ReportOpen() {
   options_.host->ReportAccepted(peer_);
-  return link_->Open(shared_from_this(), peer_address_, peer_page_url_);
+  return link_->Open(shared_from_this(), peer_hello_);
 }
 
 void PeerStream::Refuse(NodeId peer, const std::string& why) {
@@ -154,13 +158,13 @@ void PeerStream::Refuse(NodeId peer, const std::string& why) {
 }
 
 void PeerStream::RefuseAsTooOld() {
-  const std::string advice = TooOld(options_.host->identity().self, peer_);
+  const std::string advice = TooOld(options_.host->self(), peer_);
   link_->ReportTooOld(peer_incarnation_, advice);
   Refuse(peer_, advice);
 }
 
 bool PeerStream::Fits(const Envelope& envelope) const {
-  return NodeId{envelope.source()} == peer_ && NodeId{envelope.target()} == options_.host->identity().self &&
+  return NodeId{envelope.source()} == peer_ && NodeId{envelope.target()} == options_.host->self() &&
          Incarnation{envelope.incarnation()} == peer_incarnation_;
 }
 

@@ -79,13 +79,18 @@ class StreamHost {
  public:
   virtual ~StreamHost() = default;
 
-  virtual const LocalIdentity& identity() const = 0;
+  virtual NodeId self() const = 0;
+  virtual LocalIdentity identity() const = 0;
   virtual LocalCluster cluster() const = 0;
-  // The link to a configured peer; null for any other id.
+  // The link to a peer that is listed, or once was; null for any other id.
   virtual std::shared_ptr<PeerLink> LinkTo(NodeId peer) = 0;
   // Returns nothing if the certificate is valid now and belongs to `peer`, otherwise a sentence that says why not.
   virtual std::optional<std::string> CheckCertificate(NodeId peer, const Certificate& certificate,
                                                       StreamSide side) const = 0;
+  // The Hello of the process that keeps the stream if the sender of `hello` opens one. Nothing if there is none.
+  virtual std::optional<peer::v1::Hello> TwinOf(const peer::v1::Hello& hello) = 0;
+  // The peer runs, so don't pause long before asking it who it is.
+  virtual void InquireSoon(NodeId peer) = 0;
   virtual void ReportRejection(NodeId peer, const std::string& reason) = 0;
   // The handshake is done, so earlier refusals no longer matter.
   virtual void ReportAccepted(NodeId peer) = 0;
@@ -158,8 +163,7 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   NodeId peer_ = kNoNode;
   Incarnation peer_incarnation_{0};
   uint32_t peer_apply_version_ = 0;  // 0: not known yet
-  std::string peer_address_;
-  std::string peer_page_url_;
+  peer::v1::Hello peer_hello_;
   std::shared_ptr<PeerLink> link_;
 
   std::atomic<bool> peer_has_fixed_members_{false};

@@ -6,9 +6,9 @@
 #include <chrono>
 #include <condition_variable>
 #include <list>
+#include <map>
 #include <mutex>
 #include <utility>
-#include <vector>
 
 #include "fila/peer/v1/relay.grpc.pb.h"
 #include "server/transport/peer_channel.h"
@@ -44,9 +44,7 @@ class GrpcRelay final : public Relay {
       : options_(std::move(options)),
         cluster_id_(std::move(cluster_id)),
         deliver_(std::move(deliver)),
-        absent_(std::move(absent)) {
-    for (const PeerAddress& peer : options_.peers) peers_.push_back({.address = peer});
-  }
+        absent_(std::move(absent)) {}
   ~GrpcRelay() override { Stop(); }
 
   grpc::Service* service() override { return &service_; }
@@ -58,9 +56,11 @@ class GrpcRelay final : public Relay {
     relayed.set_cluster_id(cluster_id_());
     relayed.set_node_id(ToInt(options_.self));
     *relayed.mutable_publish() = request;
-    for (Peer& peer : peers_) {
-      if (absent_(peer.address.id)) continue;
+    for (const auto& [id, address] : options_.peers.All()) {
+      if (absent_(id)) continue;
       std::unique_lock lock(mutex_);
+      Peer& peer = peers_[id];
+      if (std::exchange(peer.address, {id, address}).address != address) peer.stub = nullptr;
       if (stopping_ || peer.bytes + bytes > kRelayedBytesMax) continue;
       peer.bytes += bytes;
       const auto call = calls_.emplace(calls_.end());
@@ -68,7 +68,7 @@ class GrpcRelay final : public Relay {
       if (!peer.failed) call->publication = publication;
       const std::shared_ptr<RelayService::Stub> stub = StubOf(&peer);
       lock.unlock();
-      relayed.set_target_id(ToInt(peer.address.id));
+      relayed.set_target_id(ToInt(id));
       call->context.set_deadline(std::chrono::system_clock::now() + kRelayTimeout);
       stub->async()->Relay(&call->context, &relayed, &call->response,  // this encodes the request at once
                            [this, &peer, call](const grpc::Status& status) { OnAnswer(&peer, call, status); });
@@ -146,7 +146,7 @@ class GrpcRelay final : public Relay {
 
   std::mutex mutex_;
   std::condition_variable answered_;
-  std::vector<Peer> peers_;  // its size never changes
+  std::map<NodeId, Peer> peers_;  // only grows
   std::list<Call> calls_;
   bool stopping_ = false;
 };

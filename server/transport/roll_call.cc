@@ -30,19 +30,15 @@ constexpr auto kAnswerAgeMax = std::chrono::seconds(2);
 class GrpcRollCall final : public RollCall {
  public:
   GrpcRollCall(MeshOptions options, std::function<std::string()> cluster_id, Report report)
-      : options_(std::move(options)), cluster_id_(std::move(cluster_id)), report_(std::move(report)) {
-    for (const PeerAddress& peer : options_.peers) peers_[peer.id].address = peer;
-  }
+      : options_(std::move(options)), cluster_id_(std::move(cluster_id)), report_(std::move(report)) {}
   ~GrpcRollCall() override { Stop(); }
 
   grpc::Service* service() override { return &service_; }
 
   Answers Ask(const std::vector<NodeId>& nodes) override {
     std::vector<Peer*> asked;
-    for (auto& [id, peer] : peers_) {
-      if (std::ranges::find(nodes, id) == nodes.end()) continue;
-      asked.push_back(&peer);
-      Send(&peer);
+    for (const NodeId id : nodes) {
+      if (const std::optional<PeerAddress> address = options_.peers.Find(id)) asked.push_back(Send(*address));
     }
     std::unique_lock lock(mutex_);
     const RollClock::time_point began = RollClock::now();
@@ -101,15 +97,17 @@ class GrpcRollCall final : public RollCall {
     GrpcRollCall* const owner;
   };
 
-  void Send(Peer* peer) {
+  Peer* Send(const PeerAddress& address) {
     auto made = std::make_unique<Call>();
     Call* const call = made.get();
     call->request.set_cluster_id(cluster_id_());
     call->request.set_node_id(ToInt(options_.self));
-    call->request.set_target_id(ToInt(peer->address.id));
+    call->request.set_target_id(ToInt(address.id));
     call->context.set_deadline(std::chrono::system_clock::now() + kRollCallTimeout);
     std::unique_lock lock(mutex_);
-    if (stopping_ || peer->call != nullptr) return;
+    Peer* const peer = &peers_[address.id];
+    if (std::exchange(peer->address, address).address != address.address) peer->stub = nullptr;
+    if (stopping_ || peer->call != nullptr) return peer;
     // After a failure, a new channel avoids gRPC's backoff.
     if (peer->stub == nullptr || peer->failed) {
       peer->stub = RollCallService::NewStub(MakePeerChannel(peer->address, options_.security));
@@ -119,6 +117,7 @@ class GrpcRollCall final : public RollCall {
     lock.unlock();
     stub->async()->RollCall(&call->context, &call->request, &call->response,
                             [this, peer](const grpc::Status& status) { OnAnswer(peer, status); });
+    return peer;
   }
 
   void OnAnswer(Peer* peer, const grpc::Status& status) {
@@ -139,7 +138,7 @@ class GrpcRollCall final : public RollCall {
 
   std::mutex mutex_;
   std::condition_variable answered_;
-  std::map<NodeId, Peer> peers_;  // its keys never change
+  std::map<NodeId, Peer> peers_;  // only grows
   bool stopping_ = false;
 };
 

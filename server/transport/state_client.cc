@@ -1,6 +1,5 @@
 #include <grpcpp/grpcpp.h>
 
-#include <algorithm>
 #include <mutex>
 #include <set>
 #include <utility>
@@ -39,9 +38,8 @@ class GrpcStateClient final : public StateClient {
 
 absl::Status GrpcStateClient::Copy(NodeId source, const std::string& cluster_id,
                                    const std::function<absl::Status(const CopyStateResponse&)>& take) {
-  const auto peer = std::find_if(options_.peers.begin(), options_.peers.end(),
-                                 [source](const PeerAddress& address) { return address.id == source; });
-  if (peer == options_.peers.end()) return absl::NotFoundError(absl::StrCat("no peer ", ToInt(source)));
+  const auto peer = options_.peers.Find(source);
+  if (!peer) return absl::NotFoundError(absl::StrCat("no peer ", ToInt(source)));
   CopyStateRequest request;
   request.set_cluster_id(cluster_id);
   request.set_node_id(ToInt(options_.self));

@@ -37,6 +37,8 @@ class StateGiver {
   virtual ~StateGiver() = default;
   // Starts a copy of the current state. Blocks on the disk.
   virtual absl::StatusOr<std::unique_ptr<StateParts>> GiveState() = 0;
+  // Whether the node is a peer, and so may have a copy.
+  virtual bool Lists(NodeId /*node*/) const { return true; }
   // This node's cluster; empty while it is blank.
   virtual std::string ClusterId() const = 0;
 };

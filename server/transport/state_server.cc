@@ -149,6 +149,9 @@ class GrpcStateServer final : public StateServer, private peer::v1::StateService
       return new Refusal(absl::FailedPreconditionError(
           absl::StrCat("this is node ", ToInt(self_), " of cluster \"", giver_->ClusterId(), "\"")));
     }
+    if (!giver_->Lists(NodeId{request->node_id()})) {
+      return new Refusal(absl::FailedPreconditionError("the receiver is not among the peers"));
+    }
     const std::lock_guard lock(mutex_);
     JoinDone();
     if (stopping_) return new Refusal(absl::UnavailableError("stopping"));

@@ -56,7 +56,7 @@ class GivingServer {
   std::unique_ptr<transport::StateClient> Client() const {
     transport::MeshOptions options;
     options.self = NodeId{1};
-    options.peers = {{.id = kGiver, .address = "127.0.0.1:" + std::to_string(port_)}};
+    options.peers.Set({{kGiver, "127.0.0.1:" + std::to_string(port_)}});
     return transport::StateClient::Make(options);
   }
 

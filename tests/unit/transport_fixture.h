@@ -152,9 +152,11 @@ class TestNode {
     mesh_options.self = NodeId{id};
     mesh_options.incarnation = Incarnation{1000 + id};
     mesh_options.advertised_address = "clients-of-" + std::to_string(id);
+    PeerAddresses peers;
     for (uint32_t peer = 1; peer <= addresses.size(); ++peer) {
-      if (peer != id) mesh_options.peers.push_back({.id = NodeId{peer}, .address = addresses[peer - 1]});
+      if (peer != id) peers[NodeId{peer}] = addresses[peer - 1];
     }
+    mesh_options.peers.Set(peers);
     mesh = Mesh::Make(mesh_options, &events);
     grpc::ServerBuilder builder;
     builder.AddListeningPort(addresses[id - 1],

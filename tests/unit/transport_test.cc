@@ -472,7 +472,7 @@ TEST(Mesh, EventHandlersCanSend) {
   const std::vector<std::string> addresses{FreeAddress(), FreeAddress()};
   Answerer events;
   MeshOptions options{.self = NodeId{1}, .incarnation = Incarnation{9}, .advertised_address = "", .peers = {}};
-  options.peers.push_back({.id = NodeId{2}, .address = addresses[1]});
+  options.peers.Set({{NodeId{2}, addresses[1]}});
   const auto mesh = Mesh::Make(options, &events);
   events.mesh = mesh.get();
   TestNode two(2, addresses);

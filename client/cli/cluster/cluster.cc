@@ -1,4 +1,4 @@
-// `fila cluster transfer`, `fila cluster replace-member` and `fila cluster verify`.
+// `fila cluster transfer` and `fila cluster verify`.
 #include <ostream>
 
 #include "client/cli/base/json.h"
@@ -19,22 +19,6 @@ int RunTransfer(const Common& common, const uint32_t& to, Console& console) {
     console.out << Print(ToJson(*transferred)) << std::endl;
   } else {
     console.out << "node " << transferred->leader_id() << " leads" << std::endl;
-  }
-  return kExitDone;
-}
-
-int RunReplaceMember(const Common& common, const uint32_t& node, Console& console) {
-  client::Client client(OptionsOf(common));
-  v1::ReplaceMemberRequest request;
-  request.set_node_id(node);
-  const auto replaced = client.ReplaceMember(std::move(request));
-  if (!replaced.ok()) return FailNamed(console, "cluster replace-member", replaced.status());
-  if (common.format == Format::kJson) {
-    console.out << Print(ToJson(*replaced)) << std::endl;
-  } else if (replaced->already_member()) {
-    console.out << "node " << node << " is already a member" << std::endl;
-  } else {
-    console.out << "node " << node << " can vote again, from log index " << replaced->index() << " on" << std::endl;
   }
   return kExitDone;
 }
@@ -68,9 +52,6 @@ void DeclareCluster(Command fila) {
   auto& repair = fila.New<bool>();
   const Command cluster = fila.Group("cluster", "watch and change the cluster");
   DeclareMembers(cluster);
-  cluster.Add("replace-member", "let a node vote again after its disk was replaced", node, RunReplaceMember)
-      .Number("--node", node, "id of the node", 1, kNodeIdMax)
-      .Required();
   cluster.Add("transfer", "hand leadership to another node; no call fails", node, RunTransfer)
       .Number("--to", node, "id of the next leader [the highest that is ready]", 1, kNodeIdMax);
   DeclareCanStop(cluster);

@@ -1,11 +1,11 @@
-// `fila cluster add-member` and `fila cluster remove-member`. The leader changes one voter per call, and never waits.
-// These commands check all steps before they take the first, and do the waiting. They keep no state, so they can be
+// `fila cluster add-member`, `remove-member` and `replace-member`. The leader changes one voter per call, and never waits. These commands check all steps before they take the first, and do the waiting. They keep no state, so they can be
 // interrupted and repeated.
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <map>
 #include <optional>
 #include <ostream>
 #include <set>
@@ -21,6 +21,7 @@
 #include "client/cli/cluster/removal_plan.h"
 #include "client/failure.h"
 #include "client/loop.h"
+#include "common/host_port.h"
 #include "common/ids.h"
 #include "nlohmann/json.hpp"
 
@@ -29,7 +30,13 @@ namespace {
 
 struct MembersSettings {
   std::vector<uint32_t> nodes;
+  std::map<uint32_t, std::string> addresses;  // of those that must be introduced
   absl::Duration wait = kUnset;
+};
+
+struct ReplaceSettings {
+  uint32_t node = 0;
+  std::string address;  // empty: as before
 };
 
 constexpr absl::Duration kBriefWait = absl::Seconds(10);
@@ -47,19 +54,22 @@ struct Obstacle {
 // For the status of AddMember or RemoveMember. Most refusals can pass, because nodes have often just been restarted.
 Obstacle ObstacleOf(const absl::Status& status) {
   const std::string reason = client::ReasonOf(status);
-  const bool refused = absl::IsFailedPrecondition(status) && reason != "NODE_WIPED" && reason != "LAST_VOTER";
+  static const auto& lasting = *new std::set<std::string>{"NODE_WIPED",     "LAST_VOTER",   "MEMBERS_CHANGED",
+                                                          "NODE_SET_ASIDE", "NODE_REFUSED", "TOO_MANY_NODES"};
+  const bool refused = absl::IsFailedPrecondition(status) && !lasting.contains(reason);
   return {.status = status, .wait = refused ? Obstacle::Wait::kBriefly : Obstacle::Wait::kNo};
 }
 
-// One run of either command: waits, and reports how far it came.
+// One run of a command: waits, and reports how far it came.
 class MemberChange {
  public:
   MemberChange(std::string name, const Common& common, absl::Duration wait, Console& console)
       : name_(std::move(name)), common_(common), wait_(wait), console_(console), client_(OptionsOf(common)) {
     IgnoreSigpipe();  // a closed stdout must not end the command between two steps
     signals_.OnStop([this] {
-      console_.err << absl::StrCat("fila: ", name_, ": stopped; ",
-                                   begun_ ? "repeat the command to finish it\n" : "nothing was changed\n");
+      console_.err << absl::StrCat(
+          "fila: ", name_, ": stopped; ",
+          begun_ || introduced_ ? "repeat the command to finish it\n" : "nothing was changed\n");
       _exit(kExitStopped);
     });
   }
@@ -89,6 +99,21 @@ class MemberChange {
   // From now on, the voters may change.
   void Begin() { begun_ = true; }
 
+  absl::Status Introduce(const std::map<uint32_t, std::string>& addresses) {
+    for (const auto& [node, address] : addresses) {
+      v1::IntroduceNodeRequest request;
+      request.set_node_id(node);
+      request.set_address(address);
+      const absl::Status status = Await([&] { return ObstacleOf(client_.IntroduceNode(request).status()); });
+      if (absl::IsUnimplemented(status)) {
+        return absl::FailedPreconditionError("addresses need version 0.4.0 on all nodes; upgrade them, or use `peers`");
+      }
+      if (!status.ok()) return status;
+      introduced_ = true;
+    }
+    return absl::OkStatus();
+  }
+
   template <typename Response>
   void ReportStep(uint32_t node, const Response& response, const char* result) {
     voters_.assign(response.voters().begin(), response.voters().end());
@@ -109,7 +134,7 @@ class MemberChange {
 
   int GiveUp(const absl::Status& why) {
     const int code = FailNamed(console_, name_, begun_ ? why : client::WithOutcome(why, /*maybe_done=*/false));
-    const bool halfway = !voters_.empty() || code == kExitUnknown;
+    const bool halfway = introduced_ || !voters_.empty() || code == kExitUnknown;
     console_.err << (halfway ? "fila: not finished; you can repeat the command\n" : "fila: nothing was changed\n");
     WarnIfEven();
     return code;
@@ -131,6 +156,7 @@ class MemberChange {
   Console& console_;
   const client::SteadyTime started_ = std::chrono::steady_clock::now();
   std::atomic<bool> begun_ = false;
+  std::atomic<bool> introduced_ = false;
   std::set<std::string> said_;
   std::vector<uint32_t> voters_;  // after the last step
   StopSignals signals_;           // before the client starts its threads
@@ -208,8 +234,18 @@ Obstacle CheckAdditions(const Common& common, client::Client& client, const std:
   return worst.status.ok() ? CheckLinksBetweenNewcomers(common, client, newcomers) : worst;
 }
 
+// The nodes remember the addresses, but one that loses its disk has only its `peers`.
+std::string StepsAfterIntroducing(const MembersSettings& settings) {
+  if (settings.addresses.empty()) return "";
+  std::vector<std::string> peers;
+  for (const auto& [node, address] : settings.addresses) peers.push_back(absl::StrCat(address, ":", node));
+  return absl::StrCat("When you next edit the settings, put ", absl::StrJoin(peers, " and "),
+                      " into the `peers` of the other nodes. They need no restart.\n");
+}
+
 int RunAddMember(const Common& common, const MembersSettings& settings, Console& console) {
   MemberChange change("cluster add-member", common, settings.wait, console);
+  if (const absl::Status status = change.Introduce(settings.addresses); !status.ok()) return change.GiveUp(status);
   const absl::Status possible = change.Await([&] { return CheckAdditions(common, change.client(), settings.nodes); });
   if (!possible.ok()) return change.GiveUp(possible);
   change.Begin();
@@ -224,16 +260,43 @@ int RunAddMember(const Common& common, const MembersSettings& settings, Console&
     if (!status.ok()) return change.GiveUp(status);
     change.ReportStep(node, *added, added->already_member() ? "is already a voter" : "is now a voter");
   }
-  return change.Finish("");
+  return change.Finish(StepsAfterIntroducing(settings));
+}
+
+// Without an address, this makes one call.
+int RunReplaceMember(const Common& common, const ReplaceSettings& replace, Console& console) {
+  MembersSettings settings;
+  if (!replace.address.empty()) settings.addresses[replace.node] = replace.address;
+  MemberChange change("cluster replace-member", common, kUnset, console);
+  if (const absl::Status status = change.Introduce(settings.addresses); !status.ok()) return change.GiveUp(status);
+  change.Begin();
+  v1::ReplaceMemberRequest request;
+  request.set_node_id(replace.node);
+  absl::StatusOr<v1::ReplaceMemberResponse> replaced;
+  const absl::Status status = change.Await([&] {
+    replaced = change.client().ReplaceMember(request);
+    return replace.address.empty() ? Obstacle{.status = replaced.status()} : ObstacleOf(replaced.status());
+  });
+  if (!status.ok()) return FailNamed(console, "cluster replace-member", status);
+  if (common.format == Format::kJson) {
+    console.out << Print(ToJson(*replaced)) << std::endl;
+    return kExitDone;
+  }
+  console.out << "node " << replace.node
+              << (replaced->already_member()
+                      ? " is already a member"
+                      : absl::StrCat(" can vote again, from log index ", replaced->index(), " on"))
+              << "\n"
+              << StepsAfterIntroducing(settings) << std::flush;
+  return kExitDone;
 }
 
 std::string StepsAfterRemoving(const v1::GetClusterStatusResponse& before, std::vector<uint32_t> nodes) {
   std::erase_if(nodes, [&before](uint32_t id) { return NodeIn(before, id).node_id() != id; });
   if (nodes.empty()) return "";
-  const bool one = nodes.size() == 1;
-  return absl::StrCat("Next, take ", NameNodes(nodes), " out of your clients' addresses, ",
-                      one ? "stop it, and delete its data.\nDrop it" : "stop them, and delete their data.\nDrop them",
-                      " from the `peers` of the other nodes; that can wait until their next restart.\n");
+  const char* them = nodes.size() == 1 ? "it" : "them";
+  return absl::StrCat("Next, take ", NameNodes(nodes), " out of your clients' addresses, and stop ", them, ".\nDrop ",
+                      them, " from any `peers` of the other nodes; that can wait until their next restart.\n");
 }
 
 int RunRemoveMember(const Common& common, const MembersSettings& settings, Console& console) {
@@ -266,16 +329,23 @@ int RunRemoveMember(const Common& common, const MembersSettings& settings, Conso
   return change.Finish(StepsAfterRemoving(*before, settings.nodes));
 }
 
-// Appends the new ids of "4" or "4,5" to `to`, or returns the problem.
-std::string AddNodeIds(const std::string& text, std::vector<uint32_t>& to) {
+// Takes "4", "4,5" or, as in `peers`, "10.0.0.4:50051:4". Returns the problem, if there is one.
+std::string AddNodes(const std::string& text, MembersSettings& to) {
   const std::vector<std::string> words = absl::StrSplit(text, absl::ByAnyChar(", "), absl::SkipEmpty());
   if (words.empty()) return Quoted(text) + " has no id";
   for (const std::string& word : words) {
-    uint32_t id = 0;
-    if (std::string problem = Store(word, NumberIn(word, 1, kNodeIdMax), id); !problem.empty()) {
-      return word.find(':') == std::string::npos ? problem : problem + "; addresses belong in the nodes' `peers`";
+    const size_t colon = word.rfind(':');
+    const std::string number = word.substr(colon + 1);
+    const std::string address = colon == std::string::npos ? "" : word.substr(0, colon);
+    if (colon != std::string::npos && !ParseHostPort(address).ok()) {
+      return Quoted(word) + " is neither an id nor HOST:PORT:ID, such as 10.0.0.4:50051:4";
     }
-    if (std::ranges::count(to, id) == 0) to.push_back(id);
+    uint32_t id = 0;
+    if (std::string problem = Store(number, NumberIn(number, 1, kNodeIdMax), id); !problem.empty()) return problem;
+    if (std::ranges::count(to.nodes, id) == 0) to.nodes.push_back(id);
+    if (!address.empty() && to.addresses.try_emplace(id, address).first->second != address) {
+      return absl::StrCat("node ", id, " has two addresses");
+    }
   }
   return "";
 }
@@ -284,15 +354,22 @@ std::string AddNodeIds(const std::string& text, std::vector<uint32_t>& to) {
 
 void DeclareMembers(Command cluster) {
   auto& to = cluster.New<MembersSettings>();
-  const auto declare_options = [&to](Command command, const char* wait_help) {
-    const auto take = [&to](const std::string& text) { return AddNodeIds(text, to.nodes); };
-    command.Value("--node,node", "ids of the nodes, such as 4 5", take).Type("ID").List().Required();
+  const auto declare_options = [&to](Command command, const char* nodes_help, const char* wait_help) {
+    const auto take = [&to](const std::string& text) { return AddNodes(text, to); };
+    command.Value("--node,node", nodes_help, take).Type("ID").List().Required();
     command.Duration("--wait", to.wait, wait_help, absl::ZeroDuration(), kWeek);
   };
   declare_options(cluster.Add("add-member", "let new nodes vote, once all of them have caught up", to, RunAddMember),
+                  "the nodes as HOST:PORT:ID, or only their ids if all `peers` have them",
                   "give up after this long [1h for a node that catches up, otherwise 10s]");
   declare_options(cluster.Add("remove-member", "take the vote from nodes, running or gone", to, RunRemoveMember),
-                  "give up after this long [10s]");
+                  "ids of the nodes, such as 4 5", "give up after this long [10s]");
+  auto& one = cluster.New<ReplaceSettings>();
+  const Command replace = cluster.Add("replace-member", "let a node vote again after its disk or machine was replaced",
+                                      one, RunReplaceMember);
+  replace.Number("--node", one.node, "id of the node", 1, kNodeIdMax).Required();
+  const auto problem_of = [](const std::string& text) { return std::string(ParseHostPort(text).status().message()); };
+  replace.Text("--address", one.address, "where it runs now, if that has changed", problem_of).Type("HOST:PORT");
 }
 
 }  // namespace fila::cli

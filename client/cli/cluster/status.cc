@@ -10,6 +10,7 @@
 #include <optional>
 #include <ostream>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
@@ -122,7 +123,11 @@ Ink InkOf(const v1::Member& member) {
 // What to do with the nodes that don't vote.
 std::string NonVoterAdviceOf(const v1::GetClusterStatusResponse& status) {
   std::map<v1::Membership, std::vector<uint32_t>> groups;
-  for (const v1::Member& node : status.non_voters()) groups[node.membership()].push_back(node.node_id());
+  for (const v1::Member& node : status.non_voters()) {
+    // Its condition says what to do first.
+    const bool hindered = node.membership() == v1::MEMBERSHIP_ABSENT || absl::StartsWith(node.condition(), "set aside");
+    if (!hindered || node.condition().empty()) groups[node.membership()].push_back(node.node_id());
+  }
   std::string advice;
   for (const auto& [membership, ids] : groups) {
     std::string text = "no vote and no answer; start, or drop from `peers`";
@@ -138,6 +143,24 @@ std::string NonVoterAdviceOf(const v1::GetClusterStatusResponse& status) {
   return advice;
 }
 
+std::string MajorityAdviceOf(const v1::GetClusterStatusResponse& status) {
+  const auto votes = [](const v1::Member& member) {
+    return member.reachable() && member.role() != v1::MEMBER_ROLE_BLANK;
+  };
+  const auto voters = std::count_if(status.members().begin(), status.members().end(), votes);
+  if (status.leader_id() != 0 || status.set_aside() || voters > status.members_size() / 2) return "";
+  const auto has_log = [](const v1::Member& member) { return member.prepared_index() > 0; };
+  if (std::ranges::any_of(AllNodes(status), has_log)) {
+    return "There is no majority: start the missing nodes. If their disks are lost, save the tasks\n"
+           "with `fila cluster snapshot --local FILE`. Then stop all nodes, move their data\n"
+           "directories away, and start them with `--restore FILE`.\n";
+  }
+  const auto wiped = [](const v1::Member& member) { return absl::StartsWith(member.condition(), "wiped"); };
+  if (std::ranges::none_of(status.members(), wiped)) return "";
+  return "There is no majority: start the missing nodes. If all disks are lost, stop all nodes,\n"
+         "move their data directories away, and start them with `--restore` and your last backup.\n";
+}
+
 // What the operator must know about the cluster as a whole.
 std::string AdviceOf(const v1::GetClusterStatusResponse& status, const Console& console) {
   std::string advice = NonVoterAdviceOf(status);
@@ -147,17 +170,7 @@ std::string AdviceOf(const v1::GetClusterStatusResponse& status, const Console& 
   if (!status.restore_problem().empty()) {
     absl::StrAppend(&advice, "node ", status.node_id(), ": ", ForOut(console, status.restore_problem()), "\n");
   }
-  const auto votes = [](const v1::Member& member) {
-    return member.reachable() && member.role() != v1::MEMBER_ROLE_BLANK;
-  };
-  const auto voters = std::count_if(status.members().begin(), status.members().end(), votes);
-  const auto has_log = [](const v1::Member& member) { return member.prepared_index() > 0; };
-  if (status.leader_id() == 0 && voters <= status.members_size() / 2 &&
-      std::any_of(status.members().begin(), status.members().end(), has_log)) {
-    absl::StrAppend(&advice, "There is no majority: start the missing nodes. If their disks are lost, save the tasks\n",
-                    "with `fila cluster snapshot --local FILE`, and start a new cluster from that file.\n");
-  }
-  return advice;
+  return advice + MajorityAdviceOf(status);
 }
 
 // Fits in 80 columns. A node's condition is a sentence, so it gets its own line.

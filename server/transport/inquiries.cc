@@ -1,0 +1,178 @@
+#include "server/transport/inquiries.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/cut_text.h"
+#include "common/save_first.h"
+#include "server/transport/handshake.h"
+#include "server/transport/peer_channel.h"
+#include "server/transport/peer_link.h"
+
+namespace fila::transport {
+namespace {
+
+constexpr auto kInquiryTimeout = std::chrono::seconds(3);
+// Two questions this close together come from the same twin.
+constexpr auto kTwinMemory = std::chrono::seconds(10);
+
+PeerAnswer AnswerIn(const peer::v1::Hello& hello) {
+  PeerAnswer answer{.peer = NodeId{hello.node_id()}, .cluster_id = hello.cluster_id()};
+  for (const uint32_t voter : hello.members()) answer.voters.push_back(NodeId{voter});
+  return answer;
+}
+
+std::string TextOfPeer(const std::string& text) { return std::string(CutText(text, kRefusalBytesMax)); }
+
+}  // namespace
+
+void Inquiries::Ask(const PeerAddress& node, const std::string& target, const Done& done) {
+  std::list<Call> made(1);
+  const auto call = made.begin();
+  *call->request.mutable_hello() = MakeHello(host_->identity(), host_->cluster(), node.id).hello();
+  call->context.set_deadline(std::chrono::system_clock::now() + kInquiryTimeout);
+  std::unique_lock lock(mutex_);
+  if (stopping_) {
+    lock.unlock();
+    return done(grpc::Status::CANCELLED, {});
+  }
+  calls_.splice(calls_.end(), made);
+  ++busy_;
+  lock.unlock();
+  call->stub = peer::v1::PeerService::NewStub(MakePeerChannel(node, security_, target));
+  const auto on_end = [this, call, done](const grpc::Status& status) {
+    const peer::v1::InquireResponse response = std::move(call->response);
+    {
+      // As in a probe, the connection must be gone before Stop can return.
+      std::list<Call> ended;
+      const std::lock_guard removing(mutex_);
+      ended.splice(ended.end(), calls_, call);
+    }
+    done(status, response);
+    const std::lock_guard ending(mutex_);
+    --busy_;
+    ended_.notify_all();
+  };
+  call->stub->async()->Inquire(&call->context, &call->request, &call->response, on_end);
+}
+
+void Inquiries::Stop() {
+  std::unique_lock lock(mutex_);
+  stopping_ = true;
+  for (Call& call : calls_) call.context.TryCancel();
+  ended_.wait(lock, [this] { return busy_ == 0; });
+}
+
+void Inquiries::AskPeer(const PeerAddress& peer, const std::string& target, const std::function<void(bool)>& done) {
+  Ask(peer, target, [this, id = peer.id, done](const grpc::Status& status, const peer::v1::InquireResponse& response) {
+    if (status.error_code() == grpc::StatusCode::CANCELLED) return done(false);
+    PeerAnswer answer{.peer = id, .silent = true};
+    if (status.ok() && NodeId{response.hello().node_id()} == id) answer = AnswerIn(response.hello());
+    if (status.error_code() == grpc::StatusCode::NOT_FOUND) answer = {.peer = id, .refusal = AdviceIfUnlisted()};
+    if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) {
+      answer = {.peer = id, .refusal = TextOfPeer(status.error_message())};
+    }
+    if (!host_->LinkTo(id)->IsOpen()) events_->OnPeerAnswered(answer);
+    if (!response.twin_address().empty()) {
+      events_->OnTwin(host_->self(), TextOfPeer(response.twin_address()), host_->identity().advertised_address);
+    }
+    done(!answer.silent);
+  });
+}
+
+std::string Inquiries::AdviceIfUnlisted() const {
+  const LocalIdentity local = host_->identity();
+  if (!host_->cluster().id.empty()) {
+    return absl::StrCat("runs, but its `peers` lack node ", ToInt(local.self), ": complete the list, and restart it");
+  }
+  return absl::StrCat("does not know node ", ToInt(local.self), " yet: run `fila cluster add-member ",
+                      local.advertised_address, ":", ToInt(local.self), "` in its cluster");
+}
+
+void Inquiries::CheckNewcomer(const PeerAddress& node, const std::function<void(absl::StatusOr<Incarnation>)>& done) {
+  Ask(node, "", [this, done](const grpc::Status& status, const peer::v1::InquireResponse& response) {
+    done(JudgeNewcomer(status, response));
+  });
+}
+
+absl::StatusOr<Incarnation> Inquiries::JudgeNewcomer(const grpc::Status& status,
+                                                     const peer::v1::InquireResponse& response) {
+  switch (status.error_code()) {
+    case grpc::StatusCode::OK:
+      break;
+    case grpc::StatusCode::NOT_FOUND:
+      return absl::FailedPreconditionError(
+          absl::StrCat("its `peers` lack node ", ToInt(host_->self()), ". List all nodes there, and restart it"));
+    case grpc::StatusCode::UNIMPLEMENTED:
+      return absl::FailedPreconditionError("no node of version 0.4.0 or later answers there. Check the address");
+    case grpc::StatusCode::FAILED_PRECONDITION:
+    case grpc::StatusCode::UNAUTHENTICATED:
+      return absl::FailedPreconditionError(TextOfPeer(status.error_message()));
+    default:
+      return absl::UnavailableError(TextOfPeer(status.error_message()));
+  }
+  const peer::v1::Hello& hello = response.hello();
+  const NodeId id{hello.node_id()};
+  const LocalIdentity local = host_->identity();
+  if (CheckCluster(local, host_->cluster(), hello)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("it belongs to another cluster. Stop it, ", kSaveThenEmpty, ", and start it again"));
+  }
+  const std::optional<peer::v1::Hello> twin = host_->TwinOf(hello);
+  if (id == local.self ? hello.process() != local.process
+                       : twin && events_->IsVoter(id, Incarnation{twin->incarnation()})) {
+    return absl::AlreadyExistsError("another process votes with that id");
+  }
+  return Incarnation{hello.incarnation()};
+}
+
+grpc::Status Inquiries::Answer(const grpc::CallbackServerContext& context, const peer::v1::Hello& asker,
+                               peer::v1::InquireResponse* response) {
+  const NodeId id{asker.node_id()};
+  const Certificate certificate(security::CertificateOf(*context.auth_context()));
+  if (const auto why = host_->CheckCertificate(id, certificate, StreamSide::kAcceptor)) {
+    return {grpc::StatusCode::UNAUTHENTICATED, *why};
+  }
+  const LocalIdentity local = host_->identity();
+  if (NodeId{asker.target_id()} != local.self) {
+    return {grpc::StatusCode::FAILED_PRECONDITION,
+            absl::StrCat("node ", ToInt(local.self), " answers at its address. Check the addresses and the ids")};
+  }
+  if (local.members.size() == 1 || !std::ranges::binary_search(local.members, id)) {
+    return {grpc::StatusCode::NOT_FOUND, "the sender is not among the peers"};
+  }
+  *response->mutable_hello() = MakeHello(local, host_->cluster(), id).hello();
+  if (id == local.self) return grpc::Status::OK;
+  std::unique_lock lock(mutex_);
+  if (stopping_) return {grpc::StatusCode::UNAVAILABLE, "stopping"};
+  ++busy_;
+  lock.unlock();
+  if (host_->LinkTo(id)->IsOpen()) response->set_twin_address(NoteTwin(asker, context.peer()));
+  // Only the answer from its listed address says what the peer is. But if that may have changed, ask at once.
+  host_->InquireSoon(id);
+  lock.lock();
+  --busy_;
+  ended_.notify_all();
+  return grpc::Status::OK;
+}
+
+// The stream of a process that has just ended can still look alive. So it must also be heard between two questions.
+std::string Inquiries::NoteTwin(const peer::v1::Hello& asker, const std::string& connection) {
+  const NodeId id{asker.node_id()};
+  const std::shared_ptr<PeerLink> link = host_->LinkTo(id);
+  if (!link->RivalOf(asker, {})) return "";
+  const auto now = std::chrono::steady_clock::now();
+  std::unique_lock lock(mutex_);
+  const auto before = std::exchange(twin_asked_at_[id], now);
+  lock.unlock();
+  const std::optional<peer::v1::Hello> used = link->RivalOf(asker, before);
+  if (!used || now - before > kTwinMemory) return "";
+  // A copy of a machine has its settings too.
+  const bool same_address = used->advertised_address() == asker.advertised_address();
+  events_->OnTwin(id, used->advertised_address(), same_address ? connection : TextOfPeer(asker.advertised_address()));
+  return used->advertised_address();
+}
+
+}  // namespace fila::transport

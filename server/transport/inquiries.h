@@ -1,0 +1,70 @@
+// Rules 21 and 22: nodes that have no stream ask each other who they are. Unlike a stream, that works in both
+// directions, and between different clusters. It shows a node with the wrong data, and two nodes with one id.
+#ifndef FILA_SERVER_TRANSPORT_INQUIRIES_H_
+#define FILA_SERVER_TRANSPORT_INQUIRIES_H_
+
+#include <grpcpp/grpcpp.h>
+
+#include <chrono>
+#include <condition_variable>
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "fila/peer/v1/peer.grpc.pb.h"
+#include "server/transport/mesh.h"
+#include "server/transport/peer_stream.h"
+
+namespace fila::transport {
+
+// Thread-safe. Callbacks run on any thread.
+class Inquiries {
+ public:
+  // All three outlive this object. `security` can be null.
+  Inquiries(StreamHost* host, PeerEvents* events, const security::PeerSecurity* security)
+      : host_(host), events_(events), security_(security) {}
+
+  // Asks a listed peer, reports the result as events, and tells `done` whether it answered. `target` is as for
+  // MakePeerChannel.
+  void AskPeer(const PeerAddress& peer, const std::string& target, const std::function<void(bool)>& done);
+  // As in Mesh.
+  void CheckNewcomer(const PeerAddress& node, const std::function<void(absl::StatusOr<Incarnation>)>& done);
+  grpc::Status Answer(const grpc::CallbackServerContext& context, const peer::v1::Hello& asker,
+                      peer::v1::InquireResponse* response);
+  // Cancels the open questions, and waits for that. No event follows.
+  void Stop();
+
+ private:
+  using Done = std::function<void(const grpc::Status&, const peer::v1::InquireResponse&)>;
+  struct Call {
+    std::unique_ptr<peer::v1::PeerService::Stub> stub;
+    grpc::ClientContext context;
+    peer::v1::InquireRequest request;
+    peer::v1::InquireResponse response;
+  };
+
+  void Ask(const PeerAddress& node, const std::string& target, const Done& done);
+  absl::StatusOr<Incarnation> JudgeNewcomer(const grpc::Status& status, const peer::v1::InquireResponse& response);
+  std::string AdviceIfUnlisted() const;
+  // Returns where the process that has the stream runs, if `asker` is another one. Otherwise nothing.
+  std::string NoteTwin(const peer::v1::Hello& asker, const std::string& connection);
+
+  StreamHost* const host_;
+  PeerEvents* const events_;
+  const security::PeerSecurity* const security_;
+
+  std::mutex mutex_;
+  std::condition_variable ended_;
+  std::list<Call> calls_;
+  size_t busy_ = 0;  // questions and answers that can still cause an event
+  bool stopping_ = false;
+  std::map<NodeId, std::chrono::steady_clock::time_point> twin_asked_at_;
+};
+
+}  // namespace fila::transport
+
+#endif  // FILA_SERVER_TRANSPORT_INQUIRIES_H_
