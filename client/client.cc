@@ -359,6 +359,10 @@ absl::StatusOr<v1::ReplaceMemberResponse> Client::ReplaceMember(v1::ReplaceMembe
   return Make(*core_, Effect::kWrite, StartReplaceMember, std::move(request));
 }
 
+absl::StatusOr<v1::IntroduceNodeResponse> Client::IntroduceNode(v1::IntroduceNodeRequest request) {
+  return Make(*core_, Effect::kWrite, StartIntroduceNode, std::move(request));
+}
+
 absl::StatusOr<v1::AddMemberResponse> Client::AddMember(v1::AddMemberRequest request) {
   return Make(*core_, Effect::kWrite, StartAddMember, std::move(request));
 }

@@ -198,6 +198,10 @@ class Client {
   // Lets a node vote again after its disk was replaced; see ClusterService. Repeating it is harmless.
   absl::StatusOr<v1::ReplaceMemberResponse> ReplaceMember(v1::ReplaceMemberRequest request);
 
+  // Tells the cluster where a node runs, so that no voter needs it in `peers`; see ClusterService. Repeating it is
+  // harmless.
+  absl::StatusOr<v1::IntroduceNodeResponse> IntroduceNode(v1::IntroduceNodeRequest request);
+
   // Makes a joining node a voter; see ClusterService. It does not wait for the node to catch up, but fails with
   // FAILED_PRECONDITION until then. Repeating it is harmless.
   absl::StatusOr<v1::AddMemberResponse> AddMember(v1::AddMemberRequest request);
