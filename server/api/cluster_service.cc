@@ -17,12 +17,10 @@ grpc::ServerUnaryReactor* GetClusterStatus(const Arrival& arrival, const v1::Get
   return FinishAtOnce(arrival.context, arrival.env->backend, arrival.lamport, grpc::Status::OK);
 }
 
-// A node without a leader may not have heard of the last changes.
 template <typename Request, typename Command>
 void NoteSeenIndex(const Arrival& arrival, const Request& request, Command* command) {
   if (request.has_seen_configuration_index()) return command->set_seen_index(request.seen_configuration_index());
-  const v1::GetClusterStatusResponse cluster = arrival.env->backend->ClusterStatus();
-  if (cluster.leader_id() != 0) command->set_seen_index(cluster.configuration_index());
+  if (const std::optional<LogIndex> seen = arrival.env->backend->SeenConfiguration()) command->set_seen_index(*seen);
 }
 
 grpc::ServerUnaryReactor* ReplaceMember(const Arrival& arrival, const v1::ReplaceMemberRequest& request, NoPlan&&,

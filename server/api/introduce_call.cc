@@ -39,7 +39,7 @@ class IntroduceCall final : public CommandCall {
   grpc::Status Reply(storage::v1::CommandResult&& result) override {
     const storage::v1::ConfigurationStatus status = result.configuration().status();
     response_->set_already_known(status == storage::v1::CONFIGURATION_STATUS_ALREADY_KNOWN);
-    // An older leader takes this for the check of an addition, and answers with one of the statuses that it knows.
+    // UPGRADE_NEEDED, or the answer of an older leader, which takes this for the check of an addition.
     if (status < storage::v1::CONFIGURATION_STATUS_INTRODUCED) {
       return ToGrpcStatus(VersionUnknown(kIntroductions));
     }

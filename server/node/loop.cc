@@ -13,6 +13,11 @@
 namespace fila::node {
 namespace {
 
+// A round that comes this late shows that the process stood still.
+constexpr absl::Duration kStallLeast = absl::Milliseconds(400);
+// For this long afterwards, a call may have waited in its socket all the while.
+constexpr absl::Duration kAfterStall = absl::Seconds(1);
+
 template <typename T>
 void MoveToEnd(std::vector<T>* from, std::vector<T>* to) {
   if (to->empty()) {
@@ -85,6 +90,13 @@ replica::View Loop::ReplicaView() const {
   return replica_.view();
 }
 
+std::optional<LogIndex> Loop::SeenConfiguration() const {
+  std::lock_guard lock(replica_mutex_);
+  if (MonotonicNow() < stall_ended_at_ + kAfterStall) return voters_before_stall_;
+  const replica::View view = replica_.view();
+  return view.leader == kNoNode ? std::nullopt : std::optional(view.voters.index);
+}
+
 ClockPair Loop::Clocks() const {
   const replica::View view = ReplicaView();
   if (!view.clock.known()) return view.remembered_clocks;
@@ -96,6 +108,10 @@ void Loop::StepAll(std::vector<Arrival>* arrivals) {
   std::lock_guard lock(replica_mutex_);
   recorder_.BeginRound([this] { return replica_.view(); });
   const replica::Now now = ReadClocks();
+  if (round_.wake_at.has_value() && now.monotonic > std::max(NextWake(), turned_at()) + kStallLeast) {
+    voters_before_stall_ = replica_.view().voters.index;
+    stall_ended_at_ = now.monotonic;
+  }
   turned_at_ns_.store(absl::ToUnixNanos(now.monotonic), std::memory_order_relaxed);
   for (Arrival& arrival : *arrivals) {
     if (TakeCall(&arrival)) Step(now, *std::move(arrival.event));

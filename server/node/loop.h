@@ -59,6 +59,9 @@ class Loop {
   // Read the replica between two rounds. Any thread; they wait for the steps of at most one round.
   v1::GetClusterStatusResponse ClusterStatus() const;
   replica::View ReplicaView() const;
+  // The index of the newest voters that the caller of a call that arrives now can be taken to know. Nothing without a
+  // leader, because this node may have missed changes then.
+  std::optional<LogIndex> SeenConfiguration() const;
   // Both clocks now or, while no leader's clock is known, as this node last remembered them.
   ClockPair Clocks() const;
   // Metadata::resized. It is set before any message of the same round is sent. Any thread; never blocks.
@@ -94,6 +97,8 @@ class Loop {
 
   mutable std::mutex replica_mutex_;  // held during each round's steps, and to read the replica
   replica::Replica replica_;
+  LogIndex voters_before_stall_ = 0;  // guarded by replica_mutex_, as the next
+  absl::Time stall_ended_at_ = absl::InfinitePast();
 
   // Effects of the steps since the last Perform. The trace is in `recorder_`, the replies are in `answers_`.
   replica::Effects round_;

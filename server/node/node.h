@@ -105,6 +105,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   api::LeaderHint leader() const override;
   bool ready() const override;
   v1::GetClusterStatusResponse ClusterStatus() const override;
+  std::optional<LogIndex> SeenConfiguration() const override { return loop_.SeenConfiguration(); }
   std::vector<api::EventPtr> RecentEvents(size_t events_max) override { return events_.Recent(events_max); }
   api::WatchBegun WatchEvents(api::EventScope scope, size_t recent_max, std::function<void()> wake) override {
     return events_.Watch(scope, recent_max, std::move(wake));

@@ -130,6 +130,8 @@ class Backend {
   // True if this node can serve clients: it leads or knows the leader, and no restore is unfinished or was refused.
   virtual bool ready() const = 0;
   virtual v1::GetClusterStatusResponse ClusterStatus() const = 0;
+  // For a member change without `seen_configuration_index`: the index to use, if there is one.
+  virtual std::optional<LogIndex> SeenConfiguration() const { return std::nullopt; }
 
   // Returns the newest logged events, at most `events_max`.
   virtual std::vector<EventPtr> RecentEvents(size_t events_max) = 0;
