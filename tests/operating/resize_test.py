@@ -15,10 +15,12 @@ from harness.manual import Producer, steps
 from servers import MANUAL, Servers
 
 OLD = (1, 2, 3)
+RESTART = ["fila cluster can-stop --node ID && sudo systemctl restart fila"]
+START = ["sudo systemctl start fila"]
 
 
 def procedure(heading: str) -> list[list[str]]:
-    return steps(MANUAL, heading, start=r"sudo |fila |scripts/|peers = ")
+    return steps(MANUAL, heading, start=r"sudo |fila |scripts/|peers = |id = ")
 
 
 def listing(*ids: int) -> list[str]:
@@ -89,55 +91,64 @@ class Resize(Checks):
         self.assertIn("nightly", servers.fila("schedule", "list"))
 
     def test_three_nodes_with_certificates_grow_to_five_and_shrink_again(self) -> None:
-        peers, restart, start, add, check = procedure("Grow from three nodes to five")
+        start, add = procedure("Grow from three nodes to five")
         servers = Servers(*OLD)
         servers.on([1], ["scripts/make-certificates.sh ca pki"])
         use_tls(servers, *OLD)
         with servers, self.serving(servers, *OLD):
             prepare(servers, 4, 5)
             use_tls(servers, 4, 5)
-            servers.on(OLD, peers + restart)
-            servers.on([4, 5], peers + start)
-            servers.on([1], add + check)
+            servers.on([4, 5], start)
+            servers.on([1], add)
             self.assert_cluster_of(servers, *OLD, 4, 5)
             wait_until("node 5 leads", lambda: servers.leader() == 5)
             self.shrink_to_three(servers)
 
     def test_a_half_done_join_with_a_mistyped_address_is_cancelled(self) -> None:
-        (peers,), restart, start, (add,), _ = procedure("Grow from three nodes to five")
-        mistyped = [peers.replace("10.0.0.5:50051", free_address())]
+        mistyped = [listing(*OLD, 4, 5)[0].replace("10.0.0.5:50051", free_address())]
         with Servers(*OLD) as servers, self.serving(servers, *OLD):
             prepare(servers, 4, 5)
-            servers.on(OLD, mistyped + restart)
-            servers.on([4, 5], mistyped + start)
-            servers.shell(f"! {add} --wait 1s && fila cluster add-member 4")
+            servers.on(OLD, mistyped + RESTART)
+            servers.on([4, 5], mistyped + START)
+            servers.shell("! fila cluster add-member 4 5 --wait 1s && fila cluster add-member 4")
             wait_until("only node 4 was added", lambda: servers.voters(1) == [*OLD, 4])
             self.shrink_to_three(servers)
 
-    def test_a_machine_that_is_gone_is_replaced_by_another(self) -> None:
-        remove, peers, restart, start, add = procedure("A machine is gone for good")
+    def test_a_machine_that_is_gone_is_replaced_in_two_steps(self) -> None:
+        start, replace = procedure("A machine is gone for good")
         with Servers(*OLD) as servers, self.serving(servers, *OLD):
             servers.wait_ready()
             servers.kill(3)
-            servers.on([1], remove)
+            prepare(servers, 4)
+            servers.on([4], start + replace)
+            servers.wait_ready(1, 2, 4)
+            servers.fila("cluster", "verify")
+            self.assertEqual([servers.log(node).count("node_started") for node in (1, 2)], [1, 1])
+            servers.on([1], RESTART)  # only possible if the new machine votes
+            servers.wait_ready(1)
+            servers.kill(2)
+
+    def test_a_machine_that_is_gone_is_replaced_by_editing_all_peers(self) -> None:
+        with Servers(*OLD) as servers, self.serving(servers, *OLD):
+            servers.wait_ready()
+            servers.kill(3)
+            servers.fila("cluster", "remove-member", "3")
             self.assertIn("must not stop", servers.run("cluster", "can-stop", "--node", "1").stderr)
             prepare(servers, 4)
             for node in (1, 2):
-                servers.on([node], peers + restart)
+                servers.on([node], listing(1, 2, 4) + ["sudo systemctl restart fila"])
                 servers.wait_ready(node)
-            servers.on([4], peers + start + add)
+            servers.on([4], listing(1, 2, 4) + START + ["fila cluster add-member 4"])
             self.assert_cluster_of(servers, 1, 2, 4)
 
     def test_a_cluster_moves_to_other_machines(self) -> None:
-        _, restart, start, *_ = procedure("Grow from three nodes to five")
         _, add, remove, peers = procedure("Move to other machines")
         _, retire, _, restart_again = procedure("Shrink")
         new = (4, 5, 6)
         with Servers(*OLD) as servers:
             with self.serving(servers, *OLD):
                 prepare(servers, *new)
-                servers.on(OLD, listing(*OLD, *new) + restart)
-                servers.on(new, listing(*OLD, *new) + start)
+                servers.on(new, listing(*OLD, *new) + START)
                 servers.on([1], add)
                 servers.set_ids(*new)
                 servers.on([4], remove)
@@ -200,4 +211,4 @@ class RareResize(Checks):
 
 
 if __name__ == "__main__":
-    main(jobs=5)
+    main(jobs=6)

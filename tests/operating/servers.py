@@ -24,10 +24,13 @@ class Servers(Cluster):
 
     def _place(self, node: int) -> list[str]:
         text = "".join(f"{name} = {value}\n" for name, value in self.settings[node].items())
-        text = re.sub(r"10\.0\.0\.(\d):50051", lambda found: self.address(int(found[1])), text)
+        text = self._on_loopback(text)
         file = self.folder / f"{node}.toml"
         file.write_text(re.sub(r"10\.0\.0\.\d", "127.0.0.1", text))
         return ["--config", str(file), "--data_dir", f"{self.folder}/{node}", "--http_port", str(self.http_port(node))]
+
+    def _on_loopback(self, text: str) -> str:
+        return re.sub(r"10\.0\.0\.(\d):50051", lambda found: self.address(int(found[1])), text)
 
     def configure(self, *ids: int) -> None:
         for node in ids:
@@ -59,8 +62,10 @@ class Servers(Cluster):
                 self.view(node)  # systemctl returns once the node takes calls
             case ["sudo", "rm", "-r", "/var/lib/fila"]:
                 shutil.rmtree(self.folder / str(node))
+            case ["sudo", "fila" | "mv", *_]:
+                self.shell(command.removeprefix("sudo ").replace("/var/lib/fila", str(node)))
             case ["fila", *_]:
-                self.shell(command.replace(" ID", f" {node}"))
+                self.shell(self._on_loopback(command).replace(" ID", f" {node}"))
             case ["scripts/make-certificates.sh", *_]:
                 self.shell(f"{TOP}/" + re.sub(r"\d 10\.0\.0\.\d", f"{node} 127.0.0.1", command))
             case _:

@@ -85,6 +85,7 @@ CASES = {
     "TransferLeadership": [Case({"node_id": 9}, "admin:*", True, Code.NOT_FOUND)],
     "ReplaceMember": [Case({"node_id": 9}, "admin:*", True, Code.NOT_FOUND)],
     "AddMember": [Case({"node_id": 9}, "admin:*", True, Code.NOT_FOUND)],
+    "IntroduceNode": [Case({"node_id": 9, "address": "127.0.0.1:1"}, "admin:*", True, Code.FAILED_PRECONDITION)],
     "RemoveMember": [Case({"node_id": 9}, "admin:*", True)],
     "VerifyReplicas": [Case({}, "admin:*", True)],
     "CreateSnapshot": [Case({}, "admin:*", True)],

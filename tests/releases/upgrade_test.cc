@@ -527,6 +527,38 @@ TEST(From0eaba79, EitherBuildRemovesAndAddsANodeOfTheOther) {
   }
 }
 
+TEST(From0eaba79, AnIntroductionIsRefusedUntilAllVotersAreKnownToBeUpgraded) {
+  MixedCluster cluster(Release("RELEASE_0eaba79"));
+  const auto introduce = [&] {
+    return cluster.Ask(3, {"cluster", "add-member", cluster.address(2) + ":2", "--wait", "0s"});
+  };
+  const auto expect_refusal = [&] {
+    ASSERT_TRUE(cluster.MakeLeader(3));
+    const RunResult result = introduce();
+    EXPECT_EQ(result.exit_code, 1);
+    EXPECT_NE(result.error.find("version 0.4.0"), std::string::npos) << result.error;
+  };
+  for (const int id : {3, 2}) {
+    ASSERT_TRUE(cluster.WaitUntilWhole());
+    expect_refusal();
+    cluster.Replace(id, ThisBuild());
+  }
+  // After this restart, the others don't know the version of node 1.
+  cluster.KillAll();
+  for (const int id : {2, 3}) cluster.Start(id);
+  expect_refusal();
+  cluster.Start(1);
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  cluster.Replace(1, ThisBuild());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  const RunResult result = introduce();
+  EXPECT_EQ(result.exit_code, 0) << result.error;
+  // 0.3.0 can still use a data directory that remembers an address.
+  cluster.Replace(3, Release("RELEASE_0eaba79"));
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  cluster.ExpectSameStates();
+}
+
 TEST(From1c5c0f4, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
   const Build previous = Release("RELEASE_1c5c0f4");
   MixedCluster cluster(previous);

@@ -35,6 +35,7 @@ constexpr Build kUnheard = {"unheard", 0, queue::kApplyVersionOldest};
 constexpr Build k010 = {"0.1.0", 0, 4};
 constexpr Build k020 = {"0.2.0", 2, 5};
 constexpr Build k030 = {"0.3.0", 3, 6};
+constexpr Build k040 = {"0.4.0", 4, 6};
 constexpr Build kToday = {"today", kFeatureLevel, queue::kApplyVersion};
 constexpr Build kNext = {"next", kFeatureLevel + 1, queue::kApplyVersion + 1};
 constexpr Build kBuilds[] = {kUnheard, k010, k020, k030, kToday, kNext};
@@ -174,6 +175,7 @@ class VersionMix : public ApiTest {
         {kReplaceKeys, k030, kBlocks, schedule("cron: '@daily' task { replace_key: 'k' }")},
         {kNestedSets, k030, kBlocks, Plan<v1::OpenSetRequest>("name: 'a' task { set: 'b' }")},
         {kRedrivenMembers, k030, kBlocks, Plan<v1::OpenSetRequest>("name: 'a' count_redriven: true")},
+        {kIntroductions, k040, kAllows, [this] { return Introduce(); }},
     };
   }
 
@@ -201,6 +203,17 @@ class VersionMix : public ApiTest {
     grpc::ClientContext context;
     v1::ListWorkersResponse response;
     return Why(v1::WorkerService::NewStub(channel_)->ListWorkers(&context, v1::ListWorkersRequest(), &response));
+  }
+
+  // The fake has no peers, so a call that gets past the check of the versions finds nobody.
+  std::string Introduce() {
+    grpc::ClientContext context;
+    v1::IntroduceNodeRequest request;
+    request.set_node_id(4);
+    request.set_address("a:1");
+    v1::IntroduceNodeResponse response;
+    const std::string why = Why(v1::ClusterService::NewStub(channel_)->IntroduceNode(&context, request, &response));
+    return why == "NODE_NOT_REACHABLE" ? "" : why;
   }
 
   std::atomic<OldestMember> oldest_{OldestMember{}};
