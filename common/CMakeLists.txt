@@ -1,5 +1,5 @@
 fila_layer(NAME fila_common
-  SOURCES configuration.cc crc32c.cc host_port.cc ids.cc invariant.cc ip_address.cc listen.cc local_zone.cc log_entry.cc names.cc number.cc quoted.cc
+  SOURCES configuration.cc crc32c.cc fitness.cc host_port.cc ids.cc invariant.cc ip_address.cc listen.cc local_zone.cc log_entry.cc names.cc number.cc quoted.cc
     uuid.cc version.cc view_guard.cc text_file.cc time_text.cc trace_context.cc values.cc
   LINK fila_messages absl::cleanup absl::cord absl::random_random absl::status absl::statusor absl::strings absl::time ${ISAL_LIBRARY})
 set_source_files_properties(version.cc PROPERTIES

@@ -5,33 +5,23 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/cluster/nodes.h"
+#include "common/fitness.h"
 
 namespace fila::cli {
 namespace {
 
-constexpr char kDiskLowCondition[] = "disk low";
-
 // What `report` says about node `id`.
 const v1::Member& MemberIn(const SelfReport& report, uint32_t id) { return NodeIn(report.status, id); }
 
-bool IsLowOnDisk(const StopQuestion& question, uint32_t id) {
-  const auto report = question.reports.find(id);
-  return report != question.reports.end() && MemberIn(report->second, id).condition() == kDiskLowCondition;
-}
-
 // Why the cluster can't rely on node `id`; empty if it can.
-std::string WhyUnfit(const StopQuestion& question, uint32_t id) {
+std::string ProblemOf(const StopQuestion& question, uint32_t id) {
   const auto found = question.reports.find(id);
   if (found == question.reports.end()) return "does not answer";
   const SelfReport& report = found->second;
-  const v1::Member& self = MemberIn(report, id);
-  // A node that is low itself has no room to take away. Without this, nobody could enlarge the disks one by one.
-  const bool excused = IsLowOnDisk(question, id) && IsLowOnDisk(question, question.node);
-  if (!self.condition().empty() && !excused) return self.condition();
-  if (self.role() == v1::MEMBER_ROLE_BLANK) return "can't vote";
+  const auto own = question.reports.find(question.node);
+  const v1::Member* leaving = own == question.reports.end() ? nullptr : &MemberIn(own->second, question.node);
+  if (std::string why = WhyUnfit(MemberIn(report, id), question.index, leaving); !why.empty()) return why;
   if (report.status.leader_id() == 0) return "knows no leader";
-  const uint64_t has = std::min(self.prepared_index(), self.committed_index());
-  if (has < question.index) return absl::StrCat("lags by ", question.index - has, " entries");
   return report.ready ? "" : "is catching up, restoring or shutting down";
 }
 
@@ -62,7 +52,7 @@ StopVerdict JudgeStop(const StopQuestion& question) {
   std::map<uint32_t, std::string> problems;
   for (const uint32_t id : question.members) {
     if (id == question.node) continue;
-    problems[id] = WhyUnfit(question, id);
+    problems[id] = ProblemOf(question, id);
     if (problems[id].empty()) fit.push_back(id);
   }
   StopVerdict verdict;

@@ -5,7 +5,7 @@ import {cluster, stateOf} from "./cluster.js";
 import {filaCommand} from "./commands.js";
 import {el} from "./dom.js";
 import {ago, count, counted, duration} from "./format.js";
-import {standingOf} from "./members.js";
+import {allNodes, isSetAside, standingOf, whyUnfit} from "./members.js";
 import {startAWorker} from "./waiting.js";
 
 const DISK_SHARE_MIN = 0.1;
@@ -20,17 +20,26 @@ function named(members) {
   return ids.length === 1 ? `Node ${ids[0]}` : `Nodes ${ids.slice(0, -1).join(", ")} and ${ids.at(-1)}`;
 }
 
-function nodeProblems({members, non_voters: others = [], warnings = [], leader_id: leader}) {
+function setAsideProblem(node, level) {
+  return {...warningOf(`node ${node.node_id} is ${node.condition || "set aside"}`), level};
+}
+
+function nodeProblems(status) {
+  const {members, warnings = [], leader_id: leader} = status;
+  // What this node says about the others is not about the real cluster.
+  if (status.set_aside)
+    return [setAsideProblem(allNodes(status).find((node) => node.node_id === status.node_id), "bad")];
   const found = [];
-  const down = members.filter((member) => !isUp(member));
+  const down = members.filter((member) => !isUp(member) && !isSetAside(member));
   const quorum = Math.floor(members.length / 2) + 1;
-  const spare = members.length - down.length - quorum;
+  const spare = members.filter((member) => !whyUnfit(member)).length - quorum;
   if (!leader) {
     found.push({
       level: "bad",
       title: "No node leads",
-      text: spare < 0 ? `Calls wait until ${quorum} of the ${members.length} nodes are connected.`
-                      : "Calls wait while the nodes elect a leader.",
+      text: members.filter(isUp).length < quorum
+          ? `Calls wait until ${quorum} of the ${members.length} nodes are connected.`
+          : "Calls wait while the nodes elect a leader.",
     });
   }
   if (down.length) {
@@ -42,10 +51,14 @@ function nodeProblems({members, non_voters: others = [], warnings = [], leader_i
                       : "The others go on. If one more fails, tasks wait until it is back.",
     });
   }
-  for (const member of [...members, ...others]) {
+  for (const member of allNodes(status)) {
     const state = stateOf(member.node_id);
-    if (member.condition)
+    if (isSetAside(member))
+      found.push(setAsideProblem(member, "warn"));
+    else if (member.condition)
       found.push({level: "warn", title: `Node ${member.node_id}: ${member.condition}`, text: ""});
+    else if (member.unfit && isUp(member) && !standingOf(member))
+      found.push({level: "warn", title: `Node ${member.node_id} ${member.unfit}`, text: ""});
     else if (state?.disk_size && state.disk_free < state.disk_size * DISK_SHARE_MIN) {
       found.push({level: "warn", title: `The disk of node ${member.node_id} is almost full`, text: ""});
     }

@@ -10,5 +10,10 @@ const STANDINGS = {
 export const allNodes = (status) => [...status?.members ?? [], ...status?.non_voters ?? []].sort(
     (one, other) => one.node_id - other.node_id);
 
+// Why the cluster can't rely on a node; empty if it can. Nodes before version 0.4.0 don't say so themselves.
+export const whyUnfit = (node) => node.unfit || node.condition || (node.reachable ? "" : "is down");
+
+export const isSetAside = (node) => Boolean(node.condition?.startsWith("set aside: "));
+
 // Why a node does not vote, in one word. Undefined for a voter.
 export const standingOf = (node) => STANDINGS[node.membership];

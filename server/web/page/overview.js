@@ -7,7 +7,7 @@ import {cluster, onChange, outages, stateOf} from "./cluster.js";
 import {el, render} from "./dom.js";
 import {ago, bytes, count, duration, moment, seconds} from "./format.js";
 import {health, isUp} from "./health.js";
-import {allNodes, standingOf} from "./members.js";
+import {allNodes, isSetAside, standingOf, whyUnfit} from "./members.js";
 import {lastMinutes} from "./minutes.js";
 import {queues, watchQueues} from "./queue_list.js";
 
@@ -27,9 +27,10 @@ function verdict(result) {
 }
 
 function condition(member, leader) {
+  if (isSetAside(member)) return ["bad", "set aside"];
   if (standingOf(member)) return ["wait", standingOf(member)];
   if (!isUp(member)) return ["bad", "down"];
-  if (member.condition) return ["warn", member.condition];
+  if (whyUnfit(member)) return ["warn", whyUnfit(member)];
   if (member.node_id === leader) return ["lead", "leads"];
   if (!leader) return ["warn", "has no leader"];
   return member.role === "MEMBER_ROLE_CANDIDATE" ? ["warn", "takes over"] : ["good", "follows"];
@@ -68,7 +69,8 @@ function nodeRow(member, status) {
           free ? [meter(1 - free, `${Math.round(100 - free * 100)}% used`), bytes(state.disk_free)] : "–"),
       el("td", {class: "mono wide"}, member.address || "–"),
       el("td", {class: "act"},
-          isUp(member) && !standingOf(member) && status.leader_id > 0 && member.node_id !== status.leader_id &&
+          isUp(member) && !isSetAside(member) && !standingOf(member) && status.leader_id > 0 &&
+              member.node_id !== status.leader_id &&
               el("button", {class: "quiet", onclick: () => transferLeadership(member.node_id)}, "Let it lead")));
 }
 
