@@ -3,13 +3,13 @@
 #include <grpcpp/client_context.h>
 
 #include <algorithm>
-#include <deque>
 #include <optional>
 #include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "client/ask_servers.h"
 #include "client/calls.h"
 #include "client/core.h"
 #include "client/unary_call.h"
@@ -22,24 +22,29 @@
 namespace fila::client {
 namespace {
 
-constexpr auto kNextServerAfter = std::chrono::seconds(2);
-constexpr absl::Duration kPauseForRenewal = absl::Milliseconds(50);
+constexpr absl::Duration kPauseForLeader = absl::Milliseconds(100);
 
 template <typename Request, typename Response>
 using Start = void (*)(Stubs&, grpc::ClientContext*, const Request*, Response*, std::function<void(grpc::Status)>);
 
 // Makes a call with retries and waits for its result.
 template <typename Request, typename Response>
-absl::StatusOr<Response> Make(Core& core, Effect effect, Start<Request, Response> start, Request request,
-                              CallNotes* notes = nullptr) {
+absl::StatusOr<Response> MakeAs(Core& core, CallPlan plan, Start<Request, Response> start, Request request,
+                                CallNotes* notes = nullptr) {
   Handover<absl::StatusOr<Response>> result;
-  UnaryCall<Request, Response>::Run(core, {.timeout = core.options.timeout, .effect = effect}, start,
-                                    std::move(request),
+  UnaryCall<Request, Response>::Run(core, plan, start, std::move(request),
                                     [&result, notes](absl::StatusOr<Response> response, CallNotes made) {
                                       if (notes != nullptr) *notes = made;
                                       result.Set(std::move(response));
                                     });
   return result.Wait();
+}
+
+// The same with the client's timeout.
+template <typename Request, typename Response>
+absl::StatusOr<Response> Make(Core& core, Effect effect, Start<Request, Response> start, Request request,
+                              CallNotes* notes = nullptr) {
+  return MakeAs(core, {.timeout = core.options.timeout, .effect = effect}, start, std::move(request), notes);
 }
 
 // Makes a call with retries, and passes its result to `done`.
@@ -52,73 +57,23 @@ void MakeAsync(Core& core, absl::Duration timeout, Start<Request, Response> star
                                     });
 }
 
-// Asks the configured servers, then the other voters, until one answers. A slow one can still answer while the next
-// ones are asked. Sets `renewed` if one may answer next time, because the certificate or token is being replaced.
+// Makes a call that changes the voters. All its attempts name the same voters as seen, so a late copy does nothing.
 template <typename Request, typename Response>
-absl::StatusOr<Response> AskEach(Core& core, Start<Request, Response> start, const Request& request, bool* renewed) {
-  struct Try {
-    Node::Ptr node;
-    grpc::ClientContext context;
-    Response response;
-    std::optional<grpc::Status> status;
-    uint64_t token_version = 0;
-  };
-  std::mutex mutex;
-  std::condition_variable changed;
-  std::deque<Try> tries;
-  const auto answered = [&tries] {
-    return std::find_if(tries.begin(), tries.end(), [](const Try& one) { return one.status && one.status->ok(); });
-  };
-  const auto all_ended = [&tries] {
-    return std::all_of(tries.begin(), tries.end(), [](const Try& one) { return one.status.has_value(); });
-  };
-  const auto timeout = absl::ToChronoMilliseconds(std::min(core.options.timeout, kFirstAnswerMax));
-  std::vector<Node::Ptr> nodes = core.cluster.Configured();
-  const size_t given = nodes.size();
-  for (Node::Ptr& node : core.cluster.Learned()) nodes.push_back(std::move(node));
-  for (const Node::Ptr& node : nodes) {
-    Try& next = tries.emplace_back();
-    next.node = node;
-    next.context.set_deadline(std::chrono::system_clock::now() + timeout);
-    next.token_version = core.Stamp(&next.context);
-    if (tries.size() > given) node->NameCluster(&next.context);
-    start(node->Add(&next.context), &next.context, &request, &next.response, [&, ended = &next](grpc::Status status) {
-      ended->node->Remove(&ended->context);
-      const std::lock_guard lock(mutex);
-      ended->status = std::move(status);
-      changed.notify_all();
-    });
-    std::unique_lock lock(mutex);
-    changed.wait_for(lock, kNextServerAfter, [&] { return next.status || answered() != tries.end(); });
-    if (answered() != tries.end()) break;
-  }
-  std::unique_lock lock(mutex);
-  changed.wait(lock, [&] { return all_ended() || answered() != tries.end(); });
-  lock.unlock();
-  for (Try& one : tries) one.context.TryCancel();
-  lock.lock();
-  changed.wait(lock, all_ended);
-  for (const Try& one : tries) {
-    const Failure failure = Classify(*one.status);
-    const bool retry = one.node->Reconsider(failure, one.token_version).retry;
-    if (one.node->outdated()) core.cluster.ReportBroken(one.node);
-    if (one.node->outdated() || (retry && !failure.retry)) *renewed = true;
-  }
-  if (answered() != tries.end()) return std::move(answered()->response);
-  const Try& last = tries[given - 1];
-  return absl::Status(static_cast<absl::StatusCode>(last.status->error_code()),
-                      WhyUnreached(last.node->address(), last.status->error_message()));
-}
-
-template <typename Request, typename Response>
-absl::StatusOr<Response> AskAny(Core& core, Start<Request, Response> start, const Request& request) {
+absl::StatusOr<Response> ChangeMembers(Core& core, Start<Request, Response> start, Request request) {
   const SteadyTime deadline = Later(std::chrono::steady_clock::now(), core.options.timeout);
-  while (true) {
-    bool renewed = false;
-    absl::StatusOr<Response> response = AskEach(core, start, request, &renewed);
-    if (response.ok() || !renewed || std::chrono::steady_clock::now() >= deadline) return response;
-    absl::SleepFor(kPauseForRenewal);
+  const auto left = [deadline] { return absl::FromChrono(deadline - std::chrono::steady_clock::now()); };
+  for (absl::Duration timeout = core.options.timeout; !request.has_seen_configuration_index(); timeout = left()) {
+    const auto status = MakeAs(core, {.timeout = timeout, .effect = Effect::kRead}, StartGetClusterStatus, {});
+    if (!status.ok()) return status.status();
+    if (status->leader_id() != 0) {
+      request.set_seen_configuration_index(status->configuration_index());
+    } else if (left() < 2 * kPauseForLeader) {
+      return NotTaken(core.options.timeout, absl::StrCat("node ", status->node_id(), " knows no leader"));
+    } else {
+      absl::SleepFor(kPauseForLeader);
+    }
   }
+  return MakeAs(core, {.timeout = left()}, start, std::move(request));
 }
 
 }  // namespace
@@ -356,7 +311,7 @@ absl::StatusOr<v1::TransferLeadershipResponse> Client::TransferLeadership(v1::Tr
 }
 
 absl::StatusOr<v1::ReplaceMemberResponse> Client::ReplaceMember(v1::ReplaceMemberRequest request) {
-  return Make(*core_, Effect::kWrite, StartReplaceMember, std::move(request));
+  return ChangeMembers(*core_, StartReplaceMember, std::move(request));
 }
 
 absl::StatusOr<v1::IntroduceNodeResponse> Client::IntroduceNode(v1::IntroduceNodeRequest request) {
@@ -364,20 +319,22 @@ absl::StatusOr<v1::IntroduceNodeResponse> Client::IntroduceNode(v1::IntroduceNod
 }
 
 absl::StatusOr<v1::AddMemberResponse> Client::AddMember(v1::AddMemberRequest request) {
-  return Make(*core_, Effect::kWrite, StartAddMember, std::move(request));
+  return ChangeMembers(*core_, StartAddMember, std::move(request));
 }
 
 absl::StatusOr<v1::RemoveMemberResponse> Client::RemoveMember(v1::RemoveMemberRequest request) {
-  return Make(*core_, Effect::kWrite, StartRemoveMember, std::move(request));
+  return ChangeMembers(*core_, StartRemoveMember, std::move(request));
 }
 
 absl::StatusOr<v1::GetClusterStatusResponse> Client::GetClusterStatus() {
-  return AskAny<v1::GetClusterStatusRequest, v1::GetClusterStatusResponse>(*core_, StartGetClusterStatus, {});
+  absl::StatusOr<ServerStatus> answer = AskMostCredible(*core_);
+  if (!answer.ok()) return answer.status();
+  return std::move(answer->status);
 }
 
 absl::StatusOr<v1::ListQueuesResponse> Client::ListLocalQueues(v1::ListQueuesRequest request) {
   request.set_consistency(v1::READ_CONSISTENCY_LOCAL);
-  return AskAny<v1::ListQueuesRequest, v1::ListQueuesResponse>(*core_, StartListQueues, request);
+  return AskForQueues(*core_, request);
 }
 
 Health CheckHealth(const std::string& server, const std::shared_ptr<const Security>& security) {

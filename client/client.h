@@ -26,6 +26,8 @@
 //
 // Choice of cluster: Options::servers decide which cluster is meant. The client calls another address only after the
 // node there has reported the same cluster id. If the servers report a new id, as after a restore, it follows them.
+// If they disagree, it believes the newest voters, and not a node that leads alone after a reinstall. So the answer of
+// a single voter waits up to 0.5 s for those of the other servers.
 //
 // Threads: all functions are thread-safe. Callbacks run on the library's threads, sometimes several at once. Keep them
 // short. They must not block (so no blocking calls of this library), and must not destroy the client.
@@ -195,7 +197,8 @@ class Client {
   // FAILED_PRECONDITION means that it was not ready, and the leader has not changed.
   absl::StatusOr<v1::TransferLeadershipResponse> TransferLeadership(v1::TransferLeadershipRequest request);
 
-  // Lets a node vote again after its disk was replaced; see ClusterService. Repeating it is harmless.
+  // Lets a node vote again after its disk was replaced; see ClusterService. Repeating it is harmless. This call,
+  // AddMember and RemoveMember set seen_configuration_index if you don't.
   absl::StatusOr<v1::ReplaceMemberResponse> ReplaceMember(v1::ReplaceMemberRequest request);
 
   // Tells the cluster where a node runs, so that no voter needs it in `peers`; see ClusterService. Repeating it is
@@ -212,8 +215,8 @@ class Client {
   // Compares the task states of all nodes. This reads all data, so set a long Options::timeout.
   absl::StatusOr<v1::VerifyReplicasResponse> VerifyReplicas(v1::VerifyReplicasRequest request);
 
-  // These ask Options::servers until one answers, the next one after 2 s, and each for up to 12 s. It answers with what
-  // it knows itself, so they work without a leader. Voters that other calls have found are asked last.
+  // These ask Options::servers in turn, each for up to 12 s, and use the most credible one. It answers with what it
+  // knows itself, so they work without a leader. Voters that other calls have found are asked last.
   absl::StatusOr<v1::GetClusterStatusResponse> GetClusterStatus();
   absl::StatusOr<v1::ListQueuesResponse> ListLocalQueues(v1::ListQueuesRequest request);
 

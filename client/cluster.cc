@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/core.h"
+#include "client/credence.h"
 #include "client/failure.h"
 
 namespace fila::client {
@@ -46,7 +47,7 @@ void Cluster::AddPeer(const std::string& address) {
 Cluster::NodePtr Cluster::target() const {
   std::lock_guard lock(mutex_);
   // A call would make a new connection, which may lead to another cluster.
-  return target_ == nullptr || target_given_ || target_->connected() ? target_ : nullptr;
+  return target_ == nullptr || !target_checked_ || target_->connected() ? target_ : nullptr;
 }
 
 Cluster::NodePtr Cluster::chosen() const {
@@ -164,14 +165,14 @@ void Cluster::AskAgain(const PeerPtr& peer) {
 
 void Cluster::OnAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer) {
   peer->silent = false;
-  if (core_.options.via == Via::kServers) {
-    survey_.Answered(peer->node->address(), answer);
-    if (searching_ && !KeepsChosenNode(peer)) Settle(peer);
-    return AskAgain(peer);
-  }
+  if (peer->given) peer->answer = answer;
+  if (AwaitsComparison(answer)) return AskAgain(peer);
+  if (core_.options.via == Via::kServers) return OnDirectAnswer(peer, answer);
   peer->cluster_id = answer.cluster_id();
   peer->led = answer.leader_id() != 0;
-  if (peer->given) FollowCluster(peer, answer);
+  const bool old_image = peer->cluster_id == roster_.cluster_id() && LeadsAlone(answer) && roster_.IsOutdated(answer);
+  peer->stray = answer.set_aside() || old_image;
+  if (peer->given && !peer->stray) FollowCluster(peer, answer);
   if (!InCluster(*peer)) return OnOutsider(peer, answer);
   peer->node_id = answer.node_id();
   survey_.Answered(peer->node->address(), answer);
@@ -196,13 +197,27 @@ void Cluster::OnAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& 
   }
 }
 
+void Cluster::OnDirectAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer) {
+  survey_.Answered(peer->node->address(), answer);
+  if (const PeerPtr current = FindPeer(chosen()); current != nullptr && IsOverruled(*current)) {
+    Unchoose(current->node);
+    current->node->CancelCalls();
+    Search();
+  }
+  if (searching_ && !IsOverruled(*peer) && !KeepsChosenNode(peer)) Settle(peer);
+  AskAgain(peer);
+}
+
 void Cluster::OnOutsider(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer) {
   const std::string& address = peer->node->address();
   peer->node_id = 0;
   if (peer->cluster_id.empty() || roster_.cluster_id().empty()) {
     survey_.Answered(address, answer);
   } else {
-    survey_.Failed(address, absl::StrCat(address, " belongs to another cluster"));
+    const char* why = answer.set_aside() ? " is set aside"
+                      : peer->stray      ? " leads alone, with data from before the voters changed"
+                                         : " belongs to another cluster";
+    survey_.Failed(address, absl::StrCat(address, why));
     peer->avoid_until = Later(steady_clock::now(), kAvoid);
   }
   if (peer->node == chosen()) {
@@ -215,6 +230,7 @@ void Cluster::OnOutsider(const PeerPtr& peer, const v1::GetClusterStatusResponse
 
 void Cluster::OnFailure(const PeerPtr& peer, const grpc::Status& status) {
   peer->silent = true;
+  peer->answer.reset();
   if (peer->given) AddVoters();  // its node may still answer at the advertised address
   survey_.Failed(peer->node->address(), WhyUnreached(peer->node->address(), status.error_message()));
   // The node works, but rejects this client's certificate or token. Calls will get the same error, so don't make them
@@ -289,7 +305,7 @@ void Cluster::Settle(const PeerPtr& peer) {
   {
     std::lock_guard lock(mutex_);
     target_ = peer->node;
-    target_given_ = peer->given;
+    target_checked_ = IsChecked(*peer);
   }
   std::vector<Waiting> waiting = std::exchange(waiting_, {});
   for (Waiting& one : waiting) {
@@ -349,8 +365,9 @@ void Cluster::Tick() {
     if (now >= fallback_at_) SettleForFallback();
   } else if (peer != nullptr) {
     if (Needed()) Watch(peer);
-    // The given servers may lead to another cluster by now.
-    if (!peer->given && now >= Later(last_watch_of_given_, kWatchOfGiven)) {
+    // The given servers may lead to another cluster by now, or overrule a single voter.
+    const bool doubtful = ComparesServers() && peer->answer.has_value() && peer->answer->members_size() == 1;
+    if ((!peer->given || doubtful) && now >= Later(last_watch_of_given_, kWatchOfGiven)) {
       last_watch_of_given_ = now;
       for (size_t i = 0; i < core_.options.servers.size(); ++i) Ask(peers_[i]);
     }

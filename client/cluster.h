@@ -12,11 +12,14 @@
 //
 // Only the given servers decide which cluster is meant. A discovered address can be chosen only while its current
 // connection has reported that cluster's id. A server that may be a wiped founder is followed only if no voter answers.
+// If the given servers disagree, credence.h says which one to believe. An answer that another one could overrule waits
+// briefly for the rest, and a later one still corrects the choice.
 //
 // A question that stays unanswered is not cancelled: the network may be slow. Instead, a scout asks again on a new
 // connection, which also looks the name up again. If only the scout is answered, its connection takes over.
 //
-// With Via::kServers, a search chooses the first server that answers, and learns no members.
+// With Via::kServers, a search chooses the first server that answers, and learns no members. It skips those
+// that another server overrules.
 //
 // Threads: the state belongs to the client's loop. Public functions are thread-safe.
 #ifndef FILA_CLIENT_CLUSTER_H_
@@ -104,6 +107,9 @@ class Cluster {
     SteadyTime scouted_at{};
     bool unreachable = false;  // the last scout got no answer
     bool forgotten = false;    // no longer in peers_
+    bool stray = false;        // it is set aside, or leads alone although its cluster has newer voters
+    bool heard = false;        // a question has ended, with or without an answer
+    std::optional<v1::GetClusterStatusResponse> answer = std::nullopt;  // to the last question, if it is given
   };
   struct RollCall {
     std::shared_ptr<Peer> suspect = nullptr;
@@ -132,6 +138,12 @@ class Cluster {
   void DropRetired();
 
   // In cluster_members.cc.
+  bool ComparesServers() const;
+  // Whether the peer's answer must wait, because other given servers may overrule it.
+  bool AwaitsComparison(const v1::GetClusterStatusResponse& answer);
+  bool IsOverruled(const Peer& peer) const;
+  // Whether a new connection to the peer must be checked before it gets calls.
+  bool IsChecked(const Peer& peer) const;
   void FollowCluster(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer);
   // Asks all addresses for a while. If no voter answers, switches to the suspect's cluster.
   void CallRoll(const PeerPtr& suspect);
@@ -140,7 +152,8 @@ class Cluster {
   bool InCluster(const Peer& peer) const;
   bool Votes(const Peer& peer) const { return roster_.Votes(peer.node_id); }
   bool ChoseNonVoter() const;
-  // Makes another cluster at this address refuse calls. A given server needs that only once the members have changed.
+  // Makes another cluster at this address refuse calls. A given server needs that only if it is checked, or once the
+  // members have changed.
   void ExpectCluster(const Peer& peer) const;
   void Learn(const v1::GetClusterStatusResponse& answer);
   void AddVoters();
@@ -156,6 +169,7 @@ class Cluster {
   void Search();
   void AskAgain(const PeerPtr& peer);
   void OnAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer);
+  void OnDirectAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer);
   void OnOutsider(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer);
   void OnFailure(const PeerPtr& peer, const grpc::Status& status);
   void OnForeignLeader(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer);
@@ -180,6 +194,7 @@ class Cluster {
   Patience patience_;
   Roster roster_;
   RollCall roll_call_;
+  std::optional<SteadyTime> comparison_ends_;
   PeerPtr fallback_;        // the node to choose if the leader that it names does not answer
   PeerPtr absent_leader_;   // that leader
   SteadyTime fallback_at_;  // when to choose the fallback
@@ -204,7 +219,7 @@ class Cluster {
   std::vector<NodePtr> given_;
   std::vector<NodePtr> learned_;
   NodePtr target_;
-  bool target_given_ = false;
+  bool target_checked_ = false;
   std::string target_epoch_;
   Survey survey_;
 };

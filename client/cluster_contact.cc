@@ -25,8 +25,8 @@ void Cluster::Ask(const PeerPtr& peer) {
   if (outdated || (peer->node->failing() && now > Later(peer->renewed_at, kRenewalPause))) {
     Replace(peer, std::make_shared<Node>(peer->node->address(), core_.options.security));
   }
-  if (!peer->given && !peer->node->connected()) {
-    peer->cluster_id.clear();  // the next connection may lead to another cluster
+  if (IsChecked(*peer) && !peer->node->connected()) {
+    if (!peer->given) peer->cluster_id.clear();  // the next connection may lead to another cluster
     Unchoose(peer->node);
   }
   peer->asked = true;
@@ -34,6 +34,7 @@ void Cluster::Ask(const PeerPtr& peer) {
   const auto on_answer = [this, peer, node = peer->node](const StatusAnswer& answer) {
     if (node != peer->node || peer->forgotten) return;
     peer->asked = false;
+    peer->heard = true;
     if (!answer.status.ok()) return node->outdated() ? Ask(peer) : OnFailure(peer, answer.status);
     peer->answered_from = answer.from;
     peer->unreachable = false;

@@ -5,6 +5,7 @@
 
 #include "client/cluster.h"
 #include "client/core.h"
+#include "client/credence.h"
 
 namespace fila::client {
 namespace {
@@ -15,14 +16,36 @@ constexpr absl::Duration kRollCallPause = absl::Milliseconds(200);
 
 }  // namespace
 
+bool Cluster::ComparesServers() const { return core_.options.servers.size() > 1; }
+
+bool Cluster::AwaitsComparison(const v1::GetClusterStatusResponse& answer) {
+  const SteadyTime now = std::chrono::steady_clock::now();
+  if (IsConclusive(answer)) comparison_ends_ = now;
+  if (!comparison_ends_.has_value()) comparison_ends_ = Later(now, kComparisonWait);
+  // A node without a leader is not chosen anyway.
+  if (now >= *comparison_ends_ || (answer.leader_id() == 0 && core_.options.via == Via::kLeader)) return false;
+  return std::ranges::any_of(peers_, [](const PeerPtr& peer) { return peer->given && !peer->heard; });
+}
+
+bool Cluster::IsOverruled(const Peer& peer) const {
+  return peer.answer.has_value() && std::ranges::any_of(peers_, [&peer](const PeerPtr& other) {
+           return !other->silent && other->answer.has_value() && Overrules(*other->answer, *peer.answer);
+         });
+}
+
+bool Cluster::IsChecked(const Peer& peer) const {
+  return !peer.given || (ComparesServers() && roster_.voters().size() > 1);
+}
+
 // Switches to the cluster that a given server reports, unless the current one is still in use.
 void Cluster::FollowCluster(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer) {
   if (peer->cluster_id.empty() || peer->cluster_id == roster_.cluster_id()) return;
   if (roster_.cluster_id().empty()) return SwitchCluster(peer->cluster_id);
-  const bool suspect = roster_.MayBeWipedFounder(answer);
+  const bool suspect = roster_.MayBeWipedFounder(answer) || (ComparesServers() && roster_.Claims(answer));
   bool in_use = false;
   for (const PeerPtr& other : peers_) {
-    if (other->silent || other->cluster_id != roster_.cluster_id()) continue;
+    if (other->silent || other->stray || other->cluster_id != roster_.cluster_id()) continue;
+    if (other->answer.has_value() && Outranks(answer, *other->answer) && !suspect) continue;
     if (!(other->given && other->led) && !(suspect && Votes(*other))) continue;
     in_use = true;
     // Its answer may be old.
@@ -53,7 +76,7 @@ void Cluster::AskInRollCall(const std::string& address) {
   const auto on_answer = [this, address](const StatusAnswer& answer) {
     RollCall& call = roll_call_;
     const bool ours = answer.status.ok() && answer.response.cluster_id() == roster_.cluster_id();
-    if (ours && roster_.Votes(answer.response.node_id())) call.voter_answered = true;
+    if (ours && !answer.response.set_aside() && roster_.Votes(answer.response.node_id())) call.voter_answered = true;
     if (!answer.status.ok() && !call.voter_answered && std::chrono::steady_clock::now() < call.until) {
       core_.loop.After(kRollCallPause, [this, address] { AskInRollCall(address); });
       return;
@@ -86,7 +109,7 @@ void Cluster::SwitchCluster(const std::string& cluster_id) {
 
 // A node has no cluster id until it has joined one.
 bool Cluster::InCluster(const Peer& peer) const {
-  return peer.cluster_id.empty() ? peer.given : peer.cluster_id == roster_.cluster_id();
+  return !peer.stray && (peer.cluster_id.empty() ? peer.given : peer.cluster_id == roster_.cluster_id());
 }
 
 bool Cluster::ChoseNonVoter() const {
@@ -95,13 +118,19 @@ bool Cluster::ChoseNonVoter() const {
 }
 
 void Cluster::ExpectCluster(const Peer& peer) const {
-  peer.node->ExpectCluster(peer.given && !roster_.changed() ? "" : roster_.cluster_id());
+  peer.node->ExpectCluster(IsChecked(peer) || roster_.changed() ? roster_.cluster_id() : "");
 }
 
 void Cluster::Learn(const v1::GetClusterStatusResponse& answer) {
   const PeerPtr current = FindPeer(chosen());
   const bool voted = current != nullptr && Votes(*current);
+  const std::map<uint32_t, std::string> before = roster_.voters();
   roster_.Learn(answer);
+  if (before.size() == 1 && before != roster_.voters()) {
+    // The single voter may run from an old image, with epochs of its own.
+    newest_ = Epoch{};
+    if (current != nullptr) Ask(current);
+  }
   if (!answer.cluster_id().empty() && roster_.Votes(answer.node_id())) roll_call_.voter_answered = true;
   AddVoters();
   if (voted && !Votes(*current)) {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <utility>
 
 #include "client/ack_pipeline.h"
@@ -64,6 +65,12 @@ class Core {
 
   const Options options;
   std::atomic<bool> stopping{false};
+  // The server that has last won a comparison (ask_servers.h).
+  struct {
+    std::mutex mutex;
+    std::string address;
+    SteadyTime until;
+  } credible;
   Gate gate;
   ClientClock clock;
   Loop loop;

@@ -42,6 +42,13 @@ class Roster {
     return changed() && answer.members_size() == 1;
   }
 
+  // For an answer from another cluster: whether its only voter has the id or address of one of our several voters.
+  bool Claims(const v1::GetClusterStatusResponse& answer) const {
+    if (voters_.size() < 2 || answer.members_size() != 1) return false;
+    const v1::Member& only = answer.members(0);
+    return Votes(only.node_id()) || (!only.address().empty() && HasAddress(only.address()));
+  }
+
   // Ignores the answer if it is outdated or from another cluster.
   void Learn(const v1::GetClusterStatusResponse& answer) {
     if (answer.cluster_id() != cluster_id_ || IsOutdated(answer)) return;

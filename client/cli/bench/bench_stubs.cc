@@ -11,29 +11,24 @@
 #include <thread>
 #include <utility>
 
+#include "client/ask_servers.h"
 #include "client/cli/bench/bench_modes.h"
 #include "client/failure.h"
 #include "client/node.h"
-#include "client/patience.h"
 
 namespace fila::cli {
 namespace {
 
-// Returns the leader's address. Returns the first of the configured servers that answers if no leader is known, if
-// --direct is set, or if the leader's advertised address does not lead to it from here.
-std::string FindNode(client::Client& client, const Common& common) {
-  const auto answers = [&common](const std::string& server) {
-    return client::CheckHealth(server, common.security, client::kFirstAnswerMax) != client::Health::kUnreachable;
-  };
-  const auto status = common.via == client::Via::kLeader ? client.GetClusterStatus() : v1::GetClusterStatusResponse();
-  if (status.ok()) {
-    for (const v1::Member& member : status->members()) {
-      if (member.node_id() != status->leader_id()) continue;
-      if (CheckMember(common, member.address(), status->cluster_id()).ok()) return member.address();
-    }
+// Returns the leader's address. Returns the most credible of the configured servers if no leader is known, if --direct
+// is set, or if the leader's advertised address does not lead to it from here.
+std::string FindNode(const Common& common) {
+  const absl::StatusOr<client::ServerStatus> server = client::AskMostCredible(OptionsOf(common));
+  if (!server.ok()) return common.servers.front();
+  for (const v1::Member& member : server->status.members()) {
+    if (common.via != client::Via::kLeader || member.node_id() != server->status.leader_id()) continue;
+    if (CheckMember(common, member.address(), server->status.cluster_id()).ok()) return member.address();
   }
-  const auto server = std::find_if(common.servers.begin(), common.servers.end(), answers);
-  return server == common.servers.end() ? common.servers.front() : *server;
+  return server->address;
 }
 
 // Records that the node did not add a task, and gives its place to the next one after a pause.
@@ -46,7 +41,7 @@ void Fail(BenchRun& run, const BenchTurn& turn, const client::Failure& failure, 
 // Makes one Enqueue call per task, all on one connection.
 class Unary {
  public:
-  explicit Unary(BenchRun& run) : run_(run), client_(OptionsOf(run.common)) {}
+  explicit Unary(BenchRun& run) : run_(run) {}
 
   void Run() {
     Connect();
@@ -64,7 +59,7 @@ class Unary {
   };
 
   void Connect() {
-    const std::string address = FindNode(client_, run_.common);
+    const std::string address = FindNode(run_.common);
     std::unique_ptr<client::Stubs>& node = nodes_[address];
     if (node == nullptr) node = std::make_unique<client::Stubs>(client::Connect(address, run_.common.security));
     node_ = node.get();
@@ -102,7 +97,6 @@ class Unary {
   }
 
   BenchRun& run_;
-  client::Client client_;
   const std::thread::id thread_ = std::this_thread::get_id();  // of Run
   // By address. All are kept until the end, because none may be destroyed in a callback.
   std::map<std::string, std::unique_ptr<client::Stubs>> nodes_;
@@ -113,7 +107,7 @@ class Unary {
 // Sends one task per message on one stream. The thread of Run writes, another one reads.
 class Stream {
  public:
-  explicit Stream(BenchRun& run) : run_(run), client_(OptionsOf(run.common)) {
+  explicit Stream(BenchRun& run) : run_(run) {
     request_.set_queue(run.queue);
     request_.add_tasks();
   }
@@ -129,7 +123,7 @@ class Stream {
   using Call = grpc::ClientReaderWriter<v1::EnqueueStreamRequest, v1::EnqueueStreamResponse>;
 
   void Open() {
-    node_ = std::make_unique<client::Stubs>(client::Connect(FindNode(client_, run_.common), run_.common.security));
+    node_ = std::make_unique<client::Stubs>(client::Connect(FindNode(run_.common), run_.common.security));
     context_ = std::make_unique<grpc::ClientContext>();
     if (run_.common.security != nullptr) run_.common.security->AddToken(context_.get());
     call_ = node_->queue().EnqueueStream(context_.get());
@@ -210,7 +204,6 @@ class Stream {
   }
 
   BenchRun& run_;
-  client::Client client_;
   v1::EnqueueStreamRequest request_;
   std::unique_ptr<client::Stubs> node_;
   std::unique_ptr<grpc::ClientContext> context_;

@@ -12,6 +12,7 @@
 #include "client/cli/base/output.h"
 #include "client/cli/cluster/nodes.h"
 #include "client/cli/cluster/stop_verdict.h"
+#include "client/credence.h"
 #include "client/loop.h"
 #include "client/survey.h"
 #include "common/ids.h"
@@ -39,18 +40,22 @@ std::optional<SelfReport> AskForReport(const Common& common, const std::string& 
 }
 
 // Asks all `addresses` at once, and leaves only the first one of each member that answers.
-std::map<uint32_t, SelfReport> CollectReports(const Common& common, std::string cluster_id,
+std::map<uint32_t, SelfReport> CollectReports(const Common& common, const v1::GetClusterStatusResponse& cluster,
                                               std::vector<std::string>& addresses) {
   std::vector<std::pair<std::string, std::future<std::optional<SelfReport>>>> asked;
   for (const std::string& address : std::exchange(addresses, {})) {
     asked.emplace_back(address, std::async(std::launch::async, AskForReport, std::cref(common), address));
   }
   std::map<uint32_t, SelfReport> reports;
+  std::string cluster_id = cluster.cluster_id();
   for (auto& [address, answer] : asked) {
     const std::optional<SelfReport> report = answer.get();
     if (!report.has_value()) continue;
-    if (cluster_id.empty()) cluster_id = report->status.cluster_id();
-    if (report->status.cluster_id() != cluster_id) continue;
+    // A node that is set aside says itself why it does not count.
+    if (!report->status.set_aside()) {
+      if (cluster_id.empty()) cluster_id = report->status.cluster_id();
+      if (report->status.cluster_id() != cluster_id || client::Overrules(cluster, report->status)) continue;
+    }
     if (reports.emplace(report->status.node_id(), *report).second) addresses.push_back(address);
   }
   return reports;
@@ -74,6 +79,7 @@ std::vector<std::string> AddressesToAsk(const Common& common, const v1::GetClust
 std::vector<uint32_t> NewestVoters(const v1::GetClusterStatusResponse& cluster, const StopQuestion& question) {
   const v1::GetClusterStatusResponse* newest = &cluster;
   for (const auto& [id, report] : question.reports) {
+    if (report.status.set_aside()) continue;
     const bool newer = report.status.configuration_index() > newest->configuration_index();
     if (newer || newest->cluster_id().empty()) newest = &report.status;
   }
@@ -90,15 +96,15 @@ std::string AdviceForFewVoters(const StopQuestion& question) {
 // skips the silent nodes, so that no answer grows old while we wait for those.
 StopVerdict LookTwice(const Common& common, const v1::GetClusterStatusResponse& cluster, StopQuestion& question) {
   std::vector<std::string> addresses = AddressesToAsk(common, cluster);
-  question.reports = CollectReports(common, cluster.cluster_id(), addresses);
+  question.reports = CollectReports(common, cluster, addresses);
   question.members = NewestVoters(cluster, question);
   if (StopVerdict first = JudgeStop(question); !first.can_stop) return first;
   for (const auto& [id, report] : question.reports) {
-    question.index = std::max(question.index, report.status.commit_index());
+    if (!report.status.set_aside()) question.index = std::max(question.index, report.status.commit_index());
   }
   const client::SteadyTime give_up_at = client::Later(std::chrono::steady_clock::now(), kCatchUpMax);
   while (true) {
-    question.reports = CollectReports(common, cluster.cluster_id(), addresses);
+    question.reports = CollectReports(common, cluster, addresses);
     StopVerdict verdict = JudgeStop(question);
     if (verdict.can_stop || std::chrono::steady_clock::now() >= give_up_at) return verdict;
     absl::SleepFor(kBetweenLooks);
@@ -131,6 +137,10 @@ int RunCanStop(const Common& common, const CanStopSettings& settings, Console& c
       if (!may_pass || time_is_up()) return Fail(console, "cluster can-stop", cluster.status());
       if (!std::exchange(said_why, true)) common.on_wait(std::string(cluster.status().message()));
       continue;
+    }
+    if (cluster->set_aside()) {
+      const std::string why = absl::StrCat("only node ", cluster->node_id(), " answers, and it is set aside");
+      return Fail(console, "cluster can-stop", absl::FailedPreconditionError(why + "; ask the other nodes"));
     }
     StopQuestion question{.node = settings.node};
     if (NodeIn(*cluster, settings.node).node_id() == 0) {

@@ -1,7 +1,11 @@
 // `fila health`: for containers and scripts.
+#include <map>
 #include <ostream>
+#include <vector>
 
+#include "client/ask_servers.h"
 #include "client/cli/base/options.h"
+#include "client/credence.h"
 #include "client/patience.h"
 #include "nlohmann/json.hpp"
 
@@ -24,11 +28,31 @@ const char* Describe(client::Health health) {
   return "";
 }
 
+// By server. A node that serves a cluster of its own beside the real one is not ready.
+std::vector<client::Health> HealthOfEach(const Common& common) {
+  const absl::Duration timeout = std::min(common.timeout, client::kFirstAnswerMax);
+  std::vector<client::Health> healths;
+  std::map<size_t, v1::GetClusterStatusResponse> answers;
+  for (const std::string& server : common.servers) {
+    healths.push_back(client::CheckHealth(server, common.security, timeout));
+    if (common.servers.size() == 1 || healths.back() == client::Health::kUnreachable) continue;
+    auto answer = client::AskMostCredible({.servers = {server}, .timeout = timeout, .security = common.security});
+    if (answer.ok()) answers[healths.size() - 1] = std::move(answer->status);
+  }
+  for (const auto& [place, answer] : answers) {
+    for (const auto& other : answers) {
+      if (client::Overrules(other.second, answer)) healths[place] = client::Health::kNotServing;
+    }
+  }
+  return healths;
+}
+
 int RunHealth(const Common& common, const HealthSettings& settings, Console& console) {
   client::Health best = client::Health::kUnreachable;
-  for (const std::string& server : common.servers) {
-    const client::Health health =
-        client::CheckHealth(server, common.security, std::min(common.timeout, client::kFirstAnswerMax));
+  const std::vector<client::Health> healths = HealthOfEach(common);
+  for (size_t place = 0; place < healths.size(); ++place) {
+    const std::string& server = common.servers[place];
+    const client::Health health = healths[place];
     best = std::min(best, health);
     if (common.format == Format::kJson) {
       const nlohmann::ordered_json json = {{"server", server},
