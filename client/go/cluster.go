@@ -29,6 +29,9 @@ type cluster struct {
 	turn     atomic.Uint64
 	choices  atomic.Pointer[choices]
 
+	firstAnswers chan firstAnswer
+	compared     chan struct{} // closed when calls need not wait for further answers of the given addresses
+
 	voterAnswers atomic.Uint64 // how often a voter has reported its status
 
 	mutex  sync.Mutex // taken before that of a node
@@ -40,7 +43,7 @@ type cluster struct {
 type choices struct {
 	voters []target
 	others []target // given addresses whose nodes are joining, removed or behind
-	given  []target
+	given  []target // the last resort; without those that are known to be wrong, unless all are
 }
 
 type target struct {
@@ -63,7 +66,7 @@ func newCluster(servers []string, security *security) (*cluster, error) {
 		}
 		l.Close()
 	}
-	c := &cluster{security: security, given: len(servers)}
+	c := &cluster{security: security, given: len(servers), firstAnswers: make(chan firstAnswer), compared: make(chan struct{})}
 	c.open, c.end = context.WithCancel(context.Background())
 	for _, server := range servers {
 		n := c.newNode(server)
@@ -81,13 +84,13 @@ func (c *cluster) newNode(address string) *node {
 }
 
 // choose returns the best node that answers. If none does, the given addresses take turns.
-func (c *cluster) choose() target {
+func (c *cluster) choose(ctx context.Context) target {
+	c.watching.Do(c.start)
+	select {
+	case <-c.compared:
+	case <-ctx.Done(): // the call fails before it is sent
+	}
 	choices := c.choices.Load()
-	c.watching.Do(func() {
-		for _, n := range choices.given {
-			n.start()
-		}
-	})
 	if voter := c.chooseAmong(choices.voters); voter.node != nil {
 		return voter
 	}
@@ -95,6 +98,17 @@ func (c *cluster) choose() target {
 		return other
 	}
 	return c.nextOf(choices.given)
+}
+
+func (c *cluster) start() {
+	if c.given > 1 {
+		go c.compare()
+	} else {
+		close(c.compared)
+	}
+	for _, n := range c.choices.Load().given {
+		n.start()
+	}
 }
 
 // chooseAmong returns the leader. If it is not among them, those that answer take turns.

@@ -107,11 +107,14 @@ func (c *conn) attempt(ctx context.Context, wait time.Duration, size int, method
 		lane = uploadLane
 	}
 	var reached peer.Peer
-	node := c.cluster.choose()
+	node := c.cluster.choose(ctx)
 	version := node.security.version()
 	link, release, err := node.link(lane, size)
 	if err == nil {
 		defer release()
+		err = noteSeenVoters(node.nameCluster(ctx), link, request)
+	}
+	if err == nil {
 		err = link.Invoke(node.nameCluster(ctx), method, request, response, append(slices.Clip(options), grpc.Peer(&reached))...)
 	}
 	if err == nil {
@@ -130,7 +133,7 @@ func (c *conn) attempt(ctx context.Context, wait time.Duration, size int, method
 
 // NewStream implements grpc.ClientConnInterface. Streams are not repeated, so each begins with the newest files.
 func (c *conn) NewStream(ctx context.Context, stream *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
-	node := c.cluster.choose()
+	node := c.cluster.choose(ctx)
 	files := node.security.reread()
 	link, release, err := node.link(waitingLane, 0)
 	for err == nil && node.retireIfOutdated(link, files) {
@@ -174,10 +177,10 @@ func sizeOf(request any) int {
 }
 
 // withIDs returns the request with an id for everything that needs one, so that a repeat has no second effect. The
-// caller's request stays as it is, for other calls.
+// caller's request stays as it is, for other calls, also if an attempt has to fill in the voters that it has seen.
 func withIDs(request any) any {
 	message, ok := request.(proto.Message)
-	if !ok || len(missingIDs(message)) == 0 {
+	if !ok || len(missingIDs(message)) == 0 && missingSeenIndex(message) == nil {
 		return request
 	}
 	message = proto.Clone(message)

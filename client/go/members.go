@@ -9,7 +9,8 @@ import (
 	"fila.example/fila/filapb"
 )
 
-// This file decides which cluster is meant, and which addresses belong to it. No call waits for that.
+// This file decides which cluster is meant, and which addresses belong to it. No call waits for that, except for
+// the first comparison of the given addresses.
 const (
 	refreshEvery  = 5 * time.Second // also while idle: all nodes could be replaced before the next call
 	rollCallMax   = 3 * time.Second // for a voter to show that its cluster still runs
@@ -39,11 +40,14 @@ func (n *node) keepAsking() {
 		}
 		pause = refreshEvery
 		answer, err := askStatus(n.open, l, connectTimeout)
+		if n.given {
+			n.cluster.offer(n, answer)
+		}
 		if err != nil && answered(err) {
 			n.reconsider(errorOf(err), l, 0)
 			continue
 		}
-		if n.given && answer.GetClusterId() != "" {
+		if n.given && answer.GetClusterId() != "" && !answer.SetAside {
 			n.cluster.follow(n, answer)
 		}
 		if !n.cluster.note(n, answer) && answer != nil {
@@ -56,9 +60,9 @@ func (n *node) keepAsking() {
 func (c *cluster) follow(n *node, answer *clusterStatus) {
 	c.mutex.Lock()
 	known, nodes := c.roster, c.nodes
-	suspect := known.mayBeWipedFounder(answer)
+	suspect := known.mayBeWipedFounder(answer) || c.given > 1 && known.claims(answer)
 	inUse := slices.ContainsFunc(nodes, func(other *node) bool {
-		serves := other.given && known.owns(other.answer) && other.answer.LeaderId != 0
+		serves := other.given && known.owns(other.answer) && other.answer.LeaderId != 0 && !outranks(answer, other.answer)
 		return other != n && (serves || suspect && known.fromVoter(other.answer))
 	})
 	c.mutex.Unlock()
@@ -68,7 +72,7 @@ func (c *cluster) follow(n *node, answer *clusterStatus) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if c.roster.clusterID == known.clusterID {
-		c.roster = roster{clusterID: answer.ClusterId}
+		c.roster = *rosterOf(answer)
 	}
 }
 
@@ -107,7 +111,16 @@ func (c *cluster) askUntilAnswered(ctx context.Context, address string) (answer 
 func (c *cluster) note(n *node, answer *clusterStatus) bool {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
+	was := n.believed
 	n.answer, n.believed = answer, c.roster.learn(answer)
+	if was && c.isStray(answer) {
+		n.disconnect(nil) // ends the calls that wait there
+	}
+	for _, other := range c.nodes {
+		if other.believed && c.isStray(other.answer) {
+			other.askSoon() // its answer may only be old
+		}
+	}
 	if c.roster.fromVoter(answer) {
 		c.voterAnswers.Add(1)
 	}
@@ -120,6 +133,16 @@ func (c *cluster) note(n *node, answer *clusterStatus) bool {
 		}
 	}
 	return n.believed
+}
+
+// isStray reports whether the answer, which can be nil, shows that its node must get no calls. With one given address,
+// there may be no other. It needs the mutex.
+func (c *cluster) isStray(answer *clusterStatus) bool {
+	if c.given == 1 || answer.GetClusterId() == "" {
+		return answer.GetSetAside()
+	}
+	leadsAlone := len(answer.Members) == 1 && answer.LeaderId == answer.NodeId
+	return !c.roster.owns(answer) || leadsAlone && c.roster.isOutdated(answer)
 }
 
 // nodesForVoters returns the given nodes, and one for each voter that these don't reach. It needs the mutex.
@@ -161,20 +184,32 @@ func isLoopback(address string) bool {
 // publish makes the current choices known to calls. It needs the mutex.
 func (c *cluster) publish() {
 	next := &choices{}
+	// Each given address must then show that it belongs to the cluster.
+	checks := c.roster.changed() || c.given > 1 && len(c.roster.voters) > 1
+	var strays []target
 	for _, n := range c.nodes {
 		choice := target{node: n}
-		if !n.given || c.roster.changed() {
+		if !n.given || checks {
 			choice.clusterID = c.roster.clusterID
+		}
+		if c.isStray(n.answer) {
+			if n.given {
+				strays = append(strays, choice)
+			}
+			continue
 		}
 		if n.given {
 			next.given = append(next.given, choice)
 		}
 		switch unknown := n.given && n.answer == nil; {
-		case n.believed && c.roster.fromVoter(n.answer), unknown && !c.roster.changed():
+		case n.believed && c.roster.fromVoter(n.answer), unknown && !checks && c.given == 1:
 			next.voters = append(next.voters, choice)
 		case unknown, n.given && c.roster.owns(n.answer):
 			next.others = append(next.others, choice)
 		}
+	}
+	if len(next.given) == 0 {
+		next.given = strays
 	}
 	c.choices.Store(next)
 }

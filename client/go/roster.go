@@ -1,6 +1,7 @@
 package fila
 
 import (
+	"maps"
 	"slices"
 
 	"fila.example/fila/filapb"
@@ -23,9 +24,9 @@ func (r *roster) has(id uint32) bool {
 	return found
 }
 
-// owns reports whether the answer, which can be nil, is from this cluster.
+// owns reports whether the answer, which can be nil, is from this cluster. A node that is set aside is in none.
 func (r *roster) owns(answer *clusterStatus) bool {
-	return r.clusterID != "" && answer.GetClusterId() == r.clusterID
+	return r.clusterID != "" && answer.GetClusterId() == r.clusterID && !answer.SetAside
 }
 
 func (r *roster) fromVoter(answer *clusterStatus) bool { return r.owns(answer) && r.has(answer.NodeId) }
@@ -42,6 +43,16 @@ func (r *roster) isOutdated(answer *clusterStatus) bool {
 // no `peers`.
 func (r *roster) mayBeWipedFounder(answer *clusterStatus) bool {
 	return r.changed() && len(answer.Members) == 1
+}
+
+// claims is for an answer from another cluster. It reports whether its only voter has the id or address of one of our
+// several voters.
+func (r *roster) claims(answer *clusterStatus) bool {
+	if len(r.voters) < 2 || len(answer.Members) != 1 {
+		return false
+	}
+	only := answer.Members[0]
+	return r.has(only.NodeId) || only.Address != "" && slices.Contains(slices.Collect(maps.Values(r.voters)), only.Address)
 }
 
 // learn returns false, and ignores the answer, if it is outdated or from another cluster.

@@ -15,6 +15,7 @@ from typing import Any, Iterable, List, Optional, Sequence, Set, Tuple
 from fila import _arguments, _hooked
 from fila._batches import Batches, BatchSize
 from fila._ids import new_id
+from fila._member_changes import note_seen_voters
 from fila._route import Route
 from fila._set_calls import SetCalls
 from fila._steps import Answer, Pause, Steps, Try, method_of
@@ -87,7 +88,9 @@ class Calls:
             try:
                 node = yield from self._route.find(deadline)
                 left = deadline - time.monotonic()
-                answer: Answer = yield Try(node, request, min(left, patience + wait + upload), self._route.cluster_for(node))
+                step = Try(node, request, min(left, patience + wait + upload), self._route.cluster_for(node))
+                yield from note_seen_voters(step)
+                answer: Answer = yield step
                 self._route.answered(answer.leader)
                 return answer.response, began if maybe_done else time.monotonic()
             except Failure as failure:

@@ -35,14 +35,28 @@ class Roster(NamedTuple):
         """Not if the node has missed a change. The index alone does not show that: version 0.2.0 reports none."""
         same_voters = {member.node_id for member in status.members} == set(self.voters)
         is_current = status.configuration_index >= self.changed_at or same_voters
-        return is_current and status.cluster_id == self.cluster != ""
+        return is_current and self.owns(status)
+
+    def owns(self, status: Status) -> bool:
+        return status.cluster_id == self.cluster != "" and not status.set_aside
 
     def is_from_voter(self, status: Status) -> bool:
-        return status.cluster_id == self.cluster and status.node_id in self.voters
+        return self.owns(status) and status.node_id in self.voters
 
     def may_be_wiped_founder(self, status: Status) -> bool:
         """A former single node forms a cluster of its own if it loses its disk and has no `peers`."""
         return self.changed_at > 0 and status.cluster_id != self.cluster and len(status.members) == 1
+
+    def claims(self, status: Status) -> bool:
+        """For an answer from another cluster: whether its only voter has the id or address of one of our several voters."""
+        if len(self.voters) < 2 or len(status.members) != 1:
+            return False
+        return status.members[0].node_id in self.voters or status.members[0].address in self.addresses
+
+    def is_old_image(self, status: Status) -> bool:
+        """Whether the node leads alone, although its cluster has newer voters."""
+        leads_alone = len(status.members) == 1 and status.leader_id == status.node_id
+        return leads_alone and self.owns(status) and not self.believes(status)
 
     def after(self, status: Status) -> Roster:
         if not self.believes(status):

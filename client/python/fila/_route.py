@@ -2,7 +2,7 @@
 
 An address that a node advertises can mean something else here, for example behind a tunnel. So it is used only if the
 node there reports the same cluster id. Otherwise calls go to a given address, whose node forwards them. A node
-that does not vote is the last choice.
+that does not vote is the last choice. If the given addresses disagree, _credence says which one to believe.
 """
 
 from __future__ import annotations
@@ -13,12 +13,14 @@ import time
 from typing import Dict, Iterator, List, Optional, Sequence, Set, Tuple
 
 from fila import _roster
+from fila._credence import is_conclusive, most_credible, outranks
 from fila._roster import Roster, Status
 from fila._steps import Knock, Pause, Steps, Try
 from fila.errors import Failure, no_answer, wrong_cluster
 from fila.v1 import cluster_pb2
 
 KNOCK_SECONDS = 0.5  # for a node to show that it is there, before the next one is asked too
+GLANCE_SECONDS = 0.1  # the same for the first search, which asks the given addresses in turns
 LOOK_SECONDS = 10.0  # at most, between tries to reach the leader; and between checks of a given address
 ROLL_CALL_SECONDS = 2.0  # for the voters to show that their cluster still runs
 ROLL_CALL_PAUSE = 0.2
@@ -41,14 +43,18 @@ class Route:
         self._failed: Dict[str, float] = {}  # when, for nodes that have not answered since
         self._look_at, self._look_pause = 0.0, KNOCK_SECONDS  # for a leader among these
         self._check_at = 0.0
+        self._compares = len(self._given) > 1
+        self._late: List[str] = []  # given addresses that were silent when a single voter was chosen
+        self._late_at = self._late_until = 0.0  # when to look for their answers
 
     @property
     def nodes(self) -> List[str]:
         return list(dict.fromkeys([*self._given, *self._roster.addresses]))
 
     def cluster_for(self, node: str) -> str:
-        """The cluster that the node must belong to. Empty for a given address, until the members change."""
-        return "" if node in self._given and not self._roster.changed_at else self._roster.cluster
+        """The cluster that the node must belong to. Empty for a given address that may get a new one unnoticed."""
+        is_checked = self._roster.changed_at or (self._compares and len(self._roster.voters) > 1)
+        return self._roster.cluster if is_checked or node not in self._given else ""
 
     def answered(self, leader: str) -> None:
         self._leader = leader or self._leader
@@ -63,6 +69,8 @@ class Route:
         """The leader, or another node if the leader can't be reached: that one forwards the calls."""
         if self.node and self.node not in self._given and time.monotonic() >= self._check_at:
             yield from self._check_source(deadline)
+        if self._late and time.monotonic() >= self._late_at:
+            yield from self._collect_late_answers(deadline)
         node = self.node or (yield from self._search(deadline))
         leader = self._leader
         if leader in ("", node) or (leader in self._failed and time.monotonic() < self._look_at):
@@ -86,14 +94,37 @@ class Route:
 
     def refreshed(self, node: str, status: Optional[Status]) -> bool:
         """Whether no other node needs to be asked."""
-        if status is None or status.cluster_id != self._roster.cluster:
+        if status is not None:
+            self._reconsider(node, status)
+        if status is None or not self._roster.owns(status) or self._is_stray(status):
             self._failed[node] = time.monotonic()
+            if self._compares and self.node == node:
+                self.node = ""
             return False
         self._note(node, status)
         serves = all(self._merits(status))
         if serves and self._lacks_vote(self.node):  # the last resort is no longer needed
             self.node = ""
-        return serves
+        return serves and (is_conclusive(status) or not self._compares)
+
+    def _reconsider(self, node: str, status: Status) -> None:
+        """Leaves a single voter if another given address outranks it."""
+        known = [last for at, last in self._last_voter.items() if at != node and len(last.members) == 1]
+        if node in self._given and self._compares and any(outranks(status, last) for last in known):
+            self._adopt(node, status)
+            self.node = ""
+
+    def _collect_late_answers(self, deadline: float) -> Steps[None]:
+        """Does not wait for them."""
+        late, self._late_at = self._late, time.monotonic() + KNOCK_SECONDS
+        for node in late:
+            with contextlib.suppress(Failure):
+                status = yield from self._ask(node, 0.0)
+                self._late = [other for other in self._late if other != node]
+                self._reconsider(node, status)
+                self._note(node, status)
+        if time.monotonic() >= self._late_until:
+            self._late = []
 
     def _check_source(self, deadline: float) -> Steps[None]:
         """The given addresses can lead to a new cluster while the old one still runs."""
@@ -107,7 +138,10 @@ class Route:
     def _search(self, deadline: float) -> Steps[str]:
         """The first voter that knows a leader; failing that, any node that answers."""
         self._learn(self._roster.updated(_roster.shared(self._given)))
+        if self._compares and not self._roster.cluster and (node := (yield from self._start(deadline))):
+            return node
         found: Dict[str, Status] = {}
+        aside: Dict[str, Status] = {}
         others: Dict[str, Status] = {}  # given addresses with a new id
         suspects: Dict[str, Status] = {}  # the same, but they may be wiped founders
         problem = no_answer("there was no time to ask a node")
@@ -123,25 +157,79 @@ class Route:
                     raise
                 problem = failure if failure.retry else problem
                 continue
-            if status.cluster_id == self._roster.cluster or (node in self._given and not status.cluster_id):
+            if status.set_aside and node in self._given:
+                aside[node] = status
+            elif self._is_stray(status):
+                self._failed[node] = time.monotonic()
+                problem = no_answer(f"{node} has data that does not belong to the cluster")
+            elif status.cluster_id == self._roster.cluster or (node in self._given and not status.cluster_id):
                 found[node] = status
                 if all(self._merits(status)):
                     break
             elif node in self._given:
-                (suspects if self._roster.may_be_wiped_founder(status) else others)[node] = status
+                is_suspect = self._roster.may_be_wiped_founder(status) or (self._compares and self._roster.claims(status))
+                (suspects if is_suspect else others)[node] = status
             else:
                 self._failed[node] = time.monotonic()
                 problem = wrong_cluster(node)
-        given = [status for node, status in found.items() if node in self._given and status.cluster_id]
+        given = [status for node, status in found.items() if node in self._given and status.cluster_id
+                 and not any(outranks(other, status) for other in others.values())]
         if others and not any(status.leader_id or self._roster.is_from_voter(status) for status in given):
             found = others
         elif suspects and not any(status.leader_id or self._roster.is_from_voter(status) for status in found.values()):
             found = (yield from self._call_roll()) or suspects
         if not found:
+            if aside:  # its refusal says what to do
+                return next(iter(aside))
             raise problem
         node = max(found, key=lambda node: self._merits(found[node]))
         self._adopt(node, found[node])
         return node
+
+    def _start(self, deadline: float) -> Steps[str]:
+        """Lets the most credible given address define the cluster. Returns a node to call, or "" to search on."""
+        answers, silent = yield from self._compare(deadline)
+        best = most_credible(answers)
+        for node in dict.fromkeys([best, *answers]):
+            self._note(node, answers[node])
+        if not self._roster.cluster:  # no answer was fit for that
+            return best
+        best = max([best, *answers], key=lambda node: self._merits(answers[node]))
+        if not all(self._merits(answers[best])):
+            return ""
+        self._adopt(best, answers[best])
+        if not is_conclusive(answers[best]):
+            self._late, self._late_until = silent, time.monotonic() + LOOK_SECONDS
+        return best
+
+    def _compare(self, deadline: float) -> Steps[Tuple[Dict[str, Status], List[str]]]:
+        """Asks the given addresses until the evidence suffices. Returns at least one answer, and who is still silent."""
+        answers: Dict[str, Status] = {}
+        left, until = list(self._in_order()), time.monotonic() + KNOCK_SECONDS
+        problem = no_answer("there was no time to ask a node")
+        unasked = len(left)
+        while left and time.monotonic() < (deadline if unasked > 0 else min(until, deadline)):
+            node, began, unasked = left.pop(0), time.monotonic(), unasked - 1
+            try:
+                status = yield from self._ask(node, GLANCE_SECONDS)
+            except Failure as failure:
+                if not failure.retry and not answers:
+                    raise
+                problem = failure
+                if time.monotonic() >= began + GLANCE_SECONDS:  # its answer can still come
+                    left.append(node)
+                continue
+            if not answers:
+                until = time.monotonic() + KNOCK_SECONDS
+            answers[node] = status
+            if is_conclusive(status):
+                break
+        if not answers:
+            raise problem
+        return answers, left
+
+    def _is_stray(self, status: Status) -> bool:
+        return status.set_aside or (self._compares and self._roster.is_old_image(status))
 
     def _in_order(self) -> Iterator[str]:
         """Each node once, the most promising first. That includes those that are learned meanwhile."""
@@ -183,9 +271,9 @@ class Route:
 
     def _note(self, node: str, status: Status) -> None:
         self._failed.pop(node, None)
-        if node in self._given and status.cluster_id and not self._roster.cluster:
+        if node in self._given and status.cluster_id and not status.set_aside and not self._roster.cluster:
             self._roster, self._source = Roster(status.cluster_id), node
-        if status.cluster_id == self._roster.cluster:
+        if status.cluster_id == self._roster.cluster and not self._is_stray(status):
             self._ids[node] = status.node_id
             self._learn(self._roster.after(status))
             if self._roster.is_from_voter(status):
@@ -215,7 +303,7 @@ class Route:
         except Failure:
             return None
 
-    def _knock(self, node: str, seconds: float) -> Steps[Status]:
+    def _ask(self, node: str, seconds: float) -> Steps[Status]:
         try:
             answer = yield Knock(node, cluster_pb2.GetClusterStatusRequest(), seconds)
         except Failure as failure:
@@ -223,5 +311,9 @@ class Route:
             failure.error.maybe_done = False  # this was only a question
             raise
         status: Status = answer.response
+        return status
+
+    def _knock(self, node: str, seconds: float) -> Steps[Status]:
+        status = yield from self._ask(node, seconds)
         self._note(node, status)
         return status

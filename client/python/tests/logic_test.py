@@ -218,6 +218,20 @@ class Calls(unittest.TestCase):
         self.enqueue()
         self.assertEqual(self.cluster.nodes_asked, ["c:1"])
 
+    def test_name_the_same_voters_in_all_tries_of_a_member_change(self):
+        def perform(step, real=self.cluster.perform):
+            self.cluster.index = 7 + len(self.cluster.asked)
+            self.cluster.cut_off = set(NODES) if self.cluster.now < led_from else set()
+            return real(step)
+
+        self.cluster.perform = perform
+        for kind in cluster_pb2.AddMemberRequest, cluster_pb2.RemoveMemberRequest, cluster_pb2.ReplaceMemberRequest:
+            self.cluster.asked, self.cluster.answers = [], [status("UNAVAILABLE"), "done", "done", "done"]
+            reused, led_from = kind(node_id=2), self.cluster.now + 0.1
+            for request in reused, reused, kind(node_id=2, seen_configuration_index=0):
+                self.cluster.carry_out(self.calls.call(request))
+            self.assertEqual([request.seen_configuration_index for _, request in self.cluster.asked], [7, 7, 9, 0])
+
     def test_name_a_wrong_argument_before_they_send_anything(self):
         wrong = {"id": (1.5, "x" * 129, "a\nb", True), "group": ([], "\ud800"), "priority": ("3", -1, 10, 1.5),
                  "delay": ("60", -1, float("nan"), float("inf"), datetime.now()), "at": (5, date.today()),

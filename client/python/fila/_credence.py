@@ -1,0 +1,39 @@
+"""Which node to believe when the given addresses disagree. The rules are in docs/CLIENTS.md."""
+
+from __future__ import annotations
+
+from typing import Dict, Tuple
+
+from fila._roster import Roster, Status
+
+
+def is_conclusive(status: Status) -> bool:
+    """A node that knows a leader of several voters needs no second opinion."""
+    return not status.set_aside and status.leader_id != 0 and len(status.members) > 1
+
+
+def outranks(one: Status, other: Status) -> bool:
+    """Never true in both directions."""
+    if one.set_aside != other.set_aside:
+        return other.set_aside
+    if one.cluster_id == other.cluster_id:
+        return bool(one.cluster_id) and not one.set_aside and not _roster_of(one).believes(other)
+    if not one.cluster_id or not other.cluster_id:
+        return not other.cluster_id
+    return _standing(one, other) > _standing(other, one)
+
+
+def most_credible(answers: Dict[str, Status]) -> str:
+    """The first address whose answer no other one outranks."""
+    return min(answers, key=lambda node: any(outranks(other, answers[node]) for other in answers.values()))
+
+
+def _roster_of(status: Status) -> Roster:
+    return Roster(status.cluster_id).after(status)
+
+
+def _standing(one: Status, other: Status) -> Tuple[bool, bool, bool]:
+    """First, whether it is from a voter whose cluster may have lost the other node to a reinstall."""
+    roster = _roster_of(one)
+    suspects = roster.is_from_voter(one) and (roster.may_be_wiped_founder(other) or roster.claims(other))
+    return suspects, is_conclusive(one), one.leader_id != 0
