@@ -7,7 +7,7 @@ fila_layer(NAME fila_cli
     bench/bench_schedule.cc bench/bench_stubs.cc
     cluster/can_stop.cc cluster/cluster.cc cluster/events.cc cluster/health.cc cluster/inspect.cc cluster/members.cc
     cluster/node_disk.cc cluster/removal_plan.cc cluster/saved_file.cc cluster/snapshot.cc cluster/status.cc
-    cluster/stop_verdict.cc
+    cluster/snapshot_sources.cc cluster/stop_verdict.cc
     exec/command_guard.cc exec/shell.cc exec/task_variables.cc
     post/http_client.cc post/http_text.cc post/outage.cc post/task_poster.cc post/webhook.cc
     queues/caller_trace.cc queues/dlq.cc queues/enqueue.cc queues/group.cc queues/line_reader.cc queues/queue.cc

@@ -458,7 +458,9 @@ class FakeNode {
     // Sends a part of the snapshot, and then hangs.
     grpc::Status CreateSnapshot(grpc::ServerContext* context, const v1::CreateSnapshotRequest*,
                                 grpc::ServerWriter<v1::CreateSnapshotResponse>* writer) override {
-      writer->Write({});
+      v1::CreateSnapshotResponse first;
+      first.set_index(1);
+      writer->Write(first);
       std::unique_lock lock(cluster_.mutex);
       while (!node_.dead_ && !context->IsCancelled()) cluster_.changed.wait_for(lock, std::chrono::milliseconds(10));
       return grpc::Status::CANCELLED;

@@ -93,6 +93,16 @@ bool SavedFile::Rewind() {
   return true;
 }
 
+absl::StatusOr<std::string> SavedFile::KeepOld() {
+  for (int number = 1;; ++number) {
+    std::string kept = absl::StrCat(path_, ".kept-", number);
+    if (link(path_.c_str(), kept.c_str()) == 0) return kept;
+    if (errno == EEXIST || access(kept.c_str(), F_OK) == 0) continue;
+    if (rename(path_.c_str(), kept.c_str()) == 0) return kept;  // not every file system has hard links
+    return Failed();
+  }
+}
+
 absl::Status SavedFile::Finish() {
   const bool synced = fsync(fd_) == 0 || (path_.empty() && errno == EINVAL);  // pipes have nothing to sync
   if (!synced) return Failed();

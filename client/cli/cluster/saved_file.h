@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 
 namespace fila::cli {
 
@@ -27,7 +28,11 @@ class SavedFile {
   absl::Status Add(std::string_view bytes);
   // Takes back what was added. False if a pipe already has some of it.
   bool Rewind();
+  // Gives the file that Finish would replace another name, and returns that.
+  absl::StatusOr<std::string> KeepOld();
   absl::Status Finish();
+  // Of the file that Finish replaces. Empty for a pipe.
+  const std::string& path() const { return path_; }
   uint64_t bytes() const { return bytes_; }
 
  private:

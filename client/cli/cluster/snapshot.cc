@@ -2,18 +2,16 @@
 #include "client/snapshot.h"
 
 #include <algorithm>
-#include <map>
 #include <ostream>
-#include <tuple>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
 #include "client/cli/cluster/node_disk.h"
-#include "client/cli/cluster/nodes.h"
+#include "client/cli/cluster/older_backup.h"
 #include "client/cli/cluster/saved_file.h"
+#include "client/cli/cluster/snapshot_sources.h"
 #include "common/proto_time.h"
 #include "nlohmann/json.hpp"
 #include "server/store/snapshot_file.h"
@@ -31,37 +29,21 @@ struct SnapshotSettings {
 struct Saved {
   v1::CreateSnapshotResponse first;  // without data
   std::string source;
+  std::string kept = {};  // the new name of the backup that the file had before; empty if it was not kept
 };
-
-// How new a node's log is: its epoch's round, then its last index. Zeros if it does not answer.
-std::pair<uint64_t, uint64_t> NewnessOf(const Common& common, const std::string& server) {
-  const auto status = client::Client({.servers = {server}, .security = common.security}).GetClusterStatus();
-  if (!status.ok()) return {};
-  for (const v1::Member& member : AllNodes(*status)) {
-    if (member.node_id() != status->node_id() || member.prepared_index() == 0) continue;
-    uint64_t round = 0;
-    std::ignore = absl::SimpleAtoi(status->epoch().substr(0, status->epoch().find('.')), &round);
-    return {round, member.prepared_index()};
-  }
-  return {};
-}
-
-std::vector<std::string> NewestFirst(const Common& common) {
-  std::map<std::string, std::pair<uint64_t, uint64_t>> newness;
-  for (const std::string& server : common.servers) newness[server] = NewnessOf(common, server);
-  std::vector<std::string> servers = common.servers;
-  std::ranges::stable_sort(servers, [&](const auto& a, const auto& b) { return newness[a] > newness[b]; });
-  return servers;
-}
 
 absl::StatusOr<Saved> SaveFromNodes(const Common& common, const SnapshotSettings& settings, SavedFile& file) {
   v1::CreateSnapshotRequest request;
   request.set_local(settings.local);
+  const absl::StatusOr<SnapshotSources> sources = SnapshotSources::Find(common, request);
+  if (!sources.ok()) return sources.status();
   absl::Status status;
-  for (const std::string& server : settings.local ? NewestFirst(common) : common.servers) {
+  for (const std::string& server : sources->addresses()) {
+    if (!sources->Confirm(server)) continue;
     Saved saved = {.source = server};
     const auto take = [&](const v1::CreateSnapshotResponse& part) {
       if (file.bytes() == 0) {
+        if (part.index() == 0) return HasNoLog(server);
         saved.first = part;
         saved.first.clear_data();
       }
@@ -69,8 +51,10 @@ absl::StatusOr<Saved> SaveFromNodes(const Common& common, const SnapshotSettings
     };
     status = client::ReadSnapshot(server, common.security, common.timeout, take, request);
     if (status.ok()) return saved;
-    // Another node may have a leader, or an undamaged disk.
-    if (!(absl::IsUnavailable(status) || absl::IsInternal(status) || absl::IsDataLoss(status)) || !file.Rewind()) break;
+    // Another node may have a leader, a log, or an undamaged disk.
+    const bool of_this_node = absl::IsUnavailable(status) || absl::IsFailedPrecondition(status) ||
+                              absl::IsInternal(status) || absl::IsDataLoss(status);
+    if (!of_this_node || !file.Rewind()) break;
   }
   return status;
 }
@@ -83,6 +67,7 @@ absl::StatusOr<Saved> SaveFromDisk(const std::string& data_dir, SavedFile& file)
   auto state = disk->store->CopyStateAhead({.last = disk->log.last_index, .read = read});
   if (!state.ok()) return state.status();
   const queue::AppliedState applied = (*state)->applied();
+  if (applied.index == 0) return HasNoLog(data_dir);
   Saved saved = {.source = data_dir};
   saved.first.set_index(applied.index);
   saved.first.set_tasks((*state)->task_count());
@@ -98,6 +83,30 @@ absl::StatusOr<Saved> SaveFromDisk(const std::string& data_dir, SavedFile& file)
   }
 }
 
+// Gives the file its name, unless that would cost a better backup.
+absl::Status FinishSafely(SavedFile& file, Saved& saved, Console& console) {
+  if (file.path().empty()) return file.Finish();
+  const auto old = store::SnapshotFile::Open(file.path());
+  const OlderBackup verdict = old.ok() ? JudgeOlderBackup((*old)->header(), saved.first) : OlderBackup::kReplace;
+  if (verdict == OlderBackup::kReplace) return file.Finish();
+  const std::string has =
+      absl::StrCat(file.path(), " has ", (*old)->header().tasks(), " tasks at log index ", (*old)->header().index());
+  if (verdict == OlderBackup::kIsBetter) {
+    return absl::FailedPreconditionError(absl::StrCat(has, ", but the log of ", saved.source, " is older and ends at ",
+                                                      saved.first.index(),
+                                                      ", so nothing was saved. To save it anyway, name another file"));
+  }
+  absl::StatusOr<std::string> kept = file.KeepOld();
+  if (!kept.ok()) return kept.status();
+  saved.kept = *std::move(kept);
+  console.err << ForErr(console,
+                        absl::StrCat("fila: warning: ", has,
+                                     ", and may be from another cluster, or from before a restore. It is kept as ",
+                                     saved.kept))
+              << std::endl;
+  return file.Finish();
+}
+
 std::string DescribeSaved(const Saved& saved, const std::string& file, Format format) {
   const v1::CreateSnapshotResponse& first = saved.first;
   const std::string time = absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", FromProto(first.last_time()), absl::UTCTimeZone());
@@ -106,11 +115,11 @@ std::string DescribeSaved(const Saved& saved, const std::string& file, Format fo
     if (first.has_last_time()) {
       json.update({{"source", saved.source}, {"committed_index", first.committed_index()}, {"last_time", time}});
     }
+    if (!saved.kept.empty()) json["kept"] = saved.kept;
     return Print(json) + "\n";
   }
   std::string text = absl::StrCat("saved ", first.tasks(), " tasks, as they were at log index ", first.index(), "\n");
   if (!first.has_last_time()) return text;
-  if (first.index() == 0) return absl::StrCat(text, saved.source, " has no log, so all tasks are missing\n");
   absl::StrAppend(&text, "This is all that ", saved.source, " has. Its last entry is from ", time,
                   ". If the other nodes confirmed calls after that, those are missing: tasks that they added are lost, "
                   "and tasks that they finished will run again.\n");
@@ -128,9 +137,9 @@ int RunSnapshot(const Common& common, const SnapshotSettings& settings, Console&
   IgnoreSigpipe();
   SavedFile file(settings.file);
   if (!file.opened().ok()) return Fail(console, "cluster snapshot", file.opened());
-  const absl::StatusOr<Saved> saved =
+  absl::StatusOr<Saved> saved =
       settings.data_dir.empty() ? SaveFromNodes(common, settings, file) : SaveFromDisk(settings.data_dir, file);
-  const absl::Status status = saved.ok() ? file.Finish() : saved.status();
+  const absl::Status status = saved.ok() ? FinishSafely(file, *saved, console) : saved.status();
   if (!status.ok()) return Fail(console, "cluster snapshot", status);
   (to_stdout ? console.err : console.out) << DescribeSaved(*saved, settings.file, common.format) << std::flush;
   return kExitDone;

@@ -1,0 +1,36 @@
+// Decides what becomes of a backup whose file is about to be overwritten. Pure. A backup does not name its cluster, so
+// this goes by the log index, which never falls within one cluster.
+#ifndef FILA_CLIENT_CLI_CLUSTER_OLDER_BACKUP_H_
+#define FILA_CLIENT_CLI_CLUSTER_OLDER_BACKUP_H_
+
+#include <cstdint>
+
+#include "absl/time/time.h"
+#include "common/proto_time.h"
+#include "fila/storage/v1/task.pb.h"
+#include "fila/v1/cluster.pb.h"
+
+namespace fila::cli {
+
+enum class OlderBackup {
+  kReplace,
+  kKeepBeside,  // the new one may be from another cluster, or from the same after a restore
+  kIsBetter,    // the new one has less of the log, and nothing that happened since
+};
+
+// With fewer log entries, a cluster without tasks may have just formed from wiped nodes.
+inline constexpr uint64_t kYoungClusterIndexMax = 1000;
+
+// `next` is the first response of the new snapshot.
+inline OlderBackup JudgeOlderBackup(const storage::v1::SnapshotHeader& old, const v1::CreateSnapshotResponse& next) {
+  if (next.index() < old.index()) {
+    const bool stale = next.has_last_time() && absl::ToUnixMicros(FromProto(next.last_time())) < old.cluster_time_us();
+    return stale ? OlderBackup::kIsBetter : OlderBackup::kKeepBeside;
+  }
+  const bool emptied = next.tasks() == 0 && old.tasks() > 0 && next.index() <= kYoungClusterIndexMax;
+  return emptied ? OlderBackup::kKeepBeside : OlderBackup::kReplace;
+}
+
+}  // namespace fila::cli
+
+#endif  // FILA_CLIENT_CLI_CLUSTER_OLDER_BACKUP_H_
