@@ -49,6 +49,7 @@ class Front(grpc.GenericRpcHandler):  # type: ignore[misc]
         self.awake.wait(PATIENCE_SECONDS)
         self.visits += 1
         status, method = self.status, path.rpartition("/")[2]
+        expected = dict(call.invocation_metadata()).get("fila-cluster")
         if method == "GetClusterStatus":
             call.add_callback(self.has_answered.set)
             yield status.SerializeToString()
@@ -59,7 +60,7 @@ class Front(grpc.GenericRpcHandler):  # type: ignore[misc]
             is_open = call.add_callback(ended.set)
             yield SERVING if status.leader_id == status.node_id else NOT_SERVING
             ended.wait(None if is_open else 0)
-        elif not status.leader_id or dict(call.invocation_metadata()).get("fila-cluster") not in (None, status.cluster_id):
+        elif not status.leader_id or expected not in (None, status.cluster_id):
             call.abort(grpc.StatusCode.UNAVAILABLE, "no leader, or another cluster")
         elif method in self.answers:
             yield self.answers[method](next(requests), call)

@@ -93,7 +93,8 @@ def a_backup_is_never_replaced_by_a_useless_one(stage: Stage, _: Library) -> Non
     nodes.wait_ready(1)
     code, said = save()
     kept = stage.folder / "backup.kept-1"
-    assert code == 0 and json.loads(said.splitlines()[0])["kept"] == str(kept.resolve()) and kept.read_bytes() == good, said
+    assert code == 0 and kept.read_bytes() == good, said
+    assert json.loads(said.splitlines()[0])["kept"] == str(kept.resolve())
 
     start_empty("--restore", kept)
     nodes.wait_ready(1)

@@ -48,7 +48,7 @@ class Roster(NamedTuple):
         return self.changed_at > 0 and status.cluster_id != self.cluster and len(status.members) == 1
 
     def claims(self, status: Status) -> bool:
-        """For an answer from another cluster: whether its only voter has the id or address of one of our several voters."""
+        """Whether another cluster's only voter has the id or address of one of our several voters."""
         if len(self.voters) < 2 or len(status.members) != 1:
             return False
         return status.members[0].node_id in self.voters or status.members[0].address in self.addresses

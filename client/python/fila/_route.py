@@ -167,8 +167,8 @@ class Route:
                 if all(self._merits(status)):
                     break
             elif node in self._given:
-                is_suspect = self._roster.may_be_wiped_founder(status) or (self._compares and self._roster.claims(status))
-                (suspects if is_suspect else others)[node] = status
+                is_claimed = self._compares and self._roster.claims(status)
+                (suspects if is_claimed or self._roster.may_be_wiped_founder(status) else others)[node] = status
             else:
                 self._failed[node] = time.monotonic()
                 problem = wrong_cluster(node)
@@ -203,7 +203,7 @@ class Route:
         return best
 
     def _compare(self, deadline: float) -> Steps[Tuple[Dict[str, Status], List[str]]]:
-        """Asks the given addresses until the evidence suffices. Returns at least one answer, and who is still silent."""
+        """Asks the given addresses until the evidence suffices. Returns one answer or more, and the silent ones."""
         answers: Dict[str, Status] = {}
         left, until = list(self._in_order()), time.monotonic() + KNOCK_SECONDS
         problem = no_answer("there was no time to ask a node")
