@@ -54,8 +54,8 @@ inline constexpr Feature kRedrivenMembers = {3, "Sets that count redriven tasks"
 // last old node can be removed while it is down (rule 20).
 inline constexpr Feature kMemberChanges = {3, "Changes of the members", "0.3.0", 6, Unheard::kBlocks};
 
-// Version 0.3.0 only talks to the nodes in its `peers`. The leader also refuses while it has not heard a voter, except the
-// one that moves.
+// Version 0.3.0 only talks to the nodes in its `peers`. The leader also refuses while it has not heard a voter,
+// except the one that moves.
 inline constexpr Feature kIntroductions = {4, "Introductions of nodes", "0.4.0", 0, Unheard::kAllows};
 
 // Every feature above.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/fitness.h"
 #include "common/log.h"
 #include "common/quoted.h"
 #include "server/node/clock.h"
@@ -267,6 +268,7 @@ v1::GetClusterStatusResponse Node::ClusterStatus() const {
   published_.AddTwins(MonotonicNow(), &status);
   status.set_restore_problem(restore_problem());
   *status.mutable_rates() = rates_.Read(MonotonicNow());
+  NoteUnfit(&status);
   return status;
 }
 

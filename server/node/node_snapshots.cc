@@ -40,7 +40,9 @@ absl::StatusOr<std::unique_ptr<api::SnapshotSource>> Node::ReadSnapshot(const v1
       request.local() ? store_->CopyStateAhead({.last = view.synced_last_index, .read = read}) : store_->CopyState();
   if (!state.ok()) return state.status();
   storage::v1::SnapshotHeader header = store::NewHeader(**state, loop_.Clocks());
+  header.set_cluster_id(view.cluster_id);
   v1::CreateSnapshotResponse summary;
+  summary.set_cluster_id(view.cluster_id);
   summary.set_index(header.index());
   summary.set_tasks(header.tasks());
   if (request.local()) {

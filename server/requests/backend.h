@@ -26,8 +26,8 @@ namespace fila::api {
 // progress when Cancel returns, so keep the state that `done` uses until it is called or destroyed.
 using Done = std::function<void(CallOutcome&&)>;
 
-// Gets the disk of a node that may become a peer. UNAVAILABLE: it does not answer. ALREADY_EXISTS: another process votes
-// with its id. FAILED_PRECONDITION: it does not fit. Called once, on any thread. Must not block.
+// Gets the disk of a node that may become a peer. UNAVAILABLE: it does not answer. ALREADY_EXISTS: another process
+// votes with its id. FAILED_PRECONDITION: it does not fit. Called once, on any thread. Must not block.
 using NewcomerChecked = std::function<void(absl::StatusOr<Incarnation>)>;
 
 // The leader, as far as this node knows.

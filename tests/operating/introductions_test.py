@@ -46,7 +46,8 @@ class Introductions(unittest.TestCase):
         advice = f"run `fila cluster add-member {cluster.address(2)}:2`"
         wait_until("the newcomer says what it waits for", lambda: advice in str(cluster.view(2)))
         self.assertEqual((cluster.view(2)["cluster_id"], self.listed(cluster, 1)), ("", [1]))
-        self.assertNotEqual(cluster.run("--server", cluster.address(2), "--timeout", "1s", "enqueue", "x").returncode, 0)
+        forwarded = cluster.run("--server", cluster.address(2), "--timeout", "1s", "enqueue", "x")
+        self.assertNotEqual(forwarded.returncode, 0)
         cluster.shell(f"fila cluster add-member {cluster.address(2)}:2 {cluster.address(3)}:3 && fila cluster verify")
         cluster.kill(3)
         self.restart(cluster, 1)

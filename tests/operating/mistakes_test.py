@@ -166,7 +166,7 @@ class LostMajority(Mistakes):
         restore = ("--restore", cluster.folder / "backup")
         for node in (1, 2):
             cluster.start(node, *restore)
-            wait_until("it says why it waits", lambda: "restore waits for node 3" in str(cluster.view(node)["warnings"]))
+            wait_until("it says why it waits", lambda: "restore waits for node 3" in str(cluster.view(node)))
         lose(cluster, 3)
         self.assertEqual(cluster.run("cluster", "snapshot", "--local", restore[1]).returncode, 1)
         cluster.start(3, *restore)
@@ -190,6 +190,21 @@ class LostMajority(Mistakes):
         wait_until("all are wiped", lambda: cluster.run("status").stdout.count("too few voters are left") == 3)
         self.assertEqual(cluster.run("cluster", "snapshot", "--local", cluster.folder / "backup").returncode, 1)
         self.assert_heals(cluster, {"kept"})
+
+
+class Backups(Mistakes):
+    def test_a_nightly_backup_replaces_only_one_of_its_own_cluster(self):
+        cluster = self.enterContext(Cluster((1,)))
+        add(cluster, "first")
+        cluster.shell("fila cluster snapshot nightly && fila queue purge default && fila cluster snapshot nightly")
+        self.assertEqual(list(cluster.folder.glob("nightly.*")), [])
+        add(cluster, "second")
+        cluster.shell("fila cluster snapshot nightly && cp nightly before")
+        lose(cluster, 1)
+        cluster.start_all()
+        add(cluster, *"abcdefghij")  # its log is the longer one
+        cluster.shell("fila cluster snapshot nightly && fila cluster snapshot nightly && cmp before nightly.kept-1")
+        self.assertEqual(len(list(cluster.folder.glob("nightly.*"))), 1)
 
 
 class WrongSettings(Mistakes):

@@ -1,5 +1,6 @@
-// `fila cluster add-member`, `remove-member` and `replace-member`. The leader changes one voter per call, and never waits. These commands check all steps before they take the first, and do the waiting. They keep no state, so they can be
-// interrupted and repeated.
+// `fila cluster add-member`, `remove-member` and `replace-member`. The leader changes one voter per call, and never
+// waits. These commands check all steps before they take the first, and do the waiting. They keep no state, so they can
+// be interrupted and repeated.
 #include <unistd.h>
 
 #include <algorithm>
@@ -19,6 +20,7 @@
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/cluster/nodes.h"
 #include "client/cli/cluster/removal_plan.h"
+#include "client/credence.h"
 #include "client/failure.h"
 #include "client/loop.h"
 #include "common/host_port.h"
@@ -185,7 +187,8 @@ absl::StatusOr<v1::GetClusterStatusResponse> BestView(const Common& common, clie
   if (!view.ok()) return view;
   for (const std::string& server : common.servers) {
     if (view->leader_id() != 0) break;
-    if (auto other = StatusAt(common, server); other.ok() && other->leader_id() != 0) view = std::move(other);
+    auto other = StatusAt(common, server);
+    if (other.ok() && other->leader_id() != 0 && !client::Overrules(*view, *other)) view = std::move(other);
   }
   return OwnViewOf(common, *view, view->leader_id()).value_or(*view);
 }

@@ -1,5 +1,5 @@
-// Decides what becomes of a backup whose file is about to be overwritten. Pure. A backup does not name its cluster, so
-// this goes by the log index, which never falls within one cluster.
+// Decides what becomes of a backup whose file is about to be overwritten. Pure. Within one cluster, the log index never
+// falls. That is all there is to go by for a backup from before version 0.4.0, which does not name its cluster.
 #ifndef FILA_CLIENT_CLI_CLUSTER_OLDER_BACKUP_H_
 #define FILA_CLIENT_CLI_CLUSTER_OLDER_BACKUP_H_
 
@@ -23,11 +23,13 @@ inline constexpr uint64_t kYoungClusterIndexMax = 1000;
 
 // `next` is the first response of the new snapshot.
 inline OlderBackup JudgeOlderBackup(const storage::v1::SnapshotHeader& old, const v1::CreateSnapshotResponse& next) {
+  const bool named = !old.cluster_id().empty() && !next.cluster_id().empty();
+  if (named && old.cluster_id() != next.cluster_id()) return OlderBackup::kKeepBeside;
   if (next.index() < old.index()) {
     const bool stale = next.has_last_time() && absl::ToUnixMicros(FromProto(next.last_time())) < old.cluster_time_us();
     return stale ? OlderBackup::kIsBetter : OlderBackup::kKeepBeside;
   }
-  const bool emptied = next.tasks() == 0 && old.tasks() > 0 && next.index() <= kYoungClusterIndexMax;
+  const bool emptied = !named && next.tasks() == 0 && old.tasks() > 0 && next.index() <= kYoungClusterIndexMax;
   return emptied ? OlderBackup::kKeepBeside : OlderBackup::kReplace;
 }
 

@@ -73,7 +73,9 @@ absl::StatusOr<Saved> SaveFromDisk(const std::string& data_dir, SavedFile& file)
   saved.first.set_tasks((*state)->task_count());
   saved.first.set_committed_index(std::min(applied.index, std::max(disk->log.commit, disk->store->applied().index)));
   *saved.first.mutable_last_time() = ToProto(absl::FromUnixMicros(applied.cluster_time_us));
-  const storage::v1::SnapshotHeader header = store::NewHeader(**state, disk->log.metadata.clock);
+  saved.first.set_cluster_id(disk->log.metadata.cluster_id);
+  storage::v1::SnapshotHeader header = store::NewHeader(**state, disk->log.metadata.clock);
+  header.set_cluster_id(disk->log.metadata.cluster_id);
   store::SnapshotWriter writer(*std::move(state), header);
   while (true) {
     const absl::StatusOr<std::string> bytes = writer.Next();

@@ -49,18 +49,20 @@ class CreateSnapshotRequest(_message.Message):
     def __init__(self, local: bool = ...) -> None: ...
 
 class CreateSnapshotResponse(_message.Message):
-    __slots__ = ["committed_index", "data", "index", "last_time", "tasks"]
+    __slots__ = ["cluster_id", "committed_index", "data", "index", "last_time", "tasks"]
+    CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     COMMITTED_INDEX_FIELD_NUMBER: _ClassVar[int]
     DATA_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     LAST_TIME_FIELD_NUMBER: _ClassVar[int]
     TASKS_FIELD_NUMBER: _ClassVar[int]
+    cluster_id: str
     committed_index: int
     data: bytes
     index: int
     last_time: _timestamp_pb2.Timestamp
     tasks: int
-    def __init__(self, data: _Optional[bytes] = ..., index: _Optional[int] = ..., tasks: _Optional[int] = ..., committed_index: _Optional[int] = ..., last_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    def __init__(self, data: _Optional[bytes] = ..., index: _Optional[int] = ..., tasks: _Optional[int] = ..., committed_index: _Optional[int] = ..., last_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., cluster_id: _Optional[str] = ...) -> None: ...
 
 class Event(_message.Message):
     __slots__ = ["cluster_time", "detail", "lamport", "logged", "name", "node_id"]
