@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/cut_text.h"
+#include "common/host_port.h"
 #include "common/save_first.h"
 #include "server/transport/handshake.h"
 #include "server/transport/peer_channel.h"
@@ -75,8 +76,10 @@ void Inquiries::AskPeer(const PeerAddress& peer, const std::string& target, cons
       answer = {.peer = id, .refusal = TextOfPeer(status.error_message())};
     }
     if (!host_->LinkTo(id)->IsOpen()) events_->OnPeerAnswered(answer);
-    if (!response.twin_address().empty()) {
+    if (ParseHostPort(response.twin_address()).ok()) {
       events_->OnTwin(host_->self(), TextOfPeer(response.twin_address()), host_->identity().advertised_address);
+      // So that the status of the other one warns too.
+      Ask({host_->self(), response.twin_address()}, "", [](const grpc::Status&, const peer::v1::InquireResponse&) {});
     }
     done(!answer.silent);
   });
@@ -144,14 +147,20 @@ grpc::Status Inquiries::Answer(const grpc::CallbackServerContext& context, const
     return {grpc::StatusCode::NOT_FOUND, "the sender is not among the peers"};
   }
   *response->mutable_hello() = MakeHello(local, host_->cluster(), id).hello();
-  if (id == local.self) return grpc::Status::OK;
   std::unique_lock lock(mutex_);
   if (stopping_) return {grpc::StatusCode::UNAVAILABLE, "stopping"};
   ++busy_;
   lock.unlock();
-  if (host_->LinkTo(id)->IsOpen()) response->set_twin_address(NoteTwin(asker, context.peer()));
-  // Only the answer from its listed address says what the peer is. But if that may have changed, ask at once.
-  host_->InquireSoon(id);
+  if (id == local.self) {
+    const auto is_open = [&](NodeId other) { return other != id && host_->LinkTo(other)->IsOpen(); };
+    if (asker.process() != local.process && std::ranges::any_of(local.members, is_open)) {
+      ReportTwin(local.advertised_address, asker, context.peer());
+    }
+  } else {
+    response->set_twin_address(NoteTwin(asker, context.peer()));
+    // Only the answer from its listed address says what the peer is. But if that may have changed, ask at once.
+    host_->InquireSoon(id);
+  }
   lock.lock();
   --busy_;
   ended_.notify_all();
@@ -169,10 +178,14 @@ std::string Inquiries::NoteTwin(const peer::v1::Hello& asker, const std::string&
   lock.unlock();
   const std::optional<peer::v1::Hello> used = link->RivalOf(asker, before);
   if (!used || now - before > kTwinMemory) return "";
-  // A copy of a machine has its settings too.
-  const bool same_address = used->advertised_address() == asker.advertised_address();
-  events_->OnTwin(id, used->advertised_address(), same_address ? connection : TextOfPeer(asker.advertised_address()));
+  ReportTwin(used->advertised_address(), asker, connection);
   return used->advertised_address();
+}
+
+// A copy of a machine has its settings too. Then only its connection says where it is.
+void Inquiries::ReportTwin(const std::string& used, const peer::v1::Hello& refused, const std::string& connection) {
+  const std::string& address = refused.advertised_address();
+  events_->OnTwin(NodeId{refused.node_id()}, used, address == used ? connection : TextOfPeer(address));
 }
 
 }  // namespace fila::transport

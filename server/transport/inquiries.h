@@ -52,6 +52,7 @@ class Inquiries {
   std::string AdviceIfUnlisted() const;
   // Returns where the process that has the stream runs, if `asker` is another one. Otherwise nothing.
   std::string NoteTwin(const peer::v1::Hello& asker, const std::string& connection);
+  void ReportTwin(const std::string& used, const peer::v1::Hello& refused, const std::string& connection);
 
   StreamHost* const host_;
   PeerEvents* const events_;

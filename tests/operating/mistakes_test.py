@@ -215,7 +215,8 @@ class WrongSettings(Mistakes):
         cluster.set_ids(*ALL)
         cluster.start(TWIN, "--id", node, peers=[other for other in ALL if other != node])
         advice = f"two nodes have id {node}: the one at {cluster.address(node)} is in use. Stop the one at "
-        wait_for_status(cluster, advice + cluster.address(TWIN))
+        for asked in (1, 3):
+            wait_until(f"node {asked} warns", lambda: advice + cluster.address(TWIN) in cluster.view(asked)["warnings"])
         add(cluster, "beside")
         self.assertTrue(cluster.is_ready(node))
         cluster.kill(TWIN)
