@@ -117,8 +117,8 @@ class Stage {
     if (verb == "tear") return ForEach(words, 1, [](Node& node) { node.Crash(CrashKind::kTorn); });
     if (verb == "wipe") return ForEach(words, 1, [](Node& node) { node.Wipe(); });
     if (verb == "swap") return ForEach(words, 1, [](Node& node) { node.SwapDisks(); });
-    if (verb == "copy") return Wait("a quiet disk", [&] { return NodeOf(words[1]).KeepCopy(); });
-    if (verb == "revert") return NodeOf(words[1]).PutCopyBack();
+    if (verb == "copy") return Copy(NodeOf(words[1]));
+    if (verb == "revert") return NodeOf(words[1]).PutBack(*images_.at(IdOf(words[1])));
     if (verb == "lose") return NodeOf(words[1]).mutable_disk()->LoseSyncedGroup();
     if (verb == "hang") return NodeOf(words[1]).StallReads(world_.now() + Milliseconds(words[2]));
     if (verb == "ready") return Wait("it has caught up", [&] { return CaughtUp(NodeOf(words[1])); });
@@ -173,6 +173,11 @@ class Stage {
     const NodeId a = IdOf(words[1]), b = IdOf(words.back());
     (world_.network().*act)(a, b);
     if (words[2] != ">") (world_.network().*act)(b, a);
+  }
+
+  void Copy(const Node& node) {
+    Wait("a quiet disk", [&] { return node.disk().everything_durable() && node.TakeImage() != nullptr; });
+    images_[node.id()] = node.TakeImage();
   }
 
   void Damage(Node& node, LogIndex back) {
@@ -379,6 +384,7 @@ class Stage {
   std::map<std::string, std::string> answers_;  // to changes of the voters
   std::map<std::string, LogIndex> receipts_;    // by task id
   std::map<std::string, uint64_t> events_seen_;
+  std::map<NodeId, std::shared_ptr<const Image>> images_;
   std::optional<Micros> within_;  // of the current line
 };
 

@@ -127,7 +127,7 @@ Ending EndingOf(CallEnd end) {
 
 Ticket Clients::Make(int client, const Wish& wish) {
   Node& node = world_->node(wish.node);
-  if (!node.running()) return 0;
+  if (!node.running() || node.stray()) return 0;
   Call call;
   call.marker = calls_.size() + 1;
   call.client = client;

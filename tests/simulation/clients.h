@@ -64,7 +64,7 @@ class Clients : public ClientSide {
   void ExpectNoFailures() { failures_expected_ = false; }
   void ExpectFailures() { failures_expected_ = true; }
 
-  // Makes a call. Returns 0 if the node is down.
+  // Makes a call. Returns 0 if the node is down or a stray.
   Ticket Make(int client, const Wish& wish);
   // The client disconnects without waiting for the answer.
   void Cancel(Ticket ticket);

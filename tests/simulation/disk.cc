@@ -39,6 +39,14 @@ Disk::Disk(NodeId id, Incarnation incarnation, DurableObserver observer)
       readable_(first_metadata_),
       durable_(first_metadata_) {}
 
+Disk Disk::Image() const {
+  Disk image = *this;
+  image.KeepRecords(durable_count_);
+  image.written_ = image.readable_ = durable_;
+  image.process_base_ = image.readable_count_ = durable_count_;
+  return image;
+}
+
 void Disk::Append(const PositionedRecord& record) {
   if (record.position != appended_position() + 1) throw Violation("journal order", "positions don't rise by one");
   CheckWritable(record.record);

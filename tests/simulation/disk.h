@@ -29,6 +29,10 @@ class Disk {
 
   Disk(NodeId id, Incarnation incarnation, DurableObserver observer);
 
+  // What a snapshot of the volume holds: the durable records.
+  Disk Image() const;
+  void set_observer(DurableObserver observer) { observer_ = std::move(observer); }
+
   // Called when a process starts. Its positions count from 1, after the records that are already here.
   void StartProcess() { process_base_ = records_.size(); }
   // Hands a record to the journal thread. Throws Violation if the record is out of order or contradicts the log.

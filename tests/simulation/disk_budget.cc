@@ -19,6 +19,7 @@ bool DiskBudget::Allows(NodeId node, Harm harm) const {
   LogIndex known = 0;  // a sound voter can tell the others of this configuration
   for (const auto& each : world_->nodes()) {
     harms.push_back(std::max(HarmOf(each.get()), each->id() == node ? harm : Harm::kNone));
+    if (each->id() == world_->wrong_node()) harms.back() = Harm::kLost;
     if (harms.back() == Harm::kLost || !world_->checks().IsMember(each->who())) continue;
     known = std::max(known, each->disk().durable().metadata().voters.index);
   }

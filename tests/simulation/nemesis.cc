@@ -386,18 +386,19 @@ void Nemesis::ClockFreeze() {
 }
 
 void Nemesis::Wipe() {
-  if (!world_->checks().formed() || world_->HidesOldCopy()) return;
+  if (!world_->checks().formed() || world_->KeepsMachines()) return;
   for (const Node* node : world_->Present()) {
     if (node->disk().durable().metadata().cluster_id.empty()) return;
   }
   Node* node = AnyRunning();
   if (node == nullptr || node->wiped() || !budget_->Allows(node->id(), Harm::kLost)) return;
   node->Crash(CrashKind::kPowerLoss);
-  if (node->has_old_disk() && random().Chance(0.4)) {
+  if (node->can_swap() && random().Chance(0.4)) {
     node->SwapDisks();
     world_->Note(node->id(), [] { return "has the disk again that was replaced"; });
   } else {
     node->Wipe();
+    if (world_->profile().resize.introduce) node->SetPeersToAll();
     world_->Note(node->id(), [] { return "has a new, empty disk"; });
   }
   StartLater(node, Outage());
@@ -406,12 +407,15 @@ void Nemesis::Wipe() {
 // The protocol only survives this if the node can't find a majority among those that don't know.
 void Nemesis::OldCopy() {
   Node* node = AnyRunning();
-  if (node == nullptr || !node->KeepCopy()) return;
-  world_->scheduler().After(kCopyAge.Draw(&random()), [this, node] {
-    if (healed_ || BadDisks() > 0 || !node->AllKnowCopyIsOld()) return;
+  if (node == nullptr || !node->disk().everything_durable()) return;
+  const std::shared_ptr<const Image> image = node->TakeImage();
+  if (image == nullptr || image->OfSoleVoter()) return;  // that one is for Mistakes, which repairs the node
+  world_->scheduler().After(kCopyAge.Draw(&random()), [this, node, image] {
+    if (healed_ || BadDisks() > 0 || world_->KeepsMachines()) return;
+    if (image->disk.incarnation() != node->who().incarnation || !node->AllKnowIsOld(*image)) return;
     if (node->gone() || !budget_->Allows(node->id(), Harm::kLost)) return;
     node->Crash(CrashKind::kKill);
-    node->PutCopyBack();
+    node->PutBack(*image);
     StartLater(node, Outage());
   });
 }

@@ -14,6 +14,8 @@ constexpr Micros kBackoffFirst = kMillisecond;
 constexpr Micros kBackoffMax = 40 * kMillisecond;
 // A cut holds back this many messages and drops the rest, as the transport does.
 constexpr size_t kStuckMax = 256;
+// A stream that is silent for so many heartbeat timeouts gives way to a twin's. By default, that is a second.
+constexpr double kTwinPatience = 2.5;
 
 // Which messages use server/transport's bulk lane.
 bool IsBulk(const peer::v1::Envelope& envelope) {
@@ -38,13 +40,20 @@ bool IsBulk(const peer::v1::Envelope& envelope) {
 Network::Network(World* world, size_t nodes)
     : world_(world), nodes_(nodes), directions_(nodes * nodes), ends_(nodes * nodes), pairs_(nodes * nodes) {}
 
-void Network::Send(peer::v1::Envelope&& envelope) {
-  const NodeId from{envelope.source()};
-  const NodeId to{envelope.target()};
+NodeId Network::RivalOf(NodeId node) const {
+  const Node* twin = world_->twin();
+  if (twin == nullptr) return kNoNode;
+  if (node == twin->machine()) return twin->id();
+  return node == twin->id() ? twin->machine() : kNoNode;
+}
+
+void Network::Send(NodeId from, peer::v1::Envelope&& envelope) {
+  NodeId to{envelope.target()};
+  if (const NodeId twin = RivalOf(to); twin != kNoNode && EndOf(from, twin) != 0) to = twin;
   const uint64_t generation = EndOf(from, to);
   if (generation == 0) return;
   if (!At(from, to).cut) {
-    Carry(std::move(envelope), generation);
+    Carry(from, to, std::move(envelope), generation);
   } else if (world_->profile().network.mode == LinkMode::kStream && At(from, to).stuck.size() < kStuckMax) {
     At(from, to).stuck.push_back({std::move(envelope), generation});
   }
@@ -57,11 +66,9 @@ Micros Network::DrawDelay() {
   return profile.delay.Draw(&random);
 }
 
-void Network::Carry(peer::v1::Envelope&& envelope, uint64_t generation) {
+void Network::Carry(NodeId from, NodeId to, peer::v1::Envelope&& envelope, uint64_t generation) {
   const NetworkProfile& profile = world_->profile().network;
   Random& random = world_->random();
-  const NodeId from{envelope.source()};
-  const NodeId to{envelope.target()};
   const bool datagram = profile.mode == LinkMode::kDatagram && !calm_;
   if (datagram && random.Chance(profile.loss)) return;
   const int copies = datagram && random.Chance(profile.duplicate) ? 2 : 1;
@@ -75,6 +82,7 @@ void Network::Carry(peer::v1::Envelope&& envelope, uint64_t generation) {
     world_->scheduler().At(arrives, [this, shared, from, to, generation, only = copies == 1] {
       NoticeOpen(to, from, generation);
       if (EndOf(to, from) != generation) return;
+      At(from, to).heard_at = world_->now();
       replica::PeerMessage message;
       if (only) {
         message.envelope = std::move(*shared);
@@ -87,18 +95,19 @@ void Network::Carry(peer::v1::Envelope&& envelope, uint64_t generation) {
 }
 
 void Network::ProcessUp(NodeId node) {
-  for (const auto& other : world_->nodes()) {
-    if (other->id() != node && other->running()) AttemptSoon(node, other->id());
+  for (const Node* other : world_->machines()) {
+    if (other->machine() != node && other->running()) AttemptSoon(node, other->machine());
   }
 }
 
 void Network::ProcessDown(NodeId node) {
-  for (const auto& other : world_->nodes()) {
-    if (other->id() == node) continue;
-    EndOf(node, other->id()) = 0;
-    PairOf(node, other->id()).generation = 0;
-    NoticeBreakLater(other->id(), node);
-    AttemptSoon(node, other->id());
+  for (const Node* machine : world_->machines()) {
+    const NodeId other = machine->machine();
+    if (other == node) continue;
+    EndOf(node, other) = 0;
+    PairOf(node, other).generation = 0;
+    NoticeBreakLater(other, node);
+    AttemptSoon(node, other);
   }
 }
 
@@ -116,7 +125,7 @@ void Network::NoticeBreakLater(NodeId node, NodeId peer) {
   world_->scheduler().After(kNotice.Draw(&world_->random()), [this, node, peer, generation] {
     if (EndOf(node, peer) != generation) return;
     EndOf(node, peer) = 0;
-    world_->node(node).Deliver(replica::PeerDisconnected{peer});
+    world_->node(node).Deliver(replica::PeerDisconnected{world_->node(peer).id()});
   });
 }
 
@@ -127,18 +136,59 @@ void Network::AttemptSoon(NodeId a, NodeId b) {
   pair.backoff = std::clamp(2 * pair.backoff, kBackoffFirst, kBackoffMax);
   world_->scheduler().After(world_->random().Between(pair.backoff / 4, pair.backoff), [this, a, b] {
     PairOf(a, b).attempt_pending = false;
-    Attempt(std::min(a, b), std::max(a, b));
+    const bool opens = world_->node(a).id() < world_->node(b).id();
+    Attempt(opens ? a : b, opens ? b : a);
   });
+}
+
+bool Network::OfDifferentClusters(NodeId a, NodeId b) const {
+  const std::string& one = world_->node(a).disk().written().metadata().cluster_id;
+  const std::string& other = world_->node(b).disk().written().metadata().cluster_id;
+  return !one.empty() && !other.empty() && one != other;
+}
+
+void Network::Inquire(NodeId asker, NodeId peer) {
+  const Node& asked = world_->node(peer);
+  if (asked.who().twin) return;
+  const bool answers = OfDifferentClusters(asker, peer) && asked.running() && !asked.paused() && Reach(asker, peer);
+  if (!std::exchange(At(peer, asker).answered, answers) && !answers) return;
+  replica::PeerAnswered answer{.peer = peer, .silent = !answers};
+  if (answers) {
+    const replica::View view = asked.view();
+    answer.cluster_id = view.cluster_id;
+    answer.voters = IdsOf(view.voters.members);
+  }
+  world_->node(asker).Deliver(std::move(answer));
+}
+
+bool Network::MakeRoom(NodeId opener, NodeId acceptor) {
+  const NodeId rival = RivalOf(opener);
+  if (rival == kNoNode) return true;
+  if (EndOf(acceptor, rival) == 0) return PairOf(rival, acceptor).generation == 0;
+  const NodeId id = world_->node(opener).id();
+  const Configuration voters = world_->node(acceptor).view().voters;
+  const auto votes = [&](NodeId node) { return voters.Has({id, world_->node(node).who().incarnation}); };
+  const Micros patience = absl::ToInt64Microseconds(kTwinPatience * world_->profile().options.heartbeat_timeout);
+  const bool lives = world_->now() - At(rival, acceptor).heard_at < patience;
+  if (lives && (!votes(opener) || votes(rival))) return false;
+  BreakStream(rival, acceptor);
+  EndOf(acceptor, rival) = 0;
+  world_->node(acceptor).Deliver(replica::PeerDisconnected{id});
+  return world_->node(acceptor).running();
 }
 
 void Network::Attempt(NodeId opener, NodeId acceptor) {
   if (PairOf(opener, acceptor).generation != 0) return;
+  if (world_->node(acceptor).who().twin || opener == RivalOf(acceptor)) return;  // nobody lists a twin's address
+  Inquire(opener, acceptor);
+  Inquire(acceptor, opener);
   if (!world_->node(opener).running()) return;  // it tries when it starts
-  if (!world_->node(opener).Lists(acceptor)) return;
-  if (world_->node(acceptor).running() && !world_->node(acceptor).Lists(opener)) return;  // until one of them restarts
+  if (!Lists(opener, acceptor)) return;
+  if (world_->node(acceptor).running() && !Lists(acceptor, opener)) return;  // until a list changes
   const bool cut = IsCut(opener, acceptor) || IsCut(acceptor, opener);
   const bool old_stream = EndOf(opener, acceptor) != 0 || EndOf(acceptor, opener) != 0;
-  if (!cut && !old_stream && world_->node(acceptor).running()) {
+  const bool accepts = world_->node(acceptor).running() && !OfDifferentClusters(opener, acceptor);
+  if (!cut && !old_stream && accepts && MakeRoom(opener, acceptor)) {
     Connect(opener, acceptor);
     return;
   }
@@ -156,6 +206,7 @@ void Network::Connect(NodeId opener, NodeId acceptor) {
     Direction& direction = At(from, to);
     direction.last_control = direction.last_bulk = 0;
     direction.stuck.clear();
+    direction.heard_at = world_->now();
   }
   NoticeOpenLater(acceptor, opener, pair.generation);
   NoticeOpenLater(opener, acceptor, pair.generation);
@@ -169,12 +220,15 @@ void Network::NoticeOpenLater(NodeId node, NodeId peer, uint64_t generation) {
 void Network::NoticeOpen(NodeId node, NodeId peer, uint64_t generation) {
   if (EndOf(node, peer) != 0 || PairOf(node, peer).generation != generation || !world_->node(node).running()) return;
   EndOf(node, peer) = generation;
-  world_->node(node).Deliver(replica::PeerConnected{peer, absl::StrCat("n", ToInt(peer), ":1")});
+  const NodeId id = world_->node(peer).id();
+  world_->node(node).Deliver(replica::PeerConnected{id, AddressOf(id)});
 }
 
-bool Network::CanTalk(NodeId a, NodeId b) const {
-  return !IsCut(a, b) && !IsCut(b, a) && world_->node(a).Lists(b) && world_->node(b).Lists(a);
-}
+bool Network::Lists(NodeId node, NodeId peer) const { return world_->node(node).Lists(world_->node(peer).id()); }
+
+bool Network::Reach(NodeId a, NodeId b) const { return !IsCut(a, b) && !IsCut(b, a) && Lists(a, b) && Lists(b, a); }
+
+bool Network::CanTalk(NodeId a, NodeId b) const { return Reach(a, b) && !OfDifferentClusters(a, b); }
 
 void Network::Cut(NodeId from, NodeId to) {
   At(from, to).cut = true;
@@ -189,7 +243,7 @@ void Network::Heal(NodeId from, NodeId to) {
   std::vector<Stuck> stuck = std::move(direction.stuck);
   direction.stuck.clear();
   for (Stuck& message : stuck) {
-    if (message.generation == EndOf(from, to)) Carry(std::move(message.envelope), message.generation);
+    if (message.generation == EndOf(from, to)) Carry(from, to, std::move(message.envelope), message.generation);
   }
 }
 

@@ -1,5 +1,6 @@
 // The streams between simulated nodes. They behave like those of server/transport: each pair has one, the lower id
-// opens it, and reopens it after it breaks. Once a stream has broken, nothing arrives from it.
+// opens it, and reopens it after it breaks. Once a stream has broken, nothing arrives from it. Nodes of different
+// clusters get no stream, and only say who they are. Nodes are named by their machines (Node::machine).
 #ifndef FILA_TESTS_SIMULATION_NETWORK_H_
 #define FILA_TESTS_SIMULATION_NETWORK_H_
 
@@ -20,10 +21,10 @@ class Network {
  public:
   Network(World* world, size_t nodes);
 
-  // Uses the stream from envelope.source() to envelope.target(). Drops the message if there is none.
-  void Send(peer::v1::Envelope&& envelope);
+  // Uses the stream to envelope.target(), or to its twin. Drops the message if there is none.
+  void Send(NodeId from, peer::v1::Envelope&& envelope);
 
-  // The process runs, so streams to it can open.
+  // The process runs, or lists other nodes than before, so streams to it can open.
   void ProcessUp(NodeId node);
   // The process ended, so its streams break.
   void ProcessDown(NodeId node);
@@ -33,7 +34,7 @@ class Network {
   void Heal(NodeId from, NodeId to);
   void HealAll();
   bool IsCut(NodeId from, NodeId to) const { return At(from, to).cut; }
-  // They list each other, and neither direction is cut.
+  // They list each other, are not of different clusters, and neither direction is cut.
   bool CanTalk(NodeId a, NodeId b) const;
   // Both ends notice it soon.
   void BreakStream(NodeId a, NodeId b);
@@ -51,6 +52,8 @@ class Network {
     Micros last_control = 0;  // when the newest message of each lane arrives
     Micros last_bulk = 0;
     std::vector<Stuck> stuck;  // while cut
+    Micros heard_at = 0;       // when the stream opened or last delivered
+    bool answered = false;     // the newest PeerAnswered was not silent
   };
   struct Pair {
     uint64_t generation = 0;  // 0: no stream
@@ -65,7 +68,17 @@ class Network {
   Pair& PairOf(NodeId a, NodeId b) { return pairs_[Index(std::min(a, b), std::max(a, b))]; }
   size_t Index(NodeId a, NodeId b) const { return (ToInt(a) - 1) * nodes_ + (ToInt(b) - 1); }
 
-  void Carry(peer::v1::Envelope&& envelope, uint64_t generation);
+  // The other machine with the id of `node`; kNoNode if there is none.
+  NodeId RivalOf(NodeId node) const;
+  bool Lists(NodeId node, NodeId peer) const;
+  // They list each other, and neither direction is cut.
+  bool Reach(NodeId a, NodeId b) const;
+  bool OfDifferentClusters(NodeId a, NodeId b) const;
+  // Tells `asker` who `peer` is, if that is of another cluster, or that it no longer answers.
+  void Inquire(NodeId asker, NodeId peer);
+  // Rule 21: whether `acceptor` has no stream with a rival of `opener`, or ends it now.
+  bool MakeRoom(NodeId opener, NodeId acceptor);
+  void Carry(NodeId from, NodeId to, peer::v1::Envelope&& envelope, uint64_t generation);
   Micros DrawDelay();
   void AttemptSoon(NodeId a, NodeId b);
   void Attempt(NodeId a, NodeId b);

@@ -23,7 +23,6 @@ constexpr Span kInboxDrain{0, 100};
 constexpr Micros kStallPollInterval = 5 * kMillisecond;  // while the store is stalled
 constexpr Span kStartSync{100, 3000};
 constexpr Span kTickInterval{5 * kMillisecond, 40 * kMillisecond};
-constexpr char kOldCopy[] = "16 an older copy, and nothing else, is treated as wiped";
 
 // Keeps runs fast.
 constexpr LogIndex kEntriesPerGroupCheck = 4;
@@ -34,7 +33,10 @@ ProtocolChecks::LogEnd EndOf(const LogModel& log) {
 
 }  // namespace
 
-Node::Node(World* world, NodeId id) : world_(world), who_{id, {}, 0} {
+std::string AddressOf(NodeId node) { return absl::StrCat("n", ToInt(node), ":1"); }
+
+Node::Node(World* world, NodeId id, NodeId machine)
+    : world_(world), who_{.node = id, .twin = machine != id}, machine_(machine) {
   const auto skew = world->profile().wall_skew;
   wall_offset_ = world->random().Between(-skew, skew);
   Wipe();
@@ -42,10 +44,22 @@ Node::Node(World* world, NodeId id) : world_(world), who_{id, {}, 0} {
   first_incarnation_ = who_.incarnation;
   const bool old = world->profile().upgrade && world->random().Chance(0.6);
   apply_version_ = old ? queue::kApplyVersionOldest : queue::kApplyVersion;
-  for (uint32_t peer = 1; peer <= world->profile().nodes; ++peer) next_peers_.push_back(NodeId{peer});
+  SetPeersToAll();
 }
 
-bool Node::Lists(NodeId node) const { return std::ranges::binary_search(peers_, node); }
+void Node::SetPeersToAll() {
+  next_peers_.clear();
+  for (uint32_t peer = 1; peer <= world_->profile().nodes; ++peer) next_peers_.push_back(NodeId{peer});
+}
+
+bool Node::Lists(NodeId node) const { return std::ranges::binary_search(listed_, node); }
+
+void Node::ListPeers(const std::map<NodeId, std::string>& addresses) {
+  listed_ = {id()};
+  for (const auto& [peer, address] : addresses) listed_.push_back(peer);
+  std::ranges::sort(listed_);
+  world_->network().ProcessUp(machine_);
+}
 
 bool Node::Sabotaged(Sabotage sabotage) const { return world_->profile().sabotage == sabotage; }
 
@@ -54,85 +68,6 @@ void Node::AfterInThisLife(Micros delay, F action) {
   world_->scheduler().After(delay, [this, life = who_.life, action = std::move(action)] {
     if (who_.life == life && state_ != State::kDown) action();
   });
-}
-
-bool Node::wiped() {
-  if (known_old_) return true;
-  const ProtocolChecks& checks = world_->checks();
-  if (!checks.voters().HasId(id())) return false;
-  wiped_ = wiped_ || !checks.IsMember(who_);
-  if (!wiped_) return false;
-  const LogIndex chosen = checks.chosen_last();
-  const bool holds = chosen == 0 || disk_->durable().HashAt(chosen) == checks.ChosenHash(chosen);
-  if (!holds || !checks.IsMember(who_)) return true;
-  bool member = false;
-  LogIndex admitted_at = 0;  // a replaced disk that came back was a member before
-  for (const Configuration& config : disk_->durable().Configurations()) {
-    const bool was_member = std::exchange(member, config.Has({id(), who_.incarnation}));
-    if (member && !was_member) admitted_at = config.index;
-  }
-  wiped_ = !member || admitted_at > disk_->durable().metadata().configuration;
-  return wiped_;
-}
-
-void Node::Wipe() {
-  old_ = {who_.incarnation, std::move(disk_), std::move(store_), std::move(copied_)};
-  who_.incarnation = world_->NewIncarnation();
-  disk_ = std::make_unique<Disk>(id(), who_.incarnation, [this](const Record& record) {
-    NoteIncarnation();
-    world_->checks().BecameDurable(who_, record, disk_->durable(),
-                                   disk_->IntactLastIndex(store_->machine().applied().index));
-  });
-  if (Sabotaged(Sabotage::kStaleReads)) disk_->ReadStale();
-  store_ = std::make_unique<StoreModel>(world_->profile().options.planted_bug);
-  copied_.reset();
-  wiped_ = clock_unsaved_ = true;
-}
-
-void Node::SwapDisks() {
-  std::swap(who_.incarnation, old_.incarnation);
-  std::swap(disk_, old_.disk);
-  std::swap(store_, old_.store);
-  std::swap(copied_, old_.copied);
-  wiped_ = clock_unsaved_ = true;
-}
-
-bool Node::KeepCopy() {
-  if (!disk_->everything_durable() || disk_->MayBeFaulty() || state_damaged()) return false;
-  // Rule 20: with a copy from when it was the only voter, it would lead alone.
-  const std::vector<Configuration> configs = disk_->durable().Configurations();
-  const auto is_alone = [this](const Configuration& voters) {
-    return voters.members.size() == 1 && voters.index >= disk_->durable().metadata().voters.index;
-  };
-  if (std::ranges::any_of(configs, is_alone)) return false;
-  auto store = std::make_unique<StoreModel>(world_->profile().options.planted_bug);
-  store->Install(store_->Flushed());
-  kept_ = {who_.incarnation, std::make_unique<Disk>(*disk_), std::move(store), copied_};
-  return true;
-}
-
-bool Node::AllKnowCopyIsOld() const {
-  if (kept_.disk == nullptr || kept_.incarnation != who_.incarnation) return false;
-  const LogModel& copy = kept_.disk->durable();
-  const auto exposes = [&](const DiskClaim& claim) {
-    const bool longer = std::pair(claim.accepted, claim.last_index) > std::pair(copy.accepted(), copy.last_index());
-    return claim.member == Member{id(), kept_.incarnation} && (longer || claim.promised > copy.promised());
-  };
-  return std::ranges::all_of(world_->nodes(), [&](const auto& other) {
-    if (other->gone() && other->disk().written().metadata().cluster_id.empty()) return true;
-    return other.get() == this || std::ranges::any_of(other->disk().durable().metadata().claims, exposes);
-  });
-}
-
-void Node::PutCopyBack() {
-  world_->Note(id(), [] { return "has an older copy of its disk"; });
-  known_old_ = AllKnowCopyIsOld();
-  put_back_ = clock_unsaved_ = true;
-  who_.incarnation = kept_.incarnation;
-  disk_ = std::move(kept_.disk);
-  store_ = std::move(kept_.store);
-  copied_ = std::move(kept_.copied);
-  world_->checks().WentBack(who_);
 }
 
 void Node::CheckMetadata() const {
@@ -146,27 +81,9 @@ void Node::CheckMetadata() const {
   }
 }
 
-void Node::CheckOldCopy(const Record& record) const {
-  const LogModel& log = disk_->written();
-  if (log.metadata().incarnation != who_.incarnation) return;  // its new one is being synced
-  const auto* write = std::get_if<WriteMetadata>(&record);
-  if (write != nullptr && write->metadata.incarnation != who_.incarnation) {
-    if (!put_back_) throw Violation(kOldCopy, absl::StrCat("node ", ToInt(id()), " distrusts a sound disk"));
-  } else if (known_old_ && (write == nullptr || write->metadata.promised > log.promised())) {
-    throw Violation(kOldCopy, absl::StrCat("node ", ToInt(id()), " promises or prepares with an older copy"));
-  }
-}
-
-void Node::NoteIncarnation() {
-  const Incarnation incarnation = disk_->durable().metadata().incarnation;
-  if (std::exchange(who_.incarnation, incarnation) == incarnation) return;
-  put_back_ = known_old_ = false;
-  wiped_ = true;
-}
-
 void Node::GoAway() {
   Crash(CrashKind::kPowerLoss);
-  world_->Note(id(), [] { return "is gone"; });
+  world_->Note(machine_, [] { return "is gone"; });
   gone_ = true;
 }
 
@@ -177,7 +94,6 @@ void Node::Start() {
   if (state_ != State::kDown || gone_) return;
   state_ = State::kStarting;
   who_.life = world_->NextLife();
-  world_->Note(id(), [&] { return absl::StrCat("starts with peers ", JoinIds(next_peers_)); });
   AfterInThisLife(kStartSync.Draw(&world_->random()), [this] { BeginProcess(); });
 }
 
@@ -221,22 +137,31 @@ void Node::BeginProcess() {
   to_apply_.clear();
   applied_handed_over_ = applied.index;
 
-  replica::Options options = world_->profile().options;
-  options.id = id();
-  options.members = peers_ = next_peers_;
-  options.apply_version = apply_version_;
-  options.advertised_address = absl::StrCat("n", ToInt(id()), ":1");
-  options.seed = random.Next();
-  options.new_cluster_id = absl::StrCat(absl::Hex(options.seed >> 16));  // short, because each view copies it
-  new_cluster_id_ = options.new_cluster_id;
-  replica_ = std::make_unique<replica::Replica>(std::move(options), std::move(recovered));
+  replica_ = std::make_unique<replica::Replica>(NextOptions(), std::move(recovered));
+  world_->Note(machine_, [&] { return absl::StrCat("starts with peers ", JoinIds(peers_)); });
+  // Alone, a blank disk forms a cluster of its own.
+  if (disk_->written().metadata().cluster_id.empty()) stray_ = peers_.size() == 1 && world_->checks().formed();
+  wrong_node_checks_ = WrongNodeChecks(id());
   state_ = State::kRunning;
   Step(replica::Drained{});
   if (!running()) return;
   if (state_damaged()) DamageState(store_->damage());
   if (!running()) return;
-  world_->network().ProcessUp(id());
+  world_->network().ProcessUp(machine_);
   if (world_->profile().clients.operate > 0) Tick();
+}
+
+replica::Options Node::NextOptions() {
+  replica::Options options = world_->profile().options;
+  options.id = id();
+  options.members = listed_ = peers_ = wrong_peers_.empty() ? next_peers_ : wrong_peers_;
+  for (const NodeId peer : options.OtherMembers()) options.addresses[peer] = AddressOf(peer);
+  options.apply_version = apply_version_;
+  options.advertised_address = AddressOf(id());
+  options.seed = world_->random().Next();
+  options.new_cluster_id = absl::StrCat(absl::Hex(options.seed >> 16));  // short, because each view copies it
+  new_cluster_id_ = options.new_cluster_id;
+  return options;
 }
 
 void Node::DamageState(StateDamage damage) {
@@ -246,7 +171,7 @@ void Node::DamageState(StateDamage damage) {
 
 void Node::Crash(CrashKind kind) {
   if (state_ == State::kDown) return;
-  world_->Note(id(), [&] {
+  world_->Note(machine_, [&] {
     return kind == CrashKind::kKill   ? "is killed"
            : kind == CrashKind::kTorn ? "loses power while writing"
                                       : "loses power";
@@ -260,22 +185,28 @@ void Node::Crash(CrashKind kind) {
   if (Sabotaged(Sabotage::kSyncedFrameTakenForTorn) && kind != CrashKind::kKill) disk_->LoseSyncedGroup();
   if (!had_process) return;
   world_->checks().Ended(who_);
-  world_->network().ProcessDown(id());
-  if (world_->clients() != nullptr) world_->clients()->OnProcessDown(id());
+  world_->network().ProcessDown(machine_);
+  if (world_->clients() != nullptr) world_->clients()->OnProcessDown(machine_);
 }
 
 void Node::ReplaceMember(NodeId node) {
   storage::v1::ReplaceMember wish;
   wish.set_node_id(ToInt(node));
-  world_->Note(id(), [&] { return absl::StrCat("the operator asks to replace member ", ToInt(node)); });
+  world_->Note(machine_, [&] { return absl::StrCat("the operator asks to replace member ", ToInt(node)); });
   Deliver(replica::SubmitCommand{kOperatorTicket, CommandClass::kReplaceMember, wish.SerializeAsString(),
                                  Monotonic() + absl::Seconds(2), 0});
 }
 
+void Node::EnqueueAlone() {
+  storage::v1::Command command;
+  command.mutable_enqueue()->set_queue("default");
+  command.mutable_enqueue()->add_tasks()->set_task_id(absl::StrCat("alone", world_->now()));
+  Deliver(replica::SubmitCommand{kOperatorTicket, CommandClass::kNewWork, command.SerializeAsString(),
+                                 Monotonic() + absl::Seconds(2), 0});
+}
+
 void Node::ChangeMember(const storage::v1::ChangeMember& change, Answered answered) {
-  world_->Note(id(), [&] {
-    return absl::StrCat("the operator asks to ", change.remove() ? "remove" : "add", " member ", change.node_id());
-  });
+  world_->Note(machine_, [&] { return absl::StrCat("the operator asks for the change ", ShortText(change)); });
   const Ticket ticket = kFirstChangeTicket + changes_.size();
   changes_.push_back(std::move(answered));
   Deliver(replica::SubmitCommand{ticket, CommandClass::kChangeMember, change.SerializeAsString(),
@@ -286,7 +217,7 @@ void Node::Answer(const replica::Reply& reply) {
   if (reply.ticket >= kFirstChangeTicket) {
     Answered answered = std::exchange(changes_.at(reply.ticket - kFirstChangeTicket), nullptr);
     if (!answered) throw Violation("a call is answered once", "a change of the voters is answered again");
-    world_->Note(id(), [&] { return absl::StrCat("  = to the operator: ", ShortText(reply.outcome.result)); });
+    world_->Note(machine_, [&] { return absl::StrCat("  = to the operator: ", ShortText(reply.outcome.result)); });
     world_->scheduler().After(0, [answered = std::move(answered), outcome = reply.outcome] { answered(outcome); });
   } else if (reply.ticket == kTickTicket) {
     ticking_ = false;
@@ -297,12 +228,12 @@ void Node::Answer(const replica::Reply& reply) {
 
 void Node::Pause(Micros until) {
   if (!running() || paused_) return;
-  world_->Note(id(), [&] { return absl::StrCat("is paused for ", (until - world_->now()) / kMillisecond, " ms"); });
+  world_->Note(machine_, [&] { return absl::StrCat("is paused for ", (until - world_->now()) / kMillisecond, " ms"); });
   paused_ = true;
   AfterInThisLife(until - world_->now(), [this] {
     paused_ = false;
     resumed_at_ = Monotonic();
-    world_->Note(id(), [] { return "resumes"; });
+    world_->Note(machine_, [] { return "resumes"; });
     std::vector<replica::Event> events = std::move(deferred_);
     deferred_.clear();
     for (replica::Event& event : events) Deliver(std::move(event));
@@ -434,27 +365,39 @@ void Node::Tick() {
 void Node::Step(replica::Event&& event) {
   const replica::Now now{Monotonic(), Wall()};
   const bool drained = std::holds_alternative<replica::Drained>(event);
-  if (!drained) world_->Note(id(), [&] { return absl::StrCat("> ", Describe(event)); });
+  if (!drained) world_->Note(machine_, [&] { return absl::StrCat("> ", Describe(event)); });
+  if (const auto* answer = std::get_if<replica::PeerAnswered>(&event)) wrong_node_checks_.Answered(*answer);
+  if (stray_) NoteRejoining();
   replica::Effects effects = replica_->Step(now, std::move(event));
   const std::optional<absl::Time> wake_at = effects.wake_at;
-  replica::View view = replica_->view();
-  for (const auto& other : world_->nodes()) {  // a node that it does not list is as good as dead
-    if (view.in_section && !Lists(other->id())) view.section_without.push_back(other->id());
-  }
   Append(effects.append);
-  world_->checks().Stepped(who_, view, disk_->written(), disk_->durable());
-  if (view.clock.known() && drained && disk_->everything_durable()) clock_unsaved_ = false;
-  if (!view.clock.known() && clock_unsaved_) world_->pace().OnGuess();
+  CheckStep(replica_->view(), drained);
   Perform(std::move(effects));
   if (running()) WakeAt(wake_at);
 }
 
+void Node::CheckStep(replica::View view, bool drained) {
+  wrong_node_checks_.Stepped(view, disk_->written());
+  if (drained) wrong_node_checks_.Drained(view);
+  if (stray_) return;
+  wrong_node_checks_.IsSound(view, disk_->written());
+  // A node that it does not list is as good as dead. And a twin can give the permission that the other one holds.
+  for (const Node* other : world_->machines()) {
+    if (view.in_section && (!Lists(other->id()) || other->who_.twin)) view.section_without.push_back(other->id());
+  }
+  view.in_section = view.in_section && !who_.twin;
+  world_->checks().Stepped(who_, view, disk_->written(), disk_->durable());
+  if (view.clock.known() && drained && disk_->everything_durable()) clock_unsaved_ = false;
+  if (!view.clock.known() && clock_unsaved_) world_->pace().OnGuess();
+}
+
 void Node::Append(const std::vector<PositionedRecord>& records) {
   for (const PositionedRecord& record : records) {
-    world_->Note(id(), [&] { return absl::StrCat("  [", record.position, "] ", Describe(record.record)); });
+    world_->Note(machine_, [&] { return absl::StrCat("  [", record.position, "] ", Describe(record.record)); });
     const ProtocolChecks::LogEnd before = EndOf(disk_->written());
     CheckOldCopy(record.record);
     disk_->Append(record);
+    if (stray_) continue;
     if (std::holds_alternative<WriteMetadata>(record.record)) CheckMetadata();
     const auto* append = std::get_if<AppendEntry>(&record.record);
     if (append != nullptr && append->entry.header.kind == EntryKind::kBarrier && before.accepted.node == id()) {
@@ -513,16 +456,21 @@ void Node::Perform(replica::Effects&& effects) {
       AfterInThisLife(0, [this, at = effects.append.back().position] { Deliver(replica::JournalSynced{at}); });
     }
   }
-  for (const auto& other : world_->nodes()) {
-    if (effects.incarnation.has_value() && other.get() != this) world_->network().BreakStream(id(), other->id());
+  for (const Node* other : world_->machines()) {
+    if (effects.incarnation.has_value() && other != this) world_->network().BreakStream(machine_, other->machine_);
   }
+  if (effects.peers.has_value()) ListPeers(*effects.peers);
   for (peer::v1::Envelope& envelope : effects.send) {
     if (CrashedByEffect()) return;
     FalsifySent(&envelope);
     ForgeReplies(envelope);
-    world_->Note(id(), [&] { return absl::StrCat("  < ", Describe(envelope)); });
-    world_->checks().Sent(who_, envelope, disk_->durable());
-    world_->network().Send(std::move(envelope));
+    world_->Note(machine_, [&] { return absl::StrCat("  < ", Describe(envelope)); });
+    if (stray_) {
+      world_->checks().StraySent(who_, envelope);
+    } else {
+      world_->checks().Sent(who_, envelope, disk_->durable());
+    }
+    world_->network().Send(machine_, std::move(envelope));
   }
   for (const replica::Reply& reply : effects.reply) {
     if (CrashedByEffect()) return;
@@ -536,7 +484,7 @@ void Node::Perform(replica::Effects&& effects) {
   for (const replica::InstallState& install : effects.install) Install(install);
   for (const replica::TraceEvent& event : effects.trace) {
     world_->OnEvent(this, event.text);
-    world_->Note(id(), [&] { return absl::StrCat("  * ", event.text); });
+    world_->Note(machine_, [&] { return absl::StrCat("  * ", event.text); });
   }
 }
 
@@ -586,7 +534,7 @@ void Node::FinishSync() {
 
 void Node::QueueApply(std::vector<replica::ApplyEntry> entries) {
   for (replica::ApplyEntry& entry : entries) {
-    world_->checks().Applying(who_, entry.entry, disk_->durable());
+    if (!stray_) world_->checks().Applying(who_, entry.entry, disk_->durable());
     if (entry.entry.header.index != applied_handed_over_ + 1) {
       throw Violation("entries are applied in order, each once",
                       absl::StrCat("node ", ToInt(id()), " applies entry ", entry.entry.header.index, " after ",
@@ -617,7 +565,7 @@ void Node::FinishApply() {
   for (const replica::ApplyEntry& entry : entries) Apply(entry, &applied.results);
   applied.state = store_->machine().applied();
   applied.hints = store_->machine().TakeHints();
-  if (applied.state.index == world_->oracle().last_index()) world_->oracle().CheckHints(applied.hints);
+  if (!stray_ && applied.state.index == world_->oracle().last_index()) world_->oracle().CheckHints(applied.hints);
   if (world_->random().Chance(world_->profile().disk.flush_chance)) {
     store_->Flush();
     ReleaseJournal();
@@ -635,11 +583,11 @@ void Node::Apply(const replica::ApplyEntry& entry, std::vector<queue::EntryResul
     }
   }
   QueueOracle& oracle = world_->oracle();
-  const bool first = entry.entry.header.index == oracle.last_index() + 1;
+  const bool first = !stray_ && entry.entry.header.index == oracle.last_index() + 1;
   const bool wanted = entry.results_wanted || first;
   queue::EntryResult result =
       store_->machine().Apply(entry.entry, wanted ? queue::Results::kWanted : queue::Results::kNone);
-  world_->checks().Applied(who_, store_->machine().applied());
+  if (!stray_) world_->checks().Applied(who_, store_->machine().applied());
   if (first) {
     oracle.Committed(entry.entry, result.results);
     oracle.CheckCounts(store_->table());
@@ -700,7 +648,7 @@ void Node::InstallCopied() {
 
 bool Node::CanCopyFrom(NodeId source) {
   const Network& network = world_->network();
-  return world_->node(source).running() && network.CanTalk(source, id());
+  return world_->node(source).running() && network.CanTalk(source, machine_);
 }
 
 void Node::FailCopy(uint64_t request) { Deliver(replica::StateCopied{request, std::nullopt}); }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +18,7 @@
 #include "tests/simulation/sabotage.h"
 #include "tests/simulation/store_model.h"
 #include "tests/simulation/violation.h"
+#include "tests/simulation/wrong_node_checks.h"
 
 namespace fila::sim {
 
@@ -29,15 +31,39 @@ inline constexpr Ticket kTickTicket = kOperatorTicket + 1;
 // Changes of the voters have tickets from here on.
 inline constexpr Ticket kFirstChangeTicket = kOperatorTicket + 2;
 
+// host:port.
+std::string AddressOf(NodeId node);
+
+// A copy of another node's task state, next to the node's own.
+struct Copied {
+  NodeId source = kNoNode;
+  queue::MapTable rows;
+  queue::AppliedState state;
+  Configuration configuration;
+  LogModel::Prefix prefix;
+};
+
+// A snapshot of a node's volume.
+struct Image {
+  Disk disk;
+  queue::MapTable rows;
+  std::optional<Copied> copied;
+
+  // The node was the only voter, so with this image it can commit alone (rule 21).
+  bool OfSoleVoter() const;
+};
+
 // Carries out a Replica's effects on models of the journal thread, the apply thread and the network, and checks the
 // invariants in every step. Not thread-safe.
 class Node {
  public:
   enum class State : uint8_t { kDown, kStarting, kRunning };
 
-  Node(World* world, NodeId id);
+  Node(World* world, NodeId id, NodeId machine);
 
   NodeId id() const { return who_.node; }
+  // Its number in the world and in traces. That is its id, unless it is a twin: a second machine with some node's id.
+  NodeId machine() const { return machine_; }
   State state() const { return state_; }
   bool running() const { return state_ == State::kRunning; }
   bool paused() const { return paused_; }
@@ -49,13 +75,21 @@ class Node {
   Disk* mutable_disk() { return disk_.get(); }
   // It is a voter whose disk was wiped, and is not yet admitted again or still lacks a chosen entry.
   bool wiped();
+  // Its disk has another history than the cluster's (rule 21). Clients don't call it, and of what it does alone only
+  // invariant 25 is checked. But its messages reach the others, and all checks apply to what they do then.
+  bool stray() const { return stray_; }
   // Only while running.
   replica::View view() const { return replica_->view(); }
   const queue::AppliedState& applied() const { return store_->machine().applied(); }
 
   // Sets `--peers` for the next start: sorted, with this node's own id. The default is all nodes of the world.
   void SetPeers(std::vector<NodeId> peers) { next_peers_ = std::move(peers); }
-  // Whether the newest process has `node` in its `--peers`. Two nodes only connect if they list each other.
+  void SetPeersToAll();
+  // Unless it is empty, the next starts use this list, whatever SetPeers says.
+  void SetWrongPeers(std::vector<NodeId> peers) { wrong_peers_ = std::move(peers); }
+  // The `--peers` of the newest process.
+  const std::vector<NodeId>& peers() const { return peers_; }
+  // Whether that process has `node` in them, or was introduced to it. Two nodes only connect if they list each other.
   bool Lists(NodeId node) const;
 
   // The machine is switched off, and Start does nothing until it comes back.
@@ -74,16 +108,22 @@ class Node {
   // Puts the disk back that Wipe took out, and takes out the current one. Only while it is down.
   void SwapDisks();
   bool has_old_disk() const { return old_.disk != nullptr; }
-  // Keeps a copy of the disk, as a snapshot of the volume does. Returns false while the disk is busy or damaged.
-  bool KeepCopy();
-  // Whether every other node has on its disk that this one has claimed more than the copy holds.
-  bool AllKnowCopyIsOld() const;
-  // Replaces the disk with that copy. Only while the node is down.
-  void PutCopyBack();
+  // That disk is of the cluster's history, and no image of it is in use.
+  bool can_swap() const { return has_old_disk() && old_.may_return; }
+  // Null while the disk is damaged or a stray's, or if it is about to leave a sole voter.
+  std::shared_ptr<const Image> TakeImage() const;
+  // Whether every other node has on its disk that this one has claimed more than the image holds.
+  bool AllKnowIsOld(const Image& image) const;
+  // Replaces the disk with an image of this node, or of the one whose twin it is. Only while the node is down.
+  void PutBack(const Image& image);
+  // The blank disk becomes a voter's of another cluster, whose other voters are lost. Only before the first start.
+  void SurviveOtherCluster();
   // It has put back a copy that all others know to be old, and has not noticed yet.
   bool known_old() const { return known_old_; }
   // The operator asks this node to admit the current disk of `node`, and ignores the answer.
   void ReplaceMember(NodeId node);
+  // A client that reaches only this node adds a task, and ignores the answer.
+  void EnqueueAlone();
   // The operator asks this node to add or remove a voter. `answered` runs after the step that answers, if there is one.
   using Answered = std::function<void(const CallOutcome&)>;
   void ChangeMember(const storage::v1::ChangeMember& change, Answered answered);
@@ -126,21 +166,13 @@ class Node {
   void CancelCrash() { crash_after_.reset(); }
 
  private:
-  // A copy of another node's task state, next to the node's own.
-  struct Copied {
-    NodeId source = kNoNode;
-    queue::MapTable rows;
-    queue::AppliedState state;
-    Configuration configuration;
-    LogModel::Prefix prefix;
-  };
-
   // A disk that was taken out.
   struct OldDisk {
     Incarnation incarnation{0};
     std::unique_ptr<Disk> disk;
     std::unique_ptr<StoreModel> store;
     std::optional<Copied> copied;
+    bool may_return = false;
   };
 
   struct CrashPoint {
@@ -154,7 +186,10 @@ class Node {
   void FalsifySent(peer::v1::Envelope* envelope) const;
   void FalsifyReceived(peer::v1::Envelope* envelope) const;
   void BeginProcess();
+  replica::Options NextOptions();
   void Step(replica::Event&& event);
+  void CheckStep(replica::View view, bool drained);
+  void ListPeers(const std::map<NodeId, std::string>& addresses);
   void DrainSoon();
   void WakeAt(std::optional<absl::Time> when);
   void CheckWake();
@@ -164,6 +199,9 @@ class Node {
   void Answer(const replica::Reply& reply);
   void CheckMetadata() const;
   void CheckOldCopy(const Record& record) const;
+  void OnDurable(const Record& record);
+  // An image is back in the cluster's history once it has a new incarnation, and knows that it has not forked.
+  void NoteRejoining();
   // Follows the incarnation that is on the disk.
   void NoteIncarnation();
   // Counts an effect towards CrashWithinEffects. Returns true if the process has crashed.
@@ -197,12 +235,14 @@ class Node {
 
   World* world_;
   ProcessId who_;
+  NodeId machine_;
   State state_ = State::kDown;
   std::unique_ptr<Disk> disk_;
   std::unique_ptr<StoreModel> store_;
   OldDisk old_;
-  OldDisk kept_;  // by KeepCopy
   bool put_back_ = false;
+  bool stray_ = false;
+  WrongNodeChecks wrong_node_checks_;  // of this process
   bool known_old_ = false;
   std::unique_ptr<replica::Replica> replica_;
   bool wiped_ = false;
@@ -211,7 +251,9 @@ class Node {
   uint32_t apply_version_ = 0;
   std::string new_cluster_id_;  // if this process forms the cluster
   std::vector<NodeId> peers_;
+  std::vector<NodeId> listed_;  // with those that were introduced
   std::vector<NodeId> next_peers_;
+  std::vector<NodeId> wrong_peers_;
   std::vector<Answered> changes_;  // by ticket
 
   absl::Time monotonic_base_;

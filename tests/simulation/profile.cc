@@ -202,6 +202,29 @@ void AddResizing(Profile* profile, Random* random) {
   if (random->Chance(0.5)) profile->faults.interval.high *= 4;
 }
 
+// Mistakes need time and a cluster that mostly works, so other faults are rarer.
+void AddMistakes(Profile* profile, Random* random) {
+  const auto weight = [random](uint32_t value) { return random->Chance(0.6) ? value : 0; };
+  profile->mistakes = {.reinstall = weight(2), .image = 8, .wrong_list = weight(1), .twin = weight(2)};
+  profile->faults.interval.high *= 3;
+  profile->faults.torn_chance = 0;  // as with wiped disks
+  profile->options.remember_interval = absl::Milliseconds(200);
+  profile->resize.regrow = 0.9;
+}
+
+// The restore is done on one server after the other.
+void AwaitRestore(Profile* profile) {
+  profile->restore = profile->options.awaits_restore = profile->mistakes.survivor = true;
+}
+
+// One founder grows to three nodes, so it has images from when it was the only voter.
+void GrowFromOne(Profile* profile, Random* random) {
+  profile->nodes = 3;
+  profile->resize.founders = {NodeId{static_cast<uint32_t>(random->Between(1, 3))}};
+  profile->resize.interval.high = 40 * kMillisecond;
+  profile->faults.only_a_minority = false;
+}
+
 Profile DrawWithFixedVoters(uint64_t seed, size_t nodes) {
   Random random(seed ^ 0x70726f66696c65U);
   Profile profile;
@@ -360,6 +383,30 @@ void AimAndWait(Profile* profile) {
   profile->resize.aimed = 0.3;
 }
 
+// Only the operator disturbs the cluster.
+void MakeOnly(Profile* profile, MistakeProfile mistakes) {
+  MakeCalm(profile);
+  profile->no_call_may_fail = profile->upgrade = false;
+  profile->clients.deadline = ClientProfile().deadline;
+  profile->mistakes = mistakes;
+}
+
+void ReinstallOften(Profile* profile) { MakeOnly(profile, {.reinstall = 1}); }
+
+// After a restart of all nodes, none knows that the newest entries are committed.
+void PutFirstImageBack(Profile* profile) {
+  MakeOnly(profile, {.image = 1});
+  Random random(1);
+  GrowFromOne(profile, &random);
+  profile->resize.regrow = 1;
+  profile->faults = {.outage = {5 * kMillisecond, 60 * kMillisecond}, .kill = 1, .kill_all = 1};
+}
+
+void SendLateCopies(Profile* profile) {
+  MakeOnly(profile, {});
+  profile->resize.late_copies = 0.5;
+}
+
 NamedBug ResizeBug(std::string_view name, uint64_t seeds, std::string_view breaks, PlantedBug planted,
                    void (*adapt)(Profile*) = nullptr) {
   return {.name = name, .seeds = seeds, .breaks = breaks, .planted = planted, .adapt = adapt, .resize = true};
@@ -370,7 +417,17 @@ NamedBug ResizeBug(std::string_view name, uint64_t seeds, std::string_view break
 Profile DrawProfile(uint64_t seed, size_t nodes) {
   Profile profile = DrawWithFixedVoters(seed, nodes);
   Random random(~seed);
-  if (random.Chance(0.5)) AddResizing(&profile, &random);
+  const bool resize = random.Chance(0.5);
+  if (resize) {
+    AddResizing(&profile, &random);
+    profile.resize.late_copies = random.Chance(0.5) ? 0.3 : 0;
+    profile.resize.introduce = random.Chance(0.3);
+  }
+  if (profile.name == "mix" && profile.nodes >= 3 && random.Chance(0.35)) {
+    AddMistakes(&profile, &random);
+    if (resize && nodes == 0 && random.Chance(0.5)) GrowFromOne(&profile, &random);
+  }
+  if (profile.restore && random.Chance(0.5)) AwaitRestore(&profile);
   return profile;
 }
 
@@ -480,6 +537,16 @@ const std::vector<NamedBug>& AllBugs() {
       ResizeBug("cut_below_config", 300, "24 a CONFIG makes voters only", PlantedBug::kCutBelowConfig),
       ResizeBug("ids_without_disks", 300, "11 a blank node counts", PlantedBug::kIdsWithoutDisks, WipeOften),
       ResizeBug("non_voter_gets_promises", 300, "11 only a voter stands", PlantedBug::kNonVoterGetsPromises),
+      ResizeBug("late_change_counts", 100, "a late copy of a change", PlantedBug::kLateChangeCounts, SendLateCopies),
+      {"other_history_counts", 3, 300, "another history", PlantedBug::kOtherHistoryCounts, {}, PutFirstImageBack},
+      {"other_cluster_ignored",
+       3,
+       100,
+       "25 a node serves nothing",
+       PlantedBug::kOtherClusterIgnored,
+       {},
+       ReinstallOften},
+      {"restore_joins_any_cluster", 3, 100, "0a one formation", PlantedBug::kRestoreJoinsAnyCluster, {}, AwaitRestore},
       // Sabotage from outside.
       {"promise_not_synced", 3, 100, "3 synced before said", {}, Sabotage::kPromiseNotSynced},
       {"prepare_not_synced", 3, 100, "3 synced before said", {}, Sabotage::kPrepareNotSynced},

@@ -129,12 +129,25 @@ struct ResizeProfile {
   double lists_absent = 1;  // that a new list has a node that is gone
   double dies_first = 0;    // that a node is gone before it is removed
   double aimed = 0;         // that a fault strikes when a change is proposed, and when it is decided
+  double late_copies = 0;   // before a request: that a copy of an earlier one arrives
+  double regrow = 0;        // that fewer than three voters are to become three, because only those can spare one
+  bool introduce = false;   // newcomers are introduced, and the others keep their lists
+};
+
+// The mistakes of the operator, as relative weights; 0: never.
+struct MistakeProfile {
+  uint32_t reinstall = 0;   // an empty disk is started alone, and then with its peers
+  uint32_t image = 0;       // an earlier image is put back
+  uint32_t wrong_list = 0;  // a node is started alone, or with an earlier list
+  uint32_t twin = 0;        // a second machine is started with a node's id
+  bool survivor = false;    // with `restore`: at first, one founder still has its disk of the lost cluster
 };
 
 struct Profile {
   std::string name;
   size_t nodes = 3;  // with those that join later
   ResizeProfile resize;
+  MistakeProfile mistakes;
   Micros faults_until = 2 * kSecond;
   bool faults_while_forming = false;
   NetworkProfile network;

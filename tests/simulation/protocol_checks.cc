@@ -138,6 +138,7 @@ void ProtocolChecks::OnOwnAdopt(const ProcessId& who, const AdoptLog& adopt, con
   const Member leader{who.node, who.incarnation};
   REQUIRE(!Replaces(state.configs.back(), leader), kOneOwner, Name(who), " leads in epoch ", ToString(adopt.epoch),
           " with a disk that was replaced");
+  if (state.stray_promised) CheckComplete(who, adopt.epoch, after, "choosing with the promise of another history");
   voters_.Elected(leader, adopt.epoch, state.promisers, state.configs);
   CheckComplete(who, adopt.epoch, after, "adopting");
   state.adopted = true;
@@ -148,7 +149,7 @@ void ProtocolChecks::OnOwnAdopt(const ProcessId& who, const AdoptLog& adopt, con
 
 void ProtocolChecks::BecameDurable(const ProcessId& who, const Record& record, const LogModel& durable,
                                    LogIndex intact_last) {
-  PerNode& node = nodes_state_[who.node];
+  PerNode& node = StateOf(who);
   if (node.incarnation != who.incarnation) {
     node.incarnation = who.incarnation;
     node.durable_promised = {};
@@ -293,7 +294,7 @@ void ProtocolChecks::CheckHandover(const ProcessId& who, NodeId target, const pe
 
 // Two processes can only be in the section of one epoch if one took the other for dead and did not wait for its reply.
 void ProtocolChecks::CheckSection(const ProcessId& who, const replica::View& view) {
-  PerNode& own = nodes_state_[who.node];
+  PerNode& own = StateOf(who);
   own.in_section.reset();
   if (!view.in_section) return;
   own.in_section = Section{.epoch = view.section_epoch, .without = view.section_without};
@@ -322,7 +323,7 @@ void ProtocolChecks::CheckRaise(const ProcessId& who, const replica::View& view,
 
 void ProtocolChecks::Sent(const ProcessId& who, const peer::v1::Envelope& envelope, const LogModel& durable) {
   // A step can first say what was synced before it, and then make a higher promise.
-  const Epoch promised = nodes_state_[who.node].promised_before;
+  const Epoch promised = StateOf(who).promised_before;
   using Body = peer::v1::Envelope::BodyCase;
   switch (envelope.body_case()) {
     case Body::kHeartbeat: {
@@ -346,7 +347,7 @@ void ProtocolChecks::Sent(const ProcessId& who, const peer::v1::Envelope& envelo
       break;
     case Body::kPrevote:
       CheckAdmitted(who, "PREVOTE");
-      nodes_state_[NodeId{envelope.target()}].prevotes.insert(who.node);
+      for (PerNode* node : Receivers(envelope.target())) node->prevotes.insert(who.node);
       break;
     case Body::kPromise:
       CheckAdmitted(who, "PROMISE");
@@ -386,7 +387,9 @@ void ProtocolChecks::Sent(const ProcessId& who, const peer::v1::Envelope& envelo
       const NodeId target{envelope.target()};
       Own(who, FromProto(token.epoch()), "HANDOVER");
       CheckHandover(who, target, token, durable);
-      nodes_state_[target].tokens.insert({FromProto(token.epoch()), token.last_index(), token.last_hash()});
+      for (PerNode* node : Receivers(envelope.target())) {
+        node->tokens.insert({FromProto(token.epoch()), token.last_index(), token.last_hash()});
+      }
       break;
     }
     case Body::kForm:
@@ -407,6 +410,14 @@ void ProtocolChecks::Sent(const ProcessId& who, const peer::v1::Envelope& envelo
     default:
       break;
   }
+}
+
+void ProtocolChecks::StraySent(const ProcessId& who, const peer::v1::Envelope& envelope) {
+  if (envelope.has_promise()) epochs_[FromProto(envelope.promise().epoch())].stray_promised = true;
+  if (!envelope.has_route()) return;
+  const peer::v1::Route& route = envelope.route();
+  passed_[{route.inner().source(), route.life(), route.sequence()}].ttl = route.ttl();
+  if (NodeId{route.inner().source()} == who.node) StraySent(who, route.inner());
 }
 
 void ProtocolChecks::CheckRoute(const ProcessId& who, const peer::v1::Route& route, const LogModel& durable) {
@@ -432,7 +443,7 @@ void ProtocolChecks::CheckMail(const ProcessId& who, const peer::v1::Envelope& m
 
 void ProtocolChecks::Stepped(const ProcessId& who, const replica::View& view, const LogModel& written,
                              const LogModel& durable) {
-  PerNode& node = nodes_state_[who.node];
+  PerNode& node = StateOf(who);
   if (node.life != who.life) {
     node.life = who.life;
     node.view_promised = view.promised;

@@ -3,6 +3,7 @@
 #ifndef FILA_TESTS_SIMULATION_PROTOCOL_CHECKS_H_
 #define FILA_TESTS_SIMULATION_PROTOCOL_CHECKS_H_
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -29,6 +30,7 @@ struct ProcessId {
   NodeId node = kNoNode;
   Incarnation incarnation{0};
   uint64_t life = 0;
+  bool twin = false;  // it runs on a second machine with that id
 };
 
 // The numbers before the functions are those of the invariants that they check.
@@ -54,6 +56,9 @@ class ProtocolChecks {
   // 1, 2, 3, 15: a message is about to be sent.
   void Sent(const ProcessId& who, const peer::v1::Envelope& envelope, const LogModel& durable);
 
+  // 25: a node with another history is about to send a message. It need not be true.
+  void StraySent(const ProcessId& who, const peer::v1::Envelope& envelope);
+
   // 2, 5, 6, 9, 11, 14, 15, 24: a step is done, but its messages are not sent yet.
   void Stepped(const ProcessId& who, const replica::View& view, const LogModel& written, const LogModel& durable);
 
@@ -61,10 +66,10 @@ class ProtocolChecks {
   uint64_t relayed() const { return relayed_; }
 
   // The process ended.
-  void Ended(const ProcessId& who) { nodes_state_[who.node].in_section.reset(); }
+  void Ended(const ProcessId& who) { StateOf(who).in_section.reset(); }
 
   // Its disk was replaced with an older copy, so its promise fell.
-  void WentBack(const ProcessId& who) { nodes_state_[who.node].durable_promised = {}; }
+  void WentBack(const ProcessId& who) { StateOf(who).durable_promised = {}; }
 
   // 5, 7, 14: an entry is about to be applied.
   void Applying(const ProcessId& who, const Entry& entry, const LogModel& durable);
@@ -95,6 +100,7 @@ class ProtocolChecks {
     std::vector<Configuration> configs;   // of the owner's log, from the formation on
     std::map<Member, LogIndex> prepared;  // durable, in this epoch
     std::set<Member> promisers;           // durable
+    bool stray_promised = false;
   };
   struct Identity {
     LogIndex index = 0;
@@ -128,6 +134,9 @@ class ProtocolChecks {
     std::set<uint64_t> by;  // lives
   };
 
+  PerNode& StateOf(const ProcessId& who) { return nodes_state_[who.twin ? kNoNode : who.node]; }
+  // A message for `node` may also reach a twin.
+  std::array<PerNode*, 2> Receivers(uint32_t node) { return {&nodes_state_[NodeId{node}], &nodes_state_[kNoNode]}; }
   void CheckRoute(const ProcessId& who, const peer::v1::Route& route, const LogModel& durable);
   void CheckMail(const ProcessId& who, const peer::v1::Envelope& mail) const;
   void Own(const ProcessId& who, Epoch epoch, const char* what);

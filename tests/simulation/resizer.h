@@ -1,12 +1,14 @@
 // An impatient operator who grows and shrinks the cluster during the faults (rule 20), and checks the answers.
 //
 // It does not wait for one request before the next, and often asks before all lists are up to date. A removed node
-// keeps running or goes away. It may return later, with its old disk or an empty one.
+// keeps running or goes away. It may return later, with its old disk or an empty one. Copies of its requests
+// arrive late. For a newcomer, it either restarts the others with new lists or introduces it to them (rule 22).
 #ifndef FILA_TESTS_SIMULATION_RESIZER_H_
 #define FILA_TESTS_SIMULATION_RESIZER_H_
 
 #include <cstddef>
 #include <set>
+#include <vector>
 
 #include "tests/simulation/disk_budget.h"
 #include "tests/simulation/nemesis.h"
@@ -23,6 +25,8 @@ class Resizer {
   void Start();
   // Makes no more requests. Removed nodes that have gone stay away; all others will list each other.
   void Finish();
+  // A node is gone, but will return unless its removal is confirmed.
+  bool MissesNode() const { return !dead_.empty(); }
 
  private:
   void ActLater();
@@ -30,11 +34,16 @@ class Resizer {
   // Chooses the next node to add or remove.
   void Plan();
   void Ask(const storage::v1::ChangeMember& change);
+  void Introduce(const Node& node);
+  // Repeats an earlier request that would change the voters now.
+  void SendLateCopy();
+  void CheckNotLate(const storage::v1::ChangeMember& change, LogIndex made) const;
   void OnAnswer(const storage::v1::ChangeMember& change, const CallOutcome& outcome);
   void OnRemoved(Node* node);
   void BringIn(Node* node);
   // From their next starts, all nodes list those that are needed, and some of the others.
   void DrawLists();
+  void DrawList(Node* node);
   bool ListIsOutdated(const Node& node) const;
   bool IsNeeded(const Node& node) const { return !node.gone() || dead_.contains(node.id()); }
 
@@ -47,6 +56,7 @@ class Resizer {
   Nemesis* nemesis_;
   size_t wanted_voters_ = 0;
   storage::v1::ChangeMember plan_;
+  std::vector<storage::v1::ChangeMember> confirmed_;
   std::set<NodeId> dead_;  // gone, but their removal is not confirmed
   bool finished_ = false;
 };

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/invariant.h"
 #include "tests/simulation/clients.h"
+#include "tests/simulation/mistakes.h"
 #include "tests/simulation/nemesis.h"
 #include "tests/simulation/progress.h"
 #include "tests/simulation/resizer.h"
@@ -33,9 +34,11 @@ class Run {
         budget_(&world_),
         nemesis_(&world_, &clients_, &budget_),
         resizer_(&world_, &budget_, &nemesis_),
+        mistakes_(&world_, &budget_, &resizer_),
         progress_(&world_, &clients_) {}
 
   void Go() {
+    mistakes_.KeepSurvivor();
     for (const auto& node : world_.nodes()) {
       world_.scheduler().After(world_.random().Between(0, 30 * kMillisecond), [node = node.get()] { node->Start(); });
     }
@@ -50,6 +53,7 @@ class Run {
     if (world_.profile().no_call_may_fail) clients_.ExpectNoFailures();
     if (world_.profile().faults_until > 0) nemesis_.Start();
     resizer_.Start();
+    mistakes_.Start();
     progress_.Start();
     world_.RunUntil(world_.now() + world_.profile().faults_until);
     progress_.Stop();
@@ -72,6 +76,7 @@ class Run {
     outcome->queues_gone = world_.oracle().queues_gone();
     outcome->entries = world_.oracle().last_index();
     outcome->configurations = world_.checks().configurations();
+    outcome->mistakes = mistakes_.made();
     outcome->longest_wait = progress_.longest();
     outcome->digest = world_.random().Next() ^ (outcome->steps * 0x9e3779b97f4a7c15U);
   }
@@ -88,6 +93,8 @@ class Run {
     clients_.ExpectFailures();
     resizer_.Finish();
     nemesis_.HealAll();
+    mistakes_.Finish();
+    Within(kLivenessMax, "the wrong node is set aside or back, and repaired", [this] { return mistakes_.repaired(); });
     if (world_.profile().permanent_links != PermanentLinks::kAll) CutPermanently();
     Within(kLivenessMax, "a leader serves", [this] { return world_.Leader() != nullptr; });
     world_.Note(kNoNode, [] { return "a leader serves; the queue is drained"; });
@@ -173,6 +180,7 @@ class Run {
   DiskBudget budget_;
   Nemesis nemesis_;
   Resizer resizer_;
+  Mistakes mistakes_;
   Progress progress_;
   Epoch followed_;  // by every node since followed_since_
   Micros followed_since_ = 0;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,7 @@ struct Outcome {
   uint64_t queues_gone = 0;  // temporary ones
   LogIndex entries = 0;
   std::vector<Configuration> configurations;  // that were committed, from the formation on
+  std::set<std::string> mistakes;             // the kinds that the operator made
   Micros longest_wait = 0;  // the longest time a working majority took to commit an entry, during faults
 };
 

@@ -104,6 +104,18 @@ TEST(Simulation, EveryKindOfChangeHappensUnderFaultsInBothMutexModes) {
   }
 }
 
+TEST(Simulation, TheOperatorMakesEveryKindOfMistakeInTheMix) {
+  std::set<std::string> wanted = {"reinstall",    "image",      "image of a sole voter",
+                                  "epoch passed", "wrong list", "blank twin",
+                                  "cloned twin",  "survivor",   "set aside"};
+  for (uint64_t seed = 1; seed <= 1000 && !wanted.empty(); ++seed) {
+    const Profile profile = DrawProfile(seed, 0);
+    if (profile.mistakes.image == 0) continue;
+    for (const std::string& made : RunWorld(profile, seed, Trace::Mode::kOff).mistakes) wanted.erase(made);
+  }
+  EXPECT_THAT(wanted, ::testing::IsEmpty());
+}
+
 TEST(Simulation, SeedsDiffer) {
   EXPECT_NE(RunWorld(MixFor(11), 11, Trace::Mode::kKeep).trace_hash,
             RunWorld(MixFor(12), 12, Trace::Mode::kKeep).trace_hash);

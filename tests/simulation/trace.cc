@@ -115,6 +115,9 @@ std::string Describe(const replica::Event& event) {
           [](const PeerConnected& e) { return absl::StrCat("connected to n", ToInt(e.peer)); },
           [](const PeerDisconnected& e) { return absl::StrCat("disconnected from n", ToInt(e.peer)); },
           [](const PeerRefusedConnection& e) { return absl::StrCat("refused by n", ToInt(e.peer)); },
+          [](const PeerAnswered& e) {
+            return absl::StrCat("n", ToInt(e.peer), e.silent ? " is silent" : " is of cluster ", e.cluster_id);
+          },
           [](const SubmitCommand& e) { return absl::StrCat("call #", e.ticket); },
           [](const SubmitDequeue& e) { return absl::StrCat("dequeue #", e.ticket, " ", Short(e.lease)); },
           [](const SubmitRead& e) { return absl::StrCat("read #", e.ticket); },

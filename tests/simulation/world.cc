@@ -16,10 +16,17 @@ World::World(Profile profile, uint64_t seed, Trace* trace)
       random_(seed),
       trace_(trace),
       checks_(profile_.nodes),
-      network_(this, profile_.nodes) {
+      network_(this, profile_.nodes + 1) {
   for (size_t i = 1; i <= profile_.nodes; ++i) {
-    nodes_.push_back(std::make_unique<Node>(this, NodeId{static_cast<uint32_t>(i)}));
+    const NodeId id{static_cast<uint32_t>(i)};
+    machines_.push_back(nodes_.emplace_back(std::make_unique<Node>(this, id, id)).get());
   }
+}
+
+void World::AddTwin(NodeId id) {
+  twin_ = std::make_unique<Node>(this, id, NodeId{static_cast<uint32_t>(nodes_.size() + 1)});
+  twin_->Upgrade();
+  machines_.push_back(twin_.get());
 }
 
 std::vector<Node*> World::Present() {
@@ -58,7 +65,7 @@ Node* World::Leader() {
   Node* leader = nullptr;
   Epoch highest;
   for (const auto& node : nodes_) {
-    if (!node->running()) continue;
+    if (!node->running() || node->stray()) continue;
     const replica::View view = node->view();
     if (!view.serving || view.accepted < highest) continue;
     highest = view.accepted;

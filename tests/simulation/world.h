@@ -52,7 +52,13 @@ class World {
   void set_clients(ClientSide* clients) { clients_ = clients; }
 
   std::vector<std::unique_ptr<Node>>& nodes() { return nodes_; }
-  Node& node(NodeId id) { return *nodes_[ToInt(id) - 1]; }
+  // By the number of its machine, which only for the twin is not its id.
+  Node& node(NodeId id) { return *machines_[ToInt(id) - 1]; }
+  // The nodes, and then the twin if there is one.
+  const std::vector<Node*>& machines() const { return machines_; }
+  // A second machine with the id of a node, at an address that nobody lists. A world has at most one; null: none.
+  Node* twin() { return twin_.get(); }
+  void AddTwin(NodeId id);
   // The nodes that are not gone, and one of them.
   std::vector<Node*> Present();
   NodeId AnyNode() { return random_.Pick(Present())->id(); }
@@ -60,7 +66,12 @@ class World {
   std::vector<const Configuration*> ConfigurationsFrom(LogIndex index) const;
   // A node has an older copy of its disk and has not noticed. The others must remember enough to tell it.
   bool HidesOldCopy() const;
-  // The serving node with the highest epoch; null if none serves.
+  // The node with which the operator is making a mistake; kNoNode: none.
+  NodeId wrong_node() const { return wrong_node_; }
+  void set_wrong_node(NodeId node) { wrong_node_ = node; }
+  // No machine may come, go or get another disk: it could follow a node that the others know to be wrong.
+  bool KeepsMachines() const { return wrong_node_ != kNoNode || HidesOldCopy(); }
+  // The serving node with the highest epoch, apart from strays; null if none serves.
   Node* Leader();
 
   // Unique in this world.
@@ -97,6 +108,9 @@ class World {
   QueueOracle oracle_;
   Network network_;
   std::vector<std::unique_ptr<Node>> nodes_;
+  std::unique_ptr<Node> twin_;
+  std::vector<Node*> machines_;
+  NodeId wrong_node_ = kNoNode;
   ClientSide* clients_ = nullptr;
   Watcher watcher_;
   uint64_t lives_ = 0;
