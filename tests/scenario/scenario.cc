@@ -55,6 +55,7 @@ Profile QuietProfile(const Words& words, PlantedBug bug) {
     if (words[i] == "jitter") profile.network.delay.high += std::stol(words[i + 1]) * kMillisecond;
     if (words[i] == "without") profile.options.preempt = false;
     if (words[i] == "readmit") profile.options.readmit_wiped = replica::Readmit::kByLeader;
+    if (words[i] == "restore") profile.options.awaits_restore = true;
     if (words[i] == "classic") profile.options.mutex_mode = replica::MutexMode::kClassic;
     if (words[i] == "sync") profile.disk.sync.low = profile.disk.sync.high = std::stol(words[i + 1]) * kMillisecond;
     if (words[i] == "delay")
@@ -110,6 +111,13 @@ class Stage {
     if (words.size() > 2 && (words[1] == "is" || words[1] == "got" || words[1] == "says")) return Expect(words);
     if (words.size() > 2 && words[1] == "answers") return ExpectAnswer(words);
     if (verb == "add" || verb == "remove" || verb == "validate") return Change(words);
+    if (verb == "admit" || verb == "introduce") return Change(words);
+    if (verb == "late") return late_copies_.at(words[1])(NodeOf(words[3]));
+    if (verb == "alone") return Alone(NodeOf(words[1]), words.size() > 2 ? 1 : 0);
+    if (verb == "twin") return Twin(words);
+    if (verb == "survivor") return NodeOf(words[1]).SurviveOtherCluster();
+    if (verb == "aside") return Wait("it is set aside", [&] { return IsSetAside(NodeOf(words[1])); });
+    if (verb == "unlisted") return Wait("it is forgotten", [&] { return !NodeOf(words[3]).Lists(IdOf(words[1])); });
     if (verb == "list" || verb == "voters") return ListOrVoters(words);
     if (verb == "start") return ForEach(words, 1, [](Node& node) { node.Start(); });
     if (verb == "kill") return ForEach(words, 1, [](Node& node) { node.Crash(CrashKind::kKill); });
@@ -162,6 +170,7 @@ class Stage {
   static Micros Milliseconds(const std::string& word) { return std::stol(word) * kMillisecond; }
   static NodeId IdOf(const std::string& word) { return NodeId{static_cast<uint32_t>(std::stoul(word))}; }
   static bool CaughtUp(const Node& node) { return node.running() && node.view().caught_up; }
+  static bool IsSetAside(const Node& node) { return node.running() && node.view().set_aside; }
   Node& NodeOf(const std::string& word) { return world_.node(IdOf(word)); }
 
   void ForEach(const Words& words, size_t from, const std::function<void(Node&)>& act) {
@@ -243,16 +252,56 @@ class Stage {
 
   // add h 4 at 3
   void Change(const Words& words) {
+    const auto ask = [this, name = words[1], seen = world_.checks().voters().index](auto change, Node& at) {
+      late_copies_[name] = [this, name, seen, change](Node& late_at) mutable {
+        change.set_seen_index(seen);
+        late_at.ChangeMember(change, NoteAnswer(name));
+      };
+      at.ChangeMember(change, NoteAnswer(name));
+    };
+    if (words[0] == "admit") {
+      storage::v1::ReplaceMember replace;
+      replace.set_node_id(ToInt(IdOf(words[2])));
+      return ask(replace, NodeOf(words[4]));
+    }
     storage::v1::ChangeMember change;
     change.set_node_id(ToInt(IdOf(words[2])));
     change.set_remove(words[0] == "remove");
-    change.set_validate_only(words[0] == "validate");
-    answers_.erase(words[1]);
-    NodeOf(words[4]).ChangeMember(change, [this, name = words[1]](const CallOutcome& outcome) {
+    change.set_validate_only(words[0] == "validate" || words[0] == "introduce");
+    if (words[0] == "introduce") {
+      change.set_address(AddressOf(IdOf(words[2])));
+      change.set_incarnation(ToInt(NodeOf(words[2]).who().incarnation));
+    }
+    ask(change, NodeOf(words[4]));
+  }
+
+  Node::Answered NoteAnswer(const std::string& name) {
+    answers_.erase(name);
+    return [this, name](const CallOutcome& outcome) {
       const auto& result = outcome.result.configuration();
       answers_[name] = absl::AsciiStrToLower(ConfigurationStatus_Name(result.status()));
       for (const uint32_t node : result.nodes()) absl::StrAppend(&answers_[name], " ", node);
-    });
+    };
+  }
+
+  // alone 1 · alone 1 with a task
+  void Alone(Node& node, size_t tasks) {
+    node.Crash(CrashKind::kKill);
+    node.SetWrongPeers({node.id()});
+    node.Start();
+    Wait("it leads alone", [&] { return node.running() && node.view().serving; });
+    node.SetWrongPeers({});
+    const LogIndex before = node.applied().index;
+    if (tasks > 0) node.EnqueueAlone();
+    Wait("it has the task", [&] { return node.applied().index >= before + tasks; });
+    node.Crash(CrashKind::kKill);
+  }
+
+  // twin 1 · twin 1 from the copy
+  void Twin(const Words& words) {
+    world_.AddTwin(IdOf(words[1]));
+    if (words.size() > 2) world_.twin()->PutBack(*images_.at(IdOf(words[1])));
+    world_.twin()->Start();
   }
 
   void ExpectAnswer(const Words& words) {
@@ -384,6 +433,7 @@ class Stage {
   std::map<std::string, std::string> answers_;  // to changes of the voters
   std::map<std::string, LogIndex> receipts_;    // by task id
   std::map<std::string, uint64_t> events_seen_;
+  std::map<std::string, std::function<void(Node&)>> late_copies_;  // of those changes
   std::map<NodeId, std::shared_ptr<const Image>> images_;
   std::optional<Micros> within_;  // of the current line
 };

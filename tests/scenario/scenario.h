@@ -5,6 +5,7 @@
 //   nodes 3                        three nodes, and perhaps:
 //     without preemption           a higher id that comes back does not take over
 //     readmit                      the leader admits wiped disks by itself
+//     restore                      all are started with a backup to restore
 //     classic                      every node asks for the write section
 //     with slow reads              of the journal
 //     sync 120                     how long a disk takes to sync
@@ -23,6 +24,9 @@
 //   wipe 3                         a new, empty disk; the node must be down
 //   swap 3                         the disk that it had before comes back; the node must be down
 //   copy 3 · revert 3              a copy of its disk is kept · and put back; then the node must be down
+//   alone 1 [with a task]          it is restarted without `peers` until it leads, and then killed
+//   twin 1 [from the copy]         a second machine with this id starts; it has the number after the last node's
+//   survivor 3                     before its first start: its disk is of a cluster whose other voters are lost
 //   lose 3                         its newest synced records look torn, and are cut off; the node must be down
 //   tear 1 2                       power fails while they write: what they were writing can be named, and not read
 //   damage 1                       the newest entry on node 1's disk becomes unreadable; the node must be down
@@ -57,6 +61,9 @@
 //   transfer e to 1 at 2           call `e` asks node 2 for node 1 as leader
 //   leave f at 3                   node 3's process is about to end: call `f` is done when another node leads
 //   add h 4 at 3                   call `h` makes node 4 a voter, within 2 s; or: remove, validate (an addition)
+//   admit h 1 at 3                 call `h` admits the disk that node 1 has now
+//   introduce h 4 at 3             call `h` gives the cluster the address of node 4
+//   late h at 2                    a late copy of call `h` arrives, which knows the voters of that time
 //   cancel a                       the client of call `a` goes away
 //
 // What is waited for; `within 200` at the end sets for how long:
@@ -74,6 +81,8 @@
 //   message forward_reply 3->1     node 3 sends node 1 such a message, or did a moment ago
 //   committed 2                    node 2 has applied all that any node has
 //   ready 1                        node 1 has caught up
+//   aside 1                        node 1 is set aside
+//   unlisted 4 at 1                node 1 has no address for node 4
 //   member 1                       node 1 knows that its disk is admitted
 //
 // What must hold now, or for a while:

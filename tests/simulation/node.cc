@@ -206,11 +206,18 @@ void Node::EnqueueAlone() {
 }
 
 void Node::ChangeMember(const storage::v1::ChangeMember& change, Answered answered) {
+  SubmitChange(CommandClass::kChangeMember, change, std::move(answered));
+}
+
+void Node::ChangeMember(const storage::v1::ReplaceMember& change, Answered answered) {
+  SubmitChange(CommandClass::kReplaceMember, change, std::move(answered));
+}
+
+void Node::SubmitChange(CommandClass kind, const google::protobuf::Message& change, Answered answered) {
   world_->Note(machine_, [&] { return absl::StrCat("the operator asks for the change ", ShortText(change)); });
   const Ticket ticket = kFirstChangeTicket + changes_.size();
   changes_.push_back(std::move(answered));
-  Deliver(replica::SubmitCommand{ticket, CommandClass::kChangeMember, change.SerializeAsString(),
-                                 Monotonic() + absl::Seconds(2), 0});
+  Deliver(replica::SubmitCommand{ticket, kind, change.SerializeAsString(), Monotonic() + absl::Seconds(2), 0});
 }
 
 void Node::Answer(const replica::Reply& reply) {

@@ -124,9 +124,10 @@ class Node {
   void ReplaceMember(NodeId node);
   // A client that reaches only this node adds a task, and ignores the answer.
   void EnqueueAlone();
-  // The operator asks this node to add or remove a voter. `answered` runs after the step that answers, if there is one.
+  // The operator asks this node to add, remove or replace a voter. `answered` runs after the step that answers, if there is one.
   using Answered = std::function<void(const CallOutcome&)>;
   void ChangeMember(const storage::v1::ChangeMember& change, Answered answered);
+  void ChangeMember(const storage::v1::ReplaceMember& change, Answered answered);
   // Stops the process until `until`, as SIGSTOP does.
   void Pause(Micros until);
   // The disk hangs until `until`: no sync or read finishes earlier. Another call can shorten this.
@@ -185,6 +186,7 @@ class Node {
   void ForgeReplies(const peer::v1::Envelope& sent);
   void FalsifySent(peer::v1::Envelope* envelope) const;
   void FalsifyReceived(peer::v1::Envelope* envelope) const;
+  void SubmitChange(CommandClass kind, const google::protobuf::Message& change, Answered answered);
   void BeginProcess();
   replica::Options NextOptions();
   void Step(replica::Event&& event);

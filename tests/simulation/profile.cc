@@ -546,7 +546,7 @@ const std::vector<NamedBug>& AllBugs() {
        PlantedBug::kOtherClusterIgnored,
        {},
        ReinstallOften},
-      {"restore_joins_any_cluster", 3, 100, "0a one formation", PlantedBug::kRestoreJoinsAnyCluster, {}, AwaitRestore},
+      {"restore_joins_any_cluster", 3, 20, "a cluster forms", PlantedBug::kRestoreJoinsAnyCluster, {}, AwaitRestore},
       // Sabotage from outside.
       {"promise_not_synced", 3, 100, "3 synced before said", {}, Sabotage::kPromiseNotSynced},
       {"prepare_not_synced", 3, 100, "3 synced before said", {}, Sabotage::kPrepareNotSynced},

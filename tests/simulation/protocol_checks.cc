@@ -79,7 +79,7 @@ void ProtocolChecks::Appended(const ProcessId& who, const Record& record, const 
   } else if (const auto* adopt = std::get_if<AdoptLog>(&record)) {
     OnAdopt(who, *adopt, before, after);
   } else {
-    voters_.CheckChosen(who.node, after.metadata().voters);
+    if (!voters_.MayDecide(who.node, after.metadata().voters)) voters_.CheckChosen(who.node, after.metadata().voters);
   }
 }
 
@@ -163,9 +163,8 @@ void ProtocolChecks::BecameDurable(const ProcessId& who, const Record& record, c
   }
   if (std::holds_alternative<WriteMetadata>(record)) CheckFormation(who, durable.metadata());
   voters_.BecameDurable(record, durable);
-  if (!std::holds_alternative<WriteMetadata>(record) && !std::holds_alternative<StageEntry>(record)) {
-    Prepared(who, durable, intact_last);
-  }
+  const bool prepares = !std::holds_alternative<WriteMetadata>(record) && !std::holds_alternative<StageEntry>(record);
+  if (prepares || durable.metadata().voters.index > voters().index) Prepared(who, durable, intact_last);
 }
 
 void ProtocolChecks::CheckFormation(const ProcessId& who, const Metadata& metadata) {
@@ -185,7 +184,7 @@ bool ProtocolChecks::HasConfigInDoubt(const LogModel& log) const {
 }
 
 // An entry is chosen by a quorum of the newest configuration before it. A configuration also needs a quorum of its own.
-// What is chosen already is not checked again, because those disks may be gone.
+// A sole voter can cut that off until it has decided it. What is chosen already is not checked again, because those disks may be gone.
 void ProtocolChecks::Prepared(const ProcessId& who, const LogModel& durable, LogIndex intact_last) {
   EpochState& state = epochs_[durable.accepted()];
   LogIndex& prepared = state.prepared[{who.node, who.incarnation}];
@@ -203,6 +202,10 @@ void ProtocolChecks::Prepared(const ProcessId& who, const LogModel& durable, Log
     const LogIndex by_both =
         std::min(PreparedByQuorum(state.prepared, voters, next), PreparedByQuorum(state.prepared, next, next));
     if (by_both < next.index) break;
+    if (voters.members.size() == 1 && durable.metadata().voters != next) {
+      voters_.AwaitsDecision(next);
+      break;
+    }
     reach = next.index;
   }
   if (reach > 0) Choose(durable.accepted(), reach, durable);

@@ -41,6 +41,10 @@ void VoterChecks::Proposed(const Configuration& before, const Configuration& nex
                                            " to ", JoinIds(IdsOf(next.members))));
 }
 
+bool VoterChecks::MayDecide(NodeId node, const Configuration& next) const {
+  return next.epoch.node == node && std::ranges::count(undecided_, next) > 0;
+}
+
 void VoterChecks::Chosen(const Configuration& voters) {
   if (voters.index > chosen_.back().index) chosen_.push_back(voters);
 }

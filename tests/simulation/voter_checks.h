@@ -19,11 +19,15 @@ inline size_t QuorumOf(const Configuration& voters) { return voters.members.size
 inline bool Replaces(const Configuration& next, Member member) { return next.HasId(member.id) && !next.Has(member); }
 
 // A CONFIG is *chosen* once both of its quorums have prepared it, and *decided* once a disk says so in its metadata.
+// That of a sole voter is only chosen when it is decided.
 class VoterChecks {
  public:
   void Formed(const std::vector<Member>& founders) { chosen_.front().members = founders; }
   // A leader appended `next` to a log whose newest configuration was `before`.
   void Proposed(const Configuration& before, const Configuration& next) const;
+  // Both quorums have prepared the CONFIG of a sole voter.
+  void AwaitsDecision(const Configuration& next) { undecided_.push_back(next); }
+  bool MayDecide(NodeId node, const Configuration& next) const;
   // A repeat changes nothing.
   void Chosen(const Configuration& voters);
   // `durable` already contains the record.
@@ -45,6 +49,7 @@ class VoterChecks {
 
  private:
   std::vector<Configuration> chosen_{1};
+  std::vector<Configuration> undecided_;
   LogIndex decided_ = 0;
   Epoch committing_;  // the highest epoch that has chosen an entry; no lower one can begin to serve
   std::map<Epoch, std::vector<Member>> electors_;
