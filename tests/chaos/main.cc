@@ -72,7 +72,7 @@ void Describe(CLI::App* app) {
   app->description(
       "Breaks nodes, links and disks of a cluster under load, and checks that the API keeps its promises.\n"
       "GoogleTest's flags work too: --gtest_filter=Chaos.* skips the other tests.\n"
-      "MembersMatrix.* takes several minutes, and only runs if a filter includes it.");
+      "MembersMatrix* takes several minutes, and only runs if a filter includes it.");
   app->footer(FaultList());
   app->add_option("--seed", mutable_options().seed, "repeats the schedule of an earlier run; default: random");
   app->add_option_function<std::string>("--duration", TakeDuration,
@@ -96,7 +96,7 @@ bool Interrupted() { return interrupted; }
 
 int Main(int argc, char** argv) {
   mutable_options().seed = std::random_device()();
-  GTEST_FLAG_SET(filter, "-MembersMatrix.*");
+  GTEST_FLAG_SET(filter, "-MembersMatrix*");
   CLI::App app;
   Describe(&app);
   app.callback(CheckFaults);

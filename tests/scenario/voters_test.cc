@@ -364,7 +364,7 @@ TEST(UnreadableChange, ASingleNodeCutsItOffWithoutTheNewcomer) {
     kill 1 2
     damage 1
     start 1
-    event damaged_entry_cut
+    event prepared_aborted
     dequeue b at 1
     b got t1 attempt 1
     start 2

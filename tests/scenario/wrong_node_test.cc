@@ -27,7 +27,7 @@ constexpr char kReinstalled[] = R"(
 
 // Node 1 has grown to three nodes. There is a copy of its disk from before.
 constexpr char kGrown[] = R"(
-  nodes 3
+  nodes 3 without preemption
   list 1 at 1
   start 1
   leader 1
@@ -44,13 +44,15 @@ constexpr char kGrown[] = R"(
   add h 3 at 1
   h answers admitted
   voters 1 2 3 at 1 2 3
-  leader 3
+  run 5
   kill 1
   revert 1
+  leader 3
 )";
 
 // What the status of a node advises when it is set aside. Afterwards, the cluster needs node 1 to deliver t1.
 constexpr char kRepair[] = R"(
+  run 200
   admit r 1 at 2
   r answers set_aside
   kill 1
@@ -236,6 +238,7 @@ TEST(Introduction, AddsANodeWithoutRestartsAndLastsUntilItIsRemoved) {
     run 5
     kill 1 2 3 4
     start 1 2 4        # a majority only with node 4
+    some leader
     dequeue b at 1
     b got t1 attempt 1
     remove j 4 at 1

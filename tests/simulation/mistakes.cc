@@ -147,8 +147,8 @@ std::shared_ptr<const Image> Mistakes::OldImage(const Node& node) {
   std::erase_if(images, [&](const std::shared_ptr<const Image>& image) {
     if (image->OfSoleVoter()) return image->disk.durable().metadata().voters.index == voters.front()->index;
     const Member disk{.id = node.id(), .incarnation = image->disk.incarnation()};
-    const bool votes = std::ranges::any_of(voters, [disk](const Configuration* each) { return each->Has(disk); });
-    return (votes || disk.incarnation == node.who().incarnation) && !node.AllKnowIsOld(*image);
+    if (disk.incarnation == node.who().incarnation) return !node.AllKnowIsOld(*image);
+    return std::ranges::any_of(voters, [disk](const Configuration* each) { return each->Has(disk); });
   });
   if (images.empty()) return nullptr;
   return random().Chance(0.5) ? images.front() : random().Pick(images);
@@ -199,7 +199,7 @@ void Mistakes::ThenRepair(Node* node) {
   steps_.emplace_back([this, node] {
     if (!node->stray()) return true;
     const bool set_aside = node->running() && node->view().set_aside;
-    if (!set_aside && budget_->MayVote(node->id())) return false;
+    if (!set_aside && world_->checks().voters().HasId(node->id())) return false;
     if (set_aside) made_.insert("set aside");
     GiveEmptyDisk(node);
     node->Start();

@@ -92,7 +92,8 @@ bool Node::AllKnowIsOld(const Image& image) const {
 void Node::PutBack(const Image& image) {
   world_->Note(machine_, [] { return "has an older copy of its disk"; });
   stray_ = image.OfSoleVoter();
-  known_old_ = !stray_ && AllKnowIsOld(image);
+  const bool replaced = image.disk.incarnation() != world_->node(id()).who().incarnation;  // the others forget those
+  known_old_ = !stray_ && !replaced && AllKnowIsOld(image);
   put_back_ = clock_unsaved_ = true;
   who_.incarnation = image.disk.incarnation();
   old_.may_return = old_.may_return && old_.incarnation != who_.incarnation;

@@ -125,7 +125,7 @@ void ChangingCluster::List(int id, const Ids& peers) {
 
 void ChangingCluster::Start(int id) {
   nodes().Start(id);
-  running_.at(static_cast<size_t>(id)) = true;
+  NoteUp(id);
 }
 
 void ChangingCluster::RequireAlive(int id) {
@@ -135,7 +135,8 @@ void ChangingCluster::RequireAlive(int id) {
 void ChangingCluster::NoteDown(int id) {
   RequireAlive(id);
   running_.at(static_cast<size_t>(id)) = false;
-  if (voters_ == Ids{id}) load_->ledger().AddRestart(Now());
+  const Ids up = running();
+  if (std::ranges::find_first_of(voters_, up) == voters_.end()) load_->ledger().AddRestart(Now());
 }
 
 void ChangingCluster::Kill(int id) {

@@ -57,6 +57,9 @@ class ChangingCluster {
   void List(int id, const Ids& peers);
   void Start(int id);
   void Kill(int id);
+  void Stop(int id);
+  // A node that was started past this class is sound again, so clients may call it.
+  void NoteUp(int id) { running_.at(static_cast<size_t>(id)) = true; }
   // Stops a node and deletes its data.
   void Discard(int id);
   void MakeLeader(int id);
@@ -83,7 +86,6 @@ class ChangingCluster {
   client::Client& client() { return client_; }
 
  private:
-  void Stop(int id);
   void NoteDown(int id);
   void RequireAlive(int id);
   std::string WhyNotSettled(uint64_t committed);
