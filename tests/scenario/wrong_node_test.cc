@@ -58,7 +58,7 @@ constexpr char kRepair[] = R"(
   kill 1
   wipe 1
   start 1
-  ready 1
+  run 200
   admit r 1 at 2
   r answers admitted
   member 1
@@ -110,7 +110,7 @@ TEST(WrongNode, AnImageWhoseEpochHasPassedTheClustersErasesNothing) {
 }
 
 TEST(WrongNode, AnImageThatNeverLedAloneOnlyNeedsToBeAdmitted) {
-  HoldsWithout(PlantedBug::kOtherHistoryCounts, std::string(kGrown) + R"(
+  EXPECT_EQ(Play(std::string(kGrown) + R"(
     start 1
     event old_copy
     ready 1
@@ -120,7 +120,8 @@ TEST(WrongNode, AnImageThatNeverLedAloneOnlyNeedsToBeAdmitted) {
     kill 3
     dequeue z at 1
     z got t1 attempt 1
-  )");
+  )"),
+            "");
 }
 
 TEST(WrongNode, ATwinNeitherDisplacesAVoterNorStopsIt) {

@@ -8,7 +8,6 @@ namespace {
 
 constexpr Span kBetweenMistakes{5 * kMillisecond, 100 * kMillisecond};
 constexpr Span kBetweenSteps{kMillisecond, 15 * kMillisecond};
-constexpr Span kUnnoticed{0, 500 * kMillisecond};  // until the operator looks at the status
 constexpr int kLoneStartsMax = 30;
 
 bool LeadsAlone(const Node& node) { return node.stray() && node.running() && node.view().serving; }
@@ -20,7 +19,7 @@ void Mistakes::KeepSurvivor() {
   if (!profile().survivor || founders.size() < 3) return;
   Node* node = random().Pick(founders);
   node->SurviveOtherCluster();
-  ThenWait(kUnnoticed.Draw(&random()));
+  ThenWait(profile().unnoticed.Draw(&random()));
   Then([this, node] { GiveEmptyDisk(node); });
   ThenRestart(node, {});
   Make(node, "survivor");
@@ -133,7 +132,7 @@ void Mistakes::StartTwin(Node* node) {
   twin->Wipe();
   if (image != nullptr) twin->PutBack(*image);
   twin->Start();
-  ThenWait(kUnnoticed.Draw(&random()));
+  ThenWait(profile().unnoticed.Draw(&random()));
   Then([twin] { twin->Crash(CrashKind::kPowerLoss); });
   // Until its last messages have arrived, a leader may still admit its disk.
   ThenWait(absl::ToInt64Microseconds(2 * world_->profile().options.heartbeat_timeout));
@@ -191,11 +190,11 @@ void Mistakes::ThenRepair(Node* node) {
   const std::vector<std::vector<NodeId>>& lists = past_[node->id()].lists;
   if (!lists.empty() && random().Chance(0.4)) {
     ThenRestart(node, random().Pick(lists));
-    ThenWait(kUnnoticed.Draw(&random()));
+    ThenWait(profile().unnoticed.Draw(&random()));
   }
   if (world_->profile().resize.introduce) node->SetPeersToAll();
   ThenRestart(node, {});
-  ThenWait(kUnnoticed.Draw(&random()));
+  ThenWait(profile().unnoticed.Draw(&random()));
   steps_.emplace_back([this, node] {
     if (!node->stray()) return true;
     const bool set_aside = node->running() && node->view().set_aside;

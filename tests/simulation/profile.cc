@@ -210,6 +210,11 @@ void AddMistakes(Profile* profile, Random* random) {
   profile->faults.torn_chance = 0;  // as with wiped disks
   profile->options.remember_interval = absl::Milliseconds(200);
   profile->resize.regrow = 0.9;
+  if (profile->options.heartbeat_timeout > absl::Milliseconds(100) || random->Chance(0.4)) return;
+  // The wrong node stays for longer than the others may take to commit, and little else happens.
+  profile->mistakes.unnoticed = {1300 * kMillisecond, 1800 * kMillisecond};
+  profile->faults_until = 3 * kSecond;
+  profile->faults.interval = {200 * kMillisecond, 2 * kSecond};
 }
 
 // The restore is done on one server after the other.

@@ -136,11 +136,12 @@ struct ResizeProfile {
 
 // The mistakes of the operator, as relative weights; 0: never.
 struct MistakeProfile {
-  uint32_t reinstall = 0;   // an empty disk is started alone, and then with its peers
-  uint32_t image = 0;       // an earlier image is put back
-  uint32_t wrong_list = 0;  // a node is started alone, or with an earlier list
-  uint32_t twin = 0;        // a second machine is started with a node's id
-  bool survivor = false;    // with `restore`: at first, one founder still has its disk of the lost cluster
+  uint32_t reinstall = 0;                 // an empty disk is started alone, and then with its peers
+  uint32_t image = 0;                     // an earlier image is put back
+  uint32_t wrong_list = 0;                // a node is started alone, or with an earlier list
+  uint32_t twin = 0;                      // a second machine is started with a node's id
+  Span unnoticed{0, 500 * kMillisecond};  // until the operator looks at the status
+  bool survivor = false;  // with `restore`: at first, one founder still has its disk of the lost cluster
 };
 
 struct Profile {
