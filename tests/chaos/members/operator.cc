@@ -37,10 +37,14 @@ v1::GetClusterStatusResponse NodeElsewhere::Status() const {
   return status;
 }
 
+std::string Operator::AddressesFrom(int first) const {
+  Words addresses;
+  for (int i = 0; i < 3; ++i) addresses.push_back(cluster_.nodes().address(((first - 1 + i) % 3) + 1));
+  return absl::StrJoin(addresses, ",");
+}
+
 Words Operator::CommandOf(const Words& words, const std::string& servers) const {
-  const testing::Cluster& nodes = cluster_.nodes();
-  const std::string usual = absl::StrJoin({nodes.address(1), nodes.address(2), nodes.address(3)}, ",");
-  Words command = {testing::BinaryDirectory() + "/fila", "--server", servers.empty() ? usual : servers};
+  Words command = {testing::BinaryDirectory() + "/fila", "--server", servers.empty() ? AddressesFrom(1) : servers};
   command.insert(command.end(), words.begin(), words.end());
   return command;
 }
@@ -64,9 +68,10 @@ void Operator::Insist(const Words& words) {
   Require(result.exit_code == 0, absl::StrCat("`", text, "` can be repeated, but: ", result.error));
 }
 
-void Operator::Enqueue() {
+void Operator::Enqueue(int first) {
   tasks_.push_back(absl::StrCat("task-", tasks_.size()));
-  const testing::RunResult result = Run({"enqueue", "--queue", kOperatorQueue, "--task-id", tasks_.back(), "x"});
+  const testing::RunResult result =
+      Run({"enqueue", "--queue", kOperatorQueue, "--task-id", tasks_.back(), "x"}, AddressesFrom(first));
   Require(result.exit_code == 0, "`fila enqueue` succeeds, but: " + result.error);
 }
 

@@ -41,8 +41,8 @@ class Operator {
   // Interrupts the command, runs it until it succeeds, and then once more, which must succeed too.
   void Insist(const Words& words);
 
-  // Adds a task with a new process, which has to find the cluster by itself.
-  void Enqueue();
+  // Adds a task with a new process, which has to find the cluster by itself. Its list begins with node `first`.
+  void Enqueue(int first = 1);
   // The node must have every task that was added so.
   void RequireTasksAt(int id) const;
 
@@ -55,6 +55,7 @@ class Operator {
   std::string NewPath();
 
  private:
+  std::string AddressesFrom(int first) const;
   Words CommandOf(const Words& words, const std::string& servers) const;
   bool Votes(int id) const;
 

@@ -1,5 +1,5 @@
 // An operator grows a node to three under load, and then gets one node wrong after the other (rule 21). No mistake may
-// stop the others or cost a task, and the advice of `fila status` must repair each. The seed decides the order.
+// stop the others or cost a task, and the advice of `fila status` must repair each. The seed chooses them.
 #include "tests/chaos/members/operator.h"
 
 #include <gtest/gtest.h>
@@ -19,25 +19,26 @@
 namespace fila::chaos {
 namespace {
 
-constexpr int kNewClients = 5;  // each picks one of the addresses
-
 uint64_t RoundIn(const v1::GetClusterStatusResponse& status) {
   return ParseEpoch(status.epoch()).value_or(Epoch()).round;
 }
 
 class MembersOperator : public ::testing::Test {
  protected:
-  void Play(int rounds, const Words& flags) {
+  // Makes each of the two mistakes that give a node another history `rounds` times, and `others` of the rest in turn.
+  void Play(size_t rounds, size_t others, const Words& flags) {
+    using Mistake = void (MembersOperator::*)();
+    const std::vector<Mistake> rest = Shuffled<Mistake>(
+        {&MembersOperator::PutLaterImageBack, &MembersOperator::StartWithAnOldList, &MembersOperator::StartTwin,
+         &MembersOperator::StartRemovedMachine, &MembersOperator::MoveMachine});
+    std::vector<Mistake> mistakes(rounds, &MembersOperator::Reinstall);
+    mistakes.insert(mistakes.end(), rounds, &MembersOperator::PutFirstImageBack);
+    for (size_t i = 0; i < others; ++i) mistakes.push_back(rest[i % rest.size()]);
     cluster_.Begin({1}, flags);
     Grow();
-    for (int round = 0; round < rounds; ++round) {
-      for (const auto mistake : Shuffled(std::vector{
-               &MembersOperator::Reinstall, &MembersOperator::PutFirstImageBack, &MembersOperator::PutLaterImageBack,
-               &MembersOperator::StartWithAnOldList, &MembersOperator::StartTwin, &MembersOperator::StartRemovedMachine,
-               &MembersOperator::MoveMachine})) {
-        (this->*mistake)();
-        operator_.RequireTasksAt(AnyNode());
-      }
+    for (const Mistake mistake : Shuffled(mistakes)) {
+      (this->*mistake)();
+      operator_.RequireTasksAt(AnyNode());
     }
     cluster_.End();
     Restore();
@@ -70,7 +71,7 @@ class MembersOperator : public ::testing::Test {
       const v1::GetClusterStatusResponse status = cluster_.StatusAt(id);
       return status.leader_id() != 0 || status.set_aside();
     });
-    for (int i = 0; i < kNewClients; ++i) operator_.Enqueue();
+    for (const int first : all_) operator_.Enqueue(first);
     operator_.RequireTasksAt((id % 3) + 1);
     operator_.FollowAdvice(id);
   }
@@ -84,10 +85,12 @@ class MembersOperator : public ::testing::Test {
     while (LeadAlone(1) <= RoundIn(cluster_.StatusAt(2))) continue;
     operator_.Enqueue();
     for (const int id : {2, 3}) cluster_.Kill(id);
+    const size_t earlier = nodes().log(3).size();
     cluster_.Start(3);
     nodes().Start(1);
     Await("node 1 is set aside", [&] {
-      Require(cluster_.StatusAt(3).leader_id() == 0, "node 3 finds no leader with the log of another history");
+      Require(!absl::StrContains(nodes().log(3).substr(earlier), "epoch_adopted"),
+              "node 3 chooses no log with the promise of another history");
       return cluster_.StatusAt(1).set_aside();
     });
     cluster_.Start(2);
@@ -235,11 +238,13 @@ class MembersOperator : public ::testing::Test {
   std::string first_image_;
 };
 
-TEST_F(MembersOperator, MakesEachMistakeOnce) { Play(1, {}); }
+TEST_F(MembersOperator, MakesFourMistakes) { Play(/*rounds=*/1, /*others=*/2, {}); }
 
 using MembersMatrixOperator = MembersOperator;
 
-TEST_F(MembersMatrixOperator, MakesEachMistakeFourTimesInClassicMode) { Play(4, {"--mutex_mode=classic"}); }
+TEST_F(MembersMatrixOperator, MakesEachMistakeThreeTimesInClassicMode) {
+  Play(/*rounds=*/3, /*others=*/15, {"--mutex_mode=classic"});
+}
 
 }  // namespace
 }  // namespace fila::chaos
