@@ -42,6 +42,12 @@ void Replica::Impl::NoteClaimIn(NodeId from, const peer::v1::Envelope& envelope,
     }
   }
   if (claim.promised == Epoch{}) return;
+  // A clone of a running node has nothing new to claim, but more than that node started with. If this node repeated the
+  // claim, the sound disk would take itself for an older copy.
+  const auto covers = [&claim](const DiskClaim& other) {
+    return other.member == claim.member && other.cuts == claim.cuts && !FallsShortOf(other, claim);
+  };
+  if (std::ranges::any_of(metadata_.claims, covers)) return;
   const size_t known = metadata_.claims.size();
   if (NoteClaim(claim, &metadata_.claims)) claims_changed_ = true;
   if (metadata_.claims.size() == known) return;

@@ -146,6 +146,23 @@ TEST(WrongNode, ATwinNeitherDisplacesAVoterNorStopsIt) {
   }
 }
 
+TEST(WrongNode, ACloneDoesNotMakeItsOriginalLookLikeAnOlderCopy) {
+  for (const std::string load : {"", "enqueue a t1 at 3\n"}) {
+    EXPECT_EQ(PlayThree("run 50\ncopy 1\n" + load + R"(
+      run 1100
+      cut 1 2
+      twin 1 from the copy
+      run 500            # it gets the stream to node 2
+      kill 4
+      heal
+      run 500
+      member 1 within 0
+    )"),
+              "")
+        << load;
+  }
+}
+
 TEST(WrongNode, ARestoreWaitsForTheSurvivorOfTheLostCluster) {
   HoldsWithout(PlantedBug::kRestoreJoinsAnyCluster, R"(
     nodes 3 restore
