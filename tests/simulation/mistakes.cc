@@ -96,6 +96,7 @@ void Mistakes::Reinstall(Node* node) {
 void Mistakes::PutImageBack(Node* node) {
   const std::shared_ptr<const Image> image = OldImage(*node);
   if (image == nullptr) return;
+  const bool replaced = image->disk.incarnation() != node->who().incarnation;
   node->Crash(CrashKind::kKill);
   node->PutBack(*image);
   if (random().Chance(0.7)) ThenRunAlone(node);
@@ -115,6 +116,12 @@ void Mistakes::PutImageBack(Node* node) {
     });
   }
   ThenRepair(node);
+  if (replaced) {
+    // Until it starts with more than its disk ever had, a node that returns can still expose it as an older copy.
+    steps_.emplace_back(
+        [node, chosen = world_->checks().chosen_last()] { return node->disk().durable().last_index() >= chosen; });
+    ThenRestart(node, {});
+  }
   Make(node, node->stray() ? "image of a sole voter" : "image");
 }
 

@@ -214,6 +214,7 @@ void AddMistakes(Profile* profile, Random* random) {
   // The wrong node stays for longer than the others may take to commit, and little else happens.
   profile->mistakes.unnoticed = {1300 * kMillisecond, 1800 * kMillisecond};
   profile->faults_until = 3 * kSecond;
+  profile->disk = {};
   profile->faults.interval = {200 * kMillisecond, 2 * kSecond};
 }
 

@@ -134,6 +134,7 @@ void Progress::FindWorkingMajorities() {
 }
 
 bool Progress::HasQuorums(NodeSet nodes) const {
+  if (!world_->checks().formed() && world_->wrong_node() != kNoNode) return false;  // forming needs every node
   if (!world_->checks().formed()) return static_cast<size_t>(std::popcount(nodes)) > world_->Present().size() / 2;
   LogIndex known = 0;
   for (const auto& node : world_->nodes()) {
