@@ -132,6 +132,7 @@ void Mistakes::UseWrongList(Node* node) {
 }
 
 void Mistakes::StartTwin(Node* node) {
+  if (!node->upgraded()) return;  // its twin would report another version for the same id
   if (world_->twin() == nullptr) world_->AddTwin(node->id());
   Node* twin = world_->twin();
   if (twin->id() != node->id()) return;

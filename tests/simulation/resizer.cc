@@ -73,7 +73,7 @@ void Resizer::Plan() {
   const NodeId id = random().Pick(ids);
   plan_.set_node_id(ToInt(id));
   if (!plan_.remove() || !random().Chance(profile().dies_first) || !budget_->Allows(id, Harm::kLost)) return;
-  if (world_->KeepsMachines()) return;
+  if (world_->KeepsMachines() || world_->checks().reigns() == 0) return;  // only it may have the formation
   dead_.insert(id);
   world_->node(id).GoAway();
 }
