@@ -1,5 +1,5 @@
-// An operator gets one node wrong (rule 21), repeats a request, or introduces a node (rule 22). scenario.h explains the
-// words.
+// An operator gets one node wrong (rule 21), repeats a request, or introduces a node (rule 22).
+// scenario.h explains the words.
 #include <string>
 
 #include "gtest/gtest.h"

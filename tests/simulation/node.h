@@ -124,7 +124,7 @@ class Node {
   void ReplaceMember(NodeId node);
   // A client that reaches only this node adds a task, and ignores the answer.
   void EnqueueAlone();
-  // The operator asks this node to add, remove or replace a voter. `answered` runs after the step that answers, if there is one.
+  // The operator asks this node to change the voters. `answered` runs after the step that answers, if there is one.
   using Answered = std::function<void(const CallOutcome&)>;
   void ChangeMember(const storage::v1::ChangeMember& change, Answered answered);
   void ChangeMember(const storage::v1::ReplaceMember& change, Answered answered);

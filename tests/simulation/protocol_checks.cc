@@ -184,7 +184,8 @@ bool ProtocolChecks::HasConfigInDoubt(const LogModel& log) const {
 }
 
 // An entry is chosen by a quorum of the newest configuration before it. A configuration also needs a quorum of its own.
-// A sole voter can cut that off until it has decided it. What is chosen already is not checked again, because those disks may be gone.
+// A sole voter can cut it off until it has decided it.
+// What is chosen already is not checked again, because those disks may be gone.
 void ProtocolChecks::Prepared(const ProcessId& who, const LogModel& durable, LogIndex intact_last) {
   EpochState& state = epochs_[durable.accepted()];
   LogIndex& prepared = state.prepared[{who.node, who.incarnation}];

@@ -177,7 +177,8 @@ bool Resizer::ListIsOutdated(const Node& node) const {
 
 void Resizer::Finish() {
   finished_ = true;
-  if (profile().introduce) DrawLists();  // a removal that is still open would forget an address
+  // A removal that is still open would forget an address.
+  if (profile().introduce && world_->checks().formed()) DrawLists();
   for (const auto& node : world_->nodes()) {
     if (dead_.contains(node->id())) node->ComeBack();
     if (node->running() && ListIsOutdated(*node)) RestartUpgraded(node.get());

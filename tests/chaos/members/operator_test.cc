@@ -111,7 +111,7 @@ class MembersOperator : public ::testing::Test {
   void StartWithAnOldList() {
     const int id = Begin("start without all its peers: node ");
     cluster_.Stop(id);
-    nodes().set_peers(id, {1, id});
+    nodes().set_peers(id, {id, (id % 3) + 1});  // without any, a voter of three refuses to start
     nodes().Start(id);
     Await("the node runs", [&] { return cluster_.StatusAt(id).node_id() != 0; });
     cluster_.AwaitService();
