@@ -31,6 +31,9 @@ std::variant<NotYet, CallOutcome, LogPosition> Replica::Impl::ReplaceMember(cons
   if (!MayProposeConfig()) return NotYet{};
   if (!voters_.HasId(id)) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NOT_MEMBER);
   if (!links_.monitor().LinkUp(id, now_.monotonic) || !peer->second.heartbeat) {
+    // It has just been emptied. After refusals, the next attempt to open a stream can take some seconds.
+    const std::optional<PeerAnswered>& answer = peer->second.answer;
+    if (answer && answer->refusal.empty() && answer->cluster_id.empty()) return NotYet{};
     return OutcomeOf(IsOfOtherCluster(peer->second) ? storage::v1::CONFIGURATION_STATUS_SET_ASIDE
                                                     : storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE);
   }

@@ -150,6 +150,7 @@ grpc::Status Inquiries::Answer(const grpc::CallbackServerContext& context, const
   std::unique_lock lock(mutex_);
   if (stopping_) return {grpc::StatusCode::UNAVAILABLE, "stopping"};
   ++busy_;
+  const bool restarted = std::exchange(processes_[id], asker.process()) != asker.process();
   lock.unlock();
   if (id == local.self) {
     const auto is_open = [&](NodeId other) { return other != id && host_->LinkTo(other)->IsOpen(); };
@@ -159,7 +160,7 @@ grpc::Status Inquiries::Answer(const grpc::CallbackServerContext& context, const
   } else {
     response->set_twin_address(NoteTwin(asker, context.peer()));
     // Only the answer from its listed address says what the peer is. But if that may have changed, ask at once.
-    host_->InquireSoon(id);
+    if (restarted) host_->InquireSoon(id);
   }
   lock.lock();
   --busy_;

@@ -63,6 +63,7 @@ class Inquiries {
   std::list<Call> calls_;
   size_t busy_ = 0;  // questions and answers that can still cause an event
   bool stopping_ = false;
+  std::map<NodeId, uint64_t> processes_;  // that asked last
   std::map<NodeId, std::chrono::steady_clock::time_point> twin_asked_at_;
 };
 

@@ -332,11 +332,8 @@ void GrpcMesh::InquireRegularly(NodeId peer) {
   if (--asked_[peer].pauses_left <= 0) AskWhoItIs(peer);
 }
 
-// If the peer answered last time, it is asked often enough. Otherwise two nodes would ask each other without end.
 void GrpcMesh::InquireSoon(NodeId peer) {
-  timer_.After(nanoseconds(0), [this, peer] {
-    if (asked_[peer].unanswered > 0) AskWhoItIs(peer);
-  });
+  timer_.After(nanoseconds(0), [this, peer] { AskWhoItIs(peer); });
 }
 
 void GrpcMesh::AskWhoItIs(NodeId peer) {
