@@ -100,4 +100,4 @@ def a_backup_is_never_replaced_by_a_useless_one(stage: Stage, _: Library) -> Non
     nodes.wait_ready(1)
     for _night in range(2):
         assert save()[0] == 0
-    assert list(stage.folder.glob("backup.*")) == [kept]
+    assert sorted(stage.folder.glob("backup.*")) == [kept, stage.folder / "backup.kept-2"]  # one for each cluster

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <iostream>
 #include <optional>
 #include <set>
@@ -557,6 +558,37 @@ TEST(From0eaba79, AnIntroductionIsRefusedUntilAllVotersAreKnownToBeUpgraded) {
   cluster.Replace(3, Release("RELEASE_0eaba79"));
   ASSERT_TRUE(cluster.WaitUntilWhole());
   cluster.ExpectSameStates();
+}
+
+// The release does not set itself aside, so the nominee must refuse its log.
+TEST(From0eaba79, ItsImageFromBeforeTheGrowthErasesNothing) {
+  Cluster cluster(3);
+  cluster.set_program(1, Release("RELEASE_0eaba79").filad);
+  const auto run_alone = [&] {
+    cluster.set_peers(1, {1});
+    cluster.Start(1);
+    EXPECT_EQ(cluster.WaitForLeader(), 1);
+    EXPECT_EQ(cluster.Terminate(1), 0);
+    cluster.set_peers(1, {1, 2, 3});
+  };
+  const std::string image = cluster.directory() + "/image";
+  run_alone();
+  std::filesystem::copy(cluster.data_dir(1), image, std::filesystem::copy_options::recursive);
+  cluster.StartAll();
+  ASSERT_EQ(Fila(cluster, {"cluster", "add-member", "2", "3", "--wait", "30s"}).exit_code, 0);
+  ASSERT_EQ(Fila(cluster, {"cluster", "verify"}).exit_code, 0);
+  cluster.Kill(1);
+  std::filesystem::remove_all(cluster.data_dir(1));
+  std::filesystem::rename(image, cluster.data_dir(1));
+  ASSERT_EQ(Fila(cluster, {"enqueue", "--task-id", "kept", "x"}).exit_code, 0);
+  v1::GetClusterStatusResponse status;
+  ASSERT_TRUE(cluster.api(3).Status(&status).ok());
+  cluster.KillAll();
+  for (int round = std::stoi(status.epoch()); round >= 0; --round) run_alone();
+  for (const int id : {3, 1}) cluster.Start(id);
+  EXPECT_TRUE(WaitUntil(kPatience, [&] { return cluster.log(3).find("promise_refused from=1") != std::string::npos; }));
+  cluster.Start(2);
+  EXPECT_EQ(Fila(cluster, {"task", "get", "kept"}).exit_code, 0);
 }
 
 TEST(From1c5c0f4, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
