@@ -24,15 +24,15 @@ constexpr char kForkedData[] = "its data is from the time when it was the only v
 std::string Replica::Impl::WipedCondition(NodeId id, bool old_copy) const {
   const auto may_be_intact = [this](Member voter) {
     if (voter.id == options_.id) return voter == Self();
+    if (peers_.contains(voter.id) && IsOfOtherCluster(peers_.at(voter.id))) return false;
     return !peers_.contains(voter.id) || !Reachable(voter.id) || !peers_.at(voter.id).heartbeat ||
            links_.disk(voter.id) == voter.incarnation;
   };
   const auto intact = static_cast<size_t>(std::ranges::count_if(voters_.committed().members, may_be_intact));
-  return absl::StrCat(
-      "wiped: ", old_copy ? "came back with an older copy of its data, and " : "",
-      leader() || intact >= voters_.quorum()
-          ? absl::StrCat("can't vote until you run `fila cluster replace-member --node ", ToInt(id), "`")
-          : "can't vote, and too few voters are left to let it");
+  const std::string wiped = absl::StrCat("wiped: ", old_copy ? "came back with an older copy of its data, and " : "");
+  if (!leader() && intact < voters_.quorum()) return wiped + "can't vote, and too few voters are left to let it";
+  return absl::StrCat(wiped, "can't vote until you run `fila cluster replace-member --node ", ToInt(id), "`",
+                      leader() ? "" : ", which needs a majority");
 }
 
 std::string Replica::Impl::OwnCondition() const {
@@ -47,6 +47,8 @@ std::string Replica::Impl::OwnCondition() const {
 std::string Replica::Impl::ConditionOf(NodeId id) const {
   const peer::v1::Heartbeat& heartbeat = *peers_.at(id).heartbeat;
   if (heartbeat.set_aside()) return SetAsideCondition(kForkedData);
+  // Any other blank node joins at once.
+  if (Formed() && !leader() && heartbeat.role() == peer::v1::ROLE_BLANK) return "waits to restore its backup";
   if (heartbeat.state_damaged()) return kStoreDamagedCondition;
   if (heartbeat.disk_low()) return "disk low";
   return voters_.HasId(id) && !IsMember(id, links_.disk(id)) ? WipedCondition(id, heartbeat.old_copy()) : "";

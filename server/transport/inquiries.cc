@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "common/cut_text.h"
 #include "common/host_port.h"
 #include "common/save_first.h"
@@ -18,6 +19,8 @@ namespace {
 constexpr auto kInquiryTimeout = std::chrono::seconds(3);
 // Two questions this close together come from the same twin.
 constexpr auto kTwinMemory = std::chrono::seconds(10);
+
+constexpr char kHasNoPeers[] = "this node has no peers";
 
 PeerAnswer AnswerIn(const peer::v1::Hello& hello) {
   PeerAnswer answer{.peer = NodeId{hello.node_id()}, .cluster_id = hello.cluster_id()};
@@ -71,13 +74,16 @@ void Inquiries::AskPeer(const PeerAddress& peer, const std::string& target, cons
     if (status.error_code() == grpc::StatusCode::CANCELLED) return done(false);
     PeerAnswer answer{.peer = id, .silent = true};
     if (status.ok() && NodeId{response.hello().node_id()} == id) answer = AnswerIn(response.hello());
-    if (status.error_code() == grpc::StatusCode::NOT_FOUND) answer = {.peer = id, .refusal = AdviceIfUnlisted()};
+    if (status.error_code() == grpc::StatusCode::NOT_FOUND) answer = {.peer = id, .refusal = AdviceIfUnlisted(status)};
     if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) {
       answer = {.peer = id, .refusal = TextOfPeer(status.error_message())};
     }
+    if (!response.twin_address().empty()) answer = {.peer = id, .refusal = "talks to another node with this id"};
     if (!host_->LinkTo(id)->IsOpen()) events_->OnPeerAnswered(answer);
     if (ParseHostPort(response.twin_address()).ok()) {
-      events_->OnTwin(host_->self(), TextOfPeer(response.twin_address()), host_->identity().advertised_address);
+      const std::string own = host_->identity().advertised_address;
+      events_->OnTwin(host_->self(), TextOfPeer(response.twin_address()),
+                      own == response.twin_address() ? "that shows this status" : "at " + own);
       // So that the status of the other one warns too.
       Ask({host_->self(), response.twin_address()}, "", [](const grpc::Status&, const peer::v1::InquireResponse&) {});
     }
@@ -85,10 +91,12 @@ void Inquiries::AskPeer(const PeerAddress& peer, const std::string& target, cons
   });
 }
 
-std::string Inquiries::AdviceIfUnlisted() const {
+std::string Inquiries::AdviceIfUnlisted(const grpc::Status& refusal) const {
   const LocalIdentity local = host_->identity();
   if (!host_->cluster().id.empty()) {
-    return absl::StrCat("runs, but its `peers` lack node ", ToInt(local.self), ": complete the list, and restart it");
+    return absl::StrCat("runs, but its `peers` lack node ", ToInt(local.self),
+                        refusal.error_message() == kHasNoPeers ? ", and it may lead alone" : "",
+                        ": complete the list, and restart it");
   }
   return absl::StrCat("does not know node ", ToInt(local.self), " yet: run `fila cluster add-member ",
                       local.advertised_address, ":", ToInt(local.self), "` in its cluster");
@@ -144,7 +152,7 @@ grpc::Status Inquiries::Answer(const grpc::CallbackServerContext& context, const
             absl::StrCat("node ", ToInt(local.self), " answers at its address. Check the addresses and the ids")};
   }
   if (local.members.size() == 1 || !std::ranges::binary_search(local.members, id)) {
-    return {grpc::StatusCode::NOT_FOUND, "the sender is not among the peers"};
+    return {grpc::StatusCode::NOT_FOUND, local.members.size() == 1 ? kHasNoPeers : "the sender is not among the peers"};
   }
   *response->mutable_hello() = MakeHello(local, host_->cluster(), id).hello();
   std::unique_lock lock(mutex_);
@@ -186,7 +194,11 @@ std::string Inquiries::NoteTwin(const peer::v1::Hello& asker, const std::string&
 // A copy of a machine has its settings too. Then only its connection says where it is.
 void Inquiries::ReportTwin(const std::string& used, const peer::v1::Hello& refused, const std::string& connection) {
   const std::string& address = refused.advertised_address();
-  events_->OnTwin(NodeId{refused.node_id()}, used, address == used ? connection : TextOfPeer(address));
+  const size_t scheme = connection.find(':') + 1;  // as in "ipv4:10.0.0.3:41234"
+  const std::string host =
+      absl::StrReplaceAll(connection.substr(scheme, connection.rfind(':') - scheme), {{"%5B", ""}, {"%5D", ""}});
+  events_->OnTwin(NodeId{refused.node_id()}, used,
+                  address == used ? "that has a copy of its settings, on " + host : "at " + TextOfPeer(address));
 }
 
 }  // namespace fila::transport

@@ -49,7 +49,7 @@ class Inquiries {
 
   void Ask(const PeerAddress& node, const std::string& target, const Done& done);
   absl::StatusOr<Incarnation> JudgeNewcomer(const grpc::Status& status, const peer::v1::InquireResponse& response);
-  std::string AdviceIfUnlisted() const;
+  std::string AdviceIfUnlisted(const grpc::Status& refusal) const;
   // Returns where the process that has the stream runs, if `asker` is another one. Otherwise nothing.
   std::string NoteTwin(const peer::v1::Hello& asker, const std::string& connection);
   void ReportTwin(const std::string& used, const peer::v1::Hello& refused, const std::string& connection);

@@ -113,7 +113,7 @@ class Members(unittest.TestCase):
         steps = cluster.json("cluster", "add-member", "2,", "3", "2")
         self.assertEqual([(step["node_id"], step["already_member"], step["voters"]) for step in steps],
                          [(2, True, [1, 2]), (3, False, [1, 2, 3])])
-        self.assertIn("is even", self.check(cluster, "remove-member 3", 0, "stop it, and delete its data").stderr)
+        self.assertIn("is even", self.check(cluster, "remove-member 3", 0, "addresses, and stop it").stderr)
         ran = self.check(cluster, "remove-member --node 3 --node 2", 0,
                          "node 3 was not a voter; nothing to remove\nnode 2 is no longer a voter\nvoters: 1\n")
         self.assertNotIn("warning", ran.stderr)

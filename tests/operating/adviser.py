@@ -17,8 +17,8 @@ class Operator:
         self.backup = str(cluster.folder / "backup")
         self.actions = (own or {}) | {
             rf"^node (\d): .*{SAVE_THEN_EMPTY} again": self.empty,
-            r"^node (\d): runs, but its `peers` lack node \d: complete the list, and restart it": self.restart,
-            r"^node \d: wiped: .*until you run `(fila [^`]+)`": cluster.shell,
+            r"^node (\d): runs, but its `peers` lack node \d.*: complete the list, and restart it": self.restart,
+            r"^node \d: wiped: .*until you run `(fila [^`]+)`$": cluster.shell,
             r"save the tasks\swith `(fila [^`]+)`. Then stop all nodes, move their data\sdirectories away, and start "
             r"them with `--restore FILE`": self.save_and_restore,
             r"stop all nodes,\smove their data directories away, and start them with `--restore` and your last backup":

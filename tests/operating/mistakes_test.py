@@ -102,7 +102,7 @@ class WrongDisk(Mistakes):
 
     def test_a_reinstalled_node_without_peers_is_brought_back(self):
         cluster = self.reinstall(3)
-        wait_for_status(cluster, "node 3: runs, but its `peers` lack")
+        wait_for_status(cluster, "it may lead alone")
         add(cluster, "later")
         self.assert_heals(cluster, {"kept", "later"}, stray={"stray"})
 
@@ -123,10 +123,8 @@ class WrongDisk(Mistakes):
         servers.install(1)
         servers.on([1], ["sudo systemctl restart fila"])
         self.assert_is_set_aside(servers, 1)
-        *empty, replace = steps(MANUAL, "A node is set aside")
-        servers.on([1], sum(empty, []))
-        wait_for_status(servers, "node 1: wiped")
-        servers.on([1], replace)
+        servers.on([1], sum(steps(MANUAL, "A node is set aside"), []))
+        wait_until("all know that it votes", lambda: "wiped" not in str([servers.view(node) for node in ALL]))
         self.assertEqual(self.assert_heals(servers, {"kept"}), [])
 
     def test_an_image_from_before_the_growth_erases_nothing_although_its_epoch_is_higher(self):
@@ -143,7 +141,7 @@ class WrongDisk(Mistakes):
         self.assert_is_set_aside(cluster, 1)
         cluster.start_all()
         wait_for_status(cluster, "node 1: set aside")
-        self.assertIn("another history", cluster.run("cluster", "replace-member", "--node", "1").stderr)
+        self.assertIn("another history", cluster.run("cluster", "replace-member", "--node", "1", "--wait", "0s").stderr)
         self.assert_heals(cluster, {"single", "grown"}, stray={"single", "stray"})
 
     def test_an_image_that_has_not_led_only_needs_to_be_admitted(self):
@@ -167,6 +165,7 @@ class LostMajority(Mistakes):
         for node in (1, 2):
             cluster.start(node, *restore)
             wait_until("it says why it waits", lambda: "restore waits for node 3" in str(cluster.view(node)))
+        wait_for_status(cluster, "node 2: waits to restore its backup")
         lose(cluster, 3)
         self.assertEqual(cluster.run("cluster", "snapshot", "--local", restore[1]).returncode, 1)
         cluster.start(3, *restore)
@@ -208,15 +207,17 @@ class Backups(Mistakes):
 
 
 class WrongSettings(Mistakes):
-    def assert_twin_does_no_harm(self, cluster, node):
+    def assert_twin_does_no_harm(self, cluster, node, same_settings=False):
         """The cluster needs the node, because another one is down."""
         cluster.kill(2)
         cluster.set_ids(*ALL, TWIN)
         cluster.set_ids(*ALL)
-        cluster.start(TWIN, "--id", node, peers=[other for other in ALL if other != node])
-        advice = f"two nodes have id {node}: the one at {cluster.address(node)} is in use. Stop the one at "
-        for asked in (1, 3):
-            wait_until(f"node {asked} warns", lambda: advice + cluster.address(TWIN) in cluster.view(asked)["warnings"])
+        cluster.start(TWIN, "--id", node, *(["--advertise", cluster.address(node)] if same_settings else []),
+                      peers=[other for other in ALL if other != node])
+        advice = f"two nodes have id {node}: the one at {cluster.address(node)} is in use. Stop the one "
+        which = "that has a copy of its settings, on 127.0.0.1" if same_settings else f"at {cluster.address(TWIN)}"
+        for asked, text in {1: which, 3: which, TWIN: "that shows this status" if same_settings else which}.items():
+            wait_until(f"node {asked} warns", lambda: advice + text in cluster.view(asked)["warnings"])
         add(cluster, "beside")
         self.assertTrue(cluster.is_ready(node))
         cluster.kill(TWIN)
@@ -231,7 +232,7 @@ class WrongSettings(Mistakes):
         cluster.stop(3)
         cluster.shell(f"cp -a 3 {TWIN}")
         cluster.start_all().wait_ready()
-        self.assert_twin_does_no_harm(cluster, 3)
+        self.assert_twin_does_no_harm(cluster, 3, same_settings=True)
 
     def test_a_node_without_the_auth_file_of_the_others(self):
         cluster = Cluster()

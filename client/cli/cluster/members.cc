@@ -39,6 +39,7 @@ struct MembersSettings {
 struct ReplaceSettings {
   uint32_t node = 0;
   std::string address;  // empty: as before
+  absl::Duration wait = kUnset;
 };
 
 constexpr absl::Duration kBriefWait = absl::Seconds(10);
@@ -56,8 +57,8 @@ struct Obstacle {
 // For the status of AddMember or RemoveMember. Most refusals can pass, because nodes have often just been restarted.
 Obstacle ObstacleOf(const absl::Status& status) {
   const std::string reason = client::ReasonOf(status);
-  static const auto& lasting = *new std::set<std::string>{"NODE_WIPED",     "LAST_VOTER",   "MEMBERS_CHANGED",
-                                                          "NODE_SET_ASIDE", "NODE_REFUSED", "TOO_MANY_NODES"};
+  static const auto& lasting =
+      *new std::set<std::string>{"NODE_WIPED", "LAST_VOTER", "MEMBERS_CHANGED", "NODE_REFUSED", "TOO_MANY_NODES"};
   const bool refused = absl::IsFailedPrecondition(status) && !lasting.contains(reason);
   return {.status = status, .wait = refused ? Obstacle::Wait::kBriefly : Obstacle::Wait::kNo};
 }
@@ -266,11 +267,10 @@ int RunAddMember(const Common& common, const MembersSettings& settings, Console&
   return change.Finish(StepsAfterIntroducing(settings));
 }
 
-// Without an address, this makes one call.
 int RunReplaceMember(const Common& common, const ReplaceSettings& replace, Console& console) {
   MembersSettings settings;
   if (!replace.address.empty()) settings.addresses[replace.node] = replace.address;
-  MemberChange change("cluster replace-member", common, kUnset, console);
+  MemberChange change("cluster replace-member", common, replace.wait, console);
   if (const absl::Status status = change.Introduce(settings.addresses); !status.ok()) return change.GiveUp(status);
   change.Begin();
   v1::ReplaceMemberRequest request;
@@ -278,7 +278,7 @@ int RunReplaceMember(const Common& common, const ReplaceSettings& replace, Conso
   absl::StatusOr<v1::ReplaceMemberResponse> replaced;
   const absl::Status status = change.Await([&] {
     replaced = change.client().ReplaceMember(request);
-    return replace.address.empty() ? Obstacle{.status = replaced.status()} : ObstacleOf(replaced.status());
+    return ObstacleOf(replaced.status());
   });
   if (!status.ok()) return FailNamed(console, "cluster replace-member", status);
   if (common.format == Format::kJson) {
@@ -373,6 +373,7 @@ void DeclareMembers(Command cluster) {
   replace.Number("--node", one.node, "id of the node", 1, kNodeIdMax).Required();
   const auto problem_of = [](const std::string& text) { return std::string(ParseHostPort(text).status().message()); };
   replace.Text("--address", one.address, "where it runs now, if that has changed", problem_of).Type("HOST:PORT");
+  replace.Duration("--wait", one.wait, "give up after this long [10s]", absl::ZeroDuration(), kWeek);
 }
 
 }  // namespace fila::cli

@@ -15,7 +15,7 @@ namespace fila::cli {
 enum class OlderBackup {
   kReplace,
   kKeepBeside,  // the new one may be from another cluster, or from the same after a restore
-  kIsBetter,    // the new one has less of the log, and nothing that happened since
+  kIsBetter,    // the new one is a local one, with less of the log
 };
 
 // With fewer log entries, a cluster without tasks may have just formed from wiped nodes.
@@ -26,7 +26,8 @@ inline OlderBackup JudgeOlderBackup(const storage::v1::SnapshotHeader& old, cons
   const bool named = !old.cluster_id().empty() && !next.cluster_id().empty();
   if (named && old.cluster_id() != next.cluster_id()) return OlderBackup::kKeepBeside;
   if (next.index() < old.index()) {
-    const bool stale = next.has_last_time() && absl::ToUnixMicros(FromProto(next.last_time())) < old.cluster_time_us();
+    const bool stale =
+        next.has_last_time() && (named || absl::ToUnixMicros(FromProto(next.last_time())) < old.cluster_time_us());
     return stale ? OlderBackup::kIsBetter : OlderBackup::kKeepBeside;
   }
   const bool emptied = !named && next.tasks() == 0 && old.tasks() > 0 && next.index() <= kYoungClusterIndexMax;

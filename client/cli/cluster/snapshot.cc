@@ -102,9 +102,10 @@ absl::Status FinishSafely(SavedFile& file, Saved& saved, Console& console) {
   if (!kept.ok()) return kept.status();
   saved.kept = *std::move(kept);
   console.err << ForErr(console,
-                        absl::StrCat("fila: warning: ", has,
-                                     ", and may be from another cluster, or from before a restore. It is kept as ",
-                                     saved.kept))
+                        absl::StrCat(
+                            "fila: warning: ", has,
+                            ", and the new backup may be of another cluster or an older copy. The old file is kept as ",
+                            saved.kept))
               << std::endl;
   return file.Finish();
 }
