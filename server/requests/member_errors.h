@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "absl/status/status.h"
 #include "fila/storage/v1/command.pb.h"
 #include "fila/v1/cluster.pb.h"
 #include "server/requests/errors.h"

@@ -107,7 +107,7 @@ class MemberChange {
       v1::IntroduceNodeRequest request;
       request.set_node_id(node);
       request.set_address(address);
-      const absl::Status status = Await([&] { return ObstacleOf(client_.IntroduceNode(request).status()); });
+      absl::Status status = Await([&] { return ObstacleOf(client_.IntroduceNode(request).status()); });
       if (absl::IsUnimplemented(status)) {
         return absl::FailedPreconditionError("addresses need version 0.4.0 on all nodes; upgrade them, or use `peers`");
       }

@@ -87,7 +87,8 @@ absl::StatusOr<SnapshotSources> SnapshotSources::Find(const Common& common, cons
   absl::StatusOr<ServerStatus> best = client::AskMostCredible(OptionsOf(common));
   if (!best.ok()) return best.status();
   SnapshotSources sources(common, common.servers);
-  std::ranges::stable_partition(sources.addresses_, [&](const std::string& one) { return one == best->address; });
+  std::stable_partition(sources.addresses_.begin(), sources.addresses_.end(),
+                        [&](const std::string& one) { return one == best->address; });
   sources.cluster_ = std::move(best->status);
   return sources;
 }
