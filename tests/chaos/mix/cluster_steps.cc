@@ -101,16 +101,25 @@ void Verify(Story& s) {
 void AMemberStaysAMember(Story& s) {
   s.Call("ReplaceMember", StrCat("node_id: ", s.random().Between(1, s.nodes()))).Is("already_member", "true");
   s.Refused("NO_SUCH_NODE", "ReplaceMember", "node_id: 99");
+  s.Call("ReplaceMember", "node_id: 1 seen_configuration_index: 0").Is("already_member", "true");
+}
+
+// No node opens a stream to node 1, so its address leads around no cut link.
+void AMemberIsIntroducedAgain(Story& s) {
+  const Endpoint& first = s.stage().nodes.front();
+  const Reply introduced = s.Try("IntroduceNode", StrCat("node_id: 1 address: '", first.host, ":", first.port, "'"));
+  if (introduced.status.code() != 0) throw Abandoned(introduced.status.message());  // a fault hides a node
+  s.Refused("ADDRESS_INVALID", "IntroduceNode", "node_id: 1 address: 'nowhere'");
 }
 
 // The tests in tests/chaos/members make real changes.
 void NeedlessChangesOfMembers(Story& s) {
   const std::string voters = s.Call("GetClusterStatus").Counts("non_voters", 0).Text("members.node_id");
   const std::string voter = StrCat("node_id: ", s.random().Between(1, s.nodes()));
-  for (const char* mode : {"", " validate_only: true"}) {
+  for (const char* mode : {"", " validate_only: true", " seen_configuration_index: 0"}) {
     s.Call("AddMember", voter + mode).Is("already_member index voters", "true 0 " + voters);
   }
-  s.Call("RemoveMember", "node_id: 99").Is("not_member index voters", "true 0 " + voters);
+  s.Call("RemoveMember", "node_id: 99 seen_configuration_index: 0").Is("not_member index voters", "true 0 " + voters);
 }
 
 void Monitoring(Story& s) {
@@ -164,6 +173,7 @@ std::vector<Step> ClusterSteps() {
           {"Snapshot", Snapshot},
           {"Verify", Verify},
           {"AMemberStaysAMember", AMemberStaysAMember},
+          {"AMemberIsIntroducedAgain", AMemberIsIntroducedAgain},
           {"NeedlessChangesOfMembers", NeedlessChangesOfMembers}};
 }
 

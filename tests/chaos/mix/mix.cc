@@ -23,7 +23,8 @@ Mix::Mix(const testing::Cluster& cluster, Ledger* ledger, uint64_t seed) : ledge
     const std::string address = cluster.address(id);
     stage_.nodes.push_back({.channel = testing::Connect(address),
                             .host = address.substr(0, address.rfind(':')),
-                            .http_port = cluster.http_port(id)});
+                            .http_port = cluster.http_port(id),
+                            .port = cluster.port(id)});
   }
   Start({TaskSteps(), LimitSteps(), AdminSteps(), SetSteps(), InsightSteps(), GroupSteps(), ReplaceSteps()},
         kStoryThreads, kBetweenStories);

@@ -25,6 +25,7 @@ struct Endpoint {
   std::shared_ptr<grpc::Channel> channel;
   std::string host;
   int http_port = 0;
+  int port = 0;
 };
 
 // One gRPC call of any kind. Each function blocks, at most until the deadline. Not thread-safe.
