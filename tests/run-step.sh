@@ -17,9 +17,9 @@ shift 3
 # Python is Debian's, because another one on PATH may not have grpcio.
 # shellcheck disable=SC2034
 readonly log=$logs/$step.log python=/usr/bin/python3 untimed='-FailoverTiming.*:FullSize.*'
-# Some of these unit tests expect a request to arrive before a real deadline, a fraction of a second away.
+# Some of these unit tests expect a request to arrive before a real deadline, at most a few seconds away.
 # shellcheck disable=SC2034
-readonly deadlines='CliTest.*:Client.*:WorkerTest.*:HttpServerTest.*'
+readonly deadlines='CliTest.*:Client.*:WorkerTest.*:HttpServerTest.*:ApiQueue.MoreLargeEnqueues*'
 
 # by_run QUICK DEFAULT FULL: prints the one for this run.
 by_run() {
