@@ -7,6 +7,7 @@ fila_build_packages=(
   protobuf-compiler protobuf-compiler-grpc libprotobuf-dev libgrpc-dev libgrpc++-dev
   libabsl-dev libgoogle-glog-dev librocksdb-dev libcli11-dev libtomlplusplus-dev nlohmann-json3-dev libisal-dev libjemalloc-dev
   'libboost-dev (>= 1.81) | libboost1.81-dev' prometheus-cpp-dev libssl-dev libsystemd-dev
+  libcurl4-openssl-dev libbrotli-dev libzstd-dev zlib1g-dev  # for fila work --post, which loads them when it starts
   tzdata  # for schedules, when a node runs
 )
 # For the README's examples.
@@ -117,7 +118,8 @@ fila_name_libraries() {
 This system has no apt, so nothing was installed for you. Fila needs Linux and:
   tools      a C++20 compiler (g++ 12 or later), CMake 3.25, Ninja, pkg-config, protoc with gRPC's C++ plugin
   libraries  gRPC, Protocol Buffers, Abseil, glog, RocksDB, CLI11, toml++, nlohmann/json, Boost 1.81 or later, ISA-L,
-             jemalloc, prometheus-cpp, OpenSSL and libsystemd, each with its headers; the time zone database
+             jemalloc, prometheus-cpp, OpenSSL, libsystemd, libcurl 7.88 or later, zlib, Brotli and Zstandard, each with its
+             headers; the time zone database
   for tests  GoogleTest, Python 3 with grpcio, curl, and a word list in /usr/share/dict/words
 docs/DEVELOPING.md lists the versions that were tried.
 Or run the cluster in Docker, which needs none of them: docker compose up -d (see docker/README.md).
