@@ -87,12 +87,21 @@ void Worker::ReportProgress(const v1::LeasedTask& task, v1::Progress progress) {
 void Worker::Pause() {
   Lock lock(mutex_);
   paused_ = true;
+  takes_one_ = false;
   ReturnReadyTasks(lock);
 }
 
 void Worker::Resume() {
   Lock lock(mutex_);
+  takes_one_ = false;
   if (!std::exchange(paused_, false)) return;
+  idle_since_ = steady_clock::now();
+  Poll(lock);
+}
+
+void Worker::TakeOne() {
+  Lock lock(mutex_);
+  if (!paused_ || std::exchange(takes_one_, true)) return;
   idle_since_ = steady_clock::now();
   Poll(lock);
 }
@@ -136,7 +145,8 @@ void Worker::NotifyIfEnded() {
 // How many tasks the next dequeue should ask for. 0: don't start one.
 uint32_t Worker::TasksWanted() const {
   const size_t polls_max = flowing_ ? static_cast<size_t>(options_.dequeues) : 1;
-  if (stopping_ || paused_ || group_snoozes_ > 0 || polls_.size() >= polls_max) return 0;
+  if (stopping_ || group_snoozes_ > 0 || polls_.size() >= polls_max) return 0;
+  if (paused_ && (!takes_one_ || !polls_.empty())) return 0;
   const uint64_t handlers = static_cast<uint64_t>(options_.parallelism);
   const uint64_t prefetch = steady_clock::now() < prefetch_from_ ? 0 : static_cast<uint64_t>(options_.prefetch);
   const uint64_t in_hand = ready_.size() + static_cast<uint64_t>(running_) + asked_;
@@ -145,7 +155,7 @@ uint32_t Worker::TasksWanted() const {
   // While all handlers are busy, a dequeue for only a few tasks is not worth it.
   if (in_hand >= handlers && want < std::min(prefetch / 2, kTasksOfPollMax)) return 0;
   if (options_.tasks_max > 0) want = std::min(want, options_.tasks_max - taken_ - asked_);
-  return static_cast<uint32_t>(want);
+  return static_cast<uint32_t>(paused_ ? std::min<uint64_t>(want, 1) : want);
 }
 
 v1::DequeueRequest Worker::MakePoll(uint32_t tasks) const {
@@ -189,6 +199,7 @@ void Worker::OnTasks(uint64_t poll, uint32_t asked, absl::StatusOr<v1::DequeueRe
   asked_ -= asked;
   const int tasks = response.ok() ? response->tasks_size() : 0;
   flowing_ = static_cast<uint32_t>(tasks) == asked;
+  std::deque<v1::LeasedTask> unwanted;
   if (tasks == 0) {
     OnNoTasks(response);
   } else {
@@ -196,11 +207,12 @@ void Worker::OnTasks(uint64_t poll, uint32_t asked, absl::StatusOr<v1::DequeueRe
     taken_ += static_cast<uint64_t>(tasks);
     for (v1::LeasedTask& task : *response->mutable_tasks()) {
       leases_->Add(task);
-      ready_.push_back(std::move(task));
+      const bool wanted = !dropping_ && (!paused_ || std::exchange(takes_one_, false));
+      (wanted ? ready_ : unwanted).push_back(std::move(task));
       ready_changed_.notify_one();
     }
   }
-  if (dropping_ || paused_) ReturnReadyTasks(lock);
+  ReturnTasks(unwanted, lock);
   Poll(lock);
   LeaveUnsettled();
 }
@@ -213,7 +225,7 @@ void Worker::OnNoTasks(const absl::StatusOr<v1::DequeueResponse>& response) {
   }
   const absl::Duration idle = absl::FromChrono(steady_clock::now() - idle_since_);
   const bool over = idle >= options_.wait - absl::Milliseconds(1);
-  if (options_.when_empty == WorkerOptions::WhenEmpty::kEnd && over && !paused_) stopping_ = true;
+  if (options_.when_empty == WorkerOptions::WhenEmpty::kEnd && over && (!paused_ || takes_one_)) stopping_ = true;
 }
 
 bool Worker::GivesUp(const absl::Status& failure) const {

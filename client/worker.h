@@ -173,6 +173,9 @@ class Worker {
   // once, and can be repeated; handlers can call them too. Resume does not undo Stop.
   void Pause();
   void Resume();
+  // While paused, takes one task and stays paused. Until that task has come, Pause undoes this, and repeating it does
+  // nothing.
+  void TakeOne();
 
   // Stops taking tasks. Running handlers finish, within WorkerOptions::grace. Leased tasks that no handler has started
   // are returned, and their attempts don't count. The worker keeps trying to return them for as long as no node
@@ -245,7 +248,8 @@ class Worker {
   bool stopping_ = false;  // take no more tasks
   bool dropping_ = false;  // return tasks that no handler has started
   bool paused_ = false;
-  int group_snoozes_ = 0;  // unanswered snoozes of whole groups
+  bool takes_one_ = false;  // although it is paused
+  int group_snoozes_ = 0;   // unanswered snoozes of whole groups
   bool hurried_ = false;
   bool awaited_ = false;  // Wait was called
   absl::Status failure_;

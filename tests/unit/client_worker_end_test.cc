@@ -101,6 +101,22 @@ TEST_F(WorkerEnd, APauseReturnsPrefetchedTasksAndTheyCountOnlyOnce) {
   EXPECT_THAT(cluster_.acked, ElementsAre("a", "b"));
 }
 
+TEST_F(WorkerEnd, APausedWorkerTakesOneTaskWhenAskedTo) {
+  Worker& worker = Start({.parallelism = 3}, [](const v1::LeasedTask&, const std::stop_token&) { return Verdict{}; });
+  worker.Pause();
+  Put("returned");  // ends the dequeue that began before the pause
+  ASSERT_TRUE(cluster_.Await([&] { return !cluster_.not_begun.empty(); }));
+  worker.TakeOne();
+  worker.TakeOne();
+  for (const char* task_id : {"a", "b", "c"}) Put(task_id);
+  ASSERT_TRUE(cluster_.Await([&] { return !cluster_.acked.empty(); }));
+  worker.Stop();
+  EXPECT_TRUE(worker.Wait().ok());
+  const auto look = cluster_.Look();
+  EXPECT_THAT(cluster_.acked, ElementsAre("a"));
+  EXPECT_EQ(cluster_.to_lease.size(), 2U);
+}
+
 TEST_F(WorkerEnd, EveryFailureHasAReasonAndTheLastProgress) {
   for (const char* task_id : {"error", "text", "number", "silent", "bytes", "forever"}) Put(task_id);
   Worker& worker = Start({.tasks_max = 6}, [&](const v1::LeasedTask& task, const std::stop_token&) -> Verdict {
