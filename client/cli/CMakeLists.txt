@@ -9,14 +9,20 @@ fila_layer(NAME fila_cli
     cluster/node_disk.cc cluster/removal_plan.cc cluster/saved_file.cc cluster/snapshot.cc cluster/status.cc
     cluster/snapshot_sources.cc cluster/stop_verdict.cc
     exec/command_guard.cc exec/shell.cc exec/task_variables.cc
-    post/http_client.cc post/http_text.cc post/outage.cc post/task_poster.cc post/webhook.cc
+    post/authorities.cc post/content_coding.cc post/endpoint_health.cc post/http_client.cc post/http_connection.cc
+    post/http_text.cc post/http_url.cc post/libcurl.cc post/outage.cc post/post_settings.cc post/task_poster.cc
+    post/webhook.cc
     queues/caller_trace.cc queues/dlq.cc queues/enqueue.cc queues/group.cc queues/line_reader.cc queues/queue.cc
     queues/queue_change.cc queues/schedule.cc queues/set.cc queues/task.cc queues/tasks.cc queues/worker.cc
     work/output_guard.cc work/parallel_printer.cc work/task_json.cc work/task_printer.cc work/work.cc
   LINK fila_client fila_journal fila_store CLI11::CLI11 nlohmann_json::nlohmann_json absl::str_format
-       Boost::headers OpenSSL::SSL)
-# Asio and Beast compile slowly, and this file rarely changes.
-set_source_files_properties(post/http_client.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+       OpenSSL::SSL ${CMAKE_DL_LIBS})
+# Only their headers: post/libcurl.cc loads these libraries.
+foreach(header curl/curl.h brotli/decode.h zlib.h zstd.h)
+  string(MAKE_C_IDENTIFIER "FOLDER_OF_${header}" folder)
+  find_path(${folder} ${header} REQUIRED)
+  target_include_directories(fila_cli SYSTEM PUBLIC ${${folder}})
+endforeach()
 
 add_executable(fila main.cc)
 target_link_libraries(fila PRIVATE fila_cli fila_allocator fila_library_log)

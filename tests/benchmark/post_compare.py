@@ -2,6 +2,7 @@
 """Compares `fila work --post` to `fila work --exec curl`, with the same options, on three nodes that it starts.
 
 Both drain a full queue into one Go endpoint, and store its answers. Only --post signs, and has its signatures checked.
+With --against, it compares --post to that of another `fila` instead.
 """
 
 import argparse
@@ -11,17 +12,18 @@ import time
 
 sys.path.append(f"{sys.path[0]}/..")
 
+from harness import FILA, output_of  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
 from post.endpoints import build_receiver, new_secret, program  # noqa: E402
 
 CURL_SHARE = 30  # curl gets this many times fewer tasks, to keep the run short
 
 
-def tasks_per_second(cluster: Cluster, tasks: int, *flags: str) -> float:
+def tasks_per_second(cluster: Cluster, fila: str, tasks: int, *flags: str) -> float:
     """Includes the start of the worker, which fails unless every task is acknowledged."""
     cluster.fila("enqueue", text=("x" * 256 + "\n") * tasks)
     began = time.monotonic()
-    cluster.fila("work", "--count", tasks, *flags)
+    output_of(fila, "work", "--count", tasks, *flags, env=cluster.environment)
     seconds = time.monotonic() - began
     assert not cluster.task_ids("default"), "tasks are left"
     return tasks / seconds
@@ -31,6 +33,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--tasks", type=int, default=15_000, help="for --post, per round (default: %(default)s)")
     parser.add_argument("--rounds", type=int, default=3, help="default: %(default)s")
+    parser.add_argument("--against", metavar="FILA", help="the program to compare to, instead of curl")
     options = parser.parse_args()
     secret = new_secret()
     with (Cluster(environment={"FILA_WEBHOOK_SECRET": secret}) as cluster,
@@ -41,11 +44,12 @@ def main() -> None:
             ratios = []
             for _ in range(options.rounds):
                 posts, curls = max(1, options.tasks // share), max(1, options.tasks // CURL_SHARE)
-                ours = tasks_per_second(cluster, posts, *flags.split(), "--post", url)
-                theirs = tasks_per_second(cluster, curls, *flags.split(), "--exec", curl)
-                print(f"  --post: {ours:.0f} tasks/s, --exec curl: {theirs:.0f} tasks/s", flush=True)
+                ours = tasks_per_second(cluster, str(FILA), posts, *flags.split(), "--post", url)
+                other = (posts, "--post", url) if options.against else (curls, "--exec", curl)
+                theirs = tasks_per_second(cluster, options.against or str(FILA), *other, *flags.split())
+                print(f"  --post: {ours:.0f} tasks/s, the other: {theirs:.0f} tasks/s", flush=True)
                 ratios.append(ours / theirs)
-            print(f"{flags}: {statistics.median(ratios):.1f} ({min(ratios):.1f}–{max(ratios):.1f}) times as fast")
+            print(f"{flags}: {statistics.median(ratios):.2f} ({min(ratios):.2f}–{max(ratios):.2f}) times as fast")
 
 
 if __name__ == "__main__":

@@ -61,11 +61,13 @@ class Endpoint(socketserver.ThreadingTCPServer):
     """Answers each request with the next step, and repeats the last. With `early`, it does so before the body."""
 
     daemon_threads = True
+    request_queue_size = 128
 
-    def __init__(self, *steps: Step, port: int = 0, tls: ssl.SSLContext | None = None, early: bool = False) -> None:
-        super().__init__(("127.0.0.1", port), socketserver.BaseRequestHandler)
+    def __init__(self, *steps: Step, host: str = "127.0.0.1", port: int = 0, tls: ssl.SSLContext | None = None,
+                 early: bool = False) -> None:
+        super().__init__((host, port), socketserver.BaseRequestHandler)
         self._steps, self._tls, self._early = list(steps), tls, early
-        self.url = f"http{'s' if tls else ''}://127.0.0.1:{self.server_address[1]}"
+        self.url = f"http{'s' if tls else ''}://{host}:{self.server_address[1]}"
         self.requests: list[Request] = []
         self.closed: list[object] = []  # the addresses of the connections that have ended
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
@@ -82,7 +84,8 @@ class Endpoint(socketserver.ThreadingTCPServer):
                     headers = http.client.parse_headers(stream)
                     if self._early:
                         self._answer(connection)
-                    self.requests.append(Request(line, headers, stream.read(int(headers["content-length"]))))
+                    body = stream.read(int(headers["content-length"] or 0))
+                    self.requests.append(Request(line, headers, body))
                     if not self._early:
                         self._answer(connection)
         self.closed.append(client_address)

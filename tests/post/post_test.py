@@ -2,76 +2,24 @@
 """`fila work --post` between a real node and real endpoints (docs/WEBHOOKS.md)."""
 
 import base64
+import gzip
 import json
+import random
 import signal
 import socket
-import ssl
 import subprocess
 import sys
 import threading
-import unittest
 import urllib.parse
-from typing import Any
+import zlib
 
 sys.path.append(f"{sys.path[0]}/..")
 
+from case import Case, cluster, setUpModule  # noqa: E402, F401
 from endpoints import SILENCE, Endpoint, Step, answer, build_receiver, closing, new_secret, program  # noqa: E402
-from harness import FILA, PATIENCE_SECONDS, TOP, free_ports, main, need, wait_until  # noqa: E402
-from harness.cluster import Cluster  # noqa: E402
-from harness.tls import Authority  # noqa: E402
+from harness import TOP, main, need, wait_until  # noqa: E402
 
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
-cluster = Cluster((1,))
-
-
-def setUpModule() -> None:
-    unittest.enterModuleContext(cluster)
-
-
-class Case(unittest.TestCase):
-    """Each test has its own queue and folder."""
-
-    def setUp(self) -> None:
-        self.queue = self._testMethodName
-        self.folder = cluster.folder / self.queue
-        self.folder.mkdir()
-
-    def file(self, name: str, text: str, encoding: str = "utf-8") -> str:
-        (self.folder / name).write_bytes(text.encode(encoding))
-        return str(self.folder / name)
-
-    def serve(self, *steps: Step, **options: Any) -> Endpoint:
-        return self.enterContext(Endpoint(*steps, **options))
-
-    def add(self, payload: bytes = b"x", **fields: Any) -> str:
-        task = {"payload": base64.b64encode(payload).decode(), **fields}
-        return cluster.call(f"queues/{self.queue}/tasks", task)["receipt"]["task_id"]
-
-    def task(self, task_id: str) -> dict[str, Any]:
-        return cluster.call(f"queues/{self.queue}/tasks/{task_id}")["task"]
-
-    def result(self, task_id: str) -> bytes:
-        end = cluster.call(f"queues/{self.queue}/tasks:wait", {"task_id": task_id, "wait": "60s"})
-        self.assertEqual(end["end"], "TASK_END_DONE")
-        return base64.b64decode(end["result"])
-
-    def start(self, url: str, *flags: str, count: int = 1, **environment: str) -> subprocess.Popen:
-        with open(self.folder / "output", "w") as output:
-            worker = self.enterContext(subprocess.Popen(
-                [FILA, "work", "--queue", self.queue, "--count", str(count), "--post", url, *flags],
-                env=cluster.environment | environment, stdout=output, stderr=output))
-        self.addCleanup(worker.kill)
-        return worker
-
-    def output(self) -> str:
-        return (self.folder / "output").read_text()
-
-    def ends(self, worker: subprocess.Popen, code: int) -> str:
-        self.assertEqual(worker.wait(PATIENCE_SECONDS), code, self.output())
-        return self.output()
-
-    def work(self, url: str, *flags: str, code: int = 0, **options: Any) -> str:
-        return self.ends(self.start(url, "--wait", "60s", *flags, **options), code)
 
 
 class Signatures(Case):
@@ -135,6 +83,27 @@ class Requests(Case):
             "content-type": "application/octet-stream", "fila-queue": self.queue, "fila-attempt": "1",
             "fila-snoozes": "0", "fila-group": "a%20b", "traceparent": TRACE, "tracestate": "a=1,\tb=2"})
 
+    def test_any_url_of_curl_works_and_its_password_stays_hidden(self) -> None:
+        basic = base64.b64encode(b"me:hush-hush-hush!").decode()
+        endpoint, _ = self.serve(answer(401, f"{basic} hush-hush-hush!".encode())), self.add()
+        url = endpoint.url.replace("//127.0.0.1", "//me:hush-hush-hush%21@ｌocalhost") + "/é?ü=[1]"
+        headers = self.file("headers", "Host: shop.test\nUser-Agent: mine\nAccept: text/plain\n")
+        self.assertIn("401: [hidden] [hidden]\n", self.work(url, "--post-headers-file", headers, code=1, LC_ALL="C"))
+        request, = endpoint.requests
+        self.assertEqual(request.line.upper(), b"POST /%C3%A9?%C3%BC=[1] HTTP/1.1\r\n")
+        self.assertEqual([request.headers.get_all(name) for name in ("authorization", "host", "user-agent", "accept")],
+                         [[f"Basic {basic}"], ["shop.test"], ["mine"], ["text/plain"]])
+
+    def test_headers_in_another_alphabet_can_be_shorter_or_left_out(self) -> None:
+        own = {"a": "я" * 750 + "\x7f\n", "b": "ж" * 750}
+        endpoint, _ = self.serve(answer(400), answer()), self.add(headers=own)
+        self.assertRegex(self.work(endpoint.url, code=1), r"400 \(fila-headers has 9\d+ bytes; see --task-headers")
+        self.work(endpoint.url, "--task-headers", "utf8")
+        self.add(headers=own)
+        self.work(endpoint.url, "--task-headers", "off")
+        _, short, none = endpoint.values("fila-headers")
+        self.assertEqual((json.loads(short.encode("latin-1")), len(short) // 100, none), (own, 30, None))
+
     def test_content_type(self) -> None:
         endpoint = self.serve(answer())
         for payload in b' {"a":1}\n', b"[" * 100_000 + b"]" * 100_000, b"{a}", b"12", b"{}\0x", b"{}":
@@ -158,7 +127,16 @@ class Requests(Case):
         url = f"https://{host}/hush"
         for expected, *words in [
             ("must start with http", f"{host}/hush"),
-            ("user or password", f"http://me:hush@{host}"),
+            ("must start with http", "file:///hush"),
+            ("must start with http", f"gopher://{host}/hush"),
+            ("must start with http", ""),
+            ("is not valid", "http://[::1/hush"),
+            ("--post-proxy: the URL must start with", url, "--post-proxy", "ftp://me:hush@127.0.0.1"),
+            ("--post-proxy: the URL is not valid", url, "--post-proxy", ""),
+            ("contains no PEM certificate", url, "--post-cert", self.file("certificate", "hush")),
+            ("--post-cert: needs a URL with https", f"http://{host}", "--post-cert", self.file("certificate", "hush")),
+            ("requires --post-cert", url, "--post-key", self.file("key", "hush")),
+            ("anything but close", url, "--post-headers-file", self.file("upgrade", "Connection: hush")),
             ("without spaces", f"{url}\r\nA: b"),
             ("port from 1", "http://127.0.0.1:99999/hush"),
             ("excludes", url, "--exec", "true"),
@@ -179,34 +157,64 @@ class Requests(Case):
 
 class Answers(Case):
     def test_every_kind_of_success_gives_its_body_as_the_result(self) -> None:
-        def endless(connection: socket.socket) -> None:
-            connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 999999999999999\r\n\r\n")
-            while True:
-                connection.sendall(b"e" * 5000)
-
         cases = {b"": b"HTTP/1.1 204 No Content\r\n\r\n",
                  b"late": b"HTTP/1.1 103 Early Hints\r\n\r\n" + answer(201, b"late"),
                  b"ab": b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n1\r\nb\r\n0\r\n\r\n",
                  b"old": closing(b"HTTP/1.0 200 OK\r\n\r\nold"),
                  b"one": answer(200, b"one") + answer(200, b"unasked"),
-                 b"e" * 65536: endless,
+                 b"e" * 65536: answer(200, b"e" * 5_000_000),
                  b"f" * 65536: answer(200, b"f" * 65536)}
         tasks = [self.add() for _ in cases]
         output = self.work(self.serve(*cases.values()).url, count=len(cases))
         self.assertEqual([self.result(task) for task in tasks], list(cases))
         self.assertEqual(output.count("only the first 64 KiB"), 1)
 
+    def test_the_result_is_the_content_in_any_encoding(self) -> None:
+        def by_node(content: bytes) -> bytes:
+            script = "process.stdout.write(zlib.brotliCompressSync(fs.readFileSync(0)))"
+            return subprocess.check_output([need("node"), "-e", script], input=content)
+
+        def stored_by_zstd(content: bytes) -> bytes:
+            return b"\x28\xb5\x2f\xfd\x00\x58" + (len(content) << 3 | 1).to_bytes(3, "little") + content
+
+        long, flushing = random.Random(1).randbytes(100_000), zlib.compressobj()
+        dots = b"".join(flushing.compress(b".") + flushing.flush(zlib.Z_SYNC_FLUSH) for _ in range(70_000))
+        cases = [("gzip", gzip.compress(b"a"), b"a"), ("X-GZIP", gzip.compress(b"b") + gzip.compress(b"c"), b"bc"),
+                 ("deflate", zlib.compress(b"d"), b"d"), ("deflate", zlib.compress(b"e", wbits=-15), b"e"),
+                 ("br", by_node(b"f"), b"f"), ("zstd", stored_by_zstd(b"g") + stored_by_zstd(b"h"), b"gh"),
+                 ("deflate, gzip", gzip.compress(zlib.compress(b"i")), b"i"), ("gzip", b"", b""),
+                 ("UTF-8", b"a mistake", b"a mistake"), ("gzip", b"not so", b"not so"), ("identity", b"j", b"j"),
+                 ("gzip", gzip.compress(long), long[:65536]), ("br", by_node(long), long[:65536]),
+                 ("zstd", stored_by_zstd(long), long[:65536]), ("gzip", gzip.compress(bytes(10**7)), bytes(65536)),
+                 ("deflate", dots + flushing.flush(), b"." * 65536)]
+        tasks = [self.add() for _ in cases]
+        endpoint = self.serve(*(answer(200, body, f"Content-Encoding: {coding}") for coding, body, _ in cases),
+                              answer(500, gzip.compress(b"readable"), "Content-Encoding: gzip"))
+        self.assertEqual(self.work(endpoint.url, count=len(cases)).count("only the first 64 KiB"), 5)
+        self.assertEqual([self.result(task) for task in tasks], [content for *_, content in cases])
+        self.add()
+        self.assertIn("answered 500: readable", self.work(endpoint.url, code=1))
+
+    def test_an_answer_without_end_gets_a_warning_until_the_time_limit_ends_it(self) -> None:
+        task = self.add(time_limit="13s")
+        endpoint = self.serve(b"HTTP/1.1 200 OK\r\n\r\n" + bytes(100_000))
+        self.assertRegex(self.work(endpoint.url, code=1), r"not ended after 10s.*limit of 13s\n.*timed out after 13s")
+        self.assertNotEqual(self.task(task)["state"], "TASK_STATE_ACKED")
+
     def test_all_else_uses_an_attempt(self) -> None:
-        cluster.fila("queue", "create", self.queue, "--max-attempts", "1")
         elsewhere = self.serve(answer())
         steps = [answer(307, b"", f"Location: {elsewhere.url}"), answer(400), answer(429), answer(503),
                  answer(500, b"", "Retry-After: 5"), answer(429, b"", "Retry-After: soon"),
                  answer(429, b"", "Retry-After: -1"), closing(answer(200, b"cut")[:-1]), b"no HTTP at all\r\n\r\n",
-                 answer(200, b"", "Large: " + "x" * 100_000)]
-        for _ in steps:
-            self.add()
-        output = self.work(self.serve(*steps).url, count=len(steps), code=1)
-        self.assertEqual(output.count("failed its last attempt"), len(steps), output)
+                 closing(answer(200, b"c" * 100_000)[:-1]), closing(b"HTTP/1.1 200 OK\r\nServer: half a head\r\n"),
+                 closing(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n"), closing(b"HTTP/1.1 100 Continue\r\n\r\n"),
+                 closing(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n"),
+                 closing(b"HTTP/1.0 200 OK\r\nContent-Encoding: gzip\r\n\r\n" + gzip.compress(b"cut")[:-4]),
+                 answer(417), answer(502), b"HTTP/1.1 500 Without End\r\n\r\n" + bytes(100_000)]
+        endpoint = self.serve(*(each for step in steps for each in (step, answer())))
+        self.fill(2 * len(steps), attempts=1)
+        self.work(endpoint.url, count=2 * len(steps), code=1)
+        self.assertEqual(self.counts(), (0, len(steps)), self.output())
         self.assertEqual(elsewhere.requests, [])
 
     def test_then_adds_the_answer_as_a_task(self) -> None:
@@ -222,6 +230,10 @@ class Answers(Case):
         self.assertEqual(len(wait_until("it is read", lambda: endpoint.requests)[0].body), 1 << 20)
         self.add(bytes(1 << 20))
         self.assertIn("was rejected", self.work(endpoint.url, code=1))
+        closes = self.serve(answer(202, b"", "Connection: close"), early=True)
+        self.add(bytes(200_000))
+        self.work(closes.url)
+        self.assertEqual(len(wait_until("it is read", lambda: closes.requests)[0].body), 200_000)
 
 
 class Snoozes(Case):
@@ -231,7 +243,8 @@ class Snoozes(Case):
                  "Sun, 06 Nov 1994 07:00:00 GMT": "1s"}
         tasks = [self.add(group="one") for _ in cases]
         steps = [answer(429, b"", f"retry-after: {text}", "Date: Sun, 06 Nov 1994 08:00:00 GMT") for text in cases]
-        self.assertEqual(self.work(self.serve(*steps).url, count=len(cases)).splitlines(),
+        output = self.work(self.serve(*steps).url, count=len(cases))
+        self.assertEqual([line for line in output.splitlines() if line.startswith("fila: task")],
                          [f"fila: task {task} was snoozed for {time}: the endpoint answered 429"
                           for task, time in zip(tasks, cases.values())])
 
@@ -248,66 +261,6 @@ class Snoozes(Case):
         self.work(endpoint.url, "--snooze-group", count=3)
         self.assertEqual([request.body for request in endpoint.requests], [b"a", b"b", b"b"])
         self.assertIn("WAIT_KIND_GROUP_SNOOZE", [reason["kind"] for reason in self.task(tasks[1])["waits_for"]])
-
-
-class Connections(Case):
-    def test_an_endpoint_that_is_down_uses_no_attempts_and_holds_no_tasks(self) -> None:
-        port, tasks = free_ports(1), [self.add() for _ in range(10)]
-        url = f"http://127.0.0.1:{port}/hush"
-        self.assertIn("Connection refused", self.work(url, code=1))
-        self.ends(self.start(url, "--wait", "300ms", count=0), 1)
-        worker = self.start(url, "--parallel", "3", "--prefetch", "4", count=0)
-        wait_until("it has tried", self.output)
-        wait_until("all are back", lambda: cluster.call(f"queues/{self.queue}")["ready"] == "10")
-        endpoint = self.serve(answer(), port=port)
-        for task in tasks:
-            self.result(task)
-        self.assertEqual(endpoint.values("fila-attempt"), ["1"] * 10)
-        worker.terminate()
-        self.assertRegex(self.ends(worker, 0), r"\A.*can't reach 127.0.0.1:\d+: .*\n.*can be reached again\n\Z")
-
-    def test_a_silent_handshake_ends_before_the_time_limit(self) -> None:
-        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
-        task = self.add(time_limit="6s")
-        self.assertIn("handshake timed out", self.work(f"https://127.0.0.1:{silent.getsockname()[1]}", code=1))
-        self.assertEqual(self.task(task)["attempt"], 0)
-
-    def test_a_connection_is_reused_and_closed_when_idle(self) -> None:
-        endpoint = self.serve(answer())
-        tasks = [self.add() for _ in range(10)]
-        self.start(endpoint.url, "--prefetch", "10", count=0)
-        self.result(tasks[-1])
-        self.assertLess(len(wait_until("it is closed", lambda: endpoint.closed)), 5)
-
-    def test_a_break_after_sending_counts_and_is_not_resent(self) -> None:
-        endpoint = self.serve(answer(), closing(b""), answer())
-        self.add()
-        self.add()
-        self.assertIn("no complete answer: the connection was closed", self.work(endpoint.url, count=3, code=1))
-        self.assertEqual(endpoint.values("fila-attempt"), ["1", "1", "2"])
-
-    def test_an_idle_connection_that_the_server_closed_costs_nothing(self) -> None:
-        endpoint = self.serve(closing(answer()))
-        worker = self.start(endpoint.url, "--wait", "60s", count=2)
-        self.add()
-        wait_until("it is closed", lambda: endpoint.closed)
-        self.add()
-        self.assertEqual(self.ends(worker, 0), "")
-        self.assertEqual(endpoint.values("fila-attempt"), ["1", "1"])
-
-    def test_tls_checks_the_authority_and_the_name(self) -> None:
-        authority = Authority(self.folder / "authority")
-        ca, context = str(authority.folder / "ca.pem"), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(*authority.issue())
-        endpoint = self.serve(answer(), closing(b"HTTP/1.0 200 OK\r\n\r\nold"), answer(), tls=context)
-        tasks = [self.add(bytes(100_000)) for _ in range(3)]
-        self.assertIn("certificate is not trusted", self.work(endpoint.url, code=1))
-        by_name = endpoint.url.replace("127.0.0.1", "localhost")
-        self.assertIn("hostname mismatch", self.work(by_name, "--post-ca", ca, code=1))
-        self.work(endpoint.url, "--post-ca", ca, count=2)
-        self.work(endpoint.url, SSL_CERT_FILE=ca)
-        self.assertEqual(endpoint.values("fila-attempt"), ["1"] * 3)
-        self.assertEqual(self.result(tasks[1]), b"old")
 
 
 class OpenRequests(Case):

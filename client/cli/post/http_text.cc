@@ -14,33 +14,19 @@ namespace {
 
 bool IsUnreserved(char c) { return absl::ascii_isalnum(static_cast<unsigned char>(c)) || absl::StrContains("-._~", c); }
 
-}  // namespace
-
-absl::StatusOr<HttpUrl> ParseHttpUrl(absl::string_view text) {
-  text = absl::StripAsciiWhitespace(text.substr(0, text.find('#')));
-  HttpUrl url{.tls = absl::StartsWithIgnoreCase(text, "https://")};
-  if (!url.tls && !absl::StartsWithIgnoreCase(text, "http://")) {
-    return absl::InvalidArgumentError("the URL must start with http:// or https://");
+std::string PercentEncodedUnless(bool (*stays)(char), absl::string_view text) {
+  std::string encoded;
+  for (const char c : text) {
+    if (stays(c)) {
+      encoded += c;
+    } else {
+      absl::StrAppendFormat(&encoded, "%%%02X", static_cast<unsigned char>(c));
+    }
   }
-  if (!std::all_of(text.begin(), text.end(), absl::ascii_isgraph)) {
-    return absl::InvalidArgumentError(
-        "the URL must be ASCII without spaces; percent-encode other characters, as in %20");
-  }
-  text.remove_prefix(text.find("//") + 2);
-  url.authority = std::string(text.substr(0, text.find_first_of("/?")));
-  text.remove_prefix(url.authority.size());
-  url.target = absl::StrCat(absl::StartsWith(text, "/") ? "" : "/", text);
-  if (absl::StrContains(url.authority, '@')) {
-    return absl::InvalidArgumentError(
-        "the URL can't have a user or password; put an Authorization header in --post-headers-file");
-  }
-  const bool has_port = absl::StrContains(url.authority, ':') && !url.authority.ends_with(']');
-  const absl::StatusOr<HostPort> server =
-      ParseHostPort(has_port ? url.authority : url.authority + (url.tls ? ":443" : ":80"));
-  if (!server.ok()) return server.status();
-  url.server = *server;
-  return url;
+  return encoded;
 }
+
+}  // namespace
 
 bool IsFieldValue(absl::string_view text) {
   return std::all_of(text.begin(), text.end(), [](unsigned char c) { return absl::ascii_isprint(c) || c == '\t'; });
@@ -64,16 +50,10 @@ absl::StatusOr<HttpFields> ParseHttpFields(absl::string_view text) {
   return fields;
 }
 
-std::string PercentEncoded(absl::string_view text) {
-  std::string encoded;
-  for (const char c : text) {
-    if (IsUnreserved(c)) {
-      encoded += c;
-    } else {
-      absl::StrAppendFormat(&encoded, "%%%02X", static_cast<unsigned char>(c));
-    }
-  }
-  return encoded;
+std::string PercentEncoded(absl::string_view text) { return PercentEncodedUnless(IsUnreserved, text); }
+
+std::string PercentEncodedBeyondAscii(absl::string_view text) {
+  return PercentEncodedUnless([](char c) { return absl::ascii_isascii(static_cast<unsigned char>(c)); }, text);
 }
 
 std::optional<absl::Time> ParseHttpDate(absl::string_view text) {

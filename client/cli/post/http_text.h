@@ -1,4 +1,4 @@
-// Reads URLs and header fields of HTTP. Pure. Errors never quote the text, because it can contain secrets.
+// Reads header fields of HTTP. Pure. Errors never quote the text, because it can contain secrets.
 #ifndef FILA_CLIENT_CLI_POST_HTTP_TEXT_H_
 #define FILA_CLIENT_CLI_POST_HTTP_TEXT_H_
 
@@ -10,18 +10,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "common/host_port.h"
 
 namespace fila::cli {
-
-struct HttpUrl {
-  bool tls = false;
-  HostPort server;
-  std::string authority;  // for the Host header
-  std::string target;     // the path and the query
-};
-
-absl::StatusOr<HttpUrl> ParseHttpUrl(absl::string_view text);
 
 using HttpFields = std::vector<std::pair<std::string, std::string>>;
 
@@ -33,6 +23,7 @@ absl::StatusOr<HttpFields> ParseHttpFields(absl::string_view text);
 
 // Encodes all but the unreserved characters of RFC 3986.
 std::string PercentEncoded(absl::string_view text);
+std::string PercentEncodedBeyondAscii(absl::string_view text);  // leaves ASCII as it is
 
 // Takes the three formats of RFC 9110, section 5.6.7.
 std::optional<absl::Time> ParseHttpDate(absl::string_view text);

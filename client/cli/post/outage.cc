@@ -4,54 +4,111 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/backoff.h"
 
 namespace fila::cli {
 namespace {
 
-constexpr absl::Duration kProbePauseFirst = absl::Milliseconds(200);
+constexpr absl::Duration kProbePauseFirst = absl::Milliseconds(100);
 constexpr absl::Duration kProbePauseMax = absl::Seconds(5);
+
+absl::Duration SteadyNow() { return absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch()); }
 
 }  // namespace
 
 Outage::Outage(Options options)
-    : options_(std::move(options)), thread_([this](const std::stop_token& stop) { Watch(stop); }) {}
+    : options_(std::move(options)),
+      backoff_(kProbePauseFirst, kProbePauseMax),
+      thread_([this](const std::stop_token& stop) { Watch(stop); }) {}
 
-void Outage::Begin(const std::string& problem, client::Worker& worker) {
-  const std::lock_guard lock(mutex_);
-  if (paused_ != nullptr) return;
-  paused_ = &worker;
-  worker.Pause();
-  ShowProblem(problem);
-  begun_.notify_one();
+EndpointHealth::Ticket Outage::Begin(const std::string& task_id, client::Worker& worker) {
+  const Lock lock(mutex_);
+  worker_ = &worker;
+  EndpointHealth::Ticket ticket = health_.Begin(task_id, SteadyNow());
+  if (health_.turn_open()) worker.TakeOne();
+  if (ticket.probe) {
+    ++probes_open_;
+    worker.Pause();
+    changed_.notify_one();
+  }
+  return ticket;
+}
+
+std::optional<absl::Duration> Outage::End(const EndpointHealth::Ticket& ticket, Reply reply,
+                                          const std::string& problem) {
+  const Lock lock(mutex_);
+  const bool was_slow = health_.slow();
+  const std::optional<absl::Duration> excuse = health_.End(ticket, reply, SteadyNow());
+  if (health_.slow() != was_slow) {
+    options_.show(was_slow ? absl::StrCat("fila: work: tasks get through to ", options_.endpoint, " again\n")
+                           : absl::StrCat("fila: work: several tasks in a row did not get through to ",
+                                          options_.endpoint, "; sending one task at a time until one does\n"));
+  }
+  if (reply == Reply::kUnreachable && !std::exchange(unreachable_, true)) ShowProblem(problem);
+  PauseOrResume();
+  if (!ticket.probe) return excuse;
+  --probes_open_;
+  changed_.notify_one();
+  if (reply != Reply::kBroken && reply != Reply::kAbsent) return excuse;
+  // If the task is to blame, the next one may well get through.
+  ticket.known && !excuse ? backoff_.Reset() : CheckPatience();
+  return excuse;
 }
 
 bool Outage::Close() {
   thread_.request_stop();
   thread_.join();
-  const std::lock_guard lock(mutex_);
-  return paused_ != nullptr;
+  const Lock lock(mutex_);
+  return unreachable_ || gave_up_;
 }
 
 void Outage::Watch(const std::stop_token& stop) {
-  std::unique_lock lock(mutex_);
-  while (begun_.wait(lock, stop, [this] { return paused_ != nullptr; })) {
-    const auto began = std::chrono::steady_clock::now();
-    client::Backoff backoff(kProbePauseFirst, kProbePauseMax);
-    while (true) {
-      begun_.wait_for(lock, stop, absl::ToChronoNanoseconds(backoff.Next()), [] { return false; });
-      lock.unlock();
-      const std::string problem = options_.probe(stop);
-      lock.lock();
-      if (stop.stop_requested()) return;
-      if (problem.empty()) break;
-      ShowProblem(problem);
-      if (absl::FromChrono(std::chrono::steady_clock::now() - began) >= options_.patience) return paused_->Stop();
-    }
-    shown_.clear();
-    options_.show(absl::StrCat("fila: work: ", options_.endpoint, " can be reached again\n"));
-    std::exchange(paused_, nullptr)->Resume();
+  Lock lock(mutex_);
+  while (changed_.wait(lock, stop, [this] { return held(); }) && !stop.stop_requested()) {
+    if (changed_.wait_for(lock, stop, absl::ToChronoNanoseconds(backoff_.Next()), [this] { return !held(); })) continue;
+    if (unreachable_) Reconnect(lock, stop);
+    if (!unreachable_ && health_.slow()) SendProbe(lock, stop);
   }
+}
+
+void Outage::Reconnect(Lock& lock, const std::stop_token& stop) {
+  lock.unlock();
+  const std::string problem = options_.probe(stop);
+  lock.lock();
+  if (stop.stop_requested()) return;
+  if (!problem.empty()) {
+    ShowProblem(problem);
+    return CheckPatience();
+  }
+  unreachable_ = false;
+  shown_.clear();
+  options_.show(absl::StrCat("fila: work: ", options_.endpoint, " can be reached again\n"));
+  PauseOrResume();
+}
+
+void Outage::SendProbe(Lock& lock, const std::stop_token& stop) {
+  const auto a_while = absl::ToChronoNanoseconds(kProbePauseMax);
+  health_.OpenTurn();
+  // Asks again, because a task can be cancelled on its way to the handler.
+  while (health_.turn_open() && !stop.stop_requested()) {
+    worker_->TakeOne();
+    changed_.wait_for(lock, stop, a_while, [this] { return !health_.turn_open(); });
+  }
+  // A probe that takes long has probably got through, so more may follow.
+  if (!changed_.wait_for(lock, stop, a_while, [this] { return probes_open_ == 0 || !held(); })) backoff_.Reset();
+}
+
+void Outage::PauseOrResume() {
+  if (std::exchange(paused_, held()) == held()) return;
+  began_ = SteadyNow();
+  backoff_.Reset();
+  paused_ ? worker_->Pause() : worker_->Resume();
+  changed_.notify_one();
+}
+
+void Outage::CheckPatience() {
+  if (!paused_ || SteadyNow() - began_ < options_.patience) return;
+  gave_up_ = true;
+  worker_->Stop();
 }
 
 void Outage::ShowProblem(const std::string& problem) {

@@ -1,16 +1,19 @@
-// Pauses a worker while its endpoint can't be reached. The tasks stay in the queue meanwhile, where other workers can
-// get them, and they use neither attempts nor rates.
+// Pauses a worker while its endpoint can't be reached, and slows it to single probes while all tasks fail. The tasks
+// stay in the queue meanwhile, where other workers can get them, and they use neither attempts nor rates.
 #ifndef FILA_CLIENT_CLI_POST_OUTAGE_H_
 #define FILA_CLIENT_CLI_POST_OUTAGE_H_
 
 #include <condition_variable>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <thread>
 
 #include "absl/time/time.h"
+#include "client/backoff.h"
+#include "client/cli/post/endpoint_health.h"
 #include "client/worker.h"
 
 namespace fila::cli {
@@ -20,26 +23,41 @@ class Outage {
  public:
   struct Options {
     std::string endpoint;                                      // for people
-    std::function<std::string(const std::stop_token&)> probe;  // returns the problem, or nothing
+    std::function<std::string(const std::stop_token&)> probe;  // connects; returns the problem, or nothing
     std::function<void(const std::string&)> show;              // gets whole lines
     absl::Duration patience;                                   // a longer outage stops the worker
   };
 
   explicit Outage(Options options);
 
-  // Pauses the worker until a probe succeeds. Does nothing if it is paused already.
-  void Begin(const std::string& problem, client::Worker& worker);
+  // As in EndpointHealth. `problem` says why a request failed.
+  EndpointHealth::Ticket Begin(const std::string& task_id, client::Worker& worker);
+  std::optional<absl::Duration> End(const EndpointHealth::Ticket& ticket, Reply reply, const std::string& problem);
   // Stops probing, and returns whether the endpoint was still down. Call this once, before the worker is destroyed.
   bool Close();
 
  private:
+  using Lock = std::unique_lock<std::mutex>;
+
+  bool held() const { return unreachable_ || health_.slow(); }
   void Watch(const std::stop_token& stop);
+  void Reconnect(Lock& lock, const std::stop_token& stop);
+  void SendProbe(Lock& lock, const std::stop_token& stop);
+  void PauseOrResume();
+  void CheckPatience();
   void ShowProblem(const std::string& problem);
 
   const Options options_;
   std::mutex mutex_;
-  std::condition_variable_any begun_;
-  client::Worker* paused_ = nullptr;
+  std::condition_variable_any changed_;
+  client::Worker* worker_ = nullptr;
+  EndpointHealth health_;
+  bool unreachable_ = false;
+  bool paused_ = false;
+  bool gave_up_ = false;
+  int probes_open_ = 0;
+  absl::Duration began_;
+  client::Backoff backoff_;
   std::string shown_;
   std::jthread thread_;  // last, because it uses the other members
 };

@@ -1,14 +1,12 @@
 #include "client/cli/post/task_poster.h"
 
+#include <sys/resource.h>
+
 #include <algorithm>
-#include <cstdlib>
 #include <optional>
-#include <utility>
-#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -16,102 +14,163 @@
 #include "client/cli/exec/shell.h"
 #include "common/cut_text.h"
 #include "common/proto_time.h"
-#include "common/text_file.h"
 
 namespace fila::cli {
 namespace {
 
-constexpr char kSecretVariable[] = "FILA_WEBHOOK_SECRET";
-constexpr size_t kPostFileBytesMax = 1 << 20;
 constexpr size_t kExcerptBytes = 200;   // a node keeps 256 bytes of a reason
 constexpr size_t kHiddenBytesMin = 12;  // shorter words of a URL or header are ordinary ones
 // A snooze uses no attempt, so only this keeps "Retry-After: 0" from making a hot loop.
 constexpr absl::Duration kRetryAfterMin = absl::Seconds(1);
 // Some servers send a Unix time by mistake. One that means it can ask again.
 constexpr absl::Duration kRetryAfterMax = absl::Hours(24);
+constexpr size_t kUsualHeaderBytesMax = 8000;  // for a line, in nginx, gunicorn and Apache
+constexpr rlim_t kOtherFiles = 64;
 
-// Like Store, but the problem does not quote the text.
-template <typename Value>
-std::string StoreUnquoted(const absl::StatusOr<Value>& read, Value& to) {
-  if (read.ok()) to = *read;
-  return std::string(read.status().message());
+absl::Status OfOption(const char* option, const absl::Status& problem) {
+  return absl::InvalidArgumentError(absl::StrCat(option, ": ", problem.message()));
 }
 
-// The problem does not name the file, because people give the secret itself by mistake.
-template <typename Value>
-Take FromTextFile(absl::StatusOr<Value> (*parse)(absl::string_view), Value& to) {
-  return [parse, &to](const std::string& path) {
-    absl::StatusOr<std::string> text = ReadFileAtMost(path, kPostFileBytesMax);
-    if (text.ok()) text = DecodeText(*text);
-    return text.ok() ? StoreUnquoted(parse(*text), to) : absl::StrCat("the file ", text.status().message());
+// Checks what the settings say about connecting.
+absl::StatusOr<HttpOptions> HttpOptionsOf(const PostSettings& settings) {
+  const absl::StatusOr<HttpUrl> url = ReadEndpointUrl(*settings.url);
+  if (!url.ok()) return OfOption("--post", url.status());
+  HttpOptions http{.url = *url};
+  if (settings.proxy == kProxyOfEnvironment) {
+    http.proxy.reset();
+  } else if (settings.proxy) {
+    const absl::StatusOr<HttpUrl> proxy = ReadProxyUrl(*settings.proxy);
+    if (!proxy.ok()) return OfOption("--post-proxy", proxy.status());
+    http.proxy = *proxy;
+  }
+  const bool tls = url->tls || (http.proxy && http.proxy->tls);
+  const absl::Status plain = absl::InvalidArgumentError("needs a URL with https://");
+  if (!tls && !settings.authorities.empty()) return OfOption("--post-ca", plain);
+  if (tls) {
+    const absl::StatusOr<Authorities> authorities = Authorities::Open(settings.authorities);
+    if (!authorities.ok()) return authorities.status();
+    http.authorities = *authorities;
+  }
+  if (settings.certificate_file.empty()) return http;
+  if (!url->tls) return OfOption("--post-cert", plain);
+  const std::string& key_file = settings.key_file.empty() ? settings.certificate_file : settings.key_file;
+  const auto identity = client::Security::Open({.tls_cert = settings.certificate_file, .tls_key = key_file});
+  if (!identity.ok()) return OfOption("--post-cert", identity.status());
+  http.identity = *identity;
+  return http;
+}
+
+// Shells usually allow only 1,024 open files. Returns a warning, or nothing.
+std::string MakeRoomForConnections(int connections) {
+  const rlim_t wanted = kOtherFiles + static_cast<rlim_t>(connections * HttpConnection::kFilesMax);
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= wanted) return "";
+  limit.rlim_cur = std::min(wanted, limit.rlim_max);
+  if (setrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur == wanted) return "";
+  return absl::StrCat("fila: work: --parallel ", connections, " can need ", wanted, " open files, but the limit is ",
+                      limit.rlim_max, "; raise it with ulimit -n\n");
+}
+
+// Error pages often repeat parts of the request, and everybody who can read the queue sees the reason.
+std::vector<std::pair<std::string, std::string>> HiddenWords(const WebhookOptions& webhook, const HttpOptions& http) {
+  std::vector<std::pair<std::string, std::string>> hidden;
+  const auto hide = [&hidden](const std::string& text, const char* separators) {
+    for (const absl::string_view word : absl::StrSplit(text, absl::ByAnyChar(separators))) {
+      if (word.size() >= kHiddenBytesMin) hidden.emplace_back(std::string(word), "[hidden]");
+    }
   };
+  hide(http.url.secrets, " /?&=");
+  if (http.proxy) hide(http.proxy->secrets, " /?&=");
+  for (const auto& [name, value] : webhook.fields) hide(value, " ;=");
+  for (const std::string& key : webhook.keys) hide(absl::Base64Escape(key), "=");
+  return hidden;
 }
 
-absl::StatusOr<std::string> NonEmptyText(absl::string_view text) {
-  if (text.empty()) return absl::InvalidArgumentError("the file is empty");
-  return std::string(text);
+std::string EndpointForPeople(const HttpOptions& http) {
+  if (!http.proxy) return http.url.authority + " (with the environment's proxy settings)";
+  return http.proxy->text.empty() ? http.url.authority
+                                  : absl::StrCat(http.url.authority, " (through ", http.proxy->authority, ")");
 }
 
-std::string ContentTypeProblem(const std::string& text) {
-  return IsFieldValue(text) && absl::StrContains(text, '/') ? "" : "give a media type, such as text/plain";
+// 520 to 530 are Cloudflare's forms of 502 and 504.
+Reply ReplyOf(unsigned status, client::Verdict::Kind verdict) {
+  if (verdict == client::Verdict::Kind::kNotBegun) return Reply::kUnreachable;
+  if (status == 429) return Reply::kBusy;
+  if (verdict != client::Verdict::Kind::kNack) return Reply::kThrough;  // also a 503 that snoozes its task
+  if (status == 0 || status / 100 == 2 || status == 504 || status == 524) return Reply::kBroken;
+  const bool absent = status == 407 || status == 502 || status == 503 || (status >= 520 && status <= 530);
+  return absent ? Reply::kAbsent : Reply::kThrough;
+}
+
+// Servers refuse a header that is too long with one of these, and rarely say which.
+std::string HeaderHint(unsigned status, const HttpFields& fields) {
+  if (status != 400 && status != 413 && status != 431) return "";
+  for (const auto& [name, value] : fields) {
+    if (name == "fila-headers" && value.size() > kUsualHeaderBytesMax) {
+      return absl::StrCat(" (fila-headers has ", value.size(), " bytes; see --task-headers)");
+    }
+  }
+  return "";
 }
 
 }  // namespace
 
-Option DeclarePost(Command work, PostSettings& to) {
-  const Option post =
-      work.Value("--post",
-                 "send each task's payload to this URL; 2xx acknowledges the task, 422 rejects it for good, 429 or 503 "
-                 "with Retry-After snoozes it, any other answer returns it for a retry",
-                 [&to](const std::string& text) { return StoreUnquoted(ParseHttpUrl(text), to.url); });
-  const auto file = [&](const char* name, const char* help, Take take) {
-    work.Value(name, help, std::move(take)).Type("FILE").Needs(post);
-  };
-  file("--secret-file",
-       "with --post: sign requests with each whsec_ secret in this file, as Standard Webhooks specifies; or set "
-       "FILA_WEBHOOK_SECRET",
-       FromTextFile(ParseWebhookSecrets, to.webhook.keys));
-  file("--post-ca", "with --post: trust the authorities in this PEM file instead of the system's",
-       FromTextFile(NonEmptyText, to.authorities));
-  file("--post-headers-file", "with --post: also send the headers in this file, one \"Name: value\" per line",
-       FromTextFile(ParseOperatorFields, to.webhook.fields));
-  work.Text("--content-type", to.webhook.content_type,
-            "with --post: the type of all payloads [application/json for a JSON object or array, otherwise "
-            "application/octet-stream]",
-            ContentTypeProblem)
-      .Needs(post);
-  work.Flag("--snooze-group", to.snooze_group, "with --post: Retry-After holds the task's whole group").Needs(post);
-  return post.Type("URL");
+absl::StatusOr<std::unique_ptr<TaskPoster>> TaskPoster::Open(Options options) {
+  if (absl::Status loaded = LoadLibcurl(); !loaded.ok()) return loaded;
+  absl::StatusOr<HttpOptions> http = HttpOptionsOf(options.settings);
+  if (!http.ok()) return http.status();
+  if (absl::Status added = AddSecretsOfEnvironment(options.settings.webhook); !added.ok()) return added;
+  if (const std::string warning = MakeRoomForConnections(options.parallel); !warning.empty()) options.show(warning);
+  http->body_bytes_max = options.result_bytes_max;
+  return std::make_unique<TaskPoster>(std::move(options), *http);
 }
 
-absl::StatusOr<std::unique_ptr<TaskPoster>> TaskPoster::Open(PostSettings settings, size_t result_bytes_max) {
-  // An empty variable is an error too: a secret that got lost must not turn signing off.
-  if (const char* secrets = std::getenv(kSecretVariable); secrets != nullptr && settings.webhook.keys.empty()) {
-    const std::string problem = StoreUnquoted(ParseWebhookSecrets(secrets), settings.webhook.keys);
-    if (!problem.empty()) return absl::InvalidArgumentError(absl::StrCat(kSecretVariable, ": ", problem));
-  }
-  if (!settings.url.tls && !settings.authorities.empty())
-    return absl::InvalidArgumentError("--post-ca: needs a URL with https://");
-  auto http =
-      HttpClient::Open({.url = settings.url, .authorities = settings.authorities, .body_bytes_max = result_bytes_max});
-  if (!http.ok()) return absl::InvalidArgumentError(absl::StrCat("--post-ca: the file ", http.status().message()));
-  return std::make_unique<TaskPoster>(std::move(settings), *std::move(http));
-}
+TaskPoster::TaskPoster(Options options, const HttpOptions& http)
+    : options_(std::move(options)),
+      hidden_(HiddenWords(options_.settings.webhook, http)),
+      http_(http),
+      outage_({.endpoint = EndpointForPeople(http),
+               .probe = [this](const std::stop_token& stop) { return http_.Probe(stop); },
+               .show = options_.show,
+               .patience = options_.patience}) {}
 
-TaskPoster::TaskPoster(PostSettings settings, std::unique_ptr<HttpClient> http)
-    : settings_(std::move(settings)), http_(std::move(http)) {}
-
-client::Verdict TaskPoster::Post(const v1::LeasedTask& task, const std::stop_token& stop) {
+client::Verdict TaskPoster::Post(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
+  using Kind = client::Verdict::Kind;
+  EndpointHealth::Ticket ticket = outage_.Begin(task.task_id(), worker);
+  if (ticket.put_off) return {.kind = Kind::kSnooze, .reason = kPutOffReason, .delay = *ticket.put_off};
   std::stop_source either;
   const std::stop_callback on_stop(stop, [&either] { either.request_stop(); });
   const std::stop_callback on_end_all(end_all_.get_token(), [&either] { either.request_stop(); });
-  // An unsent task must be back before its time limit, which would count as an attempt.
-  const absl::Duration limit = task.has_time_limit() ? FromProto(task.time_limit()) : absl::InfiniteDuration();
-  return Judge(task, http_->Post(WebhookFields(task, settings_.webhook, absl::Now()), task.payload(),
-                                 std::min(kHttpConnectTimeMax, limit / 2), either.get_token()));
+  const HttpRequest request = RequestFor(task);
+  HttpAnswer answer = http_.Post(request, either.get_token());
+  const unsigned status = answer.status;
+  client::Verdict verdict = Judge(task, request, std::move(answer));
+  // One customer at their limit says nothing about the others.
+  if (verdict.whole_group && status == 429 && !task.group().empty()) ticket.name = "\ngroup " + task.group();
+  const Reply reply = either.stop_requested() ? Reply::kNothing : ReplyOf(status, verdict.kind);
+  const std::optional<absl::Duration> excuse = outage_.End(ticket, reply, verdict.reason);
+  if (verdict.kind == Kind::kNotBegun) return {.kind = Kind::kNotBegun};
+  if (excuse && verdict.kind == Kind::kNack) return {.kind = Kind::kSnooze, .reason = verdict.reason, .delay = *excuse};
+  return verdict;
 }
 
-client::Verdict TaskPoster::Judge(const v1::LeasedTask& task, HttpAnswer answer) const {
+HttpRequest TaskPoster::RequestFor(const v1::LeasedTask& task) const {
+  const absl::Duration limit = task.has_time_limit() ? FromProto(task.time_limit()) : absl::InfiniteDuration();
+  const auto warn = [this, &task, limit](absl::Duration so_far) {
+    options_.show(absl::StrCat("fila: task ", task.task_id(), ": its answer has not ended after ",
+                               absl::FormatDuration(so_far), "; the task is done only when it does, ",
+                               task.has_time_limit() ? "within its time limit of " + absl::FormatDuration(limit)
+                                                     : "and has no time limit (fila queue update --time-limit)",
+                               "\n"));
+  };
+  // An unsent task must be back before its time limit, which would count as an attempt.
+  return {.fields = WebhookFields(task, options_.settings.webhook, absl::Now()),
+          .body = task.payload(),
+          .connect_time_max = std::min(kHttpConnectTimeMax, limit / 2),
+          .on_long_answer = warn};
+}
+
+client::Verdict TaskPoster::Judge(const v1::LeasedTask& task, const HttpRequest& request, HttpAnswer answer) const {
   using Kind = client::Verdict::Kind;
   if (!answer.sent) return {.kind = Kind::kNotBegun, .reason = answer.problem};
   const bool success = answer.status / 100 == 2;
@@ -121,7 +180,9 @@ client::Verdict TaskPoster::Judge(const v1::LeasedTask& task, HttpAnswer answer)
     return {.kind = Kind::kNack, .reason = "the endpoint gave no complete answer: " + answer.problem, .delay = backoff};
   }
   const std::string detail = answer.status / 100 == 3 ? "redirects are not followed" : Excerpt(answer.body);
-  const std::string reason = absl::StrCat("the endpoint answered ", answer.status, detail.empty() ? "" : ": ", detail);
+  const std::string reason =
+      absl::StrCat("the endpoint answered ", answer.status, HeaderHint(answer.status, request.fields),
+                   detail.empty() ? "" : ": ", detail);
   // A date is by the endpoint's clock.
   const std::optional<absl::Duration> asked =
       ParseRetryAfter(answer.retry_after, ParseHttpDate(answer.date).value_or(absl::Now()));
@@ -129,23 +190,13 @@ client::Verdict TaskPoster::Judge(const v1::LeasedTask& task, HttpAnswer answer)
     return {.kind = Kind::kSnooze,
             .reason = reason,
             .delay = std::clamp(*asked, kRetryAfterMin, kRetryAfterMax),
-            .whole_group = settings_.snooze_group};
+            .whole_group = options_.settings.snooze_group};
   }
   return {.kind = Kind::kNack, .reason = reason, .delay = backoff, .reject = answer.status == 422};
 }
 
-// Error pages often repeat parts of the request, and everybody who can read the queue sees the reason.
 std::string TaskPoster::Excerpt(const std::string& body) const {
-  std::vector<std::pair<std::string, std::string>> hidden;
-  const auto hide = [&hidden](const std::string& text, const char* separators) {
-    for (const absl::string_view word : absl::StrSplit(text, absl::ByAnyChar(separators))) {
-      if (word.size() >= kHiddenBytesMin) hidden.emplace_back(std::string(word), "[hidden]");
-    }
-  };
-  hide(settings_.url.target, "/?&=");
-  for (const auto& [name, value] : settings_.webhook.fields) hide(value, " ;=");
-  for (const std::string& key : settings_.webhook.keys) hide(absl::Base64Escape(key), "=");
-  std::string text = absl::StrReplaceAll(body, hidden);
+  std::string text = absl::StrReplaceAll(body, hidden_);
   std::replace(text.begin(), text.end(), '\n', ' ');
   absl::RemoveExtraAsciiWhitespace(&text);
   return LastLines(CutText(text, kExcerptBytes), kExcerptBytes);

@@ -3,49 +3,55 @@
 #define FILA_CLIENT_CLI_POST_TASK_POSTER_H_
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <stop_token>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/cli/base/options.h"
 #include "client/cli/post/http_client.h"
-#include "client/cli/post/webhook.h"
+#include "client/cli/post/outage.h"
+#include "client/cli/post/post_settings.h"
 #include "client/worker.h"
 
 namespace fila::cli {
 
-struct PostSettings {
-  HttpUrl url;
-  std::string authorities;
-  WebhookOptions webhook;
-  bool snooze_group = false;
-
-  bool given() const { return !url.authority.empty(); }
-};
-
-// Declares --post, which it returns, and the options that need it.
-Option DeclarePost(Command work, PostSettings& to);
+// The reason of a snooze for which nothing was sent.
+inline constexpr char kPutOffReason[] = "its last request failed, so the worker tries other tasks first";
 
 // Thread-safe.
 class TaskPoster {
  public:
-  // Takes the secrets from the environment if no file gave any. An error starts with the option that is wrong.
-  static absl::StatusOr<std::unique_ptr<TaskPoster>> Open(PostSettings settings, size_t result_bytes_max);
-  TaskPoster(PostSettings settings, std::unique_ptr<HttpClient> http);
+  struct Options {
+    PostSettings settings;
+    size_t result_bytes_max = 0;
+    int parallel = 1;
+    absl::Duration patience;                       // a longer outage stops the worker
+    std::function<void(const std::string&)> show;  // gets whole lines
+  };
 
-  // kNotBegun, with the problem as its reason, means that nothing was sent. `stop` closes the connection.
-  client::Verdict Post(const v1::LeasedTask& task, const std::stop_token& stop);
-  std::string Probe(const std::stop_token& stop) { return http_->Probe(stop); }
+  // INVALID_ARGUMENT starts with the option that is wrong. FAILED_PRECONDITION: the system lacks something.
+  static absl::StatusOr<std::unique_ptr<TaskPoster>> Open(Options options);
+  TaskPoster(Options options, const HttpOptions& http);
+
+  // kNotBegun means that nothing was sent. `stop` closes the connection. Pauses `worker` during an outage.
+  client::Verdict Post(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker);
   // Closes all open requests, and later ones too.
   void EndAll() { end_all_.request_stop(); }
+  // Returns whether the endpoint was still down. Call this once, before the worker is destroyed.
+  bool Close() { return outage_.Close(); }
 
  private:
-  client::Verdict Judge(const v1::LeasedTask& task, HttpAnswer answer) const;
+  HttpRequest RequestFor(const v1::LeasedTask& task) const;
+  client::Verdict Judge(const v1::LeasedTask& task, const HttpRequest& request, HttpAnswer answer) const;
   std::string Excerpt(const std::string& body) const;
 
-  const PostSettings settings_;
-  const std::unique_ptr<HttpClient> http_;
+  const Options options_;
+  const std::vector<std::pair<std::string, std::string>> hidden_;  // secrets, and what to show instead
+  HttpClient http_;
+  Outage outage_;
   std::stop_source end_all_;
 };
 

@@ -8,8 +8,10 @@
 #include <map>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/invariant.h"
@@ -58,10 +60,11 @@ const char* ContentTypeOf(const std::string& payload) {
   return json ? "application/json" : "application/octet-stream";
 }
 
-std::string HeadersAsAscii(const v1::LeasedTask& task) {
+std::string HeadersAsJson(const v1::LeasedTask& task, bool ascii) {
   const std::map<std::string, std::string> headers(task.headers().begin(), task.headers().end());
-  return nlohmann::ordered_json(headers).dump(-1, ' ', /*ensure_ascii=*/true,
-                                              nlohmann::ordered_json::error_handler_t::replace);
+  const std::string json =
+      nlohmann::ordered_json(headers).dump(-1, ' ', ascii, nlohmann::ordered_json::error_handler_t::replace);
+  return absl::StrReplaceAll(json, {{"\x7f", "\\u007f"}});
 }
 
 }  // namespace
@@ -91,11 +94,14 @@ absl::StatusOr<std::vector<std::string>> ParseWebhookSecrets(absl::string_view t
 }
 
 absl::StatusOr<HttpFields> ParseOperatorFields(absl::string_view text) {
-  static constexpr std::array kOurs = {"connection",  "content-length", "content-type",      "expect",  "host",
-                                       "traceparent", "tracestate",     "transfer-encoding", "upgrade", "user-agent"};
+  static constexpr std::array kOurs = {"content-length", "content-type",      "expect", "traceparent",
+                                       "tracestate",     "transfer-encoding", "upgrade"};
   absl::StatusOr<HttpFields> fields = ParseHttpFields(text);
   if (!fields.ok()) return fields;
   for (const auto& [name, value] : *fields) {
+    if (name == "connection" && !absl::EqualsIgnoreCase(value, "close")) {
+      return absl::InvalidArgumentError("can't set connection to anything but close");
+    }
     if (name.starts_with("fila-") || name.starts_with("webhook-") || std::count(kOurs.begin(), kOurs.end(), name) > 0) {
       return absl::InvalidArgumentError(
           absl::StrCat("can't set ", name, name == "content-type" ? "; use --content-type" : ", which fila controls"));
@@ -111,7 +117,9 @@ HttpFields WebhookFields(const v1::LeasedTask& task, const WebhookOptions& optio
   const auto add = [&fields](const char* name, std::string value) {
     if (!value.empty() && IsFieldValue(value)) fields.emplace_back(name, std::move(value));
   };
-  add("User-Agent", absl::StrCat("fila/", Version()));
+  if (std::none_of(fields.begin(), fields.end(), [](const auto& field) { return field.first == "user-agent"; })) {
+    add("User-Agent", absl::StrCat("fila/", Version()));
+  }
   add("Content-Type", options.content_type.empty() ? ContentTypeOf(task.payload()) : options.content_type);
   add("webhook-id", id);
   add("webhook-timestamp", timestamp);
@@ -123,7 +131,9 @@ HttpFields WebhookFields(const v1::LeasedTask& task, const WebhookOptions& optio
   add("fila-group", PercentEncoded(task.group()));
   add("fila-lease-token", absl::StrCat(task.lease_token()));
   add("fila-set", PercentEncoded(task.set()));
-  add("fila-headers", HeadersAsAscii(task));
+  if (options.task_headers != "off") {
+    fields.emplace_back("fila-headers", HeadersAsJson(task, /*ascii=*/options.task_headers == "ascii"));
+  }
   add("traceparent", task.traceparent());
   add("tracestate", task.tracestate());
   return fields;

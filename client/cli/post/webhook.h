@@ -14,9 +14,10 @@
 namespace fila::cli {
 
 struct WebhookOptions {
-  std::vector<std::string> keys;  // each gives one signature
-  std::string content_type;       // empty: chosen for each payload
-  HttpFields fields;              // the operator's
+  std::vector<std::string> keys;       // each gives one signature
+  std::string content_type;            // empty: chosen for each payload
+  HttpFields fields;                   // the operator's
+  std::string task_headers = "ascii";  // or utf8, or off
 };
 
 // Decodes one or more "whsec_…" with white space between them. '#' starts a comment. Errors show no text.
@@ -25,7 +26,7 @@ absl::StatusOr<std::vector<std::string>> ParseWebhookSecrets(absl::string_view t
 // Like ParseHttpFields, but refuses the headers that `fila` must control.
 absl::StatusOr<HttpFields> ParseOperatorFields(absl::string_view text);
 
-// The task chooses no name, and every value passes IsFieldValue.
+// The task chooses no name, and no value has a control character other than a tab.
 HttpFields WebhookFields(const v1::LeasedTask& task, const WebhookOptions& options, absl::Time now);
 
 }  // namespace fila::cli

@@ -18,7 +18,6 @@
 #include "client/cli/base/table.h"
 #include "client/cli/exec/shell.h"
 #include "client/cli/exec/task_variables.h"
-#include "client/cli/post/outage.h"
 #include "client/cli/post/task_poster.h"
 #include "client/cli/work/task_printer.h"
 #include "client/cli/work/turns.h"
@@ -88,13 +87,13 @@ class TaskHandler {
   // Call this before the first task.
   absl::Status Open() {
     if (!settings_.post.given()) return absl::OkStatus();
-    auto poster = TaskPoster::Open(settings_.post, OutputMax() + 1);
+    auto poster = TaskPoster::Open({.settings = settings_.post,
+                                    .result_bytes_max = OutputMax() + 1,
+                                    .parallel = settings_.parallel,
+                                    .patience = waits_on() ? absl::InfiniteDuration() : settings_.wait,
+                                    .show = [this](const std::string& line) { progress_.Write(line); }});
     if (!poster.ok()) return poster.status();
     poster_ = *std::move(poster);
-    outage_.emplace(Outage::Options{.endpoint = settings_.post.url.authority,
-                                    .probe = [this](const std::stop_token& stop) { return poster_->Probe(stop); },
-                                    .show = [this](const std::string& line) { progress_.Write(line); },
-                                    .patience = waits_on() ? absl::InfiniteDuration() : settings_.wait});
     return absl::OkStatus();
   }
 
@@ -153,6 +152,7 @@ class TaskHandler {
     }
     const bool nack = verdict.kind == Verdict::Kind::kNack;
     const bool snooze = verdict.kind == Verdict::Kind::kSnooze;
+    if (snooze && done && poster_ && verdict.reason == kPutOffReason) return;
     const bool interrupted = !prints() && settlement.interruption != client::Interruption::kNone;
     if ((done && nack) || interrupted) ++nacked_;
     const auto acked = verdict.kind == Verdict::Kind::kAck && done ? TaskPrinter::Acked::kYes : TaskPrinter::Acked::kNo;
@@ -183,7 +183,7 @@ class TaskHandler {
 
   // Called when the worker has ended with the status `ended`. Returns the exit code. `stopped`: a signal came.
   int Finish(const absl::Status& ended, const client::Worker& worker, bool stopped) {
-    if (outage_.has_value() && outage_->Close() && !stopped) Count(kExitFailed);
+    if (poster_ && poster_->Close() && !stopped) Count(kExitFailed);
     progress_.Clear();
     if (const absl::Status output = printer_.status(); !output.ok()) {
       console_.err << "fila: work: " << output.message()
@@ -231,13 +231,9 @@ class TaskHandler {
   }
 
   Verdict Post(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
-    Verdict verdict = poster_->Post(task, stop);
+    Verdict verdict = poster_->Post(task, stop, worker);
     if (verdict.kind == Verdict::Kind::kAck) return Succeed(task, std::move(verdict.result));
-    if (verdict.kind == Verdict::Kind::kNotBegun) {
-      if (!hurried_ && !stop.stop_requested()) outage_->Begin(verdict.reason, worker);
-      return {.kind = Verdict::Kind::kNotBegun};
-    }
-    return hurried_ ? Hurried() : verdict;
+    return hurried_ && verdict.kind == Verdict::Kind::kNack ? Hurried() : verdict;
   }
 
   Verdict RunCommand(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
@@ -356,7 +352,6 @@ class TaskHandler {
   const bool show_progress_;
   std::optional<Shell> shell_;          // with --exec
   std::unique_ptr<TaskPoster> poster_;  // with --post
-  std::optional<Outage> outage_;        // with --post
   Turns turns_;
   std::mutex stderr_mutex_;  // keeps unprinted tasks out of the messages of Report
   std::atomic<client::Worker*> worker_{nullptr};
@@ -398,8 +393,9 @@ int RunWork(const Common& common, const WorkSettings& settings, Console& console
   StopSignals signals;
   TaskHandler handler(common, settings, console);
   if (const absl::Status opened = handler.Open(); !opened.ok()) {
-    console.err << "fila: " << opened.message() << " (fila work --help)" << std::endl;
-    return kExitWrongUse;
+    const bool wrong_use = absl::IsInvalidArgument(opened);
+    console.err << "fila: " << opened.message() << (wrong_use ? " (fila work --help)" : "") << std::endl;
+    return wrong_use ? kExitWrongUse : kExitFailed;
   }
   client::Client client(OptionsOf(common));
   client::Worker worker(

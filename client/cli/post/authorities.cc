@@ -1,0 +1,70 @@
+#include "client/cli/post/authorities.h"
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
+#include <unistd.h>
+
+#include <array>
+#include <cstdlib>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/cli/post/libcurl.h"
+
+namespace fila::cli {
+namespace {
+
+// Of Debian, Fedora, openSUSE and Alpine. The archive's OpenSSL knows only Debian's place.
+constexpr std::array kAuthorityFiles = {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
+                                        "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"};
+
+void AddSystemAuthorities(X509_STORE* store) {
+  X509_STORE_set_default_paths(store);
+  const bool chosen = std::getenv(X509_get_default_cert_file_env()) != nullptr ||
+                      std::getenv(X509_get_default_cert_dir_env()) != nullptr;
+  if (chosen || access(X509_get_default_cert_file(), R_OK) == 0) return;
+  for (const char* file : kAuthorityFiles) {
+    if (X509_STORE_load_file(store, file) == 1) return;
+  }
+}
+
+// False if there are none.
+bool AddAuthorities(X509_STORE* store, const std::string& pem) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())),
+                                                       &BIO_free);
+  bool added = false;
+  while (X509* const certificate = PEM_read_bio_X509_AUX(text.get(), nullptr, nullptr, nullptr)) {
+    added |= X509_STORE_add_cert(store, certificate) == 1;
+    X509_free(certificate);
+  }
+  return added;
+}
+
+}  // namespace
+
+absl::StatusOr<Authorities> Authorities::Open(const std::string& pem) {
+  const std::string ours = absl::StrCat("OpenSSL/", OPENSSL_VERSION_MAJOR);
+  const char* const theirs = FILA_LOADED(curl_version_info)(CURLVERSION_NOW)->ssl_version;
+  if (theirs == nullptr || !absl::StartsWith(theirs, ours)) {
+    return absl::FailedPreconditionError(absl::StrCat("--post needs libcurl with ", ours, " for HTTPS"));
+  }
+  Authorities authorities;
+  authorities.store_ = {X509_STORE_new(), &X509_STORE_free};
+  X509_STORE* const store = authorities.store_.get();
+  X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);  // as curl does: an intermediate authority is enough
+  if (pem.empty()) AddSystemAuthorities(store);
+  const bool usable = pem.empty() || AddAuthorities(store, pem);
+  ERR_clear_error();
+  if (!usable) return absl::InvalidArgumentError("--post-ca: the file does not contain certificates in PEM format");
+  return authorities;
+}
+
+void Authorities::Apply(void* ssl_context) const {
+  auto* const context = static_cast<SSL_CTX*>(ssl_context);
+  SSL_CTX_set1_verify_cert_store(context, store_.get());
+  // Many servers end a body of unknown length without TLS's close_notify.
+  SSL_CTX_set_options(context, SSL_OP_IGNORE_UNEXPECTED_EOF);
+}
+
+}  // namespace fila::cli

@@ -1,0 +1,31 @@
+// The authorities that HTTPS connections trust. They are read once and shared, because reading the system's takes
+// far longer than a handshake, and libcurl would do it for each connection.
+#ifndef FILA_CLIENT_CLI_POST_AUTHORITIES_H_
+#define FILA_CLIENT_CLI_POST_AUTHORITIES_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+
+struct x509_store_st;
+
+namespace fila::cli {
+
+// Thread-safe.
+class Authorities {
+ public:
+  // Those in `pem` or, if that is empty, the system's. Needs LoadLibcurl. INVALID_ARGUMENT: it has no certificate.
+  // FAILED_PRECONDITION: libcurl does not use our OpenSSL.
+  static absl::StatusOr<Authorities> Open(const std::string& pem);
+
+  // Prepares a connection's SSL_CTX.
+  void Apply(void* ssl_context) const;
+
+ private:
+  std::shared_ptr<x509_store_st> store_;
+};
+
+}  // namespace fila::cli
+
+#endif  // FILA_CLIENT_CLI_POST_AUTHORITIES_H_
