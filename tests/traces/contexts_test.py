@@ -12,6 +12,7 @@ from harness.cluster import Cluster, Refused
 import fila
 import grpc
 from fila.v1 import queue_pb2, queue_pb2_grpc
+from unusual import unusual_contexts
 from upgrading import Upgrading
 
 PARENT = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
@@ -152,6 +153,15 @@ class Command(unittest.TestCase):
         self.assertEqual([task["payload"] for task in tasks],
                          ["|".join(TRACE.values()), f"{PARENT}|unset", "unset|unset"])
         self.assertEqual(list(map(context_of, tasks)), traces)
+
+    def test_any_flags_and_later_versions_pass_unchanged(self):
+        contexts = unusual_contexts(PARENT[3:-3])
+        for context in contexts:
+            self.fila({"TRACEPARENT": context}, "enqueue", "--queue", "flags", "a")
+        count = ("--count", str(len(contexts)))
+        self.fila({}, "work", "--queue", "flags", *count, "--then", "flags-2", "--exec", 'printf %s "$TRACEPARENT"')
+        tasks = cluster.json("work", "--queue", "flags-2", *count)
+        self.assertEqual([(task["payload"], task["traceparent"]) for task in tasks], list(zip(contexts, contexts)))
 
     def test_an_upgrade_breaks_no_script(self):
         lines = [str(number) for number in range(6000)]  # more than are sent ahead

@@ -14,6 +14,7 @@ from harness.cluster import Cluster
 
 import drivers
 import fila
+from unusual import unusual_contexts
 from upgrading import Upgrading
 
 CHOSEN = "0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331"
@@ -67,6 +68,18 @@ class Stories:
         self.assertEqual(attempt.attributes, common | {
             "messaging.operation.name": "process", "messaging.operation.type": "process",
             "messaging.message.body.size": 5, "messaging.fila.attempt": 1})
+
+    def test_any_flags_and_later_versions_have_a_link(self):
+        tasks = [{"id": context, "traceparent": context} for context in unusual_contexts(CHOSEN)]
+        spans = self.play(send(self.queue, *tasks), work(self.queue, len(tasks)))
+        self.assertEqual({span.attributes["messaging.message.id"]: span.links for span in named(spans, "process")},
+                         {task["id"]: {CHOSEN: ""} for task in tasks})
+
+    def test_a_child_obeys_the_sampled_flag_among_any_others(self):
+        tasks = [{"id": context, "traceparent": context} for context in unusual_contexts(CHOSEN)]
+        spans = self.play(send(self.queue, *tasks), work(self.queue, len(tasks)), child=True)
+        self.assertEqual({span.attributes["messaging.message.id"]: span.parent for span in named(spans, "process")},
+                         {task["id"]: CHOSEN for task in tasks if int(task["id"].split("-")[3], 16) % 2})
 
     def test_a_failure_marks_its_attempt_and_a_retry_has_a_new_trace(self):
         spans = self.play(send(self.queue, {"id": "a", "payload": "fail"}, {"id": "b", "payload": "crash"}),

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 
 	"fila.example/fila"
 	"go.opentelemetry.io/otel"
@@ -68,7 +69,7 @@ func (t tracing) process(ctx context.Context, task *fila.Delivery, next func(con
 		attributes("process", task.Queue, attribute.String("messaging.message.id", task.ID),
 			attribute.Int("messaging.message.body.size", len(task.Payload)), attribute.Int("messaging.fila.attempt", task.Attempt)),
 	}
-	sent := propagation.MapCarrier{"traceparent": task.Traceparent, "tracestate": task.Tracestate}
+	sent := propagation.MapCarrier{"traceparent": onlySampled(task.Traceparent), "tracestate": task.Tracestate}
 	producer := trace.SpanContextFromContext(w3c.Extract(context.Background(), sent))
 	if producer.IsValid() {
 		options = append(options, trace.WithLinks(trace.Link{SpanContext: producer}))
@@ -88,6 +89,20 @@ func (t tracing) process(ctx context.Context, task *fila.Delivery, next func(con
 	}()
 	err = next(ctx)
 	return err
+}
+
+// onlySampled clears all flags of a traceparent except "sampled". Before version 1.42, OpenTelemetry drops a context with
+// flags above 02, such as the 03 that Python writes for a sampled trace with a random id.
+func onlySampled(traceparent string) string {
+	const from, to = 53, 55 // the same in every version of the header
+	if len(traceparent) < to {
+		return traceparent
+	}
+	flags, err := strconv.ParseUint(traceparent[from:to], 16, 8)
+	if err != nil {
+		return traceparent
+	}
+	return traceparent[:from] + (trace.TraceFlags(flags) & trace.FlagsSampled).String() + traceparent[to:]
 }
 
 func attributes(operation, queue string, more ...attribute.KeyValue) trace.SpanStartOption {
