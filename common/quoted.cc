@@ -4,6 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "common/escape.h"
 #include "common/names.h"
 
 namespace fila {
@@ -16,7 +17,7 @@ std::string Quoted(absl::string_view text) {
   if (!IsUtf8(quoted))
     std::replace_if(
         quoted.begin(), quoted.end(), [](char c) { return !absl::ascii_isascii(c); }, '?');
-  return quoted;
+  return EscapeLine(quoted);
 }
 
 }  // namespace fila

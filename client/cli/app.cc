@@ -78,8 +78,7 @@ class CommandLine {
   int Execute(Console& console) {
     common_.on_wait = [&console](const std::string& why) {
       // Clear the line first: it may contain a progress bar.
-      console.err << absl::StrCat(console.err_is_terminal ? "\r\033[K" : "", "fila: waiting: ", ForErr(console, why),
-                                  "\n")
+      console.err << absl::StrCat(console.err_is_terminal ? "\r\033[K" : "", "fila: waiting: ", Escape(why), "\n")
                   << std::flush;
     };
     return invocation_.run(common_, console);
@@ -103,7 +102,7 @@ int Run(int argc, const char* const* argv, Console& console) {
   } catch (const CLI::Success& asked) {  // --help, --version
     return line.app().exit(asked, console.out, console.err);
   } catch (const CLI::ParseError& error) {
-    console.err << "fila: " << ForErr(console, DescribeMistake(line.app(), error)) << std::endl;
+    console.err << "fila: " << Escape(DescribeMistake(line.app(), error)) << std::endl;
     return kExitWrongUse;
   }
   const int code = line.Execute(console);

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Gives `fila` and `filad` input as people send it, and far too much of it. Needs a build."""
+"""Gives `fila` and `filad` input as people send it, far too much of it, and text that a terminal would obey."""
 
 import base64
 import json
@@ -167,6 +167,87 @@ class Values(Case):
             self.assertIn(time, self.fila(*create, zone))
         for zone, cause in (("localtime", "each node"), ("/etc/localtime", "each node"), ("/dev/zero", "path")):
             self.refused(cause, "fila", *create, zone)
+
+
+class OthersText(Case):
+    """All output goes to pipes here."""
+
+    NAME = "a\u202a\u202e\u2066\u2069\u2028\u2029b"  # nodes accept no control characters in names
+    TEXT = "c\x1b[2J\x7f\x85\x9b\r\n\t\u202ed"
+    NAME_SHOWN = r"a\xe2\x80\xaa\xe2\x80\xae\xe2\x81\xa6\xe2\x81\xa9\xe2\x80\xa8\xe2\x80\xa9b"
+    TEXT_SHOWN = r"c\x1b[2J\x7f\xc2\x85\xc2\x9b\r\n\t\xe2\x80\xaed"
+
+    def on_queue(self, *arguments):
+        return run("fila", *arguments, "--queue", self.queue)
+
+    def assert_escaped(self, printed, *shown):
+        self.assertNotRegex(printed, "[\0-\t\v-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+        for text in shown:
+            self.assertIn(text, printed)
+
+    def shows(self, arguments, *shown):
+        with self.subTest(arguments):
+            self.assert_escaped("".join(self.on_queue(*arguments)[1:]), *shown)
+
+    def lease(self, name):
+        """Adds a task whose id, group and worker are `name`."""
+        NODES.call(f"queues/{self.queue}/tasks", {"task_id": name, "group": name, "headers": {"note": self.TEXT}})
+        task, = NODES.call(f"queues/{self.queue}/tasks:dequeue", {"worker_id": name, "lease_duration": "600s"})["tasks"]
+        return {"task_id": name, "lease_token": task["lease_token"]}
+
+    def test_is_escaped_in_tables(self):
+        lease = self.lease(self.NAME)
+        NODES.call(f"queues/{self.queue}/tasks", {"payload_text": self.TEXT})
+        self.shows(("task", "list", "--payload"), self.NAME_SHOWN, self.TEXT_SHOWN)
+        for command in ("task", "list"), ("worker", "list"), ("worker", "list", "--tasks"), ("group", "list"):
+            self.shows(command, self.NAME_SHOWN)
+        NODES.call(f"queues/{self.queue}/tasks:nack", {"leases": [lease], "reason": self.TEXT, "reject": True})
+        self.shows(("dlq", "list"), self.NAME_SHOWN, self.TEXT_SHOWN)
+        self.shows(("task", "get", self.NAME), self.NAME_SHOWN, f"note={self.TEXT_SHOWN}", f": {self.TEXT_SHOWN}")
+
+    def test_is_escaped_in_messages(self):
+        nack = {"leases": [self.lease(self.NAME)], "reason": self.TEXT, "reject": True}
+        NODES.call(f"queues/{self.queue}/tasks:nack", nack)
+        again = ("enqueue", "--task-id", self.NAME, "--group", self.NAME, "--header", f"note={self.TEXT}", "--wait")
+        self.shows((*again, "--payload", ""), f"task {self.NAME_SHOWN} was added", f"for good: {self.TEXT_SHOWN}")
+        self.shows(("enqueue", "--file", self.TEXT), self.TEXT_SHOWN)
+        self.shows(("task", "list", f"--{self.NAME}"), self.NAME_SHOWN)
+
+    def test_is_escaped_in_what_a_worker_says(self):
+        task_id = self.NAME + "'\\n"
+        self.on_queue("enqueue", "--task-id", task_id, "--group", self.NAME, "x")
+        self.shows(("work", "--exec", f"echo 'group 0s: {self.NAME}' >$FILA_SNOOZE"),
+                   f"task {self.NAME_SHOWN}", f"group {self.NAME_SHOWN}", f": {self.NAME_SHOWN}\n")
+        self.on_queue("queue", "update", "--max-attempts", "1")
+        own, _, said = self.on_queue("work", "--exec", f"echo '{self.NAME}' >&2; false")[2].partition("\n")
+        self.assertEqual(own, self.NAME)
+        self.assert_escaped(said, f"task {self.NAME_SHOWN}", f": {self.NAME_SHOWN}\n")
+        NODES.shell(said.partition("to bring it back: ")[2])
+        self.assertEqual([(task["task_id"], task["state"]) for task in self.tasks()], [(task_id, "TASK_STATE_READY")])
+
+    def test_is_escaped_in_the_log(self):
+        with Cluster((1,)).guard("secret", caller("ops", "secret", enqueue=["*"], admin=["*"])) as node:
+            node.fila("enqueue", "--task-id", self.NAME, "x")
+            node.fila("group", "pause", "default", self.NAME)
+            node.fila("task", "cancel", "--task-id", self.NAME)
+            self.assert_escaped(node.log(1), f'group="{self.NAME_SHOWN}"', f'task_ids="{self.NAME_SHOWN}"')
+
+    def test_stays_as_it_is_where_it_is_data(self):
+        add = ("enqueue", "--task-id", self.NAME, self.TEXT)
+        self.assertIn(f"ACK task_id={self.NAME} ", self.on_queue(*add)[1])
+        self.assertIn(self.NAME, self.on_queue("task", "list", "--json")[1])
+        self.assertEqual(self.tasks("--payload")[0]["payload"], self.TEXT)
+        self.assertTrue(self.on_queue("task", "get", self.NAME)[1].endswith(f"\n\n{self.TEXT}\n"))
+        self.assertEqual(self.on_queue("work", "--exec", "cat")[1], self.TEXT)
+        self.assertEqual(self.on_queue(*add, "--wait")[1], self.TEXT)
+        self.on_queue("enqueue", self.TEXT)
+        self.assertEqual(self.on_queue("work")[1], f"{self.TEXT}\nack sent\n")
+
+    def test_stays_as_it_is_if_it_is_ordinary(self):
+        ordinary = "ação 漢字 שלום\u200f می\u200cروم 👩\u200d🚀 ❤\ufe0f 1\u202f000 ‧ a\\b"
+        self.lease(ordinary)
+        for command in ("task", "list"), ("group", "list"), ("worker", "list"):
+            self.shows(command, ordinary)
 
 
 if __name__ == "__main__":

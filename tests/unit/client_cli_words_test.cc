@@ -175,7 +175,7 @@ TEST_F(CliWordsTest, TextFromOthersIsEscapedEverywhere) {
   EXPECT_EQ(Lines(OnTerminal({"dlq", "list"}).out).size(), 2u);
   const std::string piped = Fila({"dlq", "list"}).out;
   EXPECT_EQ(Lines(piped).size(), 2u) << "a row is always one line";
-  EXPECT_NE(piped.find(kEvil), std::string::npos);
+  EXPECT_EQ(piped.find('\033'), std::string::npos) << piped;
 }
 
 TEST_F(CliWordsTest, StatusFits80ColumnsAndRespectsNoColor) {

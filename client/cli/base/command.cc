@@ -44,13 +44,12 @@ v1::NewTask ToTask(const TaskFields& fields, std::string payload) {
 
 int Fail(Console& console, const std::string& what, const absl::Status& status, const std::string& advice) {
   const bool unknown = client::OutcomeUnknown(status);
-  const std::string why = status.message().empty()
-                              ? "no reason was given"
-                              : ForErr(console, {status.message().data(), status.message().size()});
-  console.err << "fila: " << what << ": ";
+  const std::string why =
+      status.message().empty() ? "no reason was given" : Escape({status.message().data(), status.message().size()});
+  console.err << "fila: " << Escape(what) << ": ";
   if (unknown) {
-    console.err << "the outcome is unknown; it may have taken effect" << (advice.empty() ? "" : "; ") << advice << " ("
-                << why << ")";
+    console.err << "the outcome is unknown; it may have taken effect" << (advice.empty() ? "" : "; ") << Escape(advice)
+                << " (" << why << ")";
   } else {
     console.err << why;
   }
@@ -74,7 +73,7 @@ absl::StatusOr<std::string> ReadPayload(const std::string& path, Console& consol
 }
 
 int FailToRead(Console& console, const std::string& path, const absl::Status& status) {
-  const std::string name = path == "-" ? "stdin" : ForErr(console, path);
+  const std::string name = path == "-" ? "stdin" : Escape(path);
   if (absl::IsOutOfRange(status)) return Fail(console, name, absl::InvalidArgumentError(status.message()));
   console.err << "fila: cannot read " << name << ": it " << status.message() << std::endl;
   return kExitWrongUse;

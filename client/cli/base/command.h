@@ -116,7 +116,7 @@ std::string RateText(const v1::Rate& rate);
 
 v1::TaskFilter FilterOf(const TasksSettings& settings);
 // The start of a task's payload, for a table.
-std::string PreviewCell(const v1::ListedTask& listed, const Console& console);
+std::string PreviewCell(const v1::ListedTask& listed);
 
 // A task's state, such as "ready".
 std::string StateOf(const v1::Task& task);

@@ -5,46 +5,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
+#include "absl/strings/str_replace.h"
 #include "client/cli/base/command.h"
-#include "common/names.h"
+#include "common/escape.h"
 
 namespace fila::cli {
-namespace {
-
-// The length of the first character in `text`, or 0 if it is not valid UTF-8.
-size_t CharacterLength(std::string_view text) {
-  constexpr size_t kLongest = 4;
-  for (size_t length = 1; length <= std::min(kLongest, text.size()); ++length) {
-    if (IsUtf8(text.substr(0, length))) return length;
-  }
-  return 0;
-}
-
-// Whether this character changes the direction in which a terminal shows the text after it (Unicode Standard Annex 9).
-bool ChangesDirection(std::string_view character) {
-  constexpr std::string_view kEmbeddings = "\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069";
-  return character.size() == 3 && kEmbeddings.find(character) != std::string_view::npos;
-}
-
-std::string EscapedByte(char byte) {
-  switch (byte) {
-    case '\n':
-      return "\\n";
-    case '\r':
-      return "\\r";
-    case '\t':
-      return "\\t";
-    default:
-      return absl::StrFormat("\\x%02x", static_cast<unsigned char>(byte));
-  }
-}
-
-}  // namespace
 
 void IgnoreSigpipe() { signal(SIGPIPE, SIG_IGN); }
 
@@ -58,27 +26,22 @@ absl::Status Write(std::ostream& out, std::string_view text) {
 }
 
 std::string Escape(std::string_view text, Text kind) {
+  const std::string_view kept = kind == Text::kLines ? "\n\t" : "";
   std::string escaped;
-  while (!text.empty()) {
-    const size_t length = CharacterLength(text);
-    const std::string_view character = text.substr(0, std::max<size_t>(length, 1));
-    const bool layout = kind == Text::kLines && (character == "\n" || character == "\t");
-    if (layout || (length > 0 && IsPrintable(character) && !ChangesDirection(character))) {
-      escaped += character;
-    } else {
-      for (const char byte : character) escaped += EscapedByte(byte);
-    }
-    text.remove_prefix(character.size());
+  for (size_t end = 0; (end = text.find_first_of(kept)) != std::string_view::npos; text.remove_prefix(end + 1)) {
+    escaped += EscapeLine(text.substr(0, end));
+    escaped += text[end];
   }
-  return escaped;
+  return escaped + EscapeLine(text);
 }
 
-std::string ForOut(const Console& console, std::string_view text, Text kind) {
-  return console.out_is_terminal ? Escape(text, kind) : std::string(text);
+std::string DataForOut(const Console& console, std::string_view data) {
+  return console.out_is_terminal ? Escape(data, Text::kLines) : std::string(data);
 }
 
-std::string ForErr(const Console& console, std::string_view text, Text kind) {
-  return console.err_is_terminal ? Escape(text, kind) : std::string(text);
+std::string ShellWord(const std::string& text) {
+  if (Escape(text) == text) return absl::StrCat("'", absl::StrReplaceAll(text, {{"'", R"('\'')"}}), "'");
+  return absl::StrCat("$'", Escape(absl::StrReplaceAll(text, {{"'", R"(\')"}, {R"(\)", R"(\\)"}})), "'");
 }
 
 std::streamsize ErrorBuffer::xsputn(const char* bytes, std::streamsize size) {

@@ -25,12 +25,15 @@ absl::Status Write(std::ostream& out, std::string_view text);
 // kLines keeps newlines and tabs. kLine escapes them, because they would break the line.
 enum class Text { kLine, kLines };
 
-// Replaces control characters and invalid UTF-8 in `text` with \n, \x1b and so on.
+// Prepares text from users or nodes for a message; see common/escape.h. Use it for pipes and files too, because their
+// text often ends up on a terminal.
 std::string Escape(std::string_view text, Text kind = Text::kLine);
 
-// Prepares text from users or nodes for stdout or stderr: escaped on a terminal, otherwise unchanged.
-std::string ForOut(const Console& console, std::string_view text, Text kind = Text::kLine);
-std::string ForErr(const Console& console, std::string_view text, Text kind = Text::kLine);
+// Prepares a payload or a result for stdout: escaped on a terminal, otherwise unchanged, because scripts read it.
+std::string DataForOut(const Console& console, std::string_view data);
+
+// Quotes `text` as one word of a command that people can copy. If it needs escapes, the form is $'...'.
+std::string ShellWord(const std::string& text);
 
 // Stderr for several threads. Unbuffered: writes everything at once.
 class ErrorBuffer final : public std::streambuf {

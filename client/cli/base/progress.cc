@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "client/cli/base/output.h"
 
 namespace fila::cli {
 namespace {
@@ -38,6 +39,8 @@ void Progress::Write(std::string_view text) {
   console_.err << text << std::flush;
   in_line_ = text.back() != '\n';
 }
+
+void Progress::Say(std::string_view message) { Write(absl::StrCat("fila: ", Escape(message), "\n")); }
 
 void Progress::Update(uint64_t done, uint64_t failed) {
   std::lock_guard lock(mutex_);

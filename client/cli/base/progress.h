@@ -26,6 +26,8 @@ class Progress {
   void Clear();
   // Writes to stderr, even if it is not a terminal. Hides the bar while the last line of `text` is incomplete.
   void Write(std::string_view text);
+  // Writes "fila: MESSAGE" as one line, escaped. Write is for the output of commands, which must stay as it is.
+  void Say(std::string_view message);
 
  private:
   void ClearLocked();

@@ -4,7 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_format.h"
-#include "absl/strings/str_replace.h"
+#include "common/escape.h"
 #include "common/proto_time.h"
 
 namespace fila::cli {
@@ -26,7 +26,7 @@ size_t Width(const std::string& cell) {
 
 std::string Table(std::vector<std::vector<std::string>> rows, Numbers numbers) {
   for (auto& row : rows) {
-    for (std::string& cell : row) cell = absl::StrReplaceAll(cell, {{"\n", "\\n"}, {"\r", "\\r"}});
+    for (std::string& cell : row) cell = EscapeLine(cell);
   }
   std::vector<size_t> widths;
   for (const auto& row : rows) {

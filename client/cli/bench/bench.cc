@@ -241,7 +241,7 @@ int RunBench(const Common& common, const BenchSettings& settings, Console& conso
   console.out << (common.format == Format::kJson ? ForScripts(settings, figures)
                                                  : ForPeople(settings, figures, results))
               << std::flush;
-  for (const std::string& warning : warnings) console.err << "fila: bench: " << ForErr(console, warning) << std::endl;
+  for (const std::string& warning : warnings) console.err << "fila: bench: " << Escape(warning) << std::endl;
   if (!settings.report.empty()) {
     const BenchReport report{.results = results, .settings = SettingsOf(run, began), .warnings = warnings};
     const absl::Status written = WriteReport(settings.report, ToHtml(report, figures));

@@ -120,7 +120,7 @@ int PrintVerdict(const Common& common, const StopQuestion& question, const StopV
                           {"reason", verdict.reason}})
                 << std::endl;
   } else if (verdict.can_stop) {
-    console.out << "node " << question.node << " can stop: " << ForOut(console, verdict.reason) << std::endl;
+    console.out << "node " << question.node << " can stop: " << Escape(verdict.reason) << std::endl;
   }
   if (verdict.can_stop) return kExitDone;
   return Fail(console, "cluster can-stop",

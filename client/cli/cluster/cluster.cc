@@ -3,6 +3,7 @@
 
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/output.h"
 #include "common/ids.h"
 #include "nlohmann/json.hpp"
 
@@ -40,7 +41,7 @@ int RunVerify(const Common& common, const bool& repair, Console& console) {
                             replica.condition() == v1::REPLICA_CONDITION_REPAIRED);
     if (common.format == Format::kJson) continue;
     console.out << "node " << replica.node_id() << ": " << result
-                << (replica.difference().empty() ? "" : ": " + replica.difference()) << std::endl;
+                << (replica.difference().empty() ? "" : ": " + Escape(replica.difference())) << std::endl;
   }
   return all_same ? kExitDone : kExitFailed;
 }

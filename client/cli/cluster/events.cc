@@ -37,15 +37,14 @@ constexpr auto kRetryAfter = std::chrono::milliseconds(500);
 constexpr auto kFindNodesEvery = std::chrono::seconds(2);
 
 // Such as "lamport=812 node=3 time=2026-11-27T09:18:44.123456Z election_win id=3 epoch=4.3".
-std::string LineOf(const v1::Event& event, Format format, const Console& console) {
+std::string LineOf(const v1::Event& event, Format format) {
   if (format == Format::kJson) return Print(ToJson(event)) + "\n";
   const std::string at =
       event.has_cluster_time()
           ? absl::FormatTime("%Y-%m-%dT%H:%M:%E6SZ", FromProto(event.cluster_time()), absl::UTCTimeZone())
           : "-";
-  return absl::StrCat("lamport=", event.lamport(), " node=", event.node_id(), " time=", at, " ",
-                      ForOut(console, event.name()), event.detail().empty() ? "" : " ", ForOut(console, event.detail()),
-                      "\n");
+  return absl::StrCat("lamport=", event.lamport(), " node=", event.node_id(), " time=", at, " ", Escape(event.name()),
+                      event.detail().empty() ? "" : " ", Escape(event.detail()), "\n");
 }
 
 // A node to get events from.
@@ -82,8 +81,8 @@ absl::Status CheckNode(const Common& common, const NodeAddress& node) {
 }
 
 void Complain(const std::string& name, const absl::Status& why, const std::string& what_now, Console& console) {
-  console.err << "fila: cluster events: " << name << ": "
-              << ForErr(console, {why.message().data(), why.message().size()}) << what_now << std::endl;
+  console.err << "fila: cluster events: " << Escape(name) << ": "
+              << Escape({why.message().data(), why.message().size()}) << what_now << std::endl;
 }
 
 // Reads the past events that a node has kept.
@@ -174,7 +173,7 @@ class Follower {
 
   void Print(const std::string& name, const v1::WatchEventsResponse& response, int from) {
     std::string text;
-    for (int i = from; i < response.events_size(); ++i) text += LineOf(response.events(i), common_.format, console_);
+    for (int i = from; i < response.events_size(); ++i) text += LineOf(response.events(i), common_.format);
     const std::lock_guard output(output_mutex_);
     if (!Write(console_.out, text).ok()) return Stop();  // cli::Run reports the error
     const std::lock_guard lock(mutex_);
@@ -221,12 +220,12 @@ class Follower {
 };
 
 // Sorts events in Lamport's total order: by time, then by node. Events of the same node and time keep their order.
-std::string InOrder(std::vector<v1::Event> events, Format format, const Console& console) {
+std::string InOrder(std::vector<v1::Event> events, Format format) {
   std::stable_sort(events.begin(), events.end(), [](const v1::Event& a, const v1::Event& b) {
     return std::make_pair(a.lamport(), a.node_id()) < std::make_pair(b.lamport(), b.node_id());
   });
   std::string text;
-  for (const v1::Event& event : events) text += LineOf(event, format, console);
+  for (const v1::Event& event : events) text += LineOf(event, format);
   return text;
 }
 
@@ -252,7 +251,7 @@ int RunEvents(const Common& common, const EventsSettings& settings, Console& con
     events.insert(events.end(), recent->begin(), recent->end());
   }
   if (!answered) return Fail(console, "cluster events", failure);
-  const absl::Status written = Write(console.out, InOrder(std::move(events), common.format, console));
+  const absl::Status written = Write(console.out, InOrder(std::move(events), common.format));
   if (!written.ok() || settings.until == EventsSettings::Until::kNow) return kExitDone;  // Run reports write errors
 
   Follower follower(common, settings, client, console, std::move(printed));

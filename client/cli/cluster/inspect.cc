@@ -36,7 +36,7 @@ const char* KindName(EntryKind kind) {
 using Json = nlohmann::ordered_json;
 
 int WrongDirectory(Console& console, const absl::Status& status) {
-  console.err << "fila: inspect: " << ForErr(console, {status.message().data(), status.message().size()}) << std::endl;
+  console.err << "fila: inspect: " << Escape({status.message().data(), status.message().size()}) << std::endl;
   return kExitWrongUse;
 }
 

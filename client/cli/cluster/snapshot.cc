@@ -101,11 +101,10 @@ absl::Status FinishSafely(SavedFile& file, Saved& saved, Console& console) {
   absl::StatusOr<std::string> kept = file.KeepOld();
   if (!kept.ok()) return kept.status();
   saved.kept = *std::move(kept);
-  console.err << ForErr(console,
-                        absl::StrCat(
-                            "fila: warning: ", has,
-                            ", and the new backup may be of another cluster or an older copy. The old file is kept as ",
-                            saved.kept))
+  console.err << Escape(absl::StrCat(
+                     "fila: warning: ", has,
+                     ", and the new backup may be of another cluster or an older copy. The old file is kept as ",
+                     saved.kept))
               << std::endl;
   return file.Finish();
 }

@@ -165,10 +165,10 @@ std::string MajorityAdviceOf(const v1::GetClusterStatusResponse& status) {
 std::string AdviceOf(const v1::GetClusterStatusResponse& status, const Console& console) {
   std::string advice = NonVoterAdviceOf(status);
   for (const std::string& warning : status.warnings()) {
-    absl::StrAppend(&advice, Painter(console).Line("warning: " + ForOut(console, warning), Ink::kYellow), "\n");
+    absl::StrAppend(&advice, Painter(console).Line("warning: " + Escape(warning), Ink::kYellow), "\n");
   }
   if (!status.restore_problem().empty()) {
-    absl::StrAppend(&advice, "node ", status.node_id(), ": ", ForOut(console, status.restore_problem()), "\n");
+    absl::StrAppend(&advice, "node ", status.node_id(), ": ", Escape(status.restore_problem()), "\n");
   }
   return advice + MajorityAdviceOf(status);
 }
@@ -184,13 +184,13 @@ std::string NodesOf(const Seen& seen, const Console& console) {
   for (const v1::Member& member : AllNodes(seen.status)) {
     // Nothing is known about a silent node: it has no role, and its zeros mean nothing.
     const bool heard = member.role() != v1::MEMBER_ROLE_UNSPECIFIED;
-    const std::string address = member.address().empty() ? "-" : ForOut(console, member.address());
+    const std::string address = member.address().empty() ? "-" : member.address();
     rows.push_back({absl::StrCat(member.node_id()), address, RoleOf(member), ReachOf(member),
                     heard ? absl::StrCat(newest - member.committed_index()) : "-", ClockOf(member),
-                    member.version().empty() ? "-" : ForOut(console, member.version())});
+                    member.version().empty() ? "-" : member.version()});
     inks.push_back(InkOf(member));
     if (member.condition().empty()) continue;
-    const std::string condition = absl::StrCat("node ", member.node_id(), ": ", ForOut(console, member.condition()));
+    const std::string condition = absl::StrCat("node ", member.node_id(), ": ", Escape(member.condition()));
     absl::StrAppend(&conditions, painter.Line(condition, Ink::kYellow), "\n");
   }
   return absl::StrCat(painter.Table(std::move(rows), inks), conditions, AdviceOf(seen.status, console));
@@ -303,10 +303,9 @@ std::string Describe(const Seen& seen, const Seen* before, Format format, const 
       absl::StrCat("leader ", leader, "  epoch ", status.epoch().empty() ? "-" : status.epoch(), "  committed index ",
                    status.commit_index(), "  (as node ", status.node_id(), " sees it)");
   const std::string_view why(seen.queues.status().message().data(), seen.queues.status().message().size());
-  return absl::StrCat(
-      Painter(console).Line(heading, status.leader_id() == 0 ? Ink::kRed : Ink::kPlain), "\n", RatesOf(status.rates()),
-      "\n\n", NodesOf(seen, console), "\n",
-      seen.queues.ok() ? QueuesOf(seen, before, console) : absl::StrCat("queues: ", ForOut(console, why), "\n"));
+  return absl::StrCat(Painter(console).Line(heading, status.leader_id() == 0 ? Ink::kRed : Ink::kPlain), "\n",
+                      RatesOf(status.rates()), "\n\n", NodesOf(seen, console), "\n",
+                      seen.queues.ok() ? QueuesOf(seen, before, console) : absl::StrCat("queues: ", Escape(why), "\n"));
 }
 
 // The first `columns` visible characters of a line. Colour codes take no room.

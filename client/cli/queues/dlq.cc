@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
-#include "client/cli/base/output.h"
 #include "client/cli/base/table.h"
 #include "nlohmann/json.hpp"
 
@@ -23,14 +22,14 @@ struct DlqSettings {
 
 constexpr size_t kTasksPerCall = 1000;
 
-std::vector<std::string> Row(const v1::ListedTask& listed, const Console& console) {
+std::vector<std::string> Row(const v1::ListedTask& listed) {
   const v1::Task& task = listed.task();
-  return {ForOut(console, task.task_id()),
+  return {task.task_id(),
           Age(task.age()),
           absl::StrCat(task.attempt()),
-          ForOut(console, task.last_attempt().worker_id()),
-          ForOut(console, HowItEnded(task.last_attempt())),
-          PreviewCell(listed, console)};
+          task.last_attempt().worker_id(),
+          HowItEnded(task.last_attempt()),
+          PreviewCell(listed)};
 }
 
 // Adds up the results of several calls. Only the last call knows how many tasks are still dead.
@@ -111,7 +110,7 @@ int RunDlqList(const Common& common, const DlqSettings& settings, Console& conso
       if (common.format == Format::kJson) {
         console.out << Print(ToJson(listed.task())) << '\n';
       } else {
-        rows.push_back(Row(listed, console));
+        rows.push_back(Row(listed));
       }
     }
     request.set_page_token(page->next_page_token());

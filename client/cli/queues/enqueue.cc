@@ -65,7 +65,7 @@ std::string ReceiptLine(const Common& common, const client::Enqueued& enqueued) 
 // Says what became of the task that a duplicate repeats. Empty if there is nothing to say.
 std::string DuplicateNote(const v1::Receipt& receipt, const TaskFields& fields) {
   const auto note = [&receipt](const char* state) {
-    return absl::StrCat("task ", receipt.task_id(), " was added before and ", state);
+    return absl::StrCat("task ", Escape(receipt.task_id()), " was added before and ", state);
   };
   switch (receipt.first_state()) {
     case v1::FIRST_TASK_STATE_READY:
@@ -255,7 +255,7 @@ class OrderedSender {
       return;
     }
     ++failed_;
-    const std::string name = settings_.files.size() > 1 ? ForErr(console_, settings_.files[first_ - 1])
+    const std::string name = settings_.files.size() > 1                            ? settings_.files[first_ - 1]
                              : settings_.source == EnqueueSettings::Source::kLines ? absl::StrCat("line ", first_)
                                                                                    : absl::StrCat("task ", first_);
     progress_.Clear();
@@ -324,7 +324,7 @@ Ending SendNumbered(OrderedSender& sender, const EnqueueSettings& settings, cons
     if (stopped) return Ending::kStopped;
     const absl::StatusOr<std::string> next = files ? PayloadOf(settings.files[sent], settings.kind, console) : payload;
     if (!next.ok() && !absl::IsOutOfRange(next.status())) {
-      sender.Say(absl::StrCat(ForErr(console, settings.files[sent]), " ", next.status().message()));
+      sender.Say(absl::StrCat(Escape(settings.files[sent]), " ", next.status().message()));
       return Ending::kUnreadable;
     }
     if (stopped) return Ending::kStopped;  // what came from stdin may be cut off
@@ -424,7 +424,7 @@ int SendOne(const Common& common, const EnqueueSettings& settings, std::string p
     const absl::Status written = Write(console.out, ReceiptLine(common, **result) + "\n");
     if (written.ok()) return kExitDone;
     console.err << "fila: enqueue: " << written.message()
-                << "; the task was added: task_id=" << (*result)->receipt.task_id() << std::endl;
+                << "; the task was added: task_id=" << Escape((*result)->receipt.task_id()) << std::endl;
     return kExitFailed;
   }
   const absl::Status status = DescribeForTask(result->status(), payload_bytes);
@@ -443,29 +443,30 @@ absl::StatusOr<v1::WaitTaskResponse> AwaitEnd(const Common& common, v1::WaitTask
     absl::StatusOr<v1::WaitTaskResponse> ended = client.WaitTask(request);
     if (ended.ok() && ended->end() == v1::TASK_END_UNSPECIFIED) continue;
     if (!ended.ok() || ended->replaced_by().empty()) return ended;
-    console.err << "fila: task " << ForErr(console, request.task_id()) << " was replaced by "
-                << ForErr(console, ended->replaced_by()) << "; waiting for that task" << std::endl;
+    console.err << "fila: task " << Escape(request.task_id()) << " was replaced by " << Escape(ended->replaced_by())
+                << "; waiting for that task" << std::endl;
     request.set_task_id(ended->replaced_by());
   }
 }
 
 // Waits until a task has ended, and prints its result. A signal ends only the waiting.
 int AwaitResult(const Common& common, const EnqueueSettings& settings, Console& console) {
+  const std::string id = Escape(settings.task_id);
   StopSignals signals;
   signals.OnStop([&] {
-    console.err << "fila: task " << settings.task_id << " goes on; to wait for it again, repeat this with --task-id "
-                << settings.task_id << std::endl;
+    console.err << "fila: task " << id << " goes on; to wait for it again, repeat this with --task-id " << id
+                << std::endl;
     std::_Exit(kExitStopped);
   });
   if (console.err_is_terminal) {
-    console.err << "fila: waiting for task " << settings.task_id << "; Ctrl-C stops only the waiting" << std::endl;
+    console.err << "fila: waiting for task " << id << "; Ctrl-C stops only the waiting" << std::endl;
   }
   v1::WaitTaskRequest request;
   request.set_queue(settings.queue);
   request.set_task_id(settings.task_id);
   *request.mutable_wait() = ToProto(kWaitAtATime);
   const absl::StatusOr<v1::WaitTaskResponse> ended = AwaitEnd(common, request, console);
-  const std::string name = absl::StrCat("task ", ForErr(console, request.task_id()));
+  const std::string name = absl::StrCat("task ", Escape(request.task_id()));
   if (!ended.ok()) return Fail(console, absl::StrCat(name, " was added, but its end is unknown"), ended.status());
   if (common.format == Format::kJson) {
     nlohmann::ordered_json json = ToJson(*ended);
@@ -475,18 +476,18 @@ int AwaitResult(const Common& common, const EnqueueSettings& settings, Console& 
   if (ended->end() == v1::TASK_END_DONE) {
     if (!ended->result_problem().empty()) {
       console.err << "fila: " << name
-                  << " is done, but its result is missing or incomplete: " << ForErr(console, ended->result_problem())
+                  << " is done, but its result is missing or incomplete: " << Escape(ended->result_problem())
                   << std::endl;
     }
     if (common.format == Format::kJson) return kExitDone;
-    const absl::Status written = Write(console.out, ForOut(console, ended->result(), Text::kLines));
+    const absl::Status written = Write(console.out, DataForOut(console, ended->result()));
     if (written.ok()) return kExitDone;
     console.err << "fila: enqueue: " << written.message() << "; " << name << " is done" << std::endl;
     return kExitFailed;
   }
   const bool dead = ended->end() == v1::TASK_END_DEAD;
   console.err << "fila: " << name << (dead ? " failed for good" : " was cancelled")
-              << (ended->reason().empty() ? "" : ": ") << ForErr(console, ended->reason()) << std::endl;
+              << (ended->reason().empty() ? "" : ": ") << Escape(ended->reason()) << std::endl;
   return kExitFailed;
 }
 

@@ -4,7 +4,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/base/options.h"
-#include "client/cli/base/output.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/task.h"
@@ -54,7 +53,7 @@ int RunGroupList(const Common& common, const GroupArguments& arguments, Console&
       {"group", "tasks", "ready", "in progress", "own rate", "own max leased", "held by"}};
   for (const v1::GroupSummary& group : listed->groups()) {
     if (common.format == Format::kJson) console.out << Print(ToJson(group)) << '\n';
-    rows.push_back({ForOut(console, group.group()), absl::StrCat(group.tasks()), absl::StrCat(group.ready()),
+    rows.push_back({group.group(), absl::StrCat(group.tasks()), absl::StrCat(group.ready()),
                     absl::StrCat(group.in_progress()), OwnRate(group.settings(), "-"), OwnLimit(group.settings(), "-"),
                     HoldsOf(group)});
   }

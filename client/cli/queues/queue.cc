@@ -4,7 +4,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
-#include "client/cli/base/output.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/task.h"
 #include "common/proto_time.h"
@@ -66,10 +65,10 @@ int RunQueueList(const Common& common, Console& console) {
 }
 
 // Empty if nothing holds the oldest task back.
-std::string OldestTable(const v1::GetQueueStatsResponse& stats, Console& console) {
-  std::vector<std::vector<std::string>> rows = WaitRows(stats.waits_for(), console);
+std::string OldestTable(const v1::GetQueueStatsResponse& stats) {
+  std::vector<std::vector<std::string>> rows = WaitRows(stats.waits_for());
   if (rows.empty()) return "";
-  const std::string id = stats.oldest_task_id().empty() ? "-" : ForOut(console, stats.oldest_task_id());
+  const std::string id = stats.oldest_task_id().empty() ? "-" : stats.oldest_task_id();
   rows.insert(rows.begin(), {"oldest task", id});
   return Table(rows, Numbers::kLeft) + "\n";
 }
@@ -84,7 +83,7 @@ int RunQueueStats(const Common& common, const std::string& queue, Console& conso
     console.out << Print(ToJson(*stats)) << std::endl;
   } else {
     console.out << Table({Headings(), Row(*stats)}) << "with " << stats->bytes() << " bytes of payloads and headers\n\n"
-                << OldestTable(*stats, console) << SettingsTable(stats->settings()) << std::flush;
+                << OldestTable(*stats) << SettingsTable(stats->settings()) << std::flush;
   }
   return kExitDone;
 }

@@ -3,7 +3,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/options.h"
-#include "client/cli/base/output.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
 #include "common/proto_time.h"
@@ -39,14 +38,14 @@ std::string TimesOf(const v1::Schedule& schedule) {
   return absl::StrCat(schedule.cron(), schedule.time_zone().empty() ? "" : " ", schedule.time_zone());
 }
 
-std::vector<std::string> Row(const v1::ListedSchedule& listed, const Console& console) {
+std::vector<std::string> Row(const v1::ListedSchedule& listed) {
   const v1::Schedule& schedule = listed.schedule();
   return {schedule.name(),
-          ForOut(console, TimesOf(schedule)),
+          TimesOf(schedule),
           schedule.queue(),
           listed.paused() ? "paused" : TimeOf(listed.next_time()),
           absl::StrCat(listed.tasks(), listed.skipped() == 0 ? "" : absl::StrCat(" (", listed.skipped(), " skipped)")),
-          listed.problem().empty() ? "-" : ForOut(console, listed.problem())};
+          listed.problem().empty() ? "-" : listed.problem()};
 }
 
 template <typename Request>
@@ -91,7 +90,7 @@ int RunScheduleList(const Common& common, Console& console) {
     if (!page.ok()) return Fail(console, "schedule list", page.status());
     for (const v1::ListedSchedule& schedule : page->schedules()) {
       if (common.format == Format::kJson) console.out << Print(ToJson(schedule)) << '\n';
-      rows.push_back(Row(schedule, console));
+      rows.push_back(Row(schedule));
     }
     request.set_page_token(page->next_page_token());
   } while (!request.page_token().empty());

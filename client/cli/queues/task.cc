@@ -29,32 +29,32 @@ std::string Shown(const google::protobuf::Timestamp& time) {
 
 void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   const v1::Task& task = got.task();
-  std::vector<std::vector<std::string>> facts = {{"task", ForOut(console, task.task_id())}, {"queue", task.queue()}};
+  std::vector<std::vector<std::string>> facts = {{"task", task.task_id()}, {"queue", task.queue()}};
   facts.push_back({"state", StateOf(task)});
   facts.push_back({"attempts", absl::StrCat(task.attempt())});
   facts.push_back({"enqueued", Shown(task.enqueue_time())});
   if (task.priority() > 0) facts.push_back({"priority", absl::StrCat(task.priority())});
-  if (!task.group().empty()) facts.push_back({"group", ForOut(console, task.group())});
+  if (!task.group().empty()) facts.push_back({"group", task.group()});
   if (!task.set().empty()) facts.push_back({"set", task.set()});
-  if (!task.replace_key().empty()) facts.push_back({"replace key", ForOut(console, task.replace_key())});
-  if (!task.replaced_by().empty()) facts.push_back({"replaced by", ForOut(console, task.replaced_by())});
+  if (!task.replace_key().empty()) facts.push_back({"replace key", task.replace_key()});
+  if (!task.replaced_by().empty()) facts.push_back({"replaced by", task.replaced_by()});
   if (task.snoozes() > 0) facts.push_back({"snoozes", absl::StrCat(task.snoozes())});
-  if (!task.snooze_reason().empty()) facts.push_back({"last snooze", ForOut(console, task.snooze_reason())});
+  if (!task.snooze_reason().empty()) facts.push_back({"last snooze", task.snooze_reason()});
   if (task.has_expire_time()) facts.push_back({"expires", Shown(task.expire_time())});
   if (task.has_time_limit()) facts.push_back({"time limit", absl::FormatDuration(FromProto(task.time_limit()))});
-  if (!got.result_problem().empty()) facts.push_back({"result", ForOut(console, got.result_problem())});
+  if (!got.result_problem().empty()) facts.push_back({"result", got.result_problem()});
   if (task.has_age()) facts.push_back({"age", Age(task.age())});
   for (const auto& [name, value] : got.headers()) {
-    facts.push_back({"header", ForOut(console, absl::StrCat(name, "=", value))});
+    facts.push_back({"header", absl::StrCat(name, "=", value)});
   }
-  if (!got.traceparent().empty()) facts.push_back({"traceparent", ForOut(console, got.traceparent())});
-  if (!got.tracestate().empty()) facts.push_back({"tracestate", ForOut(console, got.tracestate())});
-  if (!task.worker_id().empty()) facts.push_back({"worker", ForOut(console, task.worker_id())});
-  if (task.has_progress()) facts.push_back({"progress", ForOut(console, ProgressOf(task.progress()))});
+  if (!got.traceparent().empty()) facts.push_back({"traceparent", got.traceparent()});
+  if (!got.tracestate().empty()) facts.push_back({"tracestate", got.tracestate()});
+  if (!task.worker_id().empty()) facts.push_back({"worker", task.worker_id()});
+  if (task.has_progress()) facts.push_back({"progress", ProgressOf(task.progress())});
   if (task.has_due_time()) {
     facts.push_back({task.state() == v1::TASK_STATE_LEASED ? "leased until" : "ready at", Shown(task.due_time())});
   }
-  for (auto& row : WaitRows(task.waits_for(), console)) facts.push_back(std::move(row));
+  for (auto& row : WaitRows(task.waits_for())) facts.push_back(std::move(row));
   console.out << Table(facts, Numbers::kLeft);
   if (!got.attempts().empty()) {
     std::vector<std::vector<std::string>> rows = {{"attempt", "worker", "leased", "took", "end"}};
@@ -62,17 +62,15 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
     if (reported) rows[0].emplace_back("last progress");
     for (const v1::Attempt& attempt : got.attempts()) {
       const absl::Duration took = FromProto(attempt.end_time()) - FromProto(attempt.lease_time());
-      rows.push_back({absl::StrCat(attempt.attempt()), ForOut(console, attempt.worker_id()),
-                      Shown(attempt.lease_time()), absl::FormatDuration(absl::Trunc(took, absl::Milliseconds(1))),
-                      ForOut(console, HowItEnded(attempt))});
-      if (reported)
-        rows.back().push_back(attempt.has_progress() ? ForOut(console, ProgressOf(attempt.progress())) : "-");
+      rows.push_back({absl::StrCat(attempt.attempt()), attempt.worker_id(), Shown(attempt.lease_time()),
+                      absl::FormatDuration(absl::Trunc(took, absl::Milliseconds(1))), HowItEnded(attempt)});
+      if (reported) rows.back().push_back(attempt.has_progress() ? ProgressOf(attempt.progress()) : "-");
     }
     console.out << '\n' << Table(rows);
   }
   const bool ended = task.state() == v1::TASK_STATE_ACKED || task.state() == v1::TASK_STATE_CANCELLED;
   const std::string& text = ended ? got.result() : got.payload();
-  if (!ended || !text.empty()) console.out << '\n' << ForOut(console, text, Text::kLines) << '\n';
+  if (!ended || !text.empty()) console.out << '\n' << DataForOut(console, text) << '\n';
 }
 
 int RunTaskGet(const Common& common, const TaskSettings& settings, Console& console) {
@@ -111,11 +109,10 @@ std::string WaitLabel(const v1::WaitReason& reason) {
   return kind;
 }
 
-std::vector<std::vector<std::string>> WaitRows(const google::protobuf::RepeatedPtrField<v1::WaitReason>& reasons,
-                                               Console& console) {
+std::vector<std::vector<std::string>> WaitRows(const google::protobuf::RepeatedPtrField<v1::WaitReason>& reasons) {
   std::vector<std::vector<std::string>> rows;
   for (const v1::WaitReason& reason : reasons) {
-    rows.push_back({"waits for", absl::StrCat(WaitLabel(reason), ": ", ForOut(console, reason.text()))});
+    rows.push_back({"waits for", absl::StrCat(WaitLabel(reason), ": ", reason.text())});
   }
   return rows;
 }

@@ -14,8 +14,7 @@ namespace fila::cli {
 std::string WaitLabel(const v1::WaitReason& reason);
 
 // One row of a table for each reason.
-std::vector<std::vector<std::string>> WaitRows(const google::protobuf::RepeatedPtrField<v1::WaitReason>& reasons,
-                                               Console& console);
+std::vector<std::vector<std::string>> WaitRows(const google::protobuf::RepeatedPtrField<v1::WaitReason>& reasons);
 
 }  // namespace fila::cli
 

@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
-#include "client/cli/base/output.h"
 #include "client/cli/base/table.h"
 #include "common/cut_text.h"
 #include "common/proto_time.h"
@@ -26,17 +25,16 @@ std::string Beginning(const std::string& text, uint64_t bytes) {
   return shown.size() < bytes ? shown + "..." : shown;
 }
 
-std::vector<std::string> Row(const v1::ListedTask& listed, const TasksSettings& settings, const Console& console) {
+std::vector<std::string> Row(const v1::ListedTask& listed, const TasksSettings& settings) {
   const v1::Task& task = listed.task();
-  std::vector<std::string> row = {ForOut(console, task.task_id()), StateOf(task), Age(task.age()),
-                                  absl::StrCat(task.attempt()),
-                                  task.worker_id().empty() ? "-" : ForOut(console, task.worker_id())};
-  if (settings.with_payload) row.push_back(ForOut(console, Beginning(listed.payload(), listed.payload().size())));
+  std::vector<std::string> row = {task.task_id(), StateOf(task), Age(task.age()), absl::StrCat(task.attempt()),
+                                  task.worker_id().empty() ? "-" : task.worker_id()};
+  if (settings.with_payload) row.push_back(Beginning(listed.payload(), listed.payload().size()));
   row.push_back(task.set().empty() ? "-" : task.set());
-  row.push_back(task.has_progress() ? ForOut(console, ProgressOf(task.progress())) : "-");
-  row.push_back(PreviewCell(listed, console));
+  row.push_back(task.has_progress() ? ProgressOf(task.progress()) : "-");
+  row.push_back(PreviewCell(listed));
   row.push_back(task.snoozes() == 0 ? "-" : absl::StrCat(task.snoozes()));
-  row.push_back(task.replace_key().empty() ? "-" : ForOut(console, task.replace_key()));
+  row.push_back(task.replace_key().empty() ? "-" : task.replace_key());
   return row;
 }
 
@@ -103,7 +101,7 @@ int RunTaskList(const Common& common, const TasksSettings& settings, Console& co
       if (common.format == Format::kJson) {
         console.out << Print(JsonOf(listed, settings)) << '\n';
       } else {
-        rows.push_back(Row(listed, settings, console));
+        rows.push_back(Row(listed, settings));
       }
     }
     left -= static_cast<uint64_t>(page->tasks_size());
@@ -136,11 +134,11 @@ int RunTaskRun(const Common& common, const TasksSettings& settings, Console& con
 
 }  // namespace
 
-std::string PreviewCell(const v1::ListedTask& listed, const Console& console) {
+std::string PreviewCell(const v1::ListedTask& listed) {
   const v1::PayloadPreview& preview = listed.preview();
   if (preview.payload_bytes() == 0) return "-";
   if (preview.text().empty()) return absl::StrCat("(", preview.payload_bytes(), " B, not text)");
-  return ForOut(console, Beginning(preview.text(), preview.payload_bytes()));
+  return Beginning(preview.text(), preview.payload_bytes());
 }
 
 v1::TaskFilter FilterOf(const TasksSettings& settings) {

@@ -6,7 +6,6 @@
 #include "absl/strings/str_join.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
-#include "client/cli/base/output.h"
 #include "client/cli/base/table.h"
 #include "common/cut_text.h"
 #include "nlohmann/json.hpp"
@@ -25,15 +24,15 @@ struct WorkerListSettings {
   enum class Show { kWorkers, kTasks } show = Show::kWorkers;
 };
 
-std::string WorkerCell(const Console& console, std::string_view text) {
+std::string WorkerCell(std::string_view text) {
   if (text.empty()) return "-";
   const std::string_view start = CutText(text, kWorkerCellBytesMax);
-  return ForOut(console, start) + (start.size() < text.size() ? "..." : "");
+  return std::string(start) + (start.size() < text.size() ? "..." : "");
 }
 
 // Ids are never cut: other commands take them.
-std::string WorkerName(const Console& console, const v1::WorkerSummary& worker) {
-  return worker.worker_id().empty() ? "(no id)" : ForOut(console, worker.worker_id());
+std::string WorkerName(const v1::WorkerSummary& worker) {
+  return worker.worker_id().empty() ? "(no id)" : worker.worker_id();
 }
 
 std::string QueuesCell(const v1::WorkerSummary& worker) {
@@ -47,20 +46,19 @@ std::string HeardCell(const v1::WorkerSummary& worker) {
   return worker.has_last_heard() ? Age(worker.last_heard()) + " ago" : "-";
 }
 
-std::string ProgressCell(const Console& console, const v1::HeldTask& held) {
-  return held.has_progress() ? WorkerCell(console, ProgressOf(held.progress())) : "-";
+std::string ProgressCell(const v1::HeldTask& held) {
+  return held.has_progress() ? WorkerCell(ProgressOf(held.progress())) : "-";
 }
 
-void AddWorkerRow(const Console& console, const v1::WorkerSummary& worker, WorkerRows* rows) {
-  rows->push_back(
-      {WorkerName(console, worker), WorkerCell(console, worker.host().empty() ? worker.address() : worker.host()),
-       WorkerCell(console, worker.library()), QueuesCell(worker), absl::StrCat(worker.leased()), HeardCell(worker)});
+void AddWorkerRow(const v1::WorkerSummary& worker, WorkerRows* rows) {
+  rows->push_back({WorkerName(worker), WorkerCell(worker.host().empty() ? worker.address() : worker.host()),
+                   WorkerCell(worker.library()), QueuesCell(worker), absl::StrCat(worker.leased()), HeardCell(worker)});
 }
 
-void AddTaskRows(const Console& console, const v1::WorkerSummary& worker, WorkerRows* rows) {
+void AddTaskRows(const v1::WorkerSummary& worker, WorkerRows* rows) {
   for (const v1::HeldTask& task : worker.tasks()) {
-    rows->push_back({WorkerName(console, worker), task.queue(), ForOut(console, task.task_id()),
-                     absl::StrCat(task.attempt()), Age(task.held_for()), ProgressCell(console, task)});
+    rows->push_back({WorkerName(worker), task.queue(), task.task_id(), absl::StrCat(task.attempt()),
+                     Age(task.held_for()), ProgressCell(task)});
   }
 }
 
@@ -106,7 +104,7 @@ int RunWorkerList(const Common& common, const WorkerListSettings& settings, Cons
     if (!page.ok()) return Fail(console, "worker list", page.status());
     for (const v1::WorkerSummary& worker : page->workers()) {
       if (common.format == Format::kJson) console.out << Print(ToJson(worker)) << '\n';
-      (tasks ? AddTaskRows : AddWorkerRow)(console, worker, &rows);
+      (tasks ? AddTaskRows : AddWorkerRow)(worker, &rows);
       totals.Add(worker);
     }
     if (missing.empty()) missing = absl::StrJoin(page->missing_nodes(), ", node ");

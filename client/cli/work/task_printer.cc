@@ -50,7 +50,7 @@ absl::Status TaskPrinter::status() const {
 }
 
 std::string TaskPrinter::Beginning(const v1::LeasedTask& task) const {
-  if (format_ == Format::kPeople) return ForOut(console_, task.payload(), Text::kLines) + "\n";
+  if (format_ == Format::kPeople) return DataForOut(console_, task.payload()) + "\n";
   std::string text = TaskJson(task);
   text.pop_back();  // the closing '}'
   text += R"(,"acked":)";
