@@ -1,15 +1,18 @@
 #!/usr/bin/env bash
 # A cluster on this machine: builds, starts the nodes, waits for a leader. `./run-local.sh --help` has the options.
-# The release archive has this script too, beside programs that need no build.
+# The release archive and the Debian package have this script too, beside programs that need no build.
 set -u
 # Real paths all through: /proc names a process's program and a node's data by them.
 top=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 filad=$top/build/release/bin/filad
 fila=$top/build/release/bin/fila
 data_dir=$top/data build=yes
+readonly state_dir=${XDG_STATE_HOME:-${HOME:-}/.local/state}/fila
 if [[ ! -e $top/CMakeLists.txt && -e $top/bin/filad ]]; then
   filad=$top/bin/filad fila=$top/bin/fila build=no
-  [[ -w $top || -w $data_dir ]] || data_dir=${XDG_STATE_HOME:-${HOME:-}/.local/state}/fila
+  [[ -w $top || -w $data_dir ]] || data_dir=$state_dir
+elif [[ ! -e $top/CMakeLists.txt && $top == */share/doc/fila ]]; then
+  filad=${top%/share/doc/fila}/bin/filad fila=${top%/share/doc/fila}/bin/fila build=no data_dir=$state_dir
 fi
 readonly nodes_max=9 stop_seconds_max=10 leader_seconds_max=60
 
@@ -19,14 +22,14 @@ usage: ./run-local.sh [--nodes 3] [--base-port 50051] [--data-dir data] [--detac
                       [-- NODE FLAGS]
 
 Installs missing packages with apt, builds filad and fila, starts the nodes, waits for a leader, and prints the addresses.
-ENTER or Ctrl-C stops the nodes. In the release archive, it installs and builds nothing.
+ENTER or Ctrl-C stops the nodes. In the release archive and the Debian package, it installs and builds nothing.
 
   --nodes N        number of nodes: 1, 3, 5, 7 or 9 (default: as many as last time, or 3). To change it, see below
   --base-port P    node 1 listens on port P of 127.0.0.1 (default 50051), node 2 on the next, and so on. Legacy JSON
                    clients use ports from 8000, and HTTP from 8080; another P shifts them by the same amount, or turns
                    them off if that is no valid port
   --data-dir DIR   node i keeps its data in DIR/i, its log in DIR/i.log, its process id in DIR/i.pid (default data;
-                   in an archive that you can't write to, ~/.local/state/fila)
+                   in the Debian package, or an archive that you can't write to, ~/.local/state/fila)
   --detach         leave the nodes running; if some run already, start only the others
   --no-build       use the programs in build/release as they are
   --stop           stop the nodes of DIR

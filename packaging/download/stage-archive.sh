@@ -41,4 +41,6 @@ bundle_libraries "${bundled[@]}"
 tar -C /usr/share -c --exclude=zoneinfo/{localtime,posix,right} zoneinfo | tar -C "$root/share/fila" -x
 /usr/bin/python3 -m zipfile --extract "$wheel" "$root/python"
 cp run-local.sh LICENSE "$root"
+# So that the manual's commands work at the top of the archive, as they do at the top of a clone.
+ln -s share/doc/fila/{docker,examples,scripts} "$root"
 packaging/download/collect-licenses.sh "$root/licenses" "${bundled[@]}" /usr/share/zoneinfo/tzdata.zi

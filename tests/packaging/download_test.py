@@ -25,7 +25,9 @@ SECONDS_MAX = 900
 WORK = tempfile.TemporaryDirectory(prefix="fila-download-")
 DOWNLOAD = pathlib.Path(WORK.name, "the download")
 UNPACKED = pathlib.Path(WORK.name, "unpacked")
+INSTALLED = pathlib.Path(WORK.name, "the package")
 PKI = pathlib.Path(WORK.name, "pki")
+MANUALS = (UNPACKED / "share/doc/fila", INSTALLED / "usr/share/doc/fila")
 
 
 def attempt(*command, **options):
@@ -54,6 +56,7 @@ def setUpModule():
     run(MAKE_RELEASE, "--programs", PROGRAMS, "--output", DOWNLOAD, umask=0o077)
     UNPACKED.mkdir()
     run("tar", "-C", UNPACKED, "--strip-components=1", "-xpzf", downloaded("*.tar.gz"))
+    run("dpkg-deb", "--extract", downloaded("*.deb"), INSTALLED)
     for arguments in ("ca", PKI), ("node", PKI, "1", "127.0.0.1"):
         run(TOP / "scripts/make-certificates.sh", *arguments)
     run("chmod", "-R", "a+rX", PKI, UNPACKED.parent)
@@ -94,6 +97,47 @@ class Folder(unittest.TestCase):
             done = attempt(MAKE_RELEASE, "--programs", programs, "--output", output)
             self.assertIn(error, done.stdout)
             self.assertEqual((done.returncode, os.listdir(old)), (2, ["filad"]))
+
+
+class Scripts(unittest.TestCase):
+    """Those that the manual names, in the archive and in the package."""
+
+    # These compile Fila, test it, or change its source.
+    NEED_A_CLONE = re.compile(r"demo.sh|run-tests.sh|tests/.*|.*/test.sh|scripts/(lint|make-(?!certificates)\w+)\..*")
+
+    def named_in(self, manual):
+        text = "".join(page.read_text() for page in manual.rglob("*.md"))
+        paths = {re.sub(r"^(\.\.?/)+", "", path) for path in re.findall(r"[\w./-]+\.(?:sh|py)\b", text)}
+        scripts = {path for path in paths if os.access(TOP / path, os.X_OK) and not self.NEED_A_CLONE.fullmatch(path)}
+        self.assertLess({"run-local.sh", "scripts/make-certificates.sh", "docker/kubernetes/roll-out.sh"}, scripts)
+        return sorted(scripts)
+
+    def test_are_there_and_everybody_can_run_them(self):
+        for folder in UNPACKED, *MANUALS:
+            for script in self.named_in(folder):
+                with self.subTest(folder / script):
+                    self.assertEqual((folder / script).read_bytes(), (TOP / script).read_bytes())
+                    self.assertEqual((folder / script).stat().st_mode & 0o777, 0o755)
+
+    def test_find_the_files_that_they_source(self):
+        for folder in UNPACKED, *MANUALS:
+            for script in (script for script in self.named_in(folder) if script.endswith(".sh")):
+                with self.subTest(folder / script):
+                    printed = run(folder / script, "--help", cwd=WORK.name)
+                    self.assertIn("usage: ", printed)
+                    self.assertNotIn("No such file", printed)
+
+    def test_are_executable_in_the_package_itself(self):
+        listed = run("dpkg-deb", "--contents", downloaded("*.deb"))
+        for script in self.named_in(MANUALS[1]):
+            self.assertRegex(listed, rf"(?m)^-rwxr-xr-x .*/doc/fila/{re.escape(script)}$")
+
+    def test_make_the_certificates_with_which_the_security_guide_begins(self):
+        for folder, manual in zip((UNPACKED, MANUALS[1]), MANUALS):
+            commands = re.search(r"^```bash\n(.*?)^```", (manual / "docs/SECURITY.md").read_text(), re.M | re.S)[1]
+            pki = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+            run("bash", "-ec", commands.replace(" pki", f" {pki}"), cwd=folder)
+            run("openssl", "verify", "-CAfile", pki / "ca.pem", pki / "node-3.pem", pki / "client-ops.pem")
 
 
 class Licenses(unittest.TestCase):
@@ -203,6 +247,13 @@ class BareSystem:
             mv ~/before ~/after; cd ~/after; ./run-local.sh --stop
             ./run-local.sh --nodes 1 --detach; bin/fila work --count 1""")
         self.assertRegex(printed, r"(?s)stopped 1 node.*data /tmp/after/data/1.*\nkept\n")
+
+    def test_starts_nodes_from_the_folder_of_the_manual(self):
+        """That is the only place where the Debian package has the script."""
+        printed = self.shell("""
+            cp -r . ~/copy; cd ~/copy/share/doc/fila
+            ./run-local.sh --nodes 1 --detach; ./run-local.sh --clean""")
+        self.assertRegex(printed, r"(?s)data /tmp/.local/state/fila/1.*stopped 1 node")
 
     def test_has_time_zones(self):
         printed = self.shell("""
