@@ -5,6 +5,7 @@
 # usage: stage-archive.sh DEB WHEEL NEW_DIRECTORY
 set -euo pipefail
 readonly deb=$1 wheel=$2 root=$3
+readonly curl=libcurl.so.4  # fila loads it with dlopen, and only for work --post
 
 unpack_package() {
   local package=$root/package
@@ -17,15 +18,22 @@ unpack_package() {
   rm -r "$package"
 }
 
+# Like ldd. The loader looks for a preloaded library in the same places as for dlopen.
+trace_loading() {
+  env -u LD_LIBRARY_PATH -u LD_PRELOAD LD_TRACE_LOADED_OBJECTS=1 "$root/bin/filad"
+  env -u LD_LIBRARY_PATH LD_PRELOAD=$curl LD_TRACE_LOADED_OBJECTS=1 "$root/bin/fila"
+}
+
 # Prints the libraries that the programs load, except glibc's: those must match the system's loader and name services.
 libraries() {
-  env -u LD_LIBRARY_PATH -u LD_PRELOAD ldd "$root"/bin/* | sed -n 's/^\t.* => \(\/.*\) (0x.*/\1/p' | sort -u |
+  trace_loading | sed -n 's/^\t.* => \(\/.*\) (0x.*/\1/p' | sort -u |
     awk -F / 'NR == FNR { glibc[$NF]; next } !($NF in glibc)' <(dpkg-query --listfiles "libc6:$(dpkg --print-architecture)") -
 }
 
 bundle_libraries() {
   local outside
   install -D -m 644 -t "$root/lib" "$@"
+  [[ -e $root/lib/$curl ]] || { echo "stage-archive.sh: this system lacks $curl; install libcurl4" >&2; return 1; }
   # Unlike RUNPATH, RPATH also applies to what the libraries load, so they stay unchanged, and it beats LD_LIBRARY_PATH.
   # shellcheck disable=SC2016  # the loader expands it
   patchelf --force-rpath --set-rpath '$ORIGIN/../lib' "$root"/bin/*

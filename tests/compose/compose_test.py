@@ -79,6 +79,16 @@ def image_contains_only_what_nodes_need(cluster):
     check(tools == "", f"the image contains no build tools: {tools}")
 
 
+def image_posts_tasks(cluster):
+    """The endpoint is the API of a node in the same container, where the payload adds another task."""
+    printed = docker("run", "--rm", "--init", "--network=none", "--entrypoint", "sh", cluster.images.now, "-ec", """
+        filad --host 127.0.0.1 &
+        fila enqueue '{"payload_text": "posted"}'
+        fila work --post http://127.0.0.1:8080/v1/queues/next/tasks
+        fila work --queue next""")
+    check("\nposted\n" in printed, f"the posted task arrives: {printed}")
+
+
 def nodes_start_together_and_serve(cluster):
     cluster.compose("up", "-d", "--no-build", seconds=3 * PATIENCE_SECONDS)
     wait_until("the service that waits for the cluster ends with 0",
@@ -307,10 +317,10 @@ def nothing_is_left_behind(cluster):
     check(cluster.leftovers() == "", f"containers, volumes and networks are gone: {cluster.leftovers()}")
 
 
-TESTS = (image_contains_only_what_nodes_need, nodes_start_together_and_serve, clients_are_served_wherever_they_are,
-         legacy_clients_on_this_machine_are_served, nothing_is_lost_or_leased_twice_under_faults,
-         lease_from_before_a_pause_is_stale, rolling_restart_fails_no_call,
-         rolling_restart_stops_at_a_node_that_does_not_start, nodes_stop_in_time_and_come_back,
+TESTS = (image_contains_only_what_nodes_need, image_posts_tasks, nodes_start_together_and_serve,
+         clients_are_served_wherever_they_are, legacy_clients_on_this_machine_are_served,
+         nothing_is_lost_or_leased_twice_under_faults, lease_from_before_a_pause_is_stale,
+         rolling_restart_fails_no_call, rolling_restart_stops_at_a_node_that_does_not_start, nodes_stop_in_time_and_come_back,
          lost_node_is_replaced, legacy_clients_at_loopback_are_served_on_the_host_network, nothing_is_left_behind)
 
 

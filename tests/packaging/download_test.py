@@ -22,6 +22,7 @@ from harness import PROGRAMS, TOP, main
 VERSION = re.search(r"project\(fila VERSION (\S+)", (TOP / "CMakeLists.txt").read_text())[1]
 MAKE_RELEASE = TOP / "scripts/make-release.sh"
 SECONDS_MAX = 900
+GLIBC = {"ld", "libm", "libmvec", "libpthread", "libresolv"}  # besides libc; a system may load them or not
 WORK = tempfile.TemporaryDirectory(prefix="fila-download-")
 DOWNLOAD = pathlib.Path(WORK.name, "the download")
 UNPACKED = pathlib.Path(WORK.name, "unpacked")
@@ -78,6 +79,9 @@ class Folder(unittest.TestCase):
         system = run("sh", "-c", '. /etc/os-release && printf %s "$PRETTY_NAME"')
         self.assertIn(system, run("dpkg-deb", "--field", downloaded("*.deb"), "Description"))
         self.assertIn(f"{system} only", (DOWNLOAD / "README.md").read_text())
+
+    def test_has_a_package_that_depends_on_libcurl(self):
+        self.assertRegex(run("dpkg-deb", "--field", downloaded("*.deb"), "Depends"), r"libcurl4 [^,]*\| libcurl4t64")
 
     def test_has_the_protos_and_examples_that_its_manual_links_to(self):
         manual = UNPACKED / "share/doc/fila"
@@ -149,7 +153,7 @@ class Licenses(unittest.TestCase):
     def test_cover_each_bundled_file(self):
         listed = {os.path.basename(path) for path in run("dpkg-query", "--listfiles", *self.source_of).splitlines()}
         libraries = set(os.listdir(UNPACKED / "lib"))
-        self.assertIn("libssl.so.3", libraries)
+        self.assertLess({"libcurl.so.4", "libssl.so.3"}, libraries)
         self.assertEqual((libraries | {"tzdata.zi"}) - listed, set())
 
     def test_cover_each_library_that_the_programs_include(self):
@@ -209,14 +213,14 @@ class BareSystem:
             raise unittest.SkipTest("an archive for Debian 12 must be made on Debian 12")
         run(TOP / "docker/make-base.sh", cls.release)
 
-    def shell(self, script):
+    def shell(self, script, *options):
         """Returns what the script printed. It starts in the archive's folder, which is read-only."""
         name = f"fila-download-{os.getpid()}"
         self.addCleanup(attempt, "docker", "rm", "--force", name)
         return run("docker", "run", "--name", name, "--init", "--network=none", "--user=4711:4711", "--cap-drop=ALL",
                    "--env=HOME=/tmp", "--tmpfs=/usr/share/zoneinfo", f"--volume={PKI}:/pki:ro",
                    f"--volume={downloaded('*.tar.gz')}:/fila.tar.gz:ro", f"--volume={UNPACKED}:/read only:ro",
-                   "--workdir=/read only",
+                   "--workdir=/read only", *options,
                    f"debian:{self.release}-slim", "timeout", "120", "bash", "-euo", "pipefail", "-c", script)
 
     def test_follows_the_readme_in_a_folder_with_spaces(self):
@@ -248,13 +252,6 @@ class BareSystem:
             ./run-local.sh --nodes 1 --detach; bin/fila work --count 1""")
         self.assertRegex(printed, r"(?s)stopped 1 node.*data /tmp/after/data/1.*\nkept\n")
 
-    def test_starts_nodes_from_the_folder_of_the_manual(self):
-        """That is the only place where the Debian package has the script."""
-        printed = self.shell("""
-            cp -r . ~/copy; cd ~/copy/share/doc/fila
-            ./run-local.sh --nodes 1 --detach; ./run-local.sh --clean""")
-        self.assertRegex(printed, r"(?s)data /tmp/.local/state/fila/1.*stopped 1 node")
-
     def test_has_time_zones(self):
         printed = self.shell("""
             ./run-local.sh --nodes 1 --detach
@@ -276,11 +273,54 @@ class BareSystem:
         self.assertIn("\nsecret\n", printed)
         self.assertIn("/read only/lib/libssl.so.3", printed)
         of_the_system = set(re.findall(r" /usr/\S*/([\w+]+)\S*\.so", printed))
-        self.assertEqual(of_the_system - {"ld", "libm", "libmvec", "libpthread", "libresolv"}, {"libc"})
+        self.assertEqual(of_the_system - GLIBC, {"libc"})
+
+    def post(self, url, start, *options):
+        """Posts a task to the node's own API, where it adds another. Returns the libraries that `fila` loaded."""
+        printed = self.shell(f"""
+            {start}
+            bin/fila enqueue '{{"payload_text": "posted"}}'
+            LD_DEBUG=libs LD_DEBUG_OUTPUT=~/loaded bin/fila work --post {url}/v1/queues/next/tasks
+            bin/fila work --queue next
+            grep -h 'calling init' ~/loaded.*""", *options)
+        self.assertIn("\nposted\n", printed)
+        return {os.path.normpath(path) for path in re.findall("calling init: (.*)", printed)}
+
+    def test_posts_with_its_own_libcurl(self):
+        loaded = self.post("http://127.0.0.1:8080", "bin/filad --data_dir ~/data 2>~/log &")
+        self.assertIn("/read only/lib/libcurl.so.4", loaded)
+        of_the_system = {re.match(r"[\w+]+", os.path.basename(path))[0] for path in loaded if "/read only/" not in path}
+        self.assertEqual(of_the_system - GLIBC, {"libc"})
+
+    def test_posts_with_tls_where_the_authorities_are_in_fedoras_place(self):
+        self.post("https://127.0.0.1:8080", """
+            test ! -e /usr/lib/ssl/cert.pem; test ! -e /etc/ssl/certs/ca-certificates.crt
+            export FILA_CLIENT_TLS_CA=/pki/ca.pem
+            bin/filad --data_dir ~/data --tls_cert /pki/node-1.pem --tls_key /pki/node-1.key 2>~/log &""",
+                  f"--volume={PKI}/ca.pem:/etc/pki/tls/certs/ca-bundle.crt:ro")
+
+    def test_needs_libcurl_only_to_post(self):
+        printed = self.shell("""
+            mkdir ~/copy; cp -r bin ~/copy; cp -rs "$PWD/lib" ~/copy; cd ~/copy
+            bin/filad --data_dir ~/data 2>~/log &
+            bin/fila enqueue first; bin/fila enqueue second
+            LD_DEBUG=libs bin/fila work 2>~/loaded
+            grep -q libssl ~/loaded; if grep libcurl ~/loaded; then exit 1; fi
+            chmod u+w lib; rm lib/libcurl.so.4
+            if bin/fila work --post http://127.0.0.1:8080/; then exit 1; fi
+            bin/fila work""")
+        self.assertRegex(printed, r"(?s)\nfirst\n.*needs libcurl.*\nsecond\n")
 
 
 class Debian12(BareSystem, unittest.TestCase):
     release = "bookworm"
+
+    def test_starts_nodes_from_the_folder_of_the_manual(self):
+        """That is the only place where the Debian package has the script."""
+        printed = self.shell("""
+            cp -r . ~/copy; cd ~/copy/share/doc/fila
+            ./run-local.sh --nodes 1 --detach; ./run-local.sh --clean""")
+        self.assertRegex(printed, r"(?s)data /tmp/.local/state/fila/1.*stopped 1 node")
 
 
 class Debian13(BareSystem, unittest.TestCase):

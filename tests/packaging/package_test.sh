@@ -50,6 +50,13 @@ ItServesOnceInstalled() {
   [[ $(service StatusText) == 'node 1 '* ]]
 }
 
+# The endpoint is the node's own API, where the payload adds another task.
+ItPostsTasks() {
+  fila enqueue --queue to-post '{"payload_text": "posted"}'
+  fila work --queue to-post --post http://127.0.0.1:8080/v1/queues/posted/tasks
+  [[ $(fila work --queue posted) == posted* ]]
+}
+
 AnUpgradeKeepsSettingsAndTasks() {
   local before
   before=$(service MainPID)
@@ -96,6 +103,7 @@ TheArchiveInstallsAsTheManualSays() {
   is ActiveState active
   [[ $(service ExecStart) == */opt/fila/bin/filad* ]]
   fila enqueue hello
+  ItPostsTasks
   inside test -e /var/lib/fila/LOCK
 }
 
@@ -114,8 +122,8 @@ CMD ["/lib/systemd/systemd"]
 DOCKERFILE
 docker run -d --name "$container" "${rights[@]}" -v "$packages:/packages:ro" "$image" >/dev/null || exit 1
 wait_until inside systemctl is-system-running 2>/dev/null
-for test in LintianFindsNoErrors ItServesOnceInstalled AnUpgradeKeepsSettingsAndTasks AKilledNodeComesBack WrongSettingsStopItForGood \
-  RemovingKeepsTheData PurgingLeavesNothing TheArchiveInstallsAsTheManualSays; do
+for test in LintianFindsNoErrors ItServesOnceInstalled ItPostsTasks AnUpgradeKeepsSettingsAndTasks AKilledNodeComesBack \
+  WrongSettingsStopItForGood RemovingKeepsTheData PurgingLeavesNothing TheArchiveInstallsAsTheManualSays; do
   run "$test"
 done
 ((failures == 0))
