@@ -39,9 +39,9 @@ std::optional<absl::Duration> Outage::End(const EndpointHealth::Ticket& ticket, 
   const bool was_slow = health_.slow();
   const std::optional<absl::Duration> excuse = health_.End(ticket, reply, SteadyNow());
   if (health_.slow() != was_slow) {
-    options_.show(was_slow ? absl::StrCat("fila: work: tasks get through to ", options_.endpoint, " again\n")
-                           : absl::StrCat("fila: work: several tasks in a row did not get through to ",
-                                          options_.endpoint, "; sending one task at a time until one does\n"));
+    options_.show(was_slow ? absl::StrCat("work: tasks get through to ", options_.endpoint, " again")
+                           : absl::StrCat("work: several tasks in a row did not get through to ", options_.endpoint,
+                                          "; sending one task at a time until one does"));
   }
   if (reply == Reply::kUnreachable && !std::exchange(unreachable_, true)) ShowProblem(problem);
   PauseOrResume();
@@ -81,7 +81,7 @@ void Outage::Reconnect(Lock& lock, const std::stop_token& stop) {
   }
   unreachable_ = false;
   shown_.clear();
-  options_.show(absl::StrCat("fila: work: ", options_.endpoint, " can be reached again\n"));
+  options_.show(absl::StrCat("work: ", options_.endpoint, " can be reached again"));
   PauseOrResume();
 }
 
@@ -113,8 +113,8 @@ void Outage::CheckPatience() {
 
 void Outage::ShowProblem(const std::string& problem) {
   if (std::exchange(shown_, problem) == problem) return;
-  options_.show(absl::StrCat("fila: work: can't reach ", options_.endpoint, ": ", problem,
-                             "; tasks stay in the queue, and use no attempts\n"));
+  options_.show(absl::StrCat("work: can't reach ", options_.endpoint, ": ", problem,
+                             "; tasks stay in the queue, and use no attempts"));
 }
 
 }  // namespace fila::cli

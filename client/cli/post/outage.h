@@ -24,7 +24,7 @@ class Outage {
   struct Options {
     std::string endpoint;                                      // for people
     std::function<std::string(const std::stop_token&)> probe;  // connects; returns the problem, or nothing
-    std::function<void(const std::string&)> show;              // gets whole lines
+    std::function<void(const std::string&)> show;              // gets messages for people
     absl::Duration patience;                                   // a longer outage stops the worker
   };
 

@@ -67,8 +67,8 @@ std::string MakeRoomForConnections(int connections) {
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= wanted) return "";
   limit.rlim_cur = std::min(wanted, limit.rlim_max);
   if (setrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur == wanted) return "";
-  return absl::StrCat("fila: work: --parallel ", connections, " can need ", wanted, " open files, but the limit is ",
-                      limit.rlim_max, "; raise it with ulimit -n\n");
+  return absl::StrCat("work: --parallel ", connections, " can need ", wanted, " open files, but the limit is ",
+                      limit.rlim_max, "; raise it with ulimit -n");
 }
 
 // Error pages often repeat parts of the request, and everybody who can read the queue sees the reason.
@@ -157,11 +157,10 @@ client::Verdict TaskPoster::Post(const v1::LeasedTask& task, const std::stop_tok
 HttpRequest TaskPoster::RequestFor(const v1::LeasedTask& task) const {
   const absl::Duration limit = task.has_time_limit() ? FromProto(task.time_limit()) : absl::InfiniteDuration();
   const auto warn = [this, &task, limit](absl::Duration so_far) {
-    options_.show(absl::StrCat("fila: task ", task.task_id(), ": its answer has not ended after ",
+    options_.show(absl::StrCat("task ", task.task_id(), ": its answer has not ended after ",
                                absl::FormatDuration(so_far), "; the task is done only when it does, ",
                                task.has_time_limit() ? "within its time limit of " + absl::FormatDuration(limit)
-                                                     : "and has no time limit (fila queue update --time-limit)",
-                               "\n"));
+                                                     : "and has no time limit (fila queue update --time-limit)"));
   };
   // An unsent task must be back before its time limit, which would count as an attempt.
   return {.fields = WebhookFields(task, options_.settings.webhook, absl::Now()),

@@ -29,7 +29,7 @@ class TaskPoster {
     size_t result_bytes_max = 0;
     int parallel = 1;
     absl::Duration patience;                       // a longer outage stops the worker
-    std::function<void(const std::string&)> show;  // gets whole lines
+    std::function<void(const std::string&)> show;  // gets messages for people
   };
 
   // INVALID_ARGUMENT starts with the option that is wrong. FAILED_PRECONDITION: the system lacks something.

@@ -10,7 +10,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "absl/strings/str_replace.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
 #include "client/cli/base/progress.h"
@@ -54,11 +53,6 @@ constexpr int kPrefetchOfMany = 2000;
 constexpr size_t kPayloadMax = 1 << 20;
 constexpr int kDequeues = 4;  // dequeues at the same time, when tasks may come out of order
 
-// Quotes `text` as one word for a shell.
-std::string Quoted(const std::string& text) {
-  return absl::StrCat("'", absl::StrReplaceAll(text, {{"'", "'\\''"}}), "'");
-}
-
 std::string QueueOf(const WorkSettings& settings) { return settings.queue.empty() ? "default" : settings.queue; }
 
 // Handles the tasks, on several threads if asked to. Prints and counts the results.
@@ -91,7 +85,7 @@ class TaskHandler {
                                     .result_bytes_max = OutputMax() + 1,
                                     .parallel = settings_.parallel,
                                     .patience = waits_on() ? absl::InfiniteDuration() : settings_.wait,
-                                    .show = [this](const std::string& line) { progress_.Write(line); }});
+                                    .show = [this](const std::string& message) { progress_.Say(message); }});
     if (!poster.ok()) return poster.status();
     poster_ = *std::move(poster);
     return absl::OkStatus();
@@ -99,7 +93,7 @@ class TaskHandler {
 
   // Takes the worker's log. Report says all the rest in its own words.
   void Log(const std::string& line) {
-    if (absl::StrContains(line, "a snooze needs")) progress_.Write(absl::StrCat("fila: ", line, "\n"));
+    if (absl::StrContains(line, "a snooze needs")) progress_.Say(line);
   }
 
   // Runs on the worker's threads.
@@ -146,8 +140,8 @@ class TaskHandler {
         unusable_reason_ = verdict.reason;
         return;
       }
-      progress_.Write(absl::StrCat("fila: task ", task.task_id(), " was returned, because queue ", settings_.then,
-                                   " did not take the next one: ", verdict.reason, "\n"));
+      progress_.Say(absl::StrCat("task ", task.task_id(), " was returned, because queue ", settings_.then,
+                                 " did not take the next one: ", verdict.reason));
       return Count(kExitFailed);
     }
     const bool nack = verdict.kind == Verdict::Kind::kNack;
@@ -165,7 +159,7 @@ class TaskHandler {
       if (nack && !interrupted) ReportFailure(task, verdict, settlement.dead);
       if (snooze && done) ReportSnooze(task, verdict);
       if (acked == TaskPrinter::Acked::kYes && !verdict.result_problem.empty()) {
-        progress_.Write(absl::StrCat("fila: task ", task.task_id(), ": ", verdict.result_problem, "\n"));
+        progress_.Say(absl::StrCat("task ", task.task_id(), ": ", verdict.result_problem));
       }
     } else if (!nack) {
       printer_.End(task, acked);
@@ -198,7 +192,8 @@ class TaskHandler {
       Count(kExitFailed);
     }
     if (unusable_) {
-      console_.err << "fila: work: stopped, because " << unusable_reason_ << "; its task was returned" << std::endl;
+      console_.err << "fila: work: stopped, because " << Escape(unusable_reason_) << "; its task was returned"
+                   << std::endl;
       return kExitFailed;
     }
     const uint64_t handled = worker.handled();
@@ -289,33 +284,31 @@ class TaskHandler {
   }
 
   void ReportFailure(const v1::LeasedTask& task, const Verdict& verdict, bool dead) {
-    std::string text = absl::StrCat("fila: task ", task.task_id());
     if (dead) {
-      absl::StrAppend(&text, verdict.reject ? " was rejected" : " failed its last attempt",
-                      " and is now a dead letter: ", verdict.reason,
-                      "\nfila: to bring it back: fila dlq redrive --queue ", QueueOf(settings_), " --task-id ",
-                      Quoted(task.task_id()), "\n");
+      progress_.Say(absl::StrCat("task ", task.task_id(), verdict.reject ? " was rejected" : " failed its last attempt",
+                                 " and is now a dead letter: ", verdict.reason));
+      progress_.Say(absl::StrCat("to bring it back: fila dlq redrive --queue ", QueueOf(settings_), " --task-id ",
+                                 ShellWord(task.task_id())));
     } else {
-      absl::StrAppend(&text, " was returned: ", verdict.reason, "\n");
+      progress_.Say(absl::StrCat("task ", task.task_id(), " was returned: ", verdict.reason));
     }
-    progress_.Write(text);
     // A worker without a limit succeeds when it is stopped: another worker or attempt can handle the failed tasks.
     if (settings_.count > 0) Count(kExitFailed);
   }
 
   void ReportSnooze(const v1::LeasedTask& task, const Verdict& verdict) {
     const std::string group = verdict.whole_group && !task.group().empty() ? " with its group " + task.group() : "";
-    progress_.Write(absl::StrCat("fila: task ", task.task_id(), " was snoozed", group, " for ",
-                                 absl::FormatDuration(verdict.delay), verdict.reason.empty() ? "" : ": ",
-                                 verdict.reason, "\n"));
+    progress_.Say(absl::StrCat("task ", task.task_id(), " was snoozed", group, " for ",
+                               absl::FormatDuration(verdict.delay), verdict.reason.empty() ? "" : ": ",
+                               verdict.reason));
   }
 
   void ReportInterruption(const v1::LeasedTask& task, client::Interruption why) {
     const std::string what = why == client::Interruption::kTimedOut
                                  ? absl::StrCat(" timed out after ", absl::FormatDuration(FromProto(task.time_limit())))
                                  : " was cancelled or released, or its lease has expired";
-    progress_.Write(absl::StrCat("fila: task ", task.task_id(), what,
-                                 poster_ ? "; its connection was closed\n" : "; its command was killed\n"));
+    progress_.Say(absl::StrCat("task ", task.task_id(), what,
+                               poster_ ? "; its connection was closed" : "; its command was killed"));
     if (settings_.count > 0) Count(kExitFailed);
   }
 
@@ -326,7 +319,7 @@ class TaskHandler {
       const char* const done = nack ? " failed, and could not be returned" : " is done, but was not acknowledged";
       return Count(Fail(console_, absl::StrCat(what, done, ", so it may be delivered again"), status.status()));
     }
-    console_.err << "fila: " << what << " was not " << (nack ? "returned" : "acknowledged")
+    console_.err << "fila: " << Escape(what) << " was not " << (nack ? "returned" : "acknowledged")
                  << ": its lease had expired, or an operator cancelled or released the task ["
                  << v1::AckStatus_Name(*status) << "]" << std::endl;
     Count(kExitFailed);
@@ -394,7 +387,8 @@ int RunWork(const Common& common, const WorkSettings& settings, Console& console
   TaskHandler handler(common, settings, console);
   if (const absl::Status opened = handler.Open(); !opened.ok()) {
     const bool wrong_use = absl::IsInvalidArgument(opened);
-    console.err << "fila: " << opened.message() << (wrong_use ? " (fila work --help)" : "") << std::endl;
+    console.err << "fila: " << Escape(std::string(opened.message())) << (wrong_use ? " (fila work --help)" : "")
+                << std::endl;
     return wrong_use ? kExitWrongUse : kExitFailed;
   }
   client::Client client(OptionsOf(common));
