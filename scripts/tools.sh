@@ -38,18 +38,30 @@ fila_install_go_tools() {
   done
 }
 
-# Takes these programs out of their packages, because installing those would start servers on every address.
+# fila_unpack PACKAGE PATTERN [NAME]: adds the package's matching files to the tools. NAME renames a single one.
+fila_unpack() {
+  local work
+  fila_is_offered "$1" || fila_update_lists
+  fila_is_offered "$1" || { echo "this system has no package $1"; return 0; }
+  work=$(mktemp -d) && mkdir -p "$fila_tool_directory" || return
+  # Lists that are out of date name versions that the mirror no longer has.
+  # shellcheck disable=SC2086 # the pattern must expand
+  (cd "$work" && { apt-get -qq download "$1" || { fila_update_lists && apt-get -qq download "$1"; }; } &&
+    dpkg-deb --extract ./*.deb . && mv $2 "$fila_tool_directory/${3:-}") || echo "not installed: $1"
+  rm -rf "$work"
+}
+
+# Takes these programs out of their packages, because installing those would start servers, mostly on every address.
 fila_unpack_servers() {
   fila_has_apt || return 0
-  local program work
-  for program in prometheus promtool nginx; do
-    command -v "$program" && continue
-    fila_is_offered prometheus || fila_update_lists
-    fila_is_offered "$program" || continue  # Debian 12 has both programs in one package
-    work=$(mktemp -d) && mkdir -p "$fila_tool_directory" || return
-    # Lists that are out of date name versions that the mirror no longer has.
-    (cd "$work" && { apt-get -qq download "$program" || { fila_update_lists && apt-get -qq download "$program"; }; } &&
-      dpkg-deb --extract ./*.deb . && mv usr/*bin/"${program:0:4}"* "$fila_tool_directory") || echo "not installed: $program"
-    rm -rf "$work"
+  local program php
+  for program in prometheus promtool nginx; do  # on Debian 12, the first package has promtool too
+    command -v "$program" || fila_unpack "$program" "usr/*bin/${program:0:4}*" || return
   done
+  # Installing this module would install nginx.
+  [[ -e $fila_tool_directory/ngx_stream_module.so ]] ||
+    fila_unpack libnginx-mod-stream 'usr/lib/nginx/modules/*.so' || return
+  # The names of PHP-FPM's package and program contain the version. It uses the libraries that php-cli has brought.
+  php=$(php -r 'echo PHP_MAJOR_VERSION, ".", PHP_MINOR_VERSION;' 2>/dev/null) || return 0
+  command -v php-fpm || fila_unpack "php$php-fpm" "usr/sbin/php-fpm$php" php-fpm
 }
