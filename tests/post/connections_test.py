@@ -59,6 +59,22 @@ class Connections(Case):
         self.assertEqual(self.result(self.add()), b"its own")
         self.ends(worker, 0)
 
+    def test_a_slow_answer_of_unknown_length_counts_unless_the_server_is_gone(self) -> None:
+        for gone in False, True:
+            # With this backlog, the connection of `waiting` leaves no room for the worker's check.
+            with socket.create_server(("127.0.0.1", 0), backlog=0) as server, socket.socket() as waiting:
+                task, worker = self.add(), self.start(f"http://127.0.0.1:{server.getsockname()[1]}")
+                server.settimeout(PATIENCE_SECONDS)
+                with server.accept()[0] as connection:
+                    waiting.connect(server.getsockname())
+                    connection.recv(65536)
+                    connection.sendall(b"HTTP/1.0 200 OK\r\n\r\n" + bytes(1 << 25))  # returns when most is read
+                    threading.Event().wait(0.3)  # the job
+                    if gone:
+                        server.close()
+                self.assertEqual("went away" in self.ends(worker, int(gone)), gone)
+                self.assertEqual(self.task(task)["state"] == "TASK_STATE_ACKED", not gone)
+
     def test_a_busy_worker_follows_a_changed_address(self) -> None:
         pace = threading.Event()
         old = self.serve(lambda to: (pace.wait(0.1), to.sendall(answer())))

@@ -7,6 +7,7 @@ An ack proves nothing here: a task counts as finished only if its handler has re
 import base64
 import signal
 import sys
+import time
 import uuid
 from typing import Any
 
@@ -22,6 +23,7 @@ RESULT_BYTES_MAX = 64 * 1024
 ATTEMPTS = 3
 BACKLOG = 8
 LONG_JOB_STEPS = 2048  # 16 MiB, which is more than the sockets can buffer
+WORK_SECONDS = 0.5  # the worker checks the end of an answer of PHP's server for a share of that answer's time
 OUTAGE_SECONDS = 2  # the pauses between a task's three attempts add up to 0.3 s
 # Before any output, after a little, and after more than a result holds. Together they occupy the worker and the server.
 HELD_STEPS = (0, 1, 20, 20)
@@ -107,6 +109,8 @@ class Setup(Case):
 
     def check_restart_after_kill(self, server: Server) -> None:
         held = self.get_busy()
+        began = time.monotonic()
+        wait_until("the jobs have worked for a while", lambda: time.monotonic() - began >= WORK_SECONDS)
         server.kill()
         wait_until("the worker has noticed", lambda: all(map(self.first_attempt_is_over, held)))
         self.release()

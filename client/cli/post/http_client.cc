@@ -13,6 +13,10 @@ using std::chrono::steady_clock;
 constexpr auto kIdleTimeMax = std::chrono::milliseconds(1000);
 // A new connection looks the name up again, and lets a load balancer choose again.
 constexpr auto kConnectionAgeMax = std::chrono::seconds(10);
+// A forwarder with nobody behind it accepts a connection, and closes it within this time. So does a dying server.
+constexpr absl::Duration kProbeLinger = absl::Milliseconds(100);
+// Checking the end of quicker answers would double the connections, for a very small chance.
+constexpr absl::Duration kQuickAnswerMax = absl::Milliseconds(20);
 
 bool AsksToClose(const HttpFields& fields) {
   return std::any_of(fields.begin(), fields.end(), [](const auto& field) { return field.first == "connection"; });
@@ -37,14 +41,14 @@ HttpAnswer HttpClient::Post(const HttpRequest& request, const std::stop_token& s
       if (held.connection->RefusedCertificate()) return {.problem = answer.problem};
       // If sending fails first, libcurl does not read the server's reason.
       HttpConnection silent(options_);
-      const std::string problem = silent.Probe(request.connect_time_max, stop);
+      const std::string problem = silent.Probe(request.connect_time_max, kProbeLinger, stop);
       if (silent.RefusedCertificate()) return {.problem = problem};
     }
     broke_ = true;
-  } else if (answer.end_in_doubt) {
-    held.connection.reset();
-    if (const std::string gone = Probe(stop); !gone.empty()) {
-      answer.problem = "it went away during an answer of unknown length: " + gone;
+  } else if (answer.unmarked_time > kQuickAnswerMax) {
+    if (const std::string why = WhyGone(*answer.unmarked_time, stop); !why.empty()) {
+      answer.problem = "it went away during an answer of unknown length: " + why;
+      broke_ = true;
     }
   } else if (now < held.opened + kConnectionAgeMax && !AsksToClose(request.fields)) {
     held.used = true;
@@ -56,9 +60,18 @@ HttpAnswer HttpClient::Post(const HttpRequest& request, const std::stop_token& s
 }
 
 std::string HttpClient::Probe(const std::stop_token& stop, absl::Duration connect_time_max) {
-  std::string problem = HttpConnection(options_).Probe(connect_time_max, stop);
+  std::string problem = HttpConnection(options_).Probe(connect_time_max, kProbeLinger, stop);
   broke_ = !problem.empty();
   return problem;
+}
+
+// Takes only a small share of the answer's time. A server that is too busy to accept a connection is still there.
+std::string HttpClient::WhyGone(absl::Duration answer_time, const std::stop_token& stop) const {
+  const absl::Duration share = answer_time / 5;
+  HttpConnection connection(options_);
+  const std::string problem =
+      connection.Probe(std::min(share, kHttpConnectTimeMax), std::min(share, kProbeLinger), stop);
+  return connection.timed_out() ? "" : problem;
 }
 
 HttpClient::Held HttpClient::Take() {

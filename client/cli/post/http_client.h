@@ -35,6 +35,7 @@ class HttpClient {
   };
 
   Held Take();
+  std::string WhyGone(absl::Duration answer_time, const std::stop_token& stop) const;
   void CloseIdle(const std::stop_token& stop);
 
   const HttpOptions options_;

@@ -18,12 +18,8 @@ namespace {
 using std::chrono::steady_clock;
 
 constexpr int kCurlPollMillis = 1000;
-// A forwarder with nobody behind it accepts a connection, and closes it within this time.
-constexpr int kProbeLingerMillis = 100;
 constexpr absl::Duration kLongAnswerFirst = absl::Seconds(10);
 constexpr int kLongAnswerGrowth = 6;
-// Checking the end of quicker answers would double the connections, for a very small chance.
-constexpr auto kQuickAnswerMax = std::chrono::milliseconds(20);
 constexpr char kConnectionClosed[] = "the connection was closed";
 
 CurlPtr<curl_slist> HeaderList(const HttpFields& fields) {
@@ -176,9 +172,9 @@ HttpAnswer HttpConnection::Post(const HttpRequest& request, const std::stop_toke
   HttpAnswer answer{.sent = exchange_.sends > 0, .status = exchange_.status};
   if (code != CURLE_OK) answer.problem = exchange_.sends > 1 ? kConnectionClosed : Describe(code);
   if (answer.status / 100 == 2) {
-    answer.end_in_doubt = steady_clock::now() - exchange_.head_time > kQuickAnswerMax &&
-                          Info<long>(CURLINFO_HTTP_VERSION) < CURL_HTTP_VERSION_2_0 && answer.status != 204 &&
-                          Field("Content-Length").empty() && Field("Transfer-Encoding").empty();
+    const bool marked = Info<long>(CURLINFO_HTTP_VERSION) >= CURL_HTTP_VERSION_2_0 || answer.status == 204 ||
+                        !Field("Content-Length").empty() || !Field("Transfer-Encoding").empty();
+    if (!marked) answer.unmarked_time = absl::FromChrono(steady_clock::now() - exchange_.head_time);
   } else if (answer.status != 0) {
     const auto first = [this](const char* name) {
       const std::string values = Field(name);
@@ -195,12 +191,14 @@ HttpAnswer HttpConnection::Post(const HttpRequest& request, const std::stop_toke
   return answer;
 }
 
-std::string HttpConnection::Probe(absl::Duration connect_time_max, const std::stop_token& stop) {
+std::string HttpConnection::Probe(absl::Duration connect_time_max, absl::Duration linger, const std::stop_token& stop) {
   if (multi_ == nullptr || easy_ == nullptr) return Describe(CURLE_FAILED_INIT);
   Set(CURLOPT_CONNECT_ONLY, 1L);
-  if (const CURLcode code = Run({.connect_time_max = connect_time_max}, stop); code != CURLE_OK) return Describe(code);
+  const CURLcode code = Run({.connect_time_max = connect_time_max}, stop);
+  timed_out_ = code == CURLE_OPERATION_TIMEDOUT;
+  if (code != CURLE_OK) return Describe(code);
   pollfd file{.fd = socket_, .events = POLLRDHUP};
-  if (poll(&file, 1, kProbeLingerMillis) <= 0) return "";
+  if (poll(&file, 1, static_cast<int>(absl::ToInt64Milliseconds(linger))) <= 0) return "";
   size_t size = 0;
   char byte = 0;
   const CURLcode why = FILA_LOADED(curl_easy_recv)(easy_, &byte, 1, &size);

@@ -47,8 +47,8 @@ struct HttpAnswer {
   std::string retry_after;
   std::string date;
   std::string body;  // decoded
-  // It took a while, and only the closed connection marked its end. A server that dies closes it in the same way.
-  bool end_in_doubt = false;
+  // How long a 2xx answer took whose end only the closed connection marked. A server that dies closes it too.
+  std::optional<absl::Duration> unmarked_time;
 };
 
 // Not thread-safe. Connects when it needs to. Needs LoadLibcurl.
@@ -65,8 +65,10 @@ class HttpConnection {
 
   // Waits for the end of the answer, however long it takes, or for `stop`. After a problem, destroy the connection.
   HttpAnswer Post(const HttpRequest& request, const std::stop_token& stop);
-  // Connects, and sends nothing. Returns the problem, or nothing. Afterwards, destroy the connection.
-  std::string Probe(absl::Duration connect_time_max, const std::stop_token& stop);
+  // Connects, sends nothing, and sees whether the server keeps the connection for `linger`. Returns the problem, or
+  // nothing. Afterwards, destroy the connection.
+  std::string Probe(absl::Duration connect_time_max, absl::Duration linger, const std::stop_token& stop);
+  bool timed_out() const { return timed_out_; }  // the last Probe did
   // False if the server has closed it since the last answer, or has sent something that nobody asked for.
   bool IsQuiet() const;
   // With TLS 1.3, the server judges our certificate only after we have begun to send. It reads no request then.
@@ -106,6 +108,7 @@ class HttpConnection {
   curl_socket_t socket_ = CURL_SOCKET_BAD;
   std::array<char, CURL_ERROR_SIZE> error_{};
   Exchange exchange_;
+  bool timed_out_ = false;
 };
 
 }  // namespace fila::cli
