@@ -9,8 +9,8 @@ fila_layer(NAME fila_cli
     cluster/node_disk.cc cluster/removal_plan.cc cluster/saved_file.cc cluster/snapshot.cc cluster/status.cc
     cluster/snapshot_sources.cc cluster/stop_verdict.cc
     exec/command_guard.cc exec/shell.cc exec/task_variables.cc
-    post/authorities.cc post/content_coding.cc post/endpoint_health.cc post/http_client.cc post/http_connection.cc
-    post/http_text.cc post/http_url.cc post/libcurl.cc post/outage.cc post/post_settings.cc post/task_poster.cc
+    post/content_coding.cc post/endpoint_health.cc post/http_client.cc post/http_connection.cc post/http_text.cc
+    post/http_tls.cc post/http_url.cc post/libcurl.cc post/outage.cc post/post_settings.cc post/task_poster.cc
     post/webhook.cc
     queues/caller_trace.cc queues/dlq.cc queues/enqueue.cc queues/group.cc queues/line_reader.cc queues/queue.cc
     queues/queue_change.cc queues/schedule.cc queues/set.cc queues/task.cc queues/tasks.cc queues/worker.cc

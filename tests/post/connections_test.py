@@ -165,6 +165,12 @@ class Tls(TlsCase):
         self.result(task)
         self.assertEqual(endpoint.values("fila-attempt"), ["1"])
 
+    def test_a_server_that_speaks_both_gets_http1(self) -> None:
+        self.context.set_alpn_protocols(["h2", "http/1.1"])
+        endpoint, _ = self.serve(answer(), tls=self.context), self.add()
+        self.work(endpoint.url, "--post-ca", self.ca)
+        self.assertEqual([request.line for request in endpoint.requests], [b"POST / HTTP/1.1\r\n"])
+
     def test_a_server_can_speak_only_http2(self) -> None:
         script = """
             const [cert, key] = process.argv.slice(1).map(path => fs.readFileSync(path));

@@ -6,7 +6,6 @@ import gzip
 import json
 import random
 import signal
-import socket
 import subprocess
 import sys
 import threading

@@ -67,7 +67,7 @@ LIBRARIES = {
     r"isa-l": ("common/",),
     r"CLI/": ("server/settings/flags.cc", "client/"),
     r"toml\+\+/": ("server/settings/config_file.cc", "server/security/auth_file.cc"),
-    r"openssl/": ("server/security/", "client/security.cc", "client/cli/post/webhook.cc", "client/cli/post/authorities.cc"),
+    r"openssl/": ("server/security/", "client/security.cc", "client/cli/post/webhook.cc", "client/cli/post/http_tls.cc"),
     r"curl/|brotli/|zlib\.h|zstd\.h": ("client/cli/post/",),
     r"nlohmann/": ("client/", "server/gateway/legacy_message.cc", "server/connections/stream_meter.cc", "server/dashboard.cc", "server/rest/openapi.cc", "server/rest/json_value.cc"),
     r"boost/": ("server/http/", "server/gateway/gateway.cc", "server/gateway/session.", "server/gateway/text_dequeue."),

@@ -34,6 +34,10 @@ HttpAnswer HttpClient::Post(const HttpRequest& request, const std::stop_token& s
   }
   Held held = Take();
   HttpAnswer answer = held.connection->Post(request, stop);
+  if (!answer.sent && held.connection->MayNeedHttp2()) {
+    offers_http2_ = true;
+    return Post(request, stop);
+  }
   const auto now = steady_clock::now();
   if (!answer.problem.empty()) {
     if (!answer.sent || stop.stop_requested()) return answer;
@@ -82,7 +86,9 @@ HttpClient::Held HttpClient::Take() {
     lock.unlock();
     if (now < newest.idle_until && newest.connection->IsQuiet()) return newest;
   }
-  return {.connection = std::make_unique<HttpConnection>(options_), .opened = now};
+  Held fresh{.connection = std::make_unique<HttpConnection>(options_), .opened = now};
+  if (options_.url.tls && !offers_http2_) fresh.connection->InsistOnHttp1();
+  return fresh;
 }
 
 void HttpClient::CloseIdle(const std::stop_token& stop) {

@@ -39,7 +39,8 @@ class HttpClient {
   void CloseIdle(const std::stop_token& stop);
 
   const HttpOptions options_;
-  std::atomic<bool> broke_{false};  // a connection has broken, and no probe has succeeded since
+  std::atomic<bool> broke_{false};         // a connection has broken, and no probe has succeeded since
+  std::atomic<bool> offers_http2_{false};  // only if need be, because it is slower for single requests
   std::mutex mutex_;
   std::deque<Held> idle_;  // the oldest first
   std::jthread closer_;    // last, because it uses the other members

@@ -110,9 +110,25 @@ CURLcode HttpConnection::OnHandshake(CURL*, void* ssl_context, void* self) {
   return CURLE_OK;
 }
 
-// libcurl comes here a second time if a reused connection dies. But the handler may have run.
+void HttpConnection::InsistOnHttp1() {
+  only_http1_ = easy_ != nullptr;
+  if (only_http1_) Set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
+}
+
+bool HttpConnection::MayNeedHttp2() const {
+  return only_http1_ && (exchange_.disagreed || absl::StrContains(error_.data(), "no application protocol"));
+}
+
 int HttpConnection::OnConnected(void* self, char*, char*, int, int) {
-  return ++static_cast<HttpConnection*>(self)->exchange_.sends == 1 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
+  auto& connection = *static_cast<HttpConnection*>(self);
+  Exchange& exchange = connection.exchange_;
+  if (connection.only_http1_) {
+    const auto* const tls = connection.Info<curl_tlssessioninfo*>(CURLINFO_TLS_SSL_PTR);
+    exchange.disagreed = tls == nullptr || tls->internals == nullptr || !HasAgreedProtocol(tls->internals);
+    if (exchange.disagreed) return CURL_PREREQFUNC_ABORT;
+  }
+  // libcurl comes here a second time if a reused connection dies. But the handler may have run.
+  return ++exchange.sends == 1 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
 }
 
 size_t HttpConnection::OnHeadLine(char* bytes, size_t, size_t size, void* self) {

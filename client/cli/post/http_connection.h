@@ -13,8 +13,8 @@
 #include <string_view>
 
 #include "absl/time/time.h"
-#include "client/cli/post/authorities.h"
 #include "client/cli/post/http_text.h"
+#include "client/cli/post/http_tls.h"
 #include "client/cli/post/http_url.h"
 #include "client/cli/post/libcurl.h"
 #include "client/security.h"
@@ -63,6 +63,10 @@ class HttpConnection {
   HttpConnection(const HttpConnection&) = delete;
   HttpConnection& operator=(const HttpConnection&) = delete;
 
+  // Offers an HTTPS server only HTTP/1.1. If it does not agree to that, Post sends nothing, and MayNeedHttp2 is true.
+  void InsistOnHttp1();
+  bool MayNeedHttp2() const;
+
   // Waits for the end of the answer, however long it takes, or for `stop`. After a problem, destroy the connection.
   HttpAnswer Post(const HttpRequest& request, const std::stop_token& stop);
   // Connects, sends nothing, and sees whether the server keeps the connection for `linger`. Returns the problem, or
@@ -80,6 +84,7 @@ class HttpConnection {
   // What the callbacks have seen of one request.
   struct Exchange {
     bool handshake_began = false;
+    bool disagreed = false;  // on HTTP/1.1
     int sends = 0;
     unsigned status = 0;  // set once the final answer's head is complete
     TimePoint head_time;
@@ -108,6 +113,7 @@ class HttpConnection {
   curl_socket_t socket_ = CURL_SOCKET_BAD;
   std::array<char, CURL_ERROR_SIZE> error_{};
   Exchange exchange_;
+  bool only_http1_ = false;
   bool timed_out_ = false;
 };
 

@@ -1,7 +1,6 @@
-// The authorities that HTTPS connections trust. They are read once and shared, because reading the system's takes
-// far longer than a handshake, and libcurl would do it for each connection.
-#ifndef FILA_CLIENT_CLI_POST_AUTHORITIES_H_
-#define FILA_CLIENT_CLI_POST_AUTHORITIES_H_
+// What HTTPS connections need from OpenSSL itself, beyond libcurl's options.
+#ifndef FILA_CLIENT_CLI_POST_HTTP_TLS_H_
+#define FILA_CLIENT_CLI_POST_HTTP_TLS_H_
 
 #include <memory>
 #include <string>
@@ -12,7 +11,8 @@ struct x509_store_st;
 
 namespace fila::cli {
 
-// Thread-safe.
+// The authorities to trust. They are read once and shared, because reading the system's takes far longer than a
+// handshake, and libcurl would do it for each connection. Thread-safe.
 class Authorities {
  public:
   // Those in `pem` or, if that is empty, the system's. Needs LoadLibcurl. INVALID_ARGUMENT: it has no certificate.
@@ -26,6 +26,9 @@ class Authorities {
   std::shared_ptr<x509_store_st> store_;
 };
 
+// Whether the server of this SSL has chosen one of the application protocols that we offered.
+bool HasAgreedProtocol(const void* ssl);
+
 }  // namespace fila::cli
 
-#endif  // FILA_CLIENT_CLI_POST_AUTHORITIES_H_
+#endif  // FILA_CLIENT_CLI_POST_HTTP_TLS_H_

@@ -1,4 +1,4 @@
-#include "client/cli/post/authorities.h"
+#include "client/cli/post/http_tls.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -65,6 +65,13 @@ void Authorities::Apply(void* ssl_context) const {
   SSL_CTX_set1_verify_cert_store(context, store_.get());
   // Many servers end a body of unknown length without TLS's close_notify.
   SSL_CTX_set_options(context, SSL_OP_IGNORE_UNEXPECTED_EOF);
+}
+
+bool HasAgreedProtocol(const void* ssl) {
+  const unsigned char* name = nullptr;
+  unsigned size = 0;
+  SSL_get0_alpn_selected(static_cast<const SSL*>(ssl), &name, &size);
+  return size > 0;
 }
 
 }  // namespace fila::cli
