@@ -104,17 +104,17 @@ TEST_F(WorkerEnd, APauseReturnsPrefetchedTasksAndTheyCountOnlyOnce) {
 TEST_F(WorkerEnd, APausedWorkerTakesOneTaskWhenAskedTo) {
   Worker& worker = Start({.parallelism = 3}, [](const v1::LeasedTask&, const std::stop_token&) { return Verdict{}; });
   worker.Pause();
-  Put("returned");  // ends the dequeue that began before the pause
+  Put("a");  // ends the dequeue that began before the pause, and comes back
   ASSERT_TRUE(cluster_.Await([&] { return !cluster_.not_begun.empty(); }));
+  Put("b");
+  Put("c");
   worker.TakeOne();
-  worker.TakeOne();
-  for (const char* task_id : {"a", "b", "c"}) Put(task_id);
   ASSERT_TRUE(cluster_.Await([&] { return !cluster_.acked.empty(); }));
   worker.Stop();
   EXPECT_TRUE(worker.Wait().ok());
   const auto look = cluster_.Look();
   EXPECT_THAT(cluster_.acked, ElementsAre("a"));
-  EXPECT_EQ(cluster_.to_lease.size(), 2U);
+  EXPECT_THAT(cluster_.not_begun, ElementsAre("a"));
 }
 
 TEST_F(WorkerEnd, EveryFailureHasAReasonAndTheLastProgress) {
