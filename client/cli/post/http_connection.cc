@@ -238,6 +238,9 @@ std::string HttpConnection::Describe(CURLcode code) const {
     return options_.identity == nullptr ? "it wants a client certificate; give one with --post-cert"
                                         : "it refuses the certificate of --post-cert";
   }
+  if (const long tunnel = Info<long>(CURLINFO_HTTP_CONNECTCODE); tunnel >= 300) {
+    return absl::StrCat("the proxy answered ", tunnel);
+  }
   switch (code) {
     case CURLE_ABORTED_BY_CALLBACK:
       return "stopped";
