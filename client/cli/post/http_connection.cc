@@ -107,6 +107,7 @@ CURLcode HttpConnection::OnHandshake(CURL*, void* ssl_context, void* self) {
   auto& connection = *static_cast<HttpConnection*>(self);
   connection.exchange_.handshake_began = true;
   connection.options_.authorities->Apply(ssl_context);
+  WatchForRefusal(ssl_context, connection.refusal_);
   return CURLE_OK;
 }
 
@@ -115,20 +116,17 @@ void HttpConnection::InsistOnHttp1() {
   if (only_http1_) Set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
 }
 
-bool HttpConnection::MayNeedHttp2() const {
-  return only_http1_ && (exchange_.disagreed || absl::StrContains(error_.data(), "no application protocol"));
-}
-
 int HttpConnection::OnConnected(void* self, char*, char*, int, int) {
   auto& connection = *static_cast<HttpConnection*>(self);
-  Exchange& exchange = connection.exchange_;
   if (connection.only_http1_) {
     const auto* const tls = connection.Info<curl_tlssessioninfo*>(CURLINFO_TLS_SSL_PTR);
-    exchange.disagreed = tls == nullptr || tls->internals == nullptr || !HasAgreedProtocol(tls->internals);
-    if (exchange.disagreed) return CURL_PREREQFUNC_ABORT;
+    if (tls == nullptr || tls->internals == nullptr || !HasAgreedProtocol(tls->internals)) {
+      connection.refusal_ = TlsRefusal::kOurProtocols;
+      return CURL_PREREQFUNC_ABORT;
+    }
   }
   // libcurl comes here a second time if a reused connection dies. But the handler may have run.
-  return ++exchange.sends == 1 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
+  return ++connection.exchange_.sends == 1 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
 }
 
 size_t HttpConnection::OnHeadLine(char* bytes, size_t, size_t size, void* self) {
@@ -218,17 +216,14 @@ std::string HttpConnection::Probe(absl::Duration connect_time_max, absl::Duratio
   size_t size = 0;
   char byte = 0;
   const CURLcode why = FILA_LOADED(curl_easy_recv)(easy_, &byte, 1, &size);
-  return RefusedCertificate() ? Describe(why) : "it closes new connections at once";
+  if (RefusedCertificate()) return Describe(why);
+  return absl::StrCat("it closes new connections at once",
+                      options_.identity == nullptr ? "" : ", perhaps because of the certificate of --post-cert");
 }
 
 bool HttpConnection::IsQuiet() const {
   pollfd file{.fd = socket_, .events = POLLIN};
   return socket_ == CURL_SOCKET_BAD || poll(&file, 1, 0) == 0;
-}
-
-bool HttpConnection::RefusedCertificate() const {
-  const auto says = [this](const char* words) { return absl::StrContains(error_.data(), words); };
-  return says(" alert ") && (says("certificate") || says("unknown ca") || says("access denied"));
 }
 
 // The same problem gets the same words each time. Some of libcurl's own have times, or a proxy's password.
@@ -266,7 +261,8 @@ std::string HttpConnection::Describe(CURLcode code) const {
                               ? " (give its authority with --post-ca)"
                               : "");
     case CURLE_SSL_CONNECT_ERROR:
-      return absl::StrCat("the TLS handshake failed: ", error);
+      return absl::StrCat("the TLS handshake failed: ",
+                          absl::StrContains(error, "wrong version number") ? "it may speak only http://" : error);
     case CURLE_UNSUPPORTED_PROTOCOL:
     case CURLE_WEIRD_SERVER_REPLY:
       return "the answer is not HTTP";

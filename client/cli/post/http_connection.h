@@ -65,7 +65,7 @@ class HttpConnection {
 
   // Offers an HTTPS server only HTTP/1.1. If it does not agree to that, Post sends nothing, and MayNeedHttp2 is true.
   void InsistOnHttp1();
-  bool MayNeedHttp2() const;
+  bool MayNeedHttp2() const { return only_http1_ && refusal_ == TlsRefusal::kOurProtocols; }
 
   // Waits for the end of the answer, however long it takes, or for `stop`. After a problem, destroy the connection.
   HttpAnswer Post(const HttpRequest& request, const std::stop_token& stop);
@@ -76,7 +76,7 @@ class HttpConnection {
   // False if the server has closed it since the last answer, or has sent something that nobody asked for.
   bool IsQuiet() const;
   // With TLS 1.3, the server judges our certificate only after we have begun to send. It reads no request then.
-  bool RefusedCertificate() const;
+  bool RefusedCertificate() const { return refusal_ == TlsRefusal::kOurCertificate; }
 
  private:
   using TimePoint = std::chrono::steady_clock::time_point;
@@ -84,7 +84,6 @@ class HttpConnection {
   // What the callbacks have seen of one request.
   struct Exchange {
     bool handshake_began = false;
-    bool disagreed = false;  // on HTTP/1.1
     int sends = 0;
     unsigned status = 0;  // set once the final answer's head is complete
     TimePoint head_time;
@@ -113,6 +112,7 @@ class HttpConnection {
   curl_socket_t socket_ = CURL_SOCKET_BAD;
   std::array<char, CURL_ERROR_SIZE> error_{};
   Exchange exchange_;
+  TlsRefusal refusal_ = TlsRefusal::kNone;
   bool only_http1_ = false;
   bool timed_out_ = false;
 };

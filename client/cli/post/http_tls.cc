@@ -41,7 +41,25 @@ bool AddAuthorities(X509_STORE* store, const std::string& pem) {
   return added;
 }
 
+void NoteAlert(const SSL* ssl, int where, int level_and_alert) {
+  if (where != SSL_CB_READ_ALERT) return;
+  auto& refusal = *static_cast<TlsRefusal*>(SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl)));
+  const int alert = level_and_alert & 0xff;
+  if (alert == SSL_AD_NO_APPLICATION_PROTOCOL) refusal = TlsRefusal::kOurProtocols;
+  // All alerts in this range are about certificates, except "illegal parameter".
+  if (alert == SSL_AD_CERTIFICATE_REQUIRED ||
+      (alert >= SSL_AD_BAD_CERTIFICATE && alert <= SSL_AD_ACCESS_DENIED && alert != SSL_AD_ILLEGAL_PARAMETER)) {
+    refusal = TlsRefusal::kOurCertificate;
+  }
+}
+
 }  // namespace
+
+void WatchForRefusal(void* ssl_context, TlsRefusal& refusal) {
+  auto* const context = static_cast<SSL_CTX*>(ssl_context);
+  SSL_CTX_set_app_data(context, &refusal);
+  SSL_CTX_set_info_callback(context, &NoteAlert);
+}
 
 absl::StatusOr<Authorities> Authorities::Open(const std::string& pem) {
   const std::string ours = absl::StrCat("OpenSSL/", OPENSSL_VERSION_MAJOR);

@@ -26,6 +26,12 @@ class Authorities {
   std::shared_ptr<x509_store_st> store_;
 };
 
+// Why a server has ended a connection.
+enum class TlsRefusal { kNone, kOurCertificate, kOurProtocols };
+
+// Sets `refusal` when the connection of this SSL_CTX reads such an alert. It must outlive the connection.
+void WatchForRefusal(void* ssl_context, TlsRefusal& refusal);
+
 // Whether the server of this SSL has chosen one of the application protocols that we offered.
 bool HasAgreedProtocol(const void* ssl);
 
