@@ -34,6 +34,11 @@ absl::Status Wrong(const std::string& path, absl::string_view what) {
   return absl::InvalidArgumentError(absl::StrCat(path, ": ", what));
 }
 
+absl::Status Lacks(const std::string& path, const std::string& text, absl::string_view what) {
+  const bool wide = ExamineStart(text).encoding != Encoding::kBytes;
+  return Wrong(path, absl::StrCat("contains no PEM ", what, wide ? "; save it as UTF-8" : ""));
+}
+
 absl::StatusOr<std::string> Read(const std::string& path) {
   absl::StatusOr<std::string> text = ReadFileAtMost(path, kFileBytesMax);
   if (!text.ok()) return Wrong(path, text.status().message());
@@ -128,7 +133,7 @@ absl::Status Security::ReadAuthorities() const {
   const absl::StatusOr<std::string> text = Read(files_.tls_ca);
   if (!text.ok()) return text.status();
   if (!text->empty() && *text == tls_.authorities) return absl::OkStatus();
-  if (!ParsePem(*text, &PEM_read_bio_X509, &X509_free)) return Wrong(files_.tls_ca, "contains no PEM certificate");
+  if (!ParsePem(*text, &PEM_read_bio_X509, &X509_free)) return Lacks(files_.tls_ca, *text, "certificate");
   tls_.authorities = *text;
   return absl::OkStatus();
 }
@@ -142,8 +147,8 @@ absl::Status Security::ReadKeyPair() const {
   if (!tls_.key.empty() && *certificate_text == tls_.certificate && *key_text == tls_.key) return absl::OkStatus();
   const auto certificate = ParsePem(*certificate_text, &PEM_read_bio_X509, &X509_free);
   const auto key = ParsePem(*key_text, &PEM_read_bio_PrivateKey, &EVP_PKEY_free);
-  if (certificate == nullptr) return Wrong(files_.tls_cert, "contains no PEM certificate");
-  if (key == nullptr) return Wrong(files_.tls_key, "contains no PEM key without a password");
+  if (certificate == nullptr) return Lacks(files_.tls_cert, *certificate_text, "certificate");
+  if (key == nullptr) return Lacks(files_.tls_key, *key_text, "key without a password");
   const bool match = X509_check_private_key(certificate.get(), key.get()) == 1;
   ERR_clear_error();
   if (!match) return Wrong(files_.tls_key, absl::StrCat("does not match the certificate ", files_.tls_cert));

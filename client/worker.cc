@@ -252,6 +252,10 @@ void Worker::HandleTasks(HandlerThread& self) {
     // Only the end of the grace period stops a handler while its attempt goes on.
     if (stop.stop_requested() && interruption == Interruption::kNone) outcome->verdict = StoppedVerdict();
     lock.lock();
+    if (outcome->verdict.passed_over) {
+      --handled_;
+      --taken_;
+    }
     if (options_.tasks_max > 0 && handled_ >= options_.tasks_max) stopping_ = true;
     EndAttempt(self.Take(), std::move(outcome->verdict), interruption, lock);
   }

@@ -74,6 +74,8 @@ struct Verdict {
   // For a snooze: deliver no other task of its group during `delay` either. The worker starts no task until a node has
   // answered, and then returns those of the group that it has leased in advance.
   bool whole_group = false;
+  // The handler has not worked on the task, so it counts neither as handled nor for WorkerOptions::tasks_max.
+  bool passed_over = false;
 };
 
 // Why a handler was asked to stop.

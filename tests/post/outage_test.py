@@ -86,14 +86,26 @@ class Outages(Case):
         self.assertNotIn(SLOW, self.work(endpoint.url, "--parallel", "4", "--snooze-group", count=4))
 
     def test_a_long_probe_does_not_hold_the_worker(self) -> None:
-        self.fill(6, attempts=5)
-        self.start(self.serve(*[answer(502)] * 3, SILENCE, answer()).url, "--parallel", "2", count=0)
+        self.fill(10, attempts=5)
+        self.start(self.serve(*[answer(502)] * 6, SILENCE, answer()).url, "--parallel", "2", count=0)
         wait_until("only the silent one is left", lambda: self.counts() == (1, 0))
 
     def test_an_outage_that_lasts_for_wait_ends_the_worker(self) -> None:
         self.fill(50, attempts=5)
-        self.ends(self.start(self.serve(answer(502)).url, "--wait", "1s", count=0), 1)
+        worker = self.start(self.serve(answer(502)).url, "--wait", "1s", count=0)
+        self.assertIn("the outage has lasted longer than --wait", self.ends(worker, 1))
         self.assertEqual(self.counts(), (50, 0))
+
+    def test_count_is_of_the_tasks_that_were_sent(self) -> None:
+        endpoint = self.serve(answer(502))
+        self.fill(20, attempts=5)
+        self.work(endpoint.url, count=8, code=1)
+        self.assertEqual(len(endpoint.requests), 8)
+
+    def test_a_rate_limit_is_announced_once(self) -> None:
+        endpoint = self.serve(*([answer(429, b"", "Retry-After: 3600")] * 3 + [answer()]) * 3)
+        self.fill(12, attempts=1)
+        self.assertEqual(self.work(endpoint.url, count=12).count("fila: work: "), 2, self.output())
 
     def test_many_crashing_tasks_in_a_row_die_and_let_the_others_pass(self) -> None:
         def by_payload(to: socket.socket) -> None:

@@ -11,7 +11,7 @@ constexpr int kFailedToSlow = 3;
 constexpr int kBreaksOfSuspect = 2;
 // If the queue has no more tasks than this, and all fail, they may well be the cause.
 constexpr int kFewFailed = 5;
-constexpr int kWaitsBeforeBlame = 3;  // over 10 s, so that a short outage costs even a few tasks nothing
+constexpr int kWaitsBeforeBlame = 3;  // about 10 s, so that a short outage costs even a few tasks nothing
 constexpr int kPutOffsMax = 10;       // about two minutes: a suspect that hangs must not hold up the others for ever
 constexpr int kThroughsAfterLimit = 100;
 constexpr size_t kRecordsMax = 100'000;
@@ -20,7 +20,7 @@ constexpr size_t kRecordsMax = 100'000;
 constexpr absl::Duration kRestBeforeBlame = absl::Seconds(4);
 constexpr absl::Duration kPutOffFirst = absl::Milliseconds(100);
 constexpr absl::Duration kWaitFirst = absl::Milliseconds(1500);
-constexpr absl::Duration kWaitCapLeast = absl::Seconds(15);
+constexpr absl::Duration kWaitCapLeast = absl::Seconds(5);
 constexpr absl::Duration kWaitCapMost = absl::Minutes(5);
 constexpr absl::Duration kWaitCapPerTask = absl::Milliseconds(100);  // so ten tasks a second are passed over at most
 

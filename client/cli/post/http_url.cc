@@ -54,7 +54,9 @@ absl::StatusOr<HttpUrl> ReadUrl(const std::string& text, std::initializer_list<a
     return absl::InvalidArgumentError("the URL must have a port from 1 to 65535, or none");
   }
   if (read != CURLUE_OK) {
-    return absl::InvalidArgumentError(absl::StrCat("the URL is not valid: ", FILA_LOADED(curl_url_strerror)(read)));
+    return absl::InvalidArgumentError(
+        absl::StrCat("the URL is not valid: ", FILA_LOADED(curl_url_strerror)(read),
+                     std::count(text.begin(), text.end(), '@') > 1 ? "; in a password, write %40 for @" : ""));
   }
   const std::string host = AsciiHost(url);
   if (host.empty() || (host != UrlPart(url, CURLUPART_HOST) && set(CURLUPART_HOST, host) != CURLUE_OK)) {

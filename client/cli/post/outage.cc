@@ -10,6 +10,7 @@ namespace {
 
 constexpr absl::Duration kProbePauseFirst = absl::Milliseconds(100);
 constexpr absl::Duration kProbePauseMax = absl::Seconds(5);
+constexpr absl::Duration kLimitShownEvery = absl::Minutes(1);
 
 absl::Duration SteadyNow() { return absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch()); }
 
@@ -38,11 +39,7 @@ std::optional<absl::Duration> Outage::End(const EndpointHealth::Ticket& ticket, 
   const Lock lock(mutex_);
   const bool was_slow = health_.slow();
   const std::optional<absl::Duration> excuse = health_.End(ticket, reply, SteadyNow());
-  if (health_.slow() != was_slow) {
-    options_.show(was_slow ? absl::StrCat("work: tasks get through to ", options_.endpoint, " again")
-                           : absl::StrCat("work: several tasks in a row did not get through to ", options_.endpoint,
-                                          "; sending one task at a time until one does"));
-  }
+  if (health_.slow() != was_slow) ShowPace(reply);
   if (reply == Reply::kUnreachable && !std::exchange(unreachable_, true)) ShowProblem(problem);
   PauseOrResume();
   if (!ticket.probe) return excuse;
@@ -107,8 +104,22 @@ void Outage::PauseOrResume() {
 
 void Outage::CheckPatience() {
   if (!paused_ || SteadyNow() - began_ < options_.patience) return;
-  gave_up_ = true;
+  if (std::exchange(gave_up_, true)) return;
+  options_.show("work: stopping, because the outage has lasted longer than --wait");
   worker_->Stop();
+}
+
+// At a rate limit, the worker slows down and speeds up all the time.
+void Outage::ShowPace(Reply reply) {
+  if (std::exchange(slow_shown_, false)) {
+    options_.show(absl::StrCat("work: tasks get through to ", options_.endpoint, " again"));
+  }
+  if (!health_.slow() || (reply == Reply::kBusy && SteadyNow() < limit_shown_ + kLimitShownEvery)) return;
+  slow_shown_ = true;
+  if (reply == Reply::kBusy) limit_shown_ = SteadyNow();
+  options_.show(absl::StrCat("work: several tasks in a row did not get through to ", options_.endpoint,
+                             "; sending one task at a time until one does",
+                             reply == Reply::kBusy ? " (if you know its limit: fila queue update --rate)" : ""));
 }
 
 void Outage::ShowProblem(const std::string& problem) {

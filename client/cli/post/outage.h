@@ -45,6 +45,7 @@ class Outage {
   void SendProbe(Lock& lock, const std::stop_token& stop);
   void PauseOrResume();
   void CheckPatience();
+  void ShowPace(Reply reply);
   void ShowProblem(const std::string& problem);
 
   const Options options_;
@@ -59,7 +60,9 @@ class Outage {
   absl::Duration began_;
   client::Backoff backoff_;
   std::string shown_;
-  std::jthread thread_;  // last, because it uses the other members
+  bool slow_shown_ = false;
+  absl::Duration limit_shown_ = -absl::InfiniteDuration();  // when
+  std::jthread thread_;                                     // last, because it uses the other members
 };
 
 }  // namespace fila::cli

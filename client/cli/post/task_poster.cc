@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -26,6 +27,7 @@ constexpr absl::Duration kRetryAfterMin = absl::Seconds(1);
 constexpr absl::Duration kRetryAfterMax = absl::Hours(24);
 constexpr size_t kUsualHeaderBytesMax = 8000;  // for a line, in nginx, gunicorn and Apache
 constexpr rlim_t kOtherFiles = 64;
+constexpr char kPutOffReason[] = "its last request failed, so the worker tries other tasks first";
 
 absl::Status OfOption(const char* option, const absl::Status& problem) {
   return absl::InvalidArgumentError(absl::StrCat(option, ": ", problem.message()));
@@ -55,7 +57,10 @@ absl::StatusOr<HttpOptions> HttpOptionsOf(const PostSettings& settings) {
   if (!url->tls) return OfOption("--post-cert", plain);
   const std::string& key_file = settings.key_file.empty() ? settings.certificate_file : settings.key_file;
   const auto identity = client::Security::Open({.tls_cert = settings.certificate_file, .tls_key = key_file});
-  if (!identity.ok()) return OfOption("--post-cert", identity.status());
+  if (!identity.ok()) {
+    const bool of_key = !settings.key_file.empty() && absl::StartsWith(identity.status().message(), key_file + ": ");
+    return OfOption(of_key ? "--post-key" : "--post-cert", identity.status());
+  }
   http.identity = *identity;
   return http;
 }
@@ -137,7 +142,8 @@ TaskPoster::TaskPoster(Options options, const HttpOptions& http)
 client::Verdict TaskPoster::Post(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
   using Kind = client::Verdict::Kind;
   EndpointHealth::Ticket ticket = outage_.Begin(task.task_id(), worker);
-  if (ticket.put_off) return {.kind = Kind::kSnooze, .reason = kPutOffReason, .delay = *ticket.put_off};
+  if (ticket.put_off)
+    return {.kind = Kind::kSnooze, .reason = kPutOffReason, .delay = *ticket.put_off, .passed_over = true};
   std::stop_source either;
   const std::stop_callback on_stop(stop, [&either] { either.request_stop(); });
   const std::stop_callback on_end_all(end_all_.get_token(), [&either] { either.request_stop(); });
@@ -180,8 +186,8 @@ client::Verdict TaskPoster::Judge(const v1::LeasedTask& task, const HttpRequest&
   }
   const std::string detail = answer.status / 100 == 3 ? "redirects are not followed" : Excerpt(answer.body);
   const std::string reason =
-      absl::StrCat("the endpoint answered ", answer.status, HeaderHint(answer.status, request.fields),
-                   detail.empty() ? "" : ": ", detail);
+      absl::StrCat(answer.status == 407 ? "the proxy" : "the endpoint", " answered ", answer.status,
+                   HeaderHint(answer.status, request.fields), detail.empty() ? "" : ": ", detail);
   // A date is by the endpoint's clock.
   const std::optional<absl::Duration> asked =
       ParseRetryAfter(answer.retry_after, ParseHttpDate(answer.date).value_or(absl::Now()));

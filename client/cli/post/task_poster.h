@@ -18,9 +18,6 @@
 
 namespace fila::cli {
 
-// The reason of a snooze for which nothing was sent.
-inline constexpr char kPutOffReason[] = "its last request failed, so the worker tries other tasks first";
-
 // Thread-safe.
 class TaskPoster {
  public:

@@ -146,7 +146,7 @@ class TaskHandler {
     }
     const bool nack = verdict.kind == Verdict::Kind::kNack;
     const bool snooze = verdict.kind == Verdict::Kind::kSnooze;
-    if (snooze && done && poster_ && verdict.reason == kPutOffReason) return;
+    if (verdict.passed_over && done) return;
     const bool interrupted = !prints() && settlement.interruption != client::Interruption::kNone;
     if ((done && nack) || interrupted) ++nacked_;
     const auto acked = verdict.kind == Verdict::Kind::kAck && done ? TaskPrinter::Acked::kYes : TaskPrinter::Acked::kNo;
