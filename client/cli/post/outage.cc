@@ -46,8 +46,11 @@ std::optional<absl::Duration> Outage::End(const EndpointHealth::Ticket& ticket, 
   --probes_open_;
   changed_.notify_one();
   if (reply != Reply::kBroken && reply != Reply::kAbsent) return excuse;
-  // If the task is to blame, the next one may well get through.
-  ticket.known && !excuse ? backoff_.Reset() : CheckPatience();
+  if (ticket.known && !excuse) {
+    backoff_.Reset();  // the task is to blame, so the next one may well get through
+  } else {
+    CheckPatience();
+  }
   return excuse;
 }
 
@@ -98,7 +101,11 @@ void Outage::PauseOrResume() {
   if (std::exchange(paused_, held()) == held()) return;
   began_ = SteadyNow();
   backoff_.Reset();
-  paused_ ? worker_->Pause() : worker_->Resume();
+  if (paused_) {
+    worker_->Pause();
+  } else {
+    worker_->Resume();
+  }
   changed_.notify_one();
 }
 

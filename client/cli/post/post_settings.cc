@@ -11,6 +11,7 @@ namespace fila::cli {
 namespace {
 
 constexpr char kSecretVariable[] = "FILA_WEBHOOK_SECRET";
+constexpr char kProxyOfEnvironment[] = "env";
 constexpr size_t kPostFileBytesMax = 1 << 20;
 
 // Like Store, but the problem does not quote the text.
@@ -47,6 +48,10 @@ Take KeepText(std::optional<std::string>& to) {
 }
 
 std::string FileNameProblem(const std::string& path) { return path.empty() ? "give the name of a file" : ""; }
+
+absl::Status OfOption(const char* option, const absl::Status& problem) {
+  return absl::InvalidArgumentError(absl::StrCat(option, ": ", problem.message()));
+}
 
 }  // namespace
 
@@ -92,6 +97,37 @@ Option DeclarePost(Command work, PostSettings& to) {
       .Needs(post);
   work.Flag("--snooze-group", to.snooze_group, "with --post: Retry-After holds the task's whole group").Needs(post);
   return post.Type("URL");
+}
+
+absl::StatusOr<HttpOptions> HttpOptionsOf(const PostSettings& settings) {
+  const absl::StatusOr<HttpUrl> url = ReadEndpointUrl(*settings.url);
+  if (!url.ok()) return OfOption("--post", url.status());
+  HttpOptions http{.url = *url};
+  if (settings.proxy == kProxyOfEnvironment) {
+    http.proxy.reset();
+  } else if (settings.proxy) {
+    const absl::StatusOr<HttpUrl> proxy = ReadProxyUrl(*settings.proxy);
+    if (!proxy.ok()) return OfOption("--post-proxy", proxy.status());
+    http.proxy = *proxy;
+  }
+  const bool tls = url->tls || (http.proxy && http.proxy->tls);
+  const absl::Status plain = absl::InvalidArgumentError("needs a URL with https://");
+  if (!tls && !settings.authorities.empty()) return OfOption("--post-ca", plain);
+  if (tls) {
+    const absl::StatusOr<Authorities> authorities = Authorities::Open(settings.authorities);
+    if (!authorities.ok()) return authorities.status();
+    http.authorities = *authorities;
+  }
+  if (settings.certificate_file.empty()) return http;
+  if (!url->tls) return OfOption("--post-cert", plain);
+  const std::string& key_file = settings.key_file.empty() ? settings.certificate_file : settings.key_file;
+  const auto identity = client::Security::Open({.tls_cert = settings.certificate_file, .tls_key = key_file});
+  if (!identity.ok()) {
+    const bool of_key = !settings.key_file.empty() && absl::StartsWith(identity.status().message(), key_file + ": ");
+    return OfOption(of_key ? "--post-key" : "--post-cert", identity.status());
+  }
+  http.identity = *identity;
+  return http;
 }
 
 absl::Status AddSecretsOfEnvironment(WebhookOptions& webhook) {

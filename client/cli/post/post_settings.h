@@ -5,14 +5,12 @@
 #include <optional>
 #include <string>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "client/cli/base/options.h"
+#include "client/cli/post/http_connection.h"
 #include "client/cli/post/webhook.h"
 
 namespace fila::cli {
-
-// As --post-proxy: use the environment's variables.
-inline constexpr char kProxyOfEnvironment[] = "env";
 
 // The URLs are not checked yet, because that needs libcurl.
 struct PostSettings {
@@ -29,6 +27,9 @@ struct PostSettings {
 
 // Declares --post, which it returns, and the options that need it.
 Option DeclarePost(Command work, PostSettings& to);
+
+// Checks what the settings say about connecting. Needs LoadLibcurl. INVALID_ARGUMENT starts with the wrong option.
+absl::StatusOr<HttpOptions> HttpOptionsOf(const PostSettings& settings);
 
 // Takes the secrets from the environment if no file gave any.
 absl::Status AddSecretsOfEnvironment(WebhookOptions& webhook);

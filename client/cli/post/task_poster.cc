@@ -7,7 +7,6 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -28,42 +27,6 @@ constexpr absl::Duration kRetryAfterMax = absl::Hours(24);
 constexpr size_t kUsualHeaderBytesMax = 8000;  // for a line, in nginx, gunicorn and Apache
 constexpr rlim_t kOtherFiles = 64;
 constexpr char kPutOffReason[] = "its last request failed, so the worker tries other tasks first";
-
-absl::Status OfOption(const char* option, const absl::Status& problem) {
-  return absl::InvalidArgumentError(absl::StrCat(option, ": ", problem.message()));
-}
-
-// Checks what the settings say about connecting.
-absl::StatusOr<HttpOptions> HttpOptionsOf(const PostSettings& settings) {
-  const absl::StatusOr<HttpUrl> url = ReadEndpointUrl(*settings.url);
-  if (!url.ok()) return OfOption("--post", url.status());
-  HttpOptions http{.url = *url};
-  if (settings.proxy == kProxyOfEnvironment) {
-    http.proxy.reset();
-  } else if (settings.proxy) {
-    const absl::StatusOr<HttpUrl> proxy = ReadProxyUrl(*settings.proxy);
-    if (!proxy.ok()) return OfOption("--post-proxy", proxy.status());
-    http.proxy = *proxy;
-  }
-  const bool tls = url->tls || (http.proxy && http.proxy->tls);
-  const absl::Status plain = absl::InvalidArgumentError("needs a URL with https://");
-  if (!tls && !settings.authorities.empty()) return OfOption("--post-ca", plain);
-  if (tls) {
-    const absl::StatusOr<Authorities> authorities = Authorities::Open(settings.authorities);
-    if (!authorities.ok()) return authorities.status();
-    http.authorities = *authorities;
-  }
-  if (settings.certificate_file.empty()) return http;
-  if (!url->tls) return OfOption("--post-cert", plain);
-  const std::string& key_file = settings.key_file.empty() ? settings.certificate_file : settings.key_file;
-  const auto identity = client::Security::Open({.tls_cert = settings.certificate_file, .tls_key = key_file});
-  if (!identity.ok()) {
-    const bool of_key = !settings.key_file.empty() && absl::StartsWith(identity.status().message(), key_file + ": ");
-    return OfOption(of_key ? "--post-key" : "--post-cert", identity.status());
-  }
-  http.identity = *identity;
-  return http;
-}
 
 // Shells usually allow only 1,024 open files. Returns a warning, or nothing.
 std::string MakeRoomForConnections(int connections) {
@@ -142,8 +105,9 @@ TaskPoster::TaskPoster(Options options, const HttpOptions& http)
 client::Verdict TaskPoster::Post(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
   using Kind = client::Verdict::Kind;
   EndpointHealth::Ticket ticket = outage_.Begin(task.task_id(), worker);
-  if (ticket.put_off)
+  if (ticket.put_off) {
     return {.kind = Kind::kSnooze, .reason = kPutOffReason, .delay = *ticket.put_off, .passed_over = true};
+  }
   std::stop_source either;
   const std::stop_callback on_stop(stop, [&either] { either.request_stop(); });
   const std::stop_callback on_end_all(end_all_.get_token(), [&either] { either.request_stop(); });
