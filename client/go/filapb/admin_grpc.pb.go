@@ -52,7 +52,8 @@ type AdminServiceClient interface {
 	// settings, this succeeds again; with others, it gets ALREADY_EXISTS (QUEUE_DIFFERS).
 	CreateQueue(ctx context.Context, in *CreateQueueRequest, opts ...grpc.CallOption) (*CreateQueueResponse, error)
 	// Changes settings of a queue. They apply to what happens after the returned index, also to tasks that are already in
-	// the queue. A delay that has begun goes on; RunTasks ends it.
+	// the queue. A delay that has begun goes on; RunTasks ends it. Tasks keep the time at which they expire, unless you
+	// set apply_to_existing.
 	UpdateQueue(ctx context.Context, in *UpdateQueueRequest, opts ...grpc.CallOption) (*UpdateQueueResponse, error)
 	// Stops deliveries, or new tasks. Waiting Dequeue calls go on waiting. New tasks get FAILED_PRECONDITION
 	// (QUEUE_PAUSED). Leased tasks can still be acknowledged, returned and extended.
@@ -275,7 +276,8 @@ type AdminServiceServer interface {
 	// settings, this succeeds again; with others, it gets ALREADY_EXISTS (QUEUE_DIFFERS).
 	CreateQueue(context.Context, *CreateQueueRequest) (*CreateQueueResponse, error)
 	// Changes settings of a queue. They apply to what happens after the returned index, also to tasks that are already in
-	// the queue. A delay that has begun goes on; RunTasks ends it.
+	// the queue. A delay that has begun goes on; RunTasks ends it. Tasks keep the time at which they expire, unless you
+	// set apply_to_existing.
 	UpdateQueue(context.Context, *UpdateQueueRequest) (*UpdateQueueResponse, error)
 	// Stops deliveries, or new tasks. Waiting Dequeue calls go on waiting. New tasks get FAILED_PRECONDITION
 	// (QUEUE_PAUSED). Leased tasks can still be acknowledged, returned and extended.

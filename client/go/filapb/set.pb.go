@@ -220,9 +220,11 @@ type OpenSetRequest struct {
 	//
 	// With `set`, it is a pending member of that other set from now on. That set must exist and not have finished, or the
 	// call gets FAILED_PRECONDITION (SET_NOT_OPEN). If this set is deleted or abandoned, the member counts as failed.
+	// If this set exists, and belongs to an earlier set with that name, the call gets ALREADY_EXISTS (SET_DIFFERS).
 	Task *NewTask `protobuf:"bytes,3,opt,name=task,proto3" json:"task,omitempty"`
 	// If the set is not closed, it is forgotten once no member was added or has ended for this long, and its follow-up
-	// task is never added: 1s to 366 days. 0 or absent: 7 days.
+	// task is never added: 1s to 366 days. 0 or absent: 7 days. This time does not run while a set inside it is
+	// unfinished.
 	AbandonAfter *durationpb.Duration `protobuf:"bytes,4,opt,name=abandon_after,json=abandonAfter,proto3" json:"abandon_after,omitempty"`
 	// A dead member that is redriven before the set has finished is pending again, and no longer counts as failed.
 	CountRedriven bool `protobuf:"varint,5,opt,name=count_redriven,json=countRedriven,proto3" json:"count_redriven,omitempty"`

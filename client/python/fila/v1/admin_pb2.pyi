@@ -653,22 +653,26 @@ class UpdateGroupResponse(_message.Message):
     def __init__(self, settings: _Optional[_Union[GroupSettings, _Mapping]] = ..., index: _Optional[int] = ...) -> None: ...
 
 class UpdateQueueRequest(_message.Message):
-    __slots__ = ["queue", "settings", "update_mask"]
+    __slots__ = ["apply_to_existing", "queue", "settings", "update_mask"]
+    APPLY_TO_EXISTING_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
     UPDATE_MASK_FIELD_NUMBER: _ClassVar[int]
+    apply_to_existing: bool
     queue: str
     settings: QueueSettings
     update_mask: _field_mask_pb2.FieldMask
-    def __init__(self, queue: _Optional[str] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., update_mask: _Optional[_Union[_field_mask_pb2.FieldMask, _Mapping]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., update_mask: _Optional[_Union[_field_mask_pb2.FieldMask, _Mapping]] = ..., apply_to_existing: bool = ...) -> None: ...
 
 class UpdateQueueResponse(_message.Message):
-    __slots__ = ["index", "settings"]
+    __slots__ = ["applied_to_existing", "index", "settings"]
+    APPLIED_TO_EXISTING_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    applied_to_existing: bool
     index: int
     settings: QueueSettings
-    def __init__(self, settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., index: _Optional[int] = ...) -> None: ...
+    def __init__(self, settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., index: _Optional[int] = ..., applied_to_existing: bool = ...) -> None: ...
 
 class WaitReason(_message.Message):
     __slots__ = ["blocking", "kind", "text", "until"]

@@ -117,7 +117,8 @@ class AdminServiceServicer(object):
 
     def UpdateQueue(self, request, context):
         """Changes settings of a queue. They apply to what happens after the returned index, also to tasks that are already in
-        the queue. A delay that has begun goes on; RunTasks ends it.
+        the queue. A delay that has begun goes on; RunTasks ends it. Tasks keep the time at which they expire, unless you
+        set apply_to_existing.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
