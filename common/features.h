@@ -57,12 +57,15 @@ inline constexpr Feature kMemberChanges = {3, "Changes of the members", "0.3.0",
 // Version 0.3.0 only talks to the nodes in its `peers`. The leader also refuses while it has not heard a voter,
 // except the one that moves.
 inline constexpr Feature kIntroductions = {4, "Introductions of nodes", "0.4.0", 0, Unheard::kAllows};
+// Version 0.3.0 would ignore these. Until then, rates that it accepts are rounded as it does.
+inline constexpr Feature kExactRates = {4, "Rates below 0.001 per second", "0.4.0", 7, Unheard::kBlocks};
+inline constexpr Feature kExistingTasks = {4, "Changes that reach existing tasks", "0.4.0", 7, Unheard::kBlocks};
 
 // Every feature above.
 inline constexpr std::array kFeatures = {
-    kPrioritiesAndGroups, kCronLetters,     kTimeLimits,    kSets,         kGroupLimits, kSkippedTicks,  kBroadcasts,
-    kWorkerLists,         kTemporaryQueues, kTraces,        kSnoozes,      kGroupRates,  kGroupSettings, kReplaceKeys,
-    kNestedSets,          kRedrivenMembers, kMemberChanges, kIntroductions};
+    kPrioritiesAndGroups, kCronLetters,     kTimeLimits,    kSets,          kGroupLimits, kSkippedTicks,  kBroadcasts,
+    kWorkerLists,         kTemporaryQueues, kTraces,        kSnoozes,       kGroupRates,  kGroupSettings, kReplaceKeys,
+    kNestedSets,          kRedrivenMembers, kMemberChanges, kIntroductions, kExactRates,  kExistingTasks};
 
 // The level of this build: that of the newest feature above.
 inline constexpr uint32_t kFeatureLevel = 4;

@@ -58,6 +58,12 @@ enum class PlantedBug : uint8_t {
   kReplacementLosesPlace,      // in the task state: a task that replaces another goes to the end of the queue
   kStartedTaskReplaced,        // in the task state: a task is replaced although it was delivered
   kRedrivenNotCounted,         // in the task state: a redriven member stays failed, whatever its set asks for
+  kRotationIgnored,            // in the task state: a task keeps its place however often it comes back
+  kRotationFirst,              // in the task state: tasks that keep coming back are delivered before all others
+  kSnoozeKeepsSuspect,         // in the task state: a suspect stays one when it is snoozed
+  kRefundForgotten,            // in the task state: a delivery that was not begun uses its group's rate
+  kOldPayloadRunsLast,         // in the task state: a task is delivered again after a newer one with its key
+  kParentAbandoned,            // in the task state: a set is abandoned while a set inside it is unfinished
   kConfigCountsAtOnce,         // a CONFIG makes voters before it is committed
   kNomineeKeepsQuorum,         // a nominee takes the size of its quorum from its own log, whatever it learns
   kHeartbeatLacksVoters,       // heartbeats don't carry the committed CONFIG

@@ -15,6 +15,7 @@ void Fill(const storage::v1::QueueOutcome& outcome, v1::CreateQueueResponse* res
 }
 void Fill(const storage::v1::QueueOutcome& outcome, v1::UpdateQueueResponse* response) {
   FillSettings(outcome.settings(), response->mutable_settings());
+  response->set_applied_to_existing(outcome.applied_to_existing());
 }
 void Fill(const storage::v1::QueueOutcome& outcome, v1::UpdateGroupResponse* response) {
   FillSettings(outcome.group(), response->mutable_settings());

@@ -24,6 +24,8 @@ grpc::Status AnswerSetChange(const std::string& name, const storage::v1::SetOutc
       return ToGrpcStatus(VersionUnknown(kSets));
     case storage::v1::SET_STATUS_PARENT_NOT_OPEN:
       return ToGrpcStatus(ParentNotOpen());
+    case storage::v1::SET_STATUS_OTHER_PARENT:
+      return ToGrpcStatus(OtherParent(name));
     default:
       return ToGrpcStatus(Unreadable());
   }

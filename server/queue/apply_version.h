@@ -30,7 +30,11 @@ namespace fila::queue {
 //    timeout; a failed attempt keeps its progress; a task knows when it became ready, and that it was dropped; ticks
 //    don't overlap the tasks of RunSchedule; queues can be temporary; tasks have a trace context; tasks can be
 //    snoozed and replaced; groups have rates and settings; sets nest, and can count redriven members.
-inline constexpr uint32_t kApplyVersion = 6;
+// 7: tasks that keep coming back take turns with the others; a snooze clears a suspect; rates are exact, refund what
+//    was not begun, and leave a group its turn; a key's newer task ends the older one; a series keeps its max_delay,
+//    and schedules follow it; inner sets keep their parent; switching ordered groups off frees all groups; a new ttl
+//    or retention can reach existing tasks.
+inline constexpr uint32_t kApplyVersion = 7;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
 inline constexpr uint32_t kApplyVersionOfReusedLanes = 4;
@@ -69,6 +73,14 @@ inline constexpr uint32_t kApplyVersionOfGroupGates = kGroupRates.apply_version;
 inline constexpr uint32_t kApplyVersionOfReplaceKeys = kReplaceKeys.apply_version;
 inline constexpr uint32_t kApplyVersionOfComposedSets = kNestedSets.apply_version;
 inline constexpr uint32_t kApplyVersionOfMemberChanges = kMemberChanges.apply_version;  // rule 20
+inline constexpr uint32_t kApplyVersionOfRotations = 7;
+inline constexpr uint32_t kApplyVersionOfHarmlessSnoozes = 7;
+inline constexpr uint32_t kApplyVersionOfRefunds = 7;
+inline constexpr uint32_t kApplyVersionOfKeptTurns = 7;
+inline constexpr uint32_t kApplyVersionOfOutrunKeys = 7;
+inline constexpr uint32_t kApplyVersionOfHeldParents = 7;
+inline constexpr uint32_t kApplyVersionOfFreedLanes = 7;
+inline constexpr uint32_t kApplyVersionOfExpiryReviews = kExistingTasks.apply_version;
 static_assert(kGroupSettings.apply_version == kApplyVersionOfGroupGates);
 static_assert(kRedrivenMembers.apply_version == kApplyVersionOfComposedSets);
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.

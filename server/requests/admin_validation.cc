@@ -256,6 +256,7 @@ std::string CommandFor(const v1::ReleaseTasksRequest&, const storage::v1::TaskQu
   storage::v1::ReleaseCommand* release = made.mutable_release();
   release->set_queue(query.queue());
   release->set_by_holder(true);
+  release->set_begun(true);
   for (const storage::v1::TaskDetails& task : page.tasks()) {
     storage::v1::Lease* lease = release->add_leases();
     lease->set_task_id(task.task_id());

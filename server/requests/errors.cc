@@ -184,6 +184,14 @@ Error ParentNotOpen() {
   return error;
 }
 
+Error OtherParent(std::string_view name) {
+  Error error = SetDiffers(name);
+  error.message =
+      "This set exists inside an earlier set with the parent's name, so today's parent would not wait for it. Delete "
+      "this set and open it again, or use another name.";
+  return error;
+}
+
 Error QueueDiffers(std::string_view queue) {
   Error error{.code = StatusCode::ALREADY_EXISTS,
               .reason = "QUEUE_DIFFERS",

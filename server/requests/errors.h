@@ -84,6 +84,7 @@ Error SetDiffers(std::string_view name);
 // A task names a set that does not exist or has finished.
 Error SetNotOpen();
 Error ParentNotOpen();
+Error OtherParent(std::string_view name);
 
 // The queue accepts no new tasks.
 Error QueuePaused();

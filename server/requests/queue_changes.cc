@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cmath>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -11,6 +10,7 @@
 #include "common/proto_time.h"
 #include "common/uuid.h"
 #include "server/requests/bounds.h"
+#include "server/requests/rate_plan.h"
 
 namespace fila::api {
 namespace {
@@ -19,7 +19,6 @@ using storage::v1::Command;
 
 constexpr uint32_t kMaxAttemptsMax = 1000;
 constexpr absl::Duration kDedupWindowMax = absl::Hours(7 * 24);
-constexpr uint32_t kBurstMax = 1'000'000;
 
 // Copies a duration that is 0 or from `least` to `most`. Returns false if it is not.
 bool CopySpan(const google::protobuf::Duration& from, absl::Duration least, absl::Duration most, int64_t* to_us) {
@@ -119,45 +118,24 @@ Refusal CopyMaxLeased(const v1::QueueSettings& from, const ApiSettings&, storage
   return std::nullopt;
 }
 
-// `Settings` are the stored ones of a queue or a group.
-template <typename Settings>
-Refusal StoreRate(const v1::Rate& rate, const std::string& field, Settings* to) {
-  if (!IsRate(rate.per_second())) return BadRate(field + ".per_second");
-  if (rate.burst() > kBurstMax) {
-    return BadField(field + ".burst", "BURST_OUT_OF_RANGE",
-                    "must be 1-1,000,000; 0 means as many as in a tenth of a second");
-  }
-  const auto per_1000s = static_cast<uint32_t>(std::llround(rate.per_second() * 1000));
-  const uint32_t burst = rate.burst() > 0 ? rate.burst() : std::max(per_1000s / 10'000, 1U);
-  to->set_deliveries_per_1000s(per_1000s);
-  to->set_burst(per_1000s == 0 ? 0 : burst);
+Refusal CopyRate(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
+  storage::v1::GroupSettings rate;
+  if (Refusal refusal = PlanRate(from.rate(), "settings.rate", settings, &rate)) return refusal;
+  to->set_deliveries_per_1000s(rate.deliveries_per_1000s());
+  to->set_burst(rate.burst());
+  if (rate.has_rate_detail()) *to->mutable_rate_detail() = rate.rate_detail();
   return std::nullopt;
-}
-
-// A burst alone would silently remove the limit. For a queue's own rate, releases have accepted that.
-Refusal StoreGroupRate(const v1::Rate& rate, const std::string& field, storage::v1::GroupSettings* to) {
-  if (rate.burst() != 0 && rate.per_second() == 0) {
-    return BadField(field + ".burst", "BURST_WITHOUT_RATE", "needs per_second, because a rate is replaced as a whole");
-  }
-  return StoreRate(rate, field, to);
-}
-
-void FillRate(uint32_t per_1000s, uint32_t burst, v1::Rate* to) {
-  to->set_per_second(per_1000s / 1000.0);
-  to->set_burst(burst);
-}
-
-Refusal CopyRate(const v1::QueueSettings& from, const ApiSettings&, storage::v1::QueueSettings* to) {
-  return StoreRate(from.rate(), "settings.rate", to);
 }
 
 // An older member would store even a 0, so this leaves it out. Only an update needs one: see ResetGroupRate.
 Refusal CopyGroupRate(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
   storage::v1::GroupSettings each;
-  if (Refusal refusal = StoreGroupRate(from.rate_per_group(), "settings.rate_per_group", &each)) return refusal;
+  if (Refusal refusal = PlanGroupRate(from.rate_per_group(), "settings.rate_per_group", settings, &each))
+    return refusal;
   if (each.deliveries_per_1000s() == 0) return std::nullopt;
   to->set_group_deliveries_per_1000s(each.deliveries_per_1000s());
   to->set_group_burst(each.burst());
+  if (each.has_rate_detail()) *to->mutable_group_rate_detail() = each.rate_detail();
   return Require(kGroupRates, settings);
 }
 
@@ -294,6 +272,13 @@ Refusal PlanQueueChange(const v1::UpdateQueueRequest& request, const ApiSettings
   if (!configure->has_settings()) {
     return BadField("settings", "SETTINGS_EMPTY", absl::StrCat("must have at least one of ", SettingNames()));
   }
+  if (request.apply_to_existing()) {
+    if (!configure->settings().has_default_ttl_us() && !configure->settings().has_dead_retention_us()) {
+      return BadField("apply_to_existing", "NOTHING_TO_APPLY", "needs default_ttl or dead_letter_retention");
+    }
+    if (Refusal refusal = Require(kExistingTasks, settings)) return refusal;
+    configure->set_apply_to_existing(true);
+  }
   configure->set_queue(QueueOrDefault(request.queue()));
   configure->set_call(static_cast<uint32_t>(RandomNumber()));
   *command = made.SerializeAsString();
@@ -323,7 +308,7 @@ Refusal PlanQueueChange(const v1::UpdateGroupRequest& request, const ApiSettings
   const v1::GroupSettings& from = request.settings();
   storage::v1::GroupSettings* to = configure->mutable_settings();
   if (configure->change_rate() && from.has_rate()) {
-    if (Refusal refusal = StoreGroupRate(from.rate(), "settings.rate", to)) return refusal;
+    if (Refusal refusal = PlanGroupRate(from.rate(), "settings.rate", settings, to)) return refusal;
   }
   if (configure->change_limit() && from.has_max_leased()) to->set_max_leased(from.max_leased());
   to->set_paused(configure->change_pause() && from.paused());
@@ -362,14 +347,14 @@ void FillSettings(const storage::v1::QueueSettings& from, v1::QueueSettings* to)
   to->set_max_tasks(from.max_tasks());
   to->set_max_bytes(from.max_bytes());
   to->set_max_leased(from.max_leased());
-  FillRate(from.deliveries_per_1000s(), from.burst(), to->mutable_rate());
-  FillRate(from.group_deliveries_per_1000s(), from.group_burst(), to->mutable_rate_per_group());
+  FillRate(RateOf(from), to->mutable_rate());
+  FillRate(RatePerGroupOf(from), to->mutable_rate_per_group());
   to->set_max_leased_per_group(from.max_leased_per_group());
   *to->mutable_time_limit() = ToProto(absl::Microseconds(from.time_limit_us()));
 }
 
 void FillSettings(const storage::v1::GroupSettings& from, v1::GroupSettings* to) {
-  if (from.has_deliveries_per_1000s()) FillRate(from.deliveries_per_1000s(), from.burst(), to->mutable_rate());
+  if (from.has_deliveries_per_1000s()) FillRate(RateOf(from), to->mutable_rate());
   if (from.has_max_leased()) to->set_max_leased(from.max_leased());
   if (from.paused()) to->set_paused(true);
 }

@@ -8,7 +8,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/delivery_rate.h"
 #include "common/proto_time.h"
+#include "common/rate_text.h"
 
 namespace fila::api {
 namespace {
@@ -24,6 +26,12 @@ constexpr int64_t kNotableSilenceSeconds = 2;
 constexpr char kIsSuspect[] = "It is a suspect: its last attempt may have killed a worker. ";
 
 std::string Counted(uint64_t count, const char* noun) { return absl::StrCat(count, " ", noun, count == 1 ? "" : "s"); }
+
+std::string RateIn(const Hold& hold) {
+  const DeliveryRate rate{.deliveries = static_cast<uint32_t>(hold.value()),
+                          .period_us = hold.period_us() == 0 ? kRatePeriodUs : hold.period_us()};
+  return RateInWords(rate.per_second());
+}
 
 std::string DoingOf(const Hold::Holder& holder) {
   if (holder.state() == storage::v1::TASK_STATE_DELAYED) return "waits for its retry";
@@ -93,8 +101,7 @@ std::pair<v1::WaitKind, std::string> GroupKindAndText(const Waiter& waiter, cons
               absl::StrCat(group, " was snoozed by a worker. `", resume, "` ends that now.")};
     case Hold::KIND_GROUP_RATE:
       return {v1::WAIT_KIND_GROUP_RATE,
-              absl::StrCat(group, " has reached its rate of ", static_cast<double>(hold.value()) / 1000,
-                           " per second (--rate-per-group, or its own).")};
+              absl::StrCat(group, " has reached its rate of ", RateIn(hold), " (--rate-per-group, or its own).")};
     case Hold::KIND_GROUP_LIMIT:
       return {v1::WAIT_KIND_GROUP_LIMIT,
               absl::StrCat(group, " has reached its limit of ", Counted(hold.value(), "task"),
@@ -128,8 +135,7 @@ std::pair<v1::WaitKind, std::string> KindAndText(const Waiter& waiter, const Hol
               absl::StrCat("The queue has reached its limit of ", Counted(hold.value(), "task"),
                            " at a time (--max-leased).", holders)};
     case Hold::KIND_RATE:
-      return {v1::WAIT_KIND_RATE, absl::StrCat("The queue has reached its rate of ",
-                                               static_cast<double>(hold.value()) / 1000, " per second (--rate).")};
+      return {v1::WAIT_KIND_RATE, absl::StrCat("The queue has reached its rate of ", RateIn(hold), " (--rate).")};
     case Hold::KIND_SUSPECTS_MAX:
       return {v1::WAIT_KIND_SUSPECT,
               absl::StrCat(kIsSuspect, "A queue runs at most ", hold.value(), " suspects at a time.", holders)};

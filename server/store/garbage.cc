@@ -97,7 +97,8 @@ Garbage GarbageCollector::FrontOf(const QueueRow& queue) const {
   Garbage front =
       PayloadsBetween({.queue = queue.number}, {.queue = queue.number, .sequence = swept ? queue.oldest : queue.head});
   front.queue = queue.number;
-  front.tasks = swept ? 0 : queue.leased + queue.delayed + queue.dead + queue.returned + queue.laned;
+  front.tasks =
+      swept ? 0 : queue.leased + queue.delayed + queue.dead + queue.returned + queue.rotation.tasks + queue.laned;
   const auto measured = front_task_bytes_.find(queue.number);
   const uint64_t task_bytes = std::max(LiveBytes(queue) / std::max<uint64_t>(queue.tasks(), 1),
                                        measured == front_task_bytes_.end() ? 0 : measured->second);

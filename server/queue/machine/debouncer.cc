@@ -1,6 +1,7 @@
 #include "server/queue/machine/debouncer.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "server/queue/apply_version.h"
 #include "server/queue/rows/lookup.h"
@@ -34,18 +35,22 @@ void Debouncer::Add(CachedQueue* queue, const TaskToAddView& task, TaskRow* row,
     if (!machine_.Planted(PlantedBug::kReplacementLosesPlace)) row->sequence = old.sequence;
     row->enqueued_us = old.enqueued_us;
     if (ready != 0) row->due_us = std::max(old.enqueued_us, old.ready_us);  // or a stuck queue would look young
-    old.replaced_by = task.task_id;
     machine_.moves->LeaveState(queue, &old);
-    machine_.moves->EndTask(queue, old_id, &old, LeaseEnd::kCancelled);
-    --machine_.meta->task_count;
-    ++machine_.counts->replaced;
+    EndAsReplaced(queue, old_id, &old, task.task_id);
+  }
+  int64_t max_delay_us = std::max<int64_t>(task.max_delay_us, 0);
+  if (*machine_.apply_version >= kApplyVersionOfOutrunKeys) {
+    const int64_t of_series_us = replaces ? old.max_delay_us : 0;
+    if (of_series_us != 0 && (max_delay_us == 0 || of_series_us < max_delay_us)) max_delay_us = of_series_us;
+    row->max_delay_us = max_delay_us;
+    row->added_after_us = std::max<int64_t>(*machine_.now_us - row->enqueued_us, 0);
   }
   NameKey(RowKind::kReplaceable, queue->row.number, task.replace_key, &key_);
   if (!old_id.empty() && !replaces) machine_.ledger->Delete(key_);  // never overwritten (IsPutOnce)
   machine_.ledger->Put(key_, task.task_id);
   row->replace_key = task.replace_key;
   queue->row.had_keys = true;
-  const int64_t latest_us = task.max_delay_us > 0 ? Later(row->enqueued_us, task.max_delay_us) : kNever;
+  const int64_t latest_us = max_delay_us > 0 ? Later(row->enqueued_us, max_delay_us) : kNever;
   write(std::min(Later(*machine_.now_us, task.delay_us), latest_us));
   machine_.moves->EditLane(queue, lane, [ready](LaneRow* counts) {
     --counts->tasks;
@@ -53,10 +58,70 @@ void Debouncer::Add(CachedQueue* queue, const TaskToAddView& task, TaskRow* row,
   });
 }
 
+std::string Debouncer::Outrun(CachedQueue* queue, std::string_view task_id, const TaskRow& row) {
+  if (row.replace_key.empty() || row.token != 0 || machine_.Planted(PlantedBug::kOldPayloadRunsLast)) return {};
+  NameKey(RowKind::kReplaceable, queue->row.number, row.replace_key, &key_);
+  if (!machine_.ledger->Get(key_, &value_) || value_ != task_id) return {};
+  std::optional<Delivered> older = FindDelivered(*queue, row.replace_key);
+  if (older.has_value() && older->task_id == task_id) return {};  // an earlier dequeue had no room for it after all
+  TaskRow old;
+  if (!older.has_value() || !FindLive(*queue, older->task_id, &old)) {
+    older = {.first_place = row.sequence, .task_id = {}};
+  } else if (old.state == TaskState::kLeased) {
+    old.outrun_by = task_id;
+    value_.clear();
+    Encode(old, &value_);
+    machine_.ledger->Put(TaskKey(queue->row.number, older->task_id, &key_), value_);
+  } else {
+    machine_.moves->LeaveState(queue, &old);
+    EndAsReplaced(queue, older->task_id, &old, task_id);
+  }
+  value_.clear();
+  RowWriter(&value_).Varint(older->first_place);
+  machine_.ledger->Put(NameKey(RowKind::kDelivered, queue->row.number, row.replace_key, &key_), value_.append(task_id));
+  return std::move(older->task_id);
+}
+
+void Debouncer::EndAsReplaced(CachedQueue* queue, std::string_view task_id, TaskRow* row, std::string_view by) {
+  row->replaced_by = by;
+  machine_.moves->EndTask(queue, task_id, row, LeaseEnd::kCancelled);
+  row->replaced_by = {};  // `by` may not outlive the row
+  --machine_.meta->task_count;
+  ++machine_.counts->replaced;
+}
+
 void Debouncer::Withdraw(const CachedQueue& queue, std::string_view task_id, const TaskRow& row) {
   if (row.replace_key.empty()) return;
   NameKey(RowKind::kReplaceable, queue.row.number, row.replace_key, &key_);
   if (machine_.ledger->Get(key_, &value_) && value_ == task_id) machine_.ledger->Delete(key_);
+}
+
+void Debouncer::Forget(const CachedQueue& queue, std::string_view task_id, TaskRow* row) {
+  Withdraw(queue, task_id, *row);
+  row->outrun_by.clear();
+  if (row->replace_key.empty() || *machine_.apply_version < kApplyVersionOfOutrunKeys) return;
+  const std::optional<Delivered> newest = FindDelivered(queue, row->replace_key);
+  if (newest.has_value() && newest->task_id == task_id) machine_.ledger->Delete(key_);
+}
+
+bool Debouncer::IsUnderWay(const CachedQueue& queue, std::string_view key, uint64_t place) {
+  TaskRow row;
+  const std::string heir = FindTaskId(machine_.ledger->table(), queue.row.number, place);
+  if (!heir.empty() && FindLive(queue, heir, &row)) return true;
+  const std::optional<Delivered> newest = FindDelivered(queue, key);
+  return newest.has_value() && newest->first_place <= place && FindLive(queue, newest->task_id, &row) &&
+         place <= row.sequence;
+}
+
+std::optional<Debouncer::Delivered> Debouncer::FindDelivered(const CachedQueue& queue, std::string_view key) {
+  if (!machine_.ledger->Get(NameKey(RowKind::kDelivered, queue.row.number, key, &key_), &value_)) return std::nullopt;
+  RowReader reader(value_);
+  return Delivered{.first_place = reader.Varint(), .task_id = std::string(reader.rest())};
+}
+
+bool Debouncer::FindLive(const CachedQueue& queue, std::string_view task_id, TaskRow* row) {
+  return FindTask(machine_.ledger->table(), queue.row, task_id, &key_, &row_bytes_, row) &&
+         row->state != TaskState::kEnded && row->state != TaskState::kDead;
 }
 
 bool Debouncer::FindWaiting(const CachedQueue& queue, std::string_view key, std::string* task_id, TaskRow* row) {

@@ -2,6 +2,9 @@
 //
 // It inherits the place and the enqueue time. So a busy key moves up in its queue like any task, and max_delay counts
 // from the first task of the series.
+//
+// A task that was delivered stays until a newer one with its key is delivered too. Then it is outrun: it ends as
+// replaced, at once or when its lease ends. Redriven tasks take no part in any of this.
 #ifndef FILA_SERVER_QUEUE_MACHINE_DEBOUNCER_H_
 #define FILA_SERVER_QUEUE_MACHINE_DEBOUNCER_H_
 
@@ -32,17 +35,33 @@ class Debouncer {
   // Cancels the waiting task, if any, and lets `row` inherit from it. `write` must add the new task for that time.
   void Add(CachedQueue* queue, const TaskToAddView& task, TaskRow* row,
            const std::function<void(int64_t due_us)>& write);
-  // The task can no longer be replaced. Call this before it is leased, dies or ends.
+  // Call this for each task of a dequeue before any is leased. Returns the id of the task that it outruns, if any.
+  std::string Outrun(CachedQueue* queue, std::string_view task_id, const TaskRow& row);
+  // Ends a task that is in no state.
+  void EndAsReplaced(CachedQueue* queue, std::string_view task_id, TaskRow* row, std::string_view by);
+  // The task can no longer be replaced. Call this before it is leased.
   void Withdraw(const CachedQueue& queue, std::string_view task_id, const TaskRow& row);
+  // Call this before it dies or ends.
+  void Forget(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
+  // Whether the task that had this key and place, or one that replaced it, is ready, delayed or leased.
+  bool IsUnderWay(const CachedQueue& queue, std::string_view key, uint64_t place);
 
  private:
   // `task_id` is also set if that task was purged.
   bool FindWaiting(const CachedQueue& queue, std::string_view key, std::string* task_id, TaskRow* row);
+  // A row of kind kDelivered.
+  struct Delivered {
+    uint64_t first_place = 0;  // of the tasks that it has outrun, directly or not, or its own
+    std::string task_id;
+  };
+  std::optional<Delivered> FindDelivered(const CachedQueue& queue, std::string_view key);
+  // Whether the task is ready, delayed or leased.
+  bool FindLive(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
 
   MachineParts machine_;
   std::string key_;
   std::string value_;
-  std::string row_bytes_;  // read by FindWaiting
+  std::string row_bytes_;  // read by FindWaiting and FindLive
 };
 
 }  // namespace fila::queue

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/invariant.h"
+#include "server/queue/apply_version.h"
 
 namespace fila::queue {
 namespace {
@@ -23,11 +24,6 @@ int64_t NextLookUs(const GroupRow& row) {
   return (row.bucket.FullUs() / kForgetGroupsEveryUs + 1) * kForgetGroupsEveryUs;
 }
 
-std::string_view GroupDueKey(int64_t look_us, uint32_t queue, std::string_view group, std::string* key) {
-  DueKey(RowKind::kGroupDue, look_us, queue, key);
-  return key->append(group);
-}
-
 }  // namespace
 
 bool GroupGates::Pass(CachedQueue* queue, uint32_t lane) {
@@ -37,12 +33,33 @@ bool GroupGates::Pass(CachedQueue* queue, uint32_t lane) {
   if (group.empty()) return true;
   GroupRow row = machine_.rules->ReadGroup(*queue, group);
   if (row.closed()) return false;
-  if (machine_.rules->GroupRate(*queue, row).per_1000s == 0) return true;
+  if (machine_.rules->GroupRate(*queue, row).deliveries == 0) return true;
   Advance(*queue, &row);
   if (!machine_.Planted(PlantedBug::kGroupRateIgnored)) row.bucket.Take();
   Store(queue, group, &row);
   if (row.closed()) MoveLanes(queue, group, row);
   return true;
+}
+
+void GroupGates::Refund(CachedQueue* queue, uint32_t lane) {
+  if (lane == 0 || queue->row.groups == 0 || machine_.Planted(PlantedBug::kRefundForgotten)) return;
+  std::string bytes;
+  const std::string_view group = machine_.rules->ReadLane(lane, &bytes).group;
+  GroupRow row = machine_.rules->ReadGroup(*queue, group);
+  if (!row.exists || machine_.rules->GroupRate(*queue, row).deliveries == 0) return;
+  const bool was_closed = row.closed();
+  Advance(*queue, &row);
+  row.bucket.Refund();
+  Store(queue, group, &row);
+  if (row.closed() != was_closed) MoveLanes(queue, group, row);
+}
+
+bool GroupGates::HasRate(const CachedQueue& queue, std::string_view group) {
+  if (group.empty()) return false;
+  const bool has_row = queue.row.groups != 0 && machine_.ledger->uncounted().Get(
+                                                    NameKey(RowKind::kGroup, queue.row.number, group, &key_), &value_);
+  return (has_row ? machine_.rules->GroupRate(queue, DecodeGroup(value_)) : machine_.rules->GroupRate(queue))
+             .deliveries != 0;
 }
 
 void GroupGates::Snooze(CachedQueue* queue, uint32_t lane, int64_t until_us) {
@@ -69,6 +86,7 @@ void GroupGates::Configure(const storage::v1::ConfigureGroupCommand& command, st
   if (rate.has_deliveries_per_1000s()) {
     settings->set_deliveries_per_1000s(rate.deliveries_per_1000s());
     settings->set_burst(rate.burst());
+    if (rate.has_rate_detail()) *settings->mutable_rate_detail() = rate.rate_detail();
   }
   const storage::v1::GroupSettings& limit = command.change_limit() ? command.settings() : row.settings;
   if (limit.has_max_leased()) settings->set_max_leased(limit.max_leased());
@@ -99,11 +117,11 @@ void GroupGates::HandleDue() {
       due_us = DueTimeOf(key);
       return;
     }
-    RowReader reader(key.substr(1 + sizeof(int64_t)));
-    CachedQueue* queue = machine_.queues->Find(static_cast<uint32_t>(reader.BigEndian64()));
-    GroupRow row = machine_.rules->ReadGroup(*queue, reader.rest());
+    const GroupName name = GroupOfDueKey(key);
+    CachedQueue* queue = machine_.queues->Find(name.queue);
+    GroupRow row = machine_.rules->ReadGroup(*queue, name.group);
     FILA_INVARIANT(row.look_us == DueTimeOf(key), "a due row outlived its group");
-    Refresh(queue, reader.rest(), &row);
+    Refresh(queue, name.group, &row);
   }
 }
 
@@ -145,12 +163,14 @@ void GroupGates::Store(CachedQueue* queue, std::string_view group, GroupRow* row
   machine_.queues->Touch(queue);
   const uint32_t number = queue->row.number;
   const int64_t look_us = NextLookUs(*row);
+  const int64_t opens_us = row->stopped() ? 0 : row->next_us();
+  if (opens_us != 0 && (queue->opens_us <= row->written_us || opens_us < queue->opens_us)) queue->opens_us = opens_us;
   // A look that comes too early plans the next one. So most deliveries leave the due row alone.
   if (row->look_us <= row->written_us || row->look_us > look_us) {
-    if (row->look_us != 0) machine_.ledger->Delete(GroupDueKey(row->look_us, number, group, &key_));
+    if (row->look_us != 0) machine_.ledger->Delete(GroupDueKey(row->look_us, {number, group}, &key_));
     row->look_us = look_us;
     if (look_us != 0) {
-      machine_.ledger->Put(GroupDueKey(look_us, number, group, &key_), "");
+      machine_.ledger->Put(GroupDueKey(look_us, {number, group}, &key_), "");
       machine_.meta->group_due_us = std::min(machine_.meta->group_due_us, look_us);
     }
   }
@@ -179,11 +199,16 @@ void GroupGates::MoveLanes(CachedQueue* queue, std::string_view group, const Gro
   if (queue->row.laned == 0) return;
   machine_.ledger->CountRows(kPriorityMax + 1);  // the names of the lanes, which some nodes have in memory
   for (const uint32_t number : machine_.lanes->OfGroup(queue->row.lanes, group)) {
-    machine_.moves->EditLane(queue, number, [closed](LaneRow* lane) {
+    machine_.moves->EditLane(queue, number, [&](LaneRow* lane) {
       const bool parked = lane->turn > kParked;
-      if (lane->turn != 0 && parked != closed) lane->turn = closed ? kParked : 0;
+      if (lane->turn != 0 && parked != closed) lane->turn = closed ? kParked : TurnOnWaking(queue->row, *lane);
     });
   }
+}
+
+uint64_t GroupGates::TurnOnWaking(const QueueRow& queue, const LaneRow& lane) const {
+  if (*machine_.apply_version < kApplyVersionOfKeptTurns) return 0;
+  return machine_.lanes->TurnAfterParking(lane, lane.priority == 0 && queue.plain_ready() > 0 ? queue.turn : kParked);
 }
 
 }  // namespace fila::queue

@@ -2,7 +2,7 @@
 //
 // Each of the first three closes a group. Its lanes are then parked, so its tasks stay ready and in order, and no
 // dequeue reads past them. A due row says when to open it. All lanes of a group wake in the same step, so none of its
-// priorities can pass another.
+// priorities can pass another. They keep their turns, or a group beside many others would never reach its rate.
 //
 // A group's row is independent of its lanes. Otherwise a customer who sends one task at a time would have no limit.
 #ifndef FILA_SERVER_QUEUE_MACHINE_GROUP_GATES_H_
@@ -24,6 +24,10 @@ class GroupGates {
 
   // Counts a delivery from this lane. Returns false, and counts nothing, if its group is closed.
   bool Pass(CachedQueue* queue, uint32_t lane);
+  // Takes such a delivery back, up to the burst.
+  void Refund(CachedQueue* queue, uint32_t lane);
+  // Whether a rate limits this group. It reads without counting, so it can serve results.
+  bool HasRate(const CachedQueue& queue, std::string_view group);
   // Closes the group of this lane, if it has one, at least until then.
   void Snooze(CachedQueue* queue, uint32_t lane, int64_t until_us);
   void Configure(const storage::v1::ConfigureGroupCommand& command, storage::v1::QueueOutcome* outcome);
@@ -44,6 +48,7 @@ class GroupGates {
   void Refresh(CachedQueue* queue, std::string_view group, GroupRow* row);
   // Parks the lanes of a closed group, or wakes those of an open one.
   void MoveLanes(CachedQueue* queue, std::string_view group, const GroupRow& row);
+  uint64_t TurnOnWaking(const QueueRow& queue, const LaneRow& lane) const;
 
   MachineParts machine_;
   std::string key_;

@@ -17,6 +17,7 @@ class TaskMoves {
   virtual void LeaveState(CachedQueue* queue, TaskRow* row) = 0;
   virtual void ReturnToQueue(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us) = 0;
   virtual void EndTask(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end) = 0;
+  virtual void ChangeExpiry(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t expires_us) = 0;
   virtual void EditLane(CachedQueue* queue, uint32_t number, const std::function<void(LaneRow*)>& change) = 0;
 
  protected:

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "common/invariant.h"
+#include "server/queue/apply_version.h"
 #include "server/queue/rows/lookup.h"
 
 namespace fila::queue {
@@ -18,7 +19,8 @@ std::string_view LookKey(const SetState& set, std::string* key) {
 
 // The due row stays where it is, and Look moves it. That saves each member two writes.
 void NoteActivity(int64_t now_us, SetState* set) {
-  if (!set->closed()) set->set_forget_us(Later(now_us, std::max<int64_t>(set->abandon_after_us(), 1)));
+  if (set->closed()) return;
+  set->set_forget_us(set->inner_sets() > 0 ? 0 : Later(now_us, std::max<int64_t>(set->abandon_after_us(), 1)));
 }
 
 }  // namespace
@@ -26,12 +28,34 @@ void NoteActivity(int64_t now_us, SetState* set) {
 void SetBook::Open(SetState* set) {
   NoteActivity(*machine_.now_us, set);
   PlanLook(set);
+  HoldParent(set);
   Put(*set);
+}
+
+void SetBook::HoldParent(SetState* set) {
+  if (set->parent_number() == 0 || set->holds_parent() || *machine_.apply_version < kApplyVersionOfHeldParents) return;
+  SetState parent;
+  if (machine_.Planted(PlantedBug::kParentAbandoned) || !FindByNumber(set->parent_number(), &parent)) return;
+  set->set_holds_parent(true);
+  parent.set_inner_sets(parent.inner_sets() + 1);
+  NoteActivity(*machine_.now_us, &parent);
+  Put(parent);
+}
+
+void SetBook::ReleaseParent(SetState* set) {
+  SetState parent;
+  if (!set->holds_parent() || !FindByNumber(set->parent_number(), &parent)) return;
+  set->set_holds_parent(false);
+  parent.set_inner_sets(parent.inner_sets() - 1);
+  NoteActivity(*machine_.now_us, &parent);
+  if (parent.look_us() == 0) PlanLook(&parent);
+  Put(parent);
 }
 
 uint64_t SetBook::Join(SetState* set) {
   set->set_pending(set->pending() + 1);
   NoteActivity(*machine_.now_us, set);
+  HoldParent(set);
   Put(*set);
   return set->number();
 }
@@ -48,6 +72,7 @@ bool SetBook::Leave(uint64_t number, LeaseEnd end) {
     set.set_failed(set.failed() + 1);
   }
   NoteActivity(*machine_.now_us, &set);
+  HoldParent(&set);
   Put(set);
   if (set.pending() == 0 && (set.closed() || machine_.Planted(PlantedBug::kFollowUpTooEarly))) {
     emptied_.push_back(set.name());
@@ -74,7 +99,7 @@ void SetBook::Look(std::string_view name) {
   SetState set;
   const bool known = Find(name, &set);
   FILA_INVARIANT(known, "a due row outlived its set");
-  if (set.forget_us() <= *machine_.now_us) return Forget(&set);
+  if (set.forget_us() != 0 && set.forget_us() <= *machine_.now_us) return Forget(&set);
   PlanLook(&set);
   Put(set);
 }
@@ -87,6 +112,7 @@ void SetBook::Forget(SetState* set) {
   machine_.ledger->Delete(SetNumberKey(RowKind::kSetNumber, set->number(), &key_));
   if (set->finished()) return;
   machine_.ledger->Delete(SetNumberKey(RowKind::kFollowUp, set->number(), &key_));
+  ReleaseParent(set);
   Leave(set->parent_number(), LeaseEnd::kCancelled);
 }
 

@@ -2,6 +2,7 @@
 //
 // A set inside another is a member of it from the moment it is opened, and hands that on to its follow-up task. The
 // outer set must exist first, so there are no cycles. Finishing a set ends no member, so nothing cascades.
+// The outer set is not abandoned before the inner one has finished or is gone.
 #ifndef FILA_SERVER_QUEUE_MACHINE_SET_BOOK_H_
 #define FILA_SERVER_QUEUE_MACHINE_SET_BOOK_H_
 
@@ -31,6 +32,10 @@ class SetBook {
   void Look(std::string_view name);
   // Moves the set's due row to its `forget_us`.
   void PlanLook(storage::v1::SetState* set);
+
+  // Call these before a set that has changed is stored: one that has not finished, or one that just has.
+  void HoldParent(storage::v1::SetState* set);
+  void ReleaseParent(storage::v1::SetState* set);
 
   // Counts a new member, and returns the set's number.
   uint64_t Join(storage::v1::SetState* set);

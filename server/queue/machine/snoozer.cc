@@ -18,6 +18,9 @@ void Snoozer::Snooze(CachedQueue* queue, std::string_view task_id, TaskRow* row,
   KeepNewest(row->token, kNacksKeptMax, &row->nacked);
   row->last_end = LeaseEnd::kSnoozed;
   if (!machine_.Planted(PlantedBug::kSnoozeUsesAttempt)) --row->attempt;
+  if (*machine_.apply_version >= kApplyVersionOfHarmlessSnoozes && !machine_.Planted(PlantedBug::kSnoozeKeepsSuspect)) {
+    row->suspicion = Suspicion::kNone;
+  }
   if (row->snoozes < UINT32_MAX) ++row->snoozes;
   row->snooze_reason = CutText(nack.reason(), kAttemptReasonBytesMax);
   ++machine_.counts->snoozed;

@@ -16,7 +16,7 @@ class Snoozer {
 
   // Whether this nack is a snooze. An older build counts the attempt, so its version's rules must too.
   bool Handles(const storage::v1::NackCommand& nack) const;
-  // The task is leased. A suspect stays one, because it may not have reached what kills its workers.
+  // The task is leased. Its worker has lived to say this, so it is no suspect any more, as after a nack.
   void Snooze(CachedQueue* queue, std::string_view task_id, TaskRow* row, const storage::v1::NackCommand& nack);
 
  private:

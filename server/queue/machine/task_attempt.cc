@@ -69,7 +69,7 @@ void TaskMachine::RememberAttempt(const CachedQueue& queue, const TaskRow& row, 
 void TaskMachine::MarkDead(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
   const uint64_t set = std::exchange(row->member_of, 0);
   if (sets_.Leave(set, row->last_end)) row->failed_in = set;
-  debouncer_.Withdraw(*queue, task_id, *row);
+  debouncer_.Forget(*queue, task_id, row);
   ClearExpiry(row);
   const int64_t retention_us = queue->settings.dead_retention_us();
   if (retention_us > 0) SetExpiry(*queue, task_id, Later(now_us_, retention_us), row);

@@ -21,9 +21,11 @@ bool TaskMachine::IsOverBudget(const Command& command, size_t bytes) {
   // The first one runs whatever came before it, so every entry makes progress.
   if (!std::exchange(has_run_one_, true) || !(2 * work()).Reaches(budget_)) return false;
   const CachedQueue* queue = command.has_lease() ? queues_.Find(command.lease().queue()) : nullptr;
-  // Closing a group parks up to ten lanes, so such a command must begin in the first half of the budget.
-  const bool closes_groups = command.nack().whole_group() || (queue != nullptr && rules_.HasGates(*queue));
-  if (!closes_groups && !work().Reaches(budget_)) return false;
+  if (command.has_release() && apply_version_ >= kApplyVersionOfRefunds)
+    queue = queues_.Find(command.release().queue());
+  // Closing or opening a group moves up to ten lanes, so such a command must begin in the first half of the budget.
+  const bool moves_groups = command.nack().whole_group() || (queue != nullptr && rules_.HasGates(*queue));
+  if (!moves_groups && !work().Reaches(budget_)) return false;
   if (work().Reaches(2 * budget_) || bytes > kSmallCommandBytes) return true;
   if (!command.has_lease()) return command.redrive().max_tasks() > kSmallCommandTasks;
   return queue != nullptr && std::min<uint64_t>(command.lease().max_tasks(), queue->row.ready) > kSmallCommandTasks;

@@ -57,6 +57,14 @@ void TaskMachine::LeaveState(CachedQueue* queue, TaskRow* row) {
         return ChangeLane(queue, row->lane, [](LaneRow* lane) { --lane->busy; });
       }
       if (row->in_line && row->token == 0) return;  // still in the line
+      if (row->position != 0) {
+        if (row->lane == 0) return LeaveRotation(counts.number, *row, &counts.rotation, &ledger_);
+        --counts.laned;
+        return ChangeLane(queue, row->lane, [&](LaneRow* lane) {
+          --lane->ready;
+          LeaveRotation(row->lane, *row, &lane->rotation, &ledger_);
+        });
+      }
       if (row->lane != 0) {
         --counts.laned;
         ChangeLane(queue, row->lane, [](LaneRow* lane) { --lane->ready; });
@@ -82,7 +90,7 @@ void TaskMachine::EndTask(CachedQueue* queue, std::string_view task_id, TaskRow*
   const uint32_t number = queue->row.number;
   queue->row.bytes -= row->content_bytes;
   sets_.Leave(std::exchange(row->member_of, 0), end);
-  debouncer_.Withdraw(*queue, task_id, *row);
+  debouncer_.Forget(*queue, task_id, row);
   ClearExpiry(row);
   ChangeLane(queue, row->lane, [](LaneRow* lane) { --lane->tasks; });
   const RowKind first_row = row->in_line ? RowKind::kLine : RowKind::kLater;
@@ -106,6 +114,8 @@ void TaskMachine::EndTask(CachedQueue* queue, std::string_view task_id, TaskRow*
   row->apart = false;
   row->follow_up_of = 0;
   row->failed_in = 0;
+  row->position = 0;
+  row->added_after_us = row->max_delay_us = 0;
   row->snooze_reason.clear();
   row->suspicion = Suspicion::kNone;
   PutTask(*queue, task_id, *row);

@@ -231,6 +231,7 @@ void TaskMachine::WriteTask(CachedQueue* queue, const EnqueueView& command, cons
   }
   const int64_t ttl_us = task.ttl_us > 0 ? task.ttl_us : queue->settings.default_ttl_us();
   if (ttl_us > 0 && !Planted(PlantedBug::kTtlIgnored)) SetExpiry(*queue, task.task_id, Later(now_us_, ttl_us), row);
+  row->ttl_of_queue = ttl_us > 0 && task.ttl_us <= 0 && apply_version_ >= kApplyVersionOfExpiryReviews;
   task_value_.clear();
   if (row->in_line) {
     ++queue->row.ready;

@@ -2,8 +2,10 @@
 //
 // A lane keeps its turn when its group reaches the limit. The first dequeue that meets it parks it, and the end of any
 // lease of the group brings it back. So lowering the limit needs no work, and raising it only concerns parked lanes.
-// The same goes for the lanes that are busy when their queue becomes ordered.
+// The same goes for the lanes that are busy when their queue becomes ordered. A lane that becomes busy while it is
+// ordered has no turn at all, so switching the order off must look at every lane.
 #include <algorithm>
+#include <utility>
 
 #include "server/queue/machine/task_machine.h"
 
@@ -12,6 +14,8 @@ namespace {
 
 // With this many turns, a hint just says that all ready tasks may be deliverable.
 constexpr size_t kTurnsCountedMax = 16;
+// For one step of FreeLanes.
+constexpr size_t kFreedLanesMax = 500;
 
 }  // namespace
 
@@ -52,6 +56,27 @@ bool TaskMachine::WakeLanes(CachedQueue* queue) {
   }
   row.wake_before = 0;
   return true;
+}
+
+bool TaskMachine::FreeLanes(CachedQueue* queue) {
+  const std::optional<std::string> from = std::exchange(queue->row.free_from, std::nullopt);
+  if (!from.has_value()) return true;
+  queues_.Touch(queue);
+  std::vector<uint32_t> lanes;
+  ledger_.Scan(*from, LaneNameKey(queue->row.lanes, kPriorityMax + 1, "", &end_key_), [&](auto key, auto value) {
+    if (lanes.size() == kFreedLanesMax) {
+      queue->row.free_from = std::string(key);
+      return false;
+    }
+    lanes.push_back(RowReader(value).BigEndian32());
+    return true;
+  });
+  std::string bytes;
+  for (const uint32_t number : lanes) {
+    const LaneRow lane = ReadLane(number, &bytes);
+    if (lane.turn == 0 && lane.ready > 0) ChangeLane(queue, number, [](LaneRow*) {});  // gives it a turn
+  }
+  return !queue->row.free_from.has_value();
 }
 
 // If the leader took all ready tasks for deliverable, it would propose every waiting dequeue after each ack.

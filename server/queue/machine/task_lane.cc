@@ -1,4 +1,4 @@
-// Lanes, which hold the tasks with a priority or group, and tasks that are too old to be delivered.
+// Lanes, which hold the tasks with a priority or group.
 #include <algorithm>
 
 #include "server/queue/machine/task_machine.h"
@@ -60,14 +60,15 @@ void TaskMachine::WriteLane(CachedQueue* queue, uint32_t number, const LaneRow& 
 }
 
 // A lane that can deliver a task has a turn. It gets the last one if its `turn` is 0, and a parked one if that is
-// kParked or its group is closed.
+// kParked or its group is closed. Any other must be free.
 void TaskMachine::GiveTurn(CachedQueue* queue, uint32_t number, uint64_t turn_before, bool blocked, LaneRow* lane) {
   const bool removed = lane->lanes != queue->row.lanes;
   const bool can_deliver = lane->ready > 0 && (!blocked || lane->turn == kParked) && !removed;
-  if (can_deliver && lane->turn != 0 && lane->turn != kParked) return;
+  const bool needs_number = lane->turn == 0 || lane->turn == kParked;
+  if (can_deliver && !needs_number && lane->turn == turn_before) return;
   if (turn_before != 0) lane_index_.RemoveTurn(*lane, turn_before);
   if (can_deliver && lane->turn == 0 && rules_.IsClosed(*queue, lane->group)) lane->turn = kParked;
-  lane->turn = can_deliver ? lane->turn + queue->row.next_turn++ : 0;
+  lane->turn = can_deliver ? lane->turn + (needs_number ? queue->row.next_turn++ : 0) : 0;
   if (can_deliver) lane_index_.AddTurn(*lane, {.turn = lane->turn, .lane = number});
 }
 
@@ -83,37 +84,14 @@ void TaskMachine::EnterLane(CachedQueue* queue, std::string_view task_id, const 
   if (row.token == 0 && apply_version_ >= kApplyVersionOfCopiedStates) Encode(row, &task_value_);
   ++queue->row.laned;
   ChangeLane(queue, row.lane, [&](LaneRow* lane) {
+    const uint64_t others = lane->in_order();
+    ++lane->ready;
+    if (row.position != 0) return JoinRotation(row.lane, task_id, row, &lane->rotation, &ledger_);
     value_.clear();
     Encode(ReadyRow{.task_id = task_id, .task_row = task_value_}, &value_);
-    lane_heads_.Add(row.lane, {.sequence = row.sequence, .value = value_}, lane->ready++);
+    lane_heads_.Add(row.lane, {.sequence = row.sequence, .value = value_}, others);
     lane->ready_from = std::min(lane->ready_from, row.sequence);
   });
-}
-
-void TaskMachine::SetExpiry(const CachedQueue& queue, std::string_view task_id, int64_t expires_us, TaskRow* row) {
-  row->expires_us = expires_us;
-  PutDue(RowKind::kExpiryDue, expires_us, row->sequence, queue, task_id);
-  meta_.expiry_due_us = std::min(meta_.expiry_due_us, expires_us);
-}
-
-void TaskMachine::ClearExpiry(TaskRow* row) {
-  if (row->expires_us == 0) return;
-  ledger_.Delete(DueKey(RowKind::kExpiryDue, row->expires_us, row->sequence, &key_));
-  row->expires_us = 0;
-}
-
-void TaskMachine::EndTooLate(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
-  if (queue->settings.drop_expired() || row->state == TaskState::kDead) {
-    --meta_.task_count;
-    ++counts_.too_late;
-    row->dropped = row->state != TaskState::kDead && apply_version_ >= kApplyVersionOfNotedDrops;
-    return EndTask(queue, task_id, row, LeaseEnd::kCancelled);
-  }
-  if (row->in_line && row->token == 0) LeaveLine(*queue, task_id, row);
-  RememberAttempt(*queue, *row, {.end = AttemptEnd::kTooLate, .reason = {}, .delay_us = 0});
-  row->last_end = LeaseEnd::kExpired;
-  ++counts_.too_late;
-  MarkDead(queue, task_id, row);
 }
 
 // Whatever stands in the line after its head is ready. So a task that dies there, or is leased out of turn, must go.

@@ -1,6 +1,7 @@
 // Rule 18: tasks are leased. A lease (Gray & Cheriton, "Leases", SOSP 1989) ends in the log, not by its holder's clock
 // (task_due.cc).
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "common/invariant.h"
@@ -76,13 +77,14 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
     if (taken > 0 && bytes > bytes_max) break;
   }
   ready.resize(taken);
+  DropOutrun(queue, &ready);
   if (results_ == Results::kWanted) ReadContents(ledger_.uncounted(), queue->row.number, &ready);
 
   std::vector<RequestLease> leases;
   leases.reserve(ready.size());
   for (const Candidate& candidate : ready) {
     TaskRow row = DecodeTask(candidate.task_bytes);
-    if (row.expires_us != 0 && row.expires_us <= now_us_) {  // there are more than HandleDue could handle
+    if (IsTooLate(row)) {  // there are more than HandleDue could handle
       LeaveState(queue, &row);
       EndTooLate(queue, candidate.task_id, &row);
       continue;
@@ -101,6 +103,17 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
   const uint32_t number = queue->row.number;
   ledger_.Put(RequestKey(RowKind::kRequest, number, command.worker_id(), command.request_id(), &key_), value_);
   PutRequestState(*queue, command.worker_id(), command.request_id(), {.live = leases.size()});
+}
+
+// An older task of a key must not be leased beside the newer one, even if it comes first.
+void TaskMachine::DropOutrun(CachedQueue* queue, std::vector<Candidate>* ready) {
+  if (!queue->row.had_keys || apply_version_ < kApplyVersionOfOutrunKeys) return;
+  std::set<std::string> outrun;
+  for (const Candidate& candidate : *ready) {
+    const TaskRow row = DecodeTask(candidate.task_bytes);
+    if (!IsTooLate(row)) outrun.insert(debouncer_.Outrun(queue, candidate.task_id, row));
+  }
+  std::erase_if(*ready, [&](const Candidate& candidate) { return outrun.contains(candidate.task_id); });
 }
 
 // Bounds the payloads that the leader reads for one entry. It reads no task itself, so thousands of these are cheap.
@@ -149,6 +162,28 @@ std::vector<TaskMachine::Candidate> TaskMachine::FindReady(CachedQueue* queue, s
 }
 
 std::vector<TaskMachine::Candidate> TaskMachine::FindPlain(const CachedQueue& queue, size_t tasks_max) {
+  RotationRow rotation = queue.row.rotation;
+  if (rotation.tasks == 0) return FindInOrder(queue, tasks_max);
+  const uint64_t in_order = queue.row.plain_ready() - rotation.tasks;
+  const uint64_t share =
+      std::max((tasks_max + (rotation.rests ? 0 : 1)) / 2, tasks_max - std::min(tasks_max, in_order));
+  std::vector<RotatingTask> rotating = ReadRotation(ledger_.table(), queue.row.number, rotation, share);
+  std::vector<Candidate> others = FindInOrder(queue, tasks_max - rotating.size());
+  rotation.tasks = rotating.size();
+  std::vector<Candidate> found;
+  for (auto other = others.begin(); found.size() < tasks_max;) {
+    rotation.rests = IsTurnOf(rotation, tasks_max - found.size());
+    if (rotation.rests) {
+      RotatingTask& task = rotating[rotating.size() - rotation.tasks--];
+      found.push_back({.sequence = task.sequence, .task_id = std::move(task.task_id)});
+    } else {
+      found.push_back(std::move(*other++));
+    }
+  }
+  return found;
+}
+
+std::vector<TaskMachine::Candidate> TaskMachine::FindInOrder(const CachedQueue& queue, size_t tasks_max) {
   std::vector<Candidate> found;
   FindReturned(queue, tasks_max, &found);
   // Returned tasks before the head of the line come first. Only the rest can come from the line.
@@ -173,7 +208,7 @@ void TaskMachine::FindReturned(const CachedQueue& queue, size_t tasks_max, std::
 }
 
 void TaskMachine::FindInLine(const CachedQueue& queue, size_t tasks_max, std::vector<Candidate>* found) {
-  size_t left = std::min(tasks_max, static_cast<size_t>(queue.row.plain_ready() - queue.row.returned));
+  size_t left = std::min(tasks_max, static_cast<size_t>(queue.row.in_line()));
   if (left == 0) return;
   SequenceKey(RowKind::kLine, queue.row.number, queue.row.head, &key_);
   SequenceKey(RowKind::kLine, queue.row.number, kNoSequence, &end_key_);
@@ -190,18 +225,28 @@ void TaskMachine::FindInLine(const CachedQueue& queue, size_t tasks_max, std::ve
 }
 
 void TaskMachine::TakeReady(CachedQueue* queue, const Candidate& candidate, TaskRow* row) {
-  if (row->suspicion != Suspicion::kNone) {
-    BeginTrial(queue, row);
-  } else if (row->lane != 0) {
+  if (row->suspicion != Suspicion::kNone) return BeginTrial(queue, row);
+  const bool rotates = row->position != 0;
+  const auto note_side = [&](uint32_t number, RotationRow* rotation) {
+    rotation->rests = rotates && !Planted(PlantedBug::kRotationFirst);
+    if (rotates && !candidate.out_of_turn) rotation->from = row->position + 1;
+    if (rotates) LeaveRotation(number, *row, rotation, &ledger_);
+  };
+  if (row->lane != 0) {
     --queue->row.laned;
-    lane_heads_.Remove(row->lane, candidate.sequence);
-    ChangeLane(queue, row->lane, [&](LaneRow* lane) {
+    if (!rotates) lane_heads_.Remove(row->lane, candidate.sequence);
+    return ChangeLane(queue, row->lane, [&](LaneRow* lane) {
       --lane->ready;
       ++lane->busy;
-      if (!candidate.out_of_turn) lane->ready_from = candidate.sequence + 1;
+      note_side(row->lane, &lane->rotation);
+      if (!rotates && !candidate.out_of_turn) lane->ready_from = candidate.sequence + 1;
+      lane->others_next = false;
       lane->turn = 0;  // its turn is over
     });
-  } else if (!candidate.from_line) {
+  }
+  note_side(queue->row.number, &queue->row.rotation);
+  if (rotates) return;
+  if (!candidate.from_line) {
     if (!candidate.out_of_turn) queue->row.returned_from = candidate.sequence + 1;
     if (--queue->row.returned == 0) queue->row.returned_from = kNoSequence;
     ledger_.Delete(SequenceKey(RowKind::kReturned, queue->row.number, candidate.sequence, &key_));
@@ -255,9 +300,14 @@ void TaskMachine::Answer(const CachedQueue& queue, std::string_view task_id, con
   task->set_task_id(task_id.data(), task_id.size());
   task->set_attempt(row.attempt);
   task->set_snoozes(row.snoozes);
-  if (row.lane != 0 && ledger_.uncounted().Get(NumberKey(RowKind::kLane, row.lane, &key_), &value_)) {
-    task->set_group(std::string(DecodeLane(value_).group));
-  }
+  const bool has_lane = row.lane != 0 && ledger_.uncounted().Get(NumberKey(RowKind::kLane, row.lane, &key_), &value_);
+  const LaneRow lane = has_lane ? DecodeLane(value_) : LaneRow();
+  if (has_lane) task->set_group(std::string(lane.group));
+  task->set_priority(lane.priority);
+  // Under older rules, a worker that returned the task would waste its delivery.
+  task->set_no_reserve(
+      apply_version_ >= kApplyVersionOfRefunds &&
+      (!row.replace_key.empty() || queue.settings.deliveries_per_1000s() != 0 || gates_.HasRate(queue, lane.group)));
   task->set_token(row.token);
   task->set_deadline_us(row.due_us);
   task->set_enqueued_us(row.enqueued_us);

@@ -38,12 +38,23 @@ void TaskMachine::NoteReady(const CachedQueue& queue) {
   NoteLimitedWorkers(queue, &hint);
   if (hint.ready > 0) hint.task_bytes = queue.row.bytes / queue.row.tasks();
   if (queue.row.ready > 0) hint.next_us = TokenBucket(queue).NextUs(now_us_);
+  // With this, the entry that opens a group can lease its task, too.
+  const bool waits_for_groups = hint.ready == 0 && hint.next_us == 0 && queue.row.laned > 0;
+  if (waits_for_groups && queue.opens_us > now_us_) hint.next_us = queue.opens_us;
 }
 
 void TaskMachine::SpendCredit(CachedQueue* queue, size_t deliveries) {
   if (queue->settings.deliveries_per_1000s() == 0 || deliveries == 0 || Planted(PlantedBug::kRateIgnored)) return;
   queues_.Touch(queue);
   queue->row.credit = TokenBucket(*queue).CreditAfter(deliveries, now_us_);
+  queue->row.credit_us = now_us_;
+}
+
+void TaskMachine::Refund(CachedQueue* queue, uint32_t lane) {
+  if (apply_version_ < kApplyVersionOfRefunds) return;
+  gates_.Refund(queue, lane);
+  if (queue->settings.deliveries_per_1000s() == 0) return;
+  queue->row.credit = TokenBucket(*queue).CreditAfterRefund(now_us_);
   queue->row.credit_us = now_us_;
 }
 

@@ -18,6 +18,7 @@
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/apply_version.h"
 #include "server/queue/machine/debouncer.h"
+#include "server/queue/machine/expiry_review.h"
 #include "server/queue/machine/group_gates.h"
 #include "server/queue/machine/machine_parts.h"
 #include "server/queue/machine/set_book.h"
@@ -33,6 +34,7 @@
 #include "server/queue/rules/lane_heads.h"
 #include "server/queue/rules/lane_index.h"
 #include "server/queue/rules/lease_deadlines.h"
+#include "server/queue/rules/rotation.h"
 
 namespace fila::queue {
 
@@ -81,8 +83,8 @@ struct QueueCounts {
 //                 └──Redrive── dead <────────┘ at the queue's max_attempts
 //
 // A task keeps its place: when it returns, it is ahead of all tasks that were enqueued after it, unless it waits as a
-// suspect (task_suspect.cc). Each lease is an attempt, unless Release or a snooze undoes it. After a redrive, attempt
-// numbers continue, but the limit counts from zero.
+// suspect (task_suspect.cc) or keeps coming back (rotation.h). Each lease is an attempt, unless Release or a snooze
+// undoes it. After a redrive, attempt numbers continue, but the limit counts from zero.
 // Cancel ends a task in any state, and a purge ends all tasks of its queue.
 //
 // Not thread-safe. The table must be empty, or contain only what this class has written.
@@ -209,6 +211,9 @@ class TaskMachine final : private TaskMoves {
   std::vector<Candidate> FindReady(CachedQueue* queue, size_t tasks_max);
   std::vector<Candidate> FindPlain(const CachedQueue& queue, size_t tasks_max);
   void FindReturned(const CachedQueue& queue, size_t tasks_max, std::vector<Candidate>* found);
+  // As FindPlain, without the rotation.
+  std::vector<Candidate> FindInOrder(const CachedQueue& queue, size_t tasks_max);
+  void DropOutrun(CachedQueue* queue, std::vector<Candidate>* ready);
   void FindInLine(const CachedQueue& queue, size_t tasks_max, std::vector<Candidate>* found);
   // Takes the task out of the index of ready tasks that it is in.
   void TakeReady(CachedQueue* queue, const Candidate& candidate, TaskRow* row);
@@ -230,6 +235,10 @@ class TaskMachine final : private TaskMoves {
   void RemoveSuspect(CachedQueue* queue, TaskRow* row);
   // A suspect is being leased.
   void BeginTrial(CachedQueue* queue, TaskRow* row);
+  // Whether this suspect and the other tasks are delivered in turns.
+  bool TakesTurns(const TaskRow& row) const;
+  // Whether the suspects of this lane must leave its next delivery to another task.
+  bool AreOthersNext(const CachedQueue& queue, uint32_t number);
   void NoteLimitedWorkers(const CachedQueue& queue, ReadyCount* hint) const;
   std::optional<Candidate> FindSuspect(CachedQueue* queue);
   std::optional<Candidate> SearchSuspect(CachedQueue* queue);
@@ -255,6 +264,8 @@ class TaskMachine final : private TaskMoves {
   // Whether this is too much for the queue.
   bool IsTooMuch(const CachedQueue& queue, const Load& load) const;
   void SpendCredit(CachedQueue* queue, size_t deliveries);
+  // Gives a delivery that was not begun back to the rates of its queue and group.
+  void Refund(CachedQueue* queue, uint32_t lane);
 
   // task_lane.cc
 
@@ -278,11 +289,17 @@ class TaskMachine final : private TaskMoves {
   void GiveTurn(CachedQueue* queue, uint32_t number, uint64_t turn_before, bool blocked, LaneRow* lane);
   // Puts a ready task that is no suspect into its lane.
   void EnterLane(CachedQueue* queue, std::string_view task_id, const TaskRow& row);
+  void LeaveLine(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
+
+  // task_expiry.cc
+
+  bool IsTooLate(const TaskRow& row) const { return row.expires_us != 0 && row.expires_us <= now_us_; }
   void SetExpiry(const CachedQueue& queue, std::string_view task_id, int64_t expires_us, TaskRow* row);
   void ClearExpiry(TaskRow* row);
+  // Stores a task with a time that comes from its queue's settings, or with 0. It stays in its state.
+  void ChangeExpiry(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t expires_us) override;
   // A task was not delivered in time. It must be in no state.
   void EndTooLate(CachedQueue* queue, std::string_view task_id, TaskRow* row);
-  void LeaveLine(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
 
   // task_turn.cc
 
@@ -303,6 +320,8 @@ class TaskMachine final : private TaskMoves {
   void PlanWaking(CachedQueue* queue);
   // Gives turns to lanes that were parked under a lower limit. Returns false if some may be left.
   bool WakeLanes(CachedQueue* queue);
+  // The same for lanes that were stopped while the queue was ordered.
+  bool FreeLanes(CachedQueue* queue);
   // No dequeue can get more tasks than this, suspects aside.
   uint64_t OthersDeliverable(const CachedQueue& queue);
 
@@ -325,9 +344,11 @@ class TaskMachine final : private TaskMoves {
                                                   std::string_view request_id);
   void PutRequestState(const CachedQueue& queue, std::string_view worker_id, std::string_view request_id,
                        const RequestStateRow& row);
-  // Returns the task to its old place in the queue, at once or at `due_us`.
+  // Returns the task to the queue, at once or at `due_us`. It ends instead if it is too late, or was outrun.
   void ReturnToQueue(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us) override;
   void MakeReady(CachedQueue* queue, std::string_view task_id, TaskRow* row);
+  // For a task that becomes ready; 0 if it keeps its place.
+  uint64_t PositionInRotation(const CachedQueue& queue, const TaskRow& row);
   void MakeDelayed(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us);
 
   // task_attempt.cc
@@ -409,6 +430,8 @@ class TaskMachine final : private TaskMoves {
   bool WouldOverlap(storage::v1::ScheduleState* state);
   // After an enqueue: if it comes from RunSchedule, later ticks must not overlap its task.
   void NoteRun(const EnqueueView& command);
+  // Lets the schedule follow this task of its own through replacements.
+  void NoteKeyedTask(std::string_view task_id, storage::v1::ScheduleState* state);
   void ForgetEndedRuns(storage::v1::ScheduleState* state);
   // Whether this task of the schedule's queue is ready, delayed or leased.
   bool IsUnderWay(const storage::v1::ScheduleState& state, std::string_view task_id);
@@ -451,6 +474,7 @@ class TaskMachine final : private TaskMoves {
   Snoozer snoozer_{parts_, &gates_};
   Debouncer debouncer_{parts_};
   SetBook sets_{parts_};
+  ExpiryReview expiry_review_{parts_};
 
   // The entry that is being applied.
   int64_t now_us_ = 0;

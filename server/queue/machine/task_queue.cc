@@ -45,12 +45,26 @@ QueueSettings Complete(const QueueSettings& settings) {
   return complete;
 }
 
+// Whether the details of two rates agree. A stored one without any may be an older release's rounding of the request.
+bool MeansTheSame(const DeliveryRate& stored, const DeliveryRate& asked) {
+  const bool was_rounded = stored.period_us == kRatePeriodUs && !stored.catch_up;
+  return stored.period_us == asked.period_us || (was_rounded && asked.period_us <= asked.deliveries * kRatePeriodUs);
+}
+
 // Whether a queue with these settings could have been created with `asked`. Pausing is no setting of that kind.
-bool IsCreatedBy(const QueueSettings& settings, const QueueSettings& asked) {
+bool IsCreatedBy(QueueSettings settings, const QueueSettings& asked) {
   QueueSettings wanted = Complete(asked);
   wanted.set_enqueues_paused(settings.enqueues_paused());
   wanted.set_deliveries_paused(settings.deliveries_paused());
   wanted.set_groups_were_ordered(settings.groups_were_ordered());
+  if (MeansTheSame(RateOf(settings), RateOf(wanted))) {
+    wanted.clear_rate_detail();
+    settings.clear_rate_detail();
+  }
+  if (MeansTheSame(RatePerGroupOf(settings), RatePerGroupOf(wanted))) {
+    wanted.clear_group_rate_detail();
+    settings.clear_group_rate_detail();
+  }
   return wanted.SerializeAsString() == settings.SerializeAsString();
 }
 
@@ -84,6 +98,7 @@ void TaskMachine::ConfigureQueue(const storage::v1::ConfigureQueueCommand& comma
     if (!IsCreatedBy(queue->settings, command.settings())) outcome->set_status(storage::v1::QUEUE_STATUS_DIFFERENT);
   } else {
     ChangeSettings(queue, command);
+    outcome->set_applied_to_existing(command.apply_to_existing() && apply_version_ >= kApplyVersionOfExpiryReviews);
   }
   *outcome->mutable_settings() = queue->settings;
 }
@@ -94,6 +109,8 @@ void TaskMachine::ChangeSettings(CachedQueue* queue, const storage::v1::Configur
   const bool repeated = std::find(calls.begin(), calls.end(), command.call()) != calls.end();
   if (repeated && !Planted(PlantedBug::kSettingsChangedAgain)) return;
   if (stored.settings().ordered_groups()) stored.mutable_settings()->set_groups_were_ordered(true);
+  if (command.settings().has_deliveries_per_1000s()) stored.mutable_settings()->clear_rate_detail();
+  if (command.settings().has_group_deliveries_per_1000s()) stored.mutable_settings()->clear_group_rate_detail();
   stored.mutable_settings()->MergeFrom(command.create() ? Complete(command.settings()) : command.settings());
   stored.mutable_settings()->clear_temporary();  // an operator's change must last
   if (apply_version_ >= kApplyVersionOfTimeLimits) LeaveOutNoLimit(stored.mutable_settings());
@@ -102,6 +119,7 @@ void TaskMachine::ChangeSettings(CachedQueue* queue, const storage::v1::Configur
   const uint32_t group_limit = rules_.GroupLimit(*queue);
   const DeliveryRate group_rate = rules_.GroupRate(*queue);
   const bool was_ordered = queue->settings.ordered_groups();
+  queue->row.credit = TokenBucket::Convert(queue->row.credit, RateOf(queue->settings), RateOf(stored.settings()));
   queues_.ChangeSettings(queue, stored);
   NoteGroupLimit(queue, group_limit);
   if (was_ordered && !queue->settings.ordered_groups() && apply_version_ >= kApplyVersionOfParkedOrder) {
@@ -109,6 +127,14 @@ void TaskMachine::ChangeSettings(CachedQueue* queue, const storage::v1::Configur
   }
   if (rules_.GroupRate(*queue) != group_rate && !gates_.BeginReview(queue)) PlanSweep(queue->row.number);
   queue->row.suspect_search.blocked = 0;
+  const bool unordered = command.settings().has_ordered_groups() && !queue->settings.ordered_groups();
+  if (unordered && queue->settings.groups_were_ordered() && queue->row.laned > 0 &&
+      apply_version_ >= kApplyVersionOfFreedLanes) {
+    queue->row.free_from = std::string(LaneNameKey(queue->row.lanes, 0, "", &key_));
+    if (!FreeLanes(queue)) PlanSweep(queue->row.number);
+  }
+  const bool reaches_tasks = command.apply_to_existing() && apply_version_ >= kApplyVersionOfExpiryReviews;
+  if (reaches_tasks && !expiry_review_.Begin(queue, command.settings())) PlanSweep(queue->row.number);
 }
 
 void TaskMachine::PurgeQueue(const storage::v1::PurgeQueueCommand& command, CommandResult* result) {
@@ -155,6 +181,9 @@ void TaskMachine::RemoveAll(CachedQueue* queue) {
   row.ready = row.leased = row.delayed = row.dead = row.returned = row.laned = row.suspects = 0;
   row.freed_worker.reset();
   row.suspect_search = {};
+  row.rotation = {};
+  row.free_from.reset();
+  row.expiry_review.reset();
   row.lanes = 0;
   row.bytes = 0;
   row.returned_from = row.dead_from = kNoSequence;

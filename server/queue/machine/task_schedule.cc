@@ -150,6 +150,7 @@ void TaskMachine::AddTasksOf(const storage::v1::Tick& tick, ScheduleState* state
     state->set_last_us(task.time_us());
     if (state->schedule().skip_overlap() && apply_version_ >= kApplyVersionOfSkippedTicks) {
       state->set_last_task_id(task.task_id());
+      NoteKeyedTask(task.task_id(), state);
     }
     state->set_tasks(state->tasks() + 1);
     ++counts_.scheduled;
@@ -159,6 +160,10 @@ void TaskMachine::AddTasksOf(const storage::v1::Tick& tick, ScheduleState* state
 bool TaskMachine::WouldOverlap(ScheduleState* state) {
   if (!state->schedule().skip_overlap() || Planted(PlantedBug::kTicksOverlap)) return false;
   if (IsUnderWay(*state, state->last_task_id())) return true;
+  if (state->keyed_place() != 0) {
+    const CachedQueue* queue = queues_.Find(state->schedule().enqueue().queue());
+    if (queue != nullptr && debouncer_.IsUnderWay(*queue, state->keyed_by(), state->keyed_place())) return true;
+  }
   ForgetEndedRuns(state);
   return !state->run_task_ids().empty();
 }
@@ -171,9 +176,20 @@ void TaskMachine::NoteRun(const EnqueueView& command) {
   auto* runs = state.mutable_run_task_ids();
   if (std::find(runs->begin(), runs->end(), task_id) != runs->end()) return;
   runs->Add()->assign(task_id);
+  NoteKeyedTask(task_id, &state);
   ForgetEndedRuns(&state);
   if (runs->size() > kRunsKeptMax) runs->erase(runs->begin());
   PutSchedule(state);
+}
+
+// Its id won't do, because a task that was replaced is soon forgotten.
+void TaskMachine::NoteKeyedTask(std::string_view task_id, ScheduleState* state) {
+  if (apply_version_ < kApplyVersionOfOutrunKeys) return;
+  const CachedQueue* queue = queues_.Find(state->schedule().enqueue().queue());
+  TaskRow row;
+  if (queue == nullptr || !queue->row.had_keys || !FindTask(*queue, task_id, &row) || row.replace_key.empty()) return;
+  state->set_keyed_place(row.sequence);
+  state->set_keyed_by(row.replace_key);
 }
 
 void TaskMachine::ForgetEndedRuns(ScheduleState* state) {

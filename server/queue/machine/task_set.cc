@@ -60,6 +60,7 @@ void TaskMachine::ChangeSet(const storage::v1::ChangeSetCommand& command, Comman
     set.set_closed(true);
     set.set_forget_us(0);
     sets_.PlanLook(&set);
+    sets_.HoldParent(&set);
     if (set.pending() == 0) FinishSet(&set);
     sets_.Put(set);
   }
@@ -72,7 +73,12 @@ void TaskMachine::OpenSet(const storage::v1::ChangeSetCommand& command, storage:
   const uint64_t hash = DefinitionHash(definition, apply_version_);
   SetState* set = outcome->mutable_set();
   if (sets_.Find(command.name(), set)) {
-    if (set->definition_hash() != hash) outcome->set_status(storage::v1::SET_STATUS_DIFFERENT);
+    if (set->definition_hash() != hash) return outcome->set_status(storage::v1::SET_STATUS_DIFFERENT);
+    if (set->parent_number() == 0 || apply_version_ < kApplyVersionOfHeldParents) return;
+    // Success would tell the caller that the set with that name waits for this one.
+    SetState parent;
+    if (!sets_.Find(set->parent(), &parent)) return outcome->set_status(storage::v1::SET_STATUS_PARENT_NOT_OPEN);
+    if (parent.number() != set->parent_number()) outcome->set_status(storage::v1::SET_STATUS_OTHER_PARENT);
     return;
   }
   if (apply_version_ >= kApplyVersionOfComposedSets) {
@@ -138,6 +144,7 @@ void TaskMachine::FinishSets() {
 
 void TaskMachine::FinishSet(SetState* set) {
   AddFollowUp(set);
+  sets_.ReleaseParent(set);
   set->set_finished(true);
   set->set_forget_us(Later(now_us_, kFinishedSetKeptUs));
   sets_.PlanLook(set);

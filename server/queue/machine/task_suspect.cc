@@ -4,6 +4,7 @@
 // - For its last attempt, a task whose lease expired has a worker to itself. One worker at a time gets no new tasks,
 //   so that it becomes free for that.
 // - A task that was no suspect yet does not die of such an end if another task may have caused it.
+// - A suspect that keeps coming back takes turns with the other tasks, like those in a rotation.
 //
 // Suspects that are ready have an index of their own, so that no dequeue has to read past them.
 #include <algorithm>
@@ -90,9 +91,26 @@ void TaskMachine::RemoveSuspect(CachedQueue* queue, TaskRow* row) {
 void TaskMachine::BeginTrial(CachedQueue* queue, TaskRow* row) {
   RemoveSuspect(queue, row);
   row->alone = NeedsWholeWorker(*queue, *row);
+  if (TakesTurns(*row)) {
+    queue->row.others_next = true;
+    // Deliveries of other groups end that, long before the rate of its own allows the next one.
+    ChangeLane(queue, row->lane, [&](LaneRow* lane) { lane->others_next = gates_.HasRate(*queue, lane->group); });
+  }
   if (!row->alone) return;
   queue->row.freed_worker.reset();
   queue->row.others_next = true;
+}
+
+bool TaskMachine::TakesTurns(const TaskRow& row) const {
+  return apply_version_ >= kApplyVersionOfRotations && KeepsComingBack(row);
+}
+
+bool TaskMachine::AreOthersNext(const CachedQueue& queue, uint32_t number) {
+  if (number == 0 || apply_version_ < kApplyVersionOfRotations || !rules_.HasGates(queue)) return false;
+  std::string bytes;
+  const LaneRow lane = ReadLane(number, &bytes);
+  return lane.others_next && lane.turn != 0 && lane.turn < kParked &&
+         rules_.RoomInGroup(queue, number, lane) != uint64_t{0};
 }
 
 void TaskMachine::NoteLimitedWorkers(const CachedQueue& queue, ReadyCount* hint) const {
@@ -136,7 +154,7 @@ std::optional<TaskMachine::Candidate> TaskMachine::FirstWithRoom(const CachedQue
   std::set<uint32_t> tried;  // lanes
   for (const auto& [key, task_id] : suspects) {
     const uint32_t lane = LaneOfSuspect(key);
-    if (!tried.insert(lane).second || !rules_.HasRoomForSuspect(queue, lane)) continue;
+    if (!tried.insert(lane).second || !rules_.HasRoomForSuspect(queue, lane) || AreOthersNext(queue, lane)) continue;
     Candidate task{.task_id = task_id};
     const bool known = ledger_.Get(TaskKey(queue.row.number, task.task_id, &key_), &task.task_bytes);
     FILA_INVARIANT(known, "a suspect's row outlived its task");
@@ -179,9 +197,12 @@ void TaskMachine::OfferSuspect(CachedQueue* queue, const std::string& worker_id,
                                std::vector<Candidate>* found) {
   const TaskRow row = DecodeTask(suspect.task_bytes);
   const uint32_t priority = PriorityOf(row);
-  const auto place = std::ranges::find_if(*found, [&](const Candidate& other) {
-    const uint32_t of_other = PriorityOf(DecodeTask(other.task_bytes));
-    return of_other < priority || (of_other == priority && other.sequence > row.sequence);
+  const auto place = std::ranges::find_if(*found, [&](const Candidate& candidate) {
+    const TaskRow other = DecodeTask(candidate.task_bytes);
+    const uint32_t of_other = PriorityOf(other);
+    if (of_other != priority) return of_other < priority;
+    if (TakesTurns(row)) return !queue->row.others_next || &candidate != found->data();
+    return other.position != 0 || other.sequence > row.sequence;
   });
   if (!NeedsWholeWorker(*queue, row)) {
     found->insert(place, std::move(suspect));

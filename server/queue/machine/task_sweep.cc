@@ -1,5 +1,5 @@
 // Deletes the rows of the tasks that a purge has removed, and of deleted queues. It goes in small steps, so that no
-// call has to wait for it.
+// call has to wait for it. The same steps bring new settings to the groups, lanes and tasks of a large queue.
 #include <algorithm>
 #include <utility>
 
@@ -76,8 +76,8 @@ bool TaskMachine::SweepQueue(uint32_t number) {
   QueueRow& row = queue->row;
   queues_.Touch(queue);
   ledger_.CountRows(kSweepSearchRows);
-  const bool reviewed = gates_.Review(queue);
-  // A queue that is here only for its groups must keep its `oldest`.
+  const bool reviewed = gates_.Review(queue) && FreeLanes(queue) && expiry_review_.Step(queue);
+  // A queue that is here only for a review must keep its `oldest`.
   if (row.oldest > row.removed_below && !queue->deleted() && apply_version_ >= kApplyVersionOfGroupGates)
     return reviewed;
   const uint64_t part =

@@ -63,6 +63,9 @@ bool TaskMachine::WaitsForItsGroup(const CachedQueue& queue, const TaskRow& row)
   if (rules_.RoomInGroup(queue, row.lane, lane) == uint64_t{0}) return true;
   if (!rules_.IsOrdered(queue, lane)) return false;
   if (rules_.LaneAhead(lane) != 0) return true;
+  if (lane.rotation.tasks > 0) {
+    return ReadRotation(ledger_.table(), row.lane, lane.rotation, 1).front().sequence != row.sequence;
+  }
   lane_heads_.Trim();
   LaneHeads::Cursor cursor{.lane = row.lane, .ready = lane.ready, .ready_from = lane.ready_from};
   const std::optional<LaneHeads::Row> first = lane_heads_.Next(&cursor, 1);

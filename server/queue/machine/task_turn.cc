@@ -15,6 +15,7 @@ struct TaskMachine::LaneInTurn {
   uint64_t* room = nullptr;      // the same for all lanes of its group, if there is a limit
   LaneHeads::Cursor cursor;      // of lane 0: the tasks without a lane
   std::vector<Candidate> plain;  // the first of those, in reverse order
+  RotationRow rotation = {};     // without the tasks that were chosen
 };
 
 // What one dequeue has chosen so far.
@@ -40,7 +41,9 @@ bool TaskMachine::AddLanes(const CachedQueue& queue, uint32_t priority, uint64_t
     const LaneRow lane = ReadLane(next.lane, &bytes);
     LaneInTurn one{.turn = next.turn,
                    .left = lane.ready,
-                   .cursor = {.lane = next.lane, .ready = lane.ready, .ready_from = lane.ready_from}};
+                   .cursor = {.lane = next.lane, .ready = lane.in_order(), .ready_from = lane.ready_from},
+                   .rotation = lane.rotation};
+    one.rotation.rests = !rules_.IsRotationNext(queue, lane);
     if (const std::optional<uint64_t> room = rules_.RoomInGroup(queue, next.lane, lane)) {
       const bool can_park = !rules_.IsOrdered(queue, lane) || apply_version_ >= kApplyVersionOfParkedOrder;
       if (*room == 0 && can_park) choice->full.push_back(next.lane);
@@ -67,6 +70,15 @@ void TaskMachine::TakeOne(LaneInTurn* lane, size_t expected, Choice* choice) {
     return lane->plain.pop_back();
   }
   if (lane->room != nullptr) expected = std::min<size_t>(expected, (*lane->room)--);
+  RotationRow& rotation = lane->rotation;
+  const bool rotates = IsTurnOf(rotation, lane->left + 1);
+  rotation.rests = rotates;
+  if (rotates) {
+    RotatingTask task = std::move(ReadRotation(ledger_.table(), lane->cursor.lane, rotation, 1).front());
+    rotation.from = task.position + 1;
+    --rotation.tasks;
+    return choice->found.push_back({.sequence = task.sequence, .task_id = std::move(task.task_id)});
+  }
   const std::optional<LaneHeads::Row> row = lane_heads_.Next(&lane->cursor, expected);
   if (!row.has_value()) return;
   const ReadyRow ready = DecodeReady(row->value);

@@ -78,6 +78,7 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
             row->last_end = LeaseEnd::kReleased;
             --row->attempt;
             ++counts_.released;
+            if (!command.release().begun()) Refund(queue, row->lane);
             ReturnToQueue(queue, lease.task_id(), row, now_us_);
           },
           outcome);
@@ -255,7 +256,8 @@ void TaskMachine::PutRequestState(const CachedQueue& queue, std::string_view wor
 }
 
 void TaskMachine::ReturnToQueue(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us) {
-  if (row->expires_us != 0 && row->expires_us <= now_us_) return EndTooLate(queue, task_id, row);
+  if (!row->outrun_by.empty()) return debouncer_.EndAsReplaced(queue, task_id, row, std::string(row->outrun_by));
+  if (IsTooLate(*row)) return EndTooLate(queue, task_id, row);
   if (due_us > now_us_) return MakeDelayed(queue, task_id, row, due_us);
   MakeReady(queue, task_id, row);
 }
@@ -266,13 +268,23 @@ void TaskMachine::MakeReady(CachedQueue* queue, std::string_view task_id, TaskRo
   row->ready_us = since_us > row->enqueued_us && apply_version_ >= kApplyVersionOfReadyTimes ? since_us : 0;
   row->due_us = 0;
   ++queue->row.ready;
+  row->position = PositionInRotation(*queue, *row);
   if (row->suspicion != Suspicion::kNone) return AddSuspect(queue, task_id, row);
   PutTask(*queue, task_id, *row);
   if (row->lane != 0) return EnterLane(queue, task_id, *row);
+  if (row->position != 0) return JoinRotation(queue->row.number, task_id, *row, &queue->row.rotation, &ledger_);
   const uint64_t sequence = row->sequence;
   ledger_.Put(SequenceKey(RowKind::kReturned, queue->row.number, sequence, &key_), task_id);
   queue->row.returned_from = std::min(queue->row.returned_from, sequence);
   ++queue->row.returned;
+}
+
+uint64_t TaskMachine::PositionInRotation(const CachedQueue& queue, const TaskRow& row) {
+  if (apply_version_ < kApplyVersionOfRotations || Planted(PlantedBug::kRotationIgnored)) return 0;
+  if (!KeepsComingBack(row) || row.suspicion != Suspicion::kNone) return 0;
+  std::string bytes;
+  if (row.lane != 0 && queue.settings.ordered_groups() && rules_.IsOrdered(queue, ReadLane(row.lane, &bytes))) return 0;
+  return row.last_end == LeaseEnd::kReleased ? row.position : meta_.next_token++;
 }
 
 void TaskMachine::MakeDelayed(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us) {

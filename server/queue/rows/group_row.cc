@@ -26,4 +26,14 @@ GroupRow DecodeGroup(std::string_view bytes) {
   return row;
 }
 
+std::string_view GroupDueKey(int64_t look_us, const GroupName& name, std::string* key) {
+  DueKey(RowKind::kGroupDue, look_us, name.queue, key);
+  return key->append(name.group);
+}
+
+GroupName GroupOfDueKey(std::string_view key) {
+  RowReader reader(key.substr(1 + sizeof(int64_t)));
+  return {.queue = static_cast<uint32_t>(reader.BigEndian64()), .group = reader.rest()};
+}
+
 }  // namespace fila::queue

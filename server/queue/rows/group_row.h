@@ -32,6 +32,14 @@ struct GroupRow {
 void Encode(const GroupRow& row, std::string* out);
 GroupRow DecodeGroup(std::string_view bytes);
 
+// The key of its row of kind kGroupDue.
+struct GroupName {
+  uint32_t queue = 0;
+  std::string_view group;
+};
+std::string_view GroupDueKey(int64_t look_us, const GroupName& name, std::string* key);
+GroupName GroupOfDueKey(std::string_view key);
+
 }  // namespace fila::queue
 
 #endif  // FILA_SERVER_QUEUE_ROWS_GROUP_ROW_H_

@@ -36,6 +36,7 @@ struct CachedQueue {
   std::string suspects_from;
   // Only for the hints: workers that were too busy for the next suspect.
   std::set<std::string> passed_over;
+  int64_t opens_us = 0;  // the same: when the rate of one of its groups next allows a delivery
   bool changed = false;  // since the last WriteChanged
   // To forget later: tasks that this entry ended, requests whose outcomes it stored, and tasks that it refused.
   std::vector<std::string> ended;

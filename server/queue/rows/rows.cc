@@ -13,6 +13,8 @@ constexpr uint8_t kPlace = 0x1F;
 constexpr char kCopy = '\0';
 // A lane's row ends with its group, so its suspects share a number with its priority.
 constexpr int kPriorityBits = 4;
+// Added to the `lanes` of a lane that has fields of format 8.
+constexpr uint64_t kWithRotation = uint64_t{1} << 32;
 // Added to the end of an attempt that has a progress.
 constexpr unsigned kWithProgress = 0x80;
 
@@ -44,13 +46,58 @@ ProgressRow ReadProgress(RowReader* reader) {
 
 bool HasReadyTime(const TaskRow& row) { return row.state == TaskState::kReady && row.ready_us != 0; }
 
+void WriteRotation(const RotationRow& rotation, RowWriter* writer) {
+  writer->Varint(rotation.tasks << 1 | (rotation.rests ? 1U : 0U));
+  if (rotation.tasks != 0) writer->Varint(rotation.from);
+}
+
+RotationRow ReadRotationRow(RowReader* reader) {
+  const uint64_t shared = reader->Varint();
+  return {.tasks = shared >> 1, .from = shared > 1 ? reader->Varint() : kNoSequence, .rests = (shared & 1U) != 0};
+}
+
+// Those of format 8 follow all others.
+bool HasFormat8Fields(const QueueRow& row) {
+  return !row.rotation.empty() || row.free_from.has_value() || row.expiry_review.has_value();
+}
+bool HasFormat8Fields(const TaskRow& row) {
+  return row.position != 0 || row.ttl_of_queue || row.added_after_us != 0 || row.max_delay_us != 0 ||
+         !row.outrun_by.empty();
+}
+
+void WriteFormat8Fields(const QueueRow& row, RowWriter* writer) {
+  WriteRotation(row.rotation, writer);
+  writer->String(row.free_from.value_or(""));
+  if (!row.expiry_review.has_value()) return;
+  writer->Varint(row.expiry_review->from);
+  writer->Varint(row.expiry_review->to);
+  for (const std::optional<int64_t>& span_us : {row.expiry_review->ttl_us, row.expiry_review->retention_us}) {
+    writer->Varint(span_us.has_value() ? static_cast<uint64_t>(*span_us) + 1 : 0);
+  }
+}
+
+void ReadFormat8Fields(RowReader* reader, QueueRow* row) {
+  row->rotation = ReadRotationRow(reader);
+  if (const std::string_view key = reader->String(); !key.empty()) row->free_from = std::string(key);
+  if (reader->empty()) return;
+  ExpiryReviewRow review;
+  review.from = reader->Varint();
+  review.to = reader->Varint();
+  for (std::optional<int64_t>* span_us : {&review.ttl_us, &review.retention_us}) {
+    if (const uint64_t stored = reader->Varint(); stored != 0) *span_us = static_cast<int64_t>(stored - 1);
+  }
+  row->expiry_review = review;
+}
+
 // These follow the newer fields, in the same way.
-bool HasRareFields(const TaskRow& row) { return row.snoozes != 0 || !row.replace_key.empty() || row.failed_in != 0; }
+bool HasRareFields(const TaskRow& row) {
+  return row.snoozes != 0 || !row.replace_key.empty() || row.failed_in != 0 || HasFormat8Fields(row);
+}
 
 // The fields of format 6 and later come last, and only if one is set.
 bool HasNewerFields(const QueueRow& row) {
   return row.added != 0 || row.suspects != 0 || row.silence_us != 0 || row.others_next || row.wake_before != 0 ||
-         row.look_us != 0 || row.groups != 0 || row.had_keys;
+         row.look_us != 0 || row.groups != 0 || row.had_keys || HasFormat8Fields(row);
 }
 bool HasNewerFields(const TaskRow& row) {
   return row.time_limit_us != 0 || row.at_time_limit || row.suspicion != Suspicion::kNone ||
@@ -79,6 +126,12 @@ void WriteNewerFields(const TaskRow& row, RowWriter* writer) {
   writer->String(row.snooze_reason);
   writer->String(row.replace_key);
   writer->String(row.replaced_by);
+  if (!HasFormat8Fields(row)) return;
+  writer->Varint(row.position);
+  writer->Byte(row.ttl_of_queue ? 1 : 0);
+  writer->Varint(static_cast<uint64_t>(row.added_after_us));
+  writer->Varint(static_cast<uint64_t>(row.max_delay_us));
+  writer->String(row.outrun_by);
 }
 
 void ReadNewerFields(RowReader* reader, TaskRow* row) {
@@ -102,6 +155,12 @@ void ReadNewerFields(RowReader* reader, TaskRow* row) {
   row->snooze_reason = reader->String();
   row->replace_key = reader->String();
   row->replaced_by = reader->String();
+  if (reader->empty()) return;
+  row->position = reader->Varint();
+  row->ttl_of_queue = reader->Byte() != 0;
+  row->added_after_us = static_cast<int64_t>(reader->Varint());
+  row->max_delay_us = static_cast<int64_t>(reader->Varint());
+  row->outrun_by = reader->String();
 }
 
 }  // namespace
@@ -228,12 +287,13 @@ void Encode(const QueueRow& row, std::string* out) {
   if (row.look_us != 0) writer.Varint(static_cast<uint64_t>(row.look_us));
   if (row.groups != 0) writer.Varint(row.groups);
   if (row.review_from.has_value()) writer.String(*row.review_from);
-  const bool searched = !row.suspect_search.from.empty();
+  const bool searched = !row.suspect_search.from.empty() || HasFormat8Fields(row);
   if (row.added != 0 || row.wake_before != 0 || searched) writer.Varint(row.added);
   if (row.wake_before != 0 || searched) writer.Varint(row.wake_before);
   if (!searched) return;
   writer.String(row.suspect_search.from);
   writer.Varint(row.suspect_search.blocked);
+  if (HasFormat8Fields(row)) WriteFormat8Fields(row, &writer);
 }
 
 QueueRow DecodeQueue(std::string_view bytes) {
@@ -275,25 +335,32 @@ QueueRow DecodeQueue(std::string_view bytes) {
   if (!reader.empty()) row.added = reader.Varint();
   if (!reader.empty()) row.wake_before = reader.Varint();
   if (!reader.empty()) row.suspect_search = {.from = std::string(reader.String()), .blocked = reader.Varint()};
+  if (!reader.empty()) ReadFormat8Fields(&reader, &row);
   return row;
 }
 
 void Encode(const LaneRow& row, std::string* out) {
   RowWriter writer(out);
-  writer.Varint(row.lanes);
+  const bool rotates = !row.rotation.empty() || row.others_next;
+  writer.Varint(row.lanes | (rotates ? kWithRotation : 0));
   writer.Varint(row.suspects << kPriorityBits | row.priority);
   writer.Varint(row.tasks);
   writer.Varint(row.ready);
   writer.Varint(row.ready == 0 ? 0 : row.ready_from);
   writer.Varint(row.busy);
   writer.Varint(row.turn);
+  if (rotates) {
+    WriteRotation(row.rotation, &writer);
+    writer.Byte(row.others_next ? 1 : 0);
+  }
   out->append(row.group);
 }
 
 LaneRow DecodeLane(std::string_view bytes) {
   RowReader reader(bytes);
   LaneRow row;
-  row.lanes = static_cast<uint32_t>(reader.Varint());
+  const uint64_t lanes = reader.Varint();
+  row.lanes = static_cast<uint32_t>(lanes);
   const uint64_t shared = reader.Varint();
   row.priority = std::min<uint32_t>(shared % (1U << kPriorityBits), kPriorityMax);
   row.suspects = shared >> kPriorityBits;
@@ -303,6 +370,10 @@ LaneRow DecodeLane(std::string_view bytes) {
   if (row.ready == 0) row.ready_from = kNoSequence;
   row.busy = reader.Varint();
   row.turn = reader.Varint();
+  if ((lanes & kWithRotation) != 0) {
+    row.rotation = ReadRotationRow(&reader);
+    row.others_next = reader.Byte() != 0;
+  }
   row.group = reader.rest();
   return row;
 }

@@ -16,6 +16,7 @@
 //                            moves the queue's head past this row, and it stays until the task ends
 //   R queue sequence         a task that is ready again, or ready after a delay. With a lane's number instead of the
 //                            queue's: a ready task of that lane, perhaps with a copy of its first state
+//   r queue position         a ready task that keeps coming back (rotation.h); or with a lane's number, as R
 //   W queue sequence         a task that was delayed at first, has a key or is in a lane, with its content
 //   P queue sequence         the content of a task that is too long for F and W
 //   A queue sequence         how a task's attempts ended; only if one ended without an ack
@@ -29,6 +30,7 @@
 //   g queue group            a group that has settings of its own, is snoozed, or has used some of its rate
 //   h look-time queue group  when such a group opens, or may be forgotten
 //   k queue key              the task that a new one with this key replaces
+//   j queue key              the newest task with this key that was delivered, until it ends or dies
 //   L deadline token         a lease
 //   D due-time sequence      a delayed task
 //   E due-time sequence      a task that must not be delivered later, or a dead one that is dropped then. Without a
@@ -38,7 +40,7 @@
 //   s name                   a set: its counts
 //   n number                 its name, and its follow-up task without the content. Members know only the number
 //   c number                 the content of its follow-up task. It belongs to that task once the set has finished
-//   w queue                  it has rows of removed tasks to sweep, or groups to review
+//   w queue                  it has rows of removed tasks to sweep, or groups, lanes or tasks to review
 //   O                        how far a snapshot is restored
 //   B queue request          the outcome of a redrive or purge, for repeats; without a queue: of a schedule or set
 //   Y queue task-id          the call whose task was refused. Without a queue: a call and the set that refused it
@@ -99,6 +101,8 @@ enum class RowKind : char {
   kGroup = 'g',
   kGroupDue = 'h',
   kReplaceable = 'k',
+  kDelivered = 'j',
+  kRotation = 'r',
 };
 
 // Whether the state machine or a view scans rows of this kind. Others are only looked up by key, except by VisitTasks.
@@ -107,6 +111,7 @@ constexpr bool IsScanned(char kind) {
     case RowKind::kQueue:
     case RowKind::kLine:
     case RowKind::kReturned:
+    case RowKind::kRotation:
     case RowKind::kLater:
     case RowKind::kDead:
     case RowKind::kSuspect:
@@ -134,6 +139,7 @@ constexpr bool IsPutOnce(char kind) {
   switch (static_cast<RowKind>(kind)) {
     case RowKind::kLine:
     case RowKind::kReturned:
+    case RowKind::kRotation:
     case RowKind::kLater:
     case RowKind::kContent:
     case RowKind::kDead:
@@ -199,10 +205,10 @@ inline bool IsDeletedQueue(std::string_view name) { return !name.empty() && name
 // For kQueueName, kSettings, kLane and kSweep.
 std::string_view NumberKey(RowKind kind, uint32_t queue, std::string* key);
 std::string_view LaneNameKey(uint32_t lanes, uint32_t priority, std::string_view group, std::string* key);
-// For kTask, kOutcome, kRefusal, kGroup and kReplaceable.
+// For kTask, kOutcome, kRefusal, kGroup, kReplaceable and kDelivered.
 std::string_view NameKey(RowKind kind, uint32_t queue, std::string_view name, std::string* key);
 std::string_view TaskKey(uint32_t queue, std::string_view task_id, std::string* key);
-// For kLine, kReturned, kLater, kContent, kAttempts and kDead.
+// For kLine, kReturned, kRotation, kLater, kContent, kAttempts and kDead.
 std::string_view SequenceKey(RowKind kind, uint32_t queue, uint64_t sequence, std::string* key);
 std::string_view TurnKey(uint32_t lanes, uint32_t priority, uint64_t turn, std::string* key);
 // For kLeaseDue, kDelayDue, kExpiryDue, kForgetDue and kTickDue.
@@ -247,6 +253,23 @@ struct SuspectSearch {
   uint64_t blocked = 0;  // how many it has passed since anything happened that could free one
 };
 
+// The ready tasks of a lane, or of no lane, that keep coming back.
+struct RotationRow {
+  bool empty() const { return tasks == 0 && !rests; }
+
+  uint64_t tasks = 0;
+  uint64_t from = kNoSequence;  // none has a position below this
+  bool rests = false;           // it made the last delivery, so the other ready tasks are next
+};
+
+// How far a new ttl or retention has reached the tasks of a queue (expiry_review.h).
+struct ExpiryReviewRow {
+  uint64_t from = 0;  // the places that are left
+  uint64_t to = 0;
+  std::optional<int64_t> ttl_us;
+  std::optional<int64_t> retention_us;
+};
+
 struct QueueRow {
   uint32_t number = 0;
   uint64_t ready = 0;
@@ -266,11 +289,11 @@ struct QueueRow {
   uint64_t laned = 0;                // ready tasks in lanes
   uint64_t turn = 0;                 // of its other tasks, among the lanes with priority 0
   uint64_t next_turn = 1;
-  uint64_t credit = 0;  // deliveries that its rate allowed at `credit_us`, in billionths
+  uint64_t credit = 0;  // deliveries that its rate allowed at `credit_us`, as TokenBucket counts them
   int64_t credit_us = 0;
   uint64_t suspects = 0;                    // that are ready; neither `returned` nor `laned` counts them
   int64_t silence_us = 0;                   // when a lease last ended without a word from its worker
-  bool others_next = false;                 // its newest lease was that of a suspect with a worker to itself
+  bool others_next = false;                 // its newest lease was that of a suspect that must take turns
   std::optional<std::string> freed_worker;  // gets no new tasks while it has any, to be free for such a suspect
   uint64_t added = 0;                       // tasks, since kApplyVersionOfAddedCounts
   uint64_t wake_before = 0;                 // lanes parked before this turn waited for a lower limit; 0: none
@@ -279,9 +302,14 @@ struct QueueRow {
   bool had_keys = false;                   // so it may remember ids beyond its dedup window
   uint64_t groups = 0;                     // rows of kind kGroup
   std::optional<std::string> review_from;  // those from this group on have not seen its newest rate, or its deletion
+  RotationRow rotation;                    // `returned` does not count these
+  std::optional<std::string> free_from;    // lanes from this row of kind kLaneName on may still wait as if ordered
+  std::optional<ExpiryReviewRow> expiry_review;
 
   // Ready tasks without priority and group, except suspects.
   uint64_t plain_ready() const { return ready - laned - suspects; }
+  // Those of them that are still in the line.
+  uint64_t in_line() const { return plain_ready() - returned - rotation.tasks; }
   uint64_t tasks() const { return ready + leased + delayed + dead; }
 };
 void Encode(const QueueRow& row, std::string* out);
@@ -301,6 +329,9 @@ enum class LeaseEnd : uint8_t {
 
 // Tasks with a priority or group are in a lane. They have no rows in the line, so that the line needs no gaps.
 struct LaneRow {
+  // Its rows of kind kReturned.
+  uint64_t in_order() const { return ready - rotation.tasks; }
+
   uint32_t lanes = 0;  // that it belongs to
   uint32_t priority = 0;
   uint64_t tasks = 0;  // that have not ended
@@ -310,6 +341,8 @@ struct LaneRow {
   uint64_t suspects = 0;              // that are ready; `busy` counts them, not `ready`
   uint64_t turn = 0;                  // 0: it has no row of kind kTurn
   std::string_view group;
+  RotationRow rotation = {};  // `ready` counts these
+  bool others_next = false;   // a suspect that must take turns got the last delivery that its rate allowed
 };
 void Encode(const LaneRow& row, std::string* out);
 LaneRow DecodeLane(std::string_view bytes);
@@ -360,6 +393,11 @@ struct TaskRow {
   uint32_t snoozes = 0;
   std::string snooze_reason;  // the last one
   std::string replace_key;
+  uint64_t position = 0;       // in its rotation; 0: none. It keeps this while it is leased, in case it is released
+  bool ttl_of_queue = false;   // `expires_us` comes from its queue's settings
+  int64_t added_after_us = 0;  // it was added this long after `enqueued_us`, which it inherited
+  int64_t max_delay_us = 0;    // the shortest of its series; 0: none
+  std::string outrun_by;       // leased: a newer task with its key that was delivered meanwhile
   // Views into the decoded bytes, or into the command.
   std::string_view worker_id;       // leased: who has it; ended: who acked it by name
   std::string_view request_id;      // leased

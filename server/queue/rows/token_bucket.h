@@ -6,79 +6,73 @@
 #include <cstdint>
 #include <limits>
 
+#include "common/delivery_rate.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/queue_cache.h"
 
 namespace fila::queue {
 
-struct DeliveryRate {
-  friend bool operator==(const DeliveryRate&, const DeliveryRate&) = default;
-
-  uint32_t per_1000s = 0;  // 0: no limit
-  uint32_t burst = 0;
-};
-
 // A plain value. The default has no limit.
+//
+// A delivery costs the rate's `period_us` in credit, and each microsecond adds its `deliveries`. So credit is exact.
+//
+// A full bucket gains nothing while it waits for a worker, so with a burst of 1, every wait lowers the rate. With
+// `catch_up`, credit grows on for kCatchUpUs, and a delivery in that time can use up to half a delivery of it. After
+// that, the bucket counts as just full.
 class TokenBucket {
  public:
-  TokenBucket() = default;
-  explicit TokenBucket(const CachedQueue& queue)
-      : per_us_(queue.settings.deliveries_per_1000s()),
-        full_(queue.settings.burst() * kDelivery),
-        credit_(std::min(queue.row.credit, full_)),
-        credit_us_(queue.row.credit_us) {}
-  // Reads what Write has written. `at_us` is the time that was given to At.
-  TokenBucket(RowReader* reader, int64_t at_us)
-      : per_us_(reader->Varint()), full_(reader->Varint() * kDelivery), credit_(reader->Varint()), credit_us_(at_us) {}
+  static constexpr uint64_t kCatchUpUs = 1'000'000;
 
-  void Write(RowWriter* writer) const {
-    writer->Varint(per_us_);
-    writer->Varint(full_ / kDelivery);
-    writer->Varint(credit_);
-  }
+  TokenBucket() = default;
+  explicit TokenBucket(const CachedQueue& queue);
+  // Reads what Write has written. `at_us` is the time that was given to At.
+  TokenBucket(RowReader* reader, int64_t at_us);
+  void Write(RowWriter* writer) const;
 
   // The bucket at `now_us`, with this rate from then on. It lacks as much as before, so a change gives no new burst.
-  TokenBucket At(int64_t now_us, DeliveryRate rate) const {
-    TokenBucket next;
-    if (rate.per_1000s == 0) return next;
-    next.per_us_ = rate.per_1000s;
-    next.full_ = std::max(rate.burst, 1U) * kDelivery;
-    next.credit_ = next.full_ - (per_us_ == 0 ? 0 : std::min(next.full_, full_ - Credit(now_us)));
-    next.credit_us_ = now_us;
-    return next;
-  }
-  // Counts one delivery, at the time that was given to At.
-  void Take() { credit_ -= std::min(credit_, kDelivery); }
-  // When it is full again; 0 if it was at that time.
-  int64_t FullUs() const {
-    return credit_ == full_ ? 0 : Later(credit_us_, static_cast<int64_t>((full_ - credit_ - 1) / per_us_ + 1));
-  }
+  TokenBucket At(int64_t now_us, DeliveryRate rate) const;
+  // Counts one delivery, or takes one back, at the time that was given to At. There must be a limit.
+  void Take() { credit_ = Credit(credit_us_) - std::min(Credit(credit_us_), rate_.period_us); }
+  void Refund() { credit_ = CreditAfterRefund(credit_us_); }
+  // When it stops growing; 0 if it had at that time.
+  int64_t FullUs() const { return credit_ == top() ? 0 : Later(credit_us_, TimeToGain(top() - credit_)); }
 
   // How many deliveries it allows at `now_us` and in the `span_us` after that.
   uint64_t Allows(int64_t now_us, int64_t span_us = 0) const {
-    if (per_us_ == 0) return std::numeric_limits<uint64_t>::max();
-    return (Credit(now_us) + static_cast<uint64_t>(span_us) * per_us_) / kDelivery;
+    if (rate_.deliveries == 0) return std::numeric_limits<uint64_t>::max();
+    return (Credit(now_us) + static_cast<uint64_t>(span_us) * rate_.deliveries) / rate_.period_us;
   }
   // When it next allows a delivery; 0 if it does at `now_us`.
   int64_t NextUs(int64_t now_us) const {
-    if (Allows(now_us) > 0) return 0;
-    return Later(now_us, static_cast<int64_t>((kDelivery - Credit(now_us) - 1) / per_us_ + 1));
+    return Allows(now_us) > 0 ? 0 : Later(now_us, TimeToGain(rate_.period_us - Credit(now_us)));
   }
+
   // For QueueRow::credit. There must be a limit, and it must allow these deliveries.
-  uint64_t CreditAfter(uint64_t deliveries, int64_t now_us) const { return Credit(now_us) - deliveries * kDelivery; }
+  uint64_t CreditAfter(uint64_t deliveries, int64_t now_us) const {
+    return Credit(now_us) - deliveries * rate_.period_us;
+  }
+  uint64_t CreditAfterRefund(int64_t now_us) const {
+    const uint64_t credit = Credit(now_us) + rate_.period_us;
+    return credit < full() ? credit : top();
+  }
+  // Credit under one rate, as credit under another.
+  static uint64_t Convert(uint64_t credit, const DeliveryRate& from, const DeliveryRate& to);
 
  private:
-  // Credit is counted in billionths of a delivery. One delivery in 1,000 seconds is one of them per microsecond, so the
-  // credit is always exact.
-  static constexpr uint64_t kDelivery = 1'000'000'000;
-
-  uint64_t Credit(int64_t now_us) const {
+  uint64_t full() const { return rate_.burst * rate_.period_us; }
+  uint64_t top() const { return full() + (rate_.catch_up ? kCatchUpUs * rate_.deliveries : 0); }
+  int64_t TimeToGain(uint64_t credit) const { return static_cast<int64_t>((credit - 1) / rate_.deliveries + 1); }
+  uint64_t Grown(int64_t now_us) const {
     const auto passed_us = static_cast<uint64_t>(now_us - credit_us_);
-    return passed_us > (full_ - credit_) / per_us_ ? full_ : credit_ + passed_us * per_us_;
+    return passed_us > (top() - credit_) / rate_.deliveries ? top() : credit_ + passed_us * rate_.deliveries;
+  }
+  // What a delivery can use of that.
+  uint64_t Credit(int64_t now_us) const {
+    const uint64_t grown = Grown(now_us);
+    return grown == top() ? full() : std::min(grown, full() + rate_.period_us / 2);
   }
 
-  uint64_t per_us_ = 0;
-  uint64_t full_ = 0;
+  DeliveryRate rate_;
   uint64_t credit_ = 0;
   int64_t credit_us_ = 0;
 };

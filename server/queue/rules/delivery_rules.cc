@@ -5,6 +5,7 @@
 #include "common/invariant.h"
 #include "server/queue/apply_version.h"
 #include "server/queue/rows/token_bucket.h"
+#include "server/queue/rules/rotation.h"
 
 namespace fila::queue {
 
@@ -49,12 +50,12 @@ uint32_t DeliveryRules::GroupLimit(const CachedQueue& queue, std::string_view gr
 
 DeliveryRate DeliveryRules::GroupRate(const CachedQueue& queue) const {
   if (*apply_version_ < kApplyVersionOfGroupGates) return {};
-  return {.per_1000s = queue.settings.group_deliveries_per_1000s(), .burst = queue.settings.group_burst()};
+  return RatePerGroupOf(queue.settings);
 }
 
 DeliveryRate DeliveryRules::GroupRate(const CachedQueue& queue, const GroupRow& group) const {
   if (!group.settings.has_deliveries_per_1000s()) return GroupRate(queue);
-  return {.per_1000s = group.settings.deliveries_per_1000s(), .burst = group.settings.burst()};
+  return RateOf(group.settings);
 }
 
 GroupRow DeliveryRules::ReadGroup(const CachedQueue& queue, std::string_view group) {
@@ -105,6 +106,10 @@ bool DeliveryRules::HasPlaceForSuspect(const CachedQueue& queue, uint32_t number
   uint64_t leased = holdings_->LeasedIn(number);
   for (const uint32_t other : lanes_->Siblings(lane)) leased += holdings_->LeasedIn(other);
   return leased < limit;
+}
+
+bool DeliveryRules::IsRotationNext(const CachedQueue& queue, const LaneRow& lane) const {
+  return IsTurnOf(lane.rotation, IsOrdered(queue, lane) ? lane.rotation.tasks : lane.ready);
 }
 
 uint32_t DeliveryRules::LaneAhead(const LaneRow& lane) {

@@ -66,7 +66,7 @@ class DeliveryRules {
   DeliveryRate GroupRate(const CachedQueue& queue) const;
   DeliveryRate GroupRate(const CachedQueue& queue, const GroupRow& group) const;
   // Whether any group of the queue has a rate, a snooze or settings (group_gates.h).
-  bool HasGates(const CachedQueue& queue) const { return queue.row.groups != 0 || GroupRate(queue).per_1000s != 0; }
+  bool HasGates(const CachedQueue& queue) const { return queue.row.groups != 0 || GroupRate(queue).deliveries != 0; }
   GroupRow ReadGroup(const CachedQueue& queue, std::string_view group);
   bool IsClosed(const CachedQueue& queue, std::string_view group) {
     return queue.row.groups != 0 && ReadGroup(queue, group).closed();
@@ -80,6 +80,8 @@ class DeliveryRules {
   // The last two by the group's order and limit alone, whatever its rate is, and even if it is closed.
   std::optional<uint64_t> PlacesInGroup(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
   bool HasPlaceForSuspect(const CachedQueue& queue, uint32_t number, const LaneRow& lane);
+  // Whether the lane's next task comes from its rotation. In an ordered group, those that are left there come first.
+  bool IsRotationNext(const CachedQueue& queue, const LaneRow& lane) const;
   // The next lane of the same group that has a higher priority and ready tasks; 0 if there is none.
   uint32_t LaneAhead(const LaneRow& lane);
 

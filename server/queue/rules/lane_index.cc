@@ -102,6 +102,16 @@ std::vector<Turn> LaneIndex::Next(uint32_t lanes, uint32_t priority, uint64_t fr
   return turns;
 }
 
+uint64_t LaneIndex::TurnAfterParking(const LaneRow& lane, uint64_t plain_turn) {
+  const std::vector<Turn> first = Next(lane.lanes, lane.priority, 0, 1);
+  const uint64_t front = first.empty() ? plain_turn : std::min(plain_turn, first.front().turn);
+  if (front == kParked) return 0;
+  const uint64_t turn = lane.turn - kParked;
+  // Further ahead, it would make the next search pass all turns that were taken meanwhile.
+  if (turn <= front) return front - 1;
+  return ledger_->uncounted().Get(TurnKey(lane.lanes, lane.priority, turn, &key_), &value_) ? 0 : turn;
+}
+
 std::vector<Turn> LaneIndex::Parked(uint32_t lanes, uint32_t priority, uint64_t before, size_t turns_max) {
   TurnKey(lanes, priority, kParked, &key_);
   TurnKey(lanes, priority, kParked + before, &end_key_);

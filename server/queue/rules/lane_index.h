@@ -46,6 +46,9 @@ class LaneIndex {
   void RemoveTurn(const LaneRow& lane, uint64_t turn);
   // The first turns from `from` on that are not parked. `turns_max` is at least 1.
   std::vector<Turn> Next(uint32_t lanes, uint32_t priority, uint64_t from, size_t turns_max);
+  // The turn for a parked lane that wakes: ahead of all lanes that have delivered since it was parked. `plain_turn` is
+  // that of the tasks without a lane, or kParked. 0 means that the last turn will do.
+  uint64_t TurnAfterParking(const LaneRow& lane, uint64_t plain_turn);
   // The first turns that were parked before the queue gave out the turn `before`.
   std::vector<Turn> Parked(uint32_t lanes, uint32_t priority, uint64_t before, size_t turns_max);
 

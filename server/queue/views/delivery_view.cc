@@ -19,7 +19,7 @@ DeliveryView::DeliveryView(const Table& table, const Holdings& holdings, std::st
   if (meter_.Get(KindKey(RowKind::kMeta, &key), &bytes)) meta_ = DecodeMeta(bytes);
 }
 
-bool DeliveryView::VisitLanes(uint64_t parked_before, const TurnVisitor& visit) {
+bool DeliveryView::VisitLanes(uint64_t from, uint64_t parked_before, const TurnVisitor& visit) {
   const QueueRow& row = queue_->row;
   if (row.laned == 0) return true;
   const uint64_t rows_end = work().rows + kTurnRowsVisitedMax;
@@ -33,7 +33,7 @@ bool DeliveryView::VisitLanes(uint64_t parked_before, const TurnVisitor& visit) 
   for (uint32_t priority = kPriorityMax + 1; priority-- > 0;) {
     std::vector<Turn> turns;
     do {
-      turns = lanes_.Next(row.lanes, priority, turns.empty() ? 0 : turns.back().turn + 1, kTurnsAtOnce);
+      turns = lanes_.Next(row.lanes, priority, turns.empty() ? from : turns.back().turn + 1, kTurnsAtOnce);
       if (!std::ranges::all_of(turns, visit_turn)) return false;
     } while (turns.size() == kTurnsAtOnce);
     if (parked_before == 0) continue;

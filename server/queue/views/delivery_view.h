@@ -41,11 +41,14 @@ class DeliveryView {
   // Visits such lanes, higher priorities first, until the visitor returns false. `room` is as from RoomInGroup. Returns
   // whether it has visited all.
   using TurnVisitor = std::function<bool(uint32_t number, const LaneRow& lane, std::optional<uint64_t> room)>;
-  bool VisitTurns(const TurnVisitor& visit) { return VisitLanes(queue_->row.wake_before, visit); }
-  // The same with all lanes that were parked before this turn.
-  bool VisitLanes(uint64_t parked_before, const TurnVisitor& visit);
+  bool VisitTurns(const TurnVisitor& visit) { return VisitLanes(0, queue_->row.wake_before, visit); }
+  // The same for all parked lanes.
+  bool VisitParked(const TurnVisitor& visit) { return VisitLanes(kParked, queue_->row.next_turn, visit); }
 
  private:
+  // The lanes with a turn from `from` on, and those that were parked before the turn `parked_before`.
+  bool VisitLanes(uint64_t from, uint64_t parked_before, const TurnVisitor& visit);
+
   Meter meter_;
   const Holdings& holdings_;
   MetaRow meta_;

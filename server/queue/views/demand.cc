@@ -1,6 +1,6 @@
 #include "server/queue/views/demand.h"
 
-#include <optional>
+#include <algorithm>
 #include <string>
 
 #include "absl/container/flat_hash_set.h"
@@ -9,44 +9,73 @@
 namespace fila::queue {
 namespace {
 
-// How many tasks the lane's group lets out in kDemandSpanUs. Credit grows while nothing is applied, so an open group
-// counts with a full bucket, and a closed one from when it opens.
-uint64_t RoomSoon(DeliveryView* view, uint32_t number, const LaneRow& lane) {
-  const GroupRow group = view->rules().ReadGroup(view->queue(), lane.group);
-  if (group.stopped()) return 0;
-  const int64_t now_us = std::max(view->meta().applied.cluster_time_us, group.next_us());
-  const TokenBucket bucket = group.closed() ? group.bucket : TokenBucket();
-  const uint64_t allowed =
-      bucket.At(now_us, view->rules().GroupRate(view->queue(), group)).Allows(now_us, kDemandSpanUs);
-  return std::min(allowed, view->rules().PlacesInGroup(view->queue(), number, lane).value_or(allowed));
-}
+// Sorts the ready tasks in lanes into a Demand. Suspects are in no lane.
+class LaneCounter {
+ public:
+  LaneCounter(DeliveryView* view, Demand* demand)
+      : view_(view), rules_(view->rules()), queue_(view->queue()), demand_(demand) {}
 
-// The ready tasks in lanes that their groups let out. Suspects are in no lane.
-uint64_t FreeInLanes(DeliveryView* view) {
-  const CachedQueue& queue = view->queue();
-  const bool ordered = queue.settings.ordered_groups() || queue.settings.groups_were_ordered();
-  const bool gated = view->rules().HasGates(queue);
-  if (!ordered && !gated && view->rules().GroupLimit(queue) == 0) return queue.row.laned;
-  absl::flat_hash_set<std::string> groups;
-  uint64_t free = 0;
-  uint64_t held = 0;
-  std::string bytes;
-  const uint64_t parked_before = gated ? queue.row.next_turn : queue.row.wake_before;
-  const bool saw_all =
-      view->VisitLanes(parked_before, [&](uint32_t number, const LaneRow& lane, std::optional<uint64_t> room) {
-        if (!groups.emplace(lane.group).second) return true;
-        if (gated && !lane.group.empty()) room = RoomSoon(view, number, lane);
-        uint64_t ready = lane.ready;  // of the whole group, because its priorities share the limit
-        for (const uint32_t other : view->lanes().Siblings(lane)) ready += view->rules().ReadLane(other, &bytes).ready;
-        const uint64_t tasks = std::min(ready, room.value_or(ready));
-        free += tasks;
-        held += ready - tasks;
-        return true;
-      });
-  // A lane that was stopped while the queue was ordered has no turn, but gets one when its suspect is leased.
-  const bool may_wake = ordered && !queue.settings.ordered_groups() && queue.row.suspects > 0;
-  return saw_all && !may_wake ? free : queue.row.laned - held;
-}
+  void Count() {
+    const bool ordered = queue_.settings.ordered_groups() || queue_.settings.groups_were_ordered();
+    const bool gated = rules_.HasGates(queue_);
+    demand_->unseen = queue_.row.laned;
+    if (!ordered && !gated && rules_.GroupLimit(queue_) == 0) return;
+    const auto add = [this](uint32_t number, const LaneRow& lane, auto) { return AddGroup(number, lane); };
+    if (!view_->VisitTurns(add)) return;
+    // A lane that was stopped while the queue was ordered has no turn, but is about to get one.
+    const bool may_wake = queue_.row.suspects > 0 || queue_.row.free_from.has_value();
+    if (ordered && !queue_.settings.ordered_groups() && may_wake) return;
+    demand_->unseen_from_us = !gated || view_->VisitParked(add) ? kNever : AddNextToOpen();
+  }
+
+ private:
+  bool AddGroup(uint32_t number, const LaneRow& lane) {
+    if (!seen_.emplace(lane.group).second) return true;
+    uint64_t ready = lane.ready;  // of the whole group, because its priorities share the limits
+    for (const uint32_t other : view_->lanes().Siblings(lane)) ready += rules_.ReadLane(other, &bytes_).ready;
+    demand_->unseen -= ready;
+    const GroupRow group = rules_.ReadGroup(queue_, lane.group);
+    const uint64_t tasks = std::min(ready, rules_.PlacesInGroup(queue_, number, lane).value_or(ready));
+    if (group.stopped() || tasks == 0) return true;
+    const DeliveryRate rate = lane.group.empty() ? DeliveryRate() : rules_.GroupRate(queue_, group);
+    if (rate.deliveries == 0) {
+      demand_->free += tasks;
+    } else {
+      demand_->groups.push_back({tasks, group.bucket.At(view_->meta().applied.cluster_time_us, rate)});
+    }
+    return true;
+  }
+
+  // Too many groups wait to look at each, so this takes the first to open, among those of all queues. Returns when the
+  // next of the others may open.
+  int64_t AddNextToOpen() {
+    if (queue_.row.review_from.has_value()) return 0;
+    const uint64_t rows_end = view_->work().rows + kTurnRowsVisitedMax / 2;
+    int64_t next_us = kNever;
+    std::string from;
+    std::string to;
+    std::string bytes;
+    DueKey(RowKind::kGroupDue, view_->meta().group_due_us, 0, &from);
+    view_->table().Scan(from, DueKey(RowKind::kGroupDue, kNever, 0, &to), [&](std::string_view key, auto) {
+      if (view_->work().rows >= rows_end) {
+        next_us = DueTimeOf(key);
+        return false;
+      }
+      const GroupName name = GroupOfDueKey(key);
+      if (name.queue != queue_.row.number) return true;
+      const std::vector<uint32_t> lanes = view_->lanes().OfGroup(queue_.row.lanes, name.group);
+      return lanes.empty() || AddGroup(lanes.front(), rules_.ReadLane(lanes.front(), &bytes));
+    });
+    return next_us;
+  }
+
+  DeliveryView* view_;
+  DeliveryRules& rules_;
+  const CachedQueue& queue_;
+  Demand* demand_;
+  absl::flat_hash_set<std::string> seen_;  // groups
+  std::string bytes_;
+};
 
 // The ready suspects, less those of the first ones whose groups are paused or snoozed.
 uint64_t FreeSuspects(DeliveryView* view) {
@@ -69,15 +98,22 @@ uint64_t FreeSuspects(DeliveryView* view) {
 
 }  // namespace
 
+uint64_t Demand::At(int64_t now_us, int64_t span_us) const {
+  const auto soon = [&](const Rated& rated) { return std::min(rated.tasks, rated.rate.Allows(now_us, span_us)); };
+  uint64_t ready = free + (unseen_from_us <= Later(now_us, span_us) ? unseen : 0);
+  for (const Rated& group : groups) ready += soon(group);
+  return leased + std::min(ready, soon(queue));
+}
+
 Demand ReadDemand(const Table& table, const Holdings& holdings, std::string_view queue) {
   DeliveryView view(table, holdings, queue);
   if (!view.has_queue()) return {};
   const QueueRow& row = view.queue().row;
-  Demand demand{.leased = row.leased, .ready = view.rules().Leasable(view.queue()), .rate = TokenBucket(view.queue())};
-  if (demand.ready == 0) return demand;
+  Demand demand{.leased = row.leased, .queue = {view.rules().Leasable(view.queue()), TokenBucket(view.queue())}};
+  if (demand.queue.tasks == 0) return demand;
   const uint64_t trials_left = kTrialsMax - std::min(kTrialsMax, holdings.TrialsOf(row.number).size());
-  demand.ready =
-      std::min(demand.ready, row.plain_ready() + FreeInLanes(&view) + std::min(FreeSuspects(&view), trials_left));
+  demand.free = row.plain_ready() + std::min(FreeSuspects(&view), trials_left);
+  LaneCounter(&view, &demand).Count();
   return demand;
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/queue/rows/lookup.h"
+#include "server/queue/rules/rotation.h"
 #include "server/queue/views/views.h"
 
 namespace fila::queue {
@@ -47,6 +48,9 @@ void Holders::AddTask(uint64_t sequence, Hold* hold) {
 uint64_t Holders::FirstReady(uint32_t number, const LaneRow& lane) const {
   uint64_t first = kNoSequence;
   if (lane.ready == 0) return first;
+  if (view_->rules().IsRotationNext(view_->queue(), lane)) {
+    return ReadRotation(view_->table(), number, lane.rotation, 1).front().sequence;
+  }
   std::string from;
   std::string to;
   SequenceKey(RowKind::kReturned, number, lane.ready_from, &from);

@@ -26,6 +26,12 @@ Hold HoldOf(Hold::Kind kind, uint64_t value = 0, int64_t until_us = 0) {
   return hold;
 }
 
+Hold HoldOf(Hold::Kind kind, const DeliveryRate& rate, int64_t until_us) {
+  Hold hold = HoldOf(kind, rate.deliveries, until_us);
+  if (rate.period_us != kRatePeriodUs) hold.set_period_us(rate.period_us);
+  return hold;
+}
+
 Hold::Kind KindOfDelay(const TaskRow& row) {
   if (row.last_end == LeaseEnd::kSnoozed) return Hold::KIND_SNOOZE;
   return IsRetry(row) ? Hold::KIND_RETRY : Hold::KIND_DELAY;
@@ -58,7 +64,7 @@ class Explainer {
     if (!lane.row.group.empty()) add(ByGroup(row, lane));
     add(queue_limit_);
     const int64_t next_us = TokenBucket(queue_).NextUs(view_->meta().applied.cluster_time_us);
-    if (next_us > row.due_us) add(HoldOf(Hold::KIND_RATE, queue_.settings.deliveries_per_1000s(), next_us));
+    if (next_us > row.due_us) add(HoldOf(Hold::KIND_RATE, RateOf(queue_.settings), next_us));
     if (!ready) return;
     const bool room_for_trial = rules_.HasRoomForTrial(queue_);
     if (suspect && !room_for_trial) add(trials_);
@@ -209,8 +215,7 @@ std::vector<Hold> HoldsOfGroup(DeliveryView* view, const GroupRow& group) {
   if (group.settings.paused()) holds.push_back(HoldOf(Hold::KIND_GROUP_PAUSE));
   if (group.snoozed_until_us != 0) holds.push_back(HoldOf(Hold::KIND_GROUP_SNOOZE, 0, group.snoozed_until_us));
   if (group.next_us() > group.snoozed_until_us) {
-    holds.push_back(
-        HoldOf(Hold::KIND_GROUP_RATE, view->rules().GroupRate(view->queue(), group).per_1000s, group.next_us()));
+    holds.push_back(HoldOf(Hold::KIND_GROUP_RATE, view->rules().GroupRate(view->queue(), group), group.next_us()));
   }
   return holds;
 }

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "server/queue/rules/rotation.h"
+
 namespace fila::queue {
 namespace {
 
@@ -35,6 +37,15 @@ class ReadySearch {
     });
   }
 
+  // The first has waited longest, but any can be the oldest.
+  void LookAtRotation(uint32_t number, const RotationRow& rotation) {
+    const size_t tasks_max = std::max<size_t>(1, kLateTasksSeenMax - std::min(rotating_seen_, kLateTasksSeenMax));
+    for (const RotatingTask& task : ReadRotation(table_, number, rotation, tasks_max)) {
+      LookAtTask(task.task_id);
+      ++rotating_seen_;
+    }
+  }
+
   void LookAtSuspects() {
     SuspectRange(queue_, &from_, &to_);
     table_.Scan(from_, to_, [&](auto, auto task_id) {
@@ -57,7 +68,9 @@ class ReadySearch {
     add_lanes(LaneNameKey(queue_.lanes, 0, "", &from_), LaneNameKey(queue_.lanes, kPriorityMax + 1, "", &to_));
     for (const uint32_t lane : lanes) {
       if (!table_.Get(NumberKey(RowKind::kLane, lane, &key_), &bytes_)) continue;
-      LookAtReturned(lane, DecodeLane(bytes_).ready_from);
+      const LaneRow row = DecodeLane(bytes_);
+      if (row.in_order() > 0) LookAtReturned(lane, row.ready_from);
+      LookAtRotation(lane, row.rotation);
     }
   }
 
@@ -80,6 +93,7 @@ class ReadySearch {
   const QueueRow& queue_;
   ReadyTimes times_;
   size_t late_seen_ = 0;
+  size_t rotating_seen_ = 0;
   std::string from_;
   std::string to_;
   std::string key_;
@@ -90,9 +104,10 @@ class ReadySearch {
 
 ReadyTimes FindReadyTimes(const Table& table, const QueueRow& queue) {
   ReadySearch search(table, queue);
-  if (queue.plain_ready() > queue.returned) search.LookAtLine();
+  if (queue.in_line() > 0) search.LookAtLine();
   if (queue.suspects > 0) search.LookAtSuspects();
   if (queue.returned > 0) search.LookAtReturned(queue.number, queue.returned_from);
+  search.LookAtRotation(queue.number, queue.rotation);
   if (queue.laned > 0) search.LookAtLanes();
   return search.times();
 }

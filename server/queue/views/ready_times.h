@@ -2,7 +2,7 @@
 //
 // Tasks are indexed by their places, not by when they became ready. So it looks at the front of the line, of up to 200
 // lanes and of the suspects. Tasks that became ready late can stand there before one that has waited longer: it looks
-// past kLateTasksSeenMax of them in all.
+// past kLateTasksSeenMax of them in all, and at about as many tasks in rotations.
 #ifndef FILA_SERVER_QUEUE_VIEWS_READY_TIMES_H_
 #define FILA_SERVER_QUEUE_VIEWS_READY_TIMES_H_
 

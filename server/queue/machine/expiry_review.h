@@ -1,0 +1,35 @@
+// Gives the tasks that are in a queue its new ttl, and its dead letters the new retention, if the operator asks for
+// that. There can be millions, so it goes in steps, oldest first.
+#ifndef FILA_SERVER_QUEUE_MACHINE_EXPIRY_REVIEW_H_
+#define FILA_SERVER_QUEUE_MACHINE_EXPIRY_REVIEW_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "server/queue/machine/machine_parts.h"
+
+namespace fila::queue {
+
+// Not thread-safe.
+class ExpiryReview {
+ public:
+  explicit ExpiryReview(const MachineParts& machine) : machine_(machine) {}
+
+  // Begins again for those of the two settings that `changed` has, and takes the first step.
+  bool Begin(CachedQueue* queue, const storage::v1::QueueSettings& changed);
+  // Both return true if no tasks are left.
+  bool Step(CachedQueue* queue);
+
+ private:
+  // The task's new `expires_us`; nothing if the review leaves it alone.
+  std::optional<int64_t> ExpiryOf(const CachedQueue& queue, const ExpiryReviewRow& review, const TaskRow& row);
+
+  MachineParts machine_;
+  std::string key_;
+  std::string value_;
+};
+
+}  // namespace fila::queue
+
+#endif  // FILA_SERVER_QUEUE_MACHINE_EXPIRY_REVIEW_H_
