@@ -38,7 +38,8 @@ Refusal PlanRate(const v1::Rate& rate, const std::string& field, const ApiSettin
   if (detail.ByteSizeLong() == 0) return std::nullopt;
   if (Refusal refusal = Require(kExactRates, settings)) {
     // Scripts must go on working during the upgrade, so they get what the older release would store.
-    return slow || refusal->code == grpc::StatusCode::UNAVAILABLE ? refusal : std::nullopt;
+    const bool may_be_upgraded = refusal->code == grpc::StatusCode::UNAVAILABLE;
+    return slow || (may_be_upgraded && detail.period_us() != 0) ? refusal : std::nullopt;
   }
   *to->mutable_rate_detail() = detail;
   return std::nullopt;

@@ -24,6 +24,7 @@ void Debouncer::Add(CachedQueue* queue, const TaskToAddView& task, TaskRow* row,
   std::string old_id;
   TaskRow old;
   const bool replaces = FindWaiting(*queue, task.replace_key, &old_id, &old);
+  const int64_t of_series_us = replaces ? old.max_delay_us : 0;
   // The lane counts a stand-in meanwhile. Otherwise it could be empty for a moment, and lose its turn.
   const uint32_t lane = replaces ? old.lane : 0;
   const uint64_t ready = old.state == TaskState::kReady ? 1 : 0;
@@ -40,7 +41,6 @@ void Debouncer::Add(CachedQueue* queue, const TaskToAddView& task, TaskRow* row,
   }
   int64_t max_delay_us = std::max<int64_t>(task.max_delay_us, 0);
   if (*machine_.apply_version >= kApplyVersionOfOutrunKeys) {
-    const int64_t of_series_us = replaces ? old.max_delay_us : 0;
     if (of_series_us != 0 && (max_delay_us == 0 || of_series_us < max_delay_us)) max_delay_us = of_series_us;
     row->max_delay_us = max_delay_us;
     row->added_after_us = std::max<int64_t>(*machine_.now_us - row->enqueued_us, 0);

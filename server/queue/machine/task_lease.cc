@@ -263,7 +263,9 @@ void TaskMachine::LeaseTask(CachedQueue* queue, const Candidate& candidate, Task
   queue->row.others_next = false;
   if (!Planted(PlantedBug::kStartedTaskReplaced)) debouncer_.Withdraw(*queue, candidate.task_id, *row);
   TakeReady(queue, candidate, row);
-  if (row->lane == 0 && queue->row.lanes != 0) queue->row.turn = queue->row.next_turn++;
+  // A suspect is delivered apart, so it must not use up the turn of the other tasks.
+  const bool has_turn = row->suspicion == Suspicion::kNone || apply_version_ < kApplyVersionOfRotations;
+  if (row->lane == 0 && queue->row.lanes != 0 && has_turn) queue->row.turn = queue->row.next_turn++;
   --queue->row.ready;
   ++queue->row.leased;
   ++counts_.leased;

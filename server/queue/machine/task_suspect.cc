@@ -197,11 +197,15 @@ void TaskMachine::OfferSuspect(CachedQueue* queue, const std::string& worker_id,
                                std::vector<Candidate>* found) {
   const TaskRow row = DecodeTask(suspect.task_bytes);
   const uint32_t priority = PriorityOf(row);
+  std::string bytes;
+  const bool has_rate = TakesTurns(row) && row.lane != 0 && gates_.HasRate(*queue, ReadLane(row.lane, &bytes).group);
   const auto place = std::ranges::find_if(*found, [&](const Candidate& candidate) {
     const TaskRow other = DecodeTask(candidate.task_bytes);
     const uint32_t of_other = PriorityOf(other);
     if (of_other != priority) return of_other < priority;
-    if (TakesTurns(row)) return !queue->row.others_next || &candidate != found->data();
+    // In a group with a rate, AreOthersNext has decided already.
+    const bool shares_rate = other.lane == row.lane && has_rate;
+    if (TakesTurns(row)) return !queue->row.others_next || &candidate != found->data() || shares_rate;
     return other.position != 0 || other.sequence > row.sequence;
   });
   if (!NeedsWholeWorker(*queue, row)) {
