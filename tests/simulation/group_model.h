@@ -17,15 +17,23 @@ class GroupModel {
   static constexpr int64_t kEndless = INT64_MAX / 2;
 
   struct Rate {
+    friend bool operator==(const Rate&, const Rate&) = default;
+    static Rate Of(int64_t per_1000s, int64_t burst, const storage::v1::RateDetail& detail);
+    // The least debt. A group that has reached it counts as having none.
+    int64_t idle_debt() const { return catch_up ? -1'000'000 * per_1000s : 0; }
+
     int64_t per_1000s = 0;  // 0: no limit
     int64_t burst = 0;
+    int64_t cost = 1'000'000'000;  // the debt for one delivery. Each microsecond repays `per_1000s`
+    bool catch_up = false;
   };
   struct Group {
     bool has_settings() const { return own.ByteSizeLong() > 0; }
 
     storage::v1::GroupSettings own;
     int64_t snoozed_until_us = 0;
-    int64_t debt = 0;  // at settled_us, in billionths of a delivery
+    Rate rate;         // since settled_us
+    int64_t debt = 0;  // at settled_us
     int64_t settled_us = 0;
   };
 
@@ -33,6 +41,7 @@ class GroupModel {
   void Configure(const storage::v1::ConfigureGroupCommand& command, int64_t now_us);
   void Snooze(const std::string& name, int64_t until_us);
   void Deliver(const std::string& name, int64_t now_us);
+  void Refund(const std::string& name, int64_t now_us);
 
   // Those that were ever configured, snoozed or in debt.
   const std::map<std::string, Group>& all() const { return groups_; }
@@ -51,7 +60,9 @@ class GroupModel {
   int64_t NeededUntilUs() const;
 
  private:
+  // As far as a delivery can use it.
   int64_t DebtAt(const std::string& name, int64_t now_us) const;
+  int64_t UnpaidAt(const std::string& name, int64_t now_us) const;
   // From when the debt is at most `debt`.
   int64_t RepaidUs(const std::string& name, int64_t debt) const;
   void Settle(const std::string& name, int64_t now_us);

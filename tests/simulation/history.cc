@@ -315,7 +315,7 @@ std::optional<uint64_t> AcceptedAt(const Story& story) {
   return std::nullopt;
 }
 
-// 1, for a task with a key that was never delivered: a newer one with that key was, unless an operator removed it.
+// 1, for a task with a key that was never finished: a newer one with that key was delivered, or it was removed.
 void CheckReplaced(const std::string& task, const std::map<std::string, Story>& stories, Micros dedup_window) {
   const Story& story = stories.at(task);
   const std::optional<uint64_t> index = AcceptedAt(story);
@@ -326,19 +326,24 @@ void CheckReplaced(const std::string& task, const std::map<std::string, Story>& 
       return false;
     }
     const bool may_be_newer = dedup_window < kDedupWindowMax || AcceptedAt(other).value_or(*index) >= *index;
+    if (&other == &story && dedup_window == kDedupWindowMax) return story.may_be_removed;
     return other.may_have_moved || (may_be_newer && (!other.deliveries.empty() || other.may_be_removed));
   });
-  Require(followed, "checker 1 a debounced task runs, or a newer one does", task, "was never delivered");
+  Require(followed, "checker 1 a debounced task runs, or a newer one does", task, "was never finished");
+}
+
+bool MayBeFinished(const Story& story, Micros dedup_window) {
+  // After the dedup window, a repeated ack no longer finds the task that the first one finished.
+  return std::any_of(story.updates.begin(), story.updates.end(), [&](const Update& update) {
+    return MayHaveEnded(update) || (IsAck(update) && dedup_window < kDedupWindowMax);
+  });
 }
 
 // 1: each accepted task was delivered and acknowledged in the end.
 void CheckNotLost(const std::string& task, const Story& story, Micros dedup_window) {
   if (!AcceptedAt(story).has_value() || story.may_be_removed) return;
-  // After the dedup window, a repeated ack no longer finds the task that the first one finished.
-  const bool ended = std::any_of(story.updates.begin(), story.updates.end(), [&](const Update& update) {
-    return MayHaveEnded(update) || (IsAck(update) && dedup_window < kDedupWindowMax);
-  });
-  Require(!story.deliveries.empty() && ended, "checker 1 an acknowledged enqueue is never lost", task,
+  Require(!story.deliveries.empty() && MayBeFinished(story, dedup_window),
+          "checker 1 an acknowledged enqueue is never lost", task,
           story.deliveries.empty() ? "was never delivered" : "was never acknowledged, but the queue is empty");
 }
 
@@ -379,7 +384,12 @@ void CheckHistory(const std::vector<Call>& calls, Drain drain, Micros dedup_wind
       CheckAttempts(id, task);
       CheckStaleTokens(id, task);
       CheckNoDeliveryAfterAck(id, task, dedup_window);
-      if (drain == Drain::kCompleted) CheckNotLost(id, task, dedup_window);
+      if (drain != Drain::kCompleted) continue;
+      if (story.replace_key.empty()) {
+        CheckNotLost(id, task, dedup_window);
+      } else if (!MayBeFinished(task, dedup_window)) {
+        CheckReplaced(id, stories, dedup_window);
+      }
     }
   }
 }

@@ -51,14 +51,15 @@ class HoldProbe {
     const bool exact = queue::FindQueue(table_, queue_).value().suspects == 0 &&
                        (settings.ordered_groups() || !settings.groups_were_ordered());
     uint64_t delivered = 0;
+    const size_t tasks_before = tasks_.size();
     for (int i = 0; i < kDequeuesMax; ++i) {
       const std::optional<std::string> busy = i % 2 == 0 ? BusyWorker(i / 2) : std::nullopt;
       const bool got = Dequeue(busy.value_or(absl::StrCat("probe-", i)), busy.has_value());
       delivered += got ? 1 : 0;
+      if (tasks_.size() < tasks_before) return;  // a task with a key was outrun, which demand can't foresee
       if (got || busy.has_value()) continue;
-      const uint64_t expected = std::min(demand.ready, demand.rate.Allows(header_.cluster_time_us));
-      Require(delivered == expected || !exact || WaitsForGroupRate(), kDemand, "workers get ", delivered,
-              " tasks instead of ", expected);
+      const uint64_t expected = demand.At(header_.cluster_time_us, 0) - demand.leased;
+      Require(delivered == expected || !exact, kDemand, "workers get ", delivered, " tasks instead of ", expected);
       break;
     }
     Require(demand.leased + delivered <= demand.At(header_.cluster_time_us), kDemand, "workers get more than that");
@@ -102,13 +103,6 @@ class HoldProbe {
           (of_group ? other->second.group() == task.group() : holder.state() == storage::v1::TASK_STATE_LEASED);
       RequireOf(task, fits && holder.task_id() != task.task_id(), kHolders, "a holder is wrong");
     }
-  }
-
-  // The demand also counts what such a group gets later. QueueOracle checks that part.
-  bool WaitsForGroupRate() const {
-    return std::ranges::any_of(tasks_, [](const auto& known) {
-      return IsReady(known.second) && std::ranges::count(known.second.holds(), Hold::KIND_GROUP_RATE, &Hold::kind) > 0;
-    });
   }
 
   void CheckEnd(const TaskDetails& task, const Hold& hold) const {

@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "server/queue/views/views.h"
 #include "tests/simulation/group_changes.h"
-#include "tests/simulation/queue_oracle.h"
+#include "tests/simulation/lone_queue.h"
 #include "tests/simulation/random.h"
 #include "tests/simulation/seeds.h"
 #include "tests/simulation/violation.h"
@@ -29,18 +29,9 @@ class RestlessQueue {
 
   // Throws Violation.
   void Step() {
-    now_us_ += random_.Chance(0.12) ? SpanBelow(3) : kMillisecond;
-    const Entry entry = log_.Batch(now_us_, {NextCommand()});
-    const queue::EntryResult result = machine_.Apply(entry, queue::Results::kWanted);
-    for (const auto& task : result.results.at(0).lease().tasks()) leases_.push_back(task);
-    oracle_.Committed(entry, result.results);
-    oracle_.CheckCounts(table_);
-    oracle_.CheckGroups(table_, machine_.holdings());
-    const queue::Hints hints = machine_.TakeHints();
-    if (!hints.ready.empty()) hints_.ready = hints.ready;
-    hints_.next_due_us = hints.next_due_us;
-    oracle_.CheckHints(hints_);
-    CheckHolds(table_, entry, PlantedBug::kNone);
+    const Micros after = random_.Chance(0.12) ? SpanBelow(3) : kMillisecond;
+    const storage::v1::CommandResult result = queue_.Apply(after, NextCommand());
+    for (const auto& task : result.lease().tasks()) leases_.push_back(task);
   }
 
  private:
@@ -99,7 +90,7 @@ class RestlessQueue {
 
   build::Command Operate() {
     build::Command command;
-    const storage::v1::TaskPage page = queue::ReadTask(table_, "q", absl::StrCat("t", Below(added_))).value();
+    const storage::v1::TaskPage page = queue::ReadTask(queue_.table(), "q", absl::StrCat("t", Below(added_))).value();
     if (random_.Chance(0.04)) {
       command.mutable_purge_queue()->set_queue("q");
     } else if (page.tasks().empty() || random_.Chance(0.3)) {
@@ -119,13 +110,16 @@ class RestlessQueue {
     command.mutable_configure_queue()->set_queue("q");
     command.mutable_configure_queue()->set_call(++changes_);
     storage::v1::QueueSettings* settings = command.mutable_configure_queue()->mutable_settings();
-    const uint32_t kind = Below(8);
+    const uint32_t kind = Below(controls_ ? 9 : 8);
     if (kind < 2) settings->set_ordered_groups(random_.Chance(0.5));
     if (kind == 2 || kind == 3) settings->set_max_leased_per_group(Below(4));
     if (kind == 4) settings->set_max_leased(random_.Chance(0.5) ? Below(5) : 0);
     if (kind == 5) settings->set_max_attempts(random_.Chance(0.5) ? 2 + Below(2) : 0);
     if (kind == 6) settings->set_deliveries_per_1000s(random_.Chance(0.3) ? 2000 : 0);
     if (kind == 7) settings->set_deliveries_paused(random_.Chance(0.12));
+    if (kind == 6 && Controls(0.5)) *settings->mutable_rate_detail() = DrawRateDetail(&random_);
+    if (kind == 8) settings->set_default_ttl_us(random_.Chance(0.5) ? SpanBelow(20) : 0);
+    command.mutable_configure_queue()->set_apply_to_existing(kind == 8 && random_.Chance(0.6));
     settings->set_max_tasks(Controls(0.1) ? Below(12) : 0);
     settings->set_max_bytes(Controls(0.1) ? Below(20) : 0);
     settings->set_burst(2);
@@ -134,12 +128,7 @@ class RestlessQueue {
 
   Random random_;
   const bool controls_;  // as in ClientProfile
-  QueueOracle oracle_;
-  queue::Hints hints_;  // what a leader would know
-  queue::MapTable table_;
-  queue::TaskMachine machine_{&table_};
-  build::Log log_;
-  Micros now_us_ = build::kStartUs;
+  LoneQueue queue_;
   uint32_t added_ = 0;
   uint32_t changes_ = 0;
   std::vector<storage::v1::LeasedTaskOutcome> leases_;  // also those that have ended

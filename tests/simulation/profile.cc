@@ -345,6 +345,12 @@ void LimitGroups(Profile* profile) {
   profile->clients.group_limits = 0.04;
 }
 void UseControls(Profile* profile) { profile->clients.controls = 0.08; }
+void SnoozeSuspects(Profile* profile) {
+  UseControls(profile);
+  profile->clients.keep = 0.4;
+  profile->clients.enqueue = 0.2;
+  profile->clients.max_attempts = 0;
+}
 void RedriveMembers(Profile* profile) {
   UseControls(profile);
   UseSets(profile);
@@ -537,6 +543,18 @@ const std::vector<NamedBug>& AllBugs() {
       {"replacement_loses_place", 3, 100, "takes over the place", PlantedBug::kReplacementLosesPlace, {}, UseControls},
       {"started_task_replaced", 3, 100, "a key replaces exactly", PlantedBug::kStartedTaskReplaced, {}, UseControls},
       {"redriven_not_counted", 3, 300, "a set counts each member", PlantedBug::kRedrivenNotCounted, {}, RedriveMembers},
+      {"rotation_ignored", 3, 100, "no ready task starves", PlantedBug::kRotationIgnored, {}, UseControls},
+      {"rotation_first", 3, 100, "no ready task starves", PlantedBug::kRotationFirst, {}, UseControls},
+      {"snooze_keeps_suspect",
+       3,
+       300,
+       "a group holds up no other",
+       PlantedBug::kSnoozeKeepsSuspect,
+       {},
+       SnoozeSuspects},
+      {"refund_forgotten", 3, 300, "a group shows its settings", PlantedBug::kRefundForgotten, {}, UseControls},
+      {"old_payload_runs_last", 3, 100, "the newest payload", PlantedBug::kOldPayloadRunsLast, {}, UseControls},
+      {"parent_abandoned", 3, 300, "a set is abandoned only", PlantedBug::kParentAbandoned, {}, RedriveMembers},
       ResizeBug("config_counts_at_once", 100, "24 a CONFIG makes voters only", PlantedBug::kConfigCountsAtOnce),
       ResizeBug("nominee_keeps_quorum", 1000, "24 a quorum that elects", PlantedBug::kNomineeKeepsQuorum),
       ResizeBug("heartbeat_lacks_voters", 1000, "progress", PlantedBug::kHeartbeatLacksVoters, AimAndWait),

@@ -121,9 +121,11 @@ void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>
       outcomes_[marker].push_back({now_.index, Comparable(result)});
     }
     commands_done_ = i + 1;
+    if (due_handled_ && (command.has_lease() || command.has_configure_queue())) PlaceReturned();
     OnCommand(command, result);
     FinishSets();
   }
+  if (due_handled_) PlaceReturned();
 }
 
 bool QueueOracle::MayBeOverBudget() const {
@@ -197,6 +199,11 @@ void QueueOracle::HandleDue(int64_t now_us) {
 }
 
 void QueueOracle::ExpireIfLate(Task* task) {
+  if (task->state == Task::State::kReady && !task->outrun_by.empty()) {
+    task->replaced_by = task->outrun_by;
+    tasks_to_check_.emplace_back(KeyOf(task->queue, task->id), kNewestLast);
+    return Remove(task);
+  }
   if (task->state != Task::State::kReady || task->expires_us == 0 || task->expires_us > now_.cluster_time_us) return;
   if (queues_.at(task->queue).drop_expired) return Remove(task);
   SetState(task, Task::State::kDead);
@@ -214,7 +221,13 @@ void QueueOracle::SetState(Task* task, Task::State state) {
   queue.changed_us = now_.cluster_time_us;
   task->replaceable = false;
   if (state == Task::State::kDead) task->died_in = task->member;
-  if (state == Task::State::kDead || state == Task::State::kEnded) Leave(&task->member, &Set::failed);
+  if (state == Task::State::kDead || state == Task::State::kEnded) {
+    Leave(&task->member, &Set::failed);
+    task->outran_from = 0;
+    task->outrun_by.clear();
+  }
+  task->was_released = false;
+  if (state == Task::State::kReady) returning_.insert(KeyOf(task->queue, task->id));
   if (task->state == Task::State::kDead) queue.dead.erase(task->place);
   task->state = state;
   count(1);
@@ -295,7 +308,10 @@ QueueOracle::Task& QueueOracle::Admit(const std::string& queue_name, const stora
   task.priority = added.priority();
   task.group = added.group();
   task.time_limit_us = apply_version_ >= queue::kApplyVersionOfTimeLimits ? added.time_limit_us() : 0;
-  task.expires_us = added.ttl_us() == 0 ? 0 : now_.cluster_time_us + added.ttl_us();
+  task.added_us = now_.cluster_time_us;
+  task.has_own_ttl = added.ttl_us() != 0;
+  const int64_t ttl_us = task.has_own_ttl ? added.ttl_us() : queues_.at(queue_name).ttl_us;
+  task.expires_us = ttl_us == 0 ? 0 : now_.cluster_time_us + ttl_us;
   ++tasks_enqueued_;
   TakePlace(added, &task);
   Queue& queue = queues_.at(task.queue);
@@ -388,14 +404,21 @@ void QueueOracle::OnLease(const storage::v1::LeaseCommand& command, const storag
     return;
   }
   put_off_.erase(MarkerIn(command));
+  bool outran = false;  // a task that the dequeue may have chosen too
+  for (const storage::v1::LeasedTaskOutcome& leased : outcome.tasks()) {
+    const auto known = tasks_.find(KeyOf(command.queue(), leased.task_id()));
+    if (known != tasks_.end()) outran |= Outrun(&known->second);
+  }
   std::vector<const Task*> fresh;
   for (const storage::v1::LeasedTaskOutcome& leased : outcome.tasks()) {
+    if (outran) std::ranges::for_each(tasks_, [](auto& known) { known.second.passed = false; });
     OnLeased(command, leased, outcome.delivery());
     leased_bytes_ += leased.payload().size();
     if (outcome.delivery() == 0) fresh.push_back(&tasks_.at(KeyOf(command.queue(), leased.task_id())));
   }
-  CheckOrder(command.queue(), fresh);
-  if (outcome.delivery() == 0 && fresh.size() < command.max_tasks()) CheckNothingHeldUp(command);
+  if (std::ranges::any_of(fresh, &Task::suspect)) outran |= OutrunUndelivered(command.queue());
+  CheckOrder(command.queue(), fresh, outran);
+  if (outcome.delivery() == 0 && fresh.size() < command.max_tasks() && !outran) CheckNothingHeldUp(command);
 }
 
 void QueueOracle::OnLeased(const storage::v1::LeaseCommand& command, const storage::v1::LeasedTaskOutcome& leased,
@@ -408,6 +431,8 @@ void QueueOracle::OnLeased(const storage::v1::LeaseCommand& command, const stora
   Require(TextOf(leased.headers()) == TextOf(task.headers), kInvented, name, " has the headers ",
           TextOf(leased.headers()), "instead of ", TextOf(task.headers));
   Require(leased.set() == SetOf(task.member), kTruth, name, " is delivered as a member of '", leased.set(), "'");
+  Require(task.replaced_by.empty(), kNewestLast, name, " is delivered after ", task.replaced_by);
+  Require(leased.priority() == task.priority, kTruth, name, " is delivered with priority ", leased.priority());
   Require(task.state != Task::State::kEnded, kAfterAck, name, " is leased after its ack");
   Require(task.state != Task::State::kDead, kDead, name, " is leased, but it is a dead letter");
   if (task.state == Task::State::kLeased) {
@@ -431,6 +456,12 @@ void QueueOracle::OnLeased(const storage::v1::LeaseCommand& command, const stora
   task.leased_us = now_.cluster_time_us;
   SetDeadline(&task, command.lease_duration_us(), leased.deadline_us());
   Require(leased.deadline_us() == task.deadline_us, kDisjoint, name, " is leased until ", leased.deadline_us());
+  const Queue& queue = queues_.at(task.queue);
+  const bool has_rate = queue.limits.deliveries_per_1000s() != 0 || queue.groups.RateOf(task.group).per_1000s != 0;
+  Require(leased.no_reserve() ==
+              (apply_version_ >= queue::kApplyVersionOfRefunds && (has_rate || !task.replace_key.empty())),
+          kTruth, "it is wrong whether ", name, " may wait in a reserve");
+  CheckTurn(task);
   SetState(&task, Task::State::kLeased);
   CheckDelivery(&queues_.at(task.queue));
   CheckGroupLimit(task);
@@ -599,7 +630,9 @@ void QueueOracle::OnRelease(const storage::v1::ReleaseCommand& command,
     if (command.by_holder() && apply_version_ >= queue::kApplyVersionOfKeptReleases) task->released.insert(task->token);
     SetState(task, Task::State::kReady);
     task->ready_from_us = 0;
+    task->was_released = true;
     --task->attempt;
+    if (!command.begun() && apply_version_ >= queue::kApplyVersionOfRefunds) Refund(*task);
     ExpireIfLate(task);
   }
 }

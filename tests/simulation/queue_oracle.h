@@ -96,6 +96,8 @@ class QueueOracle {
     uint64_t skipped = 0;
     std::string last_task_id = {};       // with skip_overlap
     std::vector<std::string> runs = {};  // the same: tasks from RunSchedule
+    uint64_t keyed_place = 0;            // the same: of the newest one that had a key
+    std::string key = {};
   };
   const std::map<std::string, Schedule>& schedules() const { return schedules_; }
   struct Membership {
@@ -113,6 +115,8 @@ class QueueOracle {
     uint64_t failed = 0;
     int64_t forget_us = 0;   // 0: never
     Membership parent = {};  // until its follow-up task takes that over
+    Membership opened_in = {};
+    bool holds_parent = false;
   };
   const std::map<std::string, Set>& sets() const { return sets_; }
   // Whether settings of the queue stand in the way of its tasks.
@@ -132,12 +136,20 @@ class QueueOracle {
     std::string replace_key;
     bool replaceable = false;
     std::string replaced_by;
+    uint64_t outran_from = 0;  // the first place of the older tasks; 0 unless it is its key's newest delivered task
+    std::string outrun_by;     // leased
+    int64_t max_delay_us = 0;  // of its series
     int64_t enqueued_us = 0;
+    int64_t added_us = 0;
+    bool has_own_ttl = false;
     uint32_t snoozes = 0;
-    std::string progress;  // of the newest lease, as text
-    Ticket call = 0;       // that added it
-    int position = 0;      // in that call
-    LogIndex index = 0;    // its receipt
+    bool was_released = false;    // that ended its newest lease
+    uint64_t rotating_since = 0;  // 0: it keeps its place
+    bool passed = false;          // the last delivery of its lane came from the other side
+    std::string progress;         // of the newest lease, as text
+    Ticket call = 0;              // that added it
+    int position = 0;             // in that call
+    LogIndex index = 0;           // its receipt
     Epoch epoch;
     int64_t ready_from_us = 0;
     bool slowly_redriven = false;  // so it holds up no ordered group until then
@@ -178,6 +190,7 @@ class QueueOracle {
     uint32_t max_attempts = 0;
     int64_t dedup_window_us = 0;
     int64_t time_limit_us = 0;
+    int64_t ttl_us = 0;
     int64_t silence_us = 0;  // when a lease last ended without a word from its worker
     bool deliveries_paused = false;
     bool enqueues_paused = false;
@@ -202,6 +215,7 @@ class QueueOracle {
 
     uint64_t tasks() const { return waiting + leased + dead.size(); }
   };
+  static constexpr char kNewestLast[] = "the newest payload of a key runs last";
   static constexpr int64_t kKeyedKeptUs = 600 * kSecond;  // the ids of ended tasks with a key, at least
   struct Growth {
     uint64_t tasks = 0;  // 0: max_tasks does not apply
@@ -234,13 +248,15 @@ class QueueOracle {
   bool IsRestoring() const { return parts_restored_ < parts_to_restore_; }
   void CheckReports(const queue::Table& table) const;
   void CheckTasks(const queue::Table& table) const;
-  // Ends the waiting of a task that was not delivered in time.
+  // Ends the waiting of a task that was not delivered in time, or was outrun.
   void ExpireIfLate(Task* task);
   // queue_oracle_group.cc
   void OnConfigureGroup(const storage::v1::ConfigureGroupCommand& command, const storage::v1::CommandResult& result);
   void Snooze(const storage::v1::NackCommand& command, Task* task);
   // For a task that was just leased.
   void TakeFromGroup(const Task& task);
+  // For one that was not begun.
+  void Refund(const Task& task);
   void CheckGroupPage(const GroupModel& groups, const storage::v1::GroupPage& page) const;
   void CheckDemand(const std::string& name, uint64_t demand) const;
   // queue_oracle_replace.cc
@@ -248,6 +264,10 @@ class QueueOracle {
   const Task* FindReplaceable(const std::string& queue, const std::string& key) const;
   // Gives a new task the last place, or that of the task which it replaces.
   void TakePlace(const storage::v1::TaskToAdd& added, Task* task);
+  // For a task that is being delivered. Returns whether that ends an older one that was ready.
+  bool Outrun(Task* task);
+  // For a dequeue that got a suspect, which may have taken the last delivery that another task's group allowed.
+  bool OutrunUndelivered(const std::string& queue);
   // For a task that ends now.
   int64_t KnownUntilUs(const Task& task) const;
   // Whether the queue is too full for one of the tasks at the positions [from, to), if they are added in order.
@@ -259,7 +279,9 @@ class QueueOracle {
   bool Move(Task* task, const storage::v1::EnqueueCommand& to, int64_t delay_us);
   // queue_oracle_set.cc
   void OnChangeSet(const storage::v1::ChangeSetCommand& command, const storage::v1::SetOutcome& outcome);
-  void KeepAlive(Set* set) const;
+  void KeepAlive(Set* set);
+  void RestartTimer(Set* set) const;
+  storage::v1::SetStatus StatusOfReopening(const Set& set, const storage::v1::SetDefinition& definition) const;
   bool TakesMembers(const std::string& name, Ticket call) const;
   void OnSetNotOpen(const std::string& name, Ticket call);
   void Join(const std::string& name, Task* task);
@@ -294,9 +316,16 @@ class QueueOracle {
   void CheckGroupLimit(const Task& task) const;
   // For a dequeue that got fewer tasks than it asked for.
   void CheckNothingHeldUp(const storage::v1::LeaseCommand& command) const;
-  // Checks that no task was passed over by a dequeue that got these.
-  void CheckOrder(const std::string& queue, const std::vector<const Task*>& leased) const;
+  // Checks that no task was passed over by a dequeue that got these. `outran`: it may have freed a group meanwhile.
+  void CheckOrder(const std::string& queue, const std::vector<const Task*>& leased, bool outran) const;
+  // queue_oracle_turn.cc
+
+  // Notes where the tasks stand that have come back and are ready.
+  void PlaceReturned();
+  // For a task that is about to be leased.
+  void CheckTurn(const Task& leased);
   // queue_oracle_operate.cc
+  void ChangeTtl(const storage::v1::ConfigureQueueCommand& command, Queue* queue);
   void OnCancel(const storage::v1::CancelCommand& command, const storage::v1::TasksOutcome& outcome);
   void OnRun(const storage::v1::RunCommand& command, const storage::v1::TasksOutcome& outcome);
   void OnConfigure(const storage::v1::ConfigureQueueCommand& command, const storage::v1::QueueOutcome& outcome);
@@ -307,6 +336,7 @@ class QueueOracle {
   void OnTick(const storage::v1::TickCommand& command, const storage::v1::TickOutcome& outcome);
   bool IsUnderWay(const Schedule& schedule, const std::string& task_id) const;
   bool WouldOverlap(Schedule* schedule) const;
+  void NoteKeyedTask(const std::string& task_id, Schedule* schedule) const;
   void OnRunOfSchedule(const storage::v1::EnqueueCommand& command);
   void CheckSkippedTicks(const queue::Table& table) const;
   // Checks that a schedule may go from its next tick to this one.
@@ -374,6 +404,8 @@ class QueueOracle {
   std::vector<std::pair<std::string, const char*>> tasks_to_check_;
   bool due_handled_ = false;  // by that entry: it is a batch, and did not begin during a restore
   uint32_t numbers_given_ = 0;
+  std::set<std::string> returning_;  // tasks for PlaceReturned
+  uint64_t placings_ = 0;
   std::unordered_map<Ticket, std::vector<Outcome>> outcomes_;
   EntryHeader now_;  // of the entry that is being checked
   LogIndex last_index_ = 0;

@@ -47,6 +47,7 @@ void QueueOracle::OnConfigureGroup(const storage::v1::ConfigureGroupCommand& com
 void QueueOracle::Snooze(const storage::v1::NackCommand& command, Task* task) {
   --task->attempt;
   ++task->snoozes;
+  if (apply_version_ >= queue::kApplyVersionOfHarmlessSnoozes) task->suspect = false;
   const int64_t until_us = now_.cluster_time_us + command.delay_us();
   if (command.whole_group()) queues_.at(task->queue).groups.Snooze(task->group, until_us);
   EndAttempt(task, until_us, /*dies=*/false);
@@ -61,6 +62,12 @@ void QueueOracle::TakeFromGroup(const Task& task) {
   Require(groups.Allowance(task.group, now_us) > 0, "no group gets tasks faster than its rate", "task ", task.id,
           " comes ", groups.TokenUs(task.group) - now_us, " us too early");
   groups.Deliver(task.group, now_us);
+}
+
+void QueueOracle::Refund(const Task& task) {
+  Queue& queue = queues_.at(task.queue);
+  queue.groups.Refund(task.group, now_.cluster_time_us);
+  if (!queue.deliveries_us.empty()) queue.deliveries_us.pop_back();
 }
 
 const GroupModel* QueueOracle::GroupsOf(const std::string& queue) const {
@@ -136,18 +143,14 @@ void QueueOracle::CheckDemand(const std::string& name, uint64_t demand) const {
     has_suspects |= task.suspect && IsDue(task);
   }
   if (has_suspects) return;
-  auto least = static_cast<int64_t>(queue.leased);
-  int64_t most = least;
+  auto expected = static_cast<int64_t>(queue.leased);
   for (auto [group, tasks] : ready) {
     if (queue.groups.IsStopped(group, now_.cluster_time_us)) continue;
     if (const int64_t limit = GroupLimit(name, group)) tasks = std::clamp<int64_t>(limit - leased[group], 0, tasks);
-    const int64_t allowed = queue.groups.Allowance(group, now_.cluster_time_us, queue::kDemandSpanUs);
-    least += std::min(tasks, allowed);
-    most += std::min(tasks, allowed + queue.groups.RateOf(group).burst);
+    expected += std::min(tasks, queue.groups.Allowance(group, now_.cluster_time_us, queue::kDemandSpanUs));
   }
-  Require(std::cmp_less_equal(least, demand) && std::cmp_less_equal(demand, most),
-          "21 demand counts what the groups allow", "queue ", name, " has ", demand, " instead of ", least, " to ",
-          most);
+  Require(std::cmp_equal(demand, expected), "21 demand counts what the groups allow", "queue ", name, " has ", demand,
+          " instead of ", expected);
 }
 
 }  // namespace fila::sim

@@ -61,9 +61,10 @@ void QueueOracle::CheckDelivery(Queue* queue) const {
   const int64_t now_us = now_.cluster_time_us;
   queue->deliveries_us.push_back(now_us);
   const auto& all = queue->deliveries_us;
+  const auto rate = GroupModel::Rate::Of(limits.deliveries_per_1000s(), limits.burst(), limits.rate_detail());
   for (size_t from = 0; from < all.size(); ++from) {
-    const double allowed =
-        limits.burst() + static_cast<double>(now_us - all[from]) * limits.deliveries_per_1000s() / 1e9;
+    const double allowed = limits.burst() + (rate.catch_up ? 0.5 : 0) +
+                           static_cast<double>((now_us - all[from]) * rate.per_1000s) / static_cast<double>(rate.cost);
     Require(static_cast<double>(all.size() - from) <= allowed + 1e-6, "no queue delivers faster than its rate",
             all.size() - from, " tasks in ", now_us - all[from], " us");
   }
@@ -138,16 +139,21 @@ void QueueOracle::OnConfigure(const storage::v1::ConfigureQueueCommand& command,
     if (settings.has_ordered_groups()) queue.ordered_groups = settings.ordered_groups();
     if (settings.has_drop_expired()) queue.drop_expired = settings.drop_expired();
     if (settings.has_max_leased_per_group()) queue.limits.set_max_leased_per_group(settings.max_leased_per_group());
+    if (settings.has_ordered_groups() && apply_version_ >= queue::kApplyVersionOfFreedLanes) queue.was_ordered = false;
     queue.was_ordered |= queue.ordered_groups;
+    if (settings.has_default_ttl_us()) ChangeTtl(command, &queue);
     if (settings.has_max_tasks()) queue.limits.set_max_tasks(settings.max_tasks());
     if (settings.has_max_bytes()) queue.limits.set_max_bytes(settings.max_bytes());
     if (settings.has_max_leased()) queue.limits.set_max_leased(settings.max_leased());
     if (settings.has_group_deliveries_per_1000s()) {
-      queue.groups.SetQueueRate({settings.group_deliveries_per_1000s(), settings.group_burst()}, now_.cluster_time_us);
+      queue.groups.SetQueueRate(GroupModel::Rate::Of(settings.group_deliveries_per_1000s(), settings.group_burst(),
+                                                     settings.group_rate_detail()),
+                                now_.cluster_time_us);
     }
     if (settings.has_deliveries_per_1000s()) {
       queue.limits.set_deliveries_per_1000s(settings.deliveries_per_1000s());
       queue.limits.set_burst(settings.burst());
+      *queue.limits.mutable_rate_detail() = settings.rate_detail();
       queue.deliveries_us.clear();
     }
   }
@@ -155,6 +161,16 @@ void QueueOracle::OnConfigure(const storage::v1::ConfigureQueueCommand& command,
   Require(now.deliveries_paused() == queue.deliveries_paused && now.enqueues_paused() == queue.enqueues_paused &&
               now.max_attempts() == queue.max_attempts,
           kSettings, "queue ", command.queue(), " has the settings '", now.ShortDebugString(), "'");
+}
+
+// The queue must be small enough for this to happen at once.
+void QueueOracle::ChangeTtl(const storage::v1::ConfigureQueueCommand& command, Queue* queue) {
+  queue->ttl_us = command.settings().default_ttl_us();
+  if (!command.apply_to_existing()) return;
+  for (auto& [key, task] : tasks_) {
+    if (task.queue != command.queue() || task.has_own_ttl || task.state == Task::State::kDead) continue;
+    task.expires_us = queue->ttl_us == 0 ? 0 : task.added_us + queue->ttl_us;
+  }
 }
 
 void QueueOracle::OnPurge(const storage::v1::PurgeQueueCommand& command, const storage::v1::QueueOutcome& outcome) {

@@ -76,7 +76,7 @@ void QueueOracle::CheckNothingHeldUp(const storage::v1::LeaseCommand& command) c
   }
 }
 
-void QueueOracle::CheckOrder(const std::string& queue, const std::vector<const Task*>& leased) const {
+void QueueOracle::CheckOrder(const std::string& queue, const std::vector<const Task*>& leased, bool outran) const {
   if (leased.empty()) return;
   const bool ordered = queues_.at(queue).ordered_groups;
   uint32_t lowest = UINT32_MAX;
@@ -86,12 +86,7 @@ void QueueOracle::CheckOrder(const std::string& queue, const std::vector<const T
             "a second task of group ", task->group, " is delivered");
   }
   for (const auto& [id, task] : tasks_) {
-    if (!due_handled_ || task.queue != queue || task.suspect || !IsDue(task)) continue;
-    for (const Task* other : leased) {
-      const bool same_lane = other->priority == task.priority && other->group == task.group && !other->suspect;
-      Require(!same_lane || other->place < task.place, "the tasks of a group keep their order", "task ", other->id,
-              " passes ", id);
-    }
+    if (!due_handled_ || outran || task.queue != queue || task.suspect || !IsDue(task)) continue;
     if (task.priority <= lowest || MustWaitForGroup(task)) continue;
     Require(false, "higher priorities are delivered first", "task ", id, " with priority ", task.priority,
             " is passed over for ", leased.size(), " tasks, the lowest with priority ", lowest);

@@ -25,6 +25,7 @@ void QueueOracle::Revive(Task* task, int64_t ready_from_us) {
   task->ready_from_us = ready_from_us;
   task->slowly_redriven = apply_version_ >= queue::kApplyVersionOfSlowRedrives;
   task->expires_us = 0;
+  task->has_own_ttl = false;
   task->attempts_forgiven = task->attempt;
   task->suspect = false;
   task->member = Rejoin(task->died_in);

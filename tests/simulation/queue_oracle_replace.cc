@@ -1,8 +1,10 @@
-// A task with a key replaces the task with that key which has never left the queue.
+// A task with a key replaces the task with that key which has never left the queue. Once it is delivered, it
+// ends the older one that has.
 #include <algorithm>
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "tests/simulation/queue_oracle.h"
 
@@ -29,6 +31,10 @@ const QueueOracle::Task* QueueOracle::FindReplaceable(const std::string& queue, 
 void QueueOracle::TakePlace(const storage::v1::TaskToAdd& added, Task* task) {
   task->replace_key = ReplaceKeyOf(added);
   const Task* old = FindReplaceable(task->queue, task->replace_key);
+  task->max_delay_us = added.max_delay_us();
+  if (old != nullptr && old->max_delay_us != 0 && apply_version_ >= queue::kApplyVersionOfOutrunKeys) {
+    task->max_delay_us = std::min(old->max_delay_us, added.max_delay_us() != 0 ? added.max_delay_us() : INT64_MAX);
+  }
   task->place = old != nullptr ? old->place : tasks_enqueued_;
   task->enqueued_us = old != nullptr ? old->enqueued_us : now_.cluster_time_us;
   if (task->replace_key.empty()) return;
@@ -41,10 +47,40 @@ void QueueOracle::TakePlace(const storage::v1::TaskToAdd& added, Task* task) {
   }
   task->replaceable = true;
   queues_.at(task->queue).had_keys = true;
-  if (added.max_delay_us() != 0) {
-    task->ready_from_us = std::min(task->ready_from_us, task->enqueued_us + added.max_delay_us());
-  }
+  if (task->max_delay_us != 0)
+    task->ready_from_us = std::min(task->ready_from_us, task->enqueued_us + task->max_delay_us);
+  if (apply_version_ < queue::kApplyVersionOfOutrunKeys) task->max_delay_us = 0;
   tasks_to_check_.emplace_back(KeyOf(task->queue, task->id), kTakesOver);
+}
+
+bool QueueOracle::Outrun(Task* task) {
+  if (!task->replaceable || task->outran_from != 0 || apply_version_ < queue::kApplyVersionOfOutrunKeys) return false;
+  task->outran_from = task->place;
+  for (auto& [key, older] : tasks_) {
+    if (older.outran_from == 0 || &older == task || older.replace_key != task->replace_key) continue;
+    if (older.queue != task->queue) continue;
+    task->outran_from = std::exchange(older.outran_from, 0);
+    older.outrun_by = task->id;
+    ExpireIfLate(&older);
+    return older.state == Task::State::kEnded;
+  }
+  return false;
+}
+
+bool QueueOracle::OutrunUndelivered(const std::string& queue) {
+  bool outran = false;
+  for (auto& [key, task] : tasks_) {
+    if (!task.replaceable || task.queue != queue || !IsDue(task)) continue;
+    if (queues_.at(queue).groups.Allowance(task.group, now_.cluster_time_us) > 0) continue;
+    std::string row_key;
+    std::string row;
+    queue::NameKey(queue::RowKind::kDelivered, NumberOf(queue), task.replace_key, &row_key);
+    if (!replay_.After(commands_done_).Get(row_key, &row)) continue;
+    queue::RowReader reader(row);
+    reader.Varint();
+    if (reader.rest() == task.id) outran |= Outrun(&task);
+  }
+  return outran;
 }
 
 int64_t QueueOracle::KnownUntilUs(const Task& task) const {

@@ -84,8 +84,23 @@ bool QueueOracle::IsUnderWay(const Schedule& schedule, const std::string& task_i
 bool QueueOracle::WouldOverlap(Schedule* schedule) const {
   if (!schedule->definition.skip_overlap()) return false;
   if (IsUnderWay(*schedule, schedule->last_task_id)) return true;
+  const auto stands_in = [&](const auto& known) {
+    const Task& task = known.second;
+    const uint64_t first = task.outran_from != 0 ? task.outran_from : task.place;
+    return first <= schedule->keyed_place && schedule->keyed_place <= task.place && task.replace_key == schedule->key &&
+           task.queue == schedule->definition.enqueue().queue() && IsUnderWay(*schedule, task.id);
+  };
+  if (schedule->keyed_place != 0 && std::ranges::any_of(tasks_, stands_in)) return true;
   std::erase_if(schedule->runs, [&](const std::string& task_id) { return !IsUnderWay(*schedule, task_id); });
   return !schedule->runs.empty();
+}
+
+void QueueOracle::NoteKeyedTask(const std::string& task_id, Schedule* schedule) const {
+  const auto task = tasks_.find(KeyOf(schedule->definition.enqueue().queue(), task_id));
+  if (task == tasks_.end() || task->second.replace_key.empty() || apply_version_ < queue::kApplyVersionOfOutrunKeys)
+    return;
+  schedule->keyed_place = task->second.place;
+  schedule->key = task->second.replace_key;
 }
 
 void QueueOracle::OnRunOfSchedule(const storage::v1::EnqueueCommand& command) {
@@ -95,6 +110,7 @@ void QueueOracle::OnRunOfSchedule(const storage::v1::EnqueueCommand& command) {
   const std::string& run = command.tasks(0).task_id();
   if (!schedule.definition.skip_overlap() || std::ranges::count(schedule.runs, run) > 0) return;
   schedule.runs.push_back(run);
+  NoteKeyedTask(run, &schedule);
   std::erase_if(schedule.runs, [&](const std::string& task_id) { return !IsUnderWay(schedule, task_id); });
   if (schedule.runs.size() > kRunsKeptMax) schedule.runs.erase(schedule.runs.begin());
 }
@@ -146,6 +162,7 @@ void QueueOracle::OnTick(const storage::v1::TickCommand& command, const storage:
       ++schedule.ticks;
       if (schedule.definition.skip_overlap() && apply_version_ >= queue::kApplyVersionOfSkippedTicks) {
         schedule.last_task_id = task.task_id();
+        NoteKeyedTask(task.task_id(), &schedule);
       }
       schedule.last_us = task.time_us();
       schedule.next_us = after_us;

@@ -71,6 +71,7 @@ void QueueOracle::OnChangeSet(const storage::v1::ChangeSetCommand& command, cons
   if (command.close() && !meant) return expect(storage::v1::SET_STATUS_NOT_FOUND);
   if (command.close() && !std::exchange(known->second.closed, true)) {
     known->second.forget_us = 0;
+    KeepAlive(&known->second);
     FinishSets();
   } else if (known == sets_.end()) {
     const std::string& parent = command.open().follow_up().tasks(0).set();
@@ -81,16 +82,33 @@ void QueueOracle::OnChangeSet(const storage::v1::ChangeSetCommand& command, cons
     Require(outcome.set().number() > last_set_, kSetChanges, "number ", outcome.set().number(), " is not new");
     last_set_ = outcome.set().number();
     known = sets_.emplace(command.name(), Set{.number = last_set_, .definition = command.open()}).first;
+    if (nested) known->second.opened_in = known->second.parent = AddMember(parent);
     KeepAlive(&known->second);
-    if (nested) known->second.parent = AddMember(parent);
   }
-  const bool differs = command.has_open() && !MeansTheSame(known->second.definition, command.open());
-  expect(differs ? storage::v1::SET_STATUS_DIFFERENT : storage::v1::SET_STATUS_OK);
+  expect(command.has_open() ? StatusOfReopening(known->second, command.open()) : storage::v1::SET_STATUS_OK);
   CheckSet(known->second, outcome.set());
 }
 
-void QueueOracle::KeepAlive(Set* set) const {
-  if (!set->closed) set->forget_us = now_.cluster_time_us + set->definition.abandon_after_us();
+storage::v1::SetStatus QueueOracle::StatusOfReopening(const Set& set,
+                                                      const storage::v1::SetDefinition& definition) const {
+  if (!MeansTheSame(set.definition, definition)) return storage::v1::SET_STATUS_DIFFERENT;
+  const bool is_orphan = SetOf(set.opened_in) != set.opened_in.set;
+  if (!is_orphan || apply_version_ < queue::kApplyVersionOfHeldParents) return storage::v1::SET_STATUS_OK;
+  return sets_.contains(set.opened_in.set) ? storage::v1::SET_STATUS_OTHER_PARENT
+                                           : storage::v1::SET_STATUS_PARENT_NOT_OPEN;
+}
+
+void QueueOracle::KeepAlive(Set* set) {
+  RestartTimer(set);
+  if (SetOf(set->parent).empty() || apply_version_ < queue::kApplyVersionOfHeldParents) return;
+  if (!std::exchange(set->holds_parent, true)) RestartTimer(&sets_.at(set->parent.set));
+}
+
+void QueueOracle::RestartTimer(Set* set) const {
+  if (set->closed) return;
+  const bool held = std::ranges::any_of(
+      sets_, [&](const auto& inner) { return inner.second.holds_parent && inner.second.parent.number == set->number; });
+  set->forget_us = held ? 0 : now_.cluster_time_us + set->definition.abandon_after_us();
 }
 
 bool QueueOracle::TakesMembers(const std::string& name, Ticket call) const {
@@ -157,7 +175,7 @@ std::vector<std::string> QueueOracle::OverdueSets() const {
 void QueueOracle::ForgetSets(const std::vector<std::string>& overdue) {
   for (const std::string& name : overdue) {
     const Set& set = sets_.at(name);
-    const bool may_stay = set.forget_us > now_.cluster_time_us || set.purged > 0;
+    const bool may_stay = set.forget_us == 0 || set.forget_us > now_.cluster_time_us || set.purged > 0;
     if (!may_stay || !FindSetIn(replay_.After(commands_done_), name)) ForgetSet(name);
   }
 }
@@ -209,6 +227,7 @@ void QueueOracle::AddFollowUp(const std::string& name, Set* set) {
   add_header("fila-set-failed", set->failed);
   CreateQueue(follow_up);
   Admit(follow_up.queue(), added).member = std::exchange(set->parent, {});
+  if (set->holds_parent && !SetOf(set->opened_in).empty()) RestartTimer(&sets_.at(set->opened_in.set));
   ++sets_finished_;
 }
 
@@ -227,7 +246,8 @@ void QueueOracle::CheckSets(const queue::Table& table) const {
     Require(sets_.contains(state.name()), kSetChanges, "set ", state.name(), " must not exist");
     CheckSet(sets_.at(state.name()), state);
   }
-  Require(static_cast<size_t>(page.sets_size()) == sets_.size(), kSetChanges, "a set is missing");
+  Require(static_cast<size_t>(page.sets_size()) == sets_.size(), "a set is abandoned only when nothing in it works",
+          "a set is missing");
 }
 
 }  // namespace fila::sim

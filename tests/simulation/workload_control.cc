@@ -26,9 +26,12 @@ Wish Workload::ChooseControl(int client) {
 }
 
 void Workload::MaybeSnooze(Wish* wish) {
-  if (!Controls(0.3)) return;
+  // Until the drain, the tasks whose id ends with 1 always snooze, and those with 2 always fail.
+  const char last = wish->tasks.front().task_id.back();
+  if (!Controls(last == '1' || last == '2' ? 1 : 0.3)) return;
   wish->kind = CallKind::kNack;
   wish->not_begun = false;
+  if (last == '2') return;
   wish->snooze = true;
   wish->whole_group = random().Chance(0.5);
   if (random().Chance(0.7)) wish->delay = kControlDelay.Draw(&random());
