@@ -132,6 +132,17 @@ void RunFullEntries(State* state) {
   }
 }
 
+// Leaves the state as it was.
+void ReachExistingTasks(State* state) {
+  store::OverlayTable table(&state->table());
+  CountedMachine machine(&table, state->machine());
+  Command change = ChangeOf(storage::v1::QueueSettings::descriptor()->FindFieldByName("default_ttl_us"), 1);
+  change.mutable_configure_queue()->mutable_settings()->set_dead_retention_us(kSecondUs);
+  change.mutable_configure_queue()->set_apply_to_existing(true);
+  machine.Run("a ttl for existing tasks", {change});
+  for (int step = 0; step < 10; ++step) machine.Run("its next step", {LeaseUpTo(1000)});
+}
+
 // A command that is refused costs nothing, and would pass the tests below.
 TEST(CommandMaker, EachKindOfCommandChangesSomeState) {
   // A restore needs an empty state, and a verify writes nothing.
@@ -184,6 +195,7 @@ TEST(Holders, AreFoundAmongAHundredThousandLeases) {
 
 // Held groups take long, so they get only the settings that wake or park lanes.
 bool IsWorthChanging(const std::string& shape, const std::string& setting) {
+  if (setting.ends_with("rate_detail")) return false;  // changes only arithmetic
   return !shape.starts_with("ManyGroupsHeld") || setting == "group_deliveries_per_1000s" ||
          setting == "max_leased_per_group" || setting == "ordered_groups";
 }
@@ -208,6 +220,7 @@ TEST_P(WorkIsBounded, AndDoesNotGrowWithTheState) {
 TEST_P(WorkIsBounded, InFullEntries) {
   State large(GetParam(), LargeSize());
   RunFullEntries(&large);
+  ReachExistingTasks(&large);
 }
 
 // To save time, the usual run leaves some shapes to stampede_test.cc. Each is much like one that stays.

@@ -30,6 +30,7 @@ void CommandMaker::NoteLeases(const storage::v1::LeaseOutcome& outcome) {
 void CommandMaker::Fill(Message* message, int depth) {
   const google::protobuf::Descriptor* type = message->GetDescriptor();
   if (type == storage::v1::QueueSettings::descriptor()) return;  // the test changes them one by one
+  if (type == storage::v1::RateDetail::descriptor()) return;     // changes only arithmetic
   const auto choice = static_cast<int>(random_() >> 1);
   for (int i = 0; i < type->field_count(); ++i) {
     const FieldDescriptor* field = type->field(i);

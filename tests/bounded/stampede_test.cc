@@ -94,15 +94,32 @@ TEST_P(HeldGroups, HoldUpNoOtherAndCanAllOpenAtOnce) {
 INSTANTIATE_TEST_SUITE_P(, HeldGroups, ::testing::Values("Rates", "Pauses", "Snoozes"),
                          [](const auto& hold) { return hold.param; });
 
-// Closing a group parks ten lanes. In the worst case, a command for 1,000 groups begins just below the entry's budget.
-TEST(GroupsWithTenPriorities, AreClosedByTwoCommandsOfOneEntry) {
-  State state(kUsualSize);
-  state.ForEach(20'000, [](int i) {
+void AddGroupsWithTenPriorities(State* state) {
+  state->ForEach(20'000, [](int i) {
     storage::v1::TaskToAdd task = Task(Numbered(i));
     task.set_group(Numbered(i / 10));
     task.set_priority(i % 10);
     return EnqueueTasks({task});
   });
+}
+
+TEST(GroupsWithTenPriorities, AreOpenedByTheRefundsOfOneEntry) {
+  State state(kUsualSize);
+  AddGroupsWithTenPriorities(&state);
+  state.Run({RateOfEachGroup(1)});
+  std::vector<Command> releases(2);
+  for (Command& release : releases) {
+    const auto leased = state.Run({LeaseUpTo(1000)}).at(0).lease();
+    for (const auto& task : leased.tasks()) Name(release.mutable_release(), task.task_id(), task.token(), "q");
+  }
+  state.ForEach(2, [&](int i) { return releases.at(i); });
+  Serve(&state, 2000);
+}
+
+// Closing a group parks ten lanes. In the worst case, a command for 1,000 groups begins just below the entry's budget.
+TEST(GroupsWithTenPriorities, AreClosedByTwoCommandsOfOneEntry) {
+  State state(kUsualSize);
+  AddGroupsWithTenPriorities(&state);
   const auto run_on_copy = [&](const std::string& name, const std::vector<Command>& commands) {
     store::OverlayTable table(&state.table());
     CountedMachine(&table, state.machine()).Run(name, commands);

@@ -26,6 +26,7 @@ class Builder {
             {"ManyGroupsHeldByPauses", &Builder::ManyGroupsHeldByPauses},
             {"ManyGroupsHeldBySnoozes", &Builder::ManyGroupsHeldBySnoozes},
             {"ManyKeys", &Builder::ManyKeys},
+            {"ManyTasksThatKeepComingBack", &Builder::ManyTasksThatKeepComingBack},
             {"ManySuspects", &Builder::ManySuspects},
             {"ManyDeadLetters", &Builder::ManyDeadLetters},
             {"ManyQueuesMostlyDeleted", &Builder::ManyQueuesMostlyDeleted},
@@ -89,6 +90,15 @@ class Builder {
       if (i % 4 == 0) task->set_delay_us(kHourUs);
       if (i % 3 != 0) InItsOwnGroup(i, task);
     });
+  }
+  // A third of them are in a group. The rotations are longer than anything that a view looks at.
+  void ManyTasksThatKeepComingBack() {
+    Add(size_, [](int i, storage::v1::TaskToAdd* task) { task->set_group(i % 3 == 0 ? "g" : ""); });
+    for (int taken = 0; taken < 3 * size_; taken += kAtOnce) {
+      Command nack = NackForAnHour(kAtOnce);
+      nack.mutable_nack()->clear_delay_us();
+      Run({nack});
+    }
   }
   void ManySuspects() {
     Add(size_, [](int i, storage::v1::TaskToAdd* task) { task->set_group(Numbered(i % 2)); });

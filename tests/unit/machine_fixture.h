@@ -22,7 +22,8 @@ using storage::v1::LeaseOutcome;
 class MachineFixture : public ::testing::Test {
  protected:
   std::vector<CommandResult> Run(const std::vector<Command>& commands) {
-    return machine_->Apply(log_.Batch(now_us_, commands), Results::kWanted).results;
+    const Entry entry = log_.Append(EntryKind::kBatch, now_us_, BatchOf(commands, rules_version_));
+    return machine_->Apply(entry, Results::kWanted).results;
   }
   CommandResult RunOne(const Command& command) {
     std::vector<CommandResult> results = Run({command});
@@ -71,6 +72,7 @@ class MachineFixture : public ::testing::Test {
   Log log_;
   int64_t now_us_ = kStartUs;
   uint32_t changes_ = 0;
+  uint32_t rules_version_ = kApplyVersion;  // that Run names
   std::unique_ptr<TaskMachine> machine_ = std::make_unique<TaskMachine>(&table_);
 };
 

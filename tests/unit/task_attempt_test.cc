@@ -370,7 +370,7 @@ TEST_F(TaskAttemptTest, TheNewestAttemptsAreKeptAndReasonsAreCutBetweenCharacter
       EXPECT_LT(value.size(), 10'000U);
     }
     if (row_key[0] == static_cast<char>(RowKind::kTask)) {
-      EXPECT_LT(value.size(), 60U);
+      EXPECT_LT(value.size(), 80U);
     }
   }
 }

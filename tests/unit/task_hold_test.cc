@@ -228,6 +228,7 @@ TEST_F(TaskHold, ARetryIsFoundAfterAnOlderTaskHasJoinedItsGroup) {
 }
 
 TEST_F(TaskHold, AGroupThatWasStoppedWhileOrderedSaysSo) {
+  rules_version_ = kApplyVersionOfFreedLanes - 1;
   Add("a", "g");
   Add("b", "g");
   Order(true);

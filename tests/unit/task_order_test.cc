@@ -110,7 +110,8 @@ TEST_F(TaskOrderTest, AnOrderedGroupIsOneGroupInAllPriorities) {
 }
 
 // So the group's other lanes don't wait until no task of the first is leased, which can take for ever.
-TEST_F(TaskOrderTest, AGroupThatIsNoLongerOrderedGoesOnWhenItsTaskEnds) {
+TEST_F(TaskOrderTest, UnderOlderRulesAGroupThatIsNoLongerOrderedGoesOnWhenItsTaskEnds) {
+  rules_version_ = kApplyVersionOfFreedLanes - 1;
   Run({EnqueueTasks({In("g", "a")})});
   OrderGroups();
   const LeaseOutcome a = Take(1);
@@ -125,6 +126,7 @@ TEST_F(TaskOrderTest, AGroupThatIsNoLongerOrderedGoesOnWhenItsTaskEnds) {
 
 // What is due is handled by the rules that the batch names, also by a node that has applied no other batch.
 TEST_F(TaskOrderTest, ANodeThatWasRestartedHandlesWhatIsDueLikeTheOthers) {
+  rules_version_ = kApplyVersionOfFreedLanes - 1;
   Run({EnqueueTasks({In("g", "a")})});
   OrderGroups();
   Run({LeaseUpTo(1, "", "w", kSecondUs), EnqueueTasks({In("g", "b"), In("g", "high", 9)})});

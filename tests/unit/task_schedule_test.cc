@@ -77,6 +77,26 @@ TEST_F(TaskScheduleTest, NoTickOverlapsAnyTaskThatWasRunByHand) {
   EXPECT_THAT(Read().run_task_ids(), IsEmpty());
 }
 
+TEST_F(TaskScheduleTest, NoTickOverlapsATaskThatReplacedTheLastOne) {
+  const auto keyed = [](const std::string& task_id) {
+    Command command = Enqueue({task_id});
+    command.mutable_enqueue()->mutable_tasks(0)->set_replace_key("k");
+    return command;
+  };
+  Command create = CreateSkipping();
+  *create.mutable_change_schedule()->mutable_create()->mutable_enqueue() = keyed("").enqueue();
+  Run({create});
+  Run({TickThrough(kSecondUs), keyed("heir")});
+  Pass(2 * kWindowUs);  // the tick's own task is forgotten
+  const LeasedTaskOutcome heir = TakeOne();
+  Run({TickThrough(2 * kSecondUs), Nack("heir", heir.token(), kWindowUs), keyed("newer")});
+  const LeasedTaskOutcome newer = TakeOne();
+  Run({TickThrough(3 * kSecondUs), Ack("newer", newer.token()), keyed("unrelated")});
+  EXPECT_EQ(Read().skipped(), 2U);
+  Run({TickThrough(4 * kSecondUs)});
+  EXPECT_THAT(Ids(Take(5)), ElementsAre("4"));
+}
+
 TEST_F(TaskScheduleTest, ARunByHandDoesNotHideTheTaskOfATick) {
   Run({CreateSkipping()});
   Run({TickThrough(kSecondUs), RunNow("by hand")});

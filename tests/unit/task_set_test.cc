@@ -291,6 +291,34 @@ TEST_F(TaskSetTest, AnOpenSetIsForgottenOnceNothingHasHappenedForLong) {
   EXPECT_EQ(FollowUps(), 0U);
 }
 
+TEST_F(TaskSetTest, ASetIsNotAbandonedWhileOneInsideItWorks) {
+  Command inner = Open("s");
+  FollowUpOf(&inner)->set_set("outer");
+  Run({Open("outer"), inner, Join({"a"})});
+  Run({Close()});
+  Idle(3 * kAbandonUs);
+  AckNext();
+  Idle(kAbandonUs - 1);
+  EXPECT_THAT(ReadSets(table_, "", 5).sets(), ElementsAre(::testing::Property(&SetState::name, "outer")));
+  Idle(1);
+  EXPECT_THAT(ReadSets(table_, "", 5).sets(), IsEmpty());
+}
+
+TEST_F(TaskSetTest, ASetIsNotReopenedInsideAParentThatWouldNotWaitForIt) {
+  const auto open_inner = [this] {
+    Command inner = Open("inner");
+    FollowUpOf(&inner)->set_set("s");
+    return RunOne(inner).set().status();
+  };
+  Run({Open()});
+  open_inner();
+  EXPECT_EQ(open_inner(), storage::v1::SET_STATUS_OK);
+  Run({Remove()});
+  EXPECT_EQ(open_inner(), storage::v1::SET_STATUS_PARENT_NOT_OPEN);
+  Run({Open()});
+  EXPECT_EQ(open_inner(), storage::v1::SET_STATUS_OTHER_PARENT);
+}
+
 TEST_F(TaskSetTest, AClosedSetWaitsForEverAndItsFollowUpOutlivesIt) {
   Run({Join({"refused"}), Open(), Join({"a"})});
   Run({Close()});

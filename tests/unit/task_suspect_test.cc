@@ -67,7 +67,7 @@ TEST_F(TaskSuspect, ANackClearsItButAReleaseDoesNot) {
   const LeaseOutcome again = Take(2);
   ASSERT_THAT(Ids(again), ElementsAre("a"));
   RunOne(Nack("a", again.tasks(0).token()));
-  EXPECT_THAT(Ids(Take(2)), ElementsAre("a", "b")) << "the oldest comes first";
+  EXPECT_THAT(Ids(Take(2)), ElementsAre("b", "a")) << "a has come back twice";
 }
 
 TEST_F(TaskSuspect, ANeighbourOnItsLastAttemptIsSparedOnce) {

@@ -35,7 +35,7 @@ constexpr Build kUnheard = {"unheard", 0, queue::kApplyVersionOldest};
 constexpr Build k010 = {"0.1.0", 0, 4};
 constexpr Build k020 = {"0.2.0", 2, 5};
 constexpr Build k030 = {"0.3.0", 3, 6};
-constexpr Build k040 = {"0.4.0", 4, 6};
+constexpr Build k040 = {"0.4.0", 4, 7};
 constexpr Build kToday = {"today", kFeatureLevel, queue::kApplyVersion};
 constexpr Build kNext = {"next", kFeatureLevel + 1, queue::kApplyVersion + 1};
 constexpr Build kBuilds[] = {kUnheard, k010, k020, k030, kToday, kNext};
@@ -176,6 +176,11 @@ class VersionMix : public ApiTest {
         {kNestedSets, k030, kBlocks, Plan<v1::OpenSetRequest>("name: 'a' task { set: 'b' }")},
         {kRedrivenMembers, k030, kBlocks, Plan<v1::OpenSetRequest>("name: 'a' count_redriven: true")},
         {kIntroductions, k040, kAllows, [this] { return Introduce(); }},
+        {kExactRates, k040, kBlocks, setting("rate { per_second: 0.0001 }")},
+        {kExactRates, k040, kBlocks,
+         Plan<v1::UpdateGroupRequest>("group: 'a' settings { rate { per_second: 0.0001 } }")},
+        {kExistingTasks, k040, kBlocks,
+         Plan<v1::UpdateQueueRequest>("settings { default_ttl {} } apply_to_existing: true")},
     };
   }
 
