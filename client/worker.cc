@@ -9,6 +9,7 @@
 #include "client/handler_thread.h"
 #include "client/lease_keeper.h"
 #include "client/settler.h"
+#include "client/short_reserve.h"
 #include "client/worker_info.h"
 #include "common/proto_time.h"
 
@@ -53,6 +54,7 @@ Worker::Worker(Client& client, WorkerOptions options, Handler handler, Stoppable
       options_(WithName(std::move(options))),
       stoppable_(stoppable != nullptr),
       settled_(std::move(settled)),
+      short_reserve_(std::make_unique<ShortReserve>(static_cast<uint64_t>(options_.parallelism))),
       idle_since_(steady_clock::now()),
       leases_(std::make_unique<LeaseKeeper>(client_, options_, [this] { ReturnOverdueTasks(); })) {
   settler_ = std::make_unique<Settler>(client_, options_, *leases_, std::bind_front(&Worker::OnSettled, this));
@@ -147,8 +149,11 @@ uint32_t Worker::TasksWanted() const {
   const size_t polls_max = flowing_ ? static_cast<size_t>(options_.dequeues) : 1;
   if (stopping_ || group_snoozes_ > 0 || polls_.size() >= polls_max) return 0;
   if (paused_ && (!takes_one_ || !polls_.empty())) return 0;
+  if (returning_ > 0 && short_reserve_->active()) return 0;  // later tasks would overtake those
+  const TimePoint now = steady_clock::now();
+  if (now >= short_reserve_->deadline()) return 0;
   const uint64_t handlers = static_cast<uint64_t>(options_.parallelism);
-  const uint64_t prefetch = steady_clock::now() < prefetch_from_ ? 0 : static_cast<uint64_t>(options_.prefetch);
+  const uint64_t prefetch = now < prefetch_from_ ? 0 : short_reserve_->Limit(static_cast<uint64_t>(options_.prefetch));
   const uint64_t in_hand = ready_.size() + static_cast<uint64_t>(running_) + asked_;
   if (in_hand >= handlers + prefetch) return 0;
   uint64_t want = std::min(handlers + prefetch - in_hand, kTasksOfPollMax);
@@ -199,30 +204,45 @@ void Worker::OnTasks(uint64_t poll, uint32_t asked, absl::StatusOr<v1::DequeueRe
   asked_ -= asked;
   const int tasks = response.ok() ? response->tasks_size() : 0;
   flowing_ = static_cast<uint32_t>(tasks) == asked;
-  std::deque<v1::LeasedTask> unwanted;
   if (tasks == 0) {
-    OnNoTasks(response);
+    OnNoTasks(poll, response);
   } else {
-    idle_since_ = steady_clock::now();
-    taken_ += static_cast<uint64_t>(tasks);
-    for (v1::LeasedTask& task : *response->mutable_tasks()) {
-      leases_->Add(task);
-      const bool wanted = !dropping_ && (!paused_ || std::exchange(takes_one_, false));
-      (wanted ? ready_ : unwanted).push_back(std::move(task));
-      ready_changed_.notify_one();
-    }
+    Keep(poll, *response, lock);
   }
-  ReturnTasks(unwanted, lock);
   Poll(lock);
   LeaveUnsettled();
 }
 
-void Worker::OnNoTasks(const absl::StatusOr<v1::DequeueResponse>& response) {
+// Passes the tasks to the handlers, or returns them.
+void Worker::Keep(uint64_t poll, v1::DequeueResponse& response, Lock& lock) {
+  const auto tasks = static_cast<uint64_t>(response.tasks_size());
+  const auto marked = static_cast<uint64_t>(std::ranges::count_if(response.tasks(), &v1::LeasedTask::no_reserve));
+  idle_since_ = steady_clock::now();
+  taken_ += tasks;
+  short_reserve_->Took(tasks, marked);
+  std::deque<v1::LeasedTask> unwanted;
+  for (v1::LeasedTask& task : *response.mutable_tasks()) {
+    leases_->Add(task);
+    const bool wanted = !dropping_ && poll > last_outdated_poll_ && (!paused_ || std::exchange(takes_one_, false));
+    (wanted ? ready_ : unwanted).push_back(std::move(task));
+    ready_changed_.notify_one();
+  }
+  // Tasks that have a place get no deadline, however long their threads take to wake up.
+  if (marked > 0 && std::ssize(ready_) > (MayBegin() ? options_.parallelism - running_ : 0)) {
+    if (short_reserve_->deadline() == TimePoint::max()) watchdog_wake_.notify_all();
+    short_reserve_->Expect(ready_.size(), idle_since_);
+  }
+  ReturnTasks(unwanted, lock);
+}
+
+void Worker::OnNoTasks(uint64_t poll, const absl::StatusOr<v1::DequeueResponse>& response) {
   if (stopping_) return;
   if (!response.ok()) {
     if (GivesUp(response.status())) Fail(response.status());
     return;
   }
+  // The queue does not count as empty if the reserve has gone back to it meanwhile, or still may.
+  if (poll <= last_outdated_poll_ || short_reserve_->deadline() != TimePoint::max()) return;
   const absl::Duration idle = absl::FromChrono(steady_clock::now() - idle_since_);
   const bool over = idle >= options_.wait - absl::Milliseconds(1);
   if (options_.when_empty == WorkerOptions::WhenEmpty::kEnd && over && (!paused_ || takes_one_)) stopping_ = true;
@@ -232,12 +252,19 @@ bool Worker::GivesUp(const absl::Status& failure) const {
   return options_.when_empty == WorkerOptions::WhenEmpty::kEnd || !IsTemporary(failure);
 }
 
+bool Worker::MayBegin() const { return group_snoozes_ == 0 && unsettled_ < kUnsettledMax; }
+
 void Worker::HandleTasks(HandlerThread& self) {
   Lock lock(mutex_);
   while (true) {
-    ready_changed_.wait(
-        lock, [this] { return Ended() || (!ready_.empty() && group_snoozes_ == 0 && unsettled_ < kUnsettledMax); });
+    ready_changed_.wait(lock, [this] { return Ended() || (!ready_.empty() && MayBegin()); });
     if (ready_.empty()) return;
+    const TimePoint began = steady_clock::now();
+    if (began >= short_reserve_->deadline()) {  // the watchdog can be late
+      ReturnLateReserve(lock);
+      continue;
+    }
+    short_reserve_->Began();
     self.Begin(std::move(ready_.front()));
     ready_.pop_front();
     ++running_;
@@ -258,6 +285,7 @@ void Worker::HandleTasks(HandlerThread& self) {
     }
     if (options_.tasks_max > 0 && handled_ >= options_.tasks_max) stopping_ = true;
     EndAttempt(self.Take(), std::move(outcome->verdict), interruption, lock);
+    short_reserve_->Handled(steady_clock::now() - began);
   }
 }
 
@@ -315,6 +343,13 @@ void Worker::ReturnOverdueTasks() {
   LeaveUnsettled();
 }
 
+void Worker::ReturnLateReserve(Lock& lock) {
+  short_reserve_->Returned();
+  if (!ready_.empty()) last_outdated_poll_ = last_poll_;
+  ReturnReadyTasks(lock);
+  Poll(lock);
+}
+
 void Worker::ReturnReadyTasks(Lock& lock) { ReturnTasks(std::exchange(ready_, {}), lock); }
 
 void Worker::ReturnTasks(const std::deque<v1::LeasedTask>& tasks, Lock& lock) {
@@ -330,6 +365,7 @@ void Worker::ReturnTasks(const std::deque<v1::LeasedTask>& tasks, Lock& lock) {
   }
   if (requests.empty()) return;
   unsettled_ += static_cast<int>(requests.size());
+  returning_ += static_cast<int>(requests.size());
   lock.unlock();
   for (const v1::NackRequest& request : requests) ReturnLeases(request);
   lock.lock();
@@ -349,6 +385,8 @@ void Worker::ReturnLeases(const v1::NackRequest& request) {
     } else {
       left_leased_ += static_cast<uint64_t>(request.leases_size());
     }
+    --returning_;
+    Poll(lock);
     LeaveUnsettled();
   });
 }

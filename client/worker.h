@@ -41,6 +41,7 @@ namespace fila::client {
 class HandlerThread;
 class LeaseKeeper;
 class Settler;
+class ShortReserve;
 
 // The pause after a failed attempt; the first attempt is 1. It starts at 100 ms and doubles up to 7 minutes, so that 20
 // attempts span about an hour. Up to a quarter is added at random, so that tasks don't all return together.
@@ -119,6 +120,8 @@ struct WorkerOptions {
   // Tasks to lease in advance, beyond those that handlers can start at once. Other workers can't get them, so this only
   // pays off if a handler takes no longer than a dequeue. A task with a time limit is returned if it has to wait for a
   // tenth of it, or for a second; the worker then leases nothing in advance for a minute.
+  // A task with no_reserve waits for 50 ms at most. While such tasks come, the worker leases only 20 ms of work in
+  // advance.
   int prefetch = 0;
   int dequeues = 1;  // dequeues at the same time while the queue is full; with more than 1, tasks can come out of order
   absl::Duration lease_duration = absl::Seconds(30);
@@ -216,10 +219,13 @@ class Worker {
   uint32_t TasksWanted() const;
   v1::DequeueRequest MakePoll(uint32_t tasks) const;
   void OnTasks(uint64_t poll, uint32_t asked, absl::StatusOr<v1::DequeueResponse> response);
-  void OnNoTasks(const absl::StatusOr<v1::DequeueResponse>& response);
+  void Keep(uint64_t poll, v1::DequeueResponse& response, Lock& lock);
+  void OnNoTasks(uint64_t poll, const absl::StatusOr<v1::DequeueResponse>& response);
   bool GivesUp(const absl::Status& failure) const;
   void OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const Settlement& settlement);
+  bool MayBegin() const;
   void ReturnOverdueTasks();
+  void ReturnLateReserve(Lock& lock);
   void ReturnReadyTasks(Lock& lock);
   void ReturnTasks(const std::deque<v1::LeasedTask>& tasks, Lock& lock);
   void ReturnLeases(const v1::NackRequest& request);
@@ -258,6 +264,9 @@ class Worker {
   std::deque<v1::LeasedTask> ready_;
   std::map<uint64_t, CancelCall> polls_;  // unfinished dequeues; null while one is starting
   uint64_t last_poll_ = 0;
+  // Dequeues up to this one began before the reserve went back, so their tasks would overtake it.
+  uint64_t last_outdated_poll_ = 0;
+  const std::unique_ptr<ShortReserve> short_reserve_;
   uint64_t asked_ = 0;    // the most tasks that the dequeues in polls_ can return
   bool flowing_ = false;  // the last dequeue returned as many tasks as it asked for
   uint64_t taken_ = 0;    // tasks that count against tasks_max
@@ -266,6 +275,7 @@ class Worker {
   uint64_t left_leased_ = 0;
   int running_ = 0;    // running handlers
   int unsettled_ = 0;  // unfinished acks, nacks and callbacks
+  int returning_ = 0;  // unfinished nacks of tasks that have not begun
   TimePoint grace_ends_ = TimePoint::max();
   TimePoint idle_since_;
   TimePoint prefetch_from_;   // leases nothing in advance until then

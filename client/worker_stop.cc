@@ -6,6 +6,7 @@
 #include "client/handler_thread.h"
 #include "client/lease_keeper.h"
 #include "client/settler.h"
+#include "client/short_reserve.h"
 #include "client/worker.h"
 
 namespace fila::client {
@@ -68,9 +69,14 @@ void Worker::WatchHandlers() {
   while (!Ended()) {
     const TimePoint now = std::chrono::steady_clock::now();
     if (now >= grace_ends_) return EndGrace(lock);
+    if (now >= short_reserve_->deadline()) {
+      ReturnLateReserve(lock);
+      continue;
+    }
     const TimePoint stuck_at = StuckAt();
     if (now >= stuck_at) return EndAsStuck(lock);
-    watchdog_wake_.wait_until(lock, std::min({grace_ends_, stuck_at, Later(now, kWatchPeriod)}));
+    watchdog_wake_.wait_until(lock,
+                              std::min({grace_ends_, stuck_at, short_reserve_->deadline(), Later(now, kWatchPeriod)}));
   }
 }
 

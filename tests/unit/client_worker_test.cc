@@ -15,10 +15,9 @@ using ::fila::testing::FakeNode;
 
 class WorkerTest : public ::testing::Test {
  protected:
-  void Put(int count) {
+  void Put(int count, v1::LeasedTask task = {}) {
     std::lock_guard lock(cluster_.mutex);
     for (int i = 0; i < count; ++i) {
-      v1::LeasedTask task;
       task.set_task_id(absl::StrCat("t", next_));
       task.set_payload(absl::StrCat(next_++));
       task.set_lease_token(7);
@@ -190,6 +189,27 @@ TEST_F(WorkerTest, StopFinishesTheRunningTaskAndReturnsPrefetchedOnes) {
   EXPECT_EQ(cluster_.acked, std::vector<std::string>{"t0"});
   EXPECT_EQ(cluster_.not_begun.size(), 4u);
   EXPECT_EQ(cluster_.to_lease.size(), 4u);
+  EXPECT_TRUE(cluster_.nacked.empty()) << "no attempt is counted";
+}
+
+TEST_F(WorkerTest, ReturnsItsReserveIfATaskMustNotWaitThereAndKeepsTheOrder) {
+  v1::LeasedTask marked;
+  marked.set_no_reserve(true);
+  Put(2);
+  Put(1, marked);
+  Put(2);
+  std::vector<std::string> begun;
+  Worker worker(
+      client_, {.queue = "q", .prefetch = 4, .tasks_max = 5},
+      [&](const v1::LeasedTask& task) {
+        Note(begun, task.task_id());
+        EXPECT_TRUE(cluster_.Await([&] { return cluster_.not_begun.size() >= 4; }));
+        return Verdict{};
+      },
+      nullptr);
+  EXPECT_TRUE(worker.Wait().ok());
+  const auto look = cluster_.Look();
+  EXPECT_EQ(begun, (std::vector<std::string>{"t0", "t1", "t2", "t3", "t4"}));
   EXPECT_TRUE(cluster_.nacked.empty()) << "no attempt is counted";
 }
 
