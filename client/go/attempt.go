@@ -82,7 +82,7 @@ func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 		Queue: task.Queue, ID: task.TaskId, Payload: task.Payload, Headers: task.Headers, Attempt: int(task.Attempt),
 		EnqueuedAt: task.EnqueueTime.AsTime(), Set: task.Set, reports: task.reports,
 		Traceparent: task.Traceparent, Tracestate: task.Tracestate, Deferred: task.Deferred, Snoozes: int(task.Snoozes),
-		Group: task.Group,
+		Group: task.Group, Priority: int(task.GetPriority()),
 	}
 	result, followUps, err := r.runHandler(ctx, d)
 	if err == nil {

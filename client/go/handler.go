@@ -99,6 +99,8 @@ type Delivery struct {
 	Snoozes int
 	// Group is the group that the task was added with.
 	Group string
+	// Priority is the priority that the task was added with. It is 0 from a node older than 0.4.0.
+	Priority int
 
 	followUps []Enqueue
 	reports   *reports
