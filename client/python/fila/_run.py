@@ -24,6 +24,7 @@ from fila._handlers import Attempt, Handlers, forget_traceback
 from fila._ids import new_id
 from fila._progress import Reporter
 from fila._reserve import Reserve
+from fila._short_reserve import ShortReserve
 from fila._steps import Steps
 from fila._watchdog import STUCK_SECONDS, Watchdog, gil_timer
 from fila._worker import (Settlement, Worker, after_failure, after_success, follow_ups_refused, lease_of,
@@ -179,6 +180,9 @@ class _Shift:
         self._info = worker_info("fila-python")
         self._name = f"{self._info.host}-{os.getpid()}"[:128]
         self._reserve = Reserve(worker)
+        self._short_reserve = ShortReserve(worker.concurrency)
+        self._returning = False  # a late reserve is on its way back, and later tasks must not overtake it
+        self._take_outdated = False  # the last dequeue began before that
         self._acks = _Acks(worker.queue, self._settle)
         self._changed = asyncio.Event()
         self._stopping = False
@@ -197,8 +201,9 @@ class _Shift:
         reporter.add_done_callback(self._check)
         try:
             while not self._stopping:
-                wanted = tasks_wanted(self._worker, len(self._ready) + len(self._running), self._reserve.size)
-                if wanted and len(self._jobs) < UNSETTLED_MOST and not self._holding_groups:
+                reserve = self._short_reserve.limit(self._reserve.size)
+                wanted = tasks_wanted(self._worker, len(self._ready) + len(self._running), reserve)
+                if wanted and len(self._jobs) < UNSETTLED_MOST and not self._holding_groups and not self._returning:
                     await self._take(wanted)
                 else:
                     await self._change()
@@ -230,6 +235,7 @@ class _Shift:
 
     async def _take(self, wanted: int) -> None:
         """Leases tasks, and begins them."""
+        self._take_outdated = False
         request = queue_pb2.DequeueRequest(
             queue=self._worker.queue, max_tasks=wanted, wait=duration(_calls.WAIT_SECONDS),
             lease_duration=duration(self._worker.lease), worker_id=self._name, worker_info=self._info, request_id=new_id())
@@ -251,13 +257,40 @@ class _Shift:
         tasks = [self._leased(task, since) for task in response.tasks]
         if time.monotonic() - since > self._worker.lease / 3:
             await self._extend(tasks)
+        marked = sum(task.no_reserve for task in response.tasks)
         self._reserve.took(wanted, len(tasks))
+        self._short_reserve.took(len(tasks), marked)
+        self._return_late_reserve(time.monotonic())
+        if self._take_outdated:
+            return await self._give_back(tasks)
+        self._keep(tasks, marked)
+
+    def _keep(self, tasks: List[Task], marked: int) -> None:
+        """Begins the tasks, and limits how long the others wait. So many of them have no_reserve."""
+        loop = asyncio.get_running_loop()
         self._ready.extend(tasks)
         self._begin()
+        if marked and self._ready:
+            now = time.monotonic()
+            deadline = self._short_reserve.expect(len(self._ready), now)
+            loop.call_later(deadline - now, self._return_late_reserve, deadline)
         keep = {task: self._reserve.keep_seconds(task) for task in tasks} if self._ready else {}
         perishable = weakref.WeakSet(task for task in keep if keep[task] < math.inf)
         if perishable:
-            asyncio.get_running_loop().call_later(min(keep.values()), self._shed, perishable)
+            loop.call_later(min(keep.values()), self._shed, perishable)
+
+    def _return_late_reserve(self, now: float) -> None:
+        if now < self._short_reserve.deadline:
+            return
+        self._short_reserve.returned()
+        if self._ready:
+            self._returning = self._take_outdated = True
+            self._start_job(self._return_reserve(list(self._ready)))
+            self._ready.clear()
+
+    async def _return_reserve(self, tasks: List[Task]) -> None:
+        await self._give_back(tasks)
+        self._returning = False
 
     def _shed(self, tasks: Container[Task]) -> None:
         """Gives back those that still wait for a handler."""
@@ -286,7 +319,8 @@ class _Shift:
     def _leased(self, task: queue_pb2.LeasedTask, since: float) -> Task:
         leased = Task(task.queue, task.task_id, task.payload, dict(task.headers), task.attempt, task.lease_token,
                       since + self._worker.lease, set=task.set, traceparent=task.traceparent,
-                      tracestate=task.tracestate, deferred=task.deferred, snoozes=task.snoozes, group=task.group)
+                      tracestate=task.tracestate, deferred=task.deferred, snoozes=task.snoozes, group=task.group,
+                      priority=task.priority)
         if task.HasField("time_limit"):
             leased.time_limit = limit = task.time_limit.ToMicroseconds() / 1e6
             leased.time_limit_at = time.monotonic() + limit  # so the cluster ends the attempt first
@@ -309,10 +343,13 @@ class _Shift:
             await self._settle(queue_pb2.NackRequest(queue=self._worker.queue, leases=leases, not_begun=True))
 
     def _begin(self) -> None:
+        now = time.monotonic()
+        self._return_late_reserve(now)  # its timer is late if a handler has blocked the loop
         if self._holding_groups:
             return
         while self._ready and len(self._running) < self._worker.concurrency and not self._stopping:
             task = self._ready.popleft()
+            self._short_reserve.began()
             if time.monotonic() >= min(task.leased_until, task.time_limit_at):
                 self._held.discard(task)
                 continue
@@ -321,7 +358,7 @@ class _Shift:
             except WorkerStuck as error:
                 self._ready.appendleft(task)
                 return self._fail(error)
-            self._start_job(self._finish(self._running[task]))
+            self._start_job(self._finish(self._running[task], now))
 
     def _interrupt(self, task: Task) -> None:
         """The cluster has ended the attempt, and counted it."""
@@ -336,7 +373,7 @@ class _Shift:
             log.warning("the lease of task %s has ended; another worker may get it", task.id)
         self.handlers.interrupt(attempt)
 
-    async def _finish(self, attempt: Attempt) -> None:
+    async def _finish(self, attempt: Attempt, began: float) -> None:
         """Waits for the handler, and settles its task."""
         task = attempt.task
         if task.time_limit:
@@ -347,6 +384,7 @@ class _Shift:
             self._interrupt(task)
         del self._running[task]
         self._reserve.handled(attempt.seconds)
+        self._short_reserve.handled(time.monotonic() - began)
         value, error = attempt.take_outcome()
         if isinstance(error, Later) and error.whole_group and task.group:
             self._holding_groups.add(task)

@@ -68,7 +68,7 @@ def worker(queue: str, *, concurrency: int = 1, prefetch: Optional[int] = None,
 
     concurrency: how many tasks it handles at a time
     prefetch: how many more to hold in reserve, where other workers can't get them; by default, none unless tasks take
-        less than 5 ms
+        less than 5 ms. While tasks come that a rate limits or that have a key, it holds 20 ms of work at most
     lease: if this worker dies, others get its tasks after so many seconds
     """
     if callable(queue):
