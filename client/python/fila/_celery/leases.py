@@ -16,6 +16,7 @@ from fila.tasks import duration
 from fila.v1 import queue_pb2
 
 ABANDON = "abandon"  # a verdict: let the lease expire at once
+SNOOZE = "snooze"  # a verdict: ready again at once, without an attempt
 ABANDONED_SECONDS = 1.0  # the shortest lease
 CALL_LEASES = 1000
 GATHER_SECONDS = 0.01  # between two rounds of acks, so that a busy worker makes few calls
@@ -33,6 +34,7 @@ class Lease:
     verdict: str = ""
     reason: str = ""
     lost: bool = False
+    no_reserve: bool = False
 
     @property
     def tag(self) -> str:
@@ -41,7 +43,10 @@ class Lease:
     def decide(self, verdict: str, reason: str, broker: Broker) -> None:
         """Celery expects unlimited attempts, but tasks ask if they are `redelivered`. So the first requeue counts."""
         is_free = verdict == REQUEUE and self.attempt > 1 and not broker.count_requeues
-        self.verdict, self.reason = (UNBEGUN, "") if is_free else (verdict, reason)
+        if is_free and self.no_reserve:  # it may have run, so its rate must not get the delivery back
+            self.verdict, self.reason = SNOOZE, reason
+        else:
+            self.verdict, self.reason = (UNBEGUN, "") if is_free else (verdict, reason)
 
 
 class Leases:
@@ -145,7 +150,7 @@ def settlement(batch: List[Lease]) -> Any:
     if first.verdict == ABANDON:
         return queue_pb2.ExtendLeaseRequest(queue=first.queue, leases=leases,
                                             lease_duration=duration(ABANDONED_SECONDS))
-    if first.verdict in (REJECT, REQUEUE):
+    if first.verdict in (REJECT, REQUEUE, SNOOZE):
         return queue_pb2.NackRequest(queue=first.queue, leases=leases, reason=first.reason,
-                                     reject=first.verdict == REJECT)
+                                     reject=first.verdict == REJECT, snooze=first.verdict == SNOOZE)
     return queue_pb2.NackRequest(queue=first.queue, leases=leases, not_begun=True)

@@ -14,6 +14,7 @@ from fila._celery.link import CANCEL, TASK, UNBEGUN, frame
 PACE_SECONDS = 0.1  # the reserve has as many tasks as the worker has settled in this time
 RESERVE_LEAST, RESERVE_MOST = 10, 500  # a worker that is too slow for the least gets none
 KEEP_SECONDS = 0.5  # after this, tasks in the reserve go back to their queues
+NO_RESERVE_SECONDS = 10.0  # without a reserve, after a task that must not wait in one
 
 
 class Window:
@@ -29,6 +30,7 @@ class Window:
         self._limit = math.inf
         self._reserve: Deque[Tuple[Lease, bytes]] = deque()
         self._settled_at: Deque[float] = deque(maxlen=RESERVE_MOST)
+        self._reserve_from = -math.inf
         self._has_room = asyncio.Event()
 
     def set_limit(self, count: int) -> None:
@@ -47,11 +49,15 @@ class Window:
 
     def add(self, tasks: List[Tuple[Lease, bytes]]) -> None:
         """Tasks that arrive after the room is gone go back at once, because another worker may be idle."""
+        if any(lease.no_reserve for lease, _ in tasks):
+            self._reserve_from = time.monotonic() + NO_RESERVE_SECONDS
         if self._free() + self._reserve_size() <= 0:
             return self._give_back(lease for lease, _ in tasks)
         self._reserve.extend(tasks)
         self._deliver()
-        if self._reserve:
+        if any(lease.no_reserve for lease, _ in self._reserve):
+            self.shed(lambda _: True)
+        elif self._reserve:
             late = {lease for lease, _ in tasks}
             asyncio.get_running_loop().call_later(KEEP_SECONDS, self.shed, late.__contains__)
 
@@ -94,7 +100,10 @@ class Window:
         return self._limit - len(self.delivered) - len(self._reserve)
 
     def _reserve_size(self) -> int:
-        since = time.monotonic() - PACE_SECONDS
+        now = time.monotonic()
+        if now < self._reserve_from:
+            return 0
+        since = now - PACE_SECONDS
         while self._settled_at and self._settled_at[0] < since:
             self._settled_at.popleft()
         return len(self._settled_at) if len(self._settled_at) >= RESERVE_LEAST else 0
