@@ -7,6 +7,7 @@
 #include "google/protobuf/unknown_field_set.h"
 #include "server/queue/apply_version.h"
 #include "server/queue/rows/rows.h"
+#include "server/queue/rules/rotation.h"
 #include "server/queue/views/views.h"
 #include "tests/support/short_text.h"
 
@@ -630,7 +631,7 @@ void QueueOracle::OnRelease(const storage::v1::ReleaseCommand& command,
     if (command.by_holder() && apply_version_ >= queue::kApplyVersionOfKeptReleases) task->released.insert(task->token);
     SetState(task, Task::State::kReady);
     task->ready_from_us = 0;
-    task->was_released = true;
+    task->was_released = task->released.size() <= queue::kReleasesInPlaceMax;
     --task->attempt;
     if (!command.begun() && apply_version_ >= queue::kApplyVersionOfRefunds) Refund(*task);
     ExpireIfLate(task);

@@ -85,6 +85,8 @@ class QueueOracle {
   uint64_t acks() const { return acks_; }
   // What an operator sees. The place and time of a task are 0 if there is none.
   storage::v1::SeenTask See(const std::string& queue, const std::string& task_id) const;
+  // A task that is not due for several seconds; empty if there is none.
+  std::string LongDelayed(const std::string& queue) const;
   uint32_t NumberOf(const std::string& queue) const;
   struct Schedule {
     uint64_t number = 0;
@@ -143,7 +145,7 @@ class QueueOracle {
     int64_t added_us = 0;
     bool has_own_ttl = false;
     uint32_t snoozes = 0;
-    bool was_released = false;    // that ended its newest lease
+    bool was_released = false;    // that ended its newest lease, and it returns to where it was
     uint64_t rotating_since = 0;  // 0: it keeps its place
     bool passed = false;          // the last delivery of its lane came from the other side
     std::string progress;         // of the newest lease, as text

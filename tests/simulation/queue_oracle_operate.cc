@@ -25,6 +25,14 @@ storage::v1::SeenTask QueueOracle::See(const std::string& queue, const std::stri
   return seen;
 }
 
+std::string QueueOracle::LongDelayed(const std::string& queue) const {
+  for (const auto& [key, task] : tasks_) {
+    const bool is_long = task.state == Task::State::kReady && task.ready_from_us > now_.cluster_time_us + 5 * kSecond;
+    if (is_long && task.queue == queue) return task.id;
+  }
+  return "";
+}
+
 uint32_t QueueOracle::NumberOf(const std::string& queue) const {
   const auto found = queues_.find(queue);
   return found == queues_.end() ? 0 : found->second.number;

@@ -1,6 +1,7 @@
 // Nothing starves: in each lane, the tasks that keep coming back and the other ready ones are delivered in turns.
 #include <algorithm>
 
+#include "server/queue/rules/rotation.h"
 #include "tests/simulation/queue_oracle.h"
 
 namespace fila::sim {
@@ -18,7 +19,8 @@ void QueueOracle::PlaceReturned() {
     Task& task = known->second;
     if (!IsDue(task)) return false;
     const bool rotates = apply_version_ >= queue::kApplyVersionOfRotations && !task.suspect &&
-                         task.attempt - task.attempts_forgiven + task.snoozes > 1 &&
+                         (task.attempt - task.attempts_forgiven + task.snoozes > 1 ||
+                          task.released.size() > queue::kReleasesInPlaceMax) &&
                          (task.group.empty() || !queues_.at(task.queue).ordered_groups);
     task.rotating_since = !rotates ? 0 : task.was_released ? task.rotating_since : placings_;
     task.passed = false;

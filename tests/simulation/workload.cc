@@ -431,7 +431,9 @@ Wish Workload::ChooseDrain(int client) {
     wish.deadline = DrainDeadline(world_->profile());
     return wish;
   }
-  if (std::optional<Wish> reset = FreeAGroup(client, wish.queue)) {
+  std::optional<Wish> reset = FreeAGroup(client, wish.queue);
+  if (!reset) reset = EndALongRetry(wish.queue);
+  if (reset) {
     reset->deadline = DrainDeadline(world_->profile());
     return *reset;
   }

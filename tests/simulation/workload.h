@@ -75,6 +75,8 @@ class Workload : public Clients::Listener {
   void MaybeShareKey(storage::v1::TaskToAdd* task);
   // Resets a setting that holds up the drain. Snoozes must end by themselves.
   std::optional<Wish> FreeAGroup(int client, const std::string& queue);
+  // A task that has failed very often, and then timed out, would wait for minutes.
+  std::optional<Wish> EndALongRetry(const std::string& queue);
 
   std::string AnyQueue();
   void AckByWorker(int client, Wish* wish);

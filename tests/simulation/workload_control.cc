@@ -57,6 +57,15 @@ void Workload::MaybeShareKey(storage::v1::TaskToAdd* task) {
   if (random().Chance(0.5)) task->set_max_delay_us(kControlDelay.Draw(&random()));
 }
 
+std::optional<Wish> Workload::EndALongRetry(const std::string& queue) {
+  const std::string task_id = profile().controls > 0 ? world_->oracle().LongDelayed(queue) : "";
+  if (task_id.empty()) return std::nullopt;
+  Wish wish{.kind = CallKind::kOperate, .queue = queue};
+  wish.command.mutable_run()->set_queue(queue);
+  *wish.command.mutable_run()->add_tasks() = world_->oracle().See(queue, task_id);
+  return wish;
+}
+
 std::optional<Wish> Workload::FreeAGroup(int client, const std::string& queue) {
   const GroupModel* groups = world_->oracle().GroupsOf(queue);
   if (groups == nullptr) return std::nullopt;

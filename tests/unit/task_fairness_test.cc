@@ -64,6 +64,15 @@ TEST_F(TaskFairness, OneDequeueAlternatesAndAReturnedReserveKeepsItsOrder) {
   EXPECT_THAT(Drain(), ElementsAre("p1", "a", "p2", "b", "c"));
 }
 
+TEST_F(TaskFairness, ATaskThatIsNeverBegunStarvesNobodyEither) {
+  Add({Task("returned"), Task("a")});
+  size_t returns = 0;
+  for (LeasedTaskOutcome task = TakeOne(); task.task_id() != "a" && returns < 50; task = TakeOne(), ++returns) {
+    Run({NotBegun(task)});
+  }
+  EXPECT_EQ(returns, kReleasesInPlaceMax + 2);
+}
+
 TEST_F(TaskFairness, AnOrderedGroupWaitsUntilTheOrderIsSwitchedOff) {
   std::vector<storage::v1::TaskToAdd> tasks;
   tasks.reserve(1800);

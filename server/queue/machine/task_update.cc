@@ -284,7 +284,7 @@ uint64_t TaskMachine::PositionInRotation(const CachedQueue& queue, const TaskRow
   if (!KeepsComingBack(row) || row.suspicion != Suspicion::kNone) return 0;
   std::string bytes;
   if (row.lane != 0 && queue.settings.ordered_groups() && rules_.IsOrdered(queue, ReadLane(row.lane, &bytes))) return 0;
-  return row.last_end == LeaseEnd::kReleased ? row.position : meta_.next_token++;
+  return row.last_end == LeaseEnd::kReleased && !IsReleasedOften(row) ? row.position : meta_.next_token++;
 }
 
 void TaskMachine::MakeDelayed(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us) {

@@ -6,6 +6,7 @@
 #ifndef FILA_SERVER_QUEUE_RULES_ROTATION_H_
 #define FILA_SERVER_QUEUE_RULES_ROTATION_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -16,9 +17,13 @@
 
 namespace fila::queue {
 
+// A task that was not begun returns to where it was. But some clients return failed tasks in that way, again and again.
+inline constexpr size_t kReleasesInPlaceMax = 10;
+inline bool IsReleasedOften(const TaskRow& row) { return row.released.size() > kReleasesInPlaceMax; }
+
 // For a task that is not leased.
 inline bool KeepsComingBack(const TaskRow& row) {
-  return uint64_t{row.attempt - row.attempts_forgiven} + row.snoozes > 1;
+  return uint64_t{row.attempt - row.attempts_forgiven} + row.snoozes > 1 || IsReleasedOften(row);
 }
 
 // Whether the next task comes from the rotation. `ready` includes its tasks.
