@@ -83,6 +83,17 @@ std::string WithoutIsoLetters(absl::string_view text) {
   return absl::StrCat(absl::StrReplaceAll(parts.first, {{"M", "mo"}}), absl::AsciiStrToLower(parts.second));
 }
 
+// What follows the slash of a rate: "h", "10m" or "2 months".
+absl::StatusOr<absl::Duration> PeriodOf(absl::string_view text) {
+  absl::string_view unit = text;
+  const absl::string_view number = TakeFirst(&unit, unit.find_first_not_of(kDecimal));
+  const int days = IsOneOf(unit, "mo month months") ? 30 : IsOneOf(unit, "y yr year years") ? 365 : 0;
+  if (days == 0) return ParseDuration(absl::StrCat(number.empty() ? "1" : "", text));
+  const absl::StatusOr<absl::Duration> time = DurationOf(number.empty() ? "1" : number, "d");
+  if (!time.ok()) return time.status();
+  return *time * days;
+}
+
 std::optional<uint64_t> BytesOf(absl::string_view unit) {
   if (unit.empty() || IsOneOf(unit, "b byte bytes")) return 1;
   const size_t power = kSizePrefixes.find(absl::ascii_toupper(unit.front()));
@@ -154,14 +165,13 @@ std::string FormatSize(uint64_t bytes) {
 
 absl::StatusOr<double> ParseRate(absl::string_view text) {
   if (absl::Status comma = CheckNoComma(text); !comma.ok()) return comma;
-  const std::vector<std::string> parts = absl::StrSplit(absl::StrReplaceAll(text, {{" per ", "/"}}), '/');
-  const absl::string_view per = parts.size() == 1 ? "s" : absl::StripAsciiWhitespace(parts[1]);
-  const bool counted = !per.empty() && absl::StrContains(kDecimal, per.front());
-  const absl::StatusOr<absl::Duration> time = ParseDuration(absl::StrCat(counted ? "" : "1", per));
+  const std::vector<std::string> parts = absl::StrSplit(
+      absl::StrReplaceAll(text, {{" per ", "/"}, {" every ", "/"}, {" in ", "/"}, {" a ", "/"}, {" an ", "/"}}), '/');
+  const absl::StatusOr<absl::Duration> time = PeriodOf(parts.size() == 1 ? "s" : absl::StripAsciiWhitespace(parts[1]));
   double count = 0;
   if (parts.size() > 2 || !absl::SimpleAtod(parts[0], &count) || !time.ok() || *time <= absl::ZeroDuration() ||
       *time == absl::InfiniteDuration() || !std::isfinite(count / absl::ToDoubleSeconds(*time))) {
-    return absl::InvalidArgumentError("is not a rate, such as 0.5, 10/s or 600/min");
+    return absl::InvalidArgumentError("is not a rate, such as 0.5, 10/s, 600/min or 1/day");
   }
   return count / absl::ToDoubleSeconds(*time);
 }

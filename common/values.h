@@ -22,7 +22,7 @@ absl::StatusOr<uint64_t> ParseSize(absl::string_view text);
 // Uses the largest unit that gives a whole number: "512MiB".
 std::string FormatSize(uint64_t bytes);
 
-// Per second: "0.5", "10/s", "600 per minute" or "1/5m". Finite, but it can be negative.
+// Per second: "0.5", "10/s", "600 per minute", "1/5m" or "1/month" (30 days). Finite, but it can be negative.
 absl::StatusOr<double> ParseRate(absl::string_view text);
 
 // "true", "yes", "on" or "1", and their opposites, in any case.

@@ -88,7 +88,10 @@ absl::StatusOr<uint64_t> SizeUpTo(const std::string& text, uint64_t most) {
 }
 
 absl::StatusOr<double> RateIn(const std::string& text, double least, double most) {
-  return Between(ParseRate(text), least, most);
+  constexpr double kLowest = 1.0 / (31 * 86'400);
+  absl::StatusOr<double> rate = Between(ParseRate(text), least, most);
+  if (!rate.ok() || *rate == 0 || *rate >= kLowest) return rate;
+  return absl::InvalidArgumentError("is below the lowest rate, which is 1 per 31 days");
 }
 
 absl::StatusOr<absl::Duration> DurationIn(const std::string& text, absl::Duration least, absl::Duration most) {

@@ -7,6 +7,7 @@
 #include "client/cli/base/table.h"
 #include "client/cli/queues/task.h"
 #include "common/proto_time.h"
+#include "common/rate_text.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
@@ -92,7 +93,7 @@ int RunQueueStats(const Common& common, const std::string& queue, Console& conso
 
 std::string RateText(const v1::Rate& rate) {
   if (rate.per_second() == 0) return "no limit";
-  return absl::StrCat(rate.per_second(), " per second, ", rate.burst(), " at once");
+  return absl::StrCat(RateInWords(rate.per_second()), ", ", rate.burst(), " at once");
 }
 
 std::string SettingsTable(const v1::QueueSettings& settings) {
