@@ -80,7 +80,8 @@ class Requests(Case):
         self.assertEqual(headers, {
             "host": endpoint.url.removeprefix("http://"), "authorization": "Bearer a", "content-length": "1",
             "content-type": "application/octet-stream", "fila-queue": self.queue, "fila-attempt": "1",
-            "fila-snoozes": "0", "fila-group": "a%20b", "traceparent": TRACE, "tracestate": "a=1,\tb=2"})
+            "fila-snoozes": "0", "fila-group": "a%20b", "fila-priority": "0", "traceparent": TRACE,
+            "tracestate": "a=1,\tb=2"})
 
     def test_any_url_of_curl_works_and_its_password_stays_hidden(self) -> None:
         basic = base64.b64encode(b"me:hush-hush-hush!").decode()
@@ -220,10 +221,12 @@ class Answers(Case):
         self.assertEqual(elsewhere.requests, [])
 
     def test_then_adds_the_answer_as_a_task(self) -> None:
-        self.add()
-        output = self.work(self.serve(answer(200, b"n" * 100_000)).url, "--then", "next", "--json")
+        self.add(group="ana", priority=7)
+        url = self.serve(answer(200, b"n" * 100_000)).url
+        output = self.work(url, "--then", "next", "--then-keep", "group,priority", "--json")
         self.assertTrue(json.loads(output)["acked"])
-        self.assertEqual(cluster.fila("work", "--queue", "next", "--exec", "wc -c"), "100000\n")
+        self.assertEqual(cluster.fila("work", "--queue", "next", "--exec", "echo $FILA_GROUP $FILA_PRIORITY $(wc -c)"),
+                         "ana 7 100000\n")
 
     def test_an_answer_can_come_before_the_request_is_read(self) -> None:
         endpoint = self.serve(answer(202), closing(answer(422)), early=True)

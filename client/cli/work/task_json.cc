@@ -53,7 +53,8 @@ std::string TaskJson(const v1::LeasedTask& task) {
   AppendString(json, R"(,"tracestate":)", task.tracestate());
   absl::StrAppend(&json, R"(,"deferred":)", task.deferred() ? "true" : "false", R"(,"snoozes":)", task.snoozes());
   AppendString(json, R"(,"group":)", task.group());
-  json += '}';
+  if (task.has_priority()) absl::StrAppend(&json, R"(,"priority":)", task.priority());
+  absl::StrAppend(&json, R"(,"no_reserve":)", task.no_reserve() ? "true" : "false", "}");
   return json;
 }
 

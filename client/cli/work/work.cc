@@ -7,9 +7,11 @@
 #include <optional>
 #include <ostream>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
 #include "client/cli/base/progress.h"
@@ -38,8 +40,10 @@ struct WorkSettings {
   int parallel = 1;
   std::optional<int> prefetch;  // unset: chosen for printing; otherwise 0
   enum class After { kAck, kLeave } after = After::kAck;
-  std::string command;  // empty: none
-  std::string then;     // the queue that gets the output or the answer as a task; empty: none
+  std::string command;         // empty: none
+  std::string then;            // the queue that gets the output or the answer as a task; empty: none
+  bool keep_group = false;     // that task gets the group of the current one
+  bool keep_priority = false;  // and its priority
   PostSettings post;
 
   bool prints() const { return command.empty() && !post.given(); }
@@ -98,6 +102,9 @@ class TaskHandler {
 
   // Runs on the worker's threads.
   Verdict Handle(const v1::LeasedTask& task, const std::stop_token& stop, client::Worker& worker) {
+    if (settings_.keep_priority && !task.has_priority()) {
+      return BecomeUnusable("--then-keep priority needs version 0.4.0 on all nodes");
+    }
     if (!prints()) {
       const Turns::Turn turn(turns_, task.task_id(), stop);
       if (!turn.held()) return {.kind = Verdict::Kind::kNack};  // the worker sends no verdict after a stop
@@ -280,6 +287,8 @@ class TaskHandler {
     next.mutable_task()->set_payload(std::move(output));
     next.mutable_task()->set_traceparent(task.traceparent());
     next.mutable_task()->set_tracestate(task.tracestate());
+    if (settings_.keep_group) next.mutable_task()->set_group(task.group());
+    if (settings_.keep_priority) next.mutable_task()->set_priority(task.priority());
     return verdict;
   }
 
@@ -421,6 +430,16 @@ int RunWork(const Common& common, const WorkSettings& settings, Console& console
   return exit_code;
 }
 
+// Reads the value of --then-keep, or returns the problem.
+std::string StoreKept(const std::string& text, WorkSettings& to) {
+  for (const absl::string_view part : absl::StrSplit(text, ',')) {
+    const std::string word(absl::StripAsciiWhitespace(part));
+    if (std::string problem = ChoiceProblem(word, {"group", "priority"}); !problem.empty()) return problem;
+    (word == "group" ? to.keep_group : to.keep_priority) = true;
+  }
+  return "";
+}
+
 }  // namespace
 
 void DeclareWork(Command fila) {
@@ -445,8 +464,8 @@ void DeclareWork(Command fila) {
   const Option exec = work.Text(
       "--exec", to.command,
       "run this shell command for each task, with the payload on its stdin and FILA_TASK_ID, FILA_QUEUE, FILA_ATTEMPT, "
-      "FILA_SNOOZES, FILA_GROUP, FILA_SET, FILA_HEADER_<NAME>, FILA_HEADERS (JSON), TRACEPARENT and TRACESTATE in its "
-      "environment; it reports "
+      "FILA_SNOOZES, FILA_GROUP, FILA_PRIORITY, FILA_SET, FILA_HEADER_<NAME>, FILA_HEADERS (JSON), TRACEPARENT and "
+      "TRACESTATE in its environment; it reports "
       "progress with: echo 3/10 a note > $FILA_PROGRESS; exit code 0 acknowledges the task, 65 rejects it for good, "
       "any other returns it for a retry; to snooze the task, it exits with 0 after: echo 60s: a reason > $FILA_SNOOZE "
       "(or, for its whole group: echo group 60s)",
@@ -455,6 +474,12 @@ void DeclareWork(Command fila) {
   const Option then = work.Queue("--then", to.then,
                                  "with --exec or --post: add the output or the answer as a task to this queue, if and "
                                  "only if its own task is done");
+  work.Value(
+          "--then-keep",
+          "with --then: what the new task takes over from the current one: group, priority or group,priority [nothing]",
+          [&to](const std::string& text) { return StoreKept(text, to); })
+      .Repeated()
+      .Needs(then);
   const Option grace = work.Duration("--grace", to.grace,
                                      "with --exec or --post: after Ctrl-C or SIGTERM, end the commands or requests "
                                      "that still run after this time, and return their tasks [no limit]",
