@@ -13,7 +13,8 @@ fila_layer(NAME fila_cli
     post/http_tls.cc post/http_url.cc post/libcurl.cc post/outage.cc post/post_settings.cc post/task_poster.cc
     post/webhook.cc
     queues/caller_trace.cc queues/dlq.cc queues/enqueue.cc queues/group.cc queues/line_reader.cc queues/queue.cc
-    queues/queue_change.cc queues/schedule.cc queues/set.cc queues/task.cc queues/tasks.cc queues/worker.cc
+    queues/queue_change.cc queues/schedule.cc queues/set.cc queues/setting_notes.cc queues/task.cc queues/tasks.cc
+    queues/worker.cc
     work/output_guard.cc work/parallel_printer.cc work/task_json.cc work/task_printer.cc work/work.cc
   LINK fila_client fila_journal fila_store CLI11::CLI11 nlohmann_json::nlohmann_json absl::str_format
        OpenSSL::SSL ${CMAKE_DL_LIBS})

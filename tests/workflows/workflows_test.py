@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""Sets, control of groups, debouncing, skipped ticks, progress and wait reasons on real nodes. Needs a build."""
+"""Sets, control of groups, changed settings, debouncing, skipped ticks, progress and wait reasons on real nodes."""
 
 import sys
 
 sys.path.append(f"{sys.path[0]}/..")
 
+from changed_settings import ChangedSettings  # noqa: F401
 from debounce import Debounce  # noqa: F401
 from failures import Failures  # noqa: F401
 from group_control import GroupControl  # noqa: F401

@@ -4,8 +4,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/output.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
+#include "client/cli/queues/setting_notes.h"
 #include "client/cli/queues/task.h"
 
 namespace fila::cli {
@@ -80,8 +82,13 @@ int ChangeGroup(const Common& common, const GroupArguments& arguments, Console& 
   client::Client client(OptionsOf(common));
   request.set_queue(arguments.queue);
   request.set_group(arguments.group);
-  return Report<v1::UpdateGroupResponse>(common, console, what, client.UpdateGroup(std::move(request)),
-                                         OwnSettingsTable);
+  const auto updated = client.UpdateGroup(request);
+  const int exit_code = Report<v1::UpdateGroupResponse>(common, console, what, updated, OwnSettingsTable);
+  if (!updated.ok()) return exit_code;
+  const std::string command =
+      absl::StrCat("fila group update ", arguments.queue, " --group=", ShellWord(arguments.group));
+  NoteRoundedRate(console, {.command = command}, request.settings().rate(), updated->settings().rate());
+  return exit_code;
 }
 
 int RunGroupUpdate(const Common& common, const GroupArguments& arguments, Console& console) {
@@ -135,7 +142,8 @@ void DeclareGroup(Command fila) {
   };
   const Command update =
       add("update", "give one group a rate or limit of its own; other settings stay", RunGroupUpdate);
-  const Option rate = update.Rate(to.rate, "deliver this many of its tasks per second, as 0.5; 0: no limit", 0);
+  const Option rate =
+      update.Rate(to.rate, "deliver this many of its tasks per second, as 0.5, 6/h or 1/day; 0: no limit", 0);
   update
       .Number("--burst", to.burst, "with --rate: deliver this many at once after a pause [as many as in 0.1 s]", 1,
               kRateMax)

@@ -2,6 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/report.h"
+#include "client/cli/queues/setting_notes.h"
 #include "common/proto_time.h"
 #include "common/values.h"
 
@@ -29,6 +30,8 @@ struct QueueChangeSettings {
   uint32_t burst_per_group = 0;
   std::string expired;  // "dead", "drop" or empty
   std::optional<bool> ordered_groups;
+  // update
+  bool existing = false;
   // pause and resume
   bool deliveries = false;
   bool enqueues = false;
@@ -87,7 +90,8 @@ void DeclareQueueSettings(Command command, QueueChangeSettings& to) {
                  kCountMax);
   command.Number("--max-leased-per-group", to.max_leased_per_group, "the same for each group; 0: no limit", 0,
                  kCountMax);
-  const Option rate = command.Rate(to.rate, "deliver this many tasks per second, as 0.5 or 30/min; 0: no limit", 0);
+  const Option rate =
+      command.Rate(to.rate, "deliver this many tasks per second, as 0.5, 30/min or 1/day; 0: no limit", 0);
   command
       .Number("--burst", to.burst, "with --rate: deliver this many at once after a pause [as many as in 0.1 s]", 1,
               kRateMax)
@@ -98,13 +102,24 @@ void DeclareQueueSettings(Command command, QueueChangeSettings& to) {
       .Needs(per_group);
 }
 
+void NoteRoundedRates(Console& console, const std::string& queue, const v1::QueueSettings& asked,
+                      const v1::QueueSettings& applied) {
+  const std::string command = "fila queue update " + queue;
+  NoteRoundedRate(console, {.command = command}, asked.rate(), applied.rate());
+  NoteRoundedRate(console, {.command = command, .rate = "--rate-per-group", .burst = "--burst-per-group"},
+                  asked.rate_per_group(), applied.rate_per_group());
+}
+
 int RunQueueCreate(const Common& common, const QueueChangeSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
   v1::CreateQueueRequest request;
   request.set_queue(settings.queue);
   FillSettings(settings, request.mutable_settings());
-  return Report<v1::CreateQueueResponse>(common, console, "queue create", client.CreateQueue(std::move(request)),
-                                         [](const auto& created) { return SettingsTable(created.settings()); });
+  const auto created = client.CreateQueue(request);
+  const int exit_code = Report<v1::CreateQueueResponse>(
+      common, console, "queue create", created, [](const auto& done) { return SettingsTable(done.settings()); });
+  if (created.ok()) NoteRoundedRates(console, settings.queue, request.settings(), created->settings());
+  return exit_code;
 }
 
 int RunQueueUpdate(const Common& common, const QueueChangeSettings& settings, Console& console) {
@@ -112,8 +127,18 @@ int RunQueueUpdate(const Common& common, const QueueChangeSettings& settings, Co
   v1::UpdateQueueRequest request;
   request.set_queue(settings.queue);
   FillSettings(settings, request.mutable_settings());
-  return Report<v1::UpdateQueueResponse>(common, console, "queue update", client.UpdateQueue(std::move(request)),
-                                         [](const auto& updated) { return SettingsTable(updated.settings()); });
+  request.set_apply_to_existing(settings.existing);
+  UpdateNotes notes(common, request);
+  const auto updated = client.UpdateQueue(request);
+  const int exit_code = Report<v1::UpdateQueueResponse>(
+      common, console, "queue update", updated, [](const auto& done) { return SettingsTable(done.settings()); });
+  if (!updated.ok()) return exit_code;
+  NoteRoundedRates(console, settings.queue, request.settings(), updated->settings());
+  notes.Write(console);
+  if (!settings.existing || updated->applied_to_existing()) return exit_code;
+  return Fail(console, "queue update",
+              absl::FailedPreconditionError("the settings are saved, but not applied to the tasks in the queue: "
+                                            "--existing needs version 0.4.0 on all nodes; repeat the command then"));
 }
 
 int RunQueuePause(const Common& common, const QueueChangeSettings& settings, Console& console) {
@@ -174,7 +199,13 @@ void DeclareQueueChanges(Command queue) {
                        to);
   const Command update = add("update", "change settings of a queue; others stay", RunQueueUpdate);
   DeclareQueueSettings(update, to);
-  update.Check([update](const Console&) {
+  update.Flag("--existing", to.existing,
+              "apply --ttl and --dead-retention to the tasks in the queue too, counted from when each was added or "
+              "died; they can expire at once");
+  update.Check([update, &to](const Console&) {
+    if (to.existing && to.ttl == kUnset && to.dead_retention == kUnset) {
+      return "--existing requires --ttl or --dead-retention";
+    }
     return update.options_given() > 1 ? ""
                                       : "update: say what to change, as in: fila queue update mail --max-attempts 5";
   });

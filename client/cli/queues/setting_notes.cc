@@ -1,0 +1,167 @@
+#include "client/cli/queues/setting_notes.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdint>
+#include <ostream>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "client/cli/base/output.h"
+#include "common/proto_time.h"
+#include "common/rate_text.h"
+
+namespace fila::cli {
+namespace {
+
+// Notes must not make a command wait twice as long for a cluster that is down.
+constexpr absl::Duration kNoteTimeoutMax = absl::Seconds(5);
+
+client::Options OptionsForNotes(Common common) {
+  common.timeout = std::min(common.timeout, kNoteTimeoutMax);
+  common.on_wait = nullptr;
+  return OptionsOf(common);
+}
+
+template <typename... Words>
+void Note(Console& console, const Words&... words) {
+  console.err << "fila: " << absl::StrCat(words...) << std::endl;
+}
+
+// "1 task", "2 tasks"
+std::string NumberOf(uint64_t number, const char* noun) {
+  return absl::StrCat(number, " ", noun, number == 1 ? "" : "s");
+}
+
+uint64_t UnfinishedIn(const v1::GetQueueStatsResponse& stats) {
+  return stats.ready() + stats.leased() + stats.delayed();
+}
+
+// Also for a value that stays the same, because the tasks can be older than the call that first set it.
+void NoteExpiry(Console& console, const v1::QueueSettings& asked, const std::optional<v1::QueueSettings>& before,
+                const v1::GetQueueStatsResponse& stats) {
+  const auto note = [&](const char* option, const google::protobuf::Duration& value,
+                        const google::protobuf::Duration& old, uint64_t number, const char* noun) {
+    const absl::Duration time = FromProto(value);
+    if (number == 0 || (before && time == absl::ZeroDuration() && FromProto(old) == time)) return;
+    Note(console, option, " does not change the ", NumberOf(number, noun),
+         " already in the queue; to do that: fila queue update ", stats.queue(), " ", option, " ",
+         absl::FormatDuration(time), " --existing");
+  };
+  const v1::QueueSettings old = before.value_or(v1::QueueSettings());
+  if (asked.has_default_ttl()) note("--ttl", asked.default_ttl(), old.default_ttl(), UnfinishedIn(stats), "task");
+  if (asked.has_dead_letter_retention()) {
+    note("--dead-retention", asked.dead_letter_retention(), old.dead_letter_retention(), stats.dead(), "dead letter");
+  }
+}
+
+void NoteSize(Console& console, const v1::QueueSettings& asked, const v1::GetQueueStatsResponse& stats) {
+  const auto note = [&](const char* option, uint64_t most, uint64_t size, const char* noun) {
+    if (most == 0 || size <= most) return;
+    Note(console, option, " removes nothing: the queue has ", NumberOf(size, noun),
+         ", and refuses new tasks until enough have ended; to remove some, see fila task cancel --help");
+  };
+  note("--max-tasks", asked.max_tasks(), UnfinishedIn(stats) + stats.dead(), "task");
+  note("--max-bytes", asked.max_bytes(), stats.bytes(), "byte");
+}
+
+absl::Duration LongestRetryDelay(const v1::QueueSettings& settings) {
+  const absl::Duration first = FromProto(settings.retry_delay());
+  return first == absl::ZeroDuration() ? first : std::max(first, FromProto(settings.retry_delay_max()));
+}
+
+// For delays and attempts that have begun, and for tasks that have ended.
+void NotePast(Console& console, const v1::QueueSettings& before, const v1::GetQueueStatsResponse& stats) {
+  const v1::QueueSettings& now = stats.settings();
+  const std::string& queue = stats.queue();
+  if (stats.delayed() > 0 && (FromProto(now.retry_delay()) < FromProto(before.retry_delay()) ||
+                              LongestRetryDelay(now) < LongestRetryDelay(before))) {
+    Note(console, "retry delays that have begun stay as they are; to make the ",
+         NumberOf(stats.delayed(), "delayed task"), " ready now, retries or not: fila task run --queue ", queue,
+         " --all");
+  }
+  if (stats.leased() > 0 && FromProto(now.time_limit()) != FromProto(before.time_limit())) {
+    Note(console, "--time-limit may not reach attempts that have begun; to start the ",
+         NumberOf(stats.leased(), "leased task"), " again: fila task release --queue ", queue, " --all");
+  }
+  if (stats.dead() > 0 && before.max_attempts() != 0 &&
+      (now.max_attempts() == 0 || now.max_attempts() > before.max_attempts())) {
+    Note(console, "--max-attempts revives no task; to retry the ", NumberOf(stats.dead(), "dead letter"),
+         ": fila dlq redrive ", queue);
+  }
+  if (stats.dead() > 0 && now.expired_tasks() == v1::EXPIRED_TASKS_DROP &&
+      before.expired_tasks() != v1::EXPIRED_TASKS_DROP) {
+    Note(console, "--expired drop leaves dead letters alone; to drop the ", NumberOf(stats.dead(), "dead letter"),
+         ", expired or not: fila task cancel --queue ", queue, " --state dead");
+  }
+  if (stats.added() > UnfinishedIn(stats) + stats.dead() &&
+      FromProto(now.dedup_window()) != FromProto(before.dedup_window())) {
+    Note(console, "--dedup-window applies to tasks that end from now on; the ids of earlier ones keep their window");
+  }
+}
+
+}  // namespace
+
+void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& applied) {
+  if (asked.per_second() == 0 || applied.per_second() == 0) return;
+  const double percent = (applied.per_second() / asked.per_second() - 1) * 100;
+  if (std::abs(percent) < 1e-6) return;  // storing a rate changes its last digits
+  const std::string wanted = RateInWords(asked.per_second());
+  Note(console, options.rate, " was rounded to ", RateInWords(applied.per_second()), ", which is ",
+       absl::StrFormat("%.2g%% %s", std::abs(percent), percent > 0 ? "more" : "less"), " than ", wanted,
+       "; for the exact rate, run this once all nodes have version 0.4.0: ", options.command, " ", options.rate, " ",
+       ShellWord(wanted), asked.burst() == 0 ? "" : absl::StrCat(" ", options.burst, " ", asked.burst()));
+}
+
+UpdateNotes::UpdateNotes(const Common& common, v1::UpdateQueueRequest request)
+    : client_(OptionsForNotes(common)), request_(std::move(request)) {
+  if (const auto stats = Stats()) before_ = stats->settings();
+}
+
+void UpdateNotes::Write(Console& console) {
+  const v1::QueueSettings& asked = request_.settings();
+  const std::optional<v1::GetQueueStatsResponse> stats = Stats();
+  if (!stats) {
+    if (request_.apply_to_existing() || !(asked.has_default_ttl() || asked.has_dead_letter_retention())) return;
+    return Note(console, "--ttl and --dead-retention reach the tasks already in the queue only with --existing");
+  }
+  if (!request_.apply_to_existing()) NoteExpiry(console, asked, before_, *stats);
+  NoteSize(console, asked, *stats);
+  if (!before_) return;
+  NotePast(console, *before_, *stats);
+  if (UnfinishedIn(*stats) > 0) NoteOwnSettings(console, stats->settings());
+}
+
+std::optional<v1::GetQueueStatsResponse> UpdateNotes::Stats() {
+  v1::GetQueueStatsRequest ask;
+  ask.set_queue(request_.queue());
+  auto stats = client_.GetQueueStats(std::move(ask));
+  if (!stats.ok()) return std::nullopt;
+  return *std::move(stats);
+}
+
+void UpdateNotes::NoteOwnSettings(Console& console, const v1::QueueSettings& now) {
+  const bool new_rate = now.rate_per_group().per_second() != before_->rate_per_group().per_second() ||
+                        now.rate_per_group().burst() != before_->rate_per_group().burst();
+  const bool new_limit = now.max_leased_per_group() != before_->max_leased_per_group();
+  if (!new_rate && !new_limit) return;
+  v1::ListGroupsRequest ask;
+  ask.set_queue(request_.queue());
+  ask.set_max_groups(kPageSize);
+  ask.set_only_restricted(true);
+  const auto listed = client_.ListGroups(ask);
+  if (!listed.ok()) return;
+  const auto note = [&](const char* option, bool (v1::GroupSettings::*has_own)() const) {
+    const auto own = [has_own](const v1::GroupSummary& group) { return (group.settings().*has_own)(); };
+    const auto number = static_cast<uint64_t>(std::count_if(listed->groups().begin(), listed->groups().end(), own));
+    if (number == 0) return;
+    Note(console, option, "-per-group does not apply to ", listed->total_groups() > kPageSize ? "at least " : "",
+         NumberOf(number, "group"), " with another ", option, " (fila group list ", request_.queue(),
+         " --restricted); to apply it: fila group reset ", request_.queue(), " GROUP ", option);
+  };
+  if (new_rate) note("--rate", &v1::GroupSettings::has_rate);
+  if (new_limit) note("--max-leased", &v1::GroupSettings::has_max_leased);
+}
+
+}  // namespace fila::cli

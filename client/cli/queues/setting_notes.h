@@ -1,0 +1,42 @@
+// Says where a changed setting does not take effect as asked, and what to do about it. Each note is one line.
+#ifndef FILA_CLIENT_CLI_QUEUES_SETTING_NOTES_H_
+#define FILA_CLIENT_CLI_QUEUES_SETTING_NOTES_H_
+
+#include <optional>
+#include <string>
+
+#include "client/cli/base/command.h"
+
+namespace fila::cli {
+
+// The options that set a rate.
+struct RateOptions {
+  std::string command;  // such as "fila queue update mail"
+  std::string rate = "--rate";
+  std::string burst = "--burst";
+};
+
+// Writes a note to stderr if the nodes have rounded the rate.
+void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& applied);
+
+// Notes on the tasks and groups that an update leaves alone. Construct it before the update is sent. Its own calls only
+// read, and give up soon: if one fails, there are fewer notes, but no error.
+class UpdateNotes {
+ public:
+  UpdateNotes(const Common& common, v1::UpdateQueueRequest request);
+
+  // Writes the notes to stderr. Call this after the update has succeeded.
+  void Write(Console& console);
+
+ private:
+  std::optional<v1::GetQueueStatsResponse> Stats();
+  void NoteOwnSettings(Console& console, const v1::QueueSettings& now);
+
+  client::Client client_;
+  const v1::UpdateQueueRequest request_;
+  std::optional<v1::QueueSettings> before_;
+};
+
+}  // namespace fila::cli
+
+#endif  // FILA_CLIENT_CLI_QUEUES_SETTING_NOTES_H_
