@@ -1,4 +1,4 @@
-"""Browser tests of held groups, snoozes, replaced tasks and nested sets. browser_test.py runs them."""
+"""Browser tests of rates, held groups, snoozes, replaced tasks and nested sets. browser_test.py runs them."""
 
 from harness import wait_until
 from waiting_views import MARKUP, add, assert_no_markup, take, wait_for_lines
@@ -66,6 +66,52 @@ def a_group_is_limited_paused_and_reset(page, cluster):
     assert own() is None, own()
 
 
+def low_rates_are_edited_without_damage(page, cluster):
+    def shown_command():
+        page.wait_for("fila", "dialog pre")
+        return page.text("dialog pre").split("\n")[0]
+
+    cluster.fila("queue", "create", "rare", "--rate", "1/month")
+    cluster.fila("group", "update", "rare", "ana", "--rate", "2/week")
+    page.open("queues/rare")
+    page.wait_for("1 per 30 days", ".settings")
+    page.click("Change settings")
+    fill(page, rate_per_group="6/h")
+    assert shown_command().endswith("update rare --rate-per-group 6/h"), shown_command()
+    confirm(page, "Save")
+    page.wait_for("6 per hour", ".settings")
+    page.click("Change limits")
+    fill(page, burst="3")
+    assert shown_command().endswith("--rate '2 per week' --burst 3"), shown_command()
+    fill(page, burst="", rate="3000 per minute")
+    confirm(page, "Save")
+    page.wait_for("own rate: 50 per second, in bursts of up to 5", ".restricted")
+    page.click("Change limits")
+    fill(page, rate="1/day")
+    confirm(page, "Save")
+    wait_for_lines(page, ".restricted li small", "0 tasks; own rate: 1 per day")
+
+
+def a_ttl_reaches_waiting_tasks_on_request(page, cluster):
+    def expires():
+        return bool(cluster.call("queues/stale/tasks/a")["task"].get("expire_time"))
+
+    add(cluster, "stale", [{"task_id": "a"}])
+    page.open("queues/stale")
+    page.click("Change settings")
+    fill(page, default_ttl="2d")
+    confirm(page, "Save")
+    page.wait_for("keep their expiry", "#done")
+    page.wait_for("2 d", ".settings")
+    assert not expires()
+    page.click("Change settings")
+    fill(page)
+    page.browser.find_element("name", "existing").send_keys("get")
+    page.wait_for("--ttl 2d --dead-retention 0 --existing", "dialog pre")
+    confirm(page, "Save")
+    wait_until("the task has the ttl", expires)
+
+
 def a_paused_group_is_found_among_many(page, cluster):
     add(cluster, "tenants", [{"group": str(number)} for number in range(1001)])
     cluster.fila("group", "pause", "tenants", "without tasks")
@@ -128,4 +174,4 @@ def a_set_leads_to_its_parent(page, cluster):
 
 TESTS = (a_group_is_limited_paused_and_reset, a_paused_group_is_found_among_many, a_snooze_is_shown_and_ended,
          the_overview_blames_no_worker_for_a_held_group, a_replaced_task_leads_to_its_successor,
-         a_set_leads_to_its_parent)
+         a_set_leads_to_its_parent, low_rates_are_edited_without_damage, a_ttl_reaches_waiting_tasks_on_request)

@@ -6,6 +6,7 @@ import {ask} from "./dialog.js";
 import {el} from "./dom.js";
 import {count, counted, until} from "./format.js";
 import {groupAddress} from "./links.js";
+import {chosenBurst, parseRate, roundingNote} from "./rate_text.js";
 import {field, number, perSecond} from "./settings.js";
 
 const HOLDS = {
@@ -17,7 +18,7 @@ const HOLDS = {
 
 // Unlike in a queue's form, an empty field is not 0.
 const FIELDS = [
-  {...perSecond, key: "rate", name: "Deliveries per second", zero: "the queue's setting"},
+  {...perSecond, key: "rate", name: "Delivery rate", zero: "the queue's setting"},
   {...number, key: "burst", name: "In a burst, at most", zero: "as many as in 0.1 s"},
   {...number, key: "max_leased", name: "Leased tasks, at most", zero: "the queue's setting"},
 ].map((one) => ({...one, write: String}));
@@ -66,12 +67,13 @@ function changeIn(elements, before, queue, group) {
   const now = Object.fromEntries(FIELDS.map(({key}) => [key, elements?.[key].value.trim() ?? before[key]]));
   const changed = (key) => now[key] !== before[key];
   if (FIELDS.some(({key, parse}) => now[key] && parse(now[key]) === undefined)) return {problem: "A field is wrong."};
-  if (changed("burst") && Number(now.burst) && !Number(now.rate)) return {problem: "A burst needs a rate."};
-  const burst = Number(now.rate) && Number(now.burst);
+  const rate = parseRate(now.rate) ?? 0;
+  if (changed("burst") && Number(now.burst) && !rate) return {problem: "A burst needs a rate."};
+  const burst = rate && Number(now.burst);
   const parts = [
     (changed("rate") || changed("burst")) && {
       key: "rate",
-      value: {per_second: Number(now.rate), burst},
+      value: {per_second: rate, burst},
       words: ["--rate", now.rate, ...(burst ? ["--burst", now.burst] : [])],
     },
     changed("max_leased") &&
@@ -91,8 +93,8 @@ function changeIn(elements, before, queue, group) {
 
 function changeLimits(queue, {group, settings: {rate, max_leased: limit} = {}}) {
   const before = {
-    rate: String(rate?.per_second ?? ""),
-    burst: String(rate?.burst || ""),
+    rate: rate ? perSecond.write(rate) || "0" : "",
+    burst: String(chosenBurst(rate) || ""),
     max_leased: String(limit ?? "")
   };
   return ask({
@@ -107,15 +109,15 @@ function changeLimits(queue, {group, settings: {rate, max_leased: limit} = {}}) 
     run: async (progress, signal, elements) => {
       const {problem, request} = changeIn(elements, before, queue, group);
       if (problem) throw new Error(problem);
-      await update(request);
-      return `The limits of the group ${group} are saved.`;
+      const saved = await update(request);
+      return `The limits of the group ${group} are saved.${roundingNote(request.settings.rate, saved.settings?.rate)}`;
     },
   });
 }
 
 function ownSettings({rate, max_leased: limit} = {}) {
   return [
-    rate && `own rate: ${rate.per_second ? perSecond.show(rate, " per second") : "no limit"}`,
+    rate && `own rate: ${rate.per_second ? perSecond.show(rate) : "no limit"}`,
     limit !== undefined && `own limit: ${limit ? `${count(limit)} leased` : "none"}`,
   ].filter(Boolean);
 }

@@ -4,6 +4,7 @@ import {call, queuePath} from "./api.js";
 import {ask} from "./dialog.js";
 import {el} from "./dom.js";
 import {bytes, count, duration, DURATION_HINT, parseDuration, seconds, shortDuration} from "./format.js";
+import {parseRate, RATE_HINT, rateInWords, roundingNote} from "./rate_text.js";
 
 // Kinds of values. `show` is for people. `write` makes the text of a field, which `fila` also understands; "" is 0.
 // `parse` makes a value of the API from such a text, or returns undefined, and `hint` says what is possible.
@@ -20,11 +21,11 @@ export const number = {
   hint: "Write a whole number, such as 1000.",
 };
 export const perSecond = {
-  show: ({per_second: rate, burst}, unit = "") =>
-      count(rate) + unit + (burst > 1 ? `, in bursts of up to ${count(burst)}` : ""),
-  write: (rate) => number.write(rate?.per_second),
-  parse: (text) => (/^\d+(\.\d+)?$/.test(text) ? {per_second: Number(text)} : undefined),
-  hint: "Write a number, such as 5 or 0.5.",
+  show: ({per_second: rate, burst}) =>
+      rateInWords(rate, count) + (burst > 1 ? `, in bursts of up to ${count(burst)}` : ""),
+  write: (rate) => (rate?.per_second ? rateInWords(rate.per_second) : ""),
+  parse: (text) => (parseRate(text) === undefined ? undefined : {per_second: parseRate(text)}),
+  hint: RATE_HINT,
 };
 // `choices`: [text, value, what it means]; the first is the default.
 const choice = (...choices) => ({
@@ -73,14 +74,8 @@ const SETTINGS = [
     flag: "--max-leased-per-group",
     ...number
   },
-  {key: "rate", name: "Deliveries per second", zero: "no limit", flag: "--rate", ...perSecond},
-  {
-    key: "rate_per_group",
-    name: "Deliveries per group and second",
-    zero: "no limit",
-    flag: "--rate-per-group",
-    ...perSecond
-  },
+  {key: "rate", name: "Delivery rate", zero: "no limit", flag: "--rate", ...perSecond},
+  {key: "rate_per_group", name: "Delivery rate per group", zero: "no limit", flag: "--rate-per-group", ...perSecond},
   {
     key: "ordered_groups",
     name: "Groups",
@@ -88,6 +83,14 @@ const SETTINGS = [
     ...choice(["no", false, "side by side"], ["yes", true, "one task at a time, in order"])
   },
 ];
+
+// These two reach the tasks in the queue only on request.
+const isExpiry = ({key}) => key === "default_ttl" || key === "dead_letter_retention";
+const EXISTING = {
+  key: "existing",
+  name: "Tasks and dead letters in the queue",
+  ...choice(["no", false, "keep their expiry"], ["yes", true, "get the new expiry"]),
+};
 
 export function settingList(settings = {}) {
   const row = ({key, name, zero, show, write}) =>
@@ -105,34 +108,50 @@ export function field({key, name, zero, required, choices, write, parse, hint}, 
   return el("label", {}, name, input);
 }
 
+const reachesExisting = (elements) => elements?.existing.value === "yes";
+
 // The settings that differ from `settings` in the form: [{ key, flag, text, value }]. None while a field is wrong.
 function changes(elements, settings) {
   if (!elements || [...elements].some((element) => !element.validity.valid)) return [];
-  return SETTINGS.map((setting) => ({...setting, text: elements[setting.key].value.trim()}))
-      .filter(({key, write, text}) => text !== write(settings[key]))
+  const all = SETTINGS.map((setting) => ({...setting, text: elements[setting.key].value.trim()}));
+  const differs = ({key, write, text}) => text !== write(settings[key]);
+  // An expiry that was saved earlier can still be applied to the tasks in the queue.
+  const again = reachesExisting(elements) && !all.filter(differs).some(isExpiry);
+  return all.filter((setting) => differs(setting) || (again && isExpiry(setting)))
       .map(({key, flag, parse, text}) => ({key, flag, text: text || "0", value: parse(text || "0")}));
 }
 
 const asMessage = (changed) => Object.fromEntries(changed.map(({key, value}) => [key, value]));
+const existingField = (elements) => (reachesExisting(elements) ? {apply_to_existing: true} : {});
 
 export function changeSettings(queue, settings) {
   return ask({
     title: `Settings of ${queue}`,
-    text: "They apply from now on, also to tasks that are already in the queue.",
+    text: "They apply from now on, also to waiting tasks. Delays and attempts that have begun go on. Tasks and dead " +
+        "letters keep their expiry, unless you change the last field: the new one counts from when each was added or " +
+        "died, so they can expire at once.",
     verb: "Save",
-    fields: SETTINGS.map((setting) => field(setting, settings)),
+    fields: [...SETTINGS, EXISTING].map((setting) => field(setting, settings)),
     commands: (elements) => {
       const changed = changes(elements, settings);
+      const words = changed.flatMap(({flag, text}) => [flag, text]);
       return [
-        changed.length ? ["queue", "update", queue, ...changed.flatMap(({flag, text}) => [flag, text])] : [],
-        ["AdminService/UpdateQueue", {queue, settings: asMessage(changed)}],
+        changed.length ? ["queue", "update", queue, ...words, ...(reachesExisting(elements) ? ["--existing"] : [])]
+                       : [],
+        ["AdminService/UpdateQueue", {queue, settings: asMessage(changed), ...existingField(elements)}],
       ];
     },
     run: async (progress, signal, elements) => {
       const changed = changes(elements, settings);
       if (!changed.length) throw new Error("Nothing has changed.");
-      await call("PATCH", queuePath(queue), {body: asMessage(changed)});
-      return `The settings of ${queue} are saved.`;
+      const body = asMessage(changed);
+      const query = existingField(elements);
+      const saved = await call("PATCH", queuePath(queue), {query, body});
+      if (query.apply_to_existing && !saved.applied_to_existing)
+        throw new Error("Saved, but the tasks in the queue keep their expiry until all nodes have version 0.4.0.");
+      const kept = changed.some(isExpiry) && !query.apply_to_existing;
+      return `The settings of ${queue} are saved.${kept ? " Tasks already in the queue keep their expiry." : ""}` +
+          ["rate", "rate_per_group"].map((key) => roundingNote(body[key], saved.settings[key])).join("");
     },
   });
 }
