@@ -1,5 +1,6 @@
 // What operators do to queues, tasks and schedules, and what the settings do.
 #include <algorithm>
+#include <cmath>
 #include <string>
 #include <vector>
 
@@ -47,6 +48,36 @@ void ARateLimit(Story& s) {
   s.Call("EnqueueBatch", Tasks(3, kTaskFields));
   Take(s, 3).Is("tasks.task_id", "0 1");
   Take(s, 3).Counts("tasks", 0);
+}
+
+// The lowest rate: only what comes back unused can be delivered again.
+void ARateIsRefunded(Story& s) {
+  const Reply created = s.Call("CreateQueue", "settings { rate { per_second: 3.7335723e-07 burst: 2 } }");
+  created.Expect(std::abs(std::stod(created.Text("settings.rate.per_second")) / 3.7335723e-07 - 1) < 2e-9, "that rate");
+  s.Call("EnqueueBatch", Tasks(3, kTaskFields));
+  const Reply first = Take(s).Is("tasks.task_id tasks.priority tasks.no_reserve", "0 7 true");
+  s.Call("Nack", Take(s, 3).Is("tasks.task_id", "1").Leases() + "not_begun: true").Settled("results.status", 1);
+  s.Call("Nack", first.Leases()).Settled("results.status", 1);
+  Take(s, 3).Is("tasks.task_id", "0");
+  Take(s, 3).Counts("tasks", 0);
+}
+
+void SettingsReachExistingTasks(Story& s) {
+  const auto update = [&](const std::string& settings) {
+    s.Call("UpdateQueue", StrCat("apply_to_existing: true settings { ", settings, " }"))
+        .Is("applied_to_existing", "true");
+  };
+  s.Call("EnqueueBatch", Tasks(3));
+  Add(s, "own", "ttl { seconds: 86400 }");
+  s.Call("Nack", Take(s).Leases() + "reject: true").Settled("results.status", 1);
+  s.Call("UpdateQueue", "settings { default_ttl { seconds: 1 } }").Is("applied_to_existing", "false");
+  s.Call("GetTask", "task_id: '1'").Counts("task.expire_time", 0);
+  update("default_ttl { seconds: 1 }");
+  s.Await("GetQueueStats", "", kCounts, "1 0 0 3");
+  update("dead_letter_retention { seconds: 1 }");
+  s.Await("GetQueueStats", "", kCounts, "1 0 0 0");
+  ExpectCounts(s, "1 0 0 0");
+  Take(s, 9).Is("tasks.task_id", "own");
 }
 
 void ALimitPerGroup(Story& s) {
@@ -213,6 +244,8 @@ void TicksThatWouldOverlap(Story& s) {
 std::vector<Step> AdminSteps() {
   return {{"Settings", Settings},
           {"ARateLimit", ARateLimit},
+          {"ARateIsRefunded", ARateIsRefunded},
+          {"SettingsReachExistingTasks", SettingsReachExistingTasks},
           {"ThingsExpire", ThingsExpire},
           {"PauseAndDelete", PauseAndDelete},
           {"Filters", Filters},

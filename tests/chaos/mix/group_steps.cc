@@ -59,6 +59,29 @@ void SnoozesOutlastFaults(Story& s) {
             });
 }
 
+// The task keeps its place once, and then takes turns with the others.
+void ATaskThatKeepsReturningStarvesNobody(Story& s) {
+  s.Call("EnqueueBatch", Tasks(4));
+  std::string order;
+  while (!order.ends_with('3')) {
+    const Reply taken = Take(s).Counts("tasks", 1);
+    order += taken.Text("tasks.task_id");
+    taken.Expect(order.starts_with(order.size() == 1 ? "0" : "00") && order.find("00", 2) == std::string::npos,
+                 "task 0 comes twice, and then takes turns, but the order is " + order);
+    const bool returns = order.ends_with('0');
+    s.Call(returns ? "Nack" : "Ack", taken.Leases() + (returns ? "snooze: true" : "")).Settled("results.status", 1);
+  }
+  if (!order.ends_with("10203")) throw WrongAnswer("expected: task 0 between each two others\n  order: " + order);
+}
+
+void GroupsThatAreNoLongerOrderedGoOn(Story& s) {
+  s.Call("CreateQueue", "settings { ordered_groups: true }");
+  s.Call("EnqueueBatch", Tasks(3, "group: 'g'"));
+  Take(s, 9).Is("tasks.task_id", "0");
+  s.Call("UpdateQueue", "settings { ordered_groups: false }");
+  Take(s, 9).Is("tasks.task_id", "1 2");
+}
+
 void AWholeGroupIsSnoozed(Story& s) {
   s.Call("EnqueueBatch", Tasks(4, "group: 'g' priority: 5"));
   const Reply first = Take(s);
@@ -127,7 +150,8 @@ void ExpectRate(std::vector<int64_t> deadlines_us, int64_t interval_us, int64_t 
   }
 }
 
-// Nothing is changed twice, so late copies are harmless. A lost lease only hides a delivery.
+// Nothing is changed twice, so late copies are harmless. A lost lease hides a delivery, and its late refund can refill
+// the burst.
 void GroupRatesOutlastFaults(Story& s) {
   s.Insist("CreateQueue", "settings { rate_per_group { per_second: 5 burst: 2 } }").Counts("settings", 1);
   s.Insist("UpdateGroup", "group: 'own' settings { rate { per_second: 4 burst: 1 } }").Counts("settings", 1);
@@ -142,6 +166,7 @@ void GroupRatesOutlastFaults(Story& s) {
   }
   s.Insist("EnqueueBatch", tasks).Counts("results.receipt", 28);
   std::map<std::string, std::vector<int64_t>> deadlines_us;
+  const int repeats_before = s.repeats();
   WorkUntil(s, "each group gets what it may", "max_tasks: 9 lease_duration { seconds: 3600 }", [&](const Reply& taken) {
     const std::vector<std::string> groups = taken.All("tasks.payload");
     const std::vector<int64_t> times_us = taken.Microseconds("tasks.lease_deadline");
@@ -151,8 +176,9 @@ void GroupRatesOutlastFaults(Story& s) {
     listed.Expect(std::stoi(listed.All("groups.in_progress").front()) <= 1, "one lease of the limited group at most");
     return listed.Text("groups.in_progress") == "1 7 0 7";
   });
-  ExpectRate(deadlines_us["usual"], /*interval_us=*/200'000, /*burst=*/2);
-  ExpectRate(deadlines_us["own"], /*interval_us=*/250'000, /*burst=*/1);
+  const int64_t bursts = 1 + s.repeats() - repeats_before;
+  ExpectRate(deadlines_us["usual"], /*interval_us=*/200'000, /*burst=*/2 * bursts);
+  ExpectRate(deadlines_us["own"], /*interval_us=*/250'000, /*burst=*/bursts);
 }
 
 }  // namespace
@@ -160,6 +186,8 @@ void GroupRatesOutlastFaults(Story& s) {
 std::vector<Step> GroupSteps() {
   return {{"ASnoozeUsesNoAttempt", ASnoozeUsesNoAttempt},
           {"SnoozesOutlastFaults", SnoozesOutlastFaults},
+          {"ATaskThatKeepsReturningStarvesNobody", ATaskThatKeepsReturningStarvesNobody},
+          {"GroupsThatAreNoLongerOrderedGoOn", GroupsThatAreNoLongerOrderedGoOn},
           {"AWholeGroupIsSnoozed", AWholeGroupIsSnoozed},
           {"AGroupHasItsOwnSettings", AGroupHasItsOwnSettings},
           {"AGroupsRateOutlivesItsTasks", AGroupsRateOutlivesItsTasks},

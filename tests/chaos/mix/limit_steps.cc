@@ -115,9 +115,10 @@ void ValuesOutOfRange(Story& s) {
   }
   for (const char* setting : {"max_attempts: 1001", "lease_duration { seconds: 43201 }", "rate { per_second: 1000001 }",
                               "dedup_window { seconds: 604801 }", "rate { per_second: 1 burst: 1000001 }",
-                              "rate_per_group { per_second: 1000001 }"}) {
+                              "rate_per_group { per_second: 1000001 }", "rate { per_second: 3.6e-07 }"}) {
     Invalid(s, "UpdateQueue", StrCat("settings { ", setting, " }"));
   }
+  Invalid(s, "UpdateQueue", "settings { max_attempts: 5 } apply_to_existing: true");
   Invalid(s, "UpdateGroup", "settings { paused: true } group: " + Filler(129));
   Invalid(s, "UpdateGroup", "settings { rate { per_second: 1000001 } } group: 'g'");
   for (const char* flags : {"snooze: true reject: true", "snooze: true not_begun: true", "whole_group: true"}) {

@@ -62,6 +62,17 @@ void OnlyAWaitingTaskIsReplaced(Story& s) {
   Take(s, 9).Is("tasks.task_id", "new behind");
 }
 
+void AnOlderTaskDoesNotRunAfterANewerOne(Story& s) {
+  Add(s, "old", "replace_key: 'k'");
+  const Reply old = Take(s).Is("tasks.task_id tasks.no_reserve", "old true");
+  Add(s, "new", "replace_key: 'k'");
+  Take(s).Is("tasks.task_id", "new");
+  s.Call("Nack", old.Leases() + "snooze: true").Settled("results.status", 1);
+  Take(s).Counts("tasks", 0);
+  s.Call("WaitTask", "task_id: 'old'").Is("end replaced_by", "TASK_END_CANCELLED new");
+  ExpectCounts(s, "0 1 0 0");
+}
+
 // Sends versions of one payload, three at a time, while the last one still runs. Late copies are harmless: ids are
 // remembered, and a lease that reaches nobody expires.
 void TheNewestPayloadRunsDespiteFaults(Story& s) {
@@ -72,7 +83,7 @@ void TheNewestPayloadRunsDespiteFaults(Story& s) {
                            " replace_key: 'k' delay { seconds: 3600 } max_delay { nanos: 200000000 } }"));
   };
   s.Insist("CreateQueue", "settings { max_attempts: 1000 dedup_window { seconds: 86400 } }").Counts("settings", 1);
-  std::set<std::string> started;
+  std::set<uint64_t> started = {0};
   std::string running;
   for (uint64_t newest = 0; newest < kVersions;) {
     for (int i = 0; i < 3; ++i) send(++newest).Counts("receipt", 1);
@@ -81,14 +92,19 @@ void TheNewestPayloadRunsDespiteFaults(Story& s) {
               [&](const Reply& taken) {
                 if (!running.empty()) s.Insist("Ack", running).Counts("results", 1);
                 running = taken.Leases();
-                started.insert(taken.Is("tasks.payload", taken.Text("tasks.task_id")).Text("tasks.payload"));
-                return started.contains(StrCat(newest));
+                if (running.empty()) return false;
+                const uint64_t version = taken.Is("tasks.payload", taken.Text("tasks.task_id")).Sum("tasks.payload");
+                taken.Expect(version >= *started.rbegin(), StrCat("no version before ", *started.rbegin()));
+                started.insert(version);
+                return version == newest;
               });
   }
   for (uint64_t version = 1; version <= kVersions; ++version) {
     const Reply task = s.Call("GetTask", StrCat("task_id: '", version, "'"));
     if (task.Text("task.state") != "TASK_STATE_CANCELLED") continue;
-    task.Is("task.replaced_by", StrCat(version + 1)).Expect(!started.contains(StrCat(version)), "it has never run");
+    // A task that was delivered, if only to a node that then died, is replaced by whichever newer one is delivered.
+    task.Expect(task.Sum("task.replaced_by") > version, "a newer version has replaced it");
+    task.Expect(!started.contains(version) || task.Sum("task.attempt") > 0, "it was not replaced as a waiting task");
   }
 }
 
@@ -97,6 +113,7 @@ void TheNewestPayloadRunsDespiteFaults(Story& s) {
 std::vector<Step> ReplaceSteps() {
   return {{"EveryWayToReplace", EveryWayToReplace},
           {"OnlyAWaitingTaskIsReplaced", OnlyAWaitingTaskIsReplaced},
+          {"AnOlderTaskDoesNotRunAfterANewerOne", AnOlderTaskDoesNotRunAfterANewerOne},
           {"TheNewestPayloadRunsDespiteFaults", TheNewestPayloadRunsDespiteFaults}};
 }
 

@@ -130,6 +130,21 @@ void SetsNest(Story& s) {
   s.Refused("SET_NOT_OPEN", "OpenSet", "name: '$q-late' task { set: '$q' }");
 }
 
+void AnInnerSetKeepsItsParent(Story& s) {
+  const std::string inner = "name: '$q-inner' task { set: '$q' }";
+  const std::string outer = StrCat(kOpenOwnSet, "abandon_after { seconds: 2 }");
+  s.Call("OpenSet", outer);
+  const Reply opened = s.Try("OpenSet", inner);
+  if (ReasonOf(opened.status) == "SET_NOT_OPEN") throw Abandoned("the outer set was abandoned while it was empty");
+  opened.Is("set.parent", s.Name());
+  s.Call("OpenSet", "name: '$q-clock' abandon_after { seconds: 3 }");
+  s.Await("GetSet", "name: '$q-clock'", "", "SET_NOT_FOUND");
+  ExpectSet(s, "OPEN 1 0 0");
+  s.Call("DeleteSet", kOwnSet);
+  s.Call("OpenSet", kOpenOwnSet);
+  s.Refused("SET_DIFFERS", "OpenSet", inner);
+}
+
 void RedrivenMembersCountAgain(Story& s) {
   s.Call("OpenSet", StrCat(kOpenOwnSet, "count_redriven: true")).Is("set.count_redriven", "true");
   s.Refused("SET_DIFFERS", "OpenSet", kOpenOwnSet);
@@ -216,6 +231,7 @@ std::vector<Step> SetSteps() {
           {"ForgottenSets", ForgottenSets},
           {"AFanInOutlastsFaults", AFanInOutlastsFaults},
           {"SetsNest", SetsNest},
+          {"AnInnerSetKeepsItsParent", AnInnerSetKeepsItsParent},
           {"RedrivenMembersCountAgain", RedrivenMembersCountAgain},
           {"NestedSetsOutlastFaults", NestedSetsOutlastFaults}};
 }

@@ -108,7 +108,9 @@ Reply Story::Send(const MethodDescriptor& method, const std::string& text, IfUnk
       return reply;
     }
     const std::string problem = absl::StrCat(method.name(), ": ", reply.status.message());
-    if (if_unknown == IfUnknown::kAbandon && client::Classify(reply.status).maybe_done) throw Abandoned(problem);
+    const bool unknown = client::Classify(reply.status).maybe_done;
+    if (if_unknown == IfUnknown::kAbandon && unknown) throw Abandoned(problem);
+    if (unknown && !OnlyReads(method)) ++repeats_;
     Retry(began, problem);
   }
 }

@@ -102,6 +102,8 @@ class Story {
   int node() const { return node_; }
   void MoveTo(int node) { node_ = node; }
   int nodes() const { return static_cast<int>(stage_->nodes.size()); }
+  // How many of its calls were repeated although they may have taken effect.
+  int repeats() const { return repeats_; }
   std::string Name(const std::string& text = "$q") const;
   Stage& stage() { return *stage_; }
   sim::Random& random() { return random_; }
@@ -123,6 +125,7 @@ class Story {
   sim::Random random_;
   std::string name_;
   int node_ = 0;  // 0: none is chosen
+  int repeats_ = 0;
   Coverage used_;
 };
 
