@@ -238,7 +238,7 @@ void ExpectVersionsThroughARelay(const Build& release) {
 
 void ExpectDataRefused(MixedCluster* cluster, const Build& release) {
   cluster->Replace(1, release);
-  EXPECT_TRUE(WaitUntil(kPatience, [&] { return absl::StrContains(cluster->log(1), "has format 7"); }));
+  EXPECT_TRUE(WaitUntil(kPatience, [&] { return absl::StrContains(cluster->log(1), "has format 8"); }));
   cluster->Kill(1);
   cluster->set_program(1, ThisBuild().filad);
   cluster->Start(1);
@@ -554,9 +554,60 @@ TEST(From0eaba79, AnIntroductionIsRefusedUntilAllVotersAreKnownToBeUpgraded) {
   ASSERT_TRUE(cluster.WaitUntilWhole());
   const RunResult result = introduce();
   EXPECT_EQ(result.exit_code, 0) << result.error;
-  // 0.3.0 can still use a data directory that remembers an address.
-  cluster.Replace(3, Release("RELEASE_0eaba79"));
+  // The first command under the new rules changes the format.
+  ASSERT_EQ(cluster.Ask(3, {"enqueue", "x"}).exit_code, 0);
+  cluster.ExpectSameStates();
+  ExpectDataRefused(&cluster, Release("RELEASE_0eaba79"));
+}
+
+// Expects this exit code, and `text` on stdout or stderr.
+void ExpectSaid(const RunResult& result, int exit_code, const std::string& text) {
+  EXPECT_EQ(result.exit_code, exit_code) << result.error;
+  EXPECT_THAT(result.out + result.error, HasSubstr(text));
+}
+
+TEST(From0eaba79, ExactRatesAndSettingsForExistingTasksWaitForTheLastNodeEvenIfItIsDown) {
+  MixedCluster cluster(Release("RELEASE_0eaba79"));
   ASSERT_TRUE(cluster.WaitUntilWhole());
+  const Words create = {"queue", "create", "slow", "--rate", "6/h"};
+  const Words existing = {"queue", "update", "mail", "--ttl", "1h", "--existing"};
+  const Words keep = {"work", "--queue", "first", "--exec", "cat", "--then", "next", "--then-keep", "priority"};
+  const std::vector<Words> calls = {{"queue", "update", "mail", "--rate", "1/day"},
+                                    {"queue", "create", "daily", "--rate-per-group", "1/day"},
+                                    {"group", "update", "mail", "ana", "--rate", "1/day"},
+                                    existing};
+  const auto expires = [&] {
+    return absl::StrContains(cluster.Ask(3, {"--json", "task", "get", "--queue", "mail", "a"}).out, "expire_time");
+  };
+  const auto expect_refusals = [&] {
+    ASSERT_TRUE(cluster.MakeLeader(3));
+    for (const Words& call : calls) ExpectSaid(cluster.Ask(3, call), 1, "version 0.4.0");
+    ExpectSaid(cluster.Ask(3, {"queue", "update", "first", "--rate-per-group", "5/h"}), 0, "28% less than 5 per hour");
+    EXPECT_FALSE(expires());
+  };
+  for (const char* queue : {"mail", "first"}) ASSERT_TRUE(cluster.api(3).Enqueue(queue, "a", "x").ok());
+  ExpectSaid(cluster.Ask(3, create), 0, "rounded to 0.002 per second");
+  ExpectSaid(cluster.Ask(3, existing), 1, "not applied to the tasks");
+  ExpectSaid(cluster.Ask(3, keep), 1, "version 0.4.0");
+  for (const int id : {3, 2}) cluster.Replace(id, ThisBuild());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  expect_refusals();
+  // After this restart, the others don't know the version of node 1.
+  cluster.KillAll();
+  for (const int id : {2, 3}) cluster.Start(id);
+  expect_refusals();
+  cluster.Start(1);
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  cluster.ExpectSameStates();
+
+  cluster.Replace(1, ThisBuild());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  cluster.ExpectVersions();
+  for (const Words& call : calls) ExpectSaid(cluster.Ask(3, call), 0, "1 per day");
+  EXPECT_TRUE(WaitUntil(kPatience, expires));
+  ExpectSaid(cluster.Ask(3, keep), 0, "x");
+  ExpectSaid(cluster.Ask(3, create), 0, "0.002 per second, 1 at once");
+  ExpectSaid(cluster.Ask(3, {"queue", "update", "slow", "--rate", "6/h"}), 0, "6 per hour, 1 at once");
   cluster.ExpectSameStates();
 }
 
