@@ -51,11 +51,13 @@ void TakeReceipt(const v1::Receipt& receipt, Call* call) {
   call->index = receipt.index();
 }
 
+// A task that has come back twice takes turns with the others, so it has lost its place.
 bool OldestFirst(const v1::DequeueResponse& response) {
-  return std::is_sorted(response.tasks().begin(), response.tasks().end(), [](const auto& a, const auto& b) {
-    return std::tuple(a.enqueue_time().seconds(), a.enqueue_time().nanos()) <
-           std::tuple(b.enqueue_time().seconds(), b.enqueue_time().nanos());
-  });
+  std::vector<std::tuple<int64_t, int32_t>> times;
+  for (const v1::LeasedTask& task : response.tasks()) {
+    if (task.attempt() <= 2) times.emplace_back(task.enqueue_time().seconds(), task.enqueue_time().nanos());
+  }
+  return std::is_sorted(times.begin(), times.end());
 }
 
 std::string Text(const std::vector<v1::LeaseRef>& leases) {

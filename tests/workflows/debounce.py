@@ -41,7 +41,7 @@ class Debounce(Case):
         self.add("busy", "v2")
         c.settle("nack", running)
         self.add("busy", "v3")
-        self.assertCountEqual(self.runs("busy"), ["v1", "v3"])
+        self.assertEqual([task["task_id"] for _ in range(3) for task in c.lease("busy", most=1)], ["v1", "v3"])
 
     def test_a_late_repeat_replaces_nothing_even_after_the_dedup_window_and_a_failover(self) -> None:
         c = self.cluster

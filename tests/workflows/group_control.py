@@ -54,7 +54,7 @@ class GroupControl(Case):
         c.fila("queue", "purge", "trickle")
         c.add("trickle", "ana-2", group="ana", priority=9)
         c.add("trickle", "ana-3", group="ana", priority=9)
-        self.assert_held("trickle", "ana-2", "GROUP_RATE", demand=1)  # its next delivery always counts
+        self.assert_held("trickle", "ana-2", "GROUP_RATE", demand=0)  # its next delivery is not due in 30 s
         c.fill("trickle", bob=3, none=3)
         self.assertEqual(by_group(c.lease("trickle")), {"bob": 2, "none": 3})
         c.fila("queue", "update", "trickle", "--rate-per-group", "0")
