@@ -47,7 +47,6 @@ void GroupModel::Deliver(const std::string& name, int64_t now_us) {
 
 void GroupModel::Refund(const std::string& name, int64_t now_us) {
   const Rate rate = RateOf(name);
-  if (rate.per_1000s == 0) return;
   Settle(name, now_us);
   const int64_t debt = DebtAt(name, now_us) - rate.cost;
   groups_.at(name).debt = debt > 0 ? debt : rate.idle_debt();

@@ -19,6 +19,8 @@ class GroupModel {
   struct Rate {
     friend bool operator==(const Rate&, const Rate&) = default;
     static Rate Of(int64_t per_1000s, int64_t burst, const storage::v1::RateDetail& detail);
+    // Whether less than a burst is repaid in this time.
+    bool Refunds(int64_t age_us) const { return per_1000s != 0 && age_us * per_1000s < burst * cost; }
     // The least debt. A group that has reached it counts as having none.
     int64_t idle_debt() const { return catch_up ? -1'000'000 * per_1000s : 0; }
 

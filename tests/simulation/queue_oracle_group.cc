@@ -66,8 +66,11 @@ void QueueOracle::TakeFromGroup(const Task& task) {
 
 void QueueOracle::Refund(const Task& task) {
   Queue& queue = queues_.at(task.queue);
-  queue.groups.Refund(task.group, now_.cluster_time_us);
-  if (!queue.deliveries_us.empty()) queue.deliveries_us.pop_back();
+  const int64_t age_us = now_.cluster_time_us - task.leased_us;
+  if (queue.groups.RateOf(task.group).Refunds(age_us)) queue.groups.Refund(task.group, now_.cluster_time_us);
+  const storage::v1::QueueSettings& limits = queue.limits;
+  const auto rate = GroupModel::Rate::Of(limits.deliveries_per_1000s(), limits.burst(), limits.rate_detail());
+  if (rate.Refunds(age_us) && !queue.deliveries_us.empty()) queue.deliveries_us.pop_back();
 }
 
 const GroupModel* QueueOracle::GroupsOf(const std::string& queue) const {

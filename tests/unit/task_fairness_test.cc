@@ -1,6 +1,7 @@
 // Tasks that keep coming back, exact rates and refunds, and older tasks of a key, in the task state.
 #include <gmock/gmock.h>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "server/queue/views/demand.h"
 #include "tests/unit/customer_fixture.h"
@@ -151,9 +152,27 @@ TEST_F(TaskFairness, WhatWasNotBegunIsRefundedUpToTheBurst) {
   by_operator.mutable_release()->set_begun(true);
   Run({by_operator});
   EXPECT_THAT(Drain(), IsEmpty());
-  Pass(2 * kSecondUs);
+  Pass(2 * kSecondUs - 1);
   Run({NotBegun(first.tasks(1))});
   EXPECT_THAT(Drain(), ElementsAre("a", "b"));
+}
+
+TEST_F(TaskFairness, TasksThatWereHeldForLongDoNotBunchWhenTheyComeBack) {
+  for (const bool of_group : {true, false}) {
+    for (int i = 0; i < 4; ++i) Add({Of("g", absl::StrCat(of_group, i))});
+    LimitGroups(of_group ? 1000 : 0, 1);
+    Configure([=](auto* settings) {
+      settings->set_deliveries_per_1000s(of_group ? 0 : 1000);
+      settings->set_burst(1);
+    });
+    std::vector<LeasedTaskOutcome> held;
+    for (int i = 0; i < 3; ++i, Pass(kSecondUs)) held.push_back(TakeOne());
+    EXPECT_EQ(Drain().size(), 1U);
+    for (const LeasedTaskOutcome& task : held) {
+      Run({NotBegun(task)});
+      EXPECT_THAT(Drain(), IsEmpty());
+    }
+  }
 }
 
 TEST_F(TaskFairness, ARateMakesUpForALateWorkerButNotForAQuietTime) {

@@ -557,8 +557,8 @@ func (x *QueueSettings) GetRatePerGroup() *Rate {
 	return nil
 }
 
-// Limits deliveries: in any period of t seconds, there are at most per_second * t + burst. Those that are returned with
-// not_begun don't count.
+// Limits deliveries: in any period of t seconds, there are at most per_second * t + burst, plus those that are
+// refunded in it. A Nack with not_begun refunds a delivery, unless the whole burst could have grown back since.
 type Rate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Deliveries per second: from one in 31 days to 1,000,000. 0: no limit. Until all nodes have 0.4.0, it must be at

@@ -41,14 +41,14 @@ bool GroupGates::Pass(CachedQueue* queue, uint32_t lane) {
   return true;
 }
 
-void GroupGates::Refund(CachedQueue* queue, uint32_t lane) {
+void GroupGates::Refund(CachedQueue* queue, uint32_t lane, int64_t age_us) {
   if (lane == 0 || queue->row.groups == 0 || machine_.Planted(PlantedBug::kRefundForgotten)) return;
   std::string bytes;
   const std::string_view group = machine_.rules->ReadLane(lane, &bytes).group;
   GroupRow row = machine_.rules->ReadGroup(*queue, group);
-  if (!row.exists || machine_.rules->GroupRate(*queue, row).deliveries == 0) return;
   const bool was_closed = row.closed();
   Advance(*queue, &row);
+  if (!row.exists || !row.bucket.Refunds(age_us)) return;
   row.bucket.Refund();
   Store(queue, group, &row);
   if (row.closed() != was_closed) MoveLanes(queue, group, row);

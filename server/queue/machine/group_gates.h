@@ -25,7 +25,7 @@ class GroupGates {
   // Counts a delivery from this lane. Returns false, and counts nothing, if its group is closed.
   bool Pass(CachedQueue* queue, uint32_t lane);
   // Takes such a delivery back, up to the burst.
-  void Refund(CachedQueue* queue, uint32_t lane);
+  void Refund(CachedQueue* queue, uint32_t lane, int64_t age_us);
   // Whether a rate limits this group. It reads without counting, so it can serve results.
   bool HasRate(const CachedQueue& queue, std::string_view group);
   // Closes the group of this lane, if it has one, at least until then.

@@ -50,11 +50,13 @@ void TaskMachine::SpendCredit(CachedQueue* queue, size_t deliveries) {
   queue->row.credit_us = now_us_;
 }
 
-void TaskMachine::Refund(CachedQueue* queue, uint32_t lane) {
+void TaskMachine::Refund(CachedQueue* queue, const TaskRow& row) {
   if (apply_version_ < kApplyVersionOfRefunds) return;
-  gates_.Refund(queue, lane);
-  if (queue->settings.deliveries_per_1000s() == 0) return;
-  queue->row.credit = TokenBucket(*queue).CreditAfterRefund(now_us_);
+  const int64_t age_us = now_us_ - row.leased_us;
+  gates_.Refund(queue, row.lane, age_us);
+  const TokenBucket bucket(*queue);
+  if (!bucket.Refunds(age_us)) return;
+  queue->row.credit = bucket.CreditAfterRefund(now_us_);
   queue->row.credit_us = now_us_;
 }
 

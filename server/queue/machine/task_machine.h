@@ -264,8 +264,8 @@ class TaskMachine final : private TaskMoves {
   // Whether this is too much for the queue.
   bool IsTooMuch(const CachedQueue& queue, const Load& load) const;
   void SpendCredit(CachedQueue* queue, size_t deliveries);
-  // Gives a delivery that was not begun back to the rates of its queue and group.
-  void Refund(CachedQueue* queue, uint32_t lane);
+  // Gives the delivery of a leased task back to the rates of its queue and group.
+  void Refund(CachedQueue* queue, const TaskRow& row);
 
   // task_lane.cc
 

@@ -74,11 +74,11 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
             if (command.release().by_holder() && apply_version_ >= kApplyVersionOfKeptReleases) {
               KeepNewest(row->token, kNacksKeptMax, &row->released);
             }
+            if (!command.release().begun()) Refund(queue, *row);
             DropLease(queue, row);
             row->last_end = LeaseEnd::kReleased;
             --row->attempt;
             ++counts_.released;
-            if (!command.release().begun()) Refund(queue, row->lane);
             ReturnToQueue(queue, lease.task_id(), row, now_us_);
           },
           outcome);

@@ -34,6 +34,9 @@ class TokenBucket {
   // Counts one delivery, or takes one back, at the time that was given to At. There must be a limit.
   void Take() { credit_ = Credit(credit_us_) - std::min(Credit(credit_us_), rate_.period_us); }
   void Refund() { credit_ = CreditAfterRefund(credit_us_); }
+  // Whether a delivery of this age is refunded. Once a whole burst could have grown back, the rate has lost nothing
+  // that it could still make up for, and a refund would only let tasks bunch.
+  bool Refunds(int64_t age_us) const { return rate_.deliveries != 0 && full() != 0 && age_us < TimeToGain(full()); }
   // When it stops growing; 0 if it had at that time.
   int64_t FullUs() const { return credit_ == top() ? 0 : Later(credit_us_, TimeToGain(top() - credit_)); }
 
