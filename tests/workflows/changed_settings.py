@@ -80,6 +80,14 @@ class ChangedSettings(Case):
         self.follow(self.update("past", "--rate-per-group", "9").replace("GROUP", "ana"))
         self.assertNotIn("settings", c.call("queues/past/groups")["groups"][0])
 
+    def test_a_new_rate_names_the_leased_tasks_and_the_burst_that_it_resets(self):
+        c = self.cluster
+        c.fill("held", ana=3)
+        c.lease("held", most=2)
+        self.follow(self.update("held", "--rate", "2", "--burst", "7"))
+        self.assertEqual(self.counts("held"), [3, 0, 0, 0])
+        self.assertIn("add --burst 7", self.update("held", "--rate", "3"))
+
     def test_the_next_task_keeps_what_the_worker_is_asked_to_keep(self):
         c = self.cluster
         work = ("work", "--queue", "first", "--wait", "60s", "--exec", 'printf "$FILA_PRIORITY"')

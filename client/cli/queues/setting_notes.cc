@@ -101,6 +101,21 @@ void NotePast(Console& console, const v1::QueueSettings& before, const v1::GetQu
   }
 }
 
+void NoteRate(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& before,
+              const v1::GetQueueStatsResponse& stats) {
+  if (asked.per_second() == 0) return;
+  const bool had_own_burst = before.burst() > std::max(1.0, before.per_second() / 10);
+  if (asked.burst() == 0 && had_own_burst) {
+    Note(console, options.rate, " also resets the burst, which was ", before.burst(), "; to keep it, add ",
+         options.burst, " ", before.burst());
+  }
+  const bool is_lower = before.per_second() == 0 || asked.per_second() < before.per_second();
+  if (is_lower && stats.leased() > 0) {
+    Note(console, options.rate, " does not slow the ", NumberOf(stats.leased(), "leased task"),
+         "; to take them back, running or not: fila task release --queue ", stats.queue(), " --all");
+  }
+}
+
 }  // namespace
 
 void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& applied) {
@@ -130,6 +145,9 @@ void UpdateNotes::Write(Console& console) {
   NoteSize(console, asked, *stats);
   if (!before_) return;
   NotePast(console, *before_, *stats);
+  NoteRate(console, {}, asked.rate(), before_->rate(), *stats);
+  NoteRate(console, {.rate = "--rate-per-group", .burst = "--burst-per-group"}, asked.rate_per_group(),
+           before_->rate_per_group(), *stats);
   if (UnfinishedIn(*stats) > 0) NoteOwnSettings(console, stats->settings());
 }
 
