@@ -125,6 +125,7 @@ void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>
     if (due_handled_ && (command.has_lease() || command.has_configure_queue())) PlaceReturned();
     OnCommand(command, result);
     FinishSets();
+    OutrunInGroups();
   }
   if (due_handled_) PlaceReturned();
 }
@@ -197,6 +198,7 @@ void QueueOracle::HandleDue(int64_t now_us) {
   LetQueuesGo();
   ForgetSets(overdue);
   FinishSets();
+  OutrunInGroups();
 }
 
 void QueueOracle::ExpireIfLate(Task* task) {
@@ -229,6 +231,7 @@ void QueueOracle::SetState(Task* task, Task::State state) {
   }
   task->was_released = false;
   if (state == Task::State::kReady) returning_.insert(KeyOf(task->queue, task->id));
+  if (state == Task::State::kReady && !task->replace_key.empty()) waiting_keyed_[KeyOf(task->queue, task->id)] = false;
   if (task->state == Task::State::kDead) queue.dead.erase(task->place);
   task->state = state;
   count(1);

@@ -268,6 +268,8 @@ class QueueOracle {
   void TakePlace(const storage::v1::TaskToAdd& added, Task* task);
   // For a task that is being delivered. Returns whether that ends an older one that was ready.
   bool Outrun(Task* task);
+  // In an ordered group, a task that is ready outruns the older one that waits. Runs where FinishSets does.
+  void OutrunInGroups();
   // For a dequeue that got a suspect, which may have taken the last delivery that another task's group allowed.
   bool OutrunUndelivered(const std::string& queue);
   // For a task that ends now.
@@ -406,7 +408,8 @@ class QueueOracle {
   std::vector<std::pair<std::string, const char*>> tasks_to_check_;
   bool due_handled_ = false;  // by that entry: it is a batch, and did not begin during a restore
   uint32_t numbers_given_ = 0;
-  std::set<std::string> returning_;  // tasks for PlaceReturned
+  std::set<std::string> returning_;            // tasks for PlaceReturned
+  std::map<std::string, bool> waiting_keyed_;  // tasks for OutrunInGroups, and whether it has seen them
   uint64_t placings_ = 0;
   std::unordered_map<Ticket, std::vector<Outcome>> outcomes_;
   EntryHeader now_;  // of the entry that is being checked

@@ -46,6 +46,7 @@ void QueueOracle::TakePlace(const storage::v1::TaskToAdd& added, Task* task) {
     other.replaced_by = task->id;
   }
   task->replaceable = true;
+  waiting_keyed_[KeyOf(task->queue, task->id)] = false;
   queues_.at(task->queue).had_keys = true;
   if (task->max_delay_us != 0)
     task->ready_from_us = std::min(task->ready_from_us, task->enqueued_us + task->max_delay_us);
@@ -65,6 +66,24 @@ bool QueueOracle::Outrun(Task* task) {
     return older.state == Task::State::kEnded;
   }
   return false;
+}
+
+void QueueOracle::OutrunInGroups() {
+  for (auto at = waiting_keyed_.begin(); at != waiting_keyed_.end();) {
+    const auto known = tasks_.find(at->first);
+    const bool waits = known != tasks_.end() && known->second.state == Task::State::kReady;
+    const bool has_changed = waits && (!std::exchange(at->second, true) || IsDue(known->second));
+    at = waits && !IsDue(known->second) ? std::next(at) : waiting_keyed_.erase(at);
+    if (!has_changed || !queues_.at(known->second.queue).ordered_groups) continue;
+    const Task* newer = FindReplaceable(known->second.queue, known->second.replace_key);
+    if (newer == nullptr || newer->group.empty() || !IsDue(*newer)) continue;
+    const bool is_blocked = std::ranges::any_of(tasks_, [&](const auto& other) {
+      const Task& older = other.second;
+      return older.outran_from != 0 && older.state == Task::State::kReady && older.queue == newer->queue &&
+             older.replace_key == newer->replace_key && older.group == newer->group;
+    });
+    if (is_blocked) Outrun(&tasks_.at(KeyOf(newer->queue, newer->id)));
+  }
 }
 
 bool QueueOracle::OutrunUndelivered(const std::string& queue) {

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "server/queue/views/demand.h"
+#include "server/queue/views/holds.h"
 #include "tests/unit/customer_fixture.h"
 
 namespace fila::queue::testing {
@@ -239,6 +240,35 @@ TEST_F(TaskFairness, ANewerTaskOfAKeyEndsTheOlderOneAndFreesItsGroup) {
   EXPECT_THAT(Drain(), ElementsAre("next"));
   Run({Ack("new", newer.token())});
   EXPECT_EQ(RowsOf(RowKind::kDelivered), 0);
+}
+
+TEST_F(TaskFairness, AnOlderTaskDoesNotBlockTheNewerOneInItsOrderedGroup) {
+  Add({Keyed(Of("g", "snoozed"))});
+  Configure([](auto* settings) { settings->set_ordered_groups(true); });
+  Run({Snooze(TakeOne(), 2 * kSecondUs)});
+  storage::v1::TaskToAdd delayed = Keyed(Of("g", "fails"));
+  delayed.set_delay_us(kSecondUs);
+  Add({delayed});
+  EXPECT_EQ(Get("snoozed").state(), storage::v1::TASK_STATE_DELAYED);
+  Pass(2 * kSecondUs);  // both are due in one entry
+  const LeasedTaskOutcome fails = TakeOne();
+  EXPECT_EQ(Get("snoozed").replaced_by(), "fails");
+  Add({Of("g", "other"), Keyed(Of("g", "newest"))});
+  EXPECT_THAT(Drain(), IsEmpty());
+  Run({Nack("fails", fails.token(), kDayUs)});
+  EXPECT_EQ(Work(2), "other newest");
+  EXPECT_EQ(machine_->task_count(), 0U);
+}
+
+TEST_F(TaskFairness, ATaskNamesTheHigherPriorityThatUsesItsGroupsRate) {
+  Add({Of("g", "p", 5), Of("g", "low")});
+  LimitGroups(1000, 1);
+  Work(1);
+  storage::v1::TaskPage page = ReadTask(table_, "q", "low").value();
+  AddHolds(table_, machine_->holdings(), "q", 1, &page);
+  const storage::v1::Hold& hold = page.tasks(0).holds().at(1);
+  EXPECT_EQ(hold.kind(), storage::v1::Hold::KIND_PRIORITY);
+  EXPECT_EQ(hold.holders().at(0).task_id(), "p");
 }
 
 TEST_F(TaskFairness, AnOlderTaskThatIsRunningEndsWhenItComesBack) {

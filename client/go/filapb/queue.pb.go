@@ -269,8 +269,8 @@ type NewTask struct {
 	Tracestate string `protobuf:"bytes,12,opt,name=tracestate,proto3" json:"tracestate,omitempty"`
 	// Debounces: up to 128 bytes without control characters. If the queue has a task with this key that was never
 	// delivered, that one is cancelled, and this one takes over its place and its enqueue time. Once this one is
-	// delivered, an older one is cancelled instead of being delivered again. The id of a task with a key is remembered for
-	// at least 10 minutes, and a repeat replaces nothing. Can't be used with `set`.
+	// delivered, or ready in the same ordered group, an older one is cancelled instead of being delivered again. The id of
+	// a task with a key is remembered for at least 10 minutes, and a repeat replaces nothing. Can't be used with `set`.
 	ReplaceKey string `protobuf:"bytes,13,opt,name=replace_key,json=replaceKey,proto3" json:"replace_key,omitempty"`
 	// Keeps replacements from postponing a task forever: it is due at most this long after the first task of the series
 	// was added, even if its delay is longer. The shortest one of a series applies. Needs a replace_key. Up to 366 days.

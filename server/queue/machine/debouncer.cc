@@ -63,7 +63,7 @@ std::string Debouncer::Outrun(CachedQueue* queue, std::string_view task_id, cons
   NameKey(RowKind::kReplaceable, queue->row.number, row.replace_key, &key_);
   if (!machine_.ledger->Get(key_, &value_) || value_ != task_id) return {};
   std::optional<Delivered> older = FindDelivered(*queue, row.replace_key);
-  if (older.has_value() && older->task_id == task_id) return {};  // an earlier dequeue had no room for it after all
+  if (older.has_value() && older->task_id == task_id) return {};  // it has outrun that one while it waited
   TaskRow old;
   if (!older.has_value() || !FindLive(*queue, older->task_id, &old)) {
     older = {.first_place = row.sequence, .task_id = {}};
@@ -80,6 +80,26 @@ std::string Debouncer::Outrun(CachedQueue* queue, std::string_view task_id, cons
   RowWriter(&value_).Varint(older->first_place);
   machine_.ledger->Put(NameKey(RowKind::kDelivered, queue->row.number, row.replace_key, &key_), value_.append(task_id));
   return std::move(older->task_id);
+}
+
+void Debouncer::NoteWaiting(CachedQueue* queue, const TaskRow& row) {
+  if (row.replace_key.empty() || !queue->settings.ordered_groups()) return;
+  if (*machine_.apply_version >= kApplyVersionOfOutrunKeys) noted_.emplace_back(queue, row.replace_key);
+}
+
+void Debouncer::FreeGroups() {
+  for (const auto& [queue, key] : std::exchange(noted_, {})) {
+    const std::optional<Delivered> older = FindDelivered(*queue, key);
+    TaskRow row;
+    if (!older.has_value() || !FindLive(*queue, older->task_id, &row)) continue;
+    if (row.state == TaskState::kLeased || row.lane == 0) continue;
+    std::string bytes;
+    const std::string group(machine_.rules->ReadLane(row.lane, &bytes).group);
+    std::string task_id;
+    if (group.empty() || !FindWaiting(*queue, key, &task_id, &row)) continue;
+    if (row.state != TaskState::kReady || row.lane == 0) continue;
+    if (machine_.rules->ReadLane(row.lane, &bytes).group == group) Outrun(queue, task_id, row);
+  }
 }
 
 void Debouncer::EndAsReplaced(CachedQueue* queue, std::string_view task_id, TaskRow* row, std::string_view by) {

@@ -4,7 +4,8 @@
 // from the first task of the series.
 //
 // A task that was delivered stays until a newer one with its key is delivered too. Then it is outrun: it ends as
-// replaced, at once or when its lease ends. Redriven tasks take no part in any of this.
+// replaced, at once or when its lease ends. In an ordered group, the newer one can't be delivered first, so there it is
+// enough that it is ready. Redriven tasks take no part in any of this.
 #ifndef FILA_SERVER_QUEUE_MACHINE_DEBOUNCER_H_
 #define FILA_SERVER_QUEUE_MACHINE_DEBOUNCER_H_
 
@@ -13,6 +14,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "server/queue/machine/machine_parts.h"
 #include "server/queue/rows/enqueue_parser.h"
@@ -37,6 +40,11 @@ class Debouncer {
            const std::function<void(int64_t due_us)>& write);
   // Call this for each task of a dequeue before any is leased. Returns the id of the task that it outruns, if any.
   std::string Outrun(CachedQueue* queue, std::string_view task_id, const TaskRow& row);
+  // Call this when a task becomes ready or delayed.
+  void NoteWaiting(CachedQueue* queue, const TaskRow& row);
+  // Ends the waiting tasks that keep a newer one with their key waiting in their ordered group. Only call this between
+  // commands, because those hold rows of tasks.
+  void FreeGroups();
   // Ends a task that is in no state.
   void EndAsReplaced(CachedQueue* queue, std::string_view task_id, TaskRow* row, std::string_view by);
   // The task can no longer be replaced. Call this before it is leased.
@@ -59,6 +67,7 @@ class Debouncer {
   bool FindLive(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
 
   MachineParts machine_;
+  std::vector<std::pair<CachedQueue*, std::string>> noted_;  // keys, for FreeGroups
   std::string key_;
   std::string value_;
   std::string row_bytes_;  // read by FindWaiting and FindLive

@@ -83,6 +83,7 @@ void TaskMachine::ApplyBatch(const std::string& body, EntryResult* result) {
   budget_ = {.rows = batch.rows_max() == 0 ? kBudget.rows : batch.rows_max(), .bytes = kBudget.bytes};
   if (!IsRestoring()) HandleDue();
   FinishSets();
+  debouncer_.FreeGroups();
   Command command;
   CommandResult scratch;
   for (const std::string_view bytes : commands_) {
@@ -104,6 +105,7 @@ void TaskMachine::ApplyBatch(const std::string& body, EntryResult* result) {
       }
     }
     FinishSets();
+    debouncer_.FreeGroups();
   }
 }
 

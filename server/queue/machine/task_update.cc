@@ -263,6 +263,7 @@ void TaskMachine::ReturnToQueue(CachedQueue* queue, std::string_view task_id, Ta
 }
 
 void TaskMachine::MakeReady(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
+  debouncer_.NoteWaiting(queue, *row);
   row->state = TaskState::kReady;
   const int64_t since_us = row->due_us == 0 ? now_us_ : std::min(row->due_us, now_us_);
   row->ready_us = since_us > row->enqueued_us && apply_version_ >= kApplyVersionOfReadyTimes ? since_us : 0;
@@ -288,6 +289,7 @@ uint64_t TaskMachine::PositionInRotation(const CachedQueue& queue, const TaskRow
 }
 
 void TaskMachine::MakeDelayed(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us) {
+  debouncer_.NoteWaiting(queue, *row);
   row->state = TaskState::kDelayed;
   row->due_us = due_us;
   PutTask(*queue, task_id, *row);

@@ -68,7 +68,7 @@ class Explainer {
     if (!ready) return;
     const bool room_for_trial = rules_.HasRoomForTrial(queue_);
     if (suspect && !room_for_trial) add(trials_);
-    if (lane.row.priority < TopPriority().value()) add(TopPriority());
+    add(lane.row.priority < TopPriority().value() ? TopPriority() : lane.ahead);
     const bool some_have_tasks = !view_->holdings().Leases(queue_.row.number).empty();
     if (NeedsWholeWorker(queue_, row) && some_have_tasks) return add(HoldOf(Hold::KIND_LAST_ATTEMPT));
     add(suspect && room_for_trial ? trials_ : taken_);
@@ -81,6 +81,7 @@ class Explainer {
     std::string bytes;  // `row` has a view into them
     LaneRow row;
     std::vector<Hold> closed_by;
+    std::optional<Hold> ahead;  // a higher priority that gets the next delivery of the group's rate
     // The hold by its group: for suspects, and for other tasks. No kind: there is none.
     std::optional<Hold> of_suspects;
     std::optional<Hold> of_others;
@@ -94,6 +95,13 @@ class Explainer {
     if (!added || number == 0) return lane;
     lane.row = rules_.ReadLane(number, &lane.bytes);
     lane.closed_by = HoldsOfGroup(view_, rules_.ReadGroup(queue_, lane.row.group));
+    const bool by_rate = !lane.closed_by.empty() && lane.closed_by.back().kind() == Hold::KIND_GROUP_RATE;
+    if (const uint32_t ahead = by_rate ? rules_.LaneAhead(lane.row) : 0) {
+      std::string bytes;
+      const LaneRow other = rules_.ReadLane(ahead, &bytes);
+      holders_.AddTask(holders_.FirstReady(ahead, other),
+                       &lane.ahead.emplace(HoldOf(Hold::KIND_PRIORITY, other.priority)));
+    }
     return lane;
   }
 
