@@ -86,7 +86,7 @@ TEST_F(Operate, LimitsAreExactAcrossAFailover) {
   EXPECT_THAT(Do({"queue", "update", "mail", "--rate", "0.5", "--max-tasks", "0"}),
               HasSubstr("0.5 per second, 1 at once"));
   Do({"enqueue", "--queue", "mail", "four"});
-  EXPECT_THAT(Fila(cluster_, {"queue", "update", "mail", "--rate", "0.0001"}).error, HasSubstr("0.001 to 1,000,000"));
+  EXPECT_THAT(Fila(cluster_, {"queue", "update", "mail", "--rate", "1/year"}).error, HasSubstr("1 per 31 days"));
   EXPECT_THAT(Do({"work", "--queue", "mail", "--count", "2"}), HasSubstr("two"));
 }
 
