@@ -45,6 +45,8 @@ class LogModel {
   std::vector<Configuration> Configurations() const;
   // The last CONFIG entry; null if there is none.
   const Configuration* last_config() const { return configs_.empty() ? nullptr : &configs_.back(); }
+  // Of the newest epoch that has staged entries; 0 if none has.
+  LogIndex last_staged() const { return staged_.empty() ? 0 : staged_.rbegin()->first.second; }
   // The numbers of the records that contain the body of entry `index`. There are several if it was repaired, staged
   // twice, or was in the old log as well as in the adopted one.
   const std::vector<uint64_t>& CopiesOf(LogIndex index) const { return entries_[index - 1].records; }

@@ -61,8 +61,10 @@ void Progress::Check() {
   committed_ = world_->oracle().last_index();
   NoteCalls();  // first, because a call can be made and committed between two checks
   FindWorkingMajorities();
+  const NodeSet catching_up = FindCatchingUp();
   for (Majority& majority : majorities_) {
     if (committed || !majority.works) majority.asked_at.reset();
+    if (majority.asked_at && (majority.nodes & catching_up) != 0) majority.asked_at = world_->now();
   }
   const NetworkProfile& network = world_->profile().network;
   const Micros bound = kProgressWithin * absl::ToInt64Microseconds(world_->profile().options.heartbeat_timeout) +
@@ -78,6 +80,18 @@ void Progress::Check() {
     throw Violation("progress",
                     absl::StrCat("nodes", names, " work, but committed nothing for ", waited / kMillisecond, " ms"));
   }
+}
+
+Progress::NodeSet Progress::FindCatchingUp() {
+  NodeSet nodes = 0;
+  if (world_->profile().network.mode != LinkMode::kDatagram) return nodes;
+  for (const auto& node : world_->nodes()) {
+    const LogIndex staged = node->disk().durable().last_staged();
+    if (staged <= staged_[node->id()]) continue;
+    staged_[node->id()] = staged;
+    nodes |= BitOf(node->id());
+  }
+  return nodes;
 }
 
 void Progress::CheckDequeues() {

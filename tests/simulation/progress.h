@@ -46,13 +46,17 @@ class Progress {
   void FindWorkingMajorities();
   bool HasQuorums(NodeSet nodes) const;
   void NoteCalls();
+  // The nodes that have staged a later entry than ever before, if links lose and reorder messages. A node takes the
+  // parts of a SYNC only in order, so such links let about one through per round, however many there are.
+  NodeSet FindCatchingUp();
   void CheckDequeues();
 
   World* world_;
   const Clients* clients_;
   size_t calls_seen_ = 0;
-  std::vector<Majority> majorities_;  // every set of nodes, because any can become one
-  std::map<NodeId, uint64_t> lives_;  // at the last check; a restart can fit between two
+  std::vector<Majority> majorities_;   // every set of nodes, because any can become one
+  std::map<NodeId, uint64_t> lives_;   // at the last check; a restart can fit between two
+  std::map<NodeId, LogIndex> staged_;  // the most so far
   bool all_work_ = false;
   bool watching_ = false;
   LogIndex committed_ = 0;
