@@ -163,6 +163,7 @@ class MembersOperator : public ::testing::Test {
     operator_.Enqueue();
     operator_.RequireTasksAt(survivor);
     for (const int id : Remove(survivor).ApplyTo(all_)) cluster_.Discard(id);
+    Await("the survivor notices the loss", [&] { return cluster_.StatusAt(survivor).leader_id() == 0; });
     const std::string backup = operator_.NewPath();
     operator_.Insist({"cluster", "snapshot", "--local", backup});
     nodes().set_flags({"--min_free_disk=64MiB", "--restore", backup});
