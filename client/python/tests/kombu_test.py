@@ -179,6 +179,17 @@ class Messages(Case):
             message.requeue()
         self.assertEqual(flags, [False] + 24 * [True])
 
+    def test_that_are_requeued_use_their_rate_each_time(self) -> None:
+        for name, take in ("polled", lambda q: q.get_nowait()), ("pushed", lambda q: q.get(timeout=PATIENCE_SECONDS)):
+            rate = admin_pb2.Rate(per_second=1 / 3600, burst=4)
+            CLUSTER.client.call(admin_pb2.CreateQueueRequest(queue=self.prefix + name, settings={"rate": rate}))
+            queue = self.connection().SimpleQueue(name)
+            queue.put("text")
+            for _ in range(rate.burst):
+                take(queue).requeue()
+            stats = self.stats(name)
+            self.assertEqual((stats.ready, stats.demand), (1, 0), name)
+
     def test_that_are_open_when_their_channel_closes_are_redelivered(self) -> None:
         with self.connection() as connection:
             queue = connection.SimpleQueue("q")

@@ -43,6 +43,7 @@ class _Delivery:
     """A message that the program has got, and has not settled."""
 
     attempt: int
+    no_reserve: bool
     request: Any = None  # Celery's, if the program is a worker
 
     def may_have_begun(self) -> bool:
@@ -218,9 +219,10 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             if not tasks:
                 return None
             task = tasks[0]
-            self._keeper().send(link.HOLD, task.queue, task.task_id, task.lease_token, task.attempt)
+            self._keeper().send(link.HOLD, task.queue, task.task_id, task.lease_token, task.attempt, task.no_reserve)
             tag = link.tag_of(task.queue, task.task_id, task.lease_token)
-            message = self._message(task.queue, task.task_id, tag, task.attempt, task.payload, no_ack=no_ack)
+            delivery = _Delivery(task.attempt, task.no_reserve)
+            message = self._message(task.queue, task.task_id, tag, delivery, task.payload, no_ack=no_ack)
             if message:
                 return message
 
@@ -237,13 +239,13 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         delivery = self._unsettled.get(delivery_tag)
         self._settle(delivery_tag, link.REQUEUE, REQUEUED)
         if delivery and not self._serves_worker():
-            self._requeue_now(delivery_tag, delivery.attempt)
+            self._requeue_now(delivery_tag, delivery)
 
-    def _requeue_now(self, tag: str, attempt: int) -> None:
+    def _requeue_now(self, tag: str, delivery: _Delivery) -> None:
         """The program's next call must find the message. The keeper does the same, and insists if this fails."""
         queue, _, rest = tag.partition("/")
         task_id, _, token = rest.rpartition("/")
-        lease = Lease(queue, task_id, int(token), attempt, time.monotonic())
+        lease = Lease(queue, task_id, int(token), delivery.attempt, time.monotonic(), no_reserve=delivery.no_reserve)
         lease.decide(link.REQUEUE, REQUEUED, self.connection.broker)
         with self._errors(f"requeue a message in queue {queue}"):
             self.connection.fila.call(settlement([lease]))
@@ -323,12 +325,12 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         self._unsettled.pop(tag, None)
         self.link.send(link.SETTLE, tag, verdict, reason)
 
-    def _deliver(self, queue: str, task_id: str, tag: str, attempt: int, payload: bytes) -> bool:
+    def _deliver(self, queue: str, task_id: str, tag: str, attempt: int, no_reserve: bool, payload: bytes) -> bool:
         """Whether a consumer has got it."""
         consumer = self._consumer_of(queue)
         if not consumer or queue in self._recalled:
             return False
-        message = self._message(queue, task_id, tag, attempt, payload, no_ack=consumer.no_ack)
+        message = self._message(queue, task_id, tag, _Delivery(attempt, no_reserve), payload, no_ack=consumer.no_ack)
         try:
             if message:
                 consumer.callback(message)
@@ -340,17 +342,17 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             self._settle(tag, link.REJECT, f"Celery failed to read it: {type(error).__name__}")
         return message is not None
 
-    def _message(self, queue: str, task_id: str, tag: str, attempt: int, payload: bytes, *, no_ack: bool) -> Any:
+    def _message(self, queue: str, task_id: str, tag: str, delivery: _Delivery, payload: bytes, *, no_ack: bool) -> Any:
         """None for a task that something else has put into the queue."""
         try:
-            message = self.Message(from_payload(payload, tag, attempt), channel=self)
+            message = self.Message(from_payload(payload, tag, delivery.attempt), channel=self)
         except ValueError as error:
             log.error("task %s in queue %s is now a dead letter, because %s", task_id, queue, error)
             return self._settle(tag, link.REJECT, str(error))
         if no_ack:
             self._settle(tag, link.ACK)
         else:
-            self._unsettled[tag] = _Delivery(attempt)
+            self._unsettled[tag] = delivery
         return message
 
 

@@ -186,7 +186,7 @@ class Keeper:
             raise
         if response.tasks:
             self._overdue.took(response.tasks[-1])
-            self._window.add([(self._hold(queue, task.task_id, task.lease_token, task.attempt, began, task.no_reserve),
+            self._window.add([(self._hold(queue, task.task_id, task.lease_token, task.attempt, task.no_reserve, began),
                                task.payload) for task in response.tasks])
             self._note_activity()
         return len(response.tasks)
@@ -209,8 +209,8 @@ class Keeper:
                 lease = self._hold(request.queue, task.task_id, task.lease_token, task.attempt)
                 self._leases.settle(lease, link.UNBEGUN)
 
-    def _hold(self, queue: str, task_id: str, token: int, attempt: int, since: float = -math.inf,
-              no_reserve: bool = False) -> Lease:
+    def _hold(self, queue: str, task_id: str, token: int, attempt: int, no_reserve: bool = False,
+              since: float = -math.inf) -> Lease:
         lease = Lease(queue, task_id, token, attempt, since, no_reserve=no_reserve)
         self._leases.held.add(lease)
         return lease

@@ -90,7 +90,7 @@ class Window:
         while self._reserve and len(self.delivered) < self._limit:
             lease, payload = self._reserve.popleft()
             self.delivered[lease.tag] = lease
-            frames.append(frame(TASK, lease.queue, lease.task_id, lease.tag, lease.attempt, payload))
+            frames.append(frame(TASK, lease.queue, lease.task_id, lease.tag, lease.attempt, lease.no_reserve, payload))
         if frames:
             self._write(b"".join(frames))
         if self._wanted():
