@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "server/queue/rules/rotation.h"
 #include "server/queue/views/demand.h"
 #include "server/queue/views/group_views.h"
 #include "tests/simulation/queue_oracle.h"
@@ -65,6 +66,7 @@ void QueueOracle::TakeFromGroup(const Task& task) {
 }
 
 void QueueOracle::Refund(const Task& task) {
+  if (task.attempt > 0 && task.released.size() > queue::kReleasesInPlaceMax) return;
   Queue& queue = queues_.at(task.queue);
   const int64_t age_us = now_.cluster_time_us - task.leased_us;
   if (queue.groups.RateOf(task.group).Refunds(age_us)) queue.groups.Refund(task.group, now_.cluster_time_us);

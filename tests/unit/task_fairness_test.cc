@@ -158,6 +158,23 @@ TEST_F(TaskFairness, WhatWasNotBegunIsRefundedUpToTheBurst) {
   EXPECT_THAT(Drain(), ElementsAre("a", "b"));
 }
 
+TEST_F(TaskFairness, AFailedTaskThatKeepsComingBackUnbegunUsesItsRateInTheEnd) {
+  Add({Of("g", "failed"), Of("h", "new")});
+  const LeaseOutcome first = Take(1);
+  Run({Nack(first.tasks(0).task_id(), first.tasks(0).token(), 0)});
+  LimitGroups(1, 1);
+  std::vector<std::string> ids;
+  for (int round = 0; round < 30; ++round) {
+    const LeaseOutcome taken = Take(2);
+    for (const LeasedTaskOutcome& task : taken.tasks()) {
+      ids.push_back(task.task_id());
+      Run({NotBegun(task)});
+    }
+  }
+  EXPECT_EQ(std::ranges::count(ids, "failed"), 11) << "its burst, and ten refunds";
+  EXPECT_EQ(std::ranges::count(ids, "new"), 30);
+}
+
 TEST_F(TaskFairness, TasksThatWereHeldForLongDoNotBunchWhenTheyComeBack) {
   for (const bool of_group : {true, false}) {
     for (int i = 0; i < 4; ++i) Add({Of("g", absl::StrCat(of_group, i))});

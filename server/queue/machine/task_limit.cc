@@ -4,6 +4,7 @@
 
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/token_bucket.h"
+#include "server/queue/rules/rotation.h"
 
 namespace fila::queue {
 
@@ -52,6 +53,8 @@ void TaskMachine::SpendCredit(CachedQueue* queue, size_t deliveries) {
 
 void TaskMachine::Refund(CachedQueue* queue, const TaskRow& row) {
   if (apply_version_ < kApplyVersionOfRefunds) return;
+  // Before 0.4.0, Celery's transport returned every requeue but the first as unbegun. The rate must slow such a loop.
+  if (row.attempt > 1 && IsReleasedOften(row)) return;
   const int64_t age_us = now_us_ - row.leased_us;
   gates_.Refund(queue, row.lane, age_us);
   const TokenBucket bucket(*queue);
