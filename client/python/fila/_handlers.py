@@ -13,6 +13,7 @@ import threading
 import time
 from typing import Any, Callable, Optional, Set, Tuple
 
+from fila._short_reserve import Starts
 from fila._threads import new_queue
 from fila._worker import Worker
 from fila.errors import WorkerStuck
@@ -21,6 +22,7 @@ from fila.tasks import Task
 END_SECONDS = 1.0  # for an interrupted handler to end, before the next task begins beside it
 CLEAN_UP_SECONDS = 5.0  # for cancelled coroutines to end, when the worker does
 LEFT_BEHIND_MOST = 100  # beyond the worker's concurrency
+UNBEGUN = object()  # instead of a result: it was too late to call the handler
 
 log = logging.getLogger("fila")
 Outcome = Tuple[object, Optional[BaseException]]  # what a handler returned, or raised
@@ -85,7 +87,7 @@ class Handlers:
         self._in_place: Set[Attempt] = set()  # they hang too, but keep their places
         self._stopping = False
 
-    def begin(self, task: Task) -> Attempt:
+    def begin(self, task: Task, starts: Optional[Starts] = None) -> Attempt:
         """Raises WorkerStuck if the system allows no more threads."""
         if not self._is_async and self._busy_threads == self._threads:
             self._add_thread()
@@ -93,7 +95,7 @@ class Handlers:
         self.unfinished.add(attempt)
         self._on_begin()
         if self._is_async:
-            self._on_loop(attempt, lambda: self._worker.handler(task))
+            self._on_loop(attempt, lambda: UNBEGUN if starts and starts.is_late() else self._worker.handler(task))
         else:
             self._busy_threads += 1
             self._waiting.put(attempt)

@@ -20,7 +20,7 @@ from typing import (Any, Awaitable, Callable, Container, Deque, Dict, Iterable, 
                     TypeVar)
 
 from fila import _arguments, _calls, _hooked, _signals
-from fila._handlers import Attempt, Handlers, forget_traceback
+from fila._handlers import UNBEGUN, Attempt, Handlers, forget_traceback
 from fila._ids import new_id
 from fila._progress import Reporter
 from fila._reserve import Reserve
@@ -347,6 +347,7 @@ class _Shift:
         self._return_late_reserve(now)  # its timer is late if a handler has blocked the loop
         if self._holding_groups:
             return
+        starts = self._short_reserve.starts()
         while self._ready and len(self._running) < self._worker.concurrency and not self._stopping:
             task = self._ready.popleft()
             self._short_reserve.began()
@@ -354,7 +355,7 @@ class _Shift:
                 self._held.discard(task)
                 continue
             try:
-                self._running[task] = self.handlers.begin(task)
+                self._running[task] = self.handlers.begin(task, starts)
             except WorkerStuck as error:
                 self._ready.appendleft(task)
                 return self._fail(error)
@@ -383,9 +384,12 @@ class _Shift:
         if task.timed_out:
             self._interrupt(task)
         del self._running[task]
+        value, error = attempt.take_outcome()
+        if value is UNBEGUN:
+            await self._give_back([task])
+            return self._begin()
         self._reserve.handled(attempt.seconds)
         self._short_reserve.handled(time.monotonic() - began)
-        value, error = attempt.take_outcome()
         if isinstance(error, Later) and error.whole_group and task.group:
             self._holding_groups.add(task)
         self._begin()

@@ -10,6 +10,7 @@ up a rate. Tasks never overtake each other. client/short_reserve.h has the same 
 from __future__ import annotations
 
 import math
+import time
 from collections import deque
 from typing import Deque, Optional, Tuple
 
@@ -18,6 +19,24 @@ WORK_SECONDS = 0.02
 # The reserve is short until this many other tasks have come in a row. The number doubles each time that it was too
 # small. Otherwise, a task that comes rarely could meet a long reserve every time, and never begin.
 FIRST_QUIET_TASKS = 1000
+
+
+class Starts:
+    """Coroutines that are scheduled together start in turn. If one blocks the event loop, the rest are late.
+
+    The first is never late, so that a worker goes on even if something else keeps blocking its loop.
+    """
+
+    def __init__(self) -> None:
+        self._last = math.inf
+
+    def is_late(self) -> bool:
+        """Each one asks this before it calls its handler."""
+        now = time.monotonic()
+        if now - self._last > WAIT_SECONDS:
+            return True
+        self._last = now
+        return False
 
 
 class ShortReserve:
@@ -38,6 +57,10 @@ class ShortReserve:
         if self._seconds is None:
             return 0
         return min(reserve, self._places * int(WORK_SECONDS / max(self._seconds, 1e-6)))
+
+    def starts(self) -> Optional[Starts]:
+        """For tasks that get their places now. None if they may start late."""
+        return Starts() if self._tasks_left else None
 
     @property
     def deadline(self) -> float:

@@ -4,6 +4,7 @@
 import asyncio
 import math
 import sys
+import time
 import unittest
 from unittest import mock
 
@@ -16,7 +17,7 @@ import fila.aio
 from fila._celery import leases, link
 from fila._celery.window import RESERVE_LEAST, Window
 from fila._short_reserve import FIRST_QUIET_TASKS, WAIT_SECONDS, WORK_SECONDS, ShortReserve
-from fila.v1 import admin_pb2
+from fila.v1 import admin_pb2, queue_pb2
 
 
 class Rule(unittest.TestCase):
@@ -80,6 +81,27 @@ class Workers(unittest.IsolatedAsyncioTestCase):
             client.stop()
             await run
         self.assertEqual(begun, [(number, 1, 3) for number in range(5)])
+
+    async def test_return_the_tasks_that_a_blocked_event_loop_has_held_up(self) -> None:
+        cluster = self.enterContext(Cluster(ids=(1,)))
+        _, _, last = cluster.client.enqueue_many("pages", ["block", fila.NewTask("old", replace_key="page"), "last"])
+        begun = []
+
+        @fila.worker("pages", concurrency=3)
+        async def handle(task: fila.Task) -> None:
+            begun.append((task.text, task.attempt))
+            if task.text == "block":
+                until = time.monotonic() + WAIT_SECONDS
+                cluster.client.enqueue("pages", "new", replace_key="page")
+                cluster.client.call(queue_pb2.DequeueRequest(queue="pages"))  # as another worker would
+                wait_until("the others are late", lambda: time.monotonic() > until)
+
+        async with fila.aio.Client(cluster.servers) as client:
+            run = asyncio.create_task(client.run(handle, signals=False, stuck=None))
+            await client.wait(last, 2 * PATIENCE_SECONDS)
+            client.stop()
+            await run
+        self.assertEqual(begun, [("block", 1), ("last", 1)])
 
 
 class Keepers(unittest.IsolatedAsyncioTestCase):
