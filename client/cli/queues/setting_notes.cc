@@ -42,17 +42,19 @@ uint64_t UnfinishedIn(const v1::GetQueueStatsResponse& stats) {
 void NoteExpiry(Console& console, const v1::QueueSettings& asked, const std::optional<v1::QueueSettings>& before,
                 const v1::GetQueueStatsResponse& stats) {
   const auto note = [&](const char* option, const google::protobuf::Duration& value,
-                        const google::protobuf::Duration& old, uint64_t number, const char* noun) {
+                        const google::protobuf::Duration& old, uint64_t number, const char* noun, const char* which) {
     const absl::Duration time = FromProto(value);
     if (number == 0 || (before && time == absl::ZeroDuration() && FromProto(old) == time)) return;
-    Note(console, option, " does not change the ", NumberOf(number, noun),
-         " already in the queue; to do that: fila queue update ", stats.queue(), " ", option, " ",
-         absl::FormatDuration(time), " --existing");
+    Note(console, option, " does not change the ", NumberOf(number, noun), " already in the queue; to change ", which,
+         ": fila queue update ", stats.queue(), " ", option, " ", absl::FormatDuration(time), " --existing");
   };
   const v1::QueueSettings old = before.value_or(v1::QueueSettings());
-  if (asked.has_default_ttl()) note("--ttl", asked.default_ttl(), old.default_ttl(), UnfinishedIn(stats), "task");
+  if (asked.has_default_ttl()) {
+    note("--ttl", asked.default_ttl(), old.default_ttl(), UnfinishedIn(stats), "task", "those without their own ttl");
+  }
   if (asked.has_dead_letter_retention()) {
-    note("--dead-retention", asked.dead_letter_retention(), old.dead_letter_retention(), stats.dead(), "dead letter");
+    note("--dead-retention", asked.dead_letter_retention(), old.dead_letter_retention(), stats.dead(), "dead letter",
+         "them");
   }
 }
 
@@ -77,9 +79,9 @@ void NotePast(Console& console, const v1::QueueSettings& before, const v1::GetQu
   const std::string& queue = stats.queue();
   if (stats.delayed() > 0 && (FromProto(now.retry_delay()) < FromProto(before.retry_delay()) ||
                               LongestRetryDelay(now) < LongestRetryDelay(before))) {
-    Note(console, "retry delays that have begun stay as they are; to make the ",
-         NumberOf(stats.delayed(), "delayed task"), " ready now, retries or not: fila task run --queue ", queue,
-         " --all");
+    Note(console, "retry delays that have begun stay as they are; to end some, name their tasks instead of --all; ",
+         "to end every delay, even a snooze or one that a producer chose (", NumberOf(stats.delayed(), "task"),
+         "): fila task run --queue ", queue, " --all");
   }
   if (stats.leased() > 0 && FromProto(now.time_limit()) != FromProto(before.time_limit())) {
     Note(console, "--time-limit may not reach attempts that have begun; to start the ",
@@ -92,8 +94,8 @@ void NotePast(Console& console, const v1::QueueSettings& before, const v1::GetQu
   }
   if (stats.dead() > 0 && now.expired_tasks() == v1::EXPIRED_TASKS_DROP &&
       before.expired_tasks() != v1::EXPIRED_TASKS_DROP) {
-    Note(console, "--expired drop leaves dead letters alone; to drop the ", NumberOf(stats.dead(), "dead letter"),
-         ", expired or not: fila task cancel --queue ", queue, " --state dead");
+    Note(console, "--expired drop leaves dead letters alone; to drop all of them, even those that failed (",
+         NumberOf(stats.dead(), "task"), "): fila task cancel --queue ", queue, " --state dead");
   }
   if (stats.added() > UnfinishedIn(stats) + stats.dead() &&
       FromProto(now.dedup_window()) != FromProto(before.dedup_window())) {
