@@ -29,7 +29,8 @@ class Starts:
 
     def look(self, read_log: Callable[[], str]) -> None:
         before = time.monotonic()
-        new = re.findall(r"begins (\S+) \d+\n", read_log())[len(self.all):]
+        # `fila` repeats a command's stderr after a colon, as the reason for its failure.
+        new = re.findall(r"(?<!: )begins (\S+) \d+\n", read_log())[len(self.all):]
         after = time.monotonic()
         self.all += [Start(task_id, self._looked, after) for task_id in new]
         self.task_ids.update(new)
