@@ -121,7 +121,9 @@ class BareCalls {
       for (const v1::LeasedTask& task : tasks) {
         v1::AckStatus acked = v1::ACK_STATUS_UNSPECIFIED;
         if (const CallStatus ack = api.Ack(task, &acked); !ack.ok()) return Failure("ack", ack);
-        if (acked != v1::ACK_STATUS_OK) return absl::StrCat("ack of ", task.task_id(), ": ", v1::AckStatus_Name(acked));
+        // A node repeats the ack if it hears of the new leader before the old one's answer.
+        if (acked == v1::ACK_STATUS_OK || acked == v1::ACK_STATUS_ALREADY_DONE) continue;
+        return absl::StrCat("ack of ", task.task_id(), ": ", v1::AckStatus_Name(acked));
       }
       return std::string();
     };
