@@ -136,9 +136,19 @@ class Run {
     std::set<LogIndex> applied;
     for (Node* node : world_.Present()) {
       if (!node->running() || node->wiped()) return false;
-      applied.insert(node->applied().index);
+      if (!HasNoSourceOfState(*node)) applied.insert(node->applied().index);
     }
     return applied.size() == 1 && *applied.begin() == world_.checks().chosen_last();
+  }
+
+  // Rule 8: copies are not relayed, and a leader takes none. So a node may have to wait for another link.
+  bool HasNoSourceOfState(const Node& node) {
+    if (world_.profile().permanent_links == PermanentLinks::kAll) return false;
+    const Node* leader = world_.Leader();
+    if (leader == nullptr || leader == &node || !leader->state_damaged()) return false;
+    return std::ranges::none_of(world_.Present(), [&](const Node* other) {
+      return other != &node && other != leader && world_.network().CanTalk(other->id(), node.id());
+    });
   }
 
   // True once all nodes have followed `leader` in one epoch for kSettle. A higher id may still take over, and until the
