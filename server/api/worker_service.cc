@@ -24,7 +24,7 @@ void HideForeignTasks(const security::Caller& caller, v1::ListWorkersResponse* r
 
 grpc::Status ReadWorkers(ApiEnv* env, const security::Caller& caller, const WorkerQuery& query,
                          v1::ListWorkersResponse* response) {
-  const std::shared_ptr<const Roster> roster = env->census->Look();
+  const std::shared_ptr<const Roster> roster = query.from.empty() ? env->census->LookAfresh() : env->census->Look();
   const std::vector<std::string> keys = FillWorkers(*roster, query, response);
   const absl::Status read = FillHeldTasks(env->backend, *roster, query, keys, response);
   if (!read.ok()) return ReadError(read, query.queue);

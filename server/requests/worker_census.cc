@@ -16,11 +16,21 @@ WorkerCensus::WorkerCensus(Backend* backend, WorkerRegistry* registry, AskPeers 
 
 std::shared_ptr<const Roster> WorkerCensus::Look() {
   const std::lock_guard lock(looking_);
-  if (clock_() - counted_at_ >= kRosterAgeMax) {
-    roster_ = std::make_shared<const Roster>(Count());
-    counted_at_ = clock_();
-  }
+  if (clock_() - counted_at_ >= kRosterAgeMax) Recount();
   return roster_;
+}
+
+std::shared_ptr<const Roster> WorkerCensus::LookAfresh() {
+  const uint64_t begun_before = counts_begun_;
+  const std::lock_guard lock(looking_);
+  if (counts_begun_ == begun_before) Recount();
+  return roster_;
+}
+
+void WorkerCensus::Recount() {
+  ++counts_begun_;
+  roster_ = std::make_shared<const Roster>(Count());
+  counted_at_ = clock_();
 }
 
 void WorkerCensus::OnLeadershipChanged() {

@@ -3,6 +3,7 @@
 #ifndef FILA_SERVER_REQUESTS_WORKER_CENSUS_H_
 #define FILA_SERVER_REQUESTS_WORKER_CENSUS_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -36,12 +37,16 @@ class WorkerCensus {
   WorkerCensus(Backend* backend, WorkerRegistry* registry, AskPeers ask, WorkerClock clock = SteadyTime);
 
   std::shared_ptr<const Roster> Look();
+  // Misses no worker that called before. Only those who wait for the same count share it.
+  std::shared_ptr<const Roster> LookAfresh();
   // Empty if that is not known. A queue that does not exist can have workers too.
   std::optional<Attendance> AttendanceOf(std::string_view queue) { return Look()->AttendanceOf(queue); }
   // Call this whenever the node's leader may have changed. Never blocks.
   void OnLeadershipChanged();
 
  private:
+  // The caller holds `looking_`.
+  void Recount();
   Roster Count();
   // Returns false if some are left out.
   bool ReadHolders(std::vector<LeaseHolder>* holders);
@@ -51,6 +56,8 @@ class WorkerCensus {
   WorkerRegistry* const registry_;
   const AskPeers ask_;
   const WorkerClock clock_;
+
+  std::atomic<uint64_t> counts_begun_ = 0;
 
   std::mutex looking_;  // held during a count
   std::shared_ptr<const Roster> roster_;

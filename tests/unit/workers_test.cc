@@ -214,6 +214,14 @@ TEST_F(Workers, LooksShareOneCountAndCallsCauseNone) {
   EXPECT_EQ(questions_, 1);
 }
 
+TEST_F(Workers, AFreshLookHasOneThatCalledSinceTheLastCount) {
+  census_.Look();
+  Poll(peer_, kAna);
+  EXPECT_EQ(census_.LookAfresh()->AttendanceOf("q").value().workers, 1);
+  EXPECT_EQ(census_.AttendanceOf("q").value().workers, 1);
+  EXPECT_EQ(questions_, 2);
+}
+
 TEST_F(Workers, TheCountIsUnknownWhileARunningNodeDoesNotAnswerOrThisOneIsBehind) {
   peer_answers_ = false;
   EXPECT_EQ(Of("q"), std::nullopt);

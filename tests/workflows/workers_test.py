@@ -105,6 +105,12 @@ class Workers(unittest.TestCase):
         wait_until("the stream's worker is gone", lambda: "stream" not in self.listed())
         self.assertEqual(cluster.call("queues/mail")["index"], before)
 
+    def test_a_worker_is_listed_as_soon_as_it_has_called(self):
+        cluster = self.begin(Cluster((1,)))
+        for name in ("first", "second", "third"):
+            cluster.call("queues/mail/tasks:dequeue", {"worker_id": name})
+            self.assertIn(name, self.listed())
+
     def test_busy_and_idle_workers_are_back_after_the_leader_is_killed(self):
         cluster = self.begin(Cluster(flags=["--preempt=false"]))
         cluster.add("mail", "first")
