@@ -58,11 +58,15 @@ size_t RowsBeforeGap(Rows rows, rocksdb::DB* db) {
   return before <= middle ? before : middle + RowsBeforeGap(rows.subspan(middle), db);
 }
 
-// Removes the first rows from *rows, as many as belong in one file, and returns them.
+// Removes the first rows from *rows, as many as belong in one file, and returns them. Small groups of one kind stay
+// together: RocksDB would compact their files one by one, and rewrite the same older rows each time.
 Rows TakeFile(Rows* rows, rocksdb::DB* db) {
   Group file = FirstGroup(*rows);
-  while (file.bytes < kOwnFileBytes && file.rows < rows->size()) {
+  const bool shared = file.bytes < kOwnFileBytes;
+  while (shared && file.rows < rows->size()) {
     const Rows rest = rows->subspan(file.rows);
+    const bool other_kind = rest.front().first.front() != (*rows)[file.rows - 1].first.front();
+    if (other_kind && file.bytes >= kOwnFileBytes) break;
     const Group next = FirstGroup(rest);
     if (next.bytes >= kOwnFileBytes || IsLine(rest.front().first) != IsLine(rows->front().first)) break;
     file.rows += next.rows;

@@ -269,6 +269,22 @@ TEST_F(StoreTest, CompactionNeedNotRewriteABacklog) {
   EXPECT_EQ(contents, 6U);
 }
 
+TEST_F(StoreTest, MoreQueuesAndGroupsMakeNoMoreFiles) {
+  std::vector<storage::v1::TaskToAdd> tasks = {Task("plain", std::string(2000, 'x'))};
+  for (int i = 0; i < 10; ++i) {
+    tasks.emplace_back(Task(std::to_string(i), std::string(200, 'x')))
+        .set_group(std::string(50, 'g') + std::to_string(i));
+  }
+  for (const int queues : {500, 2000}) {
+    std::filesystem::remove_all(directory_);
+    log_ = Log();
+    Reopen();
+    for (int i = 0; i < queues; ++i) Apply({log_.Batch(kStartUs, {EnqueueTasks(tasks, std::to_string(i))})});
+    ASSERT_TRUE(store_->Flush().ok());
+    EXPECT_THAT(CloseAndListFiles(), SizeIs(::testing::Le(10))) << queues << " queues";
+  }
+}
+
 TEST_F(StoreTest, ForgottenTasksLeaveTheDisk) {
   constexpr int kTasks = 4000;
   for (int i = 0; i < kTasks; i += 1000) {
