@@ -37,12 +37,13 @@ http::Response Monitoring::Metrics() {
 }
 
 std::string Monitoring::Render() {
-  metrics::Reading reading = node_.Read();
-  reading.version = Version();
   const std::shared_ptr<const api::Roster> roster = census_.Look();
-  for (metrics::QueueReading& queue : reading.queues.shown) {
-    if (const auto attendance = roster->AttendanceOf(queue.queue)) queue.workers = attendance->workers;
-  }
+  metrics::Reading reading = node_.Read([&roster](std::string_view queue) -> std::optional<uint32_t> {
+    const std::optional<api::Attendance> attendance = roster->AttendanceOf(queue);
+    if (!attendance.has_value()) return std::nullopt;
+    return attendance->workers;
+  });
+  reading.version = Version();
   reading.streams_open = server_.open_streams();
   reading.rejections = api::SentErrors().Read();
   const connections::ConnectionsReading read = server_.connections();

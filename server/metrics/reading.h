@@ -4,8 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -15,11 +17,18 @@
 
 namespace fila::metrics {
 
-// Number of queues with their own series. They are the first by name, so that series don't come and go with the load.
-// The server that scrapes a series stores it for weeks.
+// Number of queues that always have their own series. They are the first by name, so that series don't come and go with
+// the load: the server that scrapes a series stores it for weeks. Temporary queues get only the places that are left.
 inline constexpr size_t kQueuesShownMax = 200;
-// Number of queues that are checked for the oldest task, and to count those without their own series.
+// Number of further queues that have series while their tasks wait for a worker, so that an alert can name them.
+inline constexpr size_t kUnattendedShownMax = 100;
+// Number of queues that are checked for that and for the oldest task, and to count those without their own series...
 inline constexpr size_t kQueuesCountedMax = 10'000;
+// ...and of temporary ones beside them.
+inline constexpr size_t kTemporaryCountedMax = 100'000;
+
+// The workers of a queue on all nodes; empty: not known.
+using WorkersOf = std::function<std::optional<uint32_t>(std::string_view queue)>;
 
 enum class Role : uint8_t { kBlank, kFollower, kCandidate, kLeader };
 
@@ -48,9 +57,9 @@ struct QueueReading {
 };
 
 struct QueuesReading {
-  std::vector<QueueReading> shown;           // at most kQueuesShownMax
-  uint64_t hidden = 0;                       // the rest of the first kQueuesCountedMax queues
-  std::optional<absl::Duration> oldest_age;  // the same for the first kQueuesCountedMax queues
+  std::vector<QueueReading> shown;           // as QueueChoice has chosen them
+  uint64_t hidden = 0;                       // the other queues that were counted
+  std::optional<absl::Duration> oldest_age;  // the highest of all these, except temporary ones
 };
 
 struct Reading {

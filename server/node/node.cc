@@ -284,7 +284,12 @@ absl::StatusOr<api::QueueStatsPage> Node::GetQueue(const std::string& queue) {
 }
 
 absl::StatusOr<api::QueueStatsPage> Node::ListQueues(const std::string& from, uint32_t queues_max) {
-  absl::StatusOr<store::QueuePage> page = store_->ListQueues(from, queues_max);
+  return ReadQueuePage(from, queues_max, store::WithDemand::kRead);
+}
+
+absl::StatusOr<api::QueueStatsPage> Node::ReadQueuePage(const std::string& from, uint32_t queues_max,
+                                                        store::WithDemand demand) {
+  absl::StatusOr<store::QueuePage> page = store_->ListQueues(from, queues_max, demand);
   if (!page.ok()) return page.status();
   const int64_t now_us = ClusterTimeUs(page->cluster_time_us);
   return ToStats(*std::move(page), now_us);

@@ -71,8 +71,9 @@ class Node final : public api::Backend, public transport::PeerEvents {
   // once if this node does not lead. DEADLINE_EXCEEDED: no other node was ready to lead in time.
   absl::Status HandOver(absl::Duration limit);
   // The node's current state for metrics. The servers add streams, rejections and the version. Any thread; waits for at
-  // most one round of the loop, and for reads of the local state.
-  metrics::Reading Read();
+  // most one round of the loop, and for reads of the local state. Without `workers_of`, the queues have neither
+  // workers nor their real demand, which makes this cheaper.
+  metrics::Reading Read(const metrics::WorkersOf& workers_of = nullptr);
   const metrics::Instruments& instruments() const { return instruments_; }
   // Why a restore keeps the node from being ready, for people; empty if none does. Any thread; never blocks.
   std::string restore_problem() const;
@@ -166,7 +167,9 @@ class Node final : public api::Backend, public transport::PeerEvents {
   void NoteUpgrade();
   void StartJournal();
   void Count(const queue::TaskCounts& counts);
-  metrics::QueuesReading ReadQueues();
+  absl::StatusOr<api::QueueStatsPage> ReadQueuePage(const std::string& from, uint32_t queues_max,
+                                                    store::WithDemand demand);
+  metrics::QueuesReading ReadQueues(const metrics::WorkersOf& workers_of);
 
   const std::string data_dir_;
   const bool has_peers_;

@@ -4,6 +4,7 @@
 
 #include "common/logged_view.h"
 #include "common/proto_time.h"
+#include "server/metrics/queue_choice.h"
 #include "server/node/clock.h"
 #include "server/node/node.h"
 
@@ -74,7 +75,7 @@ void ReadMembers(const v1::GetClusterStatusResponse& status, metrics::Reading* r
 
 bool Node::alive() const { return MonotonicNow() - loop_.turned_at() < kStallLimit; }
 
-metrics::Reading Node::Read() {
+metrics::Reading Node::Read(const metrics::WorkersOf& workers_of) {
   const replica::View view = loop_.ReplicaView();
   const v1::GetClusterStatusResponse status = loop_.ClusterStatus();
   metrics::Reading reading;
@@ -92,7 +93,7 @@ metrics::Reading Node::Read() {
   reading.section_held = view.in_section;
   ReadMembers(status, &reading);
   reading.tasks = store_->task_count();
-  reading.queues = ReadQueues();
+  reading.queues = ReadQueues(workers_of);
   reading.store_damaged = store_->damage().found();
   reading.store_repairs = store_repairs_;
   if (const absl::StatusOr<uint64_t> free = FreeDiskBytes(data_dir_); free.ok()) reading.disk_free_bytes = *free;
@@ -101,39 +102,34 @@ metrics::Reading Node::Read() {
 }
 
 // A queue that can't be read counts as hidden, and any other failure ends the list. The store logs both.
-metrics::QueuesReading Node::ReadQueues() {
-  metrics::QueuesReading read;
+metrics::QueuesReading Node::ReadQueues(const metrics::WorkersOf& workers_of) {
+  metrics::QueueChoice choice;
   const uint64_t reading = times_.BeginReading();
+  const store::WithDemand demand = workers_of ? store::WithDemand::kRead : store::WithDemand::kLeftOut;
   std::string from;
   do {
-    absl::StatusOr<api::QueueStatsPage> page = ListQueues(from, kQueuesPerReadMax);
+    absl::StatusOr<api::QueueStatsPage> page = ReadQueuePage(from, kQueuesPerReadMax, demand);
     if (!page.ok()) {
-      if (page.status().GetPayload(kUnreadableQueue).has_value()) ++read.hidden;
+      if (page.status().GetPayload(kUnreadableQueue).has_value()) choice.AddUnreadable();
       from = std::string(page.status().GetPayload(kQueueAfterUnreadable).value_or(absl::Cord()));
       continue;
     }
-    for (api::QueueStats& queue : page->queues) {
-      if (queue.longest_wait.has_value()) {
-        read.oldest_age = std::max(read.oldest_age.value_or(absl::ZeroDuration()), *queue.longest_wait);
-      }
-      if (read.shown.size() == metrics::kQueuesShownMax) {
-        ++read.hidden;
-        continue;
-      }
-      read.shown.push_back({.queue = std::move(queue.queue),
-                            .ready = queue.ready,
-                            .leased = queue.leased,
-                            .delayed = queue.delayed,
-                            .dead = queue.dead,
-                            .demand = queue.demand,
-                            .oldest_age = queue.longest_wait,
-                            .temporary = queue.settings.temporary(),
-                            .number = queue.number});
+    for (const api::QueueStats& queue : page->queues) {
+      choice.Add({.queue = queue.queue,
+                  .ready = queue.ready,
+                  .leased = queue.leased,
+                  .delayed = queue.delayed,
+                  .dead = queue.dead,
+                  .demand = queue.demand,
+                  .oldest_age = queue.longest_wait,
+                  .temporary = queue.settings.temporary(),
+                  .workers = workers_of ? workers_of(queue.queue) : std::nullopt,
+                  .number = queue.number});
     }
     from = std::move(page->next);
-  } while (!from.empty() && read.shown.size() + read.hidden < metrics::kQueuesCountedMax);
-  times_.Read(reading, read.shown);
-  return read;
+  } while (!from.empty() && !choice.has_enough());
+  times_.Read(reading, choice.first());
+  return std::move(choice).Finish();
 }
 
 void Node::Count(const queue::TaskCounts& counts) {

@@ -78,7 +78,7 @@ void Node::NoteRestoreState() {
   const queue::RestoreState state = store_->restore_state();
   half_restored_ = state == queue::RestoreState::kIncomplete;
   if (!restoring_ || restorer_ != nullptr || half_restored_) return;
-  const absl::StatusOr<store::QueuePage> page = store_->ListQueues("", 1);
+  const absl::StatusOr<store::QueuePage> page = store_->ListQueues("", 1, store::WithDemand::kLeftOut);
   if (state == queue::RestoreState::kComplete || (page.ok() && !page->queues.empty())) restoring_ = false;
 }
 

@@ -11,5 +11,5 @@ fila_layer(NAME fila_queue
     rules/delivery_rules.cc rules/holdings.cc rules/lane_heads.cc rules/lane_index.cc rules/lease_deadlines.cc
     rules/rotation.cc
     views/delivery_view.cc views/demand.cc views/group_views.cc views/holders.cc views/holds.cc views/lease_views.cc
-    views/ready_times.cc views/task_views.cc views/views.cc
+    views/ready_times.cc views/ready_times_cache.cc views/task_views.cc views/views.cc
   LINK fila_common fila_messages absl::flat_hash_map absl::int128 absl::node_hash_map)

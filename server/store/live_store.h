@@ -53,8 +53,8 @@ class LiveStore final : public Store {
   }
   absl::Status Flush() override { return Use(this)->Flush(); }
   absl::StatusOr<QueuePage> GetQueue(const std::string& queue) override { return Use(this)->GetQueue(queue); }
-  absl::StatusOr<QueuePage> ListQueues(const std::string& from, uint32_t queues_max) override {
-    return Use(this)->ListQueues(from, queues_max);
+  absl::StatusOr<QueuePage> ListQueues(const std::string& from, uint32_t queues_max, WithDemand demand) override {
+    return Use(this)->ListQueues(from, queues_max, demand);
   }
   absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string& queue, const std::string& task_id) override {
     return Use(this)->GetTask(queue, task_id);

@@ -31,7 +31,7 @@ class LostStore final : public Store {
   }
   absl::Status Flush() override { return why_; }
   absl::StatusOr<QueuePage> GetQueue(const std::string&) override { return why_; }
-  absl::StatusOr<QueuePage> ListQueues(const std::string&, uint32_t) override { return why_; }
+  absl::StatusOr<QueuePage> ListQueues(const std::string&, uint32_t, WithDemand) override { return why_; }
   absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string&, const std::string&) override { return why_; }
   absl::StatusOr<storage::v1::TaskPage> ListTasks(const storage::v1::TaskQuery&) override { return why_; }
   absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string&, int) override { return why_; }

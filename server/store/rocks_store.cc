@@ -18,6 +18,7 @@
 #include "server/queue/views/group_views.h"
 #include "server/queue/views/holds.h"
 #include "server/queue/views/lease_views.h"
+#include "server/queue/views/ready_times_cache.h"
 #include "server/queue/views/views.h"
 #include "server/store/digest.h"
 #include "server/store/file_check.h"
@@ -78,7 +79,7 @@ class RocksStore final : public Store {
                      queue::Hints* hints) override;
   absl::Status Flush() override;
   absl::StatusOr<QueuePage> GetQueue(const std::string& queue) override;
-  absl::StatusOr<QueuePage> ListQueues(const std::string& from, uint32_t queues_max) override;
+  absl::StatusOr<QueuePage> ListQueues(const std::string& from, uint32_t queues_max, WithDemand demand) override;
   absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string& queue, const std::string& task_id) override;
   absl::StatusOr<storage::v1::TaskPage> ListTasks(const storage::v1::TaskQuery& query) override;
   absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& from, int schedules_max) override;
@@ -191,6 +192,7 @@ class RocksStore final : public Store {
   std::mutex mutex_;  // guards the members up to changed_
   LayeredTable table_;
   queue::TaskMachine machine_;
+  queue::ReadyTimesCache ready_times_;
   absl::Status failed_;    // the first failure; stays
   absl::Status no_space_;  // not OK: the disk was full at the last write, which is retried
   bool stopping_ = false;
@@ -242,6 +244,7 @@ absl::Status RocksStore::Apply(const std::vector<ToApply>& entries, std::vector<
       if (machine_.DigestWanted()) KeepForDigest(&lock);
     }
     *hints = machine_.TakeHints();
+    ready_times_.ForgetChanged(*hints);
   });
   if (!read.ok()) Fail(read);  // the buffer has a part of an entry
   if (!failed_.ok()) return failed_;
@@ -429,11 +432,12 @@ QueuePage StartPage(const queue::Table& view) {
 }
 
 std::optional<QueueView> ReadQueueView(const queue::Table& view, const queue::Holdings& holdings,
-                                       const std::string& queue) {
-  std::optional<queue::QueueCounts> counts = queue::ReadQueue(view, queue);
+                                       const std::string& queue, WithDemand with_demand,
+                                       queue::ReadyTimesCache* times) {
+  std::optional<queue::QueueCounts> counts = queue::ReadQueue(view, queue, times);
   if (!counts.has_value()) return std::nullopt;
   queue::Demand demand{.leased = counts->leased};
-  if (counts->ready > 0) demand = queue::ReadDemand(view, holdings, queue);
+  if (counts->ready > 0 && with_demand == WithDemand::kRead) demand = queue::ReadDemand(view, holdings, queue);
   return QueueView{.queue = queue, .counts = *std::move(counts), .demand = demand};
 }
 
@@ -458,7 +462,7 @@ absl::StatusOr<QueuePage> RocksStore::GetQueue(const std::string& queue) {
   std::optional<QueueView> view;
   const absl::Status status = View("queue", queue, [&] {
     page = StartPage(table_);
-    view = ReadQueueView(table_, machine_.holdings(), queue);
+    view = ReadQueueView(table_, machine_.holdings(), queue, WithDemand::kRead, nullptr);
     page.oldest = queue::ReadOldestWaiting(table_, machine_.holdings(), queue);
   });
   if (!status.ok()) return status;
@@ -468,7 +472,7 @@ absl::StatusOr<QueuePage> RocksStore::GetQueue(const std::string& queue) {
 }
 
 // A page ends before a queue that can't be read. The page that starts there fails, and says where to go on.
-absl::StatusOr<QueuePage> RocksStore::ListQueues(const std::string& from, uint32_t queues_max) {
+absl::StatusOr<QueuePage> RocksStore::ListQueues(const std::string& from, uint32_t queues_max, WithDemand demand) {
   std::unique_lock<std::mutex> lock = Lock();
   QueuePage page;
   std::vector<std::string> names;
@@ -486,7 +490,8 @@ absl::StatusOr<QueuePage> RocksStore::ListQueues(const std::string& from, uint32
       meter.Reset();
     }
     std::optional<QueueView> view;
-    status = View("queue", names[next], [&] { view = ReadQueueView(meter, machine_.holdings(), names[next]); });
+    status = View("queue", names[next],
+                  [&] { view = ReadQueueView(meter, machine_.holdings(), names[next], demand, &ready_times_); });
     if (!status.ok()) break;
     if (view.has_value()) page.queues.push_back(*std::move(view));
   }

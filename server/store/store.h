@@ -48,6 +48,9 @@ struct QueueView {
   queue::Demand demand = {};
 };
 
+// A queue's demand can take a search of its groups. With kLeftOut, it is only the number of leased tasks.
+enum class WithDemand : uint8_t { kRead, kLeftOut };
+
 // A page of queues, and the log index of their state.
 struct QueuePage {
   std::vector<QueueView> queues;  // sorted by name
@@ -92,7 +95,7 @@ class Store {
   // These read a consistent state, on any thread. Only a list that passes the budget (queue/meter.h) is read in parts,
   // and its later parts can be newer. NOT_FOUND: no such queue.
   virtual absl::StatusOr<QueuePage> GetQueue(const std::string& queue) = 0;
-  virtual absl::StatusOr<QueuePage> ListQueues(const std::string& from, uint32_t queues_max) = 0;
+  virtual absl::StatusOr<QueuePage> ListQueues(const std::string& from, uint32_t queues_max, WithDemand demand) = 0;
   // A page with one task, or with none if the queue has no such task.
   virtual absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string& queue, const std::string& task_id) = 0;
   virtual absl::StatusOr<storage::v1::TaskPage> ListTasks(const storage::v1::TaskQuery& query) = 0;

@@ -3,6 +3,8 @@
 #define FILA_TESTS_SIMULATION_LONE_QUEUE_H_
 
 #include "server/queue/machine/task_machine.h"
+#include "server/queue/views/ready_times_cache.h"
+#include "server/queue/views/views.h"
 #include "tests/simulation/hold_check.h"
 #include "tests/simulation/queue_oracle.h"
 #include "tests/unit/machine_helper.h"
@@ -25,12 +27,26 @@ class LoneQueue {
     hints_.next_due_us = hints.next_due_us;
     oracle_.CheckHints(hints_);
     CheckHolds(table_, entry, PlantedBug::kNone);
+    CheckRememberedTimes(hints);
     return result.results.at(0);
   }
 
   const queue::MapTable& table() const { return table_; }
 
  private:
+  void CheckRememberedTimes(const queue::Hints& hints) {
+    times_.ForgetChanged(hints);
+    queue::VisitQueues(table_, "", [this](std::string_view name, const queue::QueueCounts& read) {
+      const queue::QueueCounts remembered = queue::ReadQueue(table_, name, &times_).value();
+      if (remembered.longest_ready_us != read.longest_ready_us ||
+          remembered.oldest_ready_enqueued_us != read.oldest_ready_enqueued_us) {
+        throw Violation("a list of queues shows their oldest tasks", "the hints did not name a queue that changed");
+      }
+      return true;
+    });
+  }
+
+  queue::ReadyTimesCache times_;
   QueueOracle oracle_;
   queue::Hints hints_;  // what a leader would know
   queue::MapTable table_;

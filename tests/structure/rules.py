@@ -43,7 +43,7 @@ ARROWS = {
 }
 # Single headers that a folder can include as well, such as the interfaces between node, api and transport.
 INTERFACES = {
-    "server/node": {"server/metrics/instruments.h", "server/metrics/reading.h", "server/metrics/task_rates.h", "server/metrics/task_times.h", "server/requests/backend.h", "server/transport/mesh.h", "server/transport/peer_events.h",
+    "server/node": {"server/metrics/instruments.h", "server/metrics/queue_choice.h", "server/metrics/reading.h", "server/metrics/task_rates.h", "server/metrics/task_times.h", "server/requests/backend.h", "server/transport/mesh.h", "server/transport/peer_events.h",
                     "server/transport/state_copy.h"},
     # Some commands find their tasks as a listing does, and the views share the machine's limits.
     "server/queue/machine": {"server/queue/views/views.h"},

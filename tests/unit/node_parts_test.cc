@@ -170,7 +170,9 @@ class ChunkRecorder final : public store::Store {
     return absl::OkStatus();
   }
   absl::StatusOr<store::QueuePage> GetQueue(const std::string&) override { return absl::NotFoundError(""); }
-  absl::StatusOr<store::QueuePage> ListQueues(const std::string&, uint32_t) override { return store::QueuePage(); }
+  absl::StatusOr<store::QueuePage> ListQueues(const std::string&, uint32_t, store::WithDemand) override {
+    return store::QueuePage();
+  }
   absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string&, const std::string&) override {
     return absl::NotFoundError("");
   }

@@ -94,7 +94,8 @@ class FakeStore final : public store::Store {
     return page;
   }
   // There are `queues` queues, named "1", "2" and so on. The last one has the oldest task.
-  absl::StatusOr<store::QueuePage> ListQueues(const std::string& from, uint32_t queues_max) override {
+  absl::StatusOr<store::QueuePage> ListQueues(const std::string& from, uint32_t queues_max,
+                                              store::WithDemand) override {
     store::QueuePage page;
     for (int number = from.empty() ? 1 : std::stoi(from); number <= queues; ++number) {
       if (page.queues.size() == queues_max) {

@@ -112,7 +112,7 @@ TEST_F(StoreTest, ListsThatPassTheBudgetAreWhole) {
   std::vector<storage::v1::TaskToAdd> grouped;
   for (int i = 0; i < 100; ++i) grouped.emplace_back(Task(std::to_string(i))).set_group(std::to_string(i));
   for (int i = 100; i < 200; ++i) Apply({log_.Batch(kStartUs, {EnqueueTasks(grouped, std::to_string(i))})});
-  const QueuePage queues = store_->ListQueues("", 100).value();
+  const QueuePage queues = store_->ListQueues("", 100, WithDemand::kRead).value();
   EXPECT_THAT(queues.queues, SizeIs(100));
   EXPECT_EQ(queues.next, "q");
 }
@@ -201,13 +201,13 @@ TEST_F(StoreTest, QueuesAreReadWithTheIndexTheyReflect) {
   EXPECT_EQ(two->queues[0].counts.ready, 2U);
   EXPECT_EQ(two->queues[0].counts.oldest_ready_enqueued_us, kStartUs);
 
-  absl::StatusOr<QueuePage> page = store_->ListQueues("", 2);
+  absl::StatusOr<QueuePage> page = store_->ListQueues("", 2, WithDemand::kRead);
   ASSERT_TRUE(page.ok());
   ASSERT_THAT(page->queues, SizeIs(2));
   EXPECT_EQ(page->queues[0].queue, "one");
   EXPECT_EQ(page->queues[1].queue, "three");
   EXPECT_EQ(page->next, "two");
-  page = store_->ListQueues(page->next, 2);
+  page = store_->ListQueues(page->next, 2, WithDemand::kRead);
   ASSERT_THAT(page->queues, SizeIs(1));
   EXPECT_EQ(page->next, "");
 }
@@ -283,6 +283,16 @@ TEST_F(StoreTest, MoreQueuesAndGroupsMakeNoMoreFiles) {
     ASSERT_TRUE(store_->Flush().ok());
     EXPECT_THAT(CloseAndListFiles(), SizeIs(::testing::Le(10))) << queues << " queues";
   }
+}
+
+TEST_F(StoreTest, AListOfQueuesFollowsTheOldestTask) {
+  const auto oldest = [this] {
+    return store_->ListQueues("", 1, WithDemand::kLeftOut).value().queues.at(0).counts.longest_ready_us;
+  };
+  Apply({log_.Batch(kStartUs, {Enqueue({"a"})})});
+  EXPECT_EQ(oldest(), kStartUs);
+  Apply({log_.Batch(kStartUs + 1, {Enqueue({"b"}), LeaseUpTo(1)})});
+  EXPECT_EQ(oldest(), kStartUs + 1);
 }
 
 TEST_F(StoreTest, ForgottenTasksLeaveTheDisk) {

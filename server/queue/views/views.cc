@@ -7,6 +7,7 @@
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/lookup.h"
 #include "server/queue/views/ready_times.h"
+#include "server/queue/views/ready_times_cache.h"
 
 namespace fila::queue {
 namespace {
@@ -20,7 +21,7 @@ std::string_view AfterKind(RowKind kind, std::string* key) {
   return *key;
 }
 
-QueueCounts CountsOf(const Table& table, const QueueRow& queue) {
+QueueCounts CountsOf(const Table& table, const QueueRow& queue, const ReadyTimes& times) {
   std::string key;
   std::string bytes;
   storage::v1::StoredQueueSettings stored;
@@ -28,7 +29,6 @@ QueueCounts CountsOf(const Table& table, const QueueRow& queue) {
     const bool parsed = stored.ParseFromString(bytes);
     FILA_INVARIANT(parsed, "a queue's settings can't be decoded");
   }
-  const ReadyTimes times = FindReadyTimes(table, queue);
   return {.number = queue.number,
           .ready = queue.ready,
           .leased = queue.leased,
@@ -50,10 +50,10 @@ AppliedState ReadApplied(const Table& table) {
   return DecodeMeta(bytes).applied;
 }
 
-std::optional<QueueCounts> ReadQueue(const Table& table, std::string_view queue) {
+std::optional<QueueCounts> ReadQueue(const Table& table, std::string_view queue, ReadyTimesCache* cache) {
   const std::optional<QueueRow> row = FindQueue(table, queue);
   if (!row.has_value()) return std::nullopt;
-  return CountsOf(table, *row);
+  return CountsOf(table, *row, cache != nullptr ? cache->Find(table, queue, *row) : FindReadyTimes(table, *row));
 }
 
 void VisitQueues(const Table& table, std::string_view from, const QueueVisitor& visit) {

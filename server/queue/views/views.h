@@ -19,11 +19,13 @@
 
 namespace fila::queue {
 
+class ReadyTimesCache;
+
 // How far the log is applied; all zero if nothing was.
 AppliedState ReadApplied(const Table& table);
 
-// Empty if there is no such queue.
-std::optional<QueueCounts> ReadQueue(const Table& table, std::string_view queue);
+// Empty if there is no such queue. `cache` can be null.
+std::optional<QueueCounts> ReadQueue(const Table& table, std::string_view queue, ReadyTimesCache* cache = nullptr);
 
 // Visits the queues by name, starting at `from`, until the visitor returns false.
 using QueueVisitor = std::function<bool(std::string_view queue, const QueueCounts& counts)>;
