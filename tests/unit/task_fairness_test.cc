@@ -112,6 +112,23 @@ TEST_F(TaskFairness, ASnoozeClearsASuspect) {
   EXPECT_EQ(Drain().size(), 2U);  // a worker gets only one suspect
 }
 
+TEST_F(TaskFairness, ASuspectPassesNoOlderTaskBehindOneThatKeepsComingBack) {
+  Add({Task("f"), Task("older"), Task("suspect"), Task("newer")});
+  EXPECT_EQ(Work(1), "f");
+  const LeaseOutcome leased = Take(3);
+  Run({Nack("f", leased.tasks(0).token()), Nack("older", leased.tasks(1).token())});
+  Pass(31 * kSecondUs);
+  EXPECT_THAT(Ids(Take(9)), ElementsAre("f", "older", "suspect", "newer"));
+}
+
+TEST_F(TaskFairness, ASuspectIsNotStarvedByOlderTasksThatKeepComingBack) {
+  Add({Task("f"), Task("suspect")});
+  EXPECT_EQ(Work(1), "f");
+  Run({Nack("f", Take(2).tasks(0).token())});
+  Pass(31 * kSecondUs);
+  EXPECT_EQ(Work(2), "suspect f");
+}
+
 TEST_F(TaskFairness, RatesAreExactDownToOneAMonth) {
   Add({Of("g", "a"), Of("g", "b"), Task("c"), Task("d")});
   SetGroupRate({.deliveries = 1, .burst = 1, .period_us = 30 * kDayUs});

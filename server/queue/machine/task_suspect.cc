@@ -199,6 +199,12 @@ void TaskMachine::OfferSuspect(CachedQueue* queue, const std::string& worker_id,
   const uint32_t priority = PriorityOf(row);
   std::string bytes;
   const bool has_rate = TakesTurns(row) && row.lane != 0 && gates_.HasRate(*queue, ReadLane(row.lane, &bytes).group);
+  // It comes before tasks that keep coming back, however old, but passes no older task of its lane that has a place.
+  const auto is_ahead = [&](const Candidate& candidate) {
+    const TaskRow other = DecodeTask(candidate.task_bytes);
+    return other.lane == row.lane && other.position == 0 && other.sequence < row.sequence;
+  };
+  const auto ahead = std::find_if(found->rbegin(), found->rend(), is_ahead).base() - found->begin();
   const auto place = std::ranges::find_if(*found, [&](const Candidate& candidate) {
     const TaskRow other = DecodeTask(candidate.task_bytes);
     const uint32_t of_other = PriorityOf(other);
@@ -206,7 +212,7 @@ void TaskMachine::OfferSuspect(CachedQueue* queue, const std::string& worker_id,
     // In a group with a rate, AreOthersNext has decided already.
     const bool shares_rate = other.lane == row.lane && has_rate;
     if (TakesTurns(row)) return !queue->row.others_next || &candidate != found->data() || shares_rate;
-    return other.position != 0 || other.sequence > row.sequence;
+    return other.position != 0 ? &candidate - found->data() >= ahead : other.sequence > row.sequence;
   });
   if (!NeedsWholeWorker(*queue, row)) {
     found->insert(place, std::move(suspect));
