@@ -167,23 +167,22 @@ absl::Status OpenJournal(const StorageOptions& options, const States& states, St
 }
 
 // The damaged store stays on disk until a copy replaces it.
-absl::Status GoOnWithoutStore(const States& states, Storage* storage) {
+absl::Status GoOnWithoutStore(const States& states, const store::StoreOptions& options, Storage* storage) {
   replica::AssumeStateBeforeLog(&storage->recovered);
   storage->store = std::make_unique<store::LiveStore>(
-      store::StoreOptions{.directory = states.path},
-      std::make_unique<store::LostStore>(WhyLost(storage->recovered.log, states), storage->recovered.applied));
+      options, std::make_unique<store::LostStore>(WhyLost(storage->recovered.log, states), storage->recovered.applied));
   return absl::OkStatus();
 }
 
-absl::Status OpenStore(const States& states, Storage* storage) {
+absl::Status OpenStore(const States& states, NodeId id, Storage* storage) {
   const std::string& path = states.path;
+  const store::StoreOptions options{.directory = path, .node_id = ToInt(id)};
   const queue::AppliedState* state = StateOf(storage->recovered.log, states);
-  if (state == nullptr) return GoOnWithoutStore(states, storage);
+  if (state == nullptr) return GoOnWithoutStore(states, options, storage);
   const bool copied = state != &states.own;
   const absl::Status settled = copied ? store::PromoteCopy(path) : store::RemoveCopy(path);
   if (!settled.ok()) return settled;
-  absl::StatusOr<std::unique_ptr<store::LiveStore>> store =
-      store::LiveStore::Open({.directory = path, .read_only = false});
+  absl::StatusOr<std::unique_ptr<store::LiveStore>> store = store::LiveStore::Open(options);
   if (!store.ok()) return store.status();
   // The journal will forget what a new store has.
   if (absl::Status synced = store::SyncCopy(path); !synced.ok()) return synced;
@@ -237,7 +236,7 @@ absl::StatusOr<Storage> OpenStorage(const StorageOptions& options) {
   const absl::StatusOr<States> states = PeekStates(storage.directory->store_path());
   if (!states.ok()) return states.status();
   if (absl::Status status = OpenJournal(options, *states, &storage); !status.ok()) return status;
-  if (absl::Status status = OpenStore(*states, &storage); !status.ok()) return status;
+  if (absl::Status status = OpenStore(*states, options.id, &storage); !status.ok()) return status;
   if (absl::Status status = ReadConfigs(storage.recovered.applied, &storage); !status.ok()) return status;
   return storage;
 }

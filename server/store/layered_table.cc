@@ -9,6 +9,7 @@
 #include "server/queue/rows/hash.h"
 #include "server/queue/rows/rows.h"
 #include "server/queue/rows/table_rules.h"
+#include "server/store/file_kinds.h"
 #include "server/store/rocks_slice.h"
 #include "server/store/rocks_status.h"
 
@@ -56,22 +57,35 @@ struct Backward {
 template <typename Way>
 class LayeredTable::OlderRows {
  public:
-  // `passed_max`: fail if RocksDB has to pass more deleted rows in one step; 0: never. The keys outlive this.
+  // `passed_max`: fail if RocksDB has to pass more deleted rows in one step. 0, only going forward: never. The keys
+  // outlive this.
   OlderRows(const LayeredTable& table, std::string_view from, std::string_view to, uint64_t passed_max)
       : table_(table),
-        from_(ToSlice(from)),
-        to_(ToSlice(to)),
+        idle_(passed_max == 0 ? &table.idle_[from.front()] : nullptr),
+        disk_(idle_ != nullptr ? std::move(*idle_) : nullptr),
         frozen_(Way::Of(RowsBetween(OrEmpty(table.frozen_.get()).ordered(), from, to))),
         deletions_{Way::Of(RowsBetween(table.active_->deleted(), from, to)),
                    Way::Of(RowsBetween(OrEmpty(table.frozen_.get()).deleted(), from, to))} {
-    rocksdb::ReadOptions options;
-    options.iterate_lower_bound = &from_;
-    options.iterate_upper_bound = &to_;
-    options.total_order_seek = true;
-    options.max_skippable_internal_keys = passed_max;
-    stored_.reset(table.db_->NewIterator(options));
-    Move([this] { Way::Start(stored_.get(), from_); });
+    if (disk_ == nullptr) disk_ = std::make_unique<DiskRows>();
+    disk_->from = ToSlice(from);
+    disk_->to = ToSlice(to);
+    if (disk_->rows == nullptr) {
+      rocksdb::ReadOptions options = ReadingOnly(from.front());
+      if (idle_ == nullptr)
+        options.iterate_lower_bound = &disk_->from;  // RocksDB would not notice a change of this one
+      options.iterate_upper_bound = &disk_->to;
+      options.max_skippable_internal_keys = passed_max;
+      options.background_purge_on_iterator_cleanup = true;
+      disk_->rows.reset(table.db_->NewIterator(options));
+    }
+    stored_ = disk_->rows.get();
+    Move([this] { Way::Start(stored_, disk_->from); });
   }
+  ~OlderRows() {
+    if (idle_ != nullptr && status().ok()) *idle_ = std::move(disk_);
+  }
+  OlderRows(const OlderRows&) = delete;
+  OlderRows& operator=(const OlderRows&) = delete;
 
   // False at the end, and after a failure.
   bool Valid() const { return stored_->Valid() || (in_frozen_ && status().ok()); }
@@ -82,7 +96,7 @@ class LayeredTable::OlderRows {
 
   void Next() {
     Move([this] {
-      if (!in_frozen_ || (stored_->Valid() && ToView(stored_->key()) == frozen_key())) Way::Step(stored_.get());
+      if (!in_frozen_ || (stored_->Valid() && ToView(stored_->key()) == frozen_key())) Way::Step(stored_);
       if (in_frozen_) ++frozen_.first;
     });
   }
@@ -112,11 +126,11 @@ class LayeredTable::OlderRows {
 
   const LayeredTable& table_;
   const rocksdb::PerfContext& counts_ = *rocksdb::get_perf_context();
-  const rocksdb::Slice from_;
-  const rocksdb::Slice to_;
+  std::unique_ptr<DiskRows>* const idle_;  // where the iterator is kept afterwards; null: it is not
+  std::unique_ptr<DiskRows> disk_;
   typename Way::Rows frozen_;                    // those that are left
   std::array<typename Way::Rows, 2> deletions_;  // of both buffers; the same
-  std::unique_ptr<rocksdb::Iterator> stored_;
+  rocksdb::Iterator* stored_ = nullptr;          // that of disk_
   bool in_frozen_ = false;
   bool deleted_ = false;
 };
@@ -225,6 +239,9 @@ void LayeredTable::Freeze() {
   active_ = std::move(next);
 }
 
-std::shared_ptr<const RowBuffer> LayeredTable::Thaw() { return std::exchange(frozen_, nullptr); }
+std::shared_ptr<const RowBuffer> LayeredTable::Thaw() {
+  Rest();  // they don't see the new files
+  return std::exchange(frozen_, nullptr);
+}
 
 }  // namespace fila::store

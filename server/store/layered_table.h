@@ -4,6 +4,7 @@
 #define FILA_SERVER_STORE_LAYERED_TABLE_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -36,10 +37,18 @@ class LayeredTable final : public queue::Table {
   void Freeze();
   // Call this when the frozen rows are on disk. The last owner of the result frees them, which takes a moment.
   std::shared_ptr<const RowBuffer> Thaw();
+  // Scans keep their iterators for the next ones, and so the files that compaction has replaced. This lets them go.
+  void Rest() const { idle_.clear(); }
 
  private:
   template <typename Way>
   class OlderRows;
+  // Reads the disk's rows of one kind, between bounds that can change before each seek.
+  struct DiskRows {
+    rocksdb::Slice from;
+    rocksdb::Slice to;
+    std::unique_ptr<rocksdb::Iterator> rows;
+  };
 
   // Visits the rows of the older layers that are not deleted, and notes the gaps between them.
   void ScanOlder(std::string_view from, std::string_view to, const Visitor& visit) const;
@@ -50,6 +59,7 @@ class LayeredTable final : public queue::Table {
   std::unique_ptr<RowBuffer> active_;
   std::shared_ptr<const RowBuffer> frozen_;
   mutable rocksdb::PinnableSlice pinned_;
+  mutable std::map<char, std::unique_ptr<DiskRows>> idle_;  // by kind; null while it is in use
   mutable Gaps gaps_;
   mutable uint64_t passed_ = 0;
 };

@@ -1,6 +1,7 @@
 #include "server/store/rocks_options.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdarg>
 #include <cstdio>
 #include <memory>
@@ -14,6 +15,7 @@
 #include "rocksdb/slice_transform.h"
 #include "rocksdb/table.h"
 #include "server/queue/rows/rows.h"
+#include "server/store/file_kinds.h"
 #include "server/store/table_guard.h"
 
 // From RocksDB 8 on, cache.h only declares the class.
@@ -27,15 +29,26 @@ namespace {
 // The part of the cache that filters leave to other blocks.
 constexpr uint64_t kOtherBlocksBytes = uint64_t{8} << 20;
 
-// Only lookups of tasks often miss, so only their keys go into filters. RocksDB supports this with prefix filters; here
-// the prefix is the whole key.
-class TaskKeys final : public rocksdb::SliceTransform {
+// Lookups of these rows often miss, or have many overlapping files to search.
+constexpr std::array kFilteredKinds = {queue::RowKind::kTask,     queue::RowKind::kLane,  queue::RowKind::kLaneName,
+                                       queue::RowKind::kTurn,     queue::RowKind::kGroup, queue::RowKind::kReplaceable,
+                                       queue::RowKind::kDelivered};
+
+// Only their keys go into filters. RocksDB supports this with prefix filters; here the prefix is the whole key.
+class FilteredKeys final : public rocksdb::SliceTransform {
  public:
-  const char* Name() const override { return "fila.TaskKeys"; }
+  // RocksDB uses only the filters that were made under the same name. So with other kinds, the name must change, or the
+  // filters of older files would hide their rows. The name has the kinds for that reason.
+  const char* Name() const override { return name_.c_str(); }
   bool InDomain(const rocksdb::Slice& key) const override {
-    return !key.empty() && key[0] == static_cast<char>(queue::RowKind::kTask);
+    return !key.empty() &&
+           std::ranges::find(kFilteredKinds, static_cast<queue::RowKind>(key[0])) != kFilteredKinds.end();
   }
   rocksdb::Slice Transform(const rocksdb::Slice& key) const override { return key; }
+
+ private:
+  const std::string name_ =
+      "fila.Keys." + std::string(reinterpret_cast<const char*>(kFilteredKinds.data()), kFilteredKinds.size());
 };
 
 rocksdb::BlockBasedTableOptions MakeTableOptions() {
@@ -82,7 +95,8 @@ rocksdb::Options MakeRocksOptions() {
   options.create_if_missing = true;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(MakeTableOptions()));
   options.write_buffer_size = size_t{1} << 20;
-  options.prefix_extractor = std::make_shared<TaskKeys>();
+  options.prefix_extractor = std::make_shared<FilteredKeys>();
+  options.table_properties_collector_factories.push_back(NoteKindsOfFiles());
   options.avoid_flush_during_shutdown = true;
   options.max_background_jobs = 2;
   options.bytes_per_sync = uint64_t{1} << 20;
@@ -105,11 +119,13 @@ rocksdb::Options MakeRocksOptions() {
 
 // Random ids use all filters equally. Once these don't fit, most enqueues read a whole filter from its file.
 void FitCache(rocksdb::DB* db) {
-  const std::string first(1, static_cast<char>(queue::RowKind::kTask));
-  const std::string end(1, static_cast<char>(first.front() + 1));
-  const rocksdb::Range tasks(first, end);
-  rocksdb::TablePropertiesCollection files;
-  if (!db->GetPropertiesOfTablesInRange(db->DefaultColumnFamily(), &tasks, 1, &files).ok()) return;
+  rocksdb::TablePropertiesCollection files;  // has each file once
+  for (const queue::RowKind kind : kFilteredKinds) {
+    const std::string first(1, static_cast<char>(kind));
+    const std::string end(1, static_cast<char>(first.front() + 1));
+    const rocksdb::Range rows(first, end);
+    if (!db->GetPropertiesOfTablesInRange(db->DefaultColumnFamily(), &rows, 1, &files).ok()) return;
+  }
   uint64_t filter_bytes = 0;
   for (const auto& [name, file] : files) filter_bytes += file->filter_size;
   const uint64_t wanted = filter_bytes * 3 / 2 + kOtherBlocksBytes;  // the shards of the cache fill unevenly

@@ -16,7 +16,7 @@ inline constexpr size_t kBlockCacheBytesMax = size_t{256} << 20;
 
 rocksdb::Options MakeRocksOptions();
 
-// Makes the cache large enough for the filters of all task ids, and no larger. Call this when files were added.
+// Makes the cache large enough for all filters, and no larger. Call this when files were added.
 void FitCache(rocksdb::DB* db);
 
 }  // namespace fila::store

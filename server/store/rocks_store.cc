@@ -40,8 +40,6 @@
 namespace fila::store {
 namespace {
 
-// A buffer of this size is written to disk. At twice this size, applying waits until the previous buffer is written.
-constexpr size_t kBufferBytesMax = size_t{32} << 20;
 // Every read must check all files of level 0. At this many, the next buffer waits for compaction.
 constexpr uint64_t kLevel0FilesMax = 20;
 constexpr auto kCompactionPoll = std::chrono::milliseconds(10);
@@ -60,6 +58,7 @@ class RocksStore final : public Store {
  public:
   RocksStore(std::unique_ptr<rocksdb::DB> db, const StoreOptions& options, std::shared_ptr<RocksErrors> errors)
       : options_(options), errors_(std::move(errors)), db_(std::move(db)), table_(db_.get()), machine_(&table_) {
+    table_.Rest();
     Publish();
     if (!options_.read_only) spiller_ = std::thread([this] { SpillLoop(); });
   }
@@ -246,6 +245,7 @@ absl::Status RocksStore::Apply(const std::vector<ToApply>& entries, std::vector<
     *hints = machine_.TakeHints();
     ready_times_.ForgetChanged(*hints);
   });
+  table_.Rest();
   if (!read.ok()) Fail(read);  // the buffer has a part of an entry
   if (!failed_.ok()) return failed_;
   Publish();
@@ -260,7 +260,7 @@ void RocksStore::ReportLag() {
 }
 
 void RocksStore::SpillIfFull() {
-  if (table_.active().bytes() <= kBufferBytesMax || spilled_ != frozen_) return;
+  if (table_.active().bytes() <= SpillBytesOf(options_.node_id) || spilled_ != frozen_) return;
   table_.Freeze();
   ++frozen_;
   changed_.notify_all();
@@ -449,6 +449,7 @@ absl::Status RocksStore::View(const char* name, const std::string& queue, const 
   if (!failed_.ok()) return failed_;
   absl::Status status;
   const absl::Status ran = GuardView([&] { status = alarm_.Note(TryReading(view)); });
+  table_.Rest();
   status.Update(ran);
   if (status.ok()) return status;
   LogFailedView(name, queue, status);

@@ -2,6 +2,9 @@
 #ifndef FILA_SERVER_STORE_SPILL_H_
 #define FILA_SERVER_STORE_SPILL_H_
 
+#include <array>
+#include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -10,6 +13,14 @@
 #include "server/store/row_buffer.h"
 
 namespace fila::store {
+
+// A buffer of about this size is written to disk. At twice this size, applying waits until the previous one is written.
+inline constexpr size_t kBufferBytesMax = size_t{32} << 20;
+// All nodes apply the same entries. If their buffers were full at the same moment, a majority would be slow together.
+constexpr size_t SpillBytesOf(uint32_t node_id) {
+  constexpr std::array<size_t, 5> kPercents = {100, 97, 109, 88, 103};
+  return kBufferBytesMax * kPercents[node_id % kPercents.size()] / 100;
+}
 
 // Writes the rows to files and adds these to the database, all or nothing. Synced on return. One thread.
 //

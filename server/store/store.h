@@ -28,6 +28,7 @@ namespace fila::store {
 struct StoreOptions {
   std::string directory;   // created if it does not exist
   bool read_only = false;  // sees only flushed data; needs no lock, so another process can have it open
+  uint32_t node_id = 0;    // makes the nodes of a cluster write their buffers at different times
 };
 
 // An entry to apply, and whether a call waits for its results.

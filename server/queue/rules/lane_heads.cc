@@ -7,7 +7,11 @@ namespace {
 
 // How many rows of a lane are kept before anybody asks for them.
 constexpr uint64_t kHeadRows = 8;
-constexpr size_t kHeadsBytesMax = size_t{8} << 20;
+// Beyond this, no more rows are kept than a dequeue needs. Forgetting older ones would not help: lanes take turns, so
+// those are needed first.
+constexpr size_t kHeadsBytesMax = size_t{16} << 20;
+// But their lanes may be held up for good. So all is forgotten after this many reads that found no room.
+constexpr uint64_t kCrampedReadsMax = 1'000'000;
 constexpr size_t kHeadOverheadBytes = 128;
 
 }  // namespace
@@ -15,11 +19,11 @@ constexpr size_t kHeadOverheadBytes = 128;
 void LaneHeads::Add(uint32_t lane, Row row, uint64_t others) {
   ledger_->Put(SequenceKey(RowKind::kReturned, lane, row.sequence, &key_), row.value);
   Trim();
-  if (others == 0) return Append(row, &HeadOf(lane));
+  if (others == 0 && !is_full()) return Append(row, &HeadOf(lane));
   const auto head = heads_.find(lane);
   if (head == heads_.end()) return;
   if (row.sequence < head->second.last) return Forget(head);
-  if (head->second.count == others && others < kHeadRows) Append(row, &head->second);
+  if (head->second.count == others && others < kHeadRows && !is_full()) Append(row, &head->second);
 }
 
 void LaneHeads::Remove(uint32_t lane, uint64_t sequence) {
@@ -39,7 +43,8 @@ std::optional<LaneHeads::Row> LaneHeads::Next(Cursor* cursor, size_t expected) {
   const auto unread = [&] { return std::string_view(head.rows).substr(head.begin + cursor->offset); };
   if (unread().empty() && head.count < cursor->ready) {
     // A scan that asks for more than there is would go on over deleted rows.
-    uint64_t left = std::min(std::max<uint64_t>(expected, kHeadRows), cursor->ready - head.count);
+    uint64_t left = std::min(std::max<uint64_t>(expected, is_full() ? 1 : kHeadRows), cursor->ready - head.count);
+    if (is_full()) ++cramped_reads_;
     SequenceKey(RowKind::kReturned, cursor->lane, head.count == 0 ? cursor->ready_from : head.last + 1, &key_);
     SequenceKey(RowKind::kReturned, cursor->lane, kNoSequence, &end_key_);
     ledger_->uncounted().Scan(key_, end_key_, [&](std::string_view key, std::string_view value) {
@@ -55,10 +60,13 @@ std::optional<LaneHeads::Row> LaneHeads::Next(Cursor* cursor, size_t expected) {
 }
 
 void LaneHeads::Trim() {
-  if (bytes_ <= kHeadsBytesMax) return;
+  if (bytes_ <= kHeadsBytesMax + kHeadsBytesMax / 4 && cramped_reads_ < kCrampedReadsMax) return;
   heads_.clear();
   bytes_ = 0;
+  cramped_reads_ = 0;
 }
+
+bool LaneHeads::is_full() const { return bytes_ >= kHeadsBytesMax; }
 
 LaneHeads::Head& LaneHeads::HeadOf(uint32_t lane) {
   const auto [head, is_new] = heads_.try_emplace(lane);

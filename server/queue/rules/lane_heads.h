@@ -38,7 +38,7 @@ class LaneHeads {
   void Remove(uint32_t lane, uint64_t sequence);
   // The next row, valid until the next call. `expected`: how many rows the caller is likely to read from here on.
   std::optional<Row> Next(Cursor* cursor, size_t expected);
-  // Forgets all rows if they take too much memory.
+  // Forgets all rows if they take too much memory, or have long kept others out.
   void Trim();
 
  private:
@@ -51,6 +51,7 @@ class LaneHeads {
   };
   using Heads = absl::flat_hash_map<uint32_t, Head>;
 
+  bool is_full() const;
   Head& HeadOf(uint32_t lane);
   void Append(Row row, Head* head);
   void Forget(Heads::iterator head);
@@ -58,6 +59,7 @@ class LaneHeads {
   Ledger* ledger_;
   Heads heads_;  // never iterate over it: its order differs between nodes
   size_t bytes_ = 0;
+  uint64_t cramped_reads_ = 0;
   std::string key_;
   std::string end_key_;
 };

@@ -5,9 +5,11 @@
 namespace fila::queue {
 namespace {
 
-// Beyond these, all is forgotten.
+// Beyond this, all is forgotten.
 constexpr size_t kIndexedQueuesMax = 20'000;
-constexpr size_t kLaneNamesBytesMax = size_t{4} << 20;
+// Beyond this, no further names are kept, so that the others still help. They are forgotten after so many were refused.
+constexpr size_t kLaneNamesBytesMax = size_t{16} << 20;
+constexpr uint64_t kRefusedNamesMax = 2'000'000;
 constexpr size_t kLaneNameOverheadBytes = 80;
 
 }  // namespace
@@ -31,15 +33,21 @@ void LaneIndex::Add(const LaneRow& lane, uint32_t number) {
 
 void LaneIndex::Remove(const LaneRow& lane) {
   ledger_->Delete(LaneNameKey(lane.lanes, lane.priority, lane.group, &key_));
-  Remember(0);
+  if (numbers_.erase(key_) != 0) numbers_bytes_ -= key_.size() + kLaneNameOverheadBytes;
 }
 
 void LaneIndex::Remember(uint32_t number) {
-  if (numbers_bytes_ > kLaneNamesBytesMax) {
+  const size_t bytes = key_.size() + kLaneNameOverheadBytes;
+  if (const auto known = numbers_.find(key_); known != numbers_.end()) {
+    known->second = number;
+  } else if (numbers_bytes_ < kLaneNamesBytesMax) {
+    numbers_.emplace(key_, number);
+    numbers_bytes_ += bytes;
+  } else if (++refused_names_ == kRefusedNamesMax) {
     numbers_.clear();
     numbers_bytes_ = 0;
+    refused_names_ = 0;
   }
-  if (numbers_.insert_or_assign(key_, number).second) numbers_bytes_ += key_.size() + kLaneNameOverheadBytes;
 }
 
 std::vector<uint32_t> LaneIndex::Siblings(const LaneRow& lane) {
@@ -84,27 +92,39 @@ void LaneIndex::AddTurn(const LaneRow& lane, Turn turn) {
   value_.clear();
   RowWriter(&value_).BigEndian32(turn.lane);
   ledger_->Put(TurnKey(lane.lanes, lane.priority, turn.turn, &key_), value_);
-  uint64_t& first_turn = Of(lane.lanes).first_turn[lane.priority];
-  first_turn = std::min(first_turn, turn.turn);
+  OfQueue& queue = Of(lane.lanes);
+  if (turn.turn > queue.first_turn[lane.priority]) return;
+  queue.first_turn[lane.priority] = turn.turn;
+  queue.has_first.set(lane.priority);
 }
 
 void LaneIndex::RemoveTurn(const LaneRow& lane, uint64_t turn) {
   ledger_->Delete(TurnKey(lane.lanes, lane.priority, turn, &key_));
+  OfQueue& queue = Of(lane.lanes);
+  if (turn == queue.first_turn[lane.priority]) queue.has_first.reset(lane.priority);
 }
 
 std::vector<Turn> LaneIndex::Next(uint32_t lanes, uint32_t priority, uint64_t from, size_t turns_max) {
-  uint64_t& first_turn = Of(lanes).first_turn[priority];
+  OfQueue& queue = Of(lanes);
+  uint64_t& first_turn = queue.first_turn[priority];
   if (first_turn == kParked) return {};
   TurnKey(lanes, priority, std::max(from, first_turn), &key_);
   TurnKey(lanes, priority, kParked, &end_key_);
   std::vector<Turn> turns = ReadTurns(turns_max);
-  if (from <= first_turn) first_turn = turns.empty() ? kParked : turns.front().turn;
+  if (from > first_turn) return turns;
+  first_turn = turns.empty() ? kParked : turns.front().turn;
+  queue.has_first.set(priority, !turns.empty());
   return turns;
 }
 
+uint64_t LaneIndex::FirstTurn(uint32_t lanes, uint32_t priority) {
+  if (const OfQueue& queue = Of(lanes); queue.has_first[priority]) return queue.first_turn[priority];
+  const std::vector<Turn> first = Next(lanes, priority, 0, 1);
+  return first.empty() ? kParked : first.front().turn;
+}
+
 uint64_t LaneIndex::TurnAfterParking(const LaneRow& lane, uint64_t plain_turn) {
-  const std::vector<Turn> first = Next(lane.lanes, lane.priority, 0, 1);
-  const uint64_t front = first.empty() ? plain_turn : std::min(plain_turn, first.front().turn);
+  const uint64_t front = std::min(plain_turn, FirstTurn(lane.lanes, lane.priority));
   if (front == kParked) return 0;
   const uint64_t turn = lane.turn - kParked;
   // Further ahead, it would make the next search pass all turns that were taken meanwhile.

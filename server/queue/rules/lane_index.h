@@ -59,9 +59,12 @@ class LaneIndex {
     std::optional<Priorities> priorities;  // all that have a lane, and perhaps more
     // By priority: there is no turn below this. Saves a search over the turns that were taken.
     std::array<uint64_t, kPriorityMax + 1> first_turn{};
+    Priorities has_first;  // a lane is known to have that turn
   };
 
   OfQueue& Of(uint32_t lanes);
+  // kParked if there is none.
+  uint64_t FirstTurn(uint32_t lanes, uint32_t priority);
   Priorities PrioritiesOf(uint32_t lanes);
   std::vector<uint32_t> FindAll(uint32_t lanes, Priorities priorities, std::string_view group);
   // `key_` is the lane's name.
@@ -74,6 +77,7 @@ class LaneIndex {
   absl::flat_hash_map<uint32_t, OfQueue> queues_;
   absl::flat_hash_map<std::string, uint32_t> numbers_;  // by the key of the name
   size_t numbers_bytes_ = 0;
+  uint64_t refused_names_ = 0;
   std::string key_;
   std::string end_key_;
   std::string value_;
