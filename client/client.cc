@@ -115,9 +115,9 @@ absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> Client::EnqueueBatch(v1::E
 }
 
 void Client::EnqueueBatchAsync(v1::EnqueueBatchRequest request, BatchCallback done) {
-  std::set<std::string_view> keys;
+  std::set<std::pair<std::string_view, std::string_view>> keys;  // with their queues
   for (v1::NewTask& task : *request.mutable_tasks()) {
-    if (!task.replace_key().empty() && !keys.insert(task.replace_key()).second) request.set_atomic(true);
+    if (!task.replace_key().empty() && !keys.emplace(task.queue(), task.replace_key()).second) request.set_atomic(true);
     if (task.task_id().empty()) task.set_task_id(MakeUuid());
   }
   core_->batches.Send(std::move(request), std::move(done));

@@ -36,30 +36,43 @@ void EnqueueBacklog::List(Lane& lane) {
   ready_.push_back(&lane);
 }
 
-const v1::EnqueueStreamRequest* EnqueueBacklog::Compose(size_t tasks_max) {
-  Lane& lane = *ready_.front();
-  ready_.pop_front();
-  lane.listed = false;
-  ++lane.messages;
+bool EnqueueBacklog::next_is_idle() const { return ready_.front()->sent == 0; }
+
+const v1::EnqueueStreamRequest* EnqueueBacklog::Compose(size_t tasks_max, Queues queues) {
   if (spare_.empty()) spare_.push_back(std::make_unique<Message>());
   Message& message = *in_flight_.emplace_back(std::move(spare_.back()));
   spare_.pop_back();
-  message.lane = &lane;
   message.request.set_sequence(next_sequence_++);
-  message.request.set_queue(lane.queue);
   message.request.set_per_task(true);
   size_t bytes = 0;
-  while (lane.CanSend() && message.tasks.size() < tasks_max) {
+  for (bool more = true; more && !ready_.empty();) {
+    Lane& lane = *ready_.front();
+    const size_t before = message.tasks.size();
+    more = Fill(lane, tasks_max, &bytes, message) && queues == Queues::kSeveral;
+    if (message.tasks.size() == before) break;  // it keeps its turn
+    ready_.pop_front();
+    lane.listed = false;
+    List(lane);
+  }
+  const bool several = message.tasks.front().lane != message.tasks.back().lane;
+  message.request.set_queue(several ? "-" : message.tasks.front().lane->queue);
+  for (size_t i = 0; several && i < message.tasks.size(); ++i) {
+    message.request.mutable_tasks(static_cast<int>(i))->set_queue(message.tasks[i].lane->queue);
+  }
+  return &message.request;
+}
+
+bool EnqueueBacklog::Fill(Lane& lane, size_t tasks_max, size_t* bytes, Message& message) {
+  for (; lane.CanSend(); lane.waiting.pop_front()) {
     Waiting& next = lane.waiting.front();
-    bytes += next.call.bytes;
-    if (bytes > kMessageBytesMax && !message.tasks.empty()) break;
+    *bytes += next.call.bytes + lane.queue.size();
+    if (message.tasks.size() == tasks_max || (*bytes > kMessageBytesMax && !message.tasks.empty())) return false;
     if (!next.task.replace_key().empty()) lane.keys.insert(next.task.replace_key());
     *message.request.add_tasks() = std::move(next.task);
-    message.tasks.push_back({.call = std::move(next.call)});
-    lane.waiting.pop_front();
+    message.tasks.push_back({.call = std::move(next.call), .lane = &lane});
+    ++lane.sent;
   }
-  List(lane);
-  return &message.request;
+  return true;
 }
 
 EnqueueBacklog::Sent* EnqueueBacklog::Find(const v1::EnqueueStreamResult& result) {
@@ -70,8 +83,8 @@ EnqueueBacklog::Sent* EnqueueBacklog::Find(const v1::EnqueueStreamResult& result
   return sent.finished || sent.again ? nullptr : &sent;
 }
 
-const std::string* EnqueueBacklog::Hold(const v1::EnqueueStreamResult& result) {
-  Lane& lane = *in_flight_[result.sequence() - in_flight_.front()->request.sequence()]->lane;
+const std::string* EnqueueBacklog::Hold(const Sent& sent) {
+  Lane& lane = *sent.lane;
   if (std::exchange(lane.held, true)) return nullptr;
   std::erase(ready_, &lane);
   lane.listed = false;
@@ -137,20 +150,19 @@ void EnqueueBacklog::ReturnAll() {
 }
 
 void EnqueueBacklog::Return(Message& message) {
-  Lane& lane = *message.lane;
-  if (!lane.keys.empty()) {
-    for (const v1::NewTask& task : message.request.tasks()) lane.keys.erase(task.replace_key());
-  }
   for (size_t i = message.tasks.size(); i-- > 0;) {
     Sent& sent = message.tasks[i];
-    if (sent.finished) continue;
+    Lane& lane = *sent.lane;
     v1::NewTask& task = *message.request.mutable_tasks(static_cast<int>(i));
-    lane.waiting.push_front({.task = std::move(task), .call = std::move(sent.call)});
+    if (!lane.keys.empty()) lane.keys.erase(task.replace_key());
+    task.clear_queue();
+    if (!sent.finished) lane.waiting.push_front({.task = std::move(task), .call = std::move(sent.call)});
+    --lane.sent;
+    if (i > 0 && message.tasks[i - 1].lane == &lane) continue;
+    List(lane);
+    const bool idle = lane.sent == 0 && lane.waiting.empty() && !lane.held;
+    if (idle && lanes_.size() > kIdleLanesMax) lanes_.erase(lanes_.find(lane.queue));
   }
-  --lane.messages;
-  List(lane);
-  const bool idle = lane.messages == 0 && lane.waiting.empty() && !lane.held;
-  if (idle && lanes_.size() > kIdleLanesMax) lanes_.erase(lanes_.find(lane.queue));
 }
 
 SteadyTime EnqueueBacklog::EndOverdue(SteadyTime now, const absl::Status& unconfirmed, const absl::Status& not_taken) {

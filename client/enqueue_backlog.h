@@ -36,9 +36,11 @@ class EnqueueBacklog {
     bool maybe_done = false;  // a node may have the task
     absl::Status refusal;     // the last one, if a node refused the task for the moment
   };
+  struct Lane;
   // The call for a task that is in a message.
   struct Sent {
     Call call;
+    Lane* lane = nullptr;
     bool finished = false;
     bool again = false;  // send it again: it returns to its lane when the message is confirmed
   };
@@ -53,13 +55,14 @@ class EnqueueBacklog {
   bool has_waiting() const { return !ready_.empty(); }
   size_t in_flight() const { return in_flight_.size(); }  // messages
   // Whether the lane that is next has no message in flight. There must be a waiting task.
-  bool next_is_idle() const { return ready_.front()->messages == 0; }
+  bool next_is_idle() const;
 
   void Add(std::string_view queue, v1::NewTask task, Call call);
 
-  // Makes a message from the first tasks of the next lane. There must be a waiting task. The request is valid until the
-  // message is confirmed or returned.
-  const v1::EnqueueStreamRequest* Compose(size_t tasks_max);
+  // Makes a message from the first tasks of the next lane, and with kSeveral of those after it. There must be a waiting
+  // task. The request is valid until the message is confirmed or returned.
+  enum class Queues { kOne, kSeveral };
+  const v1::EnqueueStreamRequest* Compose(size_t tasks_max, Queues queues);
 
   // Finds the call that a result belongs to. Null if it already has one.
   Sent* Find(const v1::EnqueueStreamResult& result);
@@ -67,9 +70,8 @@ class EnqueueBacklog {
   std::vector<Sent*> Unfinished();
   void Finish(Sent& sent, absl::StatusOr<Enqueued> result);
 
-  // Keeps the tasks of the queue that the result is for back until Release. Returns its name, or null if they are kept
-  // back already.
-  const std::string* Hold(const v1::EnqueueStreamResult& result);
+  // Keeps the tasks of this one's queue back until Release. Returns its name, or null if they are kept back already.
+  const std::string* Hold(const Sent& sent);
   void Release(const std::string& queue);
 
   // Records that a node has confirmed all messages up to `through_sequence`: it has their tasks, except those that it
@@ -92,22 +94,13 @@ class EnqueueBacklog {
     v1::NewTask task;
     Call call;
   };
-  struct Lane {
-    std::string queue;
-    std::deque<Waiting> waiting;
-    size_t messages = 0;         // in flight, with tasks of this lane
-    bool listed = false;         // in ready_
-    bool held = false;           // its tasks have to wait
-    std::set<std::string> keys;  // the replace keys of its tasks in flight
-
-    bool CanSend() const { return !held && !waiting.empty() && !keys.contains(waiting.front().task.replace_key()); }
-  };
   struct Message {
     v1::EnqueueStreamRequest request;
     std::vector<Sent> tasks;
-    Lane* lane = nullptr;
   };
 
+  // Moves the lane's first tasks into the message. Returns false if that is full.
+  static bool Fill(Lane& lane, size_t tasks_max, size_t* bytes, Message& message);
   Lane& FindLane(std::string_view queue);
   void List(Lane& lane);
   void Return(Message& message);
@@ -123,6 +116,17 @@ class EnqueueBacklog {
   std::deque<std::unique_ptr<Message>> in_flight_;
   std::vector<std::unique_ptr<Message>> spare_;
   std::vector<Completion> completions_;
+};
+
+struct EnqueueBacklog::Lane {
+  std::string queue;
+  std::deque<Waiting> waiting;
+  size_t sent = 0;             // its tasks in messages
+  bool listed = false;         // in ready_
+  bool held = false;           // its tasks have to wait
+  std::set<std::string> keys;  // the replace keys of its tasks in flight
+
+  bool CanSend() const { return !held && !waiting.empty() && !keys.contains(waiting.front().task.replace_key()); }
 };
 
 }  // namespace fila::client

@@ -14,7 +14,7 @@ namespace {
 using std::chrono::steady_clock;
 
 constexpr size_t kMessageTasksMax = 1000;  // the most that a node accepts (queue.proto)
-// With many queues, more messages than usual are in flight. A node reads up to 1,024 before it answers.
+// With many queues and older nodes, more messages than usual are in flight. A node reads up to 1,024 before it answers.
 constexpr size_t kMessagesMax = 1000;
 // By default, a few messages are sent at once. Over a long link, these are all on their way most of the time, so more
 // follow at intervals. That stops with a large backlog, which would only wait in the node instead.
@@ -47,6 +47,7 @@ EnqueuePipeline::~EnqueuePipeline() = default;
 
 absl::Status EnqueuePipeline::Submit(std::string_view queue, v1::NewTask task, EnqueueCallback done,
                                      WhenFull when_full) {
+  if (!task.queue().empty()) return absl::InvalidArgumentError("task.queue: is only for EnqueueBatch");
   if (task.task_id().empty()) task.set_task_id(MakeUuid());
   const size_t bytes = BytesOf(task);
   if (bytes > kTaskBytesMax) {
@@ -91,7 +92,8 @@ void EnqueuePipeline::Pump(Lock& lock) {
   const SteadyTime now = steady_clock::now();
   if (const SteadyTime next = NextMessageAt(); now < next) return PumpAt(next);
   sent_at_ = now;
-  const v1::EnqueueStreamRequest* request = backlog_.Compose(cautious_ ? 1 : kMessageTasksMax);
+  const auto queues = stream_->takes_several_queues ? EnqueueBacklog::Queues::kSeveral : EnqueueBacklog::Queues::kOne;
+  const v1::EnqueueStreamRequest* request = backlog_.Compose(cautious_ ? 1 : kMessageTasksMax, queues);
   const std::shared_ptr<EnqueueStreamCall> stream = stream_;
   stream->writing = true;
   stream->Hold();
@@ -100,14 +102,14 @@ void EnqueuePipeline::Pump(Lock& lock) {
   lock.lock();
 }
 
-// Waiting makes the next message larger. That is no use to a queue that has none in flight: its tasks would only wait
-// for those of others.
+// Waiting makes the next message larger. If a message can have only one queue, that is no use to a queue that has none
+// in flight: its tasks would only wait for those of others.
 SteadyTime EnqueuePipeline::NextMessageAt() const {
   const auto below = [this](size_t most) {
     return backlog_.in_flight() < most ? SteadyTime::min() : SteadyTime::max();
   };
   if (cautious_) return below(1);
-  if (backlog_.next_is_idle()) return below(kMessagesMax);
+  if (!stream_->takes_several_queues && backlog_.next_is_idle()) return below(kMessagesMax);
   if (core_.options.messages_in_flight_max != 0) return below(core_.options.messages_in_flight_max);
   const bool paced = backlog_.in_flight() < kPacedMessagesMax && backlog_.bytes() < kPacedBacklogBytesMax;
   return std::min(below(kPromptMessages), paced ? sent_at_ + kPace : SteadyTime::max());
@@ -197,6 +199,7 @@ void EnqueuePipeline::OnResponse(EnqueueStreamCall* stream, v1::EnqueueStreamRes
   Lock lock(mutex_);
   if (stream != stream_.get() || stopping_) return;
   const uint64_t lamport = core_.clock.Tick();
+  stream->takes_several_queues = response.takes_several_queues();
   for (v1::EnqueueStreamResult& result : *response.mutable_results()) ReadResult(result, lamport);
   backlog_.Confirm(response.confirmed_sequence(), lamport);
   DropConfirmed();
@@ -217,7 +220,7 @@ void EnqueuePipeline::ReadResult(v1::EnqueueStreamResult& result, uint64_t lampo
         DrainStream();
       }
     }
-    const std::string* const full = failure.retry && failure.queue_full ? backlog_.Hold(result) : nullptr;
+    const std::string* const full = failure.retry && failure.queue_full ? backlog_.Hold(*sent) : nullptr;
     if (full != nullptr) ReleaseLater(*full, failure.retry_after);
     return FailTask(*sent, failure);
   }

@@ -1,7 +1,7 @@
 // Sends enqueues in batches on a stream to the leader, and gets a result for every task.
 //
-// While Options::messages_in_flight_max messages are unconfirmed, new tasks for the same queues wait and share the next
-// message. If the stream breaks, unconfirmed tasks are sent again on the next stream, in order and with the same ids.
+// While Options::messages_in_flight_max messages are unconfirmed, new tasks wait and share the next message. If the
+// stream breaks, unconfirmed tasks are sent again on the next stream, in order and with the same ids.
 #ifndef FILA_CLIENT_ENQUEUE_PIPELINE_H_
 #define FILA_CLIENT_ENQUEUE_PIPELINE_H_
 

@@ -60,12 +60,16 @@ inline constexpr Feature kIntroductions = {4, "Introductions of nodes", "0.4.0",
 // Version 0.3.0 would ignore these. Until then, rates that it accepts are rounded as it does.
 inline constexpr Feature kExactRates = {4, "Rates below 0.001 per second", "0.4.0", 7, Unheard::kBlocks};
 inline constexpr Feature kExistingTasks = {4, "Changes that reach existing tasks", "0.4.0", 7, Unheard::kBlocks};
+// Version 0.3.0 can't read the command.
+inline constexpr Feature kSeveralQueues = {4, "Batches for several queues", "0.4.0", 7, Unheard::kBlocks};
 
 // Every feature above.
-inline constexpr std::array kFeatures = {
-    kPrioritiesAndGroups, kCronLetters,     kTimeLimits,    kSets,          kGroupLimits, kSkippedTicks,  kBroadcasts,
-    kWorkerLists,         kTemporaryQueues, kTraces,        kSnoozes,       kGroupRates,  kGroupSettings, kReplaceKeys,
-    kNestedSets,          kRedrivenMembers, kMemberChanges, kIntroductions, kExactRates,  kExistingTasks};
+inline constexpr std::array kFeatures = {kPrioritiesAndGroups, kCronLetters,   kTimeLimits, kSets,
+                                         kGroupLimits,         kSkippedTicks,  kBroadcasts, kWorkerLists,
+                                         kTemporaryQueues,     kTraces,        kSnoozes,    kGroupRates,
+                                         kGroupSettings,       kReplaceKeys,   kNestedSets, kRedrivenMembers,
+                                         kMemberChanges,       kIntroductions, kExactRates, kExistingTasks,
+                                         kSeveralQueues};
 
 // The level of this build: that of the newest feature above.
 inline constexpr uint32_t kFeatureLevel = 4;

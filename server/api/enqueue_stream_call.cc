@@ -6,6 +6,7 @@
 
 #include "absl/time/clock.h"
 #include "grpcpp/impl/codegen/proto_utils.h"
+#include "server/requests/bounds.h"
 #include "server/requests/replies.h"
 
 namespace fila::api {
@@ -85,11 +86,13 @@ void EnqueueStreamCall::Take(absl::Duration remaining, const Refusal& overloaded
   if (!last_sequence_ && in_.per_task()) task_ids_ = TaskIds::kKeep;
   if (const Refusal refusal = CheckSequence()) return Refuse(*refusal);
   EnqueuePlan plan;
+  Backend* node = nullptr;
+  const bool several = in_.queue() == kOwnQueues;
+  if (several) plan.check_own_queue = [this, &node](std::string_view queue) { return Admit(queue, &node); };
   const Refusal invalid = PlanEnqueueMessage(in_, gate_.settings(), absl::Now(), task_ids_, &plan);
   // The tasks of an invalid message fail, and the stream goes on, unless they are too many for one response.
   if (invalid && in_.tasks_size() > kTasksPerRequestMax) return Refuse(*invalid);
-  Backend* node = nullptr;
-  const Refusal denied = invalid ? invalid : Admit(&node);
+  const Refusal denied = invalid || several ? invalid : Admit(in_.queue(), &node);
   Submit(node, std::move(plan), denied ? denied : overloaded, remaining, std::move(turn));
   Advance();
 }
@@ -103,9 +106,9 @@ Refusal EnqueueStreamCall::CheckSequence() {
   return std::nullopt;
 }
 
-Refusal EnqueueStreamCall::Admit(Backend** node) {
+Refusal EnqueueStreamCall::Admit(std::string_view queue, Backend** node) {
   std::lock_guard lock(mutex_);
-  return gate_.Admit(in_.queue(), node);
+  return gate_.Admit(queue, node);
 }
 
 void EnqueueStreamCall::Refuse(const Error& error) {
@@ -126,39 +129,88 @@ void EnqueueStreamCall::Submit(Backend* node, EnqueuePlan plan, const Refusal& d
             .bytes = plan.command.size() + refused * kRefusedTaskBytes +
                      static_cast<size_t>(in_.tasks_size()) * kTaskAnswerBytes};
   const bool small = slot.tasks <= kTasksKept && slot.bytes <= kBytesKept && refused == 0;
+  EnqueueBundle::Message message{.queue = in_.queue(), .command = std::move(plan.command), .tasks = slot.tasks};
   if (!small) in_ = v1::EnqueueStreamRequest();
-  std::string command = std::move(plan.command);
   if (task_ids_ == TaskIds::kKeep || !plan.refused.empty()) {
     slot.detail = std::make_unique<Detail>();
     slot.detail->plan = std::move(plan);
   }
-  const bool submit = !denied && !command.empty() && remaining > absl::ZeroDuration();
+  const bool submit = !denied && !message.command.empty() && remaining > absl::ZeroDuration();
   if (!submit) {
     if (denied)
       AddFailures(*denied, &slot);  // keep the stream: other messages can be for other queues
-    else if (command.empty())
-      Answer(&slot, {});
+    else if (message.command.empty())
+      Answer(&slot, {}, 0);
     else
       AddFailures(DeadlineTooShort(), &slot);
     slot.answered = true;
   }
   if (submit) slot.turn = std::move(turn);
-  uint64_t number = 0;
   {
     std::lock_guard lock(mutex_);
     if (finished_) return;  // the client has heard that this message was not taken
-    number = first_slot_ + slots_.size();
+    message.number = first_slot_ + slots_.size();
     slot_bytes_ += slot.bytes;
     slots_.push_back(std::move(slot));
-    reading_ = submit;  // another thread must not read the next message before this one is submitted
+    reading_ = submit;  // another thread must not read the next message before this one is in line
   }
   if (!submit) return;
-  refs_.fetch_add(1, std::memory_order_relaxed);
-  node->SubmitCommand(
-      CommandClass::kNewWork, std::move(command), remaining, observed_,
-      [this, number](CallOutcome&& outcome) { gate_.replier().Push(this, number, std::move(outcome)); });
+  Bundle(node, std::move(message), remaining);
   std::lock_guard lock(mutex_);
   reading_ = false;
+}
+
+void EnqueueStreamCall::Bundle(Backend* node, EnqueueBundle::Message message, absl::Duration remaining) {
+  std::unique_lock submitting(submitting_);
+  const EnqueueBundle::Time now = std::chrono::steady_clock::now();
+  std::unique_lock lock(mutex_);
+  if (!bundle_.Fits(message)) {
+    lock.unlock();
+    SubmitBundle();
+    lock.lock();
+  }
+  if (bundle_.empty()) bundle_deadline_ = now + absl::ToChronoNanoseconds(remaining);
+  bundle_node_ = node;
+  bundle_.Add(std::move(message), now);
+  lock.unlock();
+  SubmitOrWait(std::move(submitting));
+}
+
+// The timer may be that of an earlier bundle.
+void EnqueueStreamCall::OnBundleDue() {
+  {
+    std::unique_lock submitting(submitting_);
+    timer_set_ = false;
+    SubmitOrWait(std::move(submitting));
+  }
+  Unref();
+}
+
+void EnqueueStreamCall::SubmitOrWait(std::unique_lock<std::mutex> submitting) {
+  std::unique_lock lock(mutex_);
+  const bool waits = bundle_.Waits(std::chrono::steady_clock::now());
+  const EnqueueBundle::Time due = bundle_.due();
+  lock.unlock();
+  if (!waits) return SubmitBundle();
+  if (std::exchange(timer_set_, true)) return;
+  submitting.unlock();
+  refs_.fetch_add(1, std::memory_order_relaxed);
+  gate_.replier().PostAt(due, [this] { OnBundleDue(); });
+}
+
+void EnqueueStreamCall::SubmitBundle() {
+  const EnqueueBundle::Time now = std::chrono::steady_clock::now();
+  EnqueueBundle::Taken taken;
+  {
+    const std::lock_guard lock(mutex_);
+    if (bundle_.empty()) return;
+    taken = bundle_.Take();
+    slots_[taken.first - first_slot_].messages = taken.messages;
+  }
+  refs_.fetch_add(1, std::memory_order_relaxed);
+  bundle_node_->SubmitCommand(
+      CommandClass::kNewWork, std::move(taken.command), absl::FromChrono(bundle_deadline_ - now), observed_,
+      [this, first = taken.first](CallOutcome&& outcome) { gate_.replier().Push(this, first, std::move(outcome)); });
 }
 
 absl::Duration EnqueueStreamCall::Remaining() const {
@@ -170,10 +222,15 @@ absl::Duration EnqueueStreamCall::Remaining() const {
 OutcomeSink::After EnqueueStreamCall::OnOutcome(uint64_t number, CallOutcome&& outcome) {
   {
     std::lock_guard lock(mutex_);
-    Slot& slot = slots_[number - first_slot_];
-    Answer(&slot, outcome);
-    slot.answered = true;
-    slot.turn = nullptr;
+    const size_t first = number - first_slot_;
+    uint32_t position = 0;
+    for (size_t i = first; i < first + slots_[first].messages; ++i) {
+      Slot& slot = slots_[i];
+      Answer(&slot, outcome, position);
+      position += slot.tasks - (slot.detail == nullptr ? 0 : static_cast<uint32_t>(slot.detail->plan.refused.size()));
+      slot.answered = true;
+      slot.turn = nullptr;
+    }
   }
   if (outcome.end == CallEnd::kDone) gate_.retries().OnFinished(absl::Now());
   if (std::exchange(flush_asked_, true)) {
@@ -189,16 +246,16 @@ void EnqueueStreamCall::OnFlush() {
   Unref();
 }
 
-void EnqueueStreamCall::Answer(Slot* slot, const CallOutcome& outcome) const {
+void EnqueueStreamCall::Answer(Slot* slot, const CallOutcome& outcome, uint32_t first) const {
   if (outcome.end != CallEnd::kDone) return AddFailures(gate_.EnqueueError(outcome.end), slot);
   const bool submitted = slot->detail == nullptr || slot->detail->plan.refused.size() < slot->tasks;
   if (submitted && !outcome.result.has_enqueue()) return AddFailures(Unreadable(), slot);
   if (slot->detail == nullptr && outcome.result.enqueue().exceptions().empty()) return;
   if (slot->detail == nullptr) slot->detail = std::make_unique<Detail>();
-  AddResults(slot, outcome.result.enqueue());
+  AddResults(slot, outcome.result.enqueue(), first);
 }
 
-void EnqueueStreamCall::AddResults(Slot* slot, const storage::v1::EnqueueOutcome& outcome) const {
+void EnqueueStreamCall::AddResults(Slot* slot, const storage::v1::EnqueueOutcome& outcome, uint32_t first) const {
   const EnqueuePlan& plan = slot->detail->plan;
   EnqueueAnswers answers(outcome);
   size_t next_refused = 0;
@@ -209,7 +266,7 @@ void EnqueueStreamCall::AddResults(Slot* slot, const storage::v1::EnqueueOutcome
       *result.mutable_error() = ToRpcStatus(plan.refused[next_refused++].error);
     } else {
       const uint32_t number = in_command++;
-      if (std::optional<Error> error = answers.Next(number, result.mutable_receipt())) {
+      if (std::optional<Error> error = answers.Next(first + number, result.mutable_receipt())) {
         *result.mutable_error() = ToRpcStatus(*error);
       } else if (task_ids_ == TaskIds::kKeep) {
         result.mutable_receipt()->set_task_id(plan.task_ids[number]);
@@ -273,16 +330,21 @@ void EnqueueStreamCall::Advance() {
 bool EnqueueStreamCall::TakeAnswered() {
   if (slots_.empty() || !slots_.front().answered) return false;
   out_.Clear();
+  takes_several_ = takes_several_ || !Require(kSeveralQueues, gate_.settings());
+  out_.set_takes_several_queues(takes_several_);
+  uint64_t tasks = 0;
   while (!slots_.empty() && slots_.front().answered && out_.results_size() < kStreamResultsPerResponse) {
     Slot& slot = slots_.front();
     out_.set_confirmed_sequence(slot.sequence);
     if (slot.detail != nullptr) {
       for (v1::EnqueueStreamResult& result : slot.detail->results) *out_.add_results() = std::move(result);
     }
+    tasks += slot.tasks;
     slot_bytes_ -= slot.bytes;
     slots_.pop_front();
     ++first_slot_;
   }
+  bundle_.OnConfirmed(tasks, std::chrono::steady_clock::now());
   return true;
 }
 

@@ -1,5 +1,5 @@
-// An EnqueueStream call. It passes each message to the node without waiting for earlier ones, and answers several
-// messages with one response where it can.
+// An EnqueueStream call. It passes messages to the node without waiting for the answers to earlier ones. Where it can,
+// it makes one command of several messages (enqueue_bundle.h), and answers several with one response.
 #ifndef FILA_SERVER_API_ENQUEUE_STREAM_CALL_H_
 #define FILA_SERVER_API_ENQUEUE_STREAM_CALL_H_
 
@@ -10,10 +10,12 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "fila/v1/queue.pb.h"
+#include "server/api/enqueue_bundle.h"
 #include "server/api/stream_gate.h"
 #include "server/requests/enqueue_plan.h"
 
@@ -22,9 +24,10 @@ namespace fila::api {
 // At most kStreamMessagesMax messages, or kStreamBytesMax bytes, can wait for their answers to be written. Beyond that,
 // it stops reading. So a client that doesn't read its answers is not read from either.
 //
-// Threads: gRPC calls OnReadDone, OnWriteDone and OnCancel. The replier calls OnOutcome and OnFlush. A large message is
-// taken on the thread for large enqueues. Any thread can call Drain. Each changes the state under the mutex, then calls
-// Advance for the next steps. The object lives until gRPC has finished with it and all outcomes have arrived.
+// Threads: gRPC calls OnReadDone, OnWriteDone and OnCancel. The replier calls OnOutcome, OnFlush and OnBundleDue. A
+// large message is taken on the thread for large enqueues. Any thread can call Drain. Each changes the state under the
+// mutex, then calls Advance for the next steps. The object lives until gRPC has finished with it and all outcomes have
+// arrived.
 class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1::EnqueueStreamResponse>,
                                 public OutcomeSink,
                                 public Drainable {
@@ -42,6 +45,7 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
     uint64_t sequence = 0;
     uint32_t tasks = 0;
     size_t bytes = 0;
+    uint32_t messages = 0;  // in the command that begins with this one
     bool answered = false;
     std::unique_ptr<Detail> detail = nullptr;
     connections::Share turn = nullptr;  // until it is answered
@@ -54,17 +58,23 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   // Reads the first message, or one after a large one, when LargeEnqueues allows it.
   void ReadInTurn();
   Refusal CheckSequence();
-  // Checks the caller's permission to enqueue to the message's queue, and sets `*node` if it has that.
-  Refusal Admit(Backend** node);
+  // Checks the caller's permission to enqueue to the queue, and sets `*node` if it has that.
+  Refusal Admit(std::string_view queue, Backend** node);
   // Parses the message, checks it, and submits it.
   void Take(absl::Duration remaining, const Refusal& overloaded, connections::Share turn);
   // `node` can be null if the message is denied.
   void Submit(Backend* node, EnqueuePlan plan, const Refusal& denied, absl::Duration remaining,
               connections::Share turn);
+  void Bundle(Backend* node, EnqueueBundle::Message message, absl::Duration remaining);
+  void OnBundleDue();
+  void SubmitOrWait(std::unique_lock<std::mutex> submitting);
+  // The caller holds submitting_, and not mutex_.
+  void SubmitBundle();
   absl::Duration Remaining() const;
   void Refuse(const Error& error);
-  void Answer(Slot* slot, const CallOutcome& outcome) const;
-  void AddResults(Slot* slot, const storage::v1::EnqueueOutcome& outcome) const;
+  // `first`: the position of the message's first task in its command.
+  void Answer(Slot* slot, const CallOutcome& outcome, uint32_t first) const;
+  void AddResults(Slot* slot, const storage::v1::EnqueueOutcome& outcome, uint32_t first) const;
   void AddFailures(const Error& error, Slot* slot) const;
   static void AddResult(Slot* slot, uint32_t position, v1::EnqueueResult result);
 
@@ -87,7 +97,7 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   grpc::CallbackServerContext* const context_ = gate_.context();
   const std::string peer_ = PeerOf(*context_);
   const uint64_t observed_ = gate_.lamport();  // the caller's Lamport time
-  std::atomic<uint64_t> refs_{1};  // one for gRPC, one per expected outcome, one each for an expected flush or turn
+  std::atomic<uint64_t> refs_{1};  // one for gRPC, one per expected outcome, one each for a flush, turn or timer
 
   // Used by one read at a time, until the next StartRead.
   std::optional<LargeEnqueues::Upload> upload_;  // empty: the read did not ask
@@ -102,8 +112,15 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
 
   // Used by one write at a time, until the next StartWrite.
   v1::EnqueueStreamResponse out_;
+  bool takes_several_ = false;  // all nodes are known to have kSeveralQueues
 
-  std::mutex mutex_;         // guards everything below
+  std::mutex submitting_;  // keeps the commands in order, and guards the next three; taken before mutex_
+  Backend* bundle_node_ = nullptr;
+  EnqueueBundle::Time bundle_deadline_;
+  bool timer_set_ = false;
+
+  std::mutex mutex_;  // guards everything below
+  EnqueueBundle bundle_;
   std::deque<Slot> slots_;   // in the order in which the messages arrived
   uint64_t first_slot_ = 0;  // the number of slots_.front()
   size_t slot_bytes_ = 0;

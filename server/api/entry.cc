@@ -86,6 +86,17 @@ EntryService::BytesHandler EntryService::RefusalOfLarge(const Door& door) {
   };
 }
 
+QueueCheck EntryService::CheckOfOwnQueues(Arrival* arrival) {
+  return [arrival, logged = false](std::string_view queue) mutable {
+    Refusal denied = arrival->permit.Check(queue);
+    if (denied && !std::exchange(logged, true)) {
+      arrival->permit.address = CallerAddress(*arrival->context);
+      arrival->permit.LogDenied(queue);
+    }
+    return denied;
+  };
+}
+
 Refusal EntryService::Arrive(const Door& door, Context* context, Arrival* arrival) {
   arrival->env = door.env;
   arrival->context = context;

@@ -146,6 +146,8 @@ class EntryService final : public MethodTable {
   static BytesHandler RefusalOfLarge(const Door& door);
   // Reads the call's metadata. Refuses unknown callers, and calls whose deadline is too near.
   static Refusal Arrive(const Door& door, Context* context, Arrival* arrival);
+  // For a batch whose tasks name their queues. It logs the first one that is denied.
+  static QueueCheck CheckOfOwnQueues(Arrival* arrival);
 
   template <typename Request, typename Plan, typename Response, typename Start>
   void AddThrough(const char* method, const Door& door, Planner<Request, Plan> planner, Start start) {
@@ -168,6 +170,12 @@ class EntryService final : public MethodTable {
   static Refusal Enter(const Door& door, Context* context, const Request& request, Planner<Request, Plan> planner,
                        Plan* plan, Arrival* arrival) {
     if (Refusal refusal = Arrive(door, context, arrival)) return refusal;
+    if constexpr (std::is_same_v<Request, v1::EnqueueBatchRequest>) {
+      if (request.queue() == kOwnQueues) {
+        plan->check_own_queue = CheckOfOwnQueues(arrival);
+        return planner(request, door.env->settings, plan);
+      }
+    }
     if (Refusal refusal = planner != nullptr ? planner(request, door.env->settings, plan) : std::nullopt)
       return refusal;
     const std::optional<std::string_view> queue = QueueOf(request, *plan);

@@ -35,6 +35,24 @@ void Replier::Post(std::function<void()> work) {
   Add({.sink = nullptr, .slot = 0, .outcome = {}, .work = std::move(work)});
 }
 
+void Replier::PostAt(std::chrono::steady_clock::time_point when, std::function<void()> work) {
+  std::unique_lock lock(mutex_);
+  if (ended_) {
+    lock.unlock();
+    return work();
+  }
+  const auto added = later_.emplace(when, std::move(work));
+  const bool is_next = added == later_.begin();
+  lock.unlock();
+  if (is_next) changed_.notify_one();
+}
+
+void Replier::QueueDue() {
+  while (!later_.empty() && (stopping_ || later_.begin()->first <= std::chrono::steady_clock::now())) {
+    items_.push_back({.outcome = {}, .work = std::move(later_.extract(later_.begin()).mapped())});
+  }
+}
+
 void Replier::Add(Item item) {
   const auto now = std::chrono::steady_clock::now();
   {
@@ -81,9 +99,13 @@ void Replier::Run() {
   for (;;) {
     {
       std::unique_lock lock(mutex_);
-      while ((items_.empty() && !stopping_) || handling_here_) {
+      for (QueueDue(); (items_.empty() && !stopping_) || handling_here_; QueueDue()) {
         idle_ = true;
-        changed_.wait(lock);
+        if (later_.empty()) {
+          changed_.wait(lock);
+        } else {
+          changed_.wait_until(lock, later_.begin()->first);
+        }
       }
       idle_ = false;
       if (items_.empty()) {

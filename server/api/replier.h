@@ -7,6 +7,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <thread>
 #include <vector>
@@ -45,6 +46,8 @@ class Replier {
   void Push(OutcomeSink* sink, uint64_t slot, CallOutcome&& outcome);
   // Runs `work` after everything that was queued before.
   void Post(std::function<void()> work);
+  // Runs `work` at that time, or when the replier stops.
+  void PostAt(std::chrono::steady_clock::time_point when, std::function<void()> work);
   // Handles everything in the queue, then ends the thread.
   void Stop();
 
@@ -60,11 +63,14 @@ class Replier {
   // True if the answer takes only a few microseconds.
   static bool IsQuick(const Item& item);
   void Run();
+  // Moves the work whose time has come to the items. The caller holds the mutex.
+  void QueueDue();
   static void Handle(std::vector<Item>& items);
 
   std::mutex mutex_;
   std::condition_variable changed_;
   std::vector<Item> items_;
+  std::multimap<std::chrono::steady_clock::time_point, std::function<void()>> later_;
   bool idle_ = false;
   bool handling_here_ = false;  // the thread that brought an outcome is handling it
   std::chrono::steady_clock::time_point last_added_;

@@ -4,8 +4,8 @@ fila_layer(NAME fila_queue
     machine/task_attempt.cc machine/task_budget.cc machine/task_cancel.cc machine/task_due.cc machine/task_enqueue.cc
     machine/task_expiry.cc machine/task_group.cc
     machine/task_lane.cc machine/task_lease.cc machine/task_limit.cc machine/task_machine.cc machine/task_queue.cc
-    machine/task_restore.cc machine/task_schedule.cc machine/task_set.cc machine/task_suspect.cc machine/task_sweep.cc
-    machine/task_temporary.cc machine/task_text.cc machine/task_turn.cc machine/task_update.cc
+    machine/task_restore.cc machine/task_schedule.cc machine/task_set.cc machine/task_several.cc machine/task_suspect.cc
+    machine/task_sweep.cc machine/task_temporary.cc machine/task_text.cc machine/task_turn.cc machine/task_update.cc
     rows/enqueue_parser.cc rows/group_row.cc rows/ledger.cc rows/lookup.cc rows/queue_cache.cc rows/row_bytes.cc
     rows/row_keys.cc rows/rows.cc rows/shifted_row.cc rows/table_rules.cc rows/token_bucket.cc
     rules/delivery_rules.cc rules/holdings.cc rules/lane_heads.cc rules/lane_index.cc rules/lease_deadlines.cc

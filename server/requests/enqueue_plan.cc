@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -18,6 +19,7 @@ namespace {
 // A task's position in its request. Used to name its fields in errors.
 struct TaskPlace {
   int position = -1;  // -1: the request has one task
+  bool names_queue = false;
 
   std::string Field(const char* name) const {
     return position < 0 ? absl::StrCat("task.", name) : absl::StrCat("tasks[", position, "].", name);
@@ -127,6 +129,9 @@ Refusal CopyReplaceKey(const v1::NewTask& task, TaskPlace place, const ApiSettin
 
 Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& settings, absl::Time now,
                  storage::v1::TaskToAdd* out) {
+  if (!task.queue().empty() && !place.names_queue) {
+    return BadField(place.Field("queue"), "TASK_QUEUE_NOT_ALLOWED", "is only for a batch whose own queue is \"-\"");
+  }
   if (!task.task_id().empty() && !IsTaskId(task.task_id())) return BadTaskId(place.Field("task_id"));
   if (task.payload().size() > settings.max_payload_bytes) {
     return BadField(place.Field("payload"), "PAYLOAD_TOO_LARGE",
@@ -164,8 +169,9 @@ Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& se
 class CommandScratch {
  public:
   storage::v1::Command* Clean() {
-    if (storage::v1::Command* used = command_.get();
-        used != nullptr && used->enqueue().tasks_size() <= kTasksKept && bytes_ <= kBytesKept) {
+    if (storage::v1::Command* used = command_.get(); used != nullptr && !used->has_enqueue_several() &&
+                                                     used->enqueue().tasks_size() <= kTasksKept &&
+                                                     bytes_ <= kBytesKept) {
       used->mutable_enqueue()->Clear();
     } else {
       command_ = std::make_unique<storage::v1::Command>();
@@ -194,6 +200,84 @@ Refusal CheckTaskCount(int count) {
   return std::nullopt;
 }
 
+// Collects the valid tasks of a request for one queue.
+class OneQueue {
+ public:
+  OneQueue(const std::string& queue, const ApiSettings& settings, const EnqueuePlan& plan, storage::v1::Command* made)
+      : command_(made->mutable_enqueue()) {
+    FillCommand(queue, settings, command_);
+    command_->set_atomic(plan.atomicity == Atomicity::kAllOrNothing);
+  }
+
+  Refusal Add(const v1::NewTask& task, int position, const ApiSettings& settings, absl::Time now) {
+    Refusal refusal = CopyTask(task, {.position = position}, settings, now, command_->add_tasks());
+    if (refusal) command_->mutable_tasks()->RemoveLast();
+    return refusal;
+  }
+  const std::string& last_id() const { return command_->tasks().rbegin()->task_id(); }
+
+ private:
+  storage::v1::EnqueueCommand* const command_;
+};
+
+// The same for tasks that name their own queues. Neighbours with the same queue share a part of the command.
+class OwnQueues {
+ public:
+  OwnQueues(const EnqueuePlan& plan, storage::v1::Command* made)
+      : check_(plan.check_own_queue), command_(made->mutable_enqueue_several()) {
+    command_->set_atomic(plan.atomicity == Atomicity::kAllOrNothing);
+  }
+
+  Refusal Add(const v1::NewTask& task, int position, const ApiSettings& settings, absl::Time now) {
+    const TaskPlace place{.position = position, .names_queue = true};
+    const bool new_part = command_->parts().empty() || last_part().queue() != task.queue();
+    if (new_part) {
+      if (Refusal refusal = CheckOwnQueue(task.queue(), place)) return refusal;
+      FillCommand(task.queue(), settings, command_->add_parts());
+    }
+    Refusal refusal = CopyTask(task, place, settings, now, last_part().add_tasks());
+    if (!refusal && command_->atomic() && !known_.emplace(task.queue(), last_id()).second) {
+      refusal = BadField(place.Field("task_id"), "TASK_ID_TWICE", "must differ from those of the tasks before it");
+    }
+    if (refusal) new_part ? command_->mutable_parts()->RemoveLast() : last_part().mutable_tasks()->RemoveLast();
+    return refusal;
+  }
+  const std::string& last_id() const { return last_part().tasks().rbegin()->task_id(); }
+
+ private:
+  storage::v1::EnqueueCommand& last_part() const { return *command_->mutable_parts()->rbegin(); }
+
+  Refusal CheckOwnQueue(const std::string& queue, TaskPlace place) const {
+    if (queue.empty()) {
+      return BadField(place.Field("queue"), "QUEUE_INVALID", "must name a queue, because that of the batch is \"-\"");
+    }
+    if (Refusal refusal = CheckQueue(queue)) return InField(absl::StrCat("tasks[", place.position, "]"), *refusal);
+    return check_(queue);
+  }
+
+  const QueueCheck& check_;
+  storage::v1::EnqueueSeveralCommand* const command_;
+  std::set<std::pair<std::string, std::string>> known_;  // queues and ids
+};
+
+template <typename Request, typename Collector>
+Refusal CollectTasks(const Request& request, const ApiSettings& settings, absl::Time now, TaskIds task_ids,
+                     Collector collector, EnqueuePlan* plan) {
+  for (int position = 0; position < request.tasks_size(); ++position) {
+    if (Refusal refusal = collector.Add(request.tasks(position), position, settings, now)) {
+      // Clients retry the request, and later tasks must not pass this one.
+      if (refusal->code == grpc::StatusCode::UNAVAILABLE) {
+        *plan = {};
+        return refusal;
+      }
+      plan->refused.push_back({.position = static_cast<uint32_t>(position), .error = *std::move(refusal)});
+    } else if (task_ids == TaskIds::kKeep) {
+      plan->task_ids.push_back(collector.last_id());
+    }
+  }
+  return std::nullopt;
+}
+
 // Adds the valid tasks to the command, and lists the others in plan->refused.
 template <typename Request>
 Refusal PlanTasks(const Request& request, const ApiSettings& settings, absl::Time now, TaskIds task_ids,
@@ -204,28 +288,22 @@ Refusal PlanTasks(const Request& request, const ApiSettings& settings, absl::Tim
     if (task.payload().size() > settings.max_payload_bytes) bytes -= task.payload().size();
   }
   if (Refusal refusal = CheckRequestBytes(bytes, settings)) return refusal;
-  if (Refusal refusal = CheckQueue(request.queue())) return refusal;
+  const bool several = plan->check_own_queue != nullptr;
+  if (Refusal refusal = several ? Require(kSeveralQueues, settings) : CheckQueue(request.queue())) {
+    // By this, clients know that one batch for each queue would be accepted.
+    if (several) refusal->metadata.emplace_back("feature", "several_queues");
+    return refusal;
+  }
   if (Refusal refusal = CheckTaskCount(request.tasks_size())) return refusal;
   thread_local CommandScratch scratch;
-  storage::v1::EnqueueCommand* command = scratch.Clean()->mutable_enqueue();
-  FillCommand(request.queue(), settings, command);
-  command->set_atomic(plan->atomicity == Atomicity::kAllOrNothing);
-  for (int position = 0; position < request.tasks_size(); ++position) {
-    storage::v1::TaskToAdd* task = command->add_tasks();
-    if (Refusal refusal = CopyTask(request.tasks(position), {.position = position}, settings, now, task)) {
-      // Clients retry the request, and later tasks must not pass this one.
-      if (refusal->code == grpc::StatusCode::UNAVAILABLE) {
-        *plan = {};
-        return refusal;
-      }
-      command->mutable_tasks()->RemoveLast();
-      plan->refused.push_back({.position = static_cast<uint32_t>(position), .error = *std::move(refusal)});
-      continue;
-    }
-    if (task_ids == TaskIds::kKeep) plan->task_ids.push_back(task->task_id());
-  }
-  if (command->tasks_size() > 0) plan->command = scratch.Serialize();
-  return std::nullopt;
+  storage::v1::Command* made = scratch.Clean();
+  const auto collect = [&](auto collector) {
+    return CollectTasks(request, settings, now, task_ids, std::move(collector), plan);
+  };
+  Refusal refusal =
+      several ? collect(OwnQueues(*plan, made)) : collect(OneQueue(request.queue(), settings, *plan, made));
+  if (!refusal && std::ssize(plan->refused) < request.tasks_size()) plan->command = scratch.Serialize();
+  return refusal;
 }
 
 }  // namespace

@@ -4,7 +4,9 @@
 #define FILA_SERVER_REQUESTS_ENQUEUE_PLAN_H_
 
 #include <cstdint>
+#include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -24,12 +26,20 @@ struct RefusedTask {
 // Whether one refused task makes the whole batch fail.
 enum class Atomicity { kEachForItself, kAllOrNothing };
 
+// Instead of a batch's queue: each task names its own.
+inline constexpr std::string_view kOwnQueues = "-";
+
+// Refuses a queue that the caller may not add tasks to.
+using QueueCheck = std::function<Refusal(std::string_view queue)>;
+
 // The command for a request, and the tasks that are refused.
 struct EnqueuePlan {
   std::string command;                // serialized fila.storage.v1.Command; empty if all tasks were refused
   std::vector<RefusedTask> refused;   // sorted by position
   std::vector<std::string> task_ids;  // ids of the command's tasks, for TaskIds::kKeep
   Atomicity atomicity = Atomicity::kEachForItself;
+  // Set this before planning, if and only if the request's queue is kOwnQueues. Only valid while the plan is made.
+  QueueCheck check_own_queue = nullptr;
 };
 
 // Whether the caller needs to know the tasks' ids.

@@ -62,7 +62,13 @@ namespace {
 // such tasks.
 std::optional<Error> AtomicFailure(const EnqueuePlan& plan, const storage::v1::EnqueueOutcome& outcome) {
   for (const EnqueueException& exception : outcome.exceptions()) {
-    if (std::optional<Error> error = RefusalByQueue(exception)) return error;
+    if (std::optional<Error> error = RefusalByQueue(exception)) {
+      if (plan.check_own_queue == nullptr) return error;
+      const std::string field = "tasks[" + std::to_string(exception.position()) + "]";
+      error->message = field + " was refused, so no task was added. " + error->message;
+      error->metadata.emplace_back("field", field);
+      return error;
+    }
     if (exception.kind() != storage::v1::ENQUEUE_EXCEPTION_KIND_CONFLICT) continue;
     const bool known = exception.position() < plan.task_ids.size();
     Error error = TaskIdConflict(known ? plan.task_ids[exception.position()] : std::string());

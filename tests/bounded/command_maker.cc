@@ -91,6 +91,8 @@ void CommandMaker::Aim(Message* message) {
   } else if (auto* redrive = dynamic_cast<storage::v1::RedriveCommand*>(message)) {
     if (redrive->has_to()) redrive->mutable_to()->set_queue("other");
     if (!redrive->has_to() && random_() % 2 == 0) redrive->clear_task_ids();
+  } else if (auto* several = dynamic_cast<storage::v1::EnqueueSeveralCommand*>(message)) {
+    for (int i = 1; i < several->parts_size(); i += 2) several->mutable_parts(i)->set_queue(TextFor("new queue"));
   } else if (auto* seen = dynamic_cast<storage::v1::SeenTask*>(message)) {
     seen->set_task_id(Numbered(next_number_++));
     TaskRow row;

@@ -27,9 +27,12 @@ std::vector<storage::v1::CommandResult> CountedMachine::Run(const std::string& n
                                                             const std::vector<Command>& commands) {
   Pass(20'000);
   Work bound = kEntryWorkMax;
+  const auto allow = [&](const storage::v1::EnqueueCommand& enqueue) {
+    for (const auto& task : enqueue.tasks()) bound.rows += kRowsPerNewTaskMax * (task.replace_key().empty() ? 1 : 2);
+  };
   for (const Command& command : commands) {
-    for (const auto& task : command.enqueue().tasks())
-      bound.rows += kRowsPerNewTaskMax * (task.replace_key().empty() ? 1 : 2);
+    allow(command.enqueue());
+    std::ranges::for_each(command.enqueue_several().parts(), allow);
   }
   const Entry entry = log_.Batch(now_us_, commands);
   EntryResult result;

@@ -32,10 +32,13 @@ LEASE = {"task_id": "one", "lease_token": 1}
 CHOSEN = MAIL | {"selection": {"task_ids": ["none"]}}
 SCHEDULE = {"schedule": NIGHT | MAIL | {"every": "86400s"}}
 ALBUM = {"name": "album"}
+SEVERAL = {"queue": "-", "tasks": [MAIL, {"queue": "next"}]}
 CASES = {
     "Enqueue": [Case(MAIL | {"task": TASK}, "enqueue:mail")],
-    "EnqueueBatch": [Case(MAIL | {"tasks": [TASK]}, "enqueue:mail")],
-    "EnqueueStream": [Case(MAIL | {"sequence": 1, "tasks": [TASK]}, "enqueue:mail")],
+    "EnqueueBatch": [Case(MAIL | {"tasks": [TASK]}, "enqueue:mail"), Case(SEVERAL, "enqueue:mail enqueue:next"),
+                     Case(SEVERAL | {"atomic": True}, "enqueue:mail enqueue:next")],
+    "EnqueueStream": [Case(MAIL | {"sequence": 1, "tasks": [TASK]}, "enqueue:mail"),
+                      Case(SEVERAL | {"sequence": 1}, "enqueue:mail enqueue:next")],
     "WaitTask": [Case(MAIL | {"task_id": "one"}, "enqueue:mail")],
     "Dequeue": [Case(MAIL, "dequeue:mail")],
     "Consume": [Case({"start": MAIL}, "dequeue:mail")],
@@ -131,9 +134,11 @@ def has(caller, need):
 
 
 def code_of(name, response):
-    """Three methods end with OK, and refuse in their response."""
+    """Four methods end with OK, and refuse in their response."""
     if name == "EnqueueStream" and response.results:
         return CODES[response.results[0].result.error.code]
+    if name == "EnqueueBatch":
+        return CODES[max(result.error.code for result in response.results)]
     hidden = (name == "ListSchedules" and not response.schedules) or (name == "ListSets" and not response.sets)
     return Code.PERMISSION_DENIED if hidden else Code.OK
 

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
@@ -566,7 +567,30 @@ void ExpectSaid(const RunResult& result, int exit_code, const std::string& text)
   EXPECT_THAT(result.out + result.error, HasSubstr(text));
 }
 
-TEST(From0eaba79, ExactRatesAndSettingsForExistingTasksWaitForTheLastNodeEvenIfItIsDown) {
+// The reason for which a node refuses an atomic batch for two queues; empty if it adds the tasks.
+std::string AddToTwoQueues(Api& api) {
+  v1::EnqueueBatchRequest request;
+  request.set_queue("-");
+  request.set_atomic(true);
+  for (const char* queue : {"one", "two"}) request.add_tasks()->set_queue(queue);
+  v1::EnqueueBatchResponse response;
+  grpc::ClientContext context;
+  context.set_wait_for_ready(true);
+  context.set_deadline(std::chrono::system_clock::now() + absl::ToChronoSeconds(kPatience));
+  const grpc::Status status = api.queue().EnqueueBatch(&context, request, &response);
+  for (const char* reason : {"QUEUE_INVALID", "UPGRADE_NEEDED"}) {
+    if (absl::StrContains(status.error_details(), reason)) return reason;
+  }
+  return status.error_message();
+}
+
+// The C++ library puts the tasks of several queues into one message only if the node says that it takes that.
+void ExpectManyQueuesServed(const MixedCluster& cluster) {
+  const RunResult result = cluster.Ask(3, {"bench", "--queues", "20", "--messages", "2000", "--concurrency", "200"});
+  EXPECT_EQ(result.exit_code, 0) << result.out << result.error;
+}
+
+TEST(From0eaba79, ExactRatesSettingsForExistingTasksAndSeveralQueuesWaitForTheLastNodeEvenIfItIsDown) {
   MixedCluster cluster(Release("RELEASE_0eaba79"));
   ASSERT_TRUE(cluster.WaitUntilWhole());
   const Words create = {"queue", "create", "slow", "--rate", "6/h"};
@@ -584,7 +608,11 @@ TEST(From0eaba79, ExactRatesAndSettingsForExistingTasksWaitForTheLastNodeEvenIfI
     for (const Words& call : calls) ExpectSaid(cluster.Ask(3, call), 1, "version 0.4.0");
     ExpectSaid(cluster.Ask(3, {"queue", "update", "first", "--rate-per-group", "5/h"}), 0, "28% less than 5 per hour");
     EXPECT_FALSE(expires());
+    EXPECT_EQ(AddToTwoQueues(cluster.api(3)), "UPGRADE_NEEDED");
+    ExpectManyQueuesServed(cluster);
   };
+  EXPECT_EQ(AddToTwoQueues(cluster.api(3)), "QUEUE_INVALID");
+  ExpectManyQueuesServed(cluster);
   for (const char* queue : {"mail", "first"}) ASSERT_TRUE(cluster.api(3).Enqueue(queue, "a", "x").ok());
   ExpectSaid(cluster.Ask(3, create), 0, "rounded to 0.002 per second");
   ExpectSaid(cluster.Ask(3, existing), 1, "not applied to the tasks");
@@ -606,6 +634,10 @@ TEST(From0eaba79, ExactRatesAndSettingsForExistingTasksWaitForTheLastNodeEvenIfI
   for (const Words& call : calls) ExpectSaid(cluster.Ask(3, call), 0, "1 per day");
   EXPECT_TRUE(WaitUntil(kPatience, expires));
   ExpectSaid(cluster.Ask(3, keep), 0, "x");
+  EXPECT_EQ(AddToTwoQueues(cluster.api(3)), "");
+  for (const char* queue : {"one", "two"})
+    ExpectSaid(cluster.Ask(3, {"task", "list", "--json", "--queue", queue}), 0, "task_id");
+  ExpectManyQueuesServed(cluster);
   ExpectSaid(cluster.Ask(3, create), 0, "0.002 per second, 1 at once");
   ExpectSaid(cluster.Ask(3, {"queue", "update", "slow", "--rate", "6/h"}), 0, "6 per hour, 1 at once");
   cluster.ExpectSameStates();

@@ -67,8 +67,10 @@ std::string SerializedUpdate(const Call& call, const Wish& wish) {
       command = wish.command;
       if (command.has_configure_queue())
         command.mutable_configure_queue()->set_call(static_cast<uint32_t>(call.marker));
-      if (command.has_complete()) {
-        for (storage::v1::EnqueueCommand& next : *command.mutable_complete()->mutable_follow_ups()) {
+      if (command.has_complete() || command.has_enqueue_several()) {
+        auto* parts = command.has_complete() ? command.mutable_complete()->mutable_follow_ups()
+                                             : command.mutable_enqueue_several()->mutable_parts();
+        for (storage::v1::EnqueueCommand& next : *parts) {
           next.set_call(static_cast<uint32_t>(call.marker));
           Mark(call.marker, &next);
         }

@@ -115,7 +115,8 @@ void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>
     Require(result.being_restored() == refused, kRestored, "a command meets a snapshot");
     if (refused) continue;
     if (result.put_off()) {  // it has no outcome, so no answer can come from it
-      Require(MayBeOverBudget() && !command.has_enqueue(), kPutOff, "command ", i, " is put off");
+      Require(MayBeOverBudget() && !command.has_enqueue() && !command.has_enqueue_several(), kPutOff, "command ", i,
+              " is put off");
       continue;
     }
     if (const Ticket marker = MarkerOf(command); marker != 0) {
@@ -139,6 +140,8 @@ void QueueOracle::OnCommand(const Command& command, const CommandResult& result)
     case Command::kEnqueue:
       OnEnqueue(command.enqueue(), result.enqueue());
       return OnRunOfSchedule(command.enqueue());
+    case Command::kEnqueueSeveral:
+      return OnEnqueueSeveral(command.enqueue_several(), result.enqueue());
     case Command::kLease:
       return OnLease(command.lease(), result.lease());
     case Command::kAck:
@@ -392,6 +395,40 @@ void QueueOracle::OnEnqueue(const storage::v1::EnqueueCommand& command, const st
       Require(command.atomic(), kOneTask, "task ", added.task_id(), " is aborted for no reason");
     }
   }
+}
+
+void QueueOracle::OnEnqueueSeveral(const storage::v1::EnqueueSeveralCommand& command,
+                                   const storage::v1::EnqueueOutcome& outcome) {
+  constexpr char kAllOrNothing[] = "an atomic batch adds to all its queues, or to none";
+  if (!command.atomic() || !IsAnyRefused(outcome)) {
+    for (int i = 0; i < command.parts_size(); ++i) {
+      storage::v1::EnqueueOutcome own = outcome;
+      own.clear_exceptions();
+      for (EnqueueException exception : outcome.exceptions()) {
+        const bool is_own = static_cast<int>(exception.position()) == i;
+        exception.clear_position();
+        if (is_own) *own.add_exceptions() = exception;
+      }
+      OnEnqueue(command.parts(i), own);
+    }
+    return;
+  }
+  Require(outcome.exceptions_size() == command.parts_size(), kAllOrNothing, "only some tasks are refused");
+  const auto cause = std::ranges::find_if(outcome.exceptions(), [](const EnqueueException& exception) {
+    return exception.kind() != storage::v1::ENQUEUE_EXCEPTION_KIND_ABORTED;
+  });
+  Require(cause != outcome.exceptions().end(), kAllOrNothing, "the tasks are aborted for no reason");
+  const storage::v1::EnqueueCommand& part = command.parts(static_cast<int>(cause->position()));
+  storage::v1::EnqueueCommand so_far = part;  // all that the command gives to that queue, up to the refused task
+  for (int i = 0; i < static_cast<int>(cause->position()); ++i) {
+    if (command.parts(i).queue() == part.queue()) so_far.mutable_tasks()->MergeFrom(command.parts(i).tasks());
+  }
+  const Ticket call = MarkerIn(part);
+  NoteRefusal(part.tasks(0).task_id(), call, part.queue());
+  if (outcomes_.at(call).size() > 1 || !fading_.empty()) return;  // a late copy can be refused for an earlier reason
+  const bool paused = cause->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED;
+  Require(paused ? queues_.at(part.queue()).enqueues_paused : LacksRoom(so_far, 0, so_far.tasks_size()),
+          paused ? kPaused : kFull, "task ", part.tasks(0).task_id(), " is refused");
 }
 
 bool QueueOracle::NoteRefusal(const std::string& task, Ticket call, const std::string& queue) {

@@ -244,6 +244,8 @@ class QueueOracle {
   void OnAck(const storage::v1::AckCommand& command, const storage::v1::LeaseUpdateOutcome& outcome);
   void OnNack(const storage::v1::NackCommand& command, const storage::v1::LeaseUpdateOutcome& outcome);
   void OnExtend(const storage::v1::ExtendCommand& command, const storage::v1::LeaseUpdateOutcome& outcome);
+  // Each part has one task.
+  void OnEnqueueSeveral(const storage::v1::EnqueueSeveralCommand& command, const storage::v1::EnqueueOutcome& outcome);
   void OnComplete(const storage::v1::CompleteCommand& command, const storage::v1::CompleteOutcome& outcome);
   void OnRelease(const storage::v1::ReleaseCommand& command, const storage::v1::LeaseUpdateOutcome& outcome);
   void OnRestore(const storage::v1::RestoreCommand& command, const storage::v1::RestoreOutcome& outcome);

@@ -104,7 +104,8 @@ Wish Workload::Choose(int client) {
     wish.tasks.push_back({old.task_id, "", old.token});
     if (random().Chance(profile().by_worker)) AckByWorker(client, &wish);
   } else if (random().Chance(profile().enqueue)) {
-    wish = ChooseEnqueue(client);
+    const bool has_several = world_->oracle().apply_version() >= queue::kApplyVersionOfSeveralQueues;
+    wish = has_several && !profile().temporary && Controls(0.15) ? ChooseSeveral(client) : ChooseEnqueue(client);
   } else {
     wish = ChooseDequeue(client);
   }
@@ -149,6 +150,25 @@ Wish Workload::ChooseEnqueue(int client) {
   if (wish.temporary && wish.ttl > 0) wish.removes = Call::Removes::kAll;  // the queue drops expired tasks
   const Micros limit_min = TimeLimitMin(world_->profile());
   if (random().Chance(0.3)) wish.time_limit = random().Between(limit_min, 3 * limit_min);
+  return wish;
+}
+
+// Adds tasks to both queues with one command.
+Wish Workload::ChooseSeveral(int client) {
+  Wish wish{.kind = CallKind::kOperate, .queue = kQueues[0]};
+  wish.removes = Call::Removes::kNamed;  // then the history knows the tasks that have a payload
+  storage::v1::EnqueueSeveralCommand* several = wish.command.mutable_enqueue_several();
+  several->set_atomic(random().Chance(0.6));
+  for (uint64_t left = random().Below(3) + 2; left > 0; --left) {
+    const std::string id = absl::StrCat("v", client, "-", ++user(client).made);
+    wish.tasks.push_back({id, absl::StrCat("for ", id), 0});
+    storage::v1::EnqueueCommand* part = several->add_parts();
+    part->set_queue(AnyQueue());
+    part->set_dedup_window_us(profile().dedup_window);
+    part->set_max_attempts(profile().max_attempts);
+    part->add_tasks()->set_task_id(id);
+    part->mutable_tasks(0)->set_payload(wish.tasks.back().payload);
+  }
   return wish;
 }
 

@@ -48,6 +48,7 @@ class Workload : public Clients::Listener {
   void Act(int client);
   Wish Choose(int client);
   Wish ChooseEnqueue(int client);
+  Wish ChooseSeveral(int client);
   Wish ChooseDequeue(int client);
   Wish ChooseUpdate(int client);
   Wish Complete(int client, const Held& lease);

@@ -21,6 +21,8 @@ class ApiStream : public ApiTest {
     for (std::string& task_id : task_ids) request.add_tasks()->set_task_id(std::move(task_id));
     return request;
   }
+  // Only messages for the same queue share a command.
+  static const char* QueueOfItsOwnCommand(uint64_t sequence) { return sequence % 2 == 0 ? "even" : "odd"; }
   // Reads until `sequence` is confirmed. Returns all results until then.
   std::vector<v1::EnqueueStreamResult> ReadUntil(uint64_t sequence) {
     std::vector<v1::EnqueueStreamResult> results;
@@ -92,6 +94,44 @@ TEST_F(ApiStream, AFewResponsesConfirmManyMessages) {
   for (size_t i = kMessages; i-- > 0;) backend_.Answer(i, Enqueued(1));
   ReadUntil(kMessages);
   EXPECT_LE(responses_, 2);
+}
+
+// The node here refuses each task whose id ends with 7. Which messages share a command depends on their timing.
+TEST_F(ApiStream, MessagesThatShareACommandGetTheirOwnResults) {
+  Open();
+  size_t commands = 0;
+  // The last round ends long before all confirmed tasks are back.
+  for (const uint64_t last : {300, 600, 620}) {
+    const uint64_t first = confirmed_ + 1;
+    for (uint64_t sequence = first; sequence <= last; ++sequence) {
+      v1::EnqueueStreamRequest message = Message(sequence, {"bad\n", std::to_string(sequence)});
+      message.set_per_task(true);
+      ASSERT_TRUE(stream_->Write(message));
+    }
+    std::vector<CallOutcome> outcomes;
+    for (uint64_t next = first; next <= last;) {
+      ASSERT_TRUE(backend_.WaitForAsked(commands + outcomes.size() + 1));
+      const storage::v1::EnqueueCommand command = backend_.asked(commands + outcomes.size()).command.enqueue();
+      CallOutcome& outcome = outcomes.emplace_back(Enqueued(1));
+      for (int position = 0; position < command.tasks_size(); ++position) {
+        ASSERT_EQ(command.tasks(position).task_id(), std::to_string(next));
+        if (next++ % 10 != 7) continue;
+        auto* exception = outcome.result.mutable_enqueue()->add_exceptions();
+        exception->set_position(static_cast<uint32_t>(position));
+        exception->set_kind(storage::v1::ENQUEUE_EXCEPTION_KIND_FULL);
+      }
+    }
+    for (size_t i = outcomes.size(); i-- > 0;) backend_.Answer(commands + i, std::move(outcomes[i]));
+    commands += outcomes.size();
+    const std::vector<v1::EnqueueStreamResult> results = ReadUntil(last);
+    ASSERT_EQ(results.size(), 2 * (last - first + 1));
+    for (const v1::EnqueueStreamResult& one : results) {
+      const v1::EnqueueResult& result = one.result();
+      const std::string own = one.sequence() % 10 == 7 ? "QUEUE_FULL" : std::to_string(one.sequence());
+      EXPECT_EQ(result.has_error() ? InfoOf(result.error()).reason() : result.receipt().task_id(),
+                one.position() == 0 ? "TASK_ID_INVALID" : own);
+    }
+  }
 }
 
 TEST_F(ApiStream, FailuresAreReportedAndTheStreamContinues) {
@@ -182,7 +222,11 @@ TEST_F(ApiStream, AnInvalidMessageEndsTheStreamAfterTheEarlierAnswers) {
 TEST_F(ApiStream, ReadingStopsWhenTooManyMessagesAreUnconfirmed) {
   Open();
   std::jthread writer([this] {
-    for (uint64_t i = 1; i <= 2 * kStreamMessagesMax; ++i) stream_->Write(Message(i, {"t"}));
+    for (uint64_t i = 1; i <= 2 * kStreamMessagesMax; ++i) {
+      v1::EnqueueStreamRequest message = Message(i, {"t"});
+      message.set_queue(QueueOfItsOwnCommand(i));
+      stream_->Write(message);
+    }
     stream_->WritesDone();
   });
   ASSERT_TRUE(backend_.WaitForAsked(kStreamMessagesMax));
@@ -205,6 +249,7 @@ TEST_F(ApiStream, ReadingStopsIfTheClientDoesNotReadAnswers) {
     for (int i = 0; i < kTasks; ++i) message.add_tasks()->set_task_id(std::string(128, 'x'));
     for (uint64_t i = 1; i <= 3 * kStreamMessagesMax; ++i) {
       message.set_sequence(i);
+      message.set_queue(QueueOfItsOwnCommand(i));
       if (!stream_->Write(message)) return;
     }
     stream_->WritesDone();

@@ -160,6 +160,7 @@ class FakeNode {
   std::map<std::string, std::deque<google::rpc::Status>> task_errors;  // by payload, for the next attempts of that task
   std::deque<grpc::Status> batch_errors;                               // for the next calls
   std::deque<grpc::Status> dequeue_errors;                             // for the next calls; the tasks are kept
+  bool takes_several = false;     // says that an EnqueueStream takes several queues in a message
   bool hands_out = false;         // tasks from an EnqueueStream can be leased at once
   uint64_t answers_after = 0;     // answers EnqueueStreams only some time after this many acks
   bool last_attempt = false;      // a nacked task becomes a dead letter
@@ -227,6 +228,7 @@ class FakeNode {
         v1::EnqueueStreamResponse response;
         response.set_confirmed_sequence(request.sequence());
         lock.lock();
+        response.set_takes_several_queues(node_.takes_several);
         ++node_.messages;
         cluster_.changed.notify_all();
         cluster_.changed.wait(lock, [&] { return node_.answering || node_.dead_ || context->IsCancelled(); });
@@ -237,7 +239,10 @@ class FakeNode {
           v1::EnqueueStreamResult* result = response.add_results();
           result->set_sequence(request.sequence());
           result->set_position(static_cast<uint32_t>(i));
-          *result->mutable_result() = node_.Decide(request.queue(), request.tasks(i));
+          const bool several = node_.takes_several && request.queue() == "-";
+          const std::string queue = several ? request.tasks(i).queue() : request.queue();
+          if (several) request.mutable_tasks(i)->clear_queue();
+          *result->mutable_result() = node_.Decide(queue, request.tasks(i));
         }
         if (node_.cuts.count(node_.messages) > 0) return {grpc::StatusCode::UNAVAILABLE, "cut"};
         if (node_.hands_out) HandOut(response);

@@ -10,6 +10,7 @@
 #include <atomic>
 #include <future>
 #include <set>
+#include <span>
 #include <thread>
 
 #include "client/enqueue_backlog.h"
@@ -333,6 +334,46 @@ TEST(Client, AFullQueueHoldsUpNoOther) {
   EXPECT_TRUE(full.get_future().get()) << "it goes on when there is room";
 }
 
+TEST(Client, QueuesShareMessagesAndKeepTheirOrderPastAFullOneAndABrokenStream) {
+  FakeCluster cluster;
+  FakeNode node(cluster, 1);
+  node.takes_several = true;
+  node.task_errors["x"] = std::deque<google::rpc::Status>(1000, FilaError(8, "QUEUE_FULL", 100));
+  node.cuts = {7};
+  Results results;
+  Client client({.servers = {node.address()}, .timeout = absl::Seconds(20), .messages_in_flight_max = 1});
+  ASSERT_TRUE(client.Enqueue("first", Task("first")).ok());
+  const auto add = [&](int from, int to) {
+    for (int i = from; i < to; ++i) {
+      ASSERT_TRUE(client.EnqueueAsync(absl::StrCat("q", i % 100), Task(absl::StrCat(i)), results.Slot(i)).ok());
+      ASSERT_TRUE(i != 50 || client.EnqueueAsync("full", Task("x", "x"), results.Slot(9999)).ok());
+    }
+  };
+  const auto answer = [&](bool answering) {
+    const auto look = cluster.Look();
+    node.answering = answering;
+    cluster.changed.notify_all();
+  };
+  answer(false);
+  add(0, 900);
+  answer(true);
+  ASSERT_TRUE(cluster.Await([&] { return cluster.accepted.size() == 901; }));
+  {
+    const auto look = cluster.Look();
+    EXPECT_LE(node.messages, 2 + static_cast<uint64_t>(std::ranges::count(cluster.seen, "x")))
+        << "the queues that waited share a message";
+  }
+  add(900, 9000);
+  ASSERT_TRUE(cluster.Await([&] { return cluster.accepted.size() == 9001; }));
+  const auto look = cluster.Look();
+  std::map<std::string, int> next;  // by queue
+  for (const auto& task : std::span(cluster.accepted).subspan(1)) {
+    const int number = std::stoi(task.payload);
+    EXPECT_EQ(task.queue, absl::StrCat("q", number % 100));
+    EXPECT_EQ(number / 100, next[task.queue]++);
+  }
+}
+
 v1::NewTask KeyedTask(const std::string& id, const std::string& key) {
   v1::NewTask task = Task(id, id);
   task.set_replace_key(key);
@@ -373,15 +414,15 @@ TEST(EnqueueBacklog, OnlyARepeatedKeyHoldsUpItsQueueAndOnlyUntilItsDeadline) {
   for (const char* key : {"a", "", "", "b"}) backlog.Add("q", KeyedTask("first", key), {.deadline = SteadyTime::max()});
   backlog.Add("q", KeyedTask("overdue", "a"), {.deadline = now});
   for (const char* key : {"c", "b"}) backlog.Add("q", KeyedTask("later", key), {.deadline = SteadyTime::max()});
-  EXPECT_EQ(backlog.Compose(100)->tasks_size(), 4);
+  EXPECT_EQ(backlog.Compose(100, EnqueueBacklog::Queues::kOne)->tasks_size(), 4);
   EXPECT_FALSE(backlog.has_waiting());
   backlog.EndOverdue(now, absl::UnknownError(""), absl::UnavailableError(""));
   ASSERT_TRUE(backlog.has_waiting());
-  EXPECT_EQ(backlog.Compose(100)->tasks_size(), 1);
+  EXPECT_EQ(backlog.Compose(100, EnqueueBacklog::Queues::kOne)->tasks_size(), 1);
   backlog.Confirm(1, 0);
   backlog.DropConfirmed(0);
   ASSERT_TRUE(backlog.has_waiting());
-  EXPECT_EQ(backlog.Compose(100)->tasks(0).replace_key(), "b");
+  EXPECT_EQ(backlog.Compose(100, EnqueueBacklog::Queues::kOne)->tasks(0).replace_key(), "b");
 }
 
 // The first attempt gets no answer. If the second one fails for a task, the first one may still have added that task,

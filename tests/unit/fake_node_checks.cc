@@ -35,6 +35,7 @@ grpc::Status CheckRequest(const v1::EnqueueBatchRequest& request) {
 }
 
 grpc::Status CheckRequest(const v1::EnqueueStreamRequest& request) {
+  if (request.queue() == api::kOwnQueues) return grpc::Status::OK;  // each task is checked with its queue
   return RefusalOf<api::EnqueuePlan>(api::PlanEnqueueMessage, request, api::ApiSettings(), absl::Now(),
                                      api::TaskIds::kDrop);
 }

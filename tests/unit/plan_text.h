@@ -30,6 +30,11 @@ TextPlan PlanText(const std::string& text, const ApiSettings& settings = {}) {
   Refusal refusal;
   if constexpr (std::is_same_v<Request, v1::EnqueueRequest>) {
     refusal = FillEnqueue(request, settings, absl::UnixEpoch(), plan.command.mutable_enqueue());
+  } else if constexpr (std::is_same_v<Request, v1::EnqueueBatchRequest>) {
+    EnqueuePlan batch;
+    if (request.queue() == kOwnQueues) batch.check_own_queue = [](std::string_view) { return Refusal(); };
+    refusal = PlanEnqueueBatch(request, settings, absl::UnixEpoch(), &batch);
+    bytes = batch.command;
   } else if constexpr (std::is_same_v<Request, v1::CreateScheduleRequest>) {
     refusal = PlanSchedule(request, settings, absl::UnixEpoch(), plan.command.mutable_change_schedule());
   } else if constexpr (std::is_same_v<Request, v1::OpenSetRequest>) {

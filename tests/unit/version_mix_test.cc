@@ -181,6 +181,7 @@ class VersionMix : public ApiTest {
          Plan<v1::UpdateGroupRequest>("group: 'a' settings { rate { per_second: 0.0001 } }")},
         {kExistingTasks, k040, kBlocks,
          Plan<v1::UpdateQueueRequest>("settings { default_ttl {} } apply_to_existing: true")},
+        {kSeveralQueues, k040, kBlocks, Plan<v1::EnqueueBatchRequest>("queue: '-' tasks { queue: 'a' }")},
     };
   }
 

@@ -61,8 +61,9 @@ type QueueServiceClient interface {
 	// and its queue's dedup window (10 minutes by default) is over. A repeat with another payload or other headers gets
 	// ALREADY_EXISTS (TASK_ID_CONFLICT).
 	Enqueue(ctx context.Context, in *EnqueueRequest, opts ...grpc.CallOption) (*EnqueueResponse, error)
-	// Adds 1 to 1,000 tasks to a queue, and returns one result per task, in order. An invalid task fails alone. If the
-	// batch is atomic, it fails as a whole, with the status of the first invalid task.
+	// Adds 1 to 1,000 tasks to one queue or to several, and returns one result per task, in order. An invalid task fails
+	// alone, as does one whose queue is full, paused or forbidden. If the batch is atomic, it fails as a whole, with the
+	// status of the first such task.
 	EnqueueBatch(ctx context.Context, in *EnqueueBatchRequest, opts ...grpc.CallOption) (*EnqueueBatchResponse, error)
 	// Adds tasks without waiting for each answer. Messages are handled in order, and one response can confirm many of
 	// them. The server reads at most 1,024 messages or 8 MiB ahead of what it has confirmed. An invalid task fails alone,
@@ -236,8 +237,9 @@ type QueueServiceServer interface {
 	// and its queue's dedup window (10 minutes by default) is over. A repeat with another payload or other headers gets
 	// ALREADY_EXISTS (TASK_ID_CONFLICT).
 	Enqueue(context.Context, *EnqueueRequest) (*EnqueueResponse, error)
-	// Adds 1 to 1,000 tasks to a queue, and returns one result per task, in order. An invalid task fails alone. If the
-	// batch is atomic, it fails as a whole, with the status of the first invalid task.
+	// Adds 1 to 1,000 tasks to one queue or to several, and returns one result per task, in order. An invalid task fails
+	// alone, as does one whose queue is full, paused or forbidden. If the batch is atomic, it fails as a whole, with the
+	// status of the first such task.
 	EnqueueBatch(context.Context, *EnqueueBatchRequest) (*EnqueueBatchResponse, error)
 	// Adds tasks without waiting for each answer. Messages are handled in order, and one response can confirm many of
 	// them. The server reads at most 1,024 messages or 8 MiB ahead of what it has confirmed. An invalid task fails alone,

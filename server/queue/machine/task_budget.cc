@@ -17,7 +17,8 @@ constexpr uint64_t kSmallCommandTasks = 16;
 bool TaskMachine::IsOverBudget(const Command& command, size_t bytes) {
   if (apply_version_ < kApplyVersionOfBudgets) return false;
   // These must keep their order, and the size of the entry bounds their work.
-  if (command.has_enqueue() || command.has_restore() || command.has_verify()) return false;
+  if (command.has_enqueue() || command.has_enqueue_several() || command.has_restore() || command.has_verify())
+    return false;
   // The first one runs whatever came before it, so every entry makes progress.
   if (!std::exchange(has_run_one_, true) || !(2 * work()).Reaches(budget_)) return false;
   const CachedQueue* queue = command.has_lease() ? queues_.Find(command.lease().queue()) : nullptr;

@@ -143,11 +143,16 @@ std::optional<EnqueueExceptionKind> TaskMachine::WhyRefused(CachedQueue* queue, 
     ++counts_.refused;
     return why;
   }
-  if (now_us_ >= queue->row.refusals_until_us || command.call == 0) return std::nullopt;
-  for (const std::string& name : RefusalNames(task.task_id, command.call)) {
-    if (!ledger_.Get(NameKey(RowKind::kRefusal, queue->row.number, name, &key_), &value_)) continue;
+  return KeptRefusal(*queue, task.task_id, command.call);
+}
+
+std::optional<EnqueueExceptionKind> TaskMachine::KeptRefusal(const CachedQueue& queue, std::string_view task_id,
+                                                             uint32_t call) {
+  if (now_us_ >= queue.row.refusals_until_us || call == 0) return std::nullopt;
+  for (const std::string& name : RefusalNames(task_id, call)) {
+    if (!ledger_.Get(NameKey(RowKind::kRefusal, queue.row.number, name, &key_), &value_)) continue;
     RowReader refusal(value_);
-    if (refusal.BigEndian32() != command.call || Planted(PlantedBug::kRefusedLater)) continue;
+    if (refusal.BigEndian32() != call || Planted(PlantedBug::kRefusedLater)) continue;
     return static_cast<EnqueueExceptionKind>(refusal.Byte());
   }
   return std::nullopt;

@@ -122,6 +122,9 @@ void TaskMachine::ApplyCommand(const Command& command, CommandResult* result) {
       ViewEnqueue(command.enqueue(), &enqueue_);
       Enqueue(enqueue_, result->mutable_enqueue());
       return NoteRun(enqueue_);
+    case Command::kEnqueueSeveral:
+      if (apply_version_ < kApplyVersionOfSeveralQueues) return;
+      return EnqueueSeveral(command.enqueue_several(), result->mutable_enqueue());
     case Command::kLease:
       return Lease(command.lease(), result->mutable_lease());
     case Command::kAck:

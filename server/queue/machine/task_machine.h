@@ -196,6 +196,8 @@ class TaskMachine final : private TaskMoves {
                                                               const TaskToAddView& task, const Load& load);
   // The rows that remember that this call was refused this task.
   std::vector<std::string> RefusalNames(std::string_view task_id, uint32_t call) const;
+  std::optional<storage::v1::EnqueueExceptionKind> KeptRefusal(const CachedQueue& queue, std::string_view task_id,
+                                                               uint32_t call);
   void KeepRefusal(CachedQueue* queue, std::string_view task_id, uint32_t call, storage::v1::EnqueueExceptionKind why);
   void AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, storage::v1::EnqueueOutcome* outcome);
   // Adds a task that nothing stands against. `row` has its content's size and hash, and its sets.
@@ -324,6 +326,12 @@ class TaskMachine final : private TaskMoves {
   bool FreeLanes(CachedQueue* queue);
   // No dequeue can get more tasks than this, suspects aside.
   uint64_t OthersDeliverable(const CachedQueue& queue);
+
+  // task_several.cc
+  void EnqueueSeveral(const storage::v1::EnqueueSeveralCommand& command, storage::v1::EnqueueOutcome* outcome);
+  // Why the first part that can't be added whole is refused, with the position of the task in the whole command.
+  std::optional<storage::v1::EnqueueException> FirstRefusal(const storage::v1::EnqueueSeveralCommand& command);
+  std::optional<storage::v1::EnqueueException> RefusalOfPart(const EnqueueView& part, Load* load);
 
   // task_update.cc
   void Update(const Command& command, storage::v1::LeaseUpdateOutcome* outcome);

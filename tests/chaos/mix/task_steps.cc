@@ -48,6 +48,21 @@ void EveryWayToAdd(Story& s) {
   Take(s, 10).Is("tasks.task_id", "next-now one-now batch-now stream-now");
 }
 
+void SeveralQueues(Story& s) {
+  const std::string both = "queue: '-' tasks { queue: '$q-other' task_id: 'a' } tasks { queue: '$q' task_id: 'a' }";
+  s.Call("EnqueueBatch", both + "atomic: true").Is("results.receipt.task_id", "a a");
+  const std::string clash =
+      "queue: '-' tasks { queue: '$q-other' task_id: 'b' } tasks { queue: '$q' task_id: 'a' payload: 'other' }";
+  s.Refused("TASK_ID_CONFLICT", "EnqueueBatch", clash + "atomic: true");
+  s.Refused("TASK_NOT_FOUND", "GetTask", "queue: '$q-other' task_id: 'b'");
+  Story::Stream stream(&s, "EnqueueStream");
+  stream.Write("sequence: 1 per_task: true " + clash);
+  stream.Close().Is("results.result.receipt.task_id results.result.error.code", "b 6");
+  s.Call("GetQueueStats", "queue: '$q-other'").Is("ready", "2");
+  ExpectCounts(s, "1 0 0 0");
+  s.Refused("TASK_QUEUE_NOT_ALLOWED", "Enqueue", "task { queue: '$q' }");
+}
+
 void Repeats(Story& s) {
   Add(s, "a", kTaskFields);
   s.Call("Enqueue", StrCat("task { task_id: 'a'", kTaskFields, "}"))
@@ -252,17 +267,11 @@ void AddToArchive(Story& s) {
 }  // namespace
 
 std::vector<Step> TaskSteps() {
-  return {{"EveryWayToAdd", EveryWayToAdd},
-          {"Repeats", Repeats},
-          {"TheDefaultQueue", TheDefaultQueue},
-          {"TheLifeOfALease", TheLifeOfALease},
-          {"AConsumer", AConsumer},
-          {"GroupsTakeTurns", GroupsTakeTurns},
-          {"RandomWork", RandomWork},
-          {"AddToArchive", AddToArchive},
-          {"AWorkerDies", AWorkerDies},
-          {"ProgressReports", ProgressReports},
-          {"TemporaryQueues", TemporaryQueues}};
+  return {
+      {"EveryWayToAdd", EveryWayToAdd},     {"SeveralQueues", SeveralQueues},     {"Repeats", Repeats},
+      {"TheDefaultQueue", TheDefaultQueue}, {"TheLifeOfALease", TheLifeOfALease}, {"AConsumer", AConsumer},
+      {"GroupsTakeTurns", GroupsTakeTurns}, {"RandomWork", RandomWork},           {"AddToArchive", AddToArchive},
+      {"AWorkerDies", AWorkerDies},         {"ProgressReports", ProgressReports}, {"TemporaryQueues", TemporaryQueues}};
 }
 
 }  // namespace fila::chaos

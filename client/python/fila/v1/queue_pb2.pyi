@@ -194,12 +194,14 @@ class EnqueueStreamRequest(_message.Message):
     def __init__(self, sequence: _Optional[int] = ..., queue: _Optional[str] = ..., tasks: _Optional[_Iterable[_Union[NewTask, _Mapping]]] = ..., per_task: bool = ...) -> None: ...
 
 class EnqueueStreamResponse(_message.Message):
-    __slots__ = ["confirmed_sequence", "results"]
+    __slots__ = ["confirmed_sequence", "results", "takes_several_queues"]
     CONFIRMED_SEQUENCE_FIELD_NUMBER: _ClassVar[int]
     RESULTS_FIELD_NUMBER: _ClassVar[int]
+    TAKES_SEVERAL_QUEUES_FIELD_NUMBER: _ClassVar[int]
     confirmed_sequence: int
     results: _containers.RepeatedCompositeFieldContainer[EnqueueStreamResult]
-    def __init__(self, confirmed_sequence: _Optional[int] = ..., results: _Optional[_Iterable[_Union[EnqueueStreamResult, _Mapping]]] = ...) -> None: ...
+    takes_several_queues: bool
+    def __init__(self, confirmed_sequence: _Optional[int] = ..., results: _Optional[_Iterable[_Union[EnqueueStreamResult, _Mapping]]] = ..., takes_several_queues: bool = ...) -> None: ...
 
 class EnqueueStreamResult(_message.Message):
     __slots__ = ["position", "result", "sequence"]
@@ -337,7 +339,7 @@ class NackResult(_message.Message):
     def __init__(self, task_id: _Optional[str] = ..., status: _Optional[_Union[AckStatus, str]] = ..., dead: bool = ...) -> None: ...
 
 class NewTask(_message.Message):
-    __slots__ = ["delay", "deliver_at", "group", "headers", "max_delay", "payload", "priority", "replace_key", "set", "task_id", "time_limit", "traceparent", "tracestate", "ttl"]
+    __slots__ = ["delay", "deliver_at", "group", "headers", "max_delay", "payload", "priority", "queue", "replace_key", "set", "task_id", "time_limit", "traceparent", "tracestate", "ttl"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -352,6 +354,7 @@ class NewTask(_message.Message):
     MAX_DELAY_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     PRIORITY_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
     REPLACE_KEY_FIELD_NUMBER: _ClassVar[int]
     SET_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
@@ -366,6 +369,7 @@ class NewTask(_message.Message):
     max_delay: _duration_pb2.Duration
     payload: bytes
     priority: int
+    queue: str
     replace_key: str
     set: str
     task_id: str
@@ -373,7 +377,7 @@ class NewTask(_message.Message):
     traceparent: str
     tracestate: str
     ttl: _duration_pb2.Duration
-    def __init__(self, task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., deliver_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., priority: _Optional[int] = ..., ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., group: _Optional[str] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., replace_key: _Optional[str] = ..., max_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., deliver_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., priority: _Optional[int] = ..., ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., group: _Optional[str] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., replace_key: _Optional[str] = ..., max_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., queue: _Optional[str] = ...) -> None: ...
 
 class Progress(_message.Message):
     __slots__ = ["done", "note", "total"]

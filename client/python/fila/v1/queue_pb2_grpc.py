@@ -84,8 +84,9 @@ class QueueServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def EnqueueBatch(self, request, context):
-        """Adds 1 to 1,000 tasks to a queue, and returns one result per task, in order. An invalid task fails alone. If the
-        batch is atomic, it fails as a whole, with the status of the first invalid task.
+        """Adds 1 to 1,000 tasks to one queue or to several, and returns one result per task, in order. An invalid task fails
+        alone, as does one whose queue is full, paused or forbidden. If the batch is atomic, it fails as a whole, with the
+        status of the first such task.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
