@@ -174,52 +174,86 @@ func (c *Client) EnqueueBatch(ctx context.Context, queue string, tasks []Task) (
 }
 
 func (c *Client) enqueueBatch(ctx context.Context, queue string, tasks []Task) ([]Receipt, error) {
-	b := batch{c, queue, make([]*filapb.NewTask, len(tasks)), make([]Receipt, len(tasks)), make([]error, len(tasks))}
+	b := newBatch(c, len(tasks))
 	for i, task := range tasks {
-		b.messages[i] = task.message()
+		b.queues[i], b.messages[i] = queue, task.message()
 	}
-	for next := 0; next < len(tasks); {
-		call := b.call(next)
-		next += len(call)
+	for waiting := b.positions(); len(waiting) > 0; {
+		call := b.call(waiting)
+		waiting = waiting[len(call):]
 		if err := b.send(ctx, call); temporary(err) { // the time is over, so don't begin another call
-			for ; next < len(tasks); next++ {
-				b.errors[next] = err
-			}
+			b.fail(waiting, err)
+			break
 		}
 	}
-	if slices.ContainsFunc(b.errors, func(err error) bool { return err != nil }) {
-		return b.receipts, &BatchError{b.errors}
-	}
-	return b.receipts, nil
+	return b.receipts, b.result()
 }
 
 // batch is the state of an EnqueueBatch. The slices have one element per task.
 type batch struct {
 	client   *Client
-	queue    string
+	queues   []string
 	messages []*filapb.NewTask
 	receipts []Receipt
 	errors   []error
 }
 
-// call returns the positions of the tasks that fit into one call, from the given one on: at least one. No call has a
-// key twice. If a node refused only the older task, its repeat would replace the newer one.
-func (b *batch) call(first int) []int {
-	var positions []int
-	keys := map[string]bool{}
-	sizeMax := int(b.client.batchBytes.Load())
-	for i, size := first, 0; i < len(b.messages) && len(positions) < tasksOfCallMax; i++ {
-		size += proto.Size(b.messages[i]) + 8
-		key := b.messages[i].ReplaceKey
-		if size > sizeMax && i > first || keys[key] {
-			break
-		}
-		if key != "" {
-			keys[key] = true
-		}
-		positions = append(positions, i)
+func newBatch(client *Client, tasks int) batch {
+	return batch{client, make([]string, tasks), make([]*filapb.NewTask, tasks), make([]Receipt, tasks), make([]error, tasks)}
+}
+
+// positions returns those of all tasks.
+func (b *batch) positions() []int {
+	positions := make([]int, len(b.messages))
+	for i := range positions {
+		positions[i] = i
 	}
 	return positions
+}
+
+func (b *batch) fail(positions []int, err error) {
+	for _, position := range positions {
+		b.errors[position] = err
+	}
+}
+
+func (b *batch) result() error {
+	if slices.ContainsFunc(b.errors, func(err error) bool { return err != nil }) {
+		return &BatchError{b.errors}
+	}
+	return nil
+}
+
+// call returns the first of these positions, as many as fit into one call: at least one. No call has a key twice. If a
+// node refused only the older task, its repeat would replace the newer one.
+func (b *batch) call(waiting []int) []int {
+	keys := map[[2]string]bool{}
+	size, sizeMax := 0, int(b.client.batchBytes.Load())
+	for i, position := range waiting {
+		size += proto.Size(b.messages[position]) + len(b.queues[position]) + 8
+		key := [2]string{b.queues[position], b.messages[position].ReplaceKey}
+		if i == tasksOfCallMax || size > sizeMax && i > 0 || keys[key] {
+			return waiting[:i]
+		}
+		keys[key] = key[1] != ""
+	}
+	return waiting
+}
+
+// request returns the call for the tasks at these positions.
+func (b *batch) request(positions []int) *filapb.EnqueueBatchRequest {
+	request := &filapb.EnqueueBatchRequest{Queue: b.queues[positions[0]]}
+	if slices.ContainsFunc(positions, func(position int) bool { return b.queues[position] != request.Queue }) {
+		request.Queue = ownQueues
+	}
+	for _, position := range positions {
+		message := b.messages[position]
+		if message.Queue = ""; request.Queue == ownQueues {
+			message.Queue = b.queues[position]
+		}
+		request.Tasks = append(request.Tasks, message)
+	}
+	return request
 }
 
 // send adds the tasks at these positions. It repeats those that a node refuses for the moment. It returns an error if the
@@ -228,36 +262,34 @@ func (b *batch) send(ctx context.Context, positions []int) error {
 	ctx, cancel := context.WithTimeout(ctx, b.client.conn.timeout)
 	defer cancel()
 	for pause := pauseMin; ; pause = min(pause*3/2, pauseMax) {
-		request := &filapb.EnqueueBatchRequest{Queue: b.queue}
-		for _, position := range positions {
-			request.Tasks = append(request.Tasks, b.messages[position])
-		}
-		began := time.Now()
-		response, err := b.client.api.EnqueueBatch(ctx, request)
-		b.client.adaptBatches(proto.Size(request), time.Since(began), err)
-		if err != nil {
-			for _, position := range positions {
-				b.errors[position] = err
-			}
-			return err
-		}
-		var refused []int
-		var retryAfter time.Duration
-		for i, position := range positions {
-			b.receipts[position], b.errors[position] = receiptOf(response.Results[i].GetReceipt()), nil
-			if refusal := response.Results[i].GetError(); refusal != nil {
-				failure := errorOf(status.ErrorProto(refusal))
-				b.errors[position] = failure
-				if failure.retry || b.client.conn.dropTraces(ctx, failure, b.messages[position]) {
-					refused, retryAfter = append(refused, position), max(retryAfter, min(failure.RetryAfter, retryAfterMax))
-				}
-			}
-		}
+		refused, retryAfter, err := b.try(ctx, b.request(positions), positions)
 		if len(refused) == 0 || sleep(ctx, max(jitter(pause), retryAfter)) != nil {
-			return nil
+			return err
 		}
 		positions = refused
 	}
+}
+
+// try makes one call, and notes its results. It returns the positions of the tasks that were refused for the moment.
+func (b *batch) try(ctx context.Context, request *filapb.EnqueueBatchRequest, positions []int) (refused []int, retryAfter time.Duration, err error) {
+	began := time.Now()
+	response, err := b.client.api.EnqueueBatch(ctx, request)
+	b.client.adaptBatches(proto.Size(request), time.Since(began), err)
+	if err != nil {
+		b.fail(positions, err)
+		return nil, 0, err
+	}
+	for i, position := range positions {
+		b.receipts[position], b.errors[position] = receiptOf(response.Results[i].GetReceipt()), nil
+		if refusal := response.Results[i].GetError(); refusal != nil {
+			failure := errorOf(status.ErrorProto(refusal))
+			b.errors[position] = failure
+			if failure.retry || b.client.conn.dropTraces(ctx, failure, b.messages[position]) {
+				refused, retryAfter = append(refused, position), max(retryAfter, min(failure.RetryAfter, retryAfterMax))
+			}
+		}
+	}
+	return refused, retryAfter, nil
 }
 
 // adaptBatches sets the size of the next calls from the speed of one that has ended.

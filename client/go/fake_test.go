@@ -208,7 +208,7 @@ func (n *node) EnqueueBatch(_ context.Context, request *filapb.EnqueueBatchReque
 			n.refuse[task.TaskId] = outcomes[1:]
 			result.Result = &filapb.EnqueueResult_Error{Error: status.Convert(outcomes[0]).Proto()}
 		} else {
-			result.Result = &filapb.EnqueueResult_Receipt{Receipt: n.add(request.Queue, task)}
+			result.Result = &filapb.EnqueueResult_Receipt{Receipt: n.add(cmp.Or(task.Queue, request.Queue), task)}
 		}
 		response.Results = append(response.Results, result)
 	}

@@ -13,8 +13,9 @@ import (
 // Hook runs around a client's enqueues and the handlers of its workers. Either function can be nil. Each must call next,
 // and wait for it, or return an error. The first hook in Config.Hooks is the outermost. Package filaotel is an example.
 type Hook struct {
-	// Runs in the caller, once for each Enqueue, EnqueueBatch and OpenSet, and for each follow-up of a handler. An error
-	// instead of next makes the call fail. After next, its result stands, and another error is only logged.
+	// Runs in the caller, once for each Enqueue, EnqueueBatch and OpenSet, for each queue of an EnqueueAcross or
+	// EnqueueAtomically, and for each follow-up of a handler. An error instead of next makes the call fail. After next,
+	// its result stands, and another error is only logged.
 	AroundEnqueue func(ctx context.Context, call Enqueue, next func(context.Context) error) error
 	// An error or a panic counts as the handler's. The task is done only if the handler and all hooks return nil.
 	// IsSnooze tells a snooze from a failure.

@@ -62,6 +62,7 @@ class Batches:
             for batch in self._cut(iter(list(items)) if isinstance(tasks, Sized) else items):
                 self._began = True
                 yield from self._send(batch)
+            yield from self._send_held()
         except Exception as error:
             if self._began:
                 raise self._account_for(error) from error.__cause__
@@ -69,6 +70,13 @@ class Batches:
         if self._errors:
             raise BatchFailed(dict(sorted(self._errors.items())), self._receipts)
         return [receipt for receipt in self._receipts if receipt]
+
+    def _queue_at(self, position: int) -> str:
+        return self.queue
+
+    def _send_held(self) -> Steps[None]:
+        """For a subclass whose _send leaves tasks for later."""
+        yield from ()
 
     def _read(self, tasks: Any, edit: Edit) -> Iterator[Item]:
         for position, task in enumerate(tasks):
@@ -100,14 +108,14 @@ class Batches:
     def _cut(self, items: Iterator[Item]) -> Iterator[List[Item]]:
         """No batch has a key twice. If a node refused only the older task, its repeat would replace the newer one."""
         batch: List[Item] = []
-        keys: Set[str] = set()
+        keys: Set[Tuple[str, str]] = set()
         size = 0
         for item in items:
-            task_size, key = item[1].ByteSize(), item[1].replace_key
+            task_size, key = item[1].ByteSize(), (self._queue_at(item[0]), item[1].replace_key)
             if batch and (len(batch) == BATCH_TASKS or size + task_size > self._size.bytes or key in keys):
                 yield batch
                 batch, keys, size = [], set(), 0
-            if key:
+            if item[1].replace_key:
                 keys.add(key)
             batch.append(item)
             size += task_size
@@ -119,26 +127,32 @@ class Batches:
         deadline, pause = time.monotonic() + self._timeout, PAUSE_SECONDS
         while batch:
             request = queue_pb2.EnqueueBatchRequest(queue=self.queue, tasks=[task for _, task in batch])
-            began = time.monotonic()
             try:
-                response = yield from self._call(request)
+                batch, pause = yield from self._try(request, batch, pause, lambda _: deadline)
             except Error as error:
                 return (yield from self._refused(batch, error))
-            self._size.sent(request.ByteSize(), time.monotonic() - began)
-            again: List[Item] = []
-            for (position, task), result in zip(batch, response.results):
-                if result.HasField("receipt"):
-                    self._receipts[position] = receipt_of(self.queue, result.receipt)
-                    continue
-                failure = failure_of(result.error)
-                pause = max(pause, failure.error.retry_after or 0.0)
-                if self._traces.drops(task, failure.error) or (failure.retry and time.monotonic() + pause < deadline):
-                    again.append((position, task))
-                else:
-                    self._errors[position] = _renumbered(position, failure.error)
-            batch = again
             if batch:
                 yield Pause(pause)
+
+    def _try(self, request: queue_pb2.EnqueueBatchRequest, batch: List[Item], pause: float,
+             deadline_of: Callable[[int], float]) -> Steps[Tuple[List[Item], float]]:
+        """Returns the tasks to send again, and the pause before that. `deadline_of` gets a refused task's position."""
+        began = time.monotonic()
+        response = yield from self._call(request)
+        self._size.sent(request.ByteSize(), time.monotonic() - began)
+        again: List[Item] = []
+        for (position, task), result in zip(batch, response.results):
+            if result.HasField("receipt"):
+                self._receipts[position] = receipt_of(self._queue_at(position), result.receipt)
+                continue
+            failure = failure_of(result.error)
+            pause = max(pause, failure.error.retry_after or 0.0)
+            waits = failure.retry and time.monotonic() + pause < deadline_of(position)
+            if self._traces.drops(task, failure.error) or waits:
+                again.append((position, task))
+            else:
+                self._errors[position] = _renumbered(position, failure.error)
+        return again, pause
 
     def _refused(self, batch: List[Item], error: Error) -> Steps[None]:
         if error.reason == "REQUEST_TOO_LARGE" and len(batch) > 1:  # the nodes have a lower limit than usual

@@ -13,6 +13,7 @@ import time
 from typing import Any, Iterable, List, Optional, Sequence, Set, Tuple
 
 from fila import _arguments, _hooked
+from fila._across import Across
 from fila._batches import Batches, BatchSize
 from fila._ids import new_id
 from fila._member_changes import note_seen_voters
@@ -128,6 +129,9 @@ class Calls:
     def enqueue_many(self, queue: str, tasks: Iterable[object], set: str = "") -> Steps[List[Receipt]]:
         batches = Batches(self.call, queue, self._batch_size, self.timeout, set, self.traces)
         return _hooked.enqueue(self.hooks, Enqueue(batches.queue), lambda edit: batches.add(tasks, edit))
+
+    def enqueue_across(self, tasks: Iterable[Tuple[str, object]], atomic: bool, set: str) -> Steps[List[Receipt]]:
+        return Across(self.call, tasks, self._batch_size, self.timeout, set, self.traces).run(self.hooks, atomic)
 
     def wait(self, receipt: Receipt, timeout: Optional[Seconds]) -> Steps[Result]:
         """The result of a task that may not have ended yet."""

@@ -9,7 +9,7 @@ import inspect
 import logging
 import types
 from dataclasses import replace
-from typing import Any, Callable, ContextManager, Coroutine, Generator, Iterator, Sequence, Tuple
+from typing import Any, Callable, ContextManager, Coroutine, Dict, Generator, Iterator, Sequence, Tuple
 
 from fila._handlers import is_async
 from fila._reasons import text_of
@@ -34,6 +34,13 @@ def enqueue(hooks: Sequence[Hook], call: Enqueue, steps: Callable[[Edit], Steps[
         return (yield from steps(lambda _: None))
     with _around_enqueue(hooks, call) as edit:
         return (yield from steps(edit))
+
+
+@contextlib.contextmanager
+def around_each(hooks: Sequence[Hook], calls: Sequence[Enqueue]) -> Iterator[Dict[str, Edit]]:
+    """Runs the hooks for several queues at once. Each task must be passed to the function of its queue."""
+    with contextlib.ExitStack() as stack:
+        yield {call.queue: stack.enter_context(_around_enqueue(hooks, call)) for call in calls}
 
 
 @contextlib.contextmanager

@@ -55,6 +55,11 @@ class Client:
         """As fila.Client.enqueue_many."""
         return await self._carry_out(self._calls.enqueue_many(queue, tasks, set))
 
+    async def enqueue_across(self, tasks: Iterable[Tuple[str, object]], *, atomic: bool = False,
+                             set: str = "") -> List[Receipt]:
+        """As fila.Client.enqueue_across."""
+        return await self._carry_out(self._calls.enqueue_across(tasks, atomic, set))
+
     async def wait(self, receipt: Receipt, timeout: Optional[Seconds] = float("inf")) -> Result:
         """As fila.Client.wait."""
         return await self._carry_out(self._calls.wait(receipt, timeout))

@@ -59,6 +59,13 @@ class Client:
         Tasks that name no set of their own join `set`."""
         return self._carry_out(self._calls.enqueue_many(queue, tasks, set))
 
+    def enqueue_across(self, tasks: Iterable[Tuple[str, object]], *, atomic: bool = False, set: str = "") -> List[Receipt]:
+        """As enqueue_many, for pairs of a queue and a payload or NewTask. A full or forbidden queue holds up no other.
+
+        With atomic=True, it adds all tasks or none, up to 1,000 and 4 MiB, and raises the error of the first one that is
+        refused. For several queues, that needs version 0.4.0 on all nodes."""
+        return self._carry_out(self._calls.enqueue_across(tasks, atomic, set))
+
     def wait(self, receipt: Receipt, timeout: Optional[Seconds] = float("inf")) -> Result:
         """Waits until a task has ended, and returns what its handler returned. Raises TaskFailed if it has failed for good or
         was replaced, and NotDone after `timeout` seconds. In another process, use Receipt(queue, task_id)."""

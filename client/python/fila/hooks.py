@@ -27,7 +27,8 @@ class Hook:
     """
 
     def around_enqueue(self, call: Enqueue) -> ContextManager[Optional[Edit]]:
-        """Runs in the caller, once for each enqueue, enqueue_many and open_set, and for each follow-up of a handler.
+        """Runs in the caller, once for each enqueue, enqueue_many and open_set, for each queue of an
+        enqueue_across, and for each follow-up of a handler.
 
         It can yield a function, which gets each encoded task and can change it. An exception before the yield, or from
         that function, makes the call fail. A later one is only logged, because the tasks may have been added.

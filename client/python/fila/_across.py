@@ -1,0 +1,131 @@
+"""The logic of enqueue_across: batches whose tasks name their own queues."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Mapping
+from typing import Any, Callable, Dict, List, Sequence, Tuple
+
+from fila import _arguments, _hooked
+from fila._batches import BATCH_TASKS, PAUSE_SECONDS, Batches, BatchSize, Item
+from fila._steps import Pause, Steps
+from fila._traces import TraceFallback
+from fila.errors import Error, UpgradeNeeded
+from fila.hooks import Edit, Enqueue, Hook
+from fila.tasks import Receipt, receipt_of
+from fila.v1 import queue_pb2
+
+OWN_QUEUES = "-"
+
+
+def _split(pairs: object) -> Tuple[List[str], List[object]]:
+    """The queues and the tasks."""
+    if isinstance(pairs, (str, bytes, Mapping)) or not isinstance(pairs, Iterable):
+        raise _arguments.wrong_type("tasks", "a list of pairs of a queue and a payload", pairs)
+    queues, tasks = [], []
+    for position, pair in enumerate(pairs):
+        if not isinstance(pair, (tuple, list)) or len(pair) != 2:
+            raise _arguments.wrong_type(f"tasks[{position}]", "a pair of a queue and a payload", pair)
+        queues.append(_arguments.queue_name(pair[0], f"the queue of tasks[{position}]") or "default")
+        tasks.append(pair[1])
+    return queues, tasks
+
+
+def _is_too_old(request: queue_pb2.EnqueueBatchRequest, error: Error) -> bool:
+    """Whether the cluster has refused the request only because it has several queues."""
+    unknown = error.reason == "QUEUE_INVALID" and error.metadata.get("field") == "queue"
+    return request.queue == OWN_QUEUES and (unknown or error.metadata.get("feature") == "several_queues")
+
+
+class Across(Batches):
+    """One call of enqueue_across. Once a queue has refused a task for the moment, its tasks wait for all others."""
+
+    def __init__(self, call: Callable[[Any], Steps[Any]], pairs: object, size: BatchSize, timeout: float, set: str,
+                 traces: TraceFallback) -> None:
+        super().__init__(call, "", size, timeout, set, traces)
+        self._queues, self._tasks = _split(pairs)
+        self._held: Dict[str, List[Item]] = {}
+        self._deadlines: Dict[str, float] = {}  # of the queues that have taken nothing since they refused a task
+        self._pause = PAUSE_SECONDS
+        self._one_by_one = False  # the cluster is too old
+
+    def run(self, hooks: Sequence[Hook], atomic: bool) -> Steps[List[Receipt]]:
+        """Each queue's tasks pass the hooks as one call of their own."""
+        with _hooked.around_each(hooks, [Enqueue(queue) for queue in dict.fromkeys(self._queues)]) as edits:
+            def edit(task: queue_pb2.NewTask) -> None:
+                edits[self._queues[len(self._receipts) - 1]](task)
+
+            return (yield from (self._add_all(edit) if atomic else self.add(self._tasks, edit)))
+
+    def _add_all(self, edit: Edit) -> Steps[List[Receipt]]:
+        if len(self._tasks) > BATCH_TASKS:
+            raise _arguments.invalid("tasks", f"an atomic call takes up to 1,000, not {len(self._tasks)}",
+                                     "TASKS_TOO_MANY")
+        batch = list(self._read(self._tasks, edit))
+        if self._errors:
+            raise self._errors[min(self._errors)]
+        if not batch:
+            return []
+        request = self._request(batch)
+        request.atomic = True
+        try:
+            response = yield from self._call(request)
+        except Error as error:
+            if not _is_too_old(request, error) or error.reason != "QUEUE_INVALID":
+                raise
+            raise UpgradeNeeded("an atomic call for several queues needs version 0.4.0 on all nodes; nothing was done",
+                                code="FAILED_PRECONDITION", reason="UPGRADE_NEEDED") from None
+        return [receipt_of(queue, result.receipt) for queue, result in zip(self._queues, response.results)]
+
+    def _queue_at(self, position: int) -> str:
+        return self._queues[position]
+
+    def _request(self, batch: List[Item]) -> queue_pb2.EnqueueBatchRequest:
+        queues = [self._queues[position] for position, _ in batch]
+        request = queue_pb2.EnqueueBatchRequest(queue=queues[0], tasks=[task for _, task in batch])
+        if queues.count(queues[0]) < len(queues):
+            request.queue = OWN_QUEUES
+            for task, queue in zip(request.tasks, queues):
+                task.queue = queue
+        return request
+
+    def _send(self, batch: List[Item]) -> Steps[None]:
+        parts: Dict[str, List[Item]] = {}
+        for item in batch:
+            queue = self._queues[item[0]]
+            if queue in self._held:
+                self._held[queue].append(item)
+            else:
+                parts.setdefault(queue, []).append(item)
+        if self._one_by_one:
+            for part in parts.values():
+                yield from self._send_part(part)
+        elif parts:  # queue by queue, which costs a node the least
+            yield from self._send_part([item for part in parts.values() for item in part])
+
+    def _send_part(self, part: List[Item]) -> Steps[None]:
+        request = self._request(part)
+        try:
+            again, self._pause = yield from self._try(request, part, self._pause, self._deadline_of)
+        except Error as error:
+            if error.code == "PERMISSION_DENIED":  # for the only queue of this part
+                return self._errors.update((position, error) for position, _ in part)
+            if not _is_too_old(request, error):
+                return (yield from self._refused(part, error))
+            self._one_by_one = True
+            return (yield from self._send(part))
+        for position, _ in part:
+            if self._receipts[position]:
+                self._deadlines.pop(self._queues[position], None)
+        for item in again:
+            self._held.setdefault(self._queues[item[0]], []).append(item)
+
+    def _deadline_of(self, position: int) -> float:
+        return self._deadlines.setdefault(self._queues[position], time.monotonic() + self._timeout)
+
+    def _send_held(self) -> Steps[None]:
+        while self._held:
+            yield Pause(self._pause)
+            held, self._held = self._held, {}
+            for batch in self._cut(item for items in held.values() for item in items):
+                yield from self._send(batch)
