@@ -101,9 +101,10 @@ class Round:
     def backlog(self, kind: str) -> Backlog:
         tasks = self.setup.backlog
         groups = ("--groups", tasks // TASKS_OF_GROUP)
-        options = {"plain": (), "ordered": groups, "groups": groups, "priorities": ("--priorities", 10)}[kind]
+        options = {"plain": (), "priorities": ("--priorities", 10)}.get(kind, groups)
+        settings = {"ordered": ("--ordered-groups", "yes"), "rates": ("--rate-per-group", 20, "--burst-per-group", 1)}
         with self.cluster() as cluster:
-            cluster.fila("queue", "create", "bulk", "--ordered-groups", "yes" if kind == "ordered" else "no")
+            cluster.fila("queue", "create", "bulk", *settings.get(kind, ()))
             return Backlog(bulk(cluster, tasks, *options), bulk(cluster, tasks, "--drain"))
 
     @functools.cache

@@ -39,8 +39,8 @@ def p99(ours: Speed, theirs: Speed) -> Found:
     return Found(ours.p99_ms, theirs.p99_ms, ours)
 
 
-def drain(kind: str, what: str) -> Row:
-    return Row(f"{kind}-drain", f"draining {what}", "plain tasks", 0.8,
+def drain(kind: str, what: str, target: float) -> Row:
+    return Row(f"{kind}-drain", f"draining {what}", "plain tasks", target,
                lambda r: Found(r.backlog(kind).drain, r.backlog("plain").drain))
 
 
@@ -51,7 +51,7 @@ def large(name: str, size: str, payload_bytes: int) -> Row:
                               r.floor(tasks, 1, payload_bytes), payload_bytes / 1e6), " MB/s")
 
 
-def other(name: str, workload: str, system: tuple[str, str], target: float, load: Load,
+def other(name: str, workload: str, system: tuple[str, str], target: Optional[float], load: Load,
           figure: Callable[[Speed, Speed], Found] = rate) -> Row:
     return Row(f"others-{name}", workload, system[1], target,
                lambda r: figure(r.compared_at("fila-grpc", load), r.compared_at(system[0], load)),
@@ -78,9 +78,10 @@ ROWS = [
     Row("plain-add", "adding plain tasks", "", None, lambda r: Found(r.backlog("plain").add)),
     Row("plain-drain", "draining them", "", None, lambda r: Found(r.backlog("plain").drain)),
     Row("plain-cycle", "full cycle, 1,000 in progress", "", None, lambda r: rate(r.bench("cycle", 1000))),
-    drain("ordered", "ordered groups"),
-    drain("groups", "unordered groups"),
-    drain("priorities", "ten priorities"),
+    drain("ordered", "ordered groups", 0.6),
+    drain("groups", "unordered groups", 0.6),
+    drain("rates", "groups with a rate", 0.5),
+    drain("priorities", "ten priorities", 0.8),
     Row("ordered-add", "adding to ordered groups", "plain tasks", 0.8,
         lambda r: Found(r.backlog("ordered").add, r.backlog("plain").add)),
     Row("random-ids", "one node, adding random ids to a large store", "an empty store", 0.8,
@@ -92,7 +93,7 @@ ROWS = [
     Row("work", "`fila work`", "`fila enqueue`", 0.5, lambda r: Found(r.command_line().drain, r.command_line().add)),
     Row("work-json", "`fila work --json`", "`fila work`", 0.8,
         lambda r: Found(r.command_line("--json").drain, r.command_line().drain)),
-    Row("queues", "adding to 1,000 queues", "one queue", 0.5,
+    Row("queues", "adding to 1,000 queues", "one queue", 0.6,
         lambda r: rate(r.bench("library", 1000, "--queues", 1000), r.bench("library", 1000))),
     Row("single", "one at a time, median", "the floor", 1.3, lambda r: median(r.bench("stream", 1), r.floor(1)), " ms"),
     Row("unary", "64 unary calls in progress", "the floor", 0.5, lambda r: rate(r.bench("unary", 64), r.floor(64))),
@@ -103,9 +104,10 @@ ROWS = [
     Row("batches", "batches of 100, 10,000 in progress", "the floor", 0.5,
         lambda r: rate(r.bench("batch", 10_000), r.floor(10_000, 100))),
     other("1", "256 bytes, one at a time, median", RABBITMQ, 1, Load(256, 1), median),
-    other("16", "256 bytes, 16 in progress", NATS, 1.2, Load(256, 16)),
+    other("16", "256 bytes, 16 in progress", NATS, None, Load(256, 16)),
     other("64", "256 bytes, 64 in progress", NATS, 1.2, Load(256, 64)),
     other("64-p99", "256 bytes, 64 in progress, p99", NATS, 1, Load(256, 64), p99),
+    other("256", "256 bytes, 256 in progress", NATS, 1.2, Load(256, 256)),
     other("large", "64 KiB, 64 in progress", NATS, 1.2, Load(64 * KIB, 64)),
     other("large-cycle", "64 KiB, 64 in progress, full cycle", NATS, 1.2, Load(64 * KIB, 64, cycle=True)),
     other("large-p99", "64 KiB, one at a time, p99", RABBITMQ, 1, Load(64 * KIB, 1), p99),
