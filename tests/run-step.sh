@@ -35,6 +35,21 @@ skip() { (skip_suite "$@"); }
 # simulate DIRECTORY SEEDS: the simulator without its planted bugs.
 simulate() { "$1/simulation_tests" '--gtest_filter=-*PlantedBugs*' "--seeds=$2" "--jobs=$jobs"; }
 
+# in_shards COMMAND…: runs a share of a GoogleTest program's tests on each processor. Prints each share at its end.
+in_shards() {
+  local shard code=0 pids=()
+  for ((shard = 0; shard < jobs; ++shard)); do
+    GTEST_TOTAL_SHARDS=$jobs GTEST_SHARD_INDEX=$shard "$@" >"$log.$shard" 2>&1 &
+    pids+=("$!")
+  done
+  for shard in "${!pids[@]}"; do
+    wait "${pids[shard]}" || code=1
+    cat "$log.$shard"
+    rm "$log.$shard"
+  done
+  return "$code"
+}
+
 chaos() {
   "$bin/chaos_tests" "$@" || return
   ! grep -q 'links cut by proxies' "$log" ||
