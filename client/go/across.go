@@ -21,7 +21,8 @@ type QueueTask struct {
 }
 
 // EnqueueAcross is EnqueueBatch for tasks of several queues, which share their calls. A full or forbidden queue holds up
-// no other. Until all nodes have version 0.4.0, each queue gets calls of its own.
+// no other queue's tasks, but the call waits for room in a full one, for up to the client's timeout. Until all nodes have
+// version 0.4.0, each queue gets calls of its own.
 func (c *Client) EnqueueAcross(ctx context.Context, tasks []QueueTask) ([]Receipt, error) {
 	var a *across
 	err := c.aroundEach(ctx, tasks, func(ctx context.Context, prepared *across) error {
@@ -35,7 +36,7 @@ func (c *Client) EnqueueAcross(ctx context.Context, tasks []QueueTask) ([]Receip
 }
 
 // EnqueueAtomically adds all tasks or none: up to 1,000, with 4 MiB in total. It returns one receipt per task, or the error
-// of the first task that is refused. For several queues, it needs version 0.4.0 on all nodes, and otherwise returns
+// of one that is refused. For several queues, it needs version 0.4.0 on all nodes, and otherwise returns
 // ErrUpgradeNeeded.
 func (c *Client) EnqueueAtomically(ctx context.Context, tasks []QueueTask) ([]Receipt, error) {
 	if len(tasks) == 0 {
@@ -61,6 +62,7 @@ func (c *Client) EnqueueAtomically(ctx context.Context, tasks []QueueTask) ([]Re
 // aroundEach runs the hooks once for each queue, one within the other, and then send.
 func (c *Client) aroundEach(ctx context.Context, tasks []QueueTask, send func(context.Context, *across) error) error {
 	a := &across{batch: newBatch(c, len(tasks)), held: map[string][]int{}, deadlines: map[string]time.Time{}}
+	a.several = true
 	var queues []string
 	positions := map[string][]int{}
 	for i, task := range tasks {

@@ -106,5 +106,10 @@ func TestAnAtomicCallAddsToAllQueuesOrNoneAndEachQueuePassesTheHooks(t *testing.
 	}
 	if receipts, err := client.EnqueueAcross(t.Context(), clash); !errors.Is(err, fila.ErrTaskIDConflict) || receipts[0].TaskID != "4" || receipts[0].Duplicate {
 		t.Errorf("%v, %v", receipts, err)
+	} else if !strings.Contains(err.Error(), "tasks[1], for the queue sms: ") {
+		t.Error(err)
+	}
+	if _, err := client.EnqueueAcross(t.Context(), tasksOf("mail/5", "sms/6", "Bad/7")); !strings.Contains(fmt.Sprint(err), "tasks[2].queue") {
+		t.Error(err)
 	}
 }

@@ -3,6 +3,7 @@ package fila
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -196,10 +197,11 @@ type batch struct {
 	messages []*filapb.NewTask
 	receipts []Receipt
 	errors   []error
+	several  bool // the tasks have their own queues
 }
 
 func newBatch(client *Client, tasks int) batch {
-	return batch{client, make([]string, tasks), make([]*filapb.NewTask, tasks), make([]Receipt, tasks), make([]error, tasks)}
+	return batch{client, make([]string, tasks), make([]*filapb.NewTask, tasks), make([]Receipt, tasks), make([]error, tasks), false}
 }
 
 // positions returns those of all tasks.
@@ -283,6 +285,7 @@ func (b *batch) try(ctx context.Context, request *filapb.EnqueueBatchRequest, po
 		b.receipts[position], b.errors[position] = receiptOf(response.Results[i].GetReceipt()), nil
 		if refusal := response.Results[i].GetError(); refusal != nil {
 			failure := errorOf(status.ErrorProto(refusal))
+			b.name(position, failure)
 			b.errors[position] = failure
 			if failure.retry || b.client.conn.dropTraces(ctx, failure, b.messages[position]) {
 				refused, retryAfter = append(refused, position), max(retryAfter, min(failure.RetryAfter, retryAfterMax))
@@ -290,6 +293,21 @@ func (b *batch) try(ctx context.Context, request *filapb.EnqueueBatchRequest, po
 		}
 	}
 	return refused, retryAfter, nil
+}
+
+var taskInMessage = regexp.MustCompile(`^tasks\[\d+\]`)
+
+// name makes an error say which task it is about. A node knows only the task's position in its call.
+func (b *batch) name(position int, failure *Error) {
+	task := fmt.Sprintf("tasks[%d]", position)
+	if field, ok := failure.Metadata["field"]; ok {
+		failure.Metadata["field"] = taskInMessage.ReplaceAllLiteralString(field, task)
+	}
+	if taskInMessage.MatchString(failure.Message) {
+		failure.Message = taskInMessage.ReplaceAllLiteralString(failure.Message, task)
+	} else if b.several {
+		failure.Message = fmt.Sprintf("%s, for the queue %s: %s", task, b.queues[position], failure.Message)
+	}
 }
 
 // adaptBatches sets the size of the next calls from the speed of one that has ended.

@@ -33,6 +33,8 @@ Refusal CheckQueue(const std::string& queue) {
                   "digits, dots, underscores and dashes, the first and last a letter or digit");
 }
 
+Error BadOwnQueue(std::string field) { return BadField(std::move(field), "QUEUE_INVALID", kNameRule); }
+
 const std::string& QueueOrDefault(const std::string& queue) {
   static const std::string kName(kDefaultQueue);
   return queue.empty() ? kName : queue;

@@ -24,6 +24,8 @@ Refusal Require(const Feature& feature, const ApiSettings& settings);
 
 // Checks the name of a queue. An empty name is allowed, and means kDefaultQueue.
 Refusal CheckQueue(const std::string& queue);
+// For the queue that a task names itself, which can't be empty.
+Error BadOwnQueue(std::string field);
 // Returns `queue`, or kDefaultQueue if it is empty. The result lives as long as `queue`.
 const std::string& QueueOrDefault(const std::string& queue);
 

@@ -1,9 +1,9 @@
 #include "server/requests/enqueue_plan.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string_view>
 #include <utility>
 
@@ -232,13 +232,12 @@ class OwnQueues {
     const TaskPlace place{.position = position, .names_queue = true};
     const bool new_part = command_->parts().empty() || last_part().queue() != task.queue();
     if (new_part) {
-      if (Refusal refusal = CheckOwnQueue(task.queue(), place)) return refusal;
+      if (!IsQueueName(task.queue())) return BadOwnQueue(place.Field("queue"));
+      if (Refusal refusal = check_(task.queue())) return refusal;
       FillCommand(task.queue(), settings, command_->add_parts());
     }
     Refusal refusal = CopyTask(task, place, settings, now, last_part().add_tasks());
-    if (!refusal && command_->atomic() && !known_.emplace(task.queue(), last_id()).second) {
-      refusal = BadField(place.Field("task_id"), "TASK_ID_TWICE", "must differ from those of the tasks before it");
-    }
+    if (!refusal && command_->atomic()) refusal = CheckRepeat(task, place);
     if (refusal) new_part ? command_->mutable_parts()->RemoveLast() : last_part().mutable_tasks()->RemoveLast();
     return refusal;
   }
@@ -247,17 +246,24 @@ class OwnQueues {
  private:
   storage::v1::EnqueueCommand& last_part() const { return *command_->mutable_parts()->rbegin(); }
 
-  Refusal CheckOwnQueue(const std::string& queue, TaskPlace place) const {
-    if (queue.empty()) {
-      return BadField(place.Field("queue"), "QUEUE_INVALID", "must name a queue, because that of the batch is \"-\"");
-    }
-    if (Refusal refusal = CheckQueue(queue)) return InField(absl::StrCat("tasks[", place.position, "]"), *refusal);
-    return check_(queue);
+  // The task state compares only the tasks of one part with each other.
+  Refusal CheckRepeat(const v1::NewTask& task, TaskPlace place) {
+    const v1::NewTask& first = *known_.try_emplace({task.queue(), last_id()}, &task).first->second;
+    const auto has_header = [&](const auto& header) {
+      const auto same = first.headers().find(header.first);
+      return same != first.headers().end() && same->second == header.second;
+    };
+    const bool same_headers = first.headers().size() == task.headers().size() &&
+                              std::all_of(task.headers().begin(), task.headers().end(), has_header);
+    if (same_headers && first.payload() == task.payload()) return std::nullopt;
+    Error error = TaskIdConflict(last_id());
+    error.metadata.emplace_back("field", place.Field("task_id"));
+    return error;
   }
 
   const QueueCheck& check_;
   storage::v1::EnqueueSeveralCommand* const command_;
-  std::set<std::pair<std::string, std::string>> known_;  // queues and ids
+  std::map<std::pair<std::string, std::string>, const v1::NewTask*> known_;  // by queue and id
 };
 
 template <typename Request, typename Collector>
@@ -361,6 +367,9 @@ Refusal PlanEnqueueBatch(const v1::EnqueueBatchRequest& request, const ApiSettin
   if (request.atomic()) plan->atomicity = Atomicity::kAllOrNothing;
   if (Refusal refusal = PlanTasks(request, settings, now, TaskIds::kKeep, plan)) return refusal;
   if (request.atomic() && !plan->refused.empty()) return std::move(plan->refused.front().error);
+  if (request.atomic() && request.queue() == kOwnQueues) {
+    for (const v1::NewTask& task : request.tasks()) plan->queues.push_back(task.queue());
+  }
   return std::nullopt;
 }
 

@@ -37,6 +37,7 @@ struct EnqueuePlan {
   std::string command;                // serialized fila.storage.v1.Command; empty if all tasks were refused
   std::vector<RefusedTask> refused;   // sorted by position
   std::vector<std::string> task_ids;  // ids of the command's tasks, for TaskIds::kKeep
+  std::vector<std::string> queues;    // of each task, in an atomic batch for several queues
   Atomicity atomicity = Atomicity::kEachForItself;
   // Set this before planning, if and only if the request's queue is kOwnQueues. Only valid while the plan is made.
   QueueCheck check_own_queue = nullptr;

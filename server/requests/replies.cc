@@ -63,10 +63,13 @@ namespace {
 std::optional<Error> AtomicFailure(const EnqueuePlan& plan, const storage::v1::EnqueueOutcome& outcome) {
   for (const EnqueueException& exception : outcome.exceptions()) {
     if (std::optional<Error> error = RefusalByQueue(exception)) {
-      if (plan.check_own_queue == nullptr) return error;
+      if (exception.position() >= plan.queues.size()) return error;
+      const std::string& queue = plan.queues[exception.position()];
       const std::string field = "tasks[" + std::to_string(exception.position()) + "]";
-      error->message = field + " was refused, so no task was added. " + error->message;
+      error->message =
+          "No task was added, because " + field + " can't go to the queue \"" + queue + "\". " + error->message;
       error->metadata.emplace_back("field", field);
+      error->metadata.emplace_back("queue", queue);
       return error;
     }
     if (exception.kind() != storage::v1::ENQUEUE_EXCEPTION_KIND_CONFLICT) continue;

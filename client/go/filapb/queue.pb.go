@@ -658,7 +658,7 @@ type EnqueueBatchRequest struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The tasks, in the order in which they will be delivered.
 	Tasks []*NewTask `protobuf:"bytes,2,rep,name=tasks,proto3" json:"tasks,omitempty"`
-	// All or nothing: if one task is refused, none is added. With several queues, no queue may get the same id twice.
+	// All or nothing: if one task is refused, none is added.
 	Atomic        bool `protobuf:"varint,3,opt,name=atomic,proto3" json:"atomic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

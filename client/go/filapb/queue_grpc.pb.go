@@ -63,7 +63,7 @@ type QueueServiceClient interface {
 	Enqueue(ctx context.Context, in *EnqueueRequest, opts ...grpc.CallOption) (*EnqueueResponse, error)
 	// Adds 1 to 1,000 tasks to one queue or to several, and returns one result per task, in order. An invalid task fails
 	// alone, as does one whose queue is full, paused or forbidden. If the batch is atomic, it fails as a whole, with the
-	// status of the first such task.
+	// status of the first invalid or forbidden task, or else of the first that its queue refuses.
 	EnqueueBatch(ctx context.Context, in *EnqueueBatchRequest, opts ...grpc.CallOption) (*EnqueueBatchResponse, error)
 	// Adds tasks without waiting for each answer. Messages are handled in order, and one response can confirm many of
 	// them. The server reads at most 1,024 messages or 8 MiB ahead of what it has confirmed. An invalid task fails alone,
@@ -239,7 +239,7 @@ type QueueServiceServer interface {
 	Enqueue(context.Context, *EnqueueRequest) (*EnqueueResponse, error)
 	// Adds 1 to 1,000 tasks to one queue or to several, and returns one result per task, in order. An invalid task fails
 	// alone, as does one whose queue is full, paused or forbidden. If the batch is atomic, it fails as a whole, with the
-	// status of the first such task.
+	// status of the first invalid or forbidden task, or else of the first that its queue refuses.
 	EnqueueBatch(context.Context, *EnqueueBatchRequest) (*EnqueueBatchResponse, error)
 	// Adds tasks without waiting for each answer. Messages are handled in order, and one response can confirm many of
 	// them. The server reads at most 1,024 messages or 8 MiB ahead of what it has confirmed. An invalid task fails alone,

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable, Mapping
-from typing import Any, Callable, Dict, List, Sequence, Tuple
+from typing import Any, Callable, Dict, List, Sequence, Tuple, Union
 
 from fila import _arguments, _hooked
 from fila._batches import BATCH_TASKS, PAUSE_SECONDS, Batches, BatchSize, Item
 from fila._steps import Pause, Steps
 from fila._traces import TraceFallback
-from fila.errors import Error, UpgradeNeeded
+from fila.errors import Error, Invalid, UpgradeNeeded
 from fila.hooks import Edit, Enqueue, Hook
 from fila.tasks import Receipt, receipt_of
 from fila.v1 import queue_pb2
@@ -26,7 +26,7 @@ def _split(pairs: object) -> Tuple[List[str], List[object]]:
     for position, pair in enumerate(pairs):
         if not isinstance(pair, (tuple, list)) or len(pair) != 2:
             raise _arguments.wrong_type(f"tasks[{position}]", "a pair of a queue and a payload", pair)
-        queues.append(_arguments.queue_name(pair[0], f"the queue of tasks[{position}]") or "default")
+        queues.append(_arguments.text(f"the queue of tasks[{position}]", pair[0]) or "default")
         tasks.append(pair[1])
     return queues, tasks
 
@@ -79,6 +79,18 @@ class Across(Batches):
 
     def _queue_at(self, position: int) -> str:
         return self._queues[position]
+
+    def _encode(self, position: int, task: object) -> Union[queue_pb2.NewTask, Invalid]:
+        try:
+            _arguments.queue_name(self._queues[position])
+        except Invalid as error:
+            return error
+        return super()._encode(position, task)
+
+    def _refusal_at(self, position: int, error: Error) -> Error:
+        if not str(error).startswith("tasks["):
+            error.args = (f"tasks[{position}], for the queue {self._queues[position]}: {error}",)
+        return super()._refusal_at(position, error)
 
     def _request(self, batch: List[Item]) -> queue_pb2.EnqueueBatchRequest:
         queues = [self._queues[position] for position, _ in batch]

@@ -74,6 +74,9 @@ class Batches:
     def _queue_at(self, position: int) -> str:
         return self.queue
 
+    def _refusal_at(self, position: int, error: Error) -> Error:
+        return _renumbered(position, error)
+
     def _send_held(self) -> Steps[None]:
         """For a subclass whose _send leaves tasks for later."""
         yield from ()
@@ -151,7 +154,7 @@ class Batches:
             if self._traces.drops(task, failure.error) or waits:
                 again.append((position, task))
             else:
-                self._errors[position] = _renumbered(position, failure.error)
+                self._errors[position] = self._refusal_at(position, failure.error)
         return again, pause
 
     def _refused(self, batch: List[Item], error: Error) -> Steps[None]:

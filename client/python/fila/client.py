@@ -60,9 +60,10 @@ class Client:
         return self._carry_out(self._calls.enqueue_many(queue, tasks, set))
 
     def enqueue_across(self, tasks: Iterable[Tuple[str, object]], *, atomic: bool = False, set: str = "") -> List[Receipt]:
-        """As enqueue_many, for pairs of a queue and a payload or NewTask. A full or forbidden queue holds up no other.
+        """As enqueue_many, for pairs of a queue and a payload or NewTask. A full or forbidden queue holds up no other
+        queue's tasks, but the call waits for room in a full one, for up to the client's timeout.
 
-        With atomic=True, it adds all tasks or none, up to 1,000 and 4 MiB, and raises the error of the first one that is
+        With atomic=True, it adds all tasks or none, up to 1,000 and 4 MiB, and raises the error of one that is
         refused. For several queues, that needs version 0.4.0 on all nodes."""
         return self._carry_out(self._calls.enqueue_across(tasks, atomic, set))
 

@@ -79,9 +79,10 @@ class Across(unittest.TestCase):
                 older = OlderNodes(client) if age == "older" else None
                 with self.assertRaises(fila.BatchFailed) as caught:
                     client.enqueue_across([(queue, fila.NewTask("hello", id=n)) for n, queue in enumerate(
-                        ["secret", f"ok-{age}", "ok-paused", "ok-tiny", f"ok-{age}"])])
+                        ["secret", f"ok-{age}", "ok-paused", "ok-tiny", f"ok-{age}", "Not a name"])])
                 self.assertEqual({n: error.reason for n, error in caught.exception.errors.items()},
-                                 {0: "PERMISSION_DENIED", 2: "QUEUE_PAUSED", 3: "QUEUE_FULL"})
+                                 {0: "PERMISSION_DENIED", 2: "QUEUE_PAUSED", 3: "QUEUE_FULL", 5: "QUEUE_INVALID"})
+                self.assertRegex(str(caught.exception.errors[3]), r"^tasks\[3\], for the queue ok-tiny: ")
                 self.assertEqual((self.ids(f"ok-{age}"), self.ids("secret")), (["1", "4"], []))
         self.assertEqual(older.queues[:5], ["-", "secret", "ok-older", "ok-paused", "ok-tiny"])
 
@@ -93,8 +94,11 @@ class Across(unittest.TestCase):
                            (fila.Invalid, ("ok-second", fila.NewTask("", priority=10)))):
             with self.subTest(kind), self.assertRaises(kind):
                 self.admin.enqueue_across([first, pair], atomic=True)
-        with self.assertRaisesRegex(fila.Invalid, r"tasks\[2\].task_id"):
-            self.admin.enqueue_across([first, ("ok-second", ""), first], atomic=True)
+        with self.assertRaises(fila.Conflict):
+            self.admin.enqueue_across([first, ("ok-second", ""), ("ok-first", fila.NewTask("b", id="a"))], atomic=True)
+        self.cluster.fila("queue", "create", "ok-small", "--max-bytes", "1")
+        with self.connect(timeout=3) as client, self.assertRaisesRegex(fila.Error, r'tasks\[1\] .* queue "ok-small"'):
+            client.enqueue_across([first, ("ok-small", "hello")], atomic=True)
         with self.assertRaisesRegex(fila.Invalid, "up to 1,000"):
             self.admin.enqueue_across([first] * 1001, atomic=True)
         with self.connect() as client, self.assertRaises(fila.UpgradeNeeded):
@@ -104,9 +108,10 @@ class Across(unittest.TestCase):
 
         async def add():
             async with self.connect(fila.aio.Client) as client:
-                return await client.enqueue_across([first, ("ok-second", fila.NewTask("", id="a"))], atomic=True)
+                return await client.enqueue_across([first, ("ok-second", first[1]), first], atomic=True)
 
-        self.assertEqual(asyncio.run(add()), [fila.Receipt("ok-first", "a"), fila.Receipt("ok-second", "a")])
+        self.assertEqual(asyncio.run(add()), [fila.Receipt("ok-first", "a"), fila.Receipt("ok-second", "a"),
+                                              fila.Receipt("ok-first", "a", duplicate=True)])
         self.assertEqual((self.ids("ok-first"), self.ids("ok-second")), (["a"], ["taken", "a"]))
 
     def test_each_task_passes_the_hooks_of_its_queue(self):
@@ -122,8 +127,8 @@ class Across(unittest.TestCase):
     def test_wrong_arguments_are_named_before_anything_is_sent(self):
         with self.assertRaisesRegex(TypeError, r"tasks\[1\] must be a pair"):
             self.admin.enqueue_across([("ok-unsent", ""), "ab"])
-        with self.assertRaisesRegex(fila.Invalid, r"the queue of tasks\[1\]"):
-            self.admin.enqueue_across([("ok-unsent", ""), ("-", "")])
+        with self.assertRaisesRegex(fila.Invalid, r"tasks\[1\]: queue"):
+            self.admin.enqueue_across([("ok-unsent", ""), ("-", "")], atomic=True)
         self.assertEqual(self.ids("ok-unsent"), [])
         self.assertEqual(self.admin.enqueue_across([]) + self.admin.enqueue_across([], atomic=True), [])
 

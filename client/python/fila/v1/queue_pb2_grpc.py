@@ -86,7 +86,7 @@ class QueueServiceServicer(object):
     def EnqueueBatch(self, request, context):
         """Adds 1 to 1,000 tasks to one queue or to several, and returns one result per task, in order. An invalid task fails
         alone, as does one whose queue is full, paused or forbidden. If the batch is atomic, it fails as a whole, with the
-        status of the first such task.
+        status of the first invalid or forbidden task, or else of the first that its queue refuses.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
