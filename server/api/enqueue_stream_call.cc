@@ -173,29 +173,29 @@ void EnqueueStreamCall::Bundle(Backend* node, EnqueueBundle::Message message, ab
   bundle_node_ = node;
   bundle_.Add(std::move(message), now);
   lock.unlock();
-  SubmitOrWait(std::move(submitting));
+  SubmitOrWait(std::move(submitting), now);
 }
 
-// The timer may be that of an earlier bundle.
-void EnqueueStreamCall::OnBundleDue() {
+// The timer may be that of an earlier bundle. It comes early if the replier has stopped.
+void EnqueueStreamCall::OnBundleDue(EnqueueBundle::Time due) {
   {
     std::unique_lock submitting(submitting_);
     timer_set_ = false;
-    SubmitOrWait(std::move(submitting));
+    SubmitOrWait(std::move(submitting), due);
   }
   Unref();
 }
 
-void EnqueueStreamCall::SubmitOrWait(std::unique_lock<std::mutex> submitting) {
+void EnqueueStreamCall::SubmitOrWait(std::unique_lock<std::mutex> submitting, EnqueueBundle::Time now) {
   std::unique_lock lock(mutex_);
-  const bool waits = bundle_.Waits(std::chrono::steady_clock::now());
+  const bool waits = bundle_.Waits(now);
   const EnqueueBundle::Time due = bundle_.due();
   lock.unlock();
   if (!waits) return SubmitBundle();
   if (std::exchange(timer_set_, true)) return;
   submitting.unlock();
   refs_.fetch_add(1, std::memory_order_relaxed);
-  gate_.replier().PostAt(due, [this] { OnBundleDue(); });
+  gate_.replier().PostAt(due, [this, due] { OnBundleDue(due); });
 }
 
 void EnqueueStreamCall::SubmitBundle() {

@@ -66,8 +66,8 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   void Submit(Backend* node, EnqueuePlan plan, const Refusal& denied, absl::Duration remaining,
               connections::Share turn);
   void Bundle(Backend* node, EnqueueBundle::Message message, absl::Duration remaining);
-  void OnBundleDue();
-  void SubmitOrWait(std::unique_lock<std::mutex> submitting);
+  void OnBundleDue(EnqueueBundle::Time due);
+  void SubmitOrWait(std::unique_lock<std::mutex> submitting, EnqueueBundle::Time now);
   // The caller holds submitting_, and not mutex_.
   void SubmitBundle();
   absl::Duration Remaining() const;
