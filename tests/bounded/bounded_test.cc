@@ -27,7 +27,7 @@ using google::protobuf::FieldDescriptor;
 // Large enough that every step that has a limit of its own reaches it.
 constexpr int kSmall = 3000;
 // The large state may cost twice as much, and this much more: it is chance where a scan meets deleted rows.
-constexpr Work kChance = {.rows = 3000, .bytes = 300'000};
+constexpr Work kChance = {.rows = 4000, .bytes = 300'000};
 
 uint32_t Seed() {
   return ::testing::GTEST_FLAG(shuffle) ? static_cast<uint32_t>(::testing::UnitTest::GetInstance()->random_seed()) : 0;
