@@ -173,6 +173,8 @@ class Permissions(unittest.TestCase):
             return CODES[json.loads(answer)["code"]]
         if name == "WatchEvents":  # server-sent events
             return Code.OK
+        if name == "EnqueueBatch":  # the details of its errors have types that the stubs don't know
+            return CODES[max((result.get("error") or {"code": 0})["code"] for result in json.loads(answer)["results"])]
         return code_of(name, json_format.Parse(answer, MESSAGES[METHODS[name].output_type.name]()))
 
     def over_grpc(self, name, request, caller):
