@@ -190,7 +190,7 @@ TEST(Holders, AreFoundAmongAHundredThousandLeases) {
   EXPECT_EQ(task.holds(0).holders().at(0).task_id(), "holder");
   EXPECT_EQ(task.holds(1).holders_size(), kHoldersNamedMax);
   EXPECT_EQ(task.holds(1).holder_count(), 50'001U);
-  EXPECT_LE(machine.costs().at("view").rows, kChance.rows);
+  EXPECT_LE(machine.costs().at("view").rows, 3000U);
 }
 
 // Held groups take long, so they get only the settings that wake or park lanes.
