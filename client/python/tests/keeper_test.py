@@ -10,6 +10,7 @@ import os
 import signal
 import socket
 import sys
+import types
 import unittest
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
@@ -21,8 +22,8 @@ from celery_stage import Shop
 
 from fila._celery import keeper, link
 from fila._celery.broker import Broker, queue_name
-from fila._celery.leases import Lease
-from fila.v1 import admin_pb2
+from fila._celery.leases import Lease, Leases
+from fila.v1 import admin_pb2, queue_pb2
 
 CLUSTER = Cluster((1,))
 URL = f"fila://{CLUSTER.servers}?timeout={PATIENCE_SECONDS}"
@@ -67,6 +68,27 @@ class Case(unittest.TestCase):
 
 
 class Keepers(Case):
+    def test_return_a_task_only_after_the_cancelled_dequeue_of_its_queue_has_ended(self):
+        async def calls():
+            made = asyncio.Queue()
+
+            async def call(request):
+                made.put_nowait(request.queue)
+                return queue_pb2.NackResponse()
+
+            leases = Leases(types.SimpleNamespace(call=call), Broker.of(URL, {}, None, None), "", None)
+            running, ended = asyncio.create_task(leases.run()), asyncio.Event()
+            leases.return_after("cancelled", asyncio.create_task(ended.wait()))
+            for queue in "cancelled", "other":
+                leases.settle(Lease(queue, "task", 1, 1, 0.0), link.UNBEGUN)
+            first = await made.get(), made.qsize()
+            ended.set()
+            await leases.all_settled()
+            running.cancel()
+            return first, made.get_nowait()
+
+        self.assertEqual(asyncio.run(calls()), (("other", 0), "cancelled"))
+
     def test_keep_nothing_of_ended_tasks(self):
         """In this process, with the test as the worker. The last tasks time out before they are settled."""
         verdicts = [link.ACK, link.REJECT, link.REQUEUE] * 50

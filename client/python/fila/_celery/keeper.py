@@ -128,6 +128,7 @@ class Keeper:
             fetcher.cancel()
             self._cancelled.add(fetcher)
             fetcher.add_done_callback(self._cancelled.discard)
+            self._leases.return_after(queue, fetcher)
             self._window.shed(lambda lease: lease.queue == queue)
 
     async def _keep_beating(self) -> None:

@@ -60,6 +60,7 @@ class Leases:
         self._info = info
         self._seconds = broker.lease
         self._decided: "asyncio.Queue[Lease]" = asyncio.Queue()
+        self._fetchers: DefaultDict[str, Set["asyncio.Task[None]"]] = collections.defaultdict(set)  # cancelled
 
     async def run(self) -> None:
         await asyncio.gather(self._keep_extending(), self._keep_settling())
@@ -67,6 +68,11 @@ class Leases:
     def settle(self, lease: Lease, verdict: str, reason: str = "") -> None:
         lease.decide(verdict, reason, self._broker)
         self._decided.put_nowait(lease)
+
+    def return_after(self, queue: str, fetcher: "asyncio.Task[None]") -> None:
+        """Until its cancelled dequeue has ended, that could lease a task again as soon as it is returned."""
+        self._fetchers[queue].add(fetcher)
+        fetcher.add_done_callback(self._fetchers[queue].discard)
 
     async def all_settled(self) -> None:
         await self._decided.join()
@@ -85,6 +91,8 @@ class Leases:
             self._decided.task_done()
 
     async def _settle(self, batch: List[Lease]) -> None:
+        if batch[0].verdict != ACK and self._fetchers.get(batch[0].queue):
+            await asyncio.wait(self._fetchers[batch[0].queue])
         while True:
             try:
                 response = await self._client.call(settlement(batch))
