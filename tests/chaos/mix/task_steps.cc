@@ -56,7 +56,7 @@ void SeveralQueues(Story& s) {
   s.Refused("TASK_ID_CONFLICT", "EnqueueBatch", clash + "atomic: true");
   s.Refused("TASK_NOT_FOUND", "GetTask", "queue: '$q-other' task_id: 'b'");
   Story::Stream stream(&s, "EnqueueStream");
-  stream.Write("sequence: 1 per_task: true " + clash);
+  stream.Write(clash + "sequence: 1 per_task: true");
   stream.Close().Is("results.result.receipt.task_id results.result.error.code", "b 6");
   s.Call("GetQueueStats", "queue: '$q-other'").Is("ready", "2");
   ExpectCounts(s, "1 0 0 0");
