@@ -47,6 +47,14 @@ void Gaps::AddSample(std::string_view key) {
   std::erase_if(samples_, [&forget](const std::string&) { return forget = !forget; });
 }
 
+std::string_view Gaps::SampleAfter(std::string_view key, int samples, std::string_view limit) const {
+  auto sample = samples_.upper_bound(key);
+  for (; sample != samples_.end() && *sample < limit; ++sample) {
+    if (--samples == 0) return *sample;
+  }
+  return limit;
+}
+
 void Gaps::Split(const RowBuffer::Ordered& rows) {
   ByStart parts;
   std::erase_if(gaps_, [&](const auto& one) {

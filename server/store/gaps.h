@@ -33,6 +33,8 @@ class Gaps {
   void Add(std::string from, std::string to, uint64_t rows);
   // Remembers one of many deleted rows. Such samples tell Split which parts of a gap are worth keeping.
   void AddSample(std::string_view key);
+  // The sample that comes `samples` after `key`, but no further than `limit`.
+  std::string_view SampleAfter(std::string_view key, int samples, std::string_view limit) const;
   // Call this when these rows are no longer the newest. No gap contains one afterwards.
   void Split(const RowBuffer::Ordered& rows);
 

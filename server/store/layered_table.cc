@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "common/invariant.h"
 #include "rocksdb/perf_context.h"
 #include "server/queue/rows/hash.h"
@@ -23,6 +24,16 @@ constexpr uint64_t kDeletionsPerSample = 128;
 constexpr uint64_t kSearchedRowsMax = 4096;
 // A scan notes the gaps that it meets, if they have this many deleted rows. Passing fewer is as fast as a jump.
 constexpr uint64_t kGapRowsMin = 32;
+// Searches pass no more than this for each sample, on average, and no more than that in a row. Rows that are deleted in
+// no order would make each of them long.
+constexpr int64_t kSearchedRowsPerSample = 1024;
+constexpr int64_t kSearchedRowsInARow = 16'000;
+// A view gives way to entries when it has noted gaps with this many rows...
+constexpr uint64_t kViewGapRowsMax = 10'000;
+// ...which it can do after each stretch with this many samples.
+constexpr int kSamplesPerStretch = 4;
+
+struct GaveWay {};
 
 using Position = RowBuffer::Ordered::const_iterator;
 
@@ -154,7 +165,11 @@ void LayeredTable::Delete(std::string_view key) {
   if (!active_->Delete(key) || !queue::IsScanned(key.front())) return;
   if (queue::Hash64(key, 0) % kDeletionsPerSample != 0) return;
   gaps_.AddSample(key);
-  if (gaps_.Skip(key) == key) FindGapAround(key);
+  search_credit_ = std::min(search_credit_ + kSearchedRowsPerSample, kSearchedRowsInARow);
+  if (gaps_.Skip(key) != key || search_credit_ <= 0) return;
+  const uint64_t passed_before = passed_;
+  FindGapAround(key);
+  search_credit_ -= static_cast<int64_t>(passed_ - passed_before);
 }
 
 // A failed read only ends the search. The scans that need these rows will report it.
@@ -184,6 +199,17 @@ void LayeredTable::FindGapAround(std::string_view key) {
   gaps_.Add(std::move(from), std::move(to), kDeletionsPerSample);
 }
 
+bool LayeredTable::TryView(const std::function<void()>& view) const {
+  view_gap_rows_ = 0;
+  const auto ended = absl::MakeCleanup([this] { view_gap_rows_.reset(); });
+  try {
+    view();
+  } catch (const GaveWay&) {
+    return false;
+  }
+  return true;
+}
+
 void LayeredTable::Scan(std::string_view from, std::string_view to, const Visitor& visit) const {
   queue::CheckScan(from, to);
   Forward::Rows rows = RowsBetween(active_->ordered(), from, to);
@@ -209,12 +235,15 @@ void LayeredTable::ScanOlder(std::string_view from, std::string_view to, const V
   uint64_t jumps = 0;
   const auto note_gap = [&](std::string_view end) {
     const uint64_t rows = passed_ - passed_before;
-    if (rows >= kGapRowsMin || jumps > 1) gaps_.Add(empty_from, std::string(end), rows);
+    if (rows < kGapRowsMin && jumps <= 1) return;
+    gaps_.Add(empty_from, std::string(end), rows);
+    if (view_gap_rows_.has_value() && (*view_gap_rows_ += rows) >= kViewGapRowsMax) throw GaveWay();
   };
   std::string start(gaps_.Skip(from));
   jumps = start == from ? 0 : 1;
   while (start < to) {
-    const std::string end(gaps_.NextStart(start, to));
+    std::string end(gaps_.NextStart(start, to));
+    if (view_gap_rows_.has_value()) end = std::string(gaps_.SampleAfter(start, kSamplesPerStretch, end));
     OlderRows<Forward> rows(*this, start, end, 0);
     for (; rows.Valid(); rows.Next()) {
       if (rows.deleted()) continue;
@@ -225,8 +254,9 @@ void LayeredTable::ScanOlder(std::string_view from, std::string_view to, const V
       jumps = 0;
     }
     RequireRead(rows.status());
+    if (view_gap_rows_.has_value() && passed_ - passed_before >= kViewGapRowsMax) note_gap(end);
     start = gaps_.Skip(end);
-    jumps += end < to ? 1 : 0;
+    jumps += end < to && start != end ? 1 : 0;
   }
   note_gap(to);
 }

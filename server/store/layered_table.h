@@ -4,8 +4,10 @@
 #define FILA_SERVER_STORE_LAYERED_TABLE_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -26,6 +28,10 @@ class LayeredTable final : public queue::Table {
   void Delete(std::string_view key) override;
   // Only for ranges that queue::CheckScan allows.
   void Scan(std::string_view from, std::string_view to, const Visitor& visit) const override;
+
+  // Runs a function that only reads. Returns false if it was cut short, because its scans met very many deleted rows
+  // that were in no gap. Then let entries be applied, and run it again: those rows are in gaps now.
+  bool TryView(const std::function<void()>& view) const;
 
   // How many deleted rows this table has had to pass so far.
   uint64_t passed() const { return passed_; }
@@ -62,6 +68,8 @@ class LayeredTable final : public queue::Table {
   mutable std::map<char, std::unique_ptr<DiskRows>> idle_;  // by kind; null while it is in use
   mutable Gaps gaps_;
   mutable uint64_t passed_ = 0;
+  mutable std::optional<uint64_t> view_gap_rows_;  // that the running TryView has noted
+  int64_t search_credit_ = 0;                      // how many deleted rows FindGapAround may pass
 };
 
 }  // namespace fila::store

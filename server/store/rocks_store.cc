@@ -25,6 +25,7 @@
 #include "server/store/format_version.h"
 #include "server/store/garbage.h"
 #include "server/store/layered_table.h"
+#include "server/store/queue_view.h"
 #include "server/store/raw_store.h"
 #include "server/store/read_failure.h"
 #include "server/store/rocks_errors.h"
@@ -144,7 +145,8 @@ class RocksStore final : public Store {
     const std::lock_guard<std::mutex> turn(turn_);
     return std::unique_lock<std::mutex>(mutex_);
   }
-  // Runs a view of `table_`, and logs its failure. `queue`: the one that it reads, if any. The caller holds the lock.
+  // Runs a view of `table_`, and logs its failure. `queue`: the one that it reads, if any. The caller holds the lock,
+  // but this can give it up for a moment, and run the view again.
   absl::Status View(const char* name, const std::string& queue, const std::function<void()>& view);
   // The same for a view that returns a page. This takes the lock.
   template <typename Read>
@@ -336,15 +338,18 @@ absl::StatusOr<std::vector<queue::QueueRow>> RocksStore::ReadQueueRows() {
   const std::string end(1, static_cast<char>(from.front() + 1));
   while (!from.empty()) {
     const size_t most = queues.size() + kQueuesPerLock;
+    std::string next;
     const std::unique_lock<std::mutex> lock = Lock();
     const absl::Status status = View("space", "", [&] {
-      table_.Scan(std::exchange(from, ""), end, [&](std::string_view key, std::string_view row) {
-        if (queues.size() == most) from = key;
-        if (from.empty()) queues.push_back(queue::DecodeQueue(row));
-        return from.empty();
+      queues.resize(most - kQueuesPerLock);
+      table_.Scan(from, end, [&](std::string_view key, std::string_view row) {
+        if (queues.size() == most) next = key;
+        if (next.empty()) queues.push_back(queue::DecodeQueue(row));
+        return next.empty();
       });
     });
     if (!status.ok()) return status;
+    from = next;
   }
   return queues;
 }
@@ -422,35 +427,25 @@ void RocksStore::SpillLoop() {
   }
 }
 
-// A page has the index of the state it was read from.
-QueuePage StartPage(const queue::Table& view) {
-  const queue::AppliedState applied = queue::ReadApplied(view);
-  QueuePage page;
-  page.index = applied.index;
-  page.cluster_time_us = applied.cluster_time_us;
-  return page;
-}
-
-std::optional<QueueView> ReadQueueView(const queue::Table& view, const queue::Holdings& holdings,
-                                       const std::string& queue, WithDemand with_demand,
-                                       queue::ReadyTimesCache* times) {
-  std::optional<queue::QueueCounts> counts = queue::ReadQueue(view, queue, times);
-  if (!counts.has_value()) return std::nullopt;
-  queue::Demand demand{.leased = counts->leased};
-  if (counts->ready > 0 && with_demand == WithDemand::kRead) demand = queue::ReadDemand(view, holdings, queue);
-  return QueueView{.queue = queue, .counts = *std::move(counts), .demand = demand};
-}
-
 absl::Status NoQueue(const std::string& queue) {
   return absl::NotFoundError(absl::StrCat("no queue named \"", queue, "\""));
 }
 
 absl::Status RocksStore::View(const char* name, const std::string& queue, const std::function<void()>& view) {
-  if (!failed_.ok()) return failed_;
+  constexpr int kTriesMax = 1000;
   absl::Status status;
-  const absl::Status ran = GuardView([&] { status = alarm_.Note(TryReading(view)); });
-  table_.Rest();
-  status.Update(ran);
+  for (int tries = 0;; ++tries) {
+    if (!failed_.ok()) return failed_;
+    bool done = true;
+    const auto try_view = [&] { done = table_.TryView(view); };
+    const absl::Status ran =
+        GuardView([&] { status = alarm_.Note(tries < kTriesMax ? TryReading(try_view) : TryReading(view)); });
+    table_.Rest();
+    status.Update(ran);
+    if (done) break;
+    mutex_.unlock();
+    Lock().release();
+  }
   if (status.ok()) return status;
   LogFailedView(name, queue, status);
   if (!queue.empty()) status.SetPayload(kUnreadableQueue, absl::Cord(queue));

@@ -46,7 +46,7 @@ std::vector<storage::v1::CommandResult> CountedMachine::Run(const std::string& n
 }
 
 void CountedMachine::View(const std::string& name, const std::function<void(const Table&)>& view) {
-  Count(name, kViewWorkMax, [&] { view(meter_); });
+  for (bool done = false; !done;) Count(name, kViewWorkMax, [&] { done = disk_->TryView([&] { view(meter_); }); });
 }
 
 void CountedMachine::Count(const std::string& name, const Work& bound, const std::function<void()>& step) {

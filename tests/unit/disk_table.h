@@ -3,6 +3,7 @@
 #define FILA_TESTS_UNIT_DISK_TABLE_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 #include "server/queue/rows/table.h"
@@ -30,8 +31,9 @@ class DiskTable {
   void MoveRows();
   // From now on, RocksDB does not compact.
   void KeepDeletedRows();
-  // As LayeredTable::passed.
+  // As in LayeredTable.
   uint64_t passed() const;
+  bool TryView(const std::function<void()>& view) const;
   // Writes all rows to disk, and returns a SnapshotTable of them. It must be gone before the database is reopened.
   std::unique_ptr<Table> Snapshot();
 

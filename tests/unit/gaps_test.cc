@@ -91,6 +91,23 @@ TEST_F(GapsTest, AfterARestartDeletionsDontSearchThemAll) {
   ExpectScan(0, 60'000);
 }
 
+// No sample finds a long gap until nearly all rows are gone.
+TEST_F(GapsTest, AViewGivesWayWhileItPassesRowsThatWereDeletedInNoOrder) {
+  constexpr uint64_t kRows = 100'003;  // a prime, so each stride reaches them all
+  disk_.KeepDeletedRows();
+  for (uint64_t number = 0; number <= kRows; ++number) Put(number);
+  WriteToDisk();
+  for (uint64_t i = 0; i < kRows; ++i) Delete(i * 7919 % kRows);
+  WriteToDisk();
+  int tries = 0;
+  for (bool done = false; !done; ++tries) {
+    const uint64_t before = disk_.passed();
+    done = disk_.TryView([&] { ExpectScan(0, 2 * kRows); });
+    EXPECT_LT(disk_.passed() - before, 25'000U);
+  }
+  EXPECT_GT(tries, 2);
+}
+
 TEST_F(GapsTest, RandomRunsOfWritesMatchASortedMap) {
   std::seed_seq seed{1};
   std::mt19937 random(seed);
@@ -105,6 +122,7 @@ TEST_F(GapsTest, RandomRunsOfWritesMatchASortedMap) {
     if (random() % 6 == 0) disk_.Spill();
     ExpectScan(from, to, 1 + random() % 50);
     if (random() % 4 == 0) ExpectScan(0, 2 * kNumbers);
+    if (random() % 4 == 0) disk_.TryView([&] { ExpectScan(0, 2 * kNumbers); });
   }
 }
 
