@@ -62,6 +62,8 @@ inline constexpr Feature kExactRates = {4, "Rates below 0.001 per second", "0.4.
 inline constexpr Feature kExistingTasks = {4, "Changes that reach existing tasks", "0.4.0", 7, Unheard::kBlocks};
 // Version 0.3.0 can't read the command.
 inline constexpr Feature kSeveralQueues = {4, "Batches for several queues", "0.4.0", 7, Unheard::kBlocks};
+// Version 0.3.0 would keep nothing.
+inline constexpr Feature kHistory = {4, "Histories of ended tasks", "0.4.0", 7, Unheard::kBlocks};
 
 // Every feature above.
 inline constexpr std::array kFeatures = {kPrioritiesAndGroups, kCronLetters,   kTimeLimits, kSets,
@@ -69,7 +71,7 @@ inline constexpr std::array kFeatures = {kPrioritiesAndGroups, kCronLetters,   k
                                          kTemporaryQueues,     kTraces,        kSnoozes,    kGroupRates,
                                          kGroupSettings,       kReplaceKeys,   kNestedSets, kRedrivenMembers,
                                          kMemberChanges,       kIntroductions, kExactRates, kExistingTasks,
-                                         kSeveralQueues};
+                                         kSeveralQueues,       kHistory};
 
 // The level of this build: that of the newest feature above.
 inline constexpr uint32_t kFeatureLevel = 4;

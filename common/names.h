@@ -9,6 +9,8 @@ namespace fila {
 
 inline constexpr size_t kTaskIdBytesMax = 128;
 inline constexpr size_t kWorkerIdBytesMax = 128;
+// Of a nack's stack trace; the rest is cut. Part of the rules for applying: a change needs a new apply version.
+inline constexpr size_t kStackTraceBytesMax = 4096;
 
 // True if `text` is valid UTF-8 (RFC 3629), as protobuf strings must be.
 bool IsUtf8(std::string_view text);

@@ -16,19 +16,28 @@ namespace {
 class GroupCount {
  public:
   GroupCount(Backend* backend, const v1::ListGroupsRequest& plan, v1::ListGroupsResponse* response)
-      : backend_(backend), plan_(plan), response_(response), next_(plan.group()) {}
+      : backend_(backend),
+        plan_(plan),
+        response_(response),
+        next_(plan.group().empty() ? plan.page_token() : plan.group()) {}
 
   // A single group is on the page that starts at its name.
-  bool has_more() const { return !next_.empty() && plan_.group().empty(); }
+  bool has_more() const { return !next_.empty() && plan_.group().empty() && response_->next_page_token().empty(); }
 
   grpc::Status ReadPage() {
     const absl::StatusOr<storage::v1::GroupPage> page = backend_->ListGroups(plan_.queue(), next_);
     if (!page.ok()) return ReadError(page.status(), plan_.queue());
-    if (next_ == plan_.group()) response_->set_index(page->index());
+    if (response_->index() == 0) response_->set_index(page->index());
     next_ = page->next();
     for (const storage::v1::GroupCounts& counts : page->groups()) {
-      if (Matches(counts)) Add(counts);
+      if (!Matches(counts)) continue;
+      if (plan_.by_name() && response_->groups_size() == static_cast<int>(plan_.max_groups())) {
+        response_->set_next_page_token(counts.group());
+        break;
+      }
+      Add(counts);
     }
+    if (plan_.by_name()) return grpc::Status::OK;
     auto& groups = *response_->mutable_groups();
     // Groups arrive by name, and equal ones stay in that order.
     std::stable_sort(groups.pointer_begin(), groups.pointer_end(),
@@ -44,7 +53,7 @@ class GroupCount {
   }
 
   void Add(const storage::v1::GroupCounts& counts) {
-    response_->set_total_groups(response_->total_groups() + 1);
+    if (!plan_.by_name()) response_->set_total_groups(response_->total_groups() + 1);
     v1::GroupSummary* group = response_->add_groups();
     group->set_group(counts.group());
     group->set_tasks(counts.tasks());

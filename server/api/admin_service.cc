@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/proto_time.h"
+#include "server/api/admin_history.h"
 #include "server/api/admin_listing.h"
 #include "server/api/entry.h"
 #include "server/api/read_call.h"
@@ -29,6 +30,9 @@ void FillQueueStats(const QueueStats& stats, const Roster& roster, Message* mess
   message->set_dead(stats.dead);
   message->set_bytes(stats.bytes);
   message->set_added(stats.added);
+  message->set_kept(stats.kept);
+  message->set_kept_bytes(stats.kept_bytes);
+  message->set_temporary(stats.settings.temporary());
   message->set_demand(stats.demand);
   if (const auto attendance = roster.AttendanceOf(stats.queue)) message->set_workers(attendance->workers);
   *message->mutable_oldest_age() = ToProto(stats.oldest_age.value_or(absl::ZeroDuration()));
@@ -57,6 +61,7 @@ grpc::Status ReadQueues(const ApiEnv& env, const std::string& from, uint32_t que
   if (!page.ok()) return ReadError(page.status(), from);
   const std::shared_ptr<const Roster> roster = env.census->Look();
   for (const QueueStats& stats : page->queues) FillQueueStats(stats, *roster, response->add_queues());
+  FillDefaultSettings(env.settings, response->mutable_default_settings());
   response->set_next_page_token(page->next);
   response->set_index(page->index);
   return grpc::Status::OK;
@@ -78,11 +83,12 @@ WaitContext WaitContextOf(const ApiEnv& env, const std::string& queue, const sto
   return context;
 }
 
-grpc::Status ReadTask(const ApiEnv& env, const std::string& queue, const std::string& task_id,
+grpc::Status ReadTask(const ApiEnv& env, const std::string& queue, const v1::GetTaskRequest& request,
                       v1::GetTaskResponse* response) {
-  absl::StatusOr<storage::v1::TaskPage> page = env.backend->GetTask(queue, task_id);
+  absl::StatusOr<storage::v1::TaskPage> page =
+      FindEvenKept(env.backend, {.queue = queue, .task_id = request.task_id(), .number = request.history_number()});
   if (!page.ok()) return ReadError(page.status(), queue);
-  if (page->tasks().empty()) return ToGrpcStatus(TaskNotFound(queue, task_id));
+  if (page->tasks().empty()) return ToGrpcStatus(TaskNotFound(queue, request.task_id()));
   storage::v1::TaskDetails& details = *page->mutable_tasks(0);
   FillTask(queue, details, page->cluster_time_us(), response->mutable_task());
   *response->mutable_task()->mutable_waits_for() = WaitReasonsOf(details, WaitContextOf(env, queue, *page));
@@ -120,7 +126,7 @@ grpc::Status ReadTasks(const ApiEnv& env, const storage::v1::TaskQuery& query, L
     if (shape == ListingShape::kOldNames) answer_bytes += listed->task().ByteSizeLong();
     if (answer_bytes <= kAnswerBytesMax || response.tasks_size() == 1) continue;
     response.mutable_tasks()->RemoveLast();
-    page->set_next(details.place());
+    page->set_next(details.has_kept() ? details.kept().number() : details.place());
     break;
   }
   response.set_next_page_token(TokenOf(page->next()));
@@ -142,6 +148,12 @@ uint64_t ChangedBy(const storage::v1::CommandResult& result) {
 void SetChanged(uint64_t changed, v1::CancelTasksResponse* response) { response->set_cancelled(changed); }
 void SetChanged(uint64_t changed, v1::ReleaseTasksResponse* response) { response->set_released(changed); }
 void SetChanged(uint64_t changed, v1::RunTasksResponse* response) { response->set_started(changed); }
+void SetChanged(uint64_t changed, v1::EraseTasksResponse* response) { response->set_erased(changed); }
+
+Refusal PlanErase(const v1::EraseTasksRequest& request, const ApiSettings& settings, storage::v1::TaskQuery* query) {
+  if (Refusal refusal = PlanSelection(request.queue(), request.selection(), query, Among::kHistory)) return refusal;
+  return Require(kHistory, settings);
+}
 
 // `kState` is the only one that the call can change; unspecified: any.
 template <storage::v1::TaskState kState, typename Request>
@@ -155,7 +167,7 @@ Refusal PlanChange(const Request& request, const ApiSettings&, storage::v1::Task
   return std::nullopt;
 }
 
-// CancelTasks, ReleaseTasks and RunTasks: finds the tasks, then changes those that are still as they were found.
+// CancelTasks, ReleaseTasks, RunTasks and EraseTasks: finds the tasks, then changes those that are still as they were found.
 template <typename Request, typename Response>
 grpc::ServerUnaryReactor* ChangeTasks(const Arrival& arrival, const Request& request, storage::v1::TaskQuery&& query,
                                       Response* response) {
@@ -249,7 +261,7 @@ grpc::ServerUnaryReactor* GetTask(const Arrival& arrival, const v1::GetTaskReque
                                   v1::GetTaskResponse* response) {
   return ReadCall::StartView(arrival, request.consistency(), response,
                              [env = arrival.env, &request, queue, response](std::string*) {
-                               return ReadTask(*env, queue, request.task_id(), response);
+                               return ReadTask(*env, queue, request, response);
                              });
 }
 
@@ -301,6 +313,8 @@ Refusal CheckOnly(const Request& request, const ApiSettings&, Plan* plan) {
 void AddAdminMethods(EntryService* service) {
   AddQueueChangeMethods(service);
   AddGroupMethods(service);
+  AddCauseMethods(service);
+  AddHistoryMethods(service);
   service->Unary("GetQueueStats", &CheckOnly<&CheckGetQueueStats>, &GetQueueStats);
   service->Unary("ListQueues", &CheckOnly<&CheckListQueues>, &ListQueues);
   service->Unary("GetTask", &CheckOnly<&CheckGetTask>, &GetTask);
@@ -311,6 +325,7 @@ void AddAdminMethods(EntryService* service) {
                  &ChangeTasks<v1::ReleaseTasksRequest, v1::ReleaseTasksResponse>);
   service->Unary("RunTasks", &PlanChange<storage::v1::TASK_STATE_DELAYED>,
                  &ChangeTasks<v1::RunTasksRequest, v1::RunTasksResponse>);
+  service->Unary("EraseTasks", &PlanErase, &ChangeTasks<v1::EraseTasksRequest, v1::EraseTasksResponse>);
   const auto plan_redrive = [](const v1::RedriveTasksRequest& request, const ApiSettings& settings, RedrivePlan* plan) {
     return PlanRedrive(request, settings, &plan->command, &plan->query);
   };

@@ -6,6 +6,7 @@
 #ifndef FILA_SERVER_API_ENTRY_H_
 #define FILA_SERVER_API_ENTRY_H_
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -71,14 +72,15 @@ class EntryService final : public MethodTable {
   template <typename Request, typename Size, typename Page, typename Response>
   void ListStored(const char* method, Planner<Request, Size> planner, void (*fill)(const Page&, Response*)) {
     const auto start = [fill](const Arrival& arrival, const Request& request, Size&& size, Response* response) {
-      const auto read = [arrival, &request, size = static_cast<int>(size), fill, response](std::string*) {
-        Page page;
-        const std::string& from = request.page_token();
-        grpc::Status status = Stored<Page>::List(arrival.env->backend, arrival.permit, from, size, &page);
-        if (status.ok()) fill(page, response);
+      const auto page = std::make_shared<Page>();
+      const auto more = std::make_shared<bool>(false);
+      const auto read = [arrival, &request, size = static_cast<int>(size), page, more, fill, response](std::string*) {
+        if (!*more) page->set_next(request.page_token());
+        grpc::Status status = Stored<Page>::List(arrival.env->backend, arrival.permit, size, page.get(), more.get());
+        if (status.ok() && !*more) fill(std::exchange(*page, {}), response);
         return status;
       };
-      return ReadCall::StartView(arrival, request.consistency(), response, read);
+      return ReadCall::StartView(arrival, request.consistency(), response, read, [more] { return *more; });
     };
     AddThrough<Request, Size, Response>(method, LaterDoorOf(method, Deadline::kChecked), planner, start);
   }
@@ -244,11 +246,13 @@ class EntryService final : public MethodTable {
   ApiEnv* const env_;
 };
 
-// Each is in the file of its service. Those for groups and for changing a queue belong to AdminService.
+// Each is in the file of its service. Those for groups, causes, the history and for changing a queue belong to AdminService.
 void AddQueueMethods(EntryService* service);
 void AddAdminMethods(EntryService* service);
 void AddQueueChangeMethods(EntryService* service);
 void AddGroupMethods(EntryService* service);
+void AddCauseMethods(EntryService* service);
+void AddHistoryMethods(EntryService* service);
 void AddScheduleMethods(EntryService* service);
 void AddSetMethods(EntryService* service);
 void AddBroadcastMethods(EntryService* service);

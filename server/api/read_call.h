@@ -25,11 +25,13 @@ class ReadCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
   static grpc::ServerUnaryReactor* Start(const Arrival& arrival, v1::ReadConsistency consistency, Read read,
                                          Reply reply = nullptr);
 
-  // For a response that can be large. If the budget for answers has no room, `read` runs again later.
+  // For a response that can be large. If the budget for answers has no room, `read` runs again later. `more` is as
+  // below.
   template <typename Response>
   static grpc::ServerUnaryReactor* StartView(const Arrival& arrival, v1::ReadConsistency consistency,
-                                             Response* response, Read read) {
+                                             Response* response, Read read, std::function<bool()> more = nullptr) {
     auto* call = new ReadCall(arrival, std::move(read), nullptr);
+    call->more_ = std::move(more);
     call->size_ = [response] { return SizeOf(*response); };
     call->drop_ = [response] { *response = Response(); };
     return call->Begin(arrival, consistency);

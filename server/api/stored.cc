@@ -56,17 +56,25 @@ grpc::Status Stored<Page>::FindToChange(Backend* backend, const Permit& permit, 
 }
 
 template <typename Page>
-grpc::Status Stored<Page>::List(Backend* backend, const Permit& permit, const std::string& from, int size,
-                                Page* allowed) {
+grpc::Status Stored<Page>::List(Backend* backend, const Permit& permit, int size, Page* allowed, bool* more) {
   using Kind = StoredKind<Page>;
-  absl::StatusOr<Page> page = (backend->*Kind::kRead)(from, size);
+  absl::StatusOr<Page> page = (backend->*Kind::kRead)(allowed->next(), *more ? static_cast<int>(kPageSizeMax) : size);
   if (!page.ok()) return ReadError(page.status(), "");
-  auto& items = Kind::ItemsOf(&*page);
-  const auto is_hidden = [&permit](const auto& item) { return permit.Check(Kind::QueueOf(item)).has_value(); };
-  items.erase(std::remove_if(items.begin(), items.end(), is_hidden), items.end());
-  // The token of the next page is a name, and this caller would find nothing there.
-  if (!permit.CoversAnyQueue()) page->clear_next();
-  *allowed = *std::move(page);
+  if (!*more) allowed->set_index(page->index());
+  *more = false;
+  auto& items = Kind::ItemsOf(allowed);
+  size_t bytes = allowed->ByteSizeLong();
+  for (auto& item : Kind::ItemsOf(&*page)) {
+    if (permit.Check(Kind::QueueOf(item)).has_value()) continue;
+    if (items.size() == size || bytes >= kAnswerBytesMax / 2) {
+      allowed->set_next(item.name());
+      return grpc::Status::OK;
+    }
+    bytes += item.ByteSizeLong();
+    *items.Add() = std::move(item);
+  }
+  allowed->set_next(permit.CoversAnyQueue() ? page->next() : "");
+  *more = !allowed->next().empty() && !permit.CoversAllQueues();
   return grpc::Status::OK;
 }
 

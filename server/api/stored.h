@@ -17,8 +17,9 @@ struct Stored {
   static grpc::Status Find(Backend* backend, const Permit& permit, const std::string& name, Page* found);
   // The same, and logs the call if its method is audited.
   static grpc::Status FindToChange(Backend* backend, const Permit& permit, const std::string& name, Page* found);
-  // Reads up to `size` of them, and leaves out those of queues that the permit does not cover.
-  static grpc::Status List(Backend* backend, const Permit& permit, const std::string& from, int size, Page* allowed);
+  // Reads on from the page's `next`, and adds those of queues that the permit covers, up to `size` in all. `next` is a
+  // name, so the page is complete only when the caller may see that one too. Until then, *more is true: call it again.
+  static grpc::Status List(Backend* backend, const Permit& permit, int size, Page* allowed, bool* more);
 };
 
 extern template struct Stored<storage::v1::SchedulePage>;

@@ -108,8 +108,7 @@ grpc::Status WaitCall::Read() {
   const bool cancelled = task->state() == storage::v1::TASK_STATE_CANCELLED;
   if (!cancelled && task->state() != storage::v1::TASK_STATE_ENDED) return grpc::Status::OK;  // added just now
   response_->set_end(cancelled ? v1::TASK_END_CANCELLED : v1::TASK_END_DONE);
-  if (task->too_late()) response_->set_reason(kTooLateReason);
-  if (!task->replaced_by().empty()) response_->set_reason("replaced by task " + task->replaced_by());
+  response_->set_reason(WhyCancelled(*task));
   response_->set_replaced_by(task->replaced_by());
   response_->set_result(std::move(*task->mutable_result()));
   response_->set_result_problem(task->result_problem());

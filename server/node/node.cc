@@ -41,6 +41,8 @@ api::QueueStatsPage ToStats(store::QueuePage page, int64_t now_us) {
     queue.dead = view.counts.dead;
     queue.bytes = view.counts.bytes;
     queue.added = view.counts.added;
+    queue.kept = view.counts.kept;
+    queue.kept_bytes = view.counts.kept_bytes;
     queue.demand = view.demand.At(now_us);
     queue.oldest_age = since(view.counts.oldest_ready_enqueued_us);
     queue.longest_wait = since(view.counts.longest_ready_us);

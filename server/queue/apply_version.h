@@ -33,7 +33,8 @@ namespace fila::queue {
 // 7: tasks that keep coming back take turns with the others; a snooze clears a suspect; rates are exact, refund what
 //    was not begun, and leave a group its turn; a key's newer task ends the older one; a series keeps its max_delay,
 //    and schedules follow it; inner sets keep their parent; switching ordered groups off frees all groups; a new ttl
-//    or retention can reach existing tasks; one command can add tasks to several queues.
+//    or retention can reach existing tasks; one command can add tasks to several queues; queues can keep their ended
+//    tasks; attempts have stack traces.
 inline constexpr uint32_t kApplyVersion = 7;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
@@ -82,6 +83,8 @@ inline constexpr uint32_t kApplyVersionOfHeldParents = 7;
 inline constexpr uint32_t kApplyVersionOfFreedLanes = 7;
 inline constexpr uint32_t kApplyVersionOfExpiryReviews = kExistingTasks.apply_version;
 inline constexpr uint32_t kApplyVersionOfSeveralQueues = kSeveralQueues.apply_version;
+inline constexpr uint32_t kApplyVersionOfHistory = kHistory.apply_version;
+inline constexpr uint32_t kApplyVersionOfStackTraces = 7;
 static_assert(kGroupSettings.apply_version == kApplyVersionOfGroupGates);
 static_assert(kRedrivenMembers.apply_version == kApplyVersionOfComposedSets);
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.

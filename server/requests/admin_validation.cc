@@ -36,57 +36,17 @@ Refusal CopyTaskIds(const google::protobuf::RepeatedPtrField<std::string>& from,
   return std::nullopt;
 }
 
-Refusal CopyAge(const google::protobuf::Duration& from, std::string field, int64_t* age_us) {
-  const std::optional<absl::Duration> age = ToDuration(from);
-  if (!age || *age < absl::ZeroDuration())
-    return BadField(std::move(field), "AGE_OUT_OF_RANGE", "must not be negative");
-  *age_us = ToMicrosUp(*age);
-  return std::nullopt;
+template <typename Request>
+Refusal CheckNamedTask(const Request& request, std::string* queue) {
+  if (Refusal refusal = CheckQueue(request.queue())) return refusal;
+  if (!IsTaskId(request.task_id())) return BadTaskId("task_id");
+  *queue = QueueOrDefault(request.queue());
+  return CheckConsistency(request.consistency());
 }
 
-bool CanBeChosen(int state) {
-  return state == v1::TASK_STATE_READY || state == v1::TASK_STATE_LEASED || state == v1::TASK_STATE_DELAYED ||
-         state == v1::TASK_STATE_DEAD;
-}
-
-Refusal CopyFilter(const v1::TaskFilter& filter, const std::string& field, storage::v1::TaskQuery* query) {
-  static_assert(static_cast<int>(v1::TaskState_MAX) == static_cast<int>(storage::v1::TaskState_MAX),
-                "both enums have the same values");
-  for (const int state : filter.states()) {
-    if (!CanBeChosen(state)) {
-      return BadField(field + ".states", "STATE_NOT_LISTED",
-                      "must be TASK_STATE_READY (1), LEASED (2), DELAYED (3) or DEAD (5)");
-    }
-    query->add_states(static_cast<storage::v1::TaskState>(state));
-  }
-  if (filter.headers().size() > kHeadersMax) {
-    return BadField(field + ".headers", "HEADERS_TOO_MANY", "must be 0-64 headers");
-  }
-  for (const auto& [name, value] : filter.headers()) {
-    storage::v1::Header* header = query->add_headers();
-    header->set_name(name);
-    header->set_value(value);
-  }
-  if (Refusal r = CheckName(filter.worker_id(), kWorkerIdBytesMax, field + ".worker_id", "WORKER_ID_INVALID")) return r;
-  query->set_worker_id(filter.worker_id());
-  if (filter.priority() > kPriorityMax) {
-    return BadField(field + ".priority", "PRIORITY_OUT_OF_RANGE", "must be 0-9");
-  }
-  if (filter.has_priority()) query->set_priority(filter.priority());
-  if (Refusal r = CheckName(filter.group(), kGroupBytesMax, field + ".group", "GROUP_INVALID")) return r;
-  query->set_group(filter.group());
-  int64_t min_age_us = 0;
-  int64_t max_age_us = 0;
-  if (Refusal refusal = CopyAge(filter.min_age(), field + ".min_age", &min_age_us)) return refusal;
-  if (Refusal refusal = CopyAge(filter.max_age(), field + ".max_age", &max_age_us)) return refusal;
-  query->set_min_age_us(min_age_us);
-  query->set_max_age_us(max_age_us);
-  return std::nullopt;
-}
-
-// Everything except which tasks.
 constexpr uint64_t kMovedBytesMax = kAnswerBytesMax;  // by one command: another queue gets copies of the payloads
 
+// Everything except which tasks.
 storage::v1::Command RedriveOf(const v1::RedriveTasksRequest& request, const ApiSettings& settings) {
   storage::v1::Command made;
   storage::v1::RedriveCommand* redrive = made.mutable_redrive();
@@ -109,11 +69,6 @@ Refusal CheckPageSize(uint32_t page_size) {
 
 Error BadPageToken(std::string field) {
   return BadField(std::move(field), "PAGE_TOKEN_INVALID", "must be empty or the next_page_token of an answer");
-}
-
-bool IsEmpty(const v1::TaskFilter& filter) {
-  return filter.states().empty() && filter.headers().empty() && filter.worker_id().empty() &&
-         IsZero(filter.min_age()) && IsZero(filter.max_age()) && !filter.has_priority() && filter.group().empty();
 }
 
 Refusal CheckConsistency(v1::ReadConsistency consistency) {
@@ -141,26 +96,70 @@ Refusal CheckListQueues(const v1::ListQueuesRequest& request, uint32_t* page_siz
   return CheckPageOfNames(request.page_size(), request.page_token(), request.consistency(), page_size);
 }
 
-Refusal CheckGetTask(const v1::GetTaskRequest& request, std::string* queue) {
+Refusal CheckGetTask(const v1::GetTaskRequest& request, std::string* queue) { return CheckNamedTask(request, queue); }
+
+Refusal CheckGetTaskStatus(const v1::GetTaskStatusRequest& request, std::string* queue) {
+  return CheckNamedTask(request, queue);
+}
+
+Refusal PlanRerun(const v1::RerunTaskRequest& request, const ApiSettings& settings, std::string* new_task_id) {
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
   if (!IsTaskId(request.task_id())) return BadTaskId("task_id");
-  if (Refusal refusal = CheckConsistency(request.consistency())) return refusal;
-  *queue = QueueOrDefault(request.queue());
-  return std::nullopt;
+  *new_task_id = request.new_task_id().empty() ? MakeUuid() : request.new_task_id();
+  if (!IsTaskId(*new_task_id)) return BadTaskId("new_task_id");
+  return Require(kHistory, settings);
+}
+
+// The copy has no replace key, or an old payload would replace a newer one.
+std::string RerunOf(const std::string& queue, storage::v1::TaskDetails kept, const std::string& new_task_id,
+                    const ApiSettings& settings) {
+  storage::v1::Command made;
+  FillCommand(queue, settings, made.mutable_enqueue());
+  storage::v1::TaskToAdd* task = made.mutable_enqueue()->add_tasks();
+  task->set_task_id(new_task_id);
+  task->set_payload(std::move(*kept.mutable_payload()));
+  task->mutable_headers()->Swap(kept.mutable_headers());
+  task->set_priority(kept.priority());
+  task->set_group(kept.group());
+  task->set_time_limit_us(kept.time_limit_us());
+  return made.SerializeAsString();
 }
 
 Refusal PlanListTasks(const v1::ListTasksRequest& request, storage::v1::TaskQuery* query) {
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
-  if (Refusal refusal = CopyFilter(request.filter(), "filter", query)) return refusal;
+  if (Refusal refusal = CopyFilter(request.filter(), "filter", Among::kEither, query)) return refusal;
+  if (!request.task_id().empty()) {
+    if (!query->has_history()) {
+      return BadField("filter.states", "ONLY_IN_HISTORY", "must be TASK_STATE_ACKED (4) or CANCELLED (6) for task_id");
+    }
+    if (!IsTaskId(request.task_id())) return BadTaskId("task_id");
+    query->add_task_ids(request.task_id());
+  }
   if (Refusal refusal = CheckPageSize(request.page_size())) return refusal;
   if (Refusal refusal = ReadPageToken(request.page_token(), "page_token", query)) return refusal;
   if (Refusal refusal = CheckConsistency(request.consistency())) return refusal;
   query->set_queue(QueueOrDefault(request.queue()));
   query->set_max_tasks(request.page_size() == 0 ? kPageSizeDefault : request.page_size());
   query->set_with_content(request.with_payload());
-  query->set_with_holds(true);
+  query->set_with_holds(!query->has_history());
   if (request.with_preview()) query->set_payload_bytes_max(kPreviewBytes + 1);
   return std::nullopt;
+}
+
+Refusal PlanListCauses(const v1::ListCausesRequest& request, const ApiSettings&, storage::v1::TaskQuery* query) {
+  if (Refusal refusal = CheckQueue(request.queue())) return refusal;
+  if (!request.filter().states().empty() || !request.filter().cause().empty()) {
+    return BadField("filter.states", "STATES_NOT_ALLOWED",
+                    "must be empty, as must cause: this call counts dead letters");
+  }
+  if (Refusal refusal = CopyFilter(request.filter(), "filter", Among::kUnfinished, query)) return refusal;
+  if (request.max_causes() > kPageSizeMax) {
+    return BadField("max_causes", "MAX_CAUSES_OUT_OF_RANGE", "must be 1-1,000; 0 means 100");
+  }
+  query->set_queue(QueueOrDefault(request.queue()));
+  query->add_states(storage::v1::TASK_STATE_DEAD);
+  query->set_with_causes(true);
+  return CheckConsistency(request.consistency());
 }
 
 Refusal PlanListGroups(const v1::ListGroupsRequest& request, const ApiSettings&, v1::ListGroupsRequest* plan) {
@@ -170,13 +169,17 @@ Refusal PlanListGroups(const v1::ListGroupsRequest& request, const ApiSettings&,
                     absl::StrCat("must be 0-1,000, not ", request.max_groups()));
   }
   if (Refusal refusal = CheckName(request.group(), kGroupBytesMax, "group", "GROUP_INVALID")) return refusal;
+  if (!request.page_token().empty() && (!request.by_name() || !request.group().empty())) {
+    return BadPageToken("page_token");
+  }
   *plan = request;
   plan->set_queue(QueueOrDefault(request.queue()));
   if (request.max_groups() == 0) plan->set_max_groups(kPageSizeDefault);
   return CheckConsistency(request.consistency());
 }
 
-Refusal PlanSelection(const std::string& queue, const v1::TaskSelection& selection, storage::v1::TaskQuery* query) {
+Refusal PlanSelection(const std::string& queue, const v1::TaskSelection& selection, storage::v1::TaskQuery* query,
+                      Among among) {
   if (Refusal refusal = CheckQueue(queue)) return refusal;
   if (selection.task_ids().empty() && !selection.has_filter()) {
     return BadField("selection", "SELECTION_EMPTY",
@@ -187,7 +190,7 @@ Refusal PlanSelection(const std::string& queue, const v1::TaskSelection& selecti
   std::sort(query->mutable_task_ids()->begin(), query->mutable_task_ids()->end());
   query->mutable_task_ids()->erase(std::unique(query->mutable_task_ids()->begin(), query->mutable_task_ids()->end()),
                                    query->mutable_task_ids()->end());
-  if (Refusal refusal = CopyFilter(selection.filter(), "selection.filter", query)) return refusal;
+  if (Refusal refusal = CopyFilter(selection.filter(), "selection.filter", among, query)) return refusal;
   if (Refusal refusal = ReadPageToken(selection.page_token(), "selection.page_token", query)) return refusal;
   query->set_queue(QueueOrDefault(queue));
   query->set_max_tasks(kPageSizeMax);
@@ -204,14 +207,14 @@ Refusal PlanRedrive(const v1::RedriveTasksRequest& request, const ApiSettings& s
   if (Refusal r = CheckName(request.request_id(), kRequestIdBytesMax, "request_id", "REQUEST_ID_INVALID")) return r;
   if (Refusal r = CheckQueue(request.to_queue())) return InField("to", *std::move(r));
   if (!IsRate(request.rate())) return BadRate("rate");
-  if (!request.filter().states().empty()) {
+  if (std::ranges::any_of(request.filter().states(), [](int state) { return state != v1::TASK_STATE_DEAD_OF_CAUSE; })) {
     return BadField("filter.states", "STATES_NOT_ALLOWED", "must be empty: only dead letters can be redriven");
   }
   if (Refusal r = CopyTaskIds(request.task_ids(), "task_ids", query->mutable_task_ids())) return r;
-  if (Refusal r = CopyFilter(request.filter(), "filter", query)) return r;
+  if (Refusal r = CopyFilter(request.filter(), "filter", Among::kUnfinished, query)) return r;
   if (Refusal r = ReadPageToken(request.page_token(), "page_token", query)) return r;
   query->set_queue(QueueOrDefault(request.queue()));
-  query->add_states(storage::v1::TASK_STATE_DEAD);
+  if (query->states().empty()) query->add_states(storage::v1::TASK_STATE_DEAD);
   query->set_max_tasks(request.max_tasks() == 0 ? kRedriveTasksMax : request.max_tasks());
   if (!request.to_queue().empty() && !request.dry_run()) query->set_max_bytes(kMovedBytesMax);
   const bool plain = !request.has_filter() && !request.dry_run() && request.to_queue().empty() && request.rate() == 0;
@@ -276,6 +279,16 @@ std::string CommandFor(const v1::RunTasksRequest&, const storage::v1::TaskQuery&
     seen->set_place(task.place());
     seen->set_due_us(task.due_us());
   }
+  return made.SerializeAsString();
+}
+
+std::string CommandFor(const v1::EraseTasksRequest&, const storage::v1::TaskQuery& query,
+                       const storage::v1::TaskPage& page) {
+  storage::v1::Command made;
+  storage::v1::EraseCommand* erase = made.mutable_erase();
+  erase->set_queue(query.queue());
+  erase->set_number(page.queue_number());
+  for (const storage::v1::TaskDetails& task : page.tasks()) erase->add_tasks(task.kept().number());
   return made.SerializeAsString();
 }
 

@@ -10,11 +10,9 @@
 #include "fila/v1/admin.pb.h"
 #include "server/requests/errors.h"
 #include "server/requests/limits.h"
+#include "server/requests/task_filter.h"
 
 namespace fila::api {
-
-// Whether the filter has no condition, like one that is absent.
-bool IsEmpty(const v1::TaskFilter& filter);
 
 Refusal CheckConsistency(v1::ReadConsistency consistency);
 Refusal CheckPageSize(uint32_t page_size);
@@ -30,19 +28,31 @@ Refusal CheckListQueues(const v1::ListQueuesRequest& request, uint32_t* page_siz
 
 // Sets `queue` to the request's queue, or the default.
 Refusal CheckGetTask(const v1::GetTaskRequest& request, std::string* queue);
+Refusal CheckGetTaskStatus(const v1::GetTaskStatusRequest& request, std::string* queue);
+// Sets `new_task_id` to the request's, or a new one.
+Refusal PlanRerun(const v1::RerunTaskRequest& request, const ApiSettings& settings, std::string* new_task_id);
+// The command that adds a copy of `kept`.
+std::string RerunOf(const std::string& queue, storage::v1::TaskDetails kept, const std::string& new_task_id,
+                    const ApiSettings& settings);
 
 Refusal PlanListTasks(const v1::ListTasksRequest& request, storage::v1::TaskQuery* query);
+// The query is that for the first part.
+Refusal PlanListCauses(const v1::ListCausesRequest& request, const ApiSettings& settings,
+                       storage::v1::TaskQuery* query);
 // The plan is the request with its defaults filled in.
 Refusal PlanListGroups(const v1::ListGroupsRequest& request, const ApiSettings& settings, v1::ListGroupsRequest* plan);
 
 // Plans one step of a call that changes the chosen tasks.
-Refusal PlanSelection(const std::string& queue, const v1::TaskSelection& selection, storage::v1::TaskQuery* query);
+Refusal PlanSelection(const std::string& queue, const v1::TaskSelection& selection, storage::v1::TaskQuery* query,
+                      Among among = Among::kUnfinished);
 // The commands for the tasks that it has found.
 std::string CommandFor(const v1::CancelTasksRequest&, const storage::v1::TaskQuery& query,
                        const storage::v1::TaskPage& page);
 std::string CommandFor(const v1::ReleaseTasksRequest&, const storage::v1::TaskQuery& query,
                        const storage::v1::TaskPage& page);
 std::string CommandFor(const v1::RunTasksRequest&, const storage::v1::TaskQuery& query,
+                       const storage::v1::TaskPage& page);
+std::string CommandFor(const v1::EraseTasksRequest&, const storage::v1::TaskQuery& query,
                        const storage::v1::TaskPage& page);
 
 // Plans a redrive: either *command, a serialized fila.storage.v1.Command, or if the tasks must be found first, *query.

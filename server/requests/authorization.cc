@@ -27,6 +27,8 @@ absl::string_view NameOf(Permission permission) {
       return "broadcast";
     case Permission::kListen:
       return "listen";
+    case Permission::kStatus:
+      return "status";
   }
   return "";
 }
@@ -49,7 +51,8 @@ Refusal Authorize(const Caller& caller, Permission permission, std::string_view 
   const absl::string_view name(queue.data(), queue.size());
   const absl::string_view known = name.empty() ? absl::string_view(kDefaultQueue.data(), kDefaultQueue.size()) : name;
   if (caller.May(permission, known)) return std::nullopt;
-  if (permission == Permission::kMonitor && caller.May(Permission::kAdmin, known)) return std::nullopt;
+  const bool part_of_admin = permission == Permission::kMonitor || permission == Permission::kStatus;
+  if (part_of_admin && caller.May(Permission::kAdmin, known)) return std::nullopt;
   return Denied(caller, permission, std::string(known));
 }
 

@@ -15,7 +15,7 @@ namespace fila::api {
 inline constexpr char kForwardedCertificate[] = "fila-certificate-bin";
 
 // Fails with PERMISSION_DENIED if the caller lacks the permission for this queue. An empty name means "default". The
-// permission to administer a queue (kAdmin) includes kMonitor.
+// permission to administer a queue (kAdmin) includes kMonitor and kStatus.
 Refusal Authorize(const security::Caller& caller, security::Permission permission, std::string_view queue);
 
 // The same for calls that affect all queues or the cluster.

@@ -53,6 +53,8 @@ struct QueueStats {
   std::optional<absl::Duration> longest_wait = {};  // since a task became ready
   storage::v1::QueueSettings settings;
   uint64_t demand = 0;  // for autoscalers
+  uint64_t kept = 0;    // ended tasks in its history
+  uint64_t kept_bytes = 0;
 };
 
 struct QueueStatsPage {
@@ -156,7 +158,7 @@ class Backend {
   virtual absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) = 0;
   // Returns a page of groups by name, starting at `from`.
   virtual absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& queue, const std::string& from) = 0;
-  // Returns tasks that have not ended, with ages at the current cluster time.
+  // Returns tasks that have not ended, or those of the history, with ages at the current cluster time.
   virtual absl::StatusOr<storage::v1::TaskPage> ListTasks(storage::v1::TaskQuery query) = 0;
   // Returns a page of the workers that hold leases. See server/queue/views/lease_views.h.
   virtual absl::StatusOr<HolderPage> ListHolders(const std::string& from) = 0;

@@ -227,11 +227,23 @@ Error QueueFull() {
       .retry_after = absl::Milliseconds(500)};
 }
 
+Error TaskNotKept(std::string_view queue, std::string_view task_id) {
+  Error error = TaskNotFound(queue, task_id);
+  error.reason = "TASK_NOT_KEPT";
+  error.message = absl::StrCat("The history of the queue ", Quoted({queue.data(), queue.size()}),
+                               " has no such task with its payload. It has only tasks that ended while the queue had "
+                               "keep_done. For a dead letter, use `fila dlq redrive`.");
+  return error;
+}
+
 Error TaskNotFound(std::string_view queue, std::string_view task_id) {
   Error error{
       .code = StatusCode::NOT_FOUND,
       .reason = "TASK_NOT_FOUND",
-      .message = absl::StrCat("The queue ", Quoted({queue.data(), queue.size()}), " has no task with this task_id.")};
+      .message = absl::StrCat("The queue ", Quoted({queue.data(), queue.size()}),
+                              " has no task with this task_id. The task may have ended: a queue forgets it after its "
+                              "dedup window, unless it keeps ended tasks, as after: fila queue update ",
+                              absl::string_view(queue.data(), queue.size()), " --keep-done 7d")};
   error.metadata.emplace_back("queue", queue);
   error.metadata.emplace_back("task_id", task_id);
   return error;

@@ -92,6 +92,8 @@ Error QueueFull();
 
 // The queue has no such task, and remembers no finished one.
 Error TaskNotFound(std::string_view queue, std::string_view task_id);
+// Its history has none to run again.
+Error TaskNotKept(std::string_view queue, std::string_view task_id);
 
 // No node of the cluster has this id.
 Error NoSuchNode(uint32_t node_id);

@@ -38,6 +38,9 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.AdminService.PurgeQueue", kAdmin, kQueue, kAudited, "POST", "/v1/queues/{queue}:purge", "*"},
     {"fila.v1.AdminService.ListTasks", kAdmin, kQueue, kQuiet, "GET", "/v1/queues/{queue}/tasks"},
     {"fila.v1.AdminService.GetTask", kAdmin, kQueue, kQuiet, "GET", "/v1/queues/{queue}/tasks/{task_id}"},
+    {"fila.v1.AdminService.GetTaskStatus", security::Permission::kStatus, kQueue, kQuiet, "GET",
+     "/v1/queues/{queue}/statuses/{task_id}"},
+    {"fila.v1.AdminService.ListCauses", kAdmin, kQueue, kQuiet, "GET", "/v1/queues/{queue}/causes"},
     {"fila.v1.AdminService.ListGroups", kAdmin, kQueue, kQuiet, "GET", "/v1/queues/{queue}/groups"},
     {"fila.v1.AdminService.UpdateGroup", kAdmin, kQueue, kAudited, "PATCH", "/v1/queues/{queue}/groups/{group}",
      "settings"},
@@ -45,6 +48,8 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.AdminService.ReleaseTasks", kAdmin, kQueue, kAudited, "POST", "/v1/queues/{queue}/tasks:release", "*"},
     {"fila.v1.AdminService.RunTasks", kAdmin, kQueue, kAudited, "POST", "/v1/queues/{queue}/tasks:run", "*"},
     {"fila.v1.AdminService.RedriveTasks", kAdmin, kQueue, kAudited, "POST", "/v1/queues/{queue}/tasks:redrive", "*"},
+    {"fila.v1.AdminService.RerunTask", kAdmin, kQueue, kAudited, "POST", "/v1/queues/{queue}/tasks:rerun", "*"},
+    {"fila.v1.AdminService.EraseTasks", kAdmin, kQueue, kAudited, "POST", "/v1/queues/{queue}/tasks:erase", "*"},
 
     {"fila.v1.ScheduleService.ListSchedules", kAdmin, kEachQueue, kQuiet, "GET", "/v1/schedules"},
     {"fila.v1.ScheduleService.CreateSchedule", kAdmin, kQueue, kAudited, "POST", "/v1/schedules", "schedule"},

@@ -36,6 +36,10 @@ bool Permit::CoversAnyQueue() const {
   return rule != nullptr && (!rule->permission || !AuthorizeSomewhere(caller, *rule->permission));
 }
 
+bool Permit::CoversAllQueues() const {
+  return rule != nullptr && (!rule->permission || !AuthorizeEverywhere(caller, *rule->permission));
+}
+
 Refusal Permit::Renew(const security::Access* access, std::optional<std::string_view> queue) {
   if (access == nullptr) return std::nullopt;
   const absl::Status still = access->Recheck(&caller);

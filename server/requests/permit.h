@@ -23,6 +23,7 @@ struct Permit {
   Refusal Renew(const security::Access* access, std::optional<std::string_view> queue);
   // Whether the caller has the method's permission for at least one queue.
   bool CoversAnyQueue() const;
+  bool CoversAllQueues() const;
   bool audited() const { return rule != nullptr && rule->audit == Audit::kAudited; }
   // Logs the call if its method is audited. Without a queue, it concerns all of them. `details` is as from AuditText.
   void Log(std::optional<std::string_view> queue, std::string_view details) const;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/history_bytes.h"
 #include "common/proto_time.h"
 #include "common/uuid.h"
 #include "server/requests/bounds.h"
@@ -127,7 +128,7 @@ Refusal CopyRate(const v1::QueueSettings& from, const ApiSettings& settings, sto
   return std::nullopt;
 }
 
-// An older member would store even a 0, so this leaves it out. Only an update needs one: see ResetGroupRate.
+// An older member would store even a 0, so this leaves it out. Only an update needs one: see AddReset.
 Refusal CopyGroupRate(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
   storage::v1::GroupSettings each;
   if (Refusal refusal = PlanGroupRate(from.rate_per_group(), "settings.rate_per_group", settings, &each))
@@ -139,13 +140,39 @@ Refusal CopyGroupRate(const v1::QueueSettings& from, const ApiSettings& settings
   return Require(kGroupRates, settings);
 }
 
-Refusal ResetGroupRate(const ApiSettings& settings, storage::v1::QueueSettings* to) {
-  if (Refusal refusal = Require(kGroupRates, settings)) {
-    // No queue has such a rate before the upgrade.
+// These two leave a 0 out as well.
+Refusal CopyKeepDone(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
+  int64_t us = 0;
+  if (!CopySpan(from.keep_done(), absl::Seconds(1), kTtlMax, &us)) {
+    return BadField("settings.keep_done", "KEEP_DONE_OUT_OF_RANGE",
+                    "must be from 1s to 366 days (31622400s); 0 means no history");
+  }
+  if (us == 0) return std::nullopt;
+  to->set_keep_done_us(us);
+  return Require(kHistory, settings);
+}
+
+Refusal CopyKeepDoneBytes(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
+  if (from.keep_done_bytes() == 0 || from.keep_done_bytes() == kHistoryBytesDefault) return std::nullopt;
+  to->set_keep_done_bytes(from.keep_done_bytes());
+  return Require(kHistory, settings);
+}
+
+// For an update: adds the 0 that the setting's `copy` has left out, if any.
+Refusal AddReset(std::string_view setting, const ApiSettings& settings, storage::v1::QueueSettings* to) {
+  storage::v1::QueueSettings reset;
+  if (setting == "rate_per_group" && !to->has_group_deliveries_per_1000s()) {
+    reset.set_group_deliveries_per_1000s(0);
+    reset.set_group_burst(0);
+  }
+  if (setting == "keep_done" && !to->has_keep_done_us()) reset.set_keep_done_us(0);
+  if (setting == "keep_done_bytes" && !to->has_keep_done_bytes()) reset.set_keep_done_bytes(0);
+  if (reset.ByteSizeLong() == 0) return std::nullopt;
+  if (Refusal refusal = Require(reset.has_group_burst() ? kGroupRates : kHistory, settings)) {
+    // No queue has such a setting before the upgrade.
     return refusal->code == grpc::StatusCode::UNAVAILABLE ? refusal : std::nullopt;
   }
-  to->set_group_deliveries_per_1000s(0);
-  to->set_group_burst(0);
+  to->MergeFrom(reset);
   return std::nullopt;
 }
 
@@ -190,6 +217,8 @@ constexpr std::array kSettings = {
     Setting{"max_leased_per_group", [](const v1::QueueSettings& s) { return s.has_max_leased_per_group(); },
             CopyGroupLimit},
     Setting{"rate_per_group", [](const v1::QueueSettings& s) { return s.has_rate_per_group(); }, CopyGroupRate},
+    Setting{"keep_done", [](const v1::QueueSettings& s) { return s.has_keep_done(); }, CopyKeepDone},
+    Setting{"keep_done_bytes", [](const v1::QueueSettings& s) { return s.has_keep_done_bytes(); }, CopyKeepDoneBytes},
 };
 
 std::string SettingNames() {
@@ -265,9 +294,7 @@ Refusal PlanQueueChange(const v1::UpdateQueueRequest& request, const ApiSettings
                                       : std::find(paths.begin(), paths.end(), setting.name) != paths.end();
     if (!chosen) continue;
     if (Refusal refusal = setting.copy(request.settings(), settings, configure->mutable_settings())) return refusal;
-    if (setting.copy == CopyGroupRate && !configure->settings().has_group_deliveries_per_1000s()) {
-      if (Refusal refusal = ResetGroupRate(settings, configure->mutable_settings())) return refusal;
-    }
+    if (Refusal refusal = AddReset(setting.name, settings, configure->mutable_settings())) return refusal;
   }
   if (!configure->has_settings()) {
     return BadField("settings", "SETTINGS_EMPTY", absl::StrCat("must have at least one of ", SettingNames()));
@@ -351,6 +378,15 @@ void FillSettings(const storage::v1::QueueSettings& from, v1::QueueSettings* to)
   FillRate(RatePerGroupOf(from), to->mutable_rate_per_group());
   to->set_max_leased_per_group(from.max_leased_per_group());
   *to->mutable_time_limit() = ToProto(absl::Microseconds(from.time_limit_us()));
+  *to->mutable_keep_done() = ToProto(absl::Microseconds(from.keep_done_us()));
+  to->set_keep_done_bytes(HistoryBytesMax(from));
+}
+
+void FillDefaultSettings(const ApiSettings& settings, v1::QueueSettings* to) {
+  storage::v1::QueueSettings defaults;
+  defaults.set_dedup_window_us(absl::ToInt64Microseconds(settings.dedup_window));
+  defaults.set_max_attempts(settings.max_attempts);
+  FillSettings(defaults, to);
 }
 
 void FillSettings(const storage::v1::GroupSettings& from, v1::GroupSettings* to) {

@@ -26,6 +26,8 @@ Refusal PlanQueueChange(const v1::DeleteQueueRequest& request, storage::v1::Comm
 Refusal CheckNamedQueue(const std::string& queue);
 
 void FillSettings(const storage::v1::QueueSettings& from, v1::QueueSettings* to);
+// Those of a queue that its first task creates.
+void FillDefaultSettings(const ApiSettings& settings, v1::QueueSettings* to);
 void FillSettings(const storage::v1::GroupSettings& from, v1::GroupSettings* to);
 
 }  // namespace fila::api

@@ -57,6 +57,7 @@ Refusal PlanGroupRate(const v1::Rate& rate, const std::string& field, const ApiS
 void FillRate(const DeliveryRate& rate, v1::Rate* to) {
   to->set_per_second(rate.per_second());
   to->set_burst(rate.burst);
+  to->set_default_burst(rate.catch_up);
 }
 
 }  // namespace fila::api

@@ -155,6 +155,7 @@ void FillAttempt(const storage::v1::AttemptDetails& details, v1::Attempt* attemp
   attempt->set_end(static_cast<v1::AttemptEnd>(details.end()));
   attempt->set_reason(ReasonOf(details));
   if (details.has_progress()) FillProgress(details.progress(), attempt->mutable_progress());
+  attempt->set_stack_trace(details.stack_trace());
 }
 
 std::string ReasonOf(const storage::v1::AttemptDetails& attempt) {
@@ -164,7 +165,7 @@ std::string ReasonOf(const storage::v1::AttemptDetails& attempt) {
 
 void FillTask(const std::string& queue, const storage::v1::TaskDetails& details, int64_t cluster_time_us,
               v1::Task* task) {
-  static_assert(static_cast<int>(v1::TaskState_MAX) == static_cast<int>(storage::v1::TaskState_MAX),
+  static_assert(static_cast<int>(v1::TASK_STATE_CANCELLED) == static_cast<int>(storage::v1::TaskState_MAX),
                 "both enums have the same values");
   task->set_queue(queue);
   task->set_task_id(details.task_id());
@@ -188,10 +189,37 @@ void FillTask(const std::string& queue, const storage::v1::TaskDetails& details,
   if (details.has_progress()) FillProgress(details.progress(), task->mutable_progress());
   const bool ended =
       details.state() == storage::v1::TASK_STATE_ENDED || details.state() == storage::v1::TASK_STATE_CANCELLED;
-  if (ended) return;
-  const int64_t age_us = std::max<int64_t>(cluster_time_us - details.enqueued_us(), 0);
-  *task->mutable_age() = ToProto(absl::Microseconds(age_us));
-  if (!details.attempts().empty()) FillAttempt(*details.attempts().rbegin(), task->mutable_last_attempt());
+  if (!details.attempts().empty()) {
+    FillAttempt(*details.attempts().rbegin(), task->mutable_last_attempt());
+    task->mutable_last_attempt()->clear_stack_trace();
+  }
+  if (!ended) {
+    const int64_t age_us = std::max<int64_t>(cluster_time_us - details.enqueued_us(), 0);
+    *task->mutable_age() = ToProto(absl::Microseconds(age_us));
+  }
+  if (!details.has_kept()) return;
+  const storage::v1::KeptDetails& kept = details.kept();
+  task->set_history_number(kept.number());
+  *task->mutable_end_time() = ToProto(absl::FromUnixMicros(kept.ended_us()));
+  if (kept.leased_us() != 0) *task->mutable_lease_time() = ToProto(absl::FromUnixMicros(kept.leased_us()));
+  task->set_end_reason(WhyCancelled(details) + (kept.content_lost() ? "; its payload was not kept" : ""));
+}
+
+std::string WhyCancelled(const storage::v1::TaskDetails& task) {
+  if (!task.replaced_by().empty()) return "replaced by task " + task.replaced_by();
+  if (task.too_late()) return kTooLateReason;
+  switch (task.kept().end()) {
+    case storage::v1::KEPT_END_CANCELLED:
+      return "cancelled by a call";
+    case storage::v1::KEPT_END_PURGED:
+      return "its queue was purged";
+    case storage::v1::KEPT_END_TOO_LATE:
+      return kTooLateReason;
+    case storage::v1::KEPT_END_RETENTION:
+      return "a dead letter, dropped after the queue's dead_letter_retention";
+    default:
+      return "";
+  }
 }
 
 v1::AckStatus ToAckStatus(storage::v1::LeaseStatus status) {

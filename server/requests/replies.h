@@ -49,6 +49,8 @@ void FillAttempt(const storage::v1::AttemptDetails& details, v1::Attempt* attemp
 // Why an attempt failed, for people. Empty only after a nack without a reason.
 std::string ReasonOf(const storage::v1::AttemptDetails& attempt);
 inline constexpr char kTooLateReason[] = "not delivered within its ttl";
+// For people. Empty if the task was not cancelled, or nothing says why.
+std::string WhyCancelled(const storage::v1::TaskDetails& task);
 
 v1::AckStatus ToAckStatus(storage::v1::LeaseStatus status);
 inline bool IsDone(v1::AckStatus status) {

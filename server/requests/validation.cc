@@ -56,7 +56,8 @@ template <typename Request, typename Command>
 Refusal CopyLeaseUpdate(const Request& request, const ApiSettings& settings, BadLeases bad, Command* command) {
   size_t bytes = request.ByteSizeLong();
   for (const v1::LeaseRef& lease : request.leases()) bytes -= CutBytes(lease);
-  if constexpr (std::is_same_v<Request, v1::NackRequest>) bytes -= CutBytes(request.reason());
+  if constexpr (std::is_same_v<Request, v1::NackRequest>)
+    bytes -= CutBytes(request.reason()) + request.stack_trace().size();
   if (Refusal refusal = CheckRequestBytes(bytes, settings)) return refusal;
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
   command->set_queue(QueueOrDefault(request.queue()));
@@ -134,6 +135,8 @@ Refusal FillUpdate(const v1::NackRequest& request, const ApiSettings& settings, 
   made->mutable_nack()->set_delay_us(*delay_us);
   made->mutable_nack()->set_reject(request.reject());
   made->mutable_nack()->set_reason(std::string(CutText(request.reason(), kReasonBytesMax)));
+  // Not refused during an upgrade, like a progress.
+  if (!request.snooze()) made->mutable_nack()->set_stack_trace(CutMiddle(request.stack_trace(), kStackTraceBytesMax));
   made->mutable_nack()->set_snooze(request.snooze());
   made->mutable_nack()->set_whole_group(request.whole_group());
   return request.snooze() ? Require(kSnoozes, settings) : std::nullopt;

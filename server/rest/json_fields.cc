@@ -106,7 +106,7 @@ const FieldDescriptor* BytesField(const Descriptor& type, absl::string_view key,
 class FieldChecker {
  public:
   bool Request(const Descriptor& type, JsonValue* fields) {
-    only_lists_ = type.name() == "ListTasksRequest";
+    only_lists_ = type.name() == "ListTasksRequest" || type.name() == "ListCausesRequest";
     if (!Object(type, "", fields)) return false;
     if (blank_criterion_.empty() || has_criterion_) return true;
     return Fail(blank_criterion_, ", which would select every task; give it a value, or leave it out");

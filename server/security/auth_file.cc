@@ -22,8 +22,9 @@ namespace {
 constexpr absl::string_view kHashPrefix = "sha256:";
 constexpr size_t kHashDigits = 64;
 constexpr size_t kNameBytesMax = 80;
-constexpr std::array<std::pair<std::string_view, Permission>, 5> kQueueRights = {{{"enqueue", Permission::kEnqueue},
+constexpr std::array<std::pair<std::string_view, Permission>, 6> kQueueRights = {{{"enqueue", Permission::kEnqueue},
                                                                                   {"dequeue", Permission::kDequeue},
+                                                                                  {"status", Permission::kStatus},
                                                                                   {"admin", Permission::kAdmin},
                                                                                   {"broadcast", Permission::kBroadcast},
                                                                                   {"listen", Permission::kListen}}};
@@ -93,7 +94,7 @@ absl::Status Reader::ReadCaller(const toml::table& table) {
     } else if (key.str() != "name") {
       status =
           Wrong(value, absl::StrCat(Quoted(std::string(key.str())), " is unknown: a caller can have name, tokens, ",
-                                    "certificates, enqueue, dequeue, admin, monitor, broadcast, listen"));
+                                    "certificates, enqueue, dequeue, status, admin, monitor, broadcast, listen"));
     }
     if (!status.ok()) return status;
   }

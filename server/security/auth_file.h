@@ -23,8 +23,9 @@ enum class Permission : uint8_t {
   kMonitor,    // reads metrics, status and events of everything, but no tasks
   kBroadcast,  // this and the next cover channels instead of queues
   kListen,
+  kStatus,  // reads the state and result of a task, by its id
 };
-inline constexpr size_t kPermissions = 6;
+inline constexpr size_t kPermissions = 7;
 
 // The caller with this name stands for everyone who has no token and no known certificate.
 inline constexpr absl::string_view kAnonymous = "anonymous";

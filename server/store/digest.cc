@@ -116,6 +116,9 @@ std::string_view MeaningOf(std::string_view prefix) {
     case RowKind::kRequest:
     case RowKind::kRequestState:
       return "leases";
+    case RowKind::kKept:
+    case RowKind::kKeptIndex:
+      return "ended tasks";
     case RowKind::kOutcome:
     case RowKind::kRefusal:
     case RowKind::kForgetDue:

@@ -44,6 +44,9 @@ std::vector<rocksdb::Range> RangesOf(const Garbage& garbage) {
 
 uint64_t LiveBytes(const QueueRow& queue) { return queue.bytes + queue.tasks() * kBytesBesidePayload; }
 
+// Long payloads stay in their place while their tasks are in the history.
+uint64_t KeptBytes(const QueueRow& queue) { return queue.history.apart_bytes; }
+
 // After a purge, the counters are zero long before the rows are deleted.
 bool IsBeingSwept(const QueueRow& queue) { return queue.oldest < queue.removed_below; }
 
@@ -79,7 +82,7 @@ void GarbageCollector::Search(uint32_t first, uint32_t end, std::span<const Queu
   const uint64_t on_disk = BytesOnDisk(garbage);
   if (on_disk < bytes_min) return;
   uint64_t live = 0;
-  for (const QueueRow& queue : queues) live += LiveBytes(queue);
+  for (const QueueRow& queue : queues) live += LiveBytes(queue) + KeptBytes(queue);
   if (std::none_of(queues.begin(), queues.end(), IsBeingSwept)) garbage.bytes = GarbageBytes(on_disk, live);
   if (garbage.bytes < bytes_min && end - first == 1) garbage = FrontOf(queues.front());
   if (garbage.bytes >= bytes_min) return found->push_back(std::move(garbage));
@@ -102,7 +105,7 @@ Garbage GarbageCollector::FrontOf(const QueueRow& queue) const {
   const auto measured = front_task_bytes_.find(queue.number);
   const uint64_t task_bytes = std::max(LiveBytes(queue) / std::max<uint64_t>(queue.tasks(), 1),
                                        measured == front_task_bytes_.end() ? 0 : measured->second);
-  front.bytes = GarbageBytes(BytesOnDisk(front), front.tasks * task_bytes);
+  front.bytes = GarbageBytes(BytesOnDisk(front), front.tasks * task_bytes + KeptBytes(queue));
   if (front.bytes < kFrontBytesMin) front.bytes = 0;
   return front;
 }

@@ -27,7 +27,7 @@ using google::protobuf::FieldDescriptor;
 // Large enough that every step that has a limit of its own reaches it.
 constexpr int kSmall = 3000;
 // The large state may cost twice as much, and this much more: it is chance where a scan meets deleted rows.
-constexpr Work kChance = {.rows = 4000, .bytes = 300'000};
+constexpr Work kChance = {.rows = 3000, .bytes = 300'000};
 
 uint32_t Seed() {
   return ::testing::GTEST_FLAG(shuffle) ? static_cast<uint32_t>(::testing::UnitTest::GetInstance()->random_seed()) : 0;
@@ -148,7 +148,7 @@ TEST(CommandMaker, EachKindOfCommandChangesSomeState) {
   // A restore needs an empty state, and a verify writes nothing.
   std::set<std::string> effective = {"restore", "verify"};
   std::set<std::string> all;
-  for (const char* shape : {"NearlyDrained", "ManySchedulesMostlyDeleted"}) {
+  for (const char* shape : {"NearlyDrained", "ManySchedulesMostlyDeleted", "ManyKeptTasks"}) {
     State state(shape, kSmall);
     for (uint32_t seed = 0; seed < 5; ++seed) {
       store::OverlayTable table(&state.table());
@@ -196,6 +196,8 @@ TEST(Holders, AreFoundAmongAHundredThousandLeases) {
 // Held groups take long, so they get only the settings that wake or park lanes.
 bool IsWorthChanging(const std::string& shape, const std::string& setting) {
   if (setting.ends_with("rate_detail")) return false;  // changes only arithmetic
+  if (shape == "ManyKeptTasks") return setting.starts_with("keep_done");
+  if (setting == "keep_done_bytes") return false;  // needs a history
   return !shape.starts_with("ManyGroupsHeld") || setting == "group_deliveries_per_1000s" ||
          setting == "max_leased_per_group" || setting == "ordered_groups";
 }

@@ -114,6 +114,9 @@ void CommandMaker::Aim(Message* message) {
   } else if (auto* removal = dynamic_cast<storage::v1::DeleteQueueCommand*>(message)) {
     removal->set_number(queue.number);
     removal->set_force(true);
+  } else if (auto* erase = dynamic_cast<storage::v1::EraseCommand*>(message)) {
+    erase->set_number(queue.number);
+    for (int i = 0; i < items_; ++i) erase->add_tasks(queue.history.newest - i);
   } else if (auto* nack = dynamic_cast<storage::v1::NackCommand*>(message)) {
     if (nack->whole_group()) nack->set_snooze(true);
   } else if (auto* group = dynamic_cast<storage::v1::ConfigureGroupCommand*>(message)) {

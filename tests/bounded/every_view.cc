@@ -1,5 +1,8 @@
 #include "tests/bounded/every_view.h"
 
+#include <map>
+#include <string>
+
 #include "server/queue/rows/lookup.h"
 #include "server/queue/views/demand.h"
 #include "server/queue/views/group_views.h"
@@ -10,7 +13,29 @@
 
 namespace fila::queue::testing {
 
+namespace {
+
+void RunHistoryViews(CountedMachine* machine) {
+  storage::v1::TaskQuery all;
+  all.set_queue("q");
+  all.set_max_tasks(1000);
+  all.set_with_content(true);
+  all.mutable_history();
+  std::map<std::string, storage::v1::TaskQuery> queries = {
+      {"all", all}, {"a group", all}, {"a header", all}, {"ids", all}, {"a time", all}};
+  queries["a group"].set_group(Numbered(0));
+  queries["a header"].add_headers()->set_name("absent");
+  for (int i = 0; i < 1000; ++i) queries["ids"].add_task_ids(Numbered(i));
+  queries["a time"].mutable_history()->set_before_us(kStartUs);
+  for (const auto& query : queries) {
+    machine->View("view of the history: " + query.first, [&](const Table& table) { ReadTasks(table, query.second); });
+  }
+}
+
+}  // namespace
+
 void RunViews(CountedMachine* machine) {
+  RunHistoryViews(machine);
   machine->View("view of the queue", [&](const Table& table) {
     ReadQueue(table, "q");
     ReadDemand(table, machine->holdings(), "q");
@@ -30,6 +55,7 @@ void RunViews(CountedMachine* machine) {
     query.set_queue("q");
     query.set_max_tasks(100);
     query.add_states(state);
+    query.set_with_causes(state == storage::v1::TASK_STATE_DEAD);
     machine->View("view of " + storage::v1::TaskState_Name(state), [&](const Table& table) {
       auto page = ReadTasks(table, query);
       if (page.has_value()) AddHolds(table, machine->holdings(), "q", kHoldersListedMax, &*page);

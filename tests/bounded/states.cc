@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "common/names.h"
 #include "server/queue/rows/lookup.h"
 #include "tests/bounded/commands.h"
 
@@ -29,6 +30,7 @@ class Builder {
             {"ManyTasksThatKeepComingBack", &Builder::ManyTasksThatKeepComingBack},
             {"ManySuspects", &Builder::ManySuspects},
             {"ManyDeadLetters", &Builder::ManyDeadLetters},
+            {"ManyKeptTasks", &Builder::ManyKeptTasks},
             {"ManyQueuesMostlyDeleted", &Builder::ManyQueuesMostlyDeleted},
             {"ManyTemporaryQueuesMostlyGone", &Builder::ManyTemporaryQueuesMostlyGone},
             {"ManySets", &Builder::ManySets},
@@ -109,6 +111,27 @@ class Builder {
   void ManyDeadLetters() {
     Add(size_, [](int i, storage::v1::TaskToAdd* task) { task->set_priority(i % 10); });
     for (int taken = 0; taken < size_ * 2 / 3; taken += kAtOnce) Fail(kAtOnce, /*reject=*/true);
+  }
+  // Half of them are of one group. Of the older half, all but the first were erased. Some have failed before.
+  void ManyKeptTasks() {
+    Add(size_ + 3 * kAtOnce,
+        [](int i, storage::v1::TaskToAdd* task) { task->set_group(Numbered(i % 2 == 0 ? 0 : i)); });
+    Command keep;
+    keep.mutable_configure_queue()->set_queue("q");
+    keep.mutable_configure_queue()->mutable_settings()->set_keep_done_us(kHourUs);
+    Run({keep});
+    Command nack = NackForAnHour(kAtOnce);
+    nack.mutable_nack()->clear_delay_us();
+    nack.mutable_nack()->set_stack_trace(std::string(kStackTraceBytesMax, 'x'));
+    Run({nack});
+    for (int left = size_; left > 0; left -= kAtOnce) Finish(kAtOnce);
+    for (int first = 100; first + kAtOnce < size_ / 2; first += kAtOnce) {
+      Command erase;
+      erase.mutable_erase()->set_queue("q");
+      erase.mutable_erase()->set_number(FindQueue(state_->table(), "q")->number);
+      for (int i = 0; i < kAtOnce; ++i) erase.mutable_erase()->add_tasks(first + i);
+      Run({erase});
+    }
   }
   // Even a small state must have queues left to sweep when a test ends.
   void ManyQueuesMostlyDeleted() {

@@ -30,13 +30,17 @@ const (
 	AdminService_GetQueueStats_FullMethodName = "/fila.v1.AdminService/GetQueueStats"
 	AdminService_ListQueues_FullMethodName    = "/fila.v1.AdminService/ListQueues"
 	AdminService_GetTask_FullMethodName       = "/fila.v1.AdminService/GetTask"
+	AdminService_GetTaskStatus_FullMethodName = "/fila.v1.AdminService/GetTaskStatus"
 	AdminService_ListTasks_FullMethodName     = "/fila.v1.AdminService/ListTasks"
+	AdminService_ListCauses_FullMethodName    = "/fila.v1.AdminService/ListCauses"
 	AdminService_ListGroups_FullMethodName    = "/fila.v1.AdminService/ListGroups"
 	AdminService_UpdateGroup_FullMethodName   = "/fila.v1.AdminService/UpdateGroup"
 	AdminService_CancelTasks_FullMethodName   = "/fila.v1.AdminService/CancelTasks"
 	AdminService_ReleaseTasks_FullMethodName  = "/fila.v1.AdminService/ReleaseTasks"
 	AdminService_RunTasks_FullMethodName      = "/fila.v1.AdminService/RunTasks"
 	AdminService_RedriveTasks_FullMethodName  = "/fila.v1.AdminService/RedriveTasks"
+	AdminService_RerunTask_FullMethodName     = "/fila.v1.AdminService/RerunTask"
+	AdminService_EraseTasks_FullMethodName    = "/fila.v1.AdminService/EraseTasks"
 )
 
 // AdminServiceClient is the client API for AdminService service.
@@ -45,8 +49,8 @@ const (
 //
 // Shows and changes queues and their tasks. Any node answers. Each response contains the log index that it reflects.
 //
-// Calls can be repeated safely; PurgeQueue and RedriveTasks need a request_id for that. Calls for a queue that does not
-// exist get NOT_FOUND (QUEUE_NOT_FOUND).
+// Calls can be repeated safely; for that, PurgeQueue and RedriveTasks need a request_id, and RerunTask a new_task_id.
+// Calls for a queue that does not exist get NOT_FOUND (QUEUE_NOT_FOUND).
 type AdminServiceClient interface {
 	// Creates a queue. The first Enqueue does that too, with the default settings. If the queue exists with the same
 	// settings, this succeeds again; with others, it gets ALREADY_EXISTS (QUEUE_DIFFERS).
@@ -61,21 +65,29 @@ type AdminServiceClient interface {
 	// Ends a pause.
 	ResumeQueue(ctx context.Context, in *ResumeQueueRequest, opts ...grpc.CallOption) (*ResumeQueueResponse, error)
 	// Cancels exactly the tasks that are in the queue at the returned index, also leased ones and dead letters. This
-	// takes effect at once, however many there are.
+	// takes effect at once, however many there are. If the queue has a history, they arrive there, up to 25,000 per second.
 	PurgeQueue(ctx context.Context, in *PurgeQueueRequest, opts ...grpc.CallOption) (*PurgeQueueResponse, error)
-	// Deletes a queue with its tasks and settings. Its task ids are forgotten. If it has tasks, this needs `force`, or
-	// gets FAILED_PRECONDITION (QUEUE_NOT_EMPTY). The next Enqueue creates the queue again, with the default settings.
+	// Deletes a queue with its tasks, history and settings. Its task ids are forgotten. If it has unfinished tasks, this
+	// needs `force`, or gets FAILED_PRECONDITION (QUEUE_NOT_EMPTY). The next Enqueue creates the queue again, with the
+	// default settings.
 	DeleteQueue(ctx context.Context, in *DeleteQueueRequest, opts ...grpc.CallOption) (*DeleteQueueResponse, error)
 	// Counts the tasks of a queue by state. NOT_FOUND if the queue does not exist.
 	GetQueueStats(ctx context.Context, in *GetQueueStatsRequest, opts ...grpc.CallOption) (*GetQueueStatsResponse, error)
 	// Lists all queues with their counts, by name.
 	ListQueues(ctx context.Context, in *ListQueuesRequest, opts ...grpc.CallOption) (*ListQueuesResponse, error)
 	// Shows a task with its payload and attempts. NOT_FOUND if the queue does not exist (QUEUE_NOT_FOUND) or has no such
-	// task (TASK_NOT_FOUND). Finished tasks are found until the dedup window ends.
+	// task (TASK_NOT_FOUND). Finished tasks are found until the dedup window ends, and for as long as the queue keeps
+	// them (keep_done). If several tasks have had the id, it shows the newest.
 	GetTask(ctx context.Context, in *GetTaskRequest, opts ...grpc.CallOption) (*GetTaskResponse, error)
+	// Says how far a task is, and returns its result. It finds what GetTask finds, but shows no payload, headers, workers
+	// or stack traces. So it needs only the permission `status`.
+	GetTaskStatus(ctx context.Context, in *GetTaskStatusRequest, opts ...grpc.CallOption) (*GetTaskStatusResponse, error)
 	// Lists unfinished tasks in the order in which they were added, optionally with their payloads. This does not lease
-	// them, and does not count as an attempt.
+	// them, and does not count as an attempt. With the states ACKED or CANCELLED, it lists the queue's history instead:
+	// the ended tasks that it keeps, the newest first.
 	ListTasks(ctx context.Context, in *ListTasksRequest, opts ...grpc.CallOption) (*ListTasksResponse, error)
+	// Groups the dead letters of a queue by why their last attempt failed.
+	ListCauses(ctx context.Context, in *ListCausesRequest, opts ...grpc.CallOption) (*ListCausesResponse, error)
 	// Lists the groups of a queue that have the most tasks.
 	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
 	// Gives one group a rate or limit of its own, or pauses or resumes it. The group need not have tasks. Its settings
@@ -93,6 +105,11 @@ type AdminServiceClient interface {
 	// were added after it. Attempt numbers continue, but the task gets max_attempts new attempts. NOT_FOUND if the queue
 	// does not exist.
 	RedriveTasks(ctx context.Context, in *RedriveTasksRequest, opts ...grpc.CallOption) (*RedriveTasksResponse, error)
+	// Adds a copy of a task from the queue's history, with a new id and the same payload, headers, priority, group and
+	// time limit. The history stays as it is. NOT_FOUND (TASK_NOT_KEPT) if it has no such task.
+	RerunTask(ctx context.Context, in *RerunTaskRequest, opts ...grpc.CallOption) (*RerunTaskResponse, error)
+	// Removes tasks from the queue's history, with their results. Never touches a task that has not ended.
+	EraseTasks(ctx context.Context, in *EraseTasksRequest, opts ...grpc.CallOption) (*EraseTasksResponse, error)
 }
 
 type adminServiceClient struct {
@@ -193,10 +210,30 @@ func (c *adminServiceClient) GetTask(ctx context.Context, in *GetTaskRequest, op
 	return out, nil
 }
 
+func (c *adminServiceClient) GetTaskStatus(ctx context.Context, in *GetTaskStatusRequest, opts ...grpc.CallOption) (*GetTaskStatusResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetTaskStatusResponse)
+	err := c.cc.Invoke(ctx, AdminService_GetTaskStatus_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminServiceClient) ListTasks(ctx context.Context, in *ListTasksRequest, opts ...grpc.CallOption) (*ListTasksResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListTasksResponse)
 	err := c.cc.Invoke(ctx, AdminService_ListTasks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) ListCauses(ctx context.Context, in *ListCausesRequest, opts ...grpc.CallOption) (*ListCausesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListCausesResponse)
+	err := c.cc.Invoke(ctx, AdminService_ListCauses_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -263,14 +300,34 @@ func (c *adminServiceClient) RedriveTasks(ctx context.Context, in *RedriveTasksR
 	return out, nil
 }
 
+func (c *adminServiceClient) RerunTask(ctx context.Context, in *RerunTaskRequest, opts ...grpc.CallOption) (*RerunTaskResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RerunTaskResponse)
+	err := c.cc.Invoke(ctx, AdminService_RerunTask_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) EraseTasks(ctx context.Context, in *EraseTasksRequest, opts ...grpc.CallOption) (*EraseTasksResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(EraseTasksResponse)
+	err := c.cc.Invoke(ctx, AdminService_EraseTasks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AdminServiceServer is the server API for AdminService service.
 // All implementations must embed UnimplementedAdminServiceServer
 // for forward compatibility.
 //
 // Shows and changes queues and their tasks. Any node answers. Each response contains the log index that it reflects.
 //
-// Calls can be repeated safely; PurgeQueue and RedriveTasks need a request_id for that. Calls for a queue that does not
-// exist get NOT_FOUND (QUEUE_NOT_FOUND).
+// Calls can be repeated safely; for that, PurgeQueue and RedriveTasks need a request_id, and RerunTask a new_task_id.
+// Calls for a queue that does not exist get NOT_FOUND (QUEUE_NOT_FOUND).
 type AdminServiceServer interface {
 	// Creates a queue. The first Enqueue does that too, with the default settings. If the queue exists with the same
 	// settings, this succeeds again; with others, it gets ALREADY_EXISTS (QUEUE_DIFFERS).
@@ -285,21 +342,29 @@ type AdminServiceServer interface {
 	// Ends a pause.
 	ResumeQueue(context.Context, *ResumeQueueRequest) (*ResumeQueueResponse, error)
 	// Cancels exactly the tasks that are in the queue at the returned index, also leased ones and dead letters. This
-	// takes effect at once, however many there are.
+	// takes effect at once, however many there are. If the queue has a history, they arrive there, up to 25,000 per second.
 	PurgeQueue(context.Context, *PurgeQueueRequest) (*PurgeQueueResponse, error)
-	// Deletes a queue with its tasks and settings. Its task ids are forgotten. If it has tasks, this needs `force`, or
-	// gets FAILED_PRECONDITION (QUEUE_NOT_EMPTY). The next Enqueue creates the queue again, with the default settings.
+	// Deletes a queue with its tasks, history and settings. Its task ids are forgotten. If it has unfinished tasks, this
+	// needs `force`, or gets FAILED_PRECONDITION (QUEUE_NOT_EMPTY). The next Enqueue creates the queue again, with the
+	// default settings.
 	DeleteQueue(context.Context, *DeleteQueueRequest) (*DeleteQueueResponse, error)
 	// Counts the tasks of a queue by state. NOT_FOUND if the queue does not exist.
 	GetQueueStats(context.Context, *GetQueueStatsRequest) (*GetQueueStatsResponse, error)
 	// Lists all queues with their counts, by name.
 	ListQueues(context.Context, *ListQueuesRequest) (*ListQueuesResponse, error)
 	// Shows a task with its payload and attempts. NOT_FOUND if the queue does not exist (QUEUE_NOT_FOUND) or has no such
-	// task (TASK_NOT_FOUND). Finished tasks are found until the dedup window ends.
+	// task (TASK_NOT_FOUND). Finished tasks are found until the dedup window ends, and for as long as the queue keeps
+	// them (keep_done). If several tasks have had the id, it shows the newest.
 	GetTask(context.Context, *GetTaskRequest) (*GetTaskResponse, error)
+	// Says how far a task is, and returns its result. It finds what GetTask finds, but shows no payload, headers, workers
+	// or stack traces. So it needs only the permission `status`.
+	GetTaskStatus(context.Context, *GetTaskStatusRequest) (*GetTaskStatusResponse, error)
 	// Lists unfinished tasks in the order in which they were added, optionally with their payloads. This does not lease
-	// them, and does not count as an attempt.
+	// them, and does not count as an attempt. With the states ACKED or CANCELLED, it lists the queue's history instead:
+	// the ended tasks that it keeps, the newest first.
 	ListTasks(context.Context, *ListTasksRequest) (*ListTasksResponse, error)
+	// Groups the dead letters of a queue by why their last attempt failed.
+	ListCauses(context.Context, *ListCausesRequest) (*ListCausesResponse, error)
 	// Lists the groups of a queue that have the most tasks.
 	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
 	// Gives one group a rate or limit of its own, or pauses or resumes it. The group need not have tasks. Its settings
@@ -317,6 +382,11 @@ type AdminServiceServer interface {
 	// were added after it. Attempt numbers continue, but the task gets max_attempts new attempts. NOT_FOUND if the queue
 	// does not exist.
 	RedriveTasks(context.Context, *RedriveTasksRequest) (*RedriveTasksResponse, error)
+	// Adds a copy of a task from the queue's history, with a new id and the same payload, headers, priority, group and
+	// time limit. The history stays as it is. NOT_FOUND (TASK_NOT_KEPT) if it has no such task.
+	RerunTask(context.Context, *RerunTaskRequest) (*RerunTaskResponse, error)
+	// Removes tasks from the queue's history, with their results. Never touches a task that has not ended.
+	EraseTasks(context.Context, *EraseTasksRequest) (*EraseTasksResponse, error)
 	mustEmbedUnimplementedAdminServiceServer()
 }
 
@@ -354,8 +424,14 @@ func (UnimplementedAdminServiceServer) ListQueues(context.Context, *ListQueuesRe
 func (UnimplementedAdminServiceServer) GetTask(context.Context, *GetTaskRequest) (*GetTaskResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method GetTask not implemented")
 }
+func (UnimplementedAdminServiceServer) GetTaskStatus(context.Context, *GetTaskStatusRequest) (*GetTaskStatusResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method GetTaskStatus not implemented")
+}
 func (UnimplementedAdminServiceServer) ListTasks(context.Context, *ListTasksRequest) (*ListTasksResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListTasks not implemented")
+}
+func (UnimplementedAdminServiceServer) ListCauses(context.Context, *ListCausesRequest) (*ListCausesResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ListCauses not implemented")
 }
 func (UnimplementedAdminServiceServer) ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListGroups not implemented")
@@ -374,6 +450,12 @@ func (UnimplementedAdminServiceServer) RunTasks(context.Context, *RunTasksReques
 }
 func (UnimplementedAdminServiceServer) RedriveTasks(context.Context, *RedriveTasksRequest) (*RedriveTasksResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method RedriveTasks not implemented")
+}
+func (UnimplementedAdminServiceServer) RerunTask(context.Context, *RerunTaskRequest) (*RerunTaskResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method RerunTask not implemented")
+}
+func (UnimplementedAdminServiceServer) EraseTasks(context.Context, *EraseTasksRequest) (*EraseTasksResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method EraseTasks not implemented")
 }
 func (UnimplementedAdminServiceServer) mustEmbedUnimplementedAdminServiceServer() {}
 func (UnimplementedAdminServiceServer) testEmbeddedByValue()                      {}
@@ -558,6 +640,24 @@ func _AdminService_GetTask_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_GetTaskStatus_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetTaskStatusRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).GetTaskStatus(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_GetTaskStatus_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).GetTaskStatus(ctx, req.(*GetTaskStatusRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_ListTasks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListTasksRequest)
 	if err := dec(in); err != nil {
@@ -572,6 +672,24 @@ func _AdminService_ListTasks_Handler(srv interface{}, ctx context.Context, dec f
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AdminServiceServer).ListTasks(ctx, req.(*ListTasksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_ListCauses_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListCausesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).ListCauses(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_ListCauses_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).ListCauses(ctx, req.(*ListCausesRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -684,6 +802,42 @@ func _AdminService_RedriveTasks_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_RerunTask_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RerunTaskRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).RerunTask(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_RerunTask_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).RerunTask(ctx, req.(*RerunTaskRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_EraseTasks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(EraseTasksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).EraseTasks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_EraseTasks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).EraseTasks(ctx, req.(*EraseTasksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // AdminService_ServiceDesc is the grpc.ServiceDesc for AdminService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -728,8 +882,16 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _AdminService_GetTask_Handler,
 		},
 		{
+			MethodName: "GetTaskStatus",
+			Handler:    _AdminService_GetTaskStatus_Handler,
+		},
+		{
 			MethodName: "ListTasks",
 			Handler:    _AdminService_ListTasks_Handler,
+		},
+		{
+			MethodName: "ListCauses",
+			Handler:    _AdminService_ListCauses_Handler,
 		},
 		{
 			MethodName: "ListGroups",
@@ -754,6 +916,14 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RedriveTasks",
 			Handler:    _AdminService_RedriveTasks_Handler,
+		},
+		{
+			MethodName: "RerunTask",
+			Handler:    _AdminService_RerunTask_Handler,
+		},
+		{
+			MethodName: "EraseTasks",
+			Handler:    _AdminService_EraseTasks_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

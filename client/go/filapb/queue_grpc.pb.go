@@ -101,6 +101,7 @@ type QueueServiceClient interface {
 	CompleteAndEnqueue(ctx context.Context, in *CompleteAndEnqueueRequest, opts ...grpc.CallOption) (*CompleteAndEnqueueResponse, error)
 	// Waits until a task has ended, and returns its result. The caller needs the permission `enqueue` for the queue.
 	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
+	// AdminService.GetTaskStatus also looks into the queue's history.
 	WaitTask(ctx context.Context, in *WaitTaskRequest, opts ...grpc.CallOption) (*WaitTaskResponse, error)
 	// Returns tasks to the queue, now or after `delay`. Returns one status per lease, in order. If this was the last
 	// attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,
@@ -277,6 +278,7 @@ type QueueServiceServer interface {
 	CompleteAndEnqueue(context.Context, *CompleteAndEnqueueRequest) (*CompleteAndEnqueueResponse, error)
 	// Waits until a task has ended, and returns its result. The caller needs the permission `enqueue` for the queue.
 	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
+	// AdminService.GetTaskStatus also looks into the queue's history.
 	WaitTask(context.Context, *WaitTaskRequest) (*WaitTaskResponse, error)
 	// Returns tasks to the queue, now or after `delay`. Returns one status per lease, in order. If this was the last
 	// attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,

@@ -5,6 +5,7 @@
 #include "common/cut_text.h"
 #include "common/invariant.h"
 #include "server/queue/machine/task_machine.h"
+#include "server/queue/rows/attempts.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/lookup.h"
@@ -49,10 +50,10 @@ void TaskMachine::EndAttempt(CachedQueue* queue, std::string_view task_id, TaskR
 
 // Attempts have a row of their own, so that tasks which succeed at once don't pay for them.
 void TaskMachine::RememberAttempt(const CachedQueue& queue, const TaskRow& row, const EndOfAttempt& how) {
-  SequenceKey(RowKind::kAttempts, queue.row.number, row.sequence, &key_);
+  const TaskPlace place{.queue = queue.row.number, .sequence = row.sequence};
   std::string bytes;
   std::vector<AttemptRow> attempts;
-  if (row.attempt > 0 && ledger_.Get(key_, &bytes)) attempts = DecodeAttempts(bytes);
+  if (row.attempt > 0) attempts = FindAttempts(ledger_.table(), place, &bytes);
   const AttemptRow attempt{.attempt = row.attempt,
                            .end = how.end,
                            .leased_us = row.leased_us == 0 ? now_us_ : row.leased_us,
@@ -60,10 +61,8 @@ void TaskMachine::RememberAttempt(const CachedQueue& queue, const TaskRow& row, 
                            .worker_id = row.worker_id,
                            .reason = CutText(how.reason, kAttemptReasonBytesMax),
                            .progress = apply_version_ >= kApplyVersionOfKeptProgress ? row.progress : std::nullopt};
-  KeepNewest(attempt, kAttemptsKeptMax, &attempts);
-  value_.clear();
-  Encode(attempts, &value_);
-  ledger_.Put(key_, value_);
+  const std::string_view stack_trace = apply_version_ >= kApplyVersionOfStackTraces ? how.stack_trace : "";
+  AddAttempt(place, std::move(attempts), attempt, stack_trace, &ledger_);
 }
 
 void TaskMachine::MarkDead(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
@@ -189,8 +188,8 @@ bool TaskMachine::Move(CachedQueue* queue, std::string_view task_id, TaskRow* ro
   LeaveState(queue, row);
   --meta_.task_count;
   ++counts_.redriven;
-  row->replace_key.clear();  // or its id would be kept
-  EndTask(queue, task_id, row, LeaseEnd::kCancelled);
+  row->replace_key.clear();                                                 // or its id would be kept
+  Retire(queue, task_id, row, LeaseEnd::kCancelled, /*in_history=*/false);  // it has not ended, but moved
   // Its id is free here, so that it can come back.
   if (!queue->ended.empty() && queue->ended.back() == task_id) queue->ended.pop_back();
   ledger_.Delete(TaskKey(queue->row.number, task_id, &key_));

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/queue/machine/task_machine.h"
+#include "server/queue/rows/attempts.h"
 #include "server/queue/rows/lookup.h"
 #include "server/queue/views/views.h"
 
@@ -87,6 +88,12 @@ void TaskMachine::LeaveState(CachedQueue* queue, TaskRow* row) {
 }
 
 void TaskMachine::EndTask(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end) {
+  const bool in_history = history_.Wants(*queue, *row);
+  if (in_history) history_.Keep(queue, task_id, *row, end);
+  Retire(queue, task_id, row, end, in_history);
+}
+
+void TaskMachine::Retire(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end, bool in_history) {
   const uint32_t number = queue->row.number;
   queue->row.bytes -= row->content_bytes;
   sets_.Leave(std::exchange(row->member_of, 0), end);
@@ -95,12 +102,14 @@ void TaskMachine::EndTask(CachedQueue* queue, std::string_view task_id, TaskRow*
   ChangeLane(queue, row->lane, [](LaneRow* lane) { --lane->tasks; });
   const RowKind first_row = row->in_line ? RowKind::kLine : RowKind::kLater;
   ledger_.Delete(SequenceKey(first_row, number, row->sequence, &key_));
-  if (row->apart) ledger_.Delete(SequenceKey(RowKind::kContent, number, row->sequence, &key_));
-  if (row->follow_up_of != 0) ledger_.Delete(SetNumberKey(RowKind::kFollowUp, row->follow_up_of, &key_));
-  // An acked task has ended attempts only if this was not its first one.
-  const uint32_t attempts_without_rows = end == LeaseEnd::kAcked ? 1 : 0;
-  if (row->attempt > attempts_without_rows || row->last_end == LeaseEnd::kExpired) {
-    ledger_.Delete(SequenceKey(RowKind::kAttempts, number, row->sequence, &key_));
+  if (!in_history) {
+    if (row->apart) ledger_.Delete(SequenceKey(RowKind::kContent, number, row->sequence, &key_));
+    if (row->follow_up_of != 0) ledger_.Delete(SetNumberKey(RowKind::kFollowUp, row->follow_up_of, &key_));
+    if (MayHaveAttempts(*row, end) && apply_version_ >= kApplyVersionOfStackTraces) {
+      DeleteAttempts({number, row->sequence}, &ledger_);
+    } else if (MayHaveAttempts(*row, end)) {
+      ledger_.Delete(SequenceKey(RowKind::kAttempts, number, row->sequence, &key_));  // a read would count as work
+    }
   }
   const bool keyed = !row->replace_key.empty() && !IsRemoved(queue->row, *row);
   if ((queue->settings.dedup_window_us() == 0 && !keyed) || queue->deleted()) {

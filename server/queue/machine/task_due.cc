@@ -142,6 +142,9 @@ int TaskMachine::ForgetEnded(int rows_max, int64_t until_us) {
     const ForgetRow row = DecodeForget(value);
     for (const std::string_view name : row.names) ledger_.Delete(NameKey(row.kind, row.queue, name, &key_));
     if (row.kind == RowKind::kQueue) LookAtQueue(row.queue, DueTimeOf(key));
+    const bool has_history =
+        row.kind == RowKind::kKept && ledger_.Get(NumberKey(RowKind::kQueueName, row.queue, &key_), &value_);
+    if (has_history) queues_.Touch(queues_.Find(row.queue));  // the end of the entry looks at it
     ledger_.Delete(key);
   }
   meta_.forget_due_us = due.next_us;

@@ -107,6 +107,15 @@ void TaskMachine::ApplyBatch(const std::string& body, EntryResult* result) {
     FinishSets();
     debouncer_.FreeGroups();
   }
+  TrimHistories();
+}
+
+void TaskMachine::TrimHistories() {
+  constexpr Work kTrimBudget = {.rows = 16'000, .bytes = uint64_t{4} << 20};
+  const Work until = work() + kTrimBudget;
+  for (CachedQueue* queue : queues_.changed()) {
+    if (!history_.Trim(queue, std::exchange(queue->history_credit, 0), until)) PlanSweep(queue->row.number);
+  }
 }
 
 void TaskMachine::KeepVersion(uint32_t version) {
@@ -140,6 +149,9 @@ void TaskMachine::ApplyCommand(const Command& command, CommandResult* result) {
       return Cancel(command.cancel(), result->mutable_tasks());
     case Command::kRun:
       return RunDelayed(command.run(), result->mutable_tasks());
+    case Command::kErase:
+      if (apply_version_ < kApplyVersionOfHistory) return;
+      return result->mutable_tasks()->set_changed(history_.Erase(command.erase()));
     case Command::kConfigureQueue:
       return ConfigureQueue(command.configure_queue(), result->mutable_queue());
     case Command::kConfigureGroup:

@@ -20,6 +20,7 @@
 #include "server/queue/machine/debouncer.h"
 #include "server/queue/machine/expiry_review.h"
 #include "server/queue/machine/group_gates.h"
+#include "server/queue/machine/history.h"
 #include "server/queue/machine/machine_parts.h"
 #include "server/queue/machine/set_book.h"
 #include "server/queue/machine/snoozer.h"
@@ -69,6 +70,8 @@ struct QueueCounts {
   uint64_t dead = 0;
   uint64_t bytes = 0;
   uint64_t added = 0;
+  uint64_t kept = 0;
+  uint64_t kept_bytes = 0;
   std::optional<int64_t> oldest_ready_enqueued_us;  // cluster time; of the task that is next in line
   std::optional<int64_t> longest_ready_us = {};     // when the task that has been ready for longest became ready
   storage::v1::QueueSettings settings;
@@ -154,6 +157,7 @@ class TaskMachine final : private TaskMoves {
   // From now on, batches are applied with at least this version, and older builds refuse the store.
   void KeepVersion(uint32_t version);
   void ApplyCommand(const Command& command, CommandResult* result);
+  void TrimHistories();
   void FinishEntry(const EntryHeader& header);
   // Adds to Hints::times. `since_us` is 0 if the row is too old to have that time.
   void NoteTime(const CachedQueue& queue, TaskPhase phase, int64_t since_us);
@@ -365,6 +369,7 @@ class TaskMachine final : private TaskMoves {
     std::string_view reason;
     int64_t delay_us = 0;  // that the worker asked for
     bool reject = false;   // don't try again
+    std::string_view stack_trace = {};
   };
   // A lease ended with a nack, expired or timed out. The task returns to the queue, or is dead if it was rejected or
   // that was its last attempt.
@@ -385,8 +390,10 @@ class TaskMachine final : private TaskMoves {
   void RunDelayed(const storage::v1::RunCommand& command, storage::v1::TasksOutcome* outcome);
   // Takes a task out of its state, for another one.
   void LeaveState(CachedQueue* queue, TaskRow* row) override;
-  // Deletes what the task needed to be delivered, and remembers its id until the dedup window ends.
+  // Gives the task to its queue's history, if there is one, and retires it.
   void EndTask(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end) override;
+  // Deletes what the task needed to be delivered, and remembers its id until the dedup window ends.
+  void Retire(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end, bool in_history);
 
   // task_queue.cc
 
@@ -483,6 +490,7 @@ class TaskMachine final : private TaskMoves {
   Debouncer debouncer_{parts_};
   SetBook sets_{parts_};
   ExpiryReview expiry_review_{parts_};
+  History history_{parts_};
 
   // The entry that is being applied.
   int64_t now_us_ = 0;

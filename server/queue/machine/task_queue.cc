@@ -18,6 +18,8 @@ void LeaveOutNoLimit(QueueSettings* settings) {
   if (settings->max_leased_per_group() == 0) settings->clear_max_leased_per_group();
   if (settings->group_deliveries_per_1000s() == 0) settings->clear_group_deliveries_per_1000s();
   if (settings->group_burst() == 0) settings->clear_group_burst();
+  if (settings->keep_done_us() == 0) settings->clear_keep_done_us();
+  if (settings->keep_done_bytes() == 0) settings->clear_keep_done_bytes();
 }
 
 // Sets all fields that version 0.1.0 has, so that equal settings have equal bytes.
@@ -120,6 +122,10 @@ void TaskMachine::ChangeSettings(CachedQueue* queue, const storage::v1::Configur
   const DeliveryRate group_rate = rules_.GroupRate(*queue);
   const bool was_ordered = queue->settings.ordered_groups();
   queue->row.credit = TokenBucket::Convert(queue->row.credit, RateOf(queue->settings), RateOf(stored.settings()));
+  if (queue->settings.keep_done_us() == 0 && stored.settings().keep_done_us() != 0 &&
+      apply_version_ >= kApplyVersionOfHistory) {
+    queue->row.history.places_from = queue->row.removed_below;
+  }
   queues_.ChangeSettings(queue, stored);
   NoteGroupLimit(queue, group_limit);
   if (was_ordered && !queue->settings.ordered_groups() && apply_version_ >= kApplyVersionOfParkedOrder) {

@@ -1,5 +1,6 @@
 // Deletes the rows of the tasks that a purge has removed, and of deleted queues. It goes in small steps, so that no
-// call has to wait for it. The same steps bring new settings to the groups, lanes and tasks of a large queue.
+// call has to wait for it. The same steps bring new settings to the groups, lanes and tasks of a large queue, and take
+// old tasks out of its history.
 #include <algorithm>
 #include <utility>
 
@@ -20,6 +21,8 @@ constexpr uint64_t kSweepPlacesMax = uint64_t{1} << 21;
 constexpr uint64_t kSweepPart = 16;
 // A step goes on to further queues until it has done this much.
 constexpr Work kSweepBudget = {.rows = 1000, .bytes = uint64_t{1} << 20};
+// The same for the tasks that leave one history. They can have many rows each.
+constexpr Work kSweepHistoryBudget = {.rows = 3000, .bytes = uint64_t{1} << 20};
 // What a search counts for, even if it finds nothing.
 constexpr uint64_t kSweepSearchRows = 10;
 
@@ -76,7 +79,8 @@ bool TaskMachine::SweepQueue(uint32_t number) {
   QueueRow& row = queue->row;
   queues_.Touch(queue);
   ledger_.CountRows(kSweepSearchRows);
-  const bool reviewed = gates_.Review(queue) && FreeLanes(queue) && expiry_review_.Step(queue);
+  const bool trimmed = history_.Trim(queue, kSweepTasks, work() + kSweepHistoryBudget);
+  const bool reviewed = gates_.Review(queue) && FreeLanes(queue) && expiry_review_.Step(queue) && trimmed;
   // A queue that is here only for a review must keep its `oldest`.
   if (row.oldest > row.removed_below && !queue->deleted() && apply_version_ >= kApplyVersionOfGroupGates)
     return reviewed;
@@ -95,9 +99,10 @@ void TaskMachine::DeleteRemoved(CachedQueue* queue, std::string_view task_id) {
   TaskRow task;
   std::string bytes;
   if (!FindRows(ledger_.table(), queue->row.number, task_id, &key_, &bytes, &task)) return;
-  const QueueRow counts = queue->row;  // already without this task
+  QueueRow counts = queue->row;  // already without this task
   LeaveState(queue, &task);
   EndTask(queue, task_id, &task, LeaseEnd::kCancelled);
+  counts.history = queue->row.history;
   queue->row = counts;
   if (queue->ended.empty() || queue->ended.back() != task_id) return;
   queue->ended.pop_back();

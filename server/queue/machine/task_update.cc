@@ -64,7 +64,8 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
                        {.end = AttemptEnd::kNacked,
                         .reason = command.nack().reason(),
                         .delay_us = command.nack().delay_us(),
-                        .reject = command.nack().reject()});
+                        .reject = command.nack().reject(),
+                        .stack_trace = command.nack().stack_trace()});
           },
           outcome);
     case Command::kRelease:
@@ -202,12 +203,12 @@ void TaskMachine::DropLease(CachedQueue* queue, TaskRow* row) {
   holdings_.Remove(queue->row.number, *row);
   if (!row->request_id.empty()) DropFromRequest(*queue, *row);
   row->due_us = 0;
-  row->leased_us = 0;
+  row->last_leased_us = std::exchange(row->leased_us, 0);
   row->extended.clear();
   row->progress.reset();
   row->at_time_limit = false;
   row->alone = false;
-  row->worker_id = {};
+  row->last_worker_id = std::exchange(row->worker_id, {});
   row->request_id = {};
 }
 

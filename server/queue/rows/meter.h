@@ -12,6 +12,7 @@ namespace fila::queue {
 
 struct Work {
   bool Reaches(const Work& budget) const { return rows >= budget.rows || bytes >= budget.bytes; }
+  friend Work operator+(const Work& a, const Work& b) { return {.rows = a.rows + b.rows, .bytes = a.bytes + b.bytes}; }
   friend Work operator-(const Work& a, const Work& b) { return {.rows = a.rows - b.rows, .bytes = a.bytes - b.bytes}; }
   friend Work operator*(uint64_t times, const Work& a) { return {.rows = times * a.rows, .bytes = times * a.bytes}; }
   friend bool operator==(const Work&, const Work&) = default;

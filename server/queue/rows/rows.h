@@ -20,7 +20,10 @@
 //   W queue sequence         a task that was delayed at first, has a key or is in a lane, with its content
 //   P queue sequence         the content of a task that is too long for F and W
 //   A queue sequence         how a task's attempts ended; only if one ended without an ack
+//   a queue sequence hash    a stack trace of these attempts
 //   Z queue sequence         a dead task
+//   d queue ~number          an ended task in the queue's history. Its rows of kinds P, c, A and a stay until it goes
+//   i queue hash ~number     leads to it from its id, or from its group
 //   u queue era order        a ready suspect, by priority, attempt and sequence, with its lane. `era` is the queue's
 //                            `removed_below`
 //   G lane                   a lane: the tasks of a queue with one priority and group, if it is not 0 and none
@@ -44,7 +47,7 @@
 //   O                        how far a snapshot is restored
 //   B queue request          the outcome of a redrive or purge, for repeats; without a queue: of a schedule or set
 //   Y queue task-id          the call whose task was refused. Without a queue: a call and the set that refused it
-//   X end-of-window unique   ended tasks, outcomes or refusals to forget; or a temporary queue to look at
+//   X end-of-window unique   ended tasks, outcomes or refusals to forget; or a temporary queue or a history to look at
 //   U queue worker request   the leases that a request got
 //   V queue worker request   how many of these are live, and what became of the responses
 //   V                        the number of the format; only in a node's store
@@ -103,6 +106,9 @@ enum class RowKind : char {
   kReplaceable = 'k',
   kDelivered = 'j',
   kRotation = 'r',
+  kStackTrace = 'a',
+  kKept = 'd',
+  kKeptIndex = 'i',
 };
 
 // Whether the state machine or a view scans rows of this kind. Others are only looked up by key, except by VisitTasks.
@@ -127,6 +133,8 @@ constexpr bool IsScanned(char kind) {
     case RowKind::kGroup:
     case RowKind::kGroupDue:
     case RowKind::kSweep:
+    case RowKind::kKept:
+    case RowKind::kKeptIndex:
       return true;
     default:
       return false;
@@ -155,6 +163,9 @@ constexpr bool IsPutOnce(char kind) {
     case RowKind::kGroupDue:
     case RowKind::kReplaceable:
     case RowKind::kSweep:
+    case RowKind::kStackTrace:
+    case RowKind::kKept:
+    case RowKind::kKeptIndex:
       return true;
     default:
       return false;
@@ -270,6 +281,20 @@ struct ExpiryReviewRow {
   std::optional<int64_t> retention_us;
 };
 
+// The ended tasks that a queue keeps (history.h). They are numbered from 1 as they end.
+struct HistoryRow {
+  bool used() const { return newest != 0 || places_from != 0; }
+
+  uint64_t newest = 0;  // the last number that was given out
+  uint64_t oldest = 1;  // no task has a lower one
+  uint64_t tasks = 0;
+  uint64_t bytes = 0;        // of all their rows
+  uint64_t apart_bytes = 0;  // of those of kind kContent
+  uint64_t places_from = 0;  // tasks below this place were purged before the queue had a history
+  int64_t oldest_us = 0;     // no task has ended earlier
+  int64_t look_us = 0;       // the time of its newest row of kind kForgetDue
+};
+
 struct QueueRow {
   uint32_t number = 0;
   uint64_t ready = 0;
@@ -305,6 +330,7 @@ struct QueueRow {
   RotationRow rotation;                    // `returned` does not count these
   std::optional<std::string> free_from;    // lanes from this row of kind kLaneName on may still wait as if ordered
   std::optional<ExpiryReviewRow> expiry_review;
+  HistoryRow history;
 
   // Ready tasks without priority and group, except suspects.
   uint64_t plain_ready() const { return ready - laned - suspects; }
@@ -356,6 +382,8 @@ struct ProgressRow {
   uint64_t total = 0;
   std::string_view note;
 };
+void WriteProgress(const ProgressRow& progress, RowWriter* writer);
+ProgressRow ReadProgress(RowReader* reader);
 
 struct TaskRow {
   TaskState state = TaskState::kReady;
@@ -406,6 +434,9 @@ struct TaskRow {
   std::string_view replaced_by;     // cancelled: the task that took its place
   // Leased: what the worker last reported.
   std::optional<ProgressRow> progress;
+  // Not stored: `worker_id` and `leased_us` of the lease that has just ended, for the history.
+  std::string_view last_worker_id;
+  int64_t last_leased_us = 0;
 };
 // Whether a delayed task failed or was snoozed before, and was not redriven since.
 inline bool IsRetry(const TaskRow& row) { return row.token != 0 && row.last_end != LeaseEnd::kNone; }
@@ -434,6 +465,7 @@ struct AttemptRow {
   std::string_view worker_id;
   std::string_view reason;  // of a nack; may be cut short
   std::optional<ProgressRow> progress = {};
+  uint64_t trace = 0;  // names its row of kind kStackTrace (attempts.h); 0: none
 };
 void Encode(const std::vector<AttemptRow>& attempts, std::string* out);
 std::vector<AttemptRow> DecodeAttempts(std::string_view bytes);
@@ -469,7 +501,8 @@ struct SetNumberRow {
 void Encode(const SetNumberRow& row, std::string* out);
 SetNumberRow DecodeSetNumber(std::string_view bytes);
 
-// Rows of one queue to delete, by their NameKey. With kQueue and no names: a temporary queue to look at.
+// Rows of one queue to delete, by their NameKey. Without names: with kQueue a temporary queue to look at, with
+// kKept a history.
 struct ForgetRow {
   RowKind kind = RowKind::kTask;
   uint32_t queue = 0;

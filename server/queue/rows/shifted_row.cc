@@ -8,6 +8,7 @@
 #include "fila/storage/v1/set.pb.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/group_row.h"
+#include "server/queue/rows/kept_row.h"
 #include "server/queue/rows/rows.h"
 
 namespace fila::queue {
@@ -30,7 +31,8 @@ void ShiftMeta(std::string_view value, int64_t shift_us, std::string* out) {
 
 void ShiftQueue(std::string_view value, int64_t shift_us, std::string* out) {
   QueueRow row = DecodeQueue(value);
-  ShiftTimes(shift_us, {&row.removed_us, &row.refusals_until_us, &row.credit_us, &row.silence_us, &row.look_us});
+  ShiftTimes(shift_us, {&row.removed_us, &row.refusals_until_us, &row.credit_us, &row.silence_us, &row.look_us,
+                        &row.history.oldest_us, &row.history.look_us});
   Encode(row, out);
 }
 
@@ -63,6 +65,15 @@ void ShiftAttempts(std::string_view value, int64_t shift_us, std::string* out) {
   std::vector<AttemptRow> attempts = DecodeAttempts(value);
   for (AttemptRow& attempt : attempts) ShiftTimes(shift_us, {&attempt.leased_us, &attempt.ended_us});
   Encode(attempts, out);
+}
+
+void ShiftKept(std::string_view value, int64_t shift_us, std::string* out) {
+  KeptRow row = DecodeKept(value);
+  ShiftTimes(shift_us, {&row.ended_us, &row.leased_us});
+  std::string task;
+  ShiftTask(row.task, shift_us, &task);
+  row.task = task;
+  Encode(row, out);
 }
 
 void ShiftSet(std::string_view value, int64_t shift_us, std::string* out) {
@@ -107,6 +118,9 @@ ShiftedRow ShiftRow(std::string_view key, std::string_view value, int64_t shift_
       break;
     case RowKind::kAttempts:
       ShiftAttempts(value, shift_us, &row.value);
+      break;
+    case RowKind::kKept:
+      ShiftKept(value, shift_us, &row.value);
       break;
     case RowKind::kSet:
       ShiftSet(value, shift_us, &row.value);

@@ -5,109 +5,13 @@
 #include "common/invariant.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/lookup.h"
+#include "server/queue/views/cause.h"
+#include "server/queue/views/history_views.h"
+#include "server/queue/views/task_details.h"
 #include "server/queue/views/views.h"
 
 namespace fila::queue {
 namespace {
-
-// The limits for one page of tasks, because nothing is applied while it is read.
-constexpr size_t kTasksReadMax = 1000;
-constexpr size_t kContentBytesMax = 2 << 20;
-
-storage::v1::AttemptEnd ToProto(AttemptEnd end) {
-  switch (end) {
-    case AttemptEnd::kExpired:
-      return storage::v1::ATTEMPT_END_EXPIRED;
-    case AttemptEnd::kNacked:
-      return storage::v1::ATTEMPT_END_NACKED;
-    case AttemptEnd::kTooLate:
-      return storage::v1::ATTEMPT_END_TOO_LATE;
-    case AttemptEnd::kTimedOut:
-      return storage::v1::ATTEMPT_END_TIMED_OUT;
-  }
-  return storage::v1::ATTEMPT_END_UNSPECIFIED;
-}
-
-void FillAttempts(const Table& table, uint32_t queue, uint64_t sequence, size_t attempts_max,
-                  storage::v1::TaskDetails* task) {
-  std::string key;
-  std::string bytes;
-  if (!table.Get(SequenceKey(RowKind::kAttempts, queue, sequence, &key), &bytes)) return;
-  const std::vector<AttemptRow> attempts = DecodeAttempts(bytes);
-  const size_t from = attempts.size() - std::min(attempts.size(), attempts_max);
-  for (size_t i = from; i < attempts.size(); ++i) {
-    const AttemptRow& row = attempts[i];
-    storage::v1::AttemptDetails* attempt = task->add_attempts();
-    attempt->set_attempt(row.attempt);
-    attempt->set_worker_id(row.worker_id.data(), row.worker_id.size());
-    attempt->set_leased_us(row.leased_us);
-    attempt->set_ended_us(row.ended_us);
-    attempt->set_end(ToProto(row.end));
-    attempt->set_reason(row.reason.data(), row.reason.size());
-    if (row.progress.has_value()) FillProgress(*row.progress, attempt->mutable_progress());
-  }
-}
-
-void FillContent(std::string_view content, storage::v1::TaskDetails* task) {
-  TakeTrace(&content, task);
-  const std::string_view payload = ReadContent(content, [&](std::string_view name, std::string_view value) {
-    storage::v1::Header* header = task->add_headers();
-    header->set_name(name.data(), name.size());
-    header->set_value(value.data(), value.size());
-  });
-  task->set_payload(payload.data(), payload.size());
-}
-
-void FillPayloadStart(std::string_view content, size_t bytes_max, storage::v1::TaskDetails* task) {
-  const std::string_view payload = ReadContent(content, [](auto, auto) {});
-  task->set_payload(payload.data(), std::min(payload.size(), bytes_max));
-  task->set_payload_bytes(payload.size());
-}
-
-// The lane of a task; empty if it has none.
-LaneRow LaneOf(const Table& table, const TaskRow& row, std::string* bytes) {
-  std::string key;
-  if (row.lane == 0 || !table.Get(NumberKey(RowKind::kLane, row.lane, &key), bytes)) return {};
-  return DecodeLane(*bytes);
-}
-
-// Fills in everything but attempts and content.
-void FillTask(const Table& table, std::string_view task_id, const TaskRow& row, storage::v1::TaskDetails* task) {
-  std::string bytes;
-  const LaneRow lane = LaneOf(table, row, &bytes);
-  task->set_priority(lane.priority);
-  task->set_group(lane.group.data(), lane.group.size());
-  task->set_expires_us(row.expires_us);
-  task->set_task_id(task_id.data(), task_id.size());
-  task->set_state(StateOf(row));
-  task->set_attempt(row.attempt);
-  task->set_enqueued_us(row.enqueued_us);
-  task->set_due_us(row.due_us);
-  task->set_place(row.sequence);
-  task->set_token(row.token);
-  task->set_time_limit_us(row.time_limit_us);
-  task->set_content_bytes(row.content_bytes);
-  task->set_snoozes(row.snoozes);
-  if (row.snoozes != 0 && row.state != TaskState::kEnded) task->set_snooze_reason(row.snooze_reason);
-  if (!row.replace_key.empty()) task->set_replace_key(row.replace_key);
-  if (row.state != TaskState::kEnded) task->set_set(FindSetName(table, row.member_of));
-  if (row.state != TaskState::kLeased) return;
-  task->set_worker_id(row.worker_id.data(), row.worker_id.size());
-  if (row.progress.has_value()) FillProgress(*row.progress, task->mutable_progress());
-}
-
-storage::v1::TaskPage StartPage(const Table& table) {
-  const AppliedState applied = ReadApplied(table);
-  storage::v1::TaskPage page;
-  page.set_index(applied.index);
-  page.set_cluster_time_us(applied.cluster_time_us);
-  return page;
-}
-
-bool Wants(const storage::v1::TaskQuery& query, storage::v1::TaskState state) {
-  return query.states().empty() ||
-         std::find(query.states().begin(), query.states().end(), state) != query.states().end();
-}
 
 // Whether a task is wanted, by everything but its lane and headers.
 bool Matches(const storage::v1::TaskQuery& query, const TaskRow& row, int64_t now_us) {
@@ -117,14 +21,9 @@ bool Matches(const storage::v1::TaskQuery& query, const TaskRow& row, int64_t no
   return age_us >= query.min_age_us() && (query.max_age_us() == 0 || age_us <= query.max_age_us());
 }
 
-bool HasHeaders(const storage::v1::TaskQuery& query, std::string_view content) {
-  int found = 0;
-  ReadContent(content, [&](std::string_view name, std::string_view value) {
-    found += static_cast<int>(std::count_if(query.headers().begin(), query.headers().end(), [&](const auto& wanted) {
-      return wanted.name() == name && wanted.value() == value;
-    }));
-  });
-  return found == query.headers_size();
+bool HasCause(const storage::v1::CauseFilter& wanted, const storage::v1::TaskDetails& task, uint64_t place) {
+  const int64_t died_us = task.attempts().empty() ? 0 : task.attempts(0).ended_us();
+  return task.cause().kind() == wanted.kind() && died_us <= wanted.until_us() && place < wanted.before_place();
 }
 
 PlacedTasks FindDead(const Table& table, const QueueRow& queue, uint64_t from) {
@@ -174,17 +73,24 @@ class PageFiller {
   // `content`: empty if the caller does not have it.
   void Add(std::string_view task_id, const TaskRow& row, std::string_view content = {}) {
     if (!Matches(query_, row, now_us_) || !IsInLane(row)) return;
-    if (query_.with_content() || query_.payload_bytes_max() != 0 || !query_.headers().empty()) {
+    storage::v1::TaskDetails found;
+    const auto fill_attempt = [&] { FillAttempts(table_, {queue_.number, row.sequence}, Attempts::kLast, &found); };
+    const bool by_cause = query_.has_cause() || query_.with_causes();
+    if (by_cause) {
+      fill_attempt();
+      *found.mutable_cause() = CauseOf(found);
+      if (query_.has_cause() && !HasCause(query_.cause(), found, row.sequence)) return;
+    }
+    if (NeedsContent(query_)) {
       if (content.empty()) content = FindContent(table_, queue_.number, row, &key_, &content_);
       content_bytes_ += content.size();
       if (!HasHeaders(query_, content)) return;
     }
     chosen_bytes_ += row.content_bytes;
-    storage::v1::TaskDetails* task = page_->add_tasks();
-    FillTask(table_, task_id, row, task);
-    if (row.attempt > 0 || row.state == TaskState::kDead) FillAttempts(table_, queue_.number, row.sequence, 1, task);
-    if (query_.payload_bytes_max() != 0) FillPayloadStart(content, query_.payload_bytes_max(), task);
-    if (query_.with_content()) FillContent(content, task);
+    FillTask(table_, task_id, row, &found);
+    if (!by_cause && (row.attempt > 0 || row.state == TaskState::kDead)) fill_attempt();
+    FillContent(content, query_, &found);
+    *page_->add_tasks() = std::move(found);
   }
 
  private:
@@ -233,7 +139,7 @@ storage::v1::TaskState StateOf(const TaskRow& row) {
 std::optional<storage::v1::TaskPage> ReadTask(const Table& table, std::string_view queue, std::string_view task_id) {
   const std::optional<QueueRow> of = FindQueue(table, queue);
   if (!of.has_value()) return std::nullopt;
-  storage::v1::TaskPage page = StartPage(table);
+  storage::v1::TaskPage page = StartPage(table, *of);
   std::string key;
   std::string bytes;
   TaskRow row;
@@ -241,13 +147,12 @@ std::optional<storage::v1::TaskPage> ReadTask(const Table& table, std::string_vi
   storage::v1::TaskDetails* task = page.add_tasks();
   FillTask(table, task_id, row, task);
   if (row.state == TaskState::kEnded) {
-    task->set_result(row.result.data(), row.result.size());
-    task->set_result_problem(row.result_problem.data(), row.result_problem.size());
+    FillResult(row, task);
     task->set_too_late(row.dropped);
     task->set_replaced_by(row.replaced_by.data(), row.replaced_by.size());
     return page;
   }
-  FillAttempts(table, of->number, row.sequence, kAttemptsKeptMax, task);
+  FillAttempts(table, {of->number, row.sequence}, Attempts::kAllWithTraces, task);
   std::string content;
   FillContent(FindContent(table, of->number, row, &key, &content), task);
   return page;
@@ -256,7 +161,8 @@ std::optional<storage::v1::TaskPage> ReadTask(const Table& table, std::string_vi
 std::optional<storage::v1::TaskPage> ReadTasks(const Table& table, const storage::v1::TaskQuery& query) {
   const std::optional<QueueRow> queue = FindQueue(table, query.queue());
   if (!queue.has_value()) return std::nullopt;
-  storage::v1::TaskPage page = StartPage(table);
+  if (query.has_history()) return ReadHistory(table, *queue, query);
+  storage::v1::TaskPage page = StartPage(table, *queue);
   const Meter meter(table);
   PageFiller filler(meter, *queue, query, &page);
   std::string key;
@@ -272,6 +178,7 @@ std::optional<storage::v1::TaskPage> ReadTasks(const Table& table, const storage
   if (!query.task_ids().empty()) return page;
   const PlacedTasks candidates = FindCandidates(table, *queue, query);
   for (const PlacedTask& task : candidates.tasks) {
+    if (query.has_cause() && task.sequence >= query.cause().before_place()) return page;
     if (filler.full() || static_cast<uint32_t>(page.tasks_size()) == query.max_tasks()) {
       page.set_next(task.sequence);
       return page;

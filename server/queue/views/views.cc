@@ -36,6 +36,8 @@ QueueCounts CountsOf(const Table& table, const QueueRow& queue, const ReadyTimes
           .dead = queue.dead,
           .bytes = queue.bytes,
           .added = queue.added,
+          .kept = queue.history.tasks,
+          .kept_bytes = queue.history.bytes,
           .oldest_ready_enqueued_us = times.enqueued_us,
           .longest_ready_us = times.ready_us,
           .settings = std::move(*stored.mutable_settings())};

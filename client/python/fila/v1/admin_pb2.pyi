@@ -22,6 +22,7 @@ READ_CONSISTENCY_UNSPECIFIED: ReadConsistency
 TASK_STATE_ACKED: TaskState
 TASK_STATE_CANCELLED: TaskState
 TASK_STATE_DEAD: TaskState
+TASK_STATE_DEAD_OF_CAUSE: TaskState
 TASK_STATE_DELAYED: TaskState
 TASK_STATE_LEASED: TaskState
 TASK_STATE_READY: TaskState
@@ -44,13 +45,14 @@ WAIT_KIND_UNSPECIFIED: WaitKind
 WAIT_KIND_WORKERS_BUSY: WaitKind
 
 class Attempt(_message.Message):
-    __slots__ = ["attempt", "end", "end_time", "lease_time", "progress", "reason", "worker_id"]
+    __slots__ = ["attempt", "end", "end_time", "lease_time", "progress", "reason", "stack_trace", "worker_id"]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     END_FIELD_NUMBER: _ClassVar[int]
     END_TIME_FIELD_NUMBER: _ClassVar[int]
     LEASE_TIME_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
+    STACK_TRACE_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     attempt: int
     end: AttemptEnd
@@ -58,8 +60,9 @@ class Attempt(_message.Message):
     lease_time: _timestamp_pb2.Timestamp
     progress: TaskProgress
     reason: str
+    stack_trace: str
     worker_id: str
-    def __init__(self, attempt: _Optional[int] = ..., worker_id: _Optional[str] = ..., lease_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end: _Optional[_Union[AttemptEnd, str]] = ..., reason: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ...) -> None: ...
+    def __init__(self, attempt: _Optional[int] = ..., worker_id: _Optional[str] = ..., lease_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end: _Optional[_Union[AttemptEnd, str]] = ..., reason: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ..., stack_trace: _Optional[str] = ...) -> None: ...
 
 class BlockingTask(_message.Message):
     __slots__ = ["task_id", "worker_id"]
@@ -86,6 +89,26 @@ class CancelTasksResponse(_message.Message):
     index: int
     next_page_token: str
     def __init__(self, cancelled: _Optional[int] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
+
+class Cause(_message.Message):
+    __slots__ = ["example_reason", "example_task_id", "first_time", "id", "kind", "last_time", "pattern", "tasks"]
+    EXAMPLE_REASON_FIELD_NUMBER: _ClassVar[int]
+    EXAMPLE_TASK_ID_FIELD_NUMBER: _ClassVar[int]
+    FIRST_TIME_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    LAST_TIME_FIELD_NUMBER: _ClassVar[int]
+    PATTERN_FIELD_NUMBER: _ClassVar[int]
+    TASKS_FIELD_NUMBER: _ClassVar[int]
+    example_reason: str
+    example_task_id: str
+    first_time: _timestamp_pb2.Timestamp
+    id: str
+    kind: str
+    last_time: _timestamp_pb2.Timestamp
+    pattern: str
+    tasks: int
+    def __init__(self, id: _Optional[str] = ..., kind: _Optional[str] = ..., pattern: _Optional[str] = ..., tasks: _Optional[int] = ..., first_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., example_task_id: _Optional[str] = ..., example_reason: _Optional[str] = ...) -> None: ...
 
 class CreateQueueRequest(_message.Message):
     __slots__ = ["queue", "settings"]
@@ -117,6 +140,24 @@ class DeleteQueueResponse(_message.Message):
     index: int
     def __init__(self, index: _Optional[int] = ...) -> None: ...
 
+class EraseTasksRequest(_message.Message):
+    __slots__ = ["queue", "selection"]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    SELECTION_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    selection: TaskSelection
+    def __init__(self, queue: _Optional[str] = ..., selection: _Optional[_Union[TaskSelection, _Mapping]] = ...) -> None: ...
+
+class EraseTasksResponse(_message.Message):
+    __slots__ = ["erased", "index", "next_page_token"]
+    ERASED_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    erased: int
+    index: int
+    next_page_token: str
+    def __init__(self, erased: _Optional[int] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
+
 class GetQueueStatsRequest(_message.Message):
     __slots__ = ["consistency", "queue"]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
@@ -126,7 +167,7 @@ class GetQueueStatsRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ...) -> None: ...
 
 class GetQueueStatsResponse(_message.Message):
-    __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "demand", "enqueues_paused", "index", "leased", "oldest_age", "oldest_task_id", "queue", "ready", "settings", "waits_for", "workers"]
+    __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "demand", "enqueues_paused", "index", "kept", "kept_bytes", "leased", "oldest_age", "oldest_task_id", "queue", "ready", "settings", "temporary", "waits_for", "workers"]
     ADDED_FIELD_NUMBER: _ClassVar[int]
     BYTES_FIELD_NUMBER: _ClassVar[int]
     DEAD_FIELD_NUMBER: _ClassVar[int]
@@ -135,12 +176,15 @@ class GetQueueStatsResponse(_message.Message):
     DEMAND_FIELD_NUMBER: _ClassVar[int]
     ENQUEUES_PAUSED_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
+    KEPT_BYTES_FIELD_NUMBER: _ClassVar[int]
+    KEPT_FIELD_NUMBER: _ClassVar[int]
     LEASED_FIELD_NUMBER: _ClassVar[int]
     OLDEST_AGE_FIELD_NUMBER: _ClassVar[int]
     OLDEST_TASK_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     READY_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    TEMPORARY_FIELD_NUMBER: _ClassVar[int]
     WAITS_FOR_FIELD_NUMBER: _ClassVar[int]
     WORKERS_FIELD_NUMBER: _ClassVar[int]
     added: int
@@ -151,25 +195,30 @@ class GetQueueStatsResponse(_message.Message):
     demand: int
     enqueues_paused: bool
     index: int
+    kept: int
+    kept_bytes: int
     leased: int
     oldest_age: _duration_pb2.Duration
     oldest_task_id: str
     queue: str
     ready: int
     settings: QueueSettings
+    temporary: bool
     waits_for: _containers.RepeatedCompositeFieldContainer[WaitReason]
     workers: int
-    def __init__(self, queue: _Optional[str] = ..., ready: _Optional[int] = ..., leased: _Optional[int] = ..., delayed: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., index: _Optional[int] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., deliveries_paused: bool = ..., enqueues_paused: bool = ..., bytes: _Optional[int] = ..., added: _Optional[int] = ..., demand: _Optional[int] = ..., workers: _Optional[int] = ..., oldest_task_id: _Optional[str] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., ready: _Optional[int] = ..., leased: _Optional[int] = ..., delayed: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., index: _Optional[int] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., deliveries_paused: bool = ..., enqueues_paused: bool = ..., bytes: _Optional[int] = ..., added: _Optional[int] = ..., demand: _Optional[int] = ..., workers: _Optional[int] = ..., oldest_task_id: _Optional[str] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ..., kept: _Optional[int] = ..., kept_bytes: _Optional[int] = ..., temporary: bool = ...) -> None: ...
 
 class GetTaskRequest(_message.Message):
-    __slots__ = ["consistency", "queue", "task_id"]
+    __slots__ = ["consistency", "history_number", "queue", "task_id"]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
+    HISTORY_NUMBER_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
     consistency: ReadConsistency
+    history_number: int
     queue: str
     task_id: str
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., history_number: _Optional[int] = ...) -> None: ...
 
 class GetTaskResponse(_message.Message):
     __slots__ = ["attempts", "headers", "index", "payload", "result", "result_problem", "task", "traceparent", "tracestate"]
@@ -200,6 +249,42 @@ class GetTaskResponse(_message.Message):
     tracestate: str
     def __init__(self, task: _Optional[_Union[Task, _Mapping]] = ..., attempts: _Optional[_Iterable[_Union[Attempt, _Mapping]]] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., index: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ...) -> None: ...
 
+class GetTaskStatusRequest(_message.Message):
+    __slots__ = ["consistency", "queue", "task_id"]
+    CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    TASK_ID_FIELD_NUMBER: _ClassVar[int]
+    consistency: ReadConsistency
+    queue: str
+    task_id: str
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ...) -> None: ...
+
+class GetTaskStatusResponse(_message.Message):
+    __slots__ = ["attempt", "due_time", "end_time", "enqueue_time", "index", "progress", "reason", "replaced_by", "result", "result_problem", "state"]
+    ATTEMPT_FIELD_NUMBER: _ClassVar[int]
+    DUE_TIME_FIELD_NUMBER: _ClassVar[int]
+    END_TIME_FIELD_NUMBER: _ClassVar[int]
+    ENQUEUE_TIME_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    PROGRESS_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    REPLACED_BY_FIELD_NUMBER: _ClassVar[int]
+    RESULT_FIELD_NUMBER: _ClassVar[int]
+    RESULT_PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    attempt: int
+    due_time: _timestamp_pb2.Timestamp
+    end_time: _timestamp_pb2.Timestamp
+    enqueue_time: _timestamp_pb2.Timestamp
+    index: int
+    progress: TaskProgress
+    reason: str
+    replaced_by: str
+    result: bytes
+    result_problem: str
+    state: TaskState
+    def __init__(self, state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., reason: _Optional[str] = ..., replaced_by: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
+
 class GroupSettings(_message.Message):
     __slots__ = ["max_leased", "paused", "rate"]
     MAX_LEASED_FIELD_NUMBER: _ClassVar[int]
@@ -226,29 +311,61 @@ class GroupSummary(_message.Message):
     waits_for: _containers.RepeatedCompositeFieldContainer[WaitReason]
     def __init__(self, group: _Optional[str] = ..., tasks: _Optional[int] = ..., ready: _Optional[int] = ..., in_progress: _Optional[int] = ..., settings: _Optional[_Union[GroupSettings, _Mapping]] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ...) -> None: ...
 
+class ListCausesRequest(_message.Message):
+    __slots__ = ["consistency", "filter", "max_causes", "max_tasks", "queue"]
+    CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
+    FILTER_FIELD_NUMBER: _ClassVar[int]
+    MAX_CAUSES_FIELD_NUMBER: _ClassVar[int]
+    MAX_TASKS_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    consistency: ReadConsistency
+    filter: TaskFilter
+    max_causes: int
+    max_tasks: int
+    queue: str
+    def __init__(self, queue: _Optional[str] = ..., filter: _Optional[_Union[TaskFilter, _Mapping]] = ..., max_causes: _Optional[int] = ..., max_tasks: _Optional[int] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ...) -> None: ...
+
+class ListCausesResponse(_message.Message):
+    __slots__ = ["causes", "incomplete", "index", "tasks"]
+    CAUSES_FIELD_NUMBER: _ClassVar[int]
+    INCOMPLETE_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    TASKS_FIELD_NUMBER: _ClassVar[int]
+    causes: _containers.RepeatedCompositeFieldContainer[Cause]
+    incomplete: bool
+    index: int
+    tasks: int
+    def __init__(self, causes: _Optional[_Iterable[_Union[Cause, _Mapping]]] = ..., tasks: _Optional[int] = ..., incomplete: bool = ..., index: _Optional[int] = ...) -> None: ...
+
 class ListGroupsRequest(_message.Message):
-    __slots__ = ["consistency", "group", "max_groups", "only_restricted", "queue"]
+    __slots__ = ["by_name", "consistency", "group", "max_groups", "only_restricted", "page_token", "queue"]
+    BY_NAME_FIELD_NUMBER: _ClassVar[int]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     MAX_GROUPS_FIELD_NUMBER: _ClassVar[int]
     ONLY_RESTRICTED_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
+    by_name: bool
     consistency: ReadConsistency
     group: str
     max_groups: int
     only_restricted: bool
+    page_token: str
     queue: str
-    def __init__(self, queue: _Optional[str] = ..., max_groups: _Optional[int] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., group: _Optional[str] = ..., only_restricted: bool = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., max_groups: _Optional[int] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., group: _Optional[str] = ..., only_restricted: bool = ..., by_name: bool = ..., page_token: _Optional[str] = ...) -> None: ...
 
 class ListGroupsResponse(_message.Message):
-    __slots__ = ["groups", "index", "total_groups"]
+    __slots__ = ["groups", "index", "next_page_token", "total_groups"]
     GROUPS_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     TOTAL_GROUPS_FIELD_NUMBER: _ClassVar[int]
     groups: _containers.RepeatedCompositeFieldContainer[GroupSummary]
     index: int
+    next_page_token: str
     total_groups: int
-    def __init__(self, groups: _Optional[_Iterable[_Union[GroupSummary, _Mapping]]] = ..., total_groups: _Optional[int] = ..., index: _Optional[int] = ...) -> None: ...
+    def __init__(self, groups: _Optional[_Iterable[_Union[GroupSummary, _Mapping]]] = ..., total_groups: _Optional[int] = ..., index: _Optional[int] = ..., next_page_token: _Optional[str] = ...) -> None: ...
 
 class ListQueuesRequest(_message.Message):
     __slots__ = ["consistency", "page_size", "page_token"]
@@ -261,23 +378,26 @@ class ListQueuesRequest(_message.Message):
     def __init__(self, page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ...) -> None: ...
 
 class ListQueuesResponse(_message.Message):
-    __slots__ = ["index", "next_page_token", "queues"]
+    __slots__ = ["default_settings", "index", "next_page_token", "queues"]
+    DEFAULT_SETTINGS_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
+    default_settings: QueueSettings
     index: int
     next_page_token: str
     queues: _containers.RepeatedCompositeFieldContainer[QueueSummary]
-    def __init__(self, queues: _Optional[_Iterable[_Union[QueueSummary, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
+    def __init__(self, queues: _Optional[_Iterable[_Union[QueueSummary, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ..., default_settings: _Optional[_Union[QueueSettings, _Mapping]] = ...) -> None: ...
 
 class ListTasksRequest(_message.Message):
-    __slots__ = ["consistency", "filter", "page_size", "page_token", "queue", "state", "with_payload", "with_preview"]
+    __slots__ = ["consistency", "filter", "page_size", "page_token", "queue", "state", "task_id", "with_payload", "with_preview"]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
     FILTER_FIELD_NUMBER: _ClassVar[int]
     PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
     PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
+    TASK_ID_FIELD_NUMBER: _ClassVar[int]
     WITH_PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     WITH_PREVIEW_FIELD_NUMBER: _ClassVar[int]
     consistency: ReadConsistency
@@ -286,9 +406,10 @@ class ListTasksRequest(_message.Message):
     page_token: str
     queue: str
     state: TaskState
+    task_id: str
     with_payload: bool
     with_preview: bool
-    def __init__(self, queue: _Optional[str] = ..., filter: _Optional[_Union[TaskFilter, _Mapping]] = ..., with_payload: bool = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., state: _Optional[_Union[TaskState, str]] = ..., with_preview: bool = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., filter: _Optional[_Union[TaskFilter, _Mapping]] = ..., with_payload: bool = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ..., state: _Optional[_Union[TaskState, str]] = ..., with_preview: bool = ..., task_id: _Optional[str] = ...) -> None: ...
 
 class ListTasksResponse(_message.Message):
     __slots__ = ["index", "next_page_token", "tasks"]
@@ -378,11 +499,13 @@ class PurgeQueueResponse(_message.Message):
     def __init__(self, cancelled: _Optional[int] = ..., index: _Optional[int] = ...) -> None: ...
 
 class QueueSettings(_message.Message):
-    __slots__ = ["dead_letter_retention", "dedup_window", "default_ttl", "expired_tasks", "lease_duration", "max_attempts", "max_bytes", "max_leased", "max_leased_per_group", "max_tasks", "ordered_groups", "rate", "rate_per_group", "retry_delay", "retry_delay_max", "time_limit"]
+    __slots__ = ["dead_letter_retention", "dedup_window", "default_ttl", "expired_tasks", "keep_done", "keep_done_bytes", "lease_duration", "max_attempts", "max_bytes", "max_leased", "max_leased_per_group", "max_tasks", "ordered_groups", "rate", "rate_per_group", "retry_delay", "retry_delay_max", "time_limit"]
     DEAD_LETTER_RETENTION_FIELD_NUMBER: _ClassVar[int]
     DEDUP_WINDOW_FIELD_NUMBER: _ClassVar[int]
     DEFAULT_TTL_FIELD_NUMBER: _ClassVar[int]
     EXPIRED_TASKS_FIELD_NUMBER: _ClassVar[int]
+    KEEP_DONE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    KEEP_DONE_FIELD_NUMBER: _ClassVar[int]
     LEASE_DURATION_FIELD_NUMBER: _ClassVar[int]
     MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
@@ -399,6 +522,8 @@ class QueueSettings(_message.Message):
     dedup_window: _duration_pb2.Duration
     default_ttl: _duration_pb2.Duration
     expired_tasks: ExpiredTasks
+    keep_done: _duration_pb2.Duration
+    keep_done_bytes: int
     lease_duration: _duration_pb2.Duration
     max_attempts: int
     max_bytes: int
@@ -411,10 +536,10 @@ class QueueSettings(_message.Message):
     retry_delay: _duration_pb2.Duration
     retry_delay_max: _duration_pb2.Duration
     time_limit: _duration_pb2.Duration
-    def __init__(self, lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_attempts: _Optional[int] = ..., retry_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., retry_delay_max: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., dedup_window: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., default_ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., expired_tasks: _Optional[_Union[ExpiredTasks, str]] = ..., ordered_groups: bool = ..., dead_letter_retention: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_tasks: _Optional[int] = ..., max_bytes: _Optional[int] = ..., max_leased: _Optional[int] = ..., rate: _Optional[_Union[Rate, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_leased_per_group: _Optional[int] = ..., rate_per_group: _Optional[_Union[Rate, _Mapping]] = ...) -> None: ...
+    def __init__(self, lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_attempts: _Optional[int] = ..., retry_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., retry_delay_max: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., dedup_window: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., default_ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., expired_tasks: _Optional[_Union[ExpiredTasks, str]] = ..., ordered_groups: bool = ..., dead_letter_retention: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_tasks: _Optional[int] = ..., max_bytes: _Optional[int] = ..., max_leased: _Optional[int] = ..., rate: _Optional[_Union[Rate, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_leased_per_group: _Optional[int] = ..., rate_per_group: _Optional[_Union[Rate, _Mapping]] = ..., keep_done: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., keep_done_bytes: _Optional[int] = ...) -> None: ...
 
 class QueueSummary(_message.Message):
-    __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "demand", "enqueues_paused", "leased", "oldest_age", "queue", "ready", "settings", "workers"]
+    __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "demand", "enqueues_paused", "kept", "kept_bytes", "leased", "oldest_age", "queue", "ready", "settings", "temporary", "workers"]
     ADDED_FIELD_NUMBER: _ClassVar[int]
     BYTES_FIELD_NUMBER: _ClassVar[int]
     DEAD_FIELD_NUMBER: _ClassVar[int]
@@ -422,11 +547,14 @@ class QueueSummary(_message.Message):
     DELIVERIES_PAUSED_FIELD_NUMBER: _ClassVar[int]
     DEMAND_FIELD_NUMBER: _ClassVar[int]
     ENQUEUES_PAUSED_FIELD_NUMBER: _ClassVar[int]
+    KEPT_BYTES_FIELD_NUMBER: _ClassVar[int]
+    KEPT_FIELD_NUMBER: _ClassVar[int]
     LEASED_FIELD_NUMBER: _ClassVar[int]
     OLDEST_AGE_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     READY_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    TEMPORARY_FIELD_NUMBER: _ClassVar[int]
     WORKERS_FIELD_NUMBER: _ClassVar[int]
     added: int
     bytes: int
@@ -435,21 +563,26 @@ class QueueSummary(_message.Message):
     deliveries_paused: bool
     demand: int
     enqueues_paused: bool
+    kept: int
+    kept_bytes: int
     leased: int
     oldest_age: _duration_pb2.Duration
     queue: str
     ready: int
     settings: QueueSettings
+    temporary: bool
     workers: int
-    def __init__(self, queue: _Optional[str] = ..., ready: _Optional[int] = ..., leased: _Optional[int] = ..., delayed: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., deliveries_paused: bool = ..., enqueues_paused: bool = ..., bytes: _Optional[int] = ..., added: _Optional[int] = ..., demand: _Optional[int] = ..., workers: _Optional[int] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., ready: _Optional[int] = ..., leased: _Optional[int] = ..., delayed: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., deliveries_paused: bool = ..., enqueues_paused: bool = ..., bytes: _Optional[int] = ..., added: _Optional[int] = ..., demand: _Optional[int] = ..., workers: _Optional[int] = ..., kept: _Optional[int] = ..., kept_bytes: _Optional[int] = ..., temporary: bool = ...) -> None: ...
 
 class Rate(_message.Message):
-    __slots__ = ["burst", "per_second"]
+    __slots__ = ["burst", "default_burst", "per_second"]
     BURST_FIELD_NUMBER: _ClassVar[int]
+    DEFAULT_BURST_FIELD_NUMBER: _ClassVar[int]
     PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     burst: int
+    default_burst: bool
     per_second: float
-    def __init__(self, per_second: _Optional[float] = ..., burst: _Optional[int] = ...) -> None: ...
+    def __init__(self, per_second: _Optional[float] = ..., burst: _Optional[int] = ..., default_burst: bool = ...) -> None: ...
 
 class RedriveTasksRequest(_message.Message):
     __slots__ = ["dry_run", "filter", "max_tasks", "page_token", "queue", "rate", "request_id", "task_ids", "to_queue"]
@@ -507,6 +640,28 @@ class ReleaseTasksResponse(_message.Message):
     released: int
     def __init__(self, released: _Optional[int] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
+class RerunTaskRequest(_message.Message):
+    __slots__ = ["history_number", "new_task_id", "queue", "task_id"]
+    HISTORY_NUMBER_FIELD_NUMBER: _ClassVar[int]
+    NEW_TASK_ID_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    TASK_ID_FIELD_NUMBER: _ClassVar[int]
+    history_number: int
+    new_task_id: str
+    queue: str
+    task_id: str
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., history_number: _Optional[int] = ..., new_task_id: _Optional[str] = ...) -> None: ...
+
+class RerunTaskResponse(_message.Message):
+    __slots__ = ["duplicate", "index", "task_id"]
+    DUPLICATE_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    TASK_ID_FIELD_NUMBER: _ClassVar[int]
+    duplicate: bool
+    index: int
+    task_id: str
+    def __init__(self, task_id: _Optional[str] = ..., duplicate: bool = ..., index: _Optional[int] = ...) -> None: ...
+
 class ResumeQueueRequest(_message.Message):
     __slots__ = ["deliveries", "enqueues", "queue"]
     DELIVERIES_FIELD_NUMBER: _ClassVar[int]
@@ -542,14 +697,18 @@ class RunTasksResponse(_message.Message):
     def __init__(self, started: _Optional[int] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
 class Task(_message.Message):
-    __slots__ = ["age", "attempt", "due_time", "enqueue_time", "expire_time", "group", "last_attempt", "priority", "progress", "queue", "replace_key", "replaced_by", "set", "snooze_reason", "snoozes", "state", "task_id", "time_limit", "waits_for", "worker_id"]
+    __slots__ = ["age", "attempt", "due_time", "end_reason", "end_time", "enqueue_time", "expire_time", "group", "history_number", "last_attempt", "lease_time", "priority", "progress", "queue", "replace_key", "replaced_by", "set", "snooze_reason", "snoozes", "state", "task_id", "time_limit", "waits_for", "worker_id"]
     AGE_FIELD_NUMBER: _ClassVar[int]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     DUE_TIME_FIELD_NUMBER: _ClassVar[int]
+    END_REASON_FIELD_NUMBER: _ClassVar[int]
+    END_TIME_FIELD_NUMBER: _ClassVar[int]
     ENQUEUE_TIME_FIELD_NUMBER: _ClassVar[int]
     EXPIRE_TIME_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
+    HISTORY_NUMBER_FIELD_NUMBER: _ClassVar[int]
     LAST_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
+    LEASE_TIME_FIELD_NUMBER: _ClassVar[int]
     PRIORITY_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
@@ -566,10 +725,14 @@ class Task(_message.Message):
     age: _duration_pb2.Duration
     attempt: int
     due_time: _timestamp_pb2.Timestamp
+    end_reason: str
+    end_time: _timestamp_pb2.Timestamp
     enqueue_time: _timestamp_pb2.Timestamp
     expire_time: _timestamp_pb2.Timestamp
     group: str
+    history_number: int
     last_attempt: Attempt
+    lease_time: _timestamp_pb2.Timestamp
     priority: int
     progress: TaskProgress
     queue: str
@@ -583,10 +746,10 @@ class Task(_message.Message):
     time_limit: _duration_pb2.Duration
     waits_for: _containers.RepeatedCompositeFieldContainer[WaitReason]
     worker_id: str
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_attempt: _Optional[_Union[Attempt, _Mapping]] = ..., priority: _Optional[int] = ..., group: _Optional[str] = ..., expire_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ..., snoozes: _Optional[int] = ..., snooze_reason: _Optional[str] = ..., replace_key: _Optional[str] = ..., replaced_by: _Optional[str] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_attempt: _Optional[_Union[Attempt, _Mapping]] = ..., priority: _Optional[int] = ..., group: _Optional[str] = ..., expire_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ..., snoozes: _Optional[int] = ..., snooze_reason: _Optional[str] = ..., replace_key: _Optional[str] = ..., replaced_by: _Optional[str] = ..., history_number: _Optional[int] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., lease_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_reason: _Optional[str] = ...) -> None: ...
 
 class TaskFilter(_message.Message):
-    __slots__ = ["group", "headers", "max_age", "min_age", "priority", "states", "worker_id"]
+    __slots__ = ["cause", "ended_before", "ended_from", "group", "headers", "history_number", "max_age", "min_age", "priority", "states", "worker_id"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -594,21 +757,29 @@ class TaskFilter(_message.Message):
         key: str
         value: str
         def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    CAUSE_FIELD_NUMBER: _ClassVar[int]
+    ENDED_BEFORE_FIELD_NUMBER: _ClassVar[int]
+    ENDED_FROM_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     HEADERS_FIELD_NUMBER: _ClassVar[int]
+    HISTORY_NUMBER_FIELD_NUMBER: _ClassVar[int]
     MAX_AGE_FIELD_NUMBER: _ClassVar[int]
     MIN_AGE_FIELD_NUMBER: _ClassVar[int]
     PRIORITY_FIELD_NUMBER: _ClassVar[int]
     STATES_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    cause: str
+    ended_before: _timestamp_pb2.Timestamp
+    ended_from: _timestamp_pb2.Timestamp
     group: str
     headers: _containers.ScalarMap[str, str]
+    history_number: int
     max_age: _duration_pb2.Duration
     min_age: _duration_pb2.Duration
     priority: int
     states: _containers.RepeatedScalarFieldContainer[TaskState]
     worker_id: str
-    def __init__(self, states: _Optional[_Iterable[_Union[TaskState, str]]] = ..., headers: _Optional[_Mapping[str, str]] = ..., worker_id: _Optional[str] = ..., min_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., priority: _Optional[int] = ..., group: _Optional[str] = ...) -> None: ...
+    def __init__(self, states: _Optional[_Iterable[_Union[TaskState, str]]] = ..., headers: _Optional[_Mapping[str, str]] = ..., worker_id: _Optional[str] = ..., min_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., priority: _Optional[int] = ..., group: _Optional[str] = ..., cause: _Optional[str] = ..., ended_from: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., ended_before: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., history_number: _Optional[int] = ...) -> None: ...
 
 class TaskProgress(_message.Message):
     __slots__ = ["done", "note", "total"]

@@ -8,8 +8,8 @@ from fila.v1 import admin_pb2 as fila_dot_v1_dot_admin__pb2
 class AdminServiceStub(object):
     """Shows and changes queues and their tasks. Any node answers. Each response contains the log index that it reflects.
 
-    Calls can be repeated safely; PurgeQueue and RedriveTasks need a request_id for that. Calls for a queue that does not
-    exist get NOT_FOUND (QUEUE_NOT_FOUND).
+    Calls can be repeated safely; for that, PurgeQueue and RedriveTasks need a request_id, and RerunTask a new_task_id.
+    Calls for a queue that does not exist get NOT_FOUND (QUEUE_NOT_FOUND).
     """
 
     def __init__(self, channel):
@@ -63,10 +63,20 @@ class AdminServiceStub(object):
                 request_serializer=fila_dot_v1_dot_admin__pb2.GetTaskRequest.SerializeToString,
                 response_deserializer=fila_dot_v1_dot_admin__pb2.GetTaskResponse.FromString,
                 )
+        self.GetTaskStatus = channel.unary_unary(
+                '/fila.v1.AdminService/GetTaskStatus',
+                request_serializer=fila_dot_v1_dot_admin__pb2.GetTaskStatusRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_admin__pb2.GetTaskStatusResponse.FromString,
+                )
         self.ListTasks = channel.unary_unary(
                 '/fila.v1.AdminService/ListTasks',
                 request_serializer=fila_dot_v1_dot_admin__pb2.ListTasksRequest.SerializeToString,
                 response_deserializer=fila_dot_v1_dot_admin__pb2.ListTasksResponse.FromString,
+                )
+        self.ListCauses = channel.unary_unary(
+                '/fila.v1.AdminService/ListCauses',
+                request_serializer=fila_dot_v1_dot_admin__pb2.ListCausesRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_admin__pb2.ListCausesResponse.FromString,
                 )
         self.ListGroups = channel.unary_unary(
                 '/fila.v1.AdminService/ListGroups',
@@ -98,13 +108,23 @@ class AdminServiceStub(object):
                 request_serializer=fila_dot_v1_dot_admin__pb2.RedriveTasksRequest.SerializeToString,
                 response_deserializer=fila_dot_v1_dot_admin__pb2.RedriveTasksResponse.FromString,
                 )
+        self.RerunTask = channel.unary_unary(
+                '/fila.v1.AdminService/RerunTask',
+                request_serializer=fila_dot_v1_dot_admin__pb2.RerunTaskRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_admin__pb2.RerunTaskResponse.FromString,
+                )
+        self.EraseTasks = channel.unary_unary(
+                '/fila.v1.AdminService/EraseTasks',
+                request_serializer=fila_dot_v1_dot_admin__pb2.EraseTasksRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_admin__pb2.EraseTasksResponse.FromString,
+                )
 
 
 class AdminServiceServicer(object):
     """Shows and changes queues and their tasks. Any node answers. Each response contains the log index that it reflects.
 
-    Calls can be repeated safely; PurgeQueue and RedriveTasks need a request_id for that. Calls for a queue that does not
-    exist get NOT_FOUND (QUEUE_NOT_FOUND).
+    Calls can be repeated safely; for that, PurgeQueue and RedriveTasks need a request_id, and RerunTask a new_task_id.
+    Calls for a queue that does not exist get NOT_FOUND (QUEUE_NOT_FOUND).
     """
 
     def CreateQueue(self, request, context):
@@ -141,15 +161,16 @@ class AdminServiceServicer(object):
 
     def PurgeQueue(self, request, context):
         """Cancels exactly the tasks that are in the queue at the returned index, also leased ones and dead letters. This
-        takes effect at once, however many there are.
+        takes effect at once, however many there are. If the queue has a history, they arrive there, up to 25,000 per second.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DeleteQueue(self, request, context):
-        """Deletes a queue with its tasks and settings. Its task ids are forgotten. If it has tasks, this needs `force`, or
-        gets FAILED_PRECONDITION (QUEUE_NOT_EMPTY). The next Enqueue creates the queue again, with the default settings.
+        """Deletes a queue with its tasks, history and settings. Its task ids are forgotten. If it has unfinished tasks, this
+        needs `force`, or gets FAILED_PRECONDITION (QUEUE_NOT_EMPTY). The next Enqueue creates the queue again, with the
+        default settings.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -171,7 +192,16 @@ class AdminServiceServicer(object):
 
     def GetTask(self, request, context):
         """Shows a task with its payload and attempts. NOT_FOUND if the queue does not exist (QUEUE_NOT_FOUND) or has no such
-        task (TASK_NOT_FOUND). Finished tasks are found until the dedup window ends.
+        task (TASK_NOT_FOUND). Finished tasks are found until the dedup window ends, and for as long as the queue keeps
+        them (keep_done). If several tasks have had the id, it shows the newest.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetTaskStatus(self, request, context):
+        """Says how far a task is, and returns its result. It finds what GetTask finds, but shows no payload, headers, workers
+        or stack traces. So it needs only the permission `status`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -179,7 +209,15 @@ class AdminServiceServicer(object):
 
     def ListTasks(self, request, context):
         """Lists unfinished tasks in the order in which they were added, optionally with their payloads. This does not lease
-        them, and does not count as an attempt.
+        them, and does not count as an attempt. With the states ACKED or CANCELLED, it lists the queue's history instead:
+        the ended tasks that it keeps, the newest first.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListCauses(self, request, context):
+        """Groups the dead letters of a queue by why their last attempt failed.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -227,6 +265,21 @@ class AdminServiceServicer(object):
         """Returns dead letters to their queue. Each keeps its id and enqueue time, so it is delivered before all tasks that
         were added after it. Attempt numbers continue, but the task gets max_attempts new attempts. NOT_FOUND if the queue
         does not exist.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RerunTask(self, request, context):
+        """Adds a copy of a task from the queue's history, with a new id and the same payload, headers, priority, group and
+        time limit. The history stays as it is. NOT_FOUND (TASK_NOT_KEPT) if it has no such task.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def EraseTasks(self, request, context):
+        """Removes tasks from the queue's history, with their results. Never touches a task that has not ended.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -280,10 +333,20 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     request_deserializer=fila_dot_v1_dot_admin__pb2.GetTaskRequest.FromString,
                     response_serializer=fila_dot_v1_dot_admin__pb2.GetTaskResponse.SerializeToString,
             ),
+            'GetTaskStatus': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetTaskStatus,
+                    request_deserializer=fila_dot_v1_dot_admin__pb2.GetTaskStatusRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_admin__pb2.GetTaskStatusResponse.SerializeToString,
+            ),
             'ListTasks': grpc.unary_unary_rpc_method_handler(
                     servicer.ListTasks,
                     request_deserializer=fila_dot_v1_dot_admin__pb2.ListTasksRequest.FromString,
                     response_serializer=fila_dot_v1_dot_admin__pb2.ListTasksResponse.SerializeToString,
+            ),
+            'ListCauses': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListCauses,
+                    request_deserializer=fila_dot_v1_dot_admin__pb2.ListCausesRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_admin__pb2.ListCausesResponse.SerializeToString,
             ),
             'ListGroups': grpc.unary_unary_rpc_method_handler(
                     servicer.ListGroups,
@@ -315,6 +378,16 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     request_deserializer=fila_dot_v1_dot_admin__pb2.RedriveTasksRequest.FromString,
                     response_serializer=fila_dot_v1_dot_admin__pb2.RedriveTasksResponse.SerializeToString,
             ),
+            'RerunTask': grpc.unary_unary_rpc_method_handler(
+                    servicer.RerunTask,
+                    request_deserializer=fila_dot_v1_dot_admin__pb2.RerunTaskRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_admin__pb2.RerunTaskResponse.SerializeToString,
+            ),
+            'EraseTasks': grpc.unary_unary_rpc_method_handler(
+                    servicer.EraseTasks,
+                    request_deserializer=fila_dot_v1_dot_admin__pb2.EraseTasksRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_admin__pb2.EraseTasksResponse.SerializeToString,
+            ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
             'fila.v1.AdminService', rpc_method_handlers)
@@ -325,8 +398,8 @@ def add_AdminServiceServicer_to_server(servicer, server):
 class AdminService(object):
     """Shows and changes queues and their tasks. Any node answers. Each response contains the log index that it reflects.
 
-    Calls can be repeated safely; PurgeQueue and RedriveTasks need a request_id for that. Calls for a queue that does not
-    exist get NOT_FOUND (QUEUE_NOT_FOUND).
+    Calls can be repeated safely; for that, PurgeQueue and RedriveTasks need a request_id, and RerunTask a new_task_id.
+    Calls for a queue that does not exist get NOT_FOUND (QUEUE_NOT_FOUND).
     """
 
     @staticmethod
@@ -483,6 +556,23 @@ class AdminService(object):
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 
     @staticmethod
+    def GetTaskStatus(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.AdminService/GetTaskStatus',
+            fila_dot_v1_dot_admin__pb2.GetTaskStatusRequest.SerializeToString,
+            fila_dot_v1_dot_admin__pb2.GetTaskStatusResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
     def ListTasks(request,
             target,
             options=(),
@@ -496,6 +586,23 @@ class AdminService(object):
         return grpc.experimental.unary_unary(request, target, '/fila.v1.AdminService/ListTasks',
             fila_dot_v1_dot_admin__pb2.ListTasksRequest.SerializeToString,
             fila_dot_v1_dot_admin__pb2.ListTasksResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def ListCauses(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.AdminService/ListCauses',
+            fila_dot_v1_dot_admin__pb2.ListCausesRequest.SerializeToString,
+            fila_dot_v1_dot_admin__pb2.ListCausesResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 
@@ -598,5 +705,39 @@ class AdminService(object):
         return grpc.experimental.unary_unary(request, target, '/fila.v1.AdminService/RedriveTasks',
             fila_dot_v1_dot_admin__pb2.RedriveTasksRequest.SerializeToString,
             fila_dot_v1_dot_admin__pb2.RedriveTasksResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def RerunTask(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.AdminService/RerunTask',
+            fila_dot_v1_dot_admin__pb2.RerunTaskRequest.SerializeToString,
+            fila_dot_v1_dot_admin__pb2.RerunTaskResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def EraseTasks(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.AdminService/EraseTasks',
+            fila_dot_v1_dot_admin__pb2.EraseTasksRequest.SerializeToString,
+            fila_dot_v1_dot_admin__pb2.EraseTasksResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)

@@ -303,7 +303,7 @@ class LeasedTask(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., deferred: bool = ..., snoozes: _Optional[int] = ..., group: _Optional[str] = ..., priority: _Optional[int] = ..., no_reserve: bool = ...) -> None: ...
 
 class NackRequest(_message.Message):
-    __slots__ = ["delay", "leases", "not_begun", "queue", "reason", "reject", "snooze", "whole_group"]
+    __slots__ = ["delay", "leases", "not_begun", "queue", "reason", "reject", "snooze", "stack_trace", "whole_group"]
     DELAY_FIELD_NUMBER: _ClassVar[int]
     LEASES_FIELD_NUMBER: _ClassVar[int]
     NOT_BEGUN_FIELD_NUMBER: _ClassVar[int]
@@ -311,6 +311,7 @@ class NackRequest(_message.Message):
     REASON_FIELD_NUMBER: _ClassVar[int]
     REJECT_FIELD_NUMBER: _ClassVar[int]
     SNOOZE_FIELD_NUMBER: _ClassVar[int]
+    STACK_TRACE_FIELD_NUMBER: _ClassVar[int]
     WHOLE_GROUP_FIELD_NUMBER: _ClassVar[int]
     delay: _duration_pb2.Duration
     leases: _containers.RepeatedCompositeFieldContainer[LeaseRef]
@@ -319,8 +320,9 @@ class NackRequest(_message.Message):
     reason: str
     reject: bool
     snooze: bool
+    stack_trace: str
     whole_group: bool
-    def __init__(self, queue: _Optional[str] = ..., leases: _Optional[_Iterable[_Union[LeaseRef, _Mapping]]] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., reason: _Optional[str] = ..., not_begun: bool = ..., reject: bool = ..., snooze: bool = ..., whole_group: bool = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., leases: _Optional[_Iterable[_Union[LeaseRef, _Mapping]]] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., reason: _Optional[str] = ..., not_begun: bool = ..., reject: bool = ..., snooze: bool = ..., whole_group: bool = ..., stack_trace: _Optional[str] = ...) -> None: ...
 
 class NackResponse(_message.Message):
     __slots__ = ["results"]

@@ -1,0 +1,109 @@
+// AdminService.GetTaskStatus and RerunTask.
+#include "server/api/admin_history.h"
+
+#include <utility>
+
+#include "common/proto_time.h"
+#include "server/api/entry.h"
+#include "server/api/read_call.h"
+#include "server/requests/admin_validation.h"
+#include "server/requests/bounds.h"
+#include "server/requests/replies.h"
+
+namespace fila::api {
+namespace {
+
+absl::StatusOr<storage::v1::TaskPage> FindKept(Backend* backend, const WantedTask& wanted) {
+  storage::v1::TaskQuery query;
+  query.set_queue(wanted.queue);
+  query.add_task_ids(wanted.task_id);
+  query.set_max_tasks(1);
+  query.set_with_content(true);
+  query.mutable_history()->set_number(wanted.number);
+  query.mutable_history()->set_whole(true);
+  return backend->ListTasks(query);
+}
+
+bool HasEnded(const storage::v1::TaskDetails& task) {
+  return task.state() == storage::v1::TASK_STATE_ENDED || task.state() == storage::v1::TASK_STATE_CANCELLED;
+}
+
+void FillStatus(storage::v1::TaskDetails* details, v1::GetTaskStatusResponse* response) {
+  v1::Task task;
+  FillTask("", *details, 0, &task);
+  response->set_state(task.state());
+  response->set_attempt(task.attempt());
+  *response->mutable_enqueue_time() = task.enqueue_time();
+  if (task.state() == v1::TASK_STATE_DELAYED) *response->mutable_due_time() = task.due_time();
+  if (task.has_end_time()) *response->mutable_end_time() = task.end_time();
+  if (task.state() == v1::TASK_STATE_DEAD && task.has_last_attempt()) {
+    *response->mutable_end_time() = task.last_attempt().end_time();
+  }
+  if (task.has_progress()) *response->mutable_progress() = task.progress();
+  response->set_result(std::move(*details->mutable_result()));
+  response->set_result_problem(details->result_problem());
+  response->set_reason(HasEnded(*details) ? WhyCancelled(*details) : task.last_attempt().reason());
+  response->set_replaced_by(task.replaced_by());
+}
+
+grpc::ServerUnaryReactor* GetTaskStatus(const Arrival& arrival, const v1::GetTaskStatusRequest& request,
+                                        std::string&& queue, v1::GetTaskStatusResponse* response) {
+  const auto read = [backend = arrival.env->backend, &request, queue, response](std::string*) {
+    absl::StatusOr<storage::v1::TaskPage> page = FindEvenKept(backend, {.queue = queue, .task_id = request.task_id()});
+    if (!page.ok()) return ReadError(page.status(), queue);
+    if (page->tasks().empty()) return ToGrpcStatus(TaskNotFound(queue, request.task_id()));
+    FillStatus(page->mutable_tasks(0), response);
+    response->set_index(page->index());
+    return grpc::Status::OK;
+  };
+  return ReadCall::StartView(arrival, request.consistency(), response, read);
+}
+
+grpc::ServerUnaryReactor* RerunTask(const Arrival& arrival, const v1::RerunTaskRequest& request,
+                                    std::string&& new_task_id, v1::RerunTaskResponse* response) {
+  const WantedTask wanted{
+      .queue = QueueOrDefault(request.queue()), .task_id = request.task_id(), .number = request.history_number()};
+  const auto read = [env = arrival.env, wanted, new_task_id](std::string* command) {
+    absl::StatusOr<storage::v1::TaskPage> page = FindKept(env->backend, wanted);
+    if (!page.ok()) return ReadError(page.status(), wanted.queue);
+    if (page->tasks().empty() || page->tasks(0).kept().content_lost()) {
+      return ToGrpcStatus(TaskNotKept(wanted.queue, wanted.task_id));
+    }
+    *command = RerunOf(wanted.queue, std::move(*page->mutable_tasks(0)), new_task_id, env->settings);
+    return grpc::Status::OK;
+  };
+  const auto answer = [new_task_id, response](const storage::v1::CommandResult& result) {
+    if (!result.has_enqueue()) return ToGrpcStatus(Unreadable());
+    v1::Receipt receipt;
+    if (const auto error = FillReceipt(result.enqueue(), new_task_id, &receipt)) return ToGrpcStatus(*error);
+    response->set_task_id(receipt.task_id());
+    response->set_duplicate(receipt.duplicate());
+    response->set_index(receipt.index());
+    return grpc::Status::OK;
+  };
+  return ReadCall::Start(arrival, v1::READ_CONSISTENCY_LINEARIZABLE, read, answer);
+}
+
+}  // namespace
+
+absl::StatusOr<storage::v1::TaskPage> FindEvenKept(Backend* backend, const WantedTask& wanted) {
+  if (wanted.number != 0) return FindKept(backend, wanted);
+  absl::StatusOr<storage::v1::TaskPage> known = backend->GetTask(wanted.queue, wanted.task_id);
+  if (!known.ok() || (!known->tasks().empty() && !HasEnded(known->tasks(0)))) return known;
+  absl::StatusOr<storage::v1::TaskPage> kept = FindKept(backend, wanted);
+  if (!kept.ok() || known->tasks().empty()) return kept;
+  // The history may have only an older task with this id.
+  const bool same = !kept->tasks().empty() && kept->tasks(0).enqueue_index() == known->tasks(0).enqueue_index() &&
+                    kept->tasks(0).enqueued_us() == known->tasks(0).enqueued_us();
+  return same ? kept : known;
+}
+
+void AddHistoryMethods(EntryService* service) {
+  const auto check = [](const v1::GetTaskStatusRequest& request, const ApiSettings&, std::string* queue) {
+    return CheckGetTaskStatus(request, queue);
+  };
+  service->Unary("GetTaskStatus", check, &GetTaskStatus);
+  service->Unary("RerunTask", &PlanRerun, &RerunTask);
+}
+
+}  // namespace fila::api

@@ -1,0 +1,23 @@
+// Finds one task by its id, also in its queue's history.
+#ifndef FILA_SERVER_API_ADMIN_HISTORY_H_
+#define FILA_SERVER_API_ADMIN_HISTORY_H_
+
+#include <cstdint>
+#include <string>
+
+#include "server/requests/backend.h"
+
+namespace fila::api {
+
+struct WantedTask {
+  std::string queue;
+  std::string task_id;
+  uint64_t number = 0;  // in the history; 0: the newest task with the id
+};
+
+// As Backend::GetTask. WaitTask must not use this: its permission does not cover the history.
+absl::StatusOr<storage::v1::TaskPage> FindEvenKept(Backend* backend, const WantedTask& wanted);
+
+}  // namespace fila::api
+
+#endif  // FILA_SERVER_API_ADMIN_HISTORY_H_

@@ -1,0 +1,147 @@
+#include "server/requests/task_filter.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "common/proto_time.h"
+#include "server/requests/bounds.h"
+
+namespace fila::api {
+namespace {
+
+constexpr size_t kCauseKindDigits = 12;
+constexpr int64_t kTimestampSecondsMax = 253'402'300'799;  // from google/protobuf/timestamp.proto
+
+Refusal CopyAge(const google::protobuf::Duration& from, std::string field, int64_t* age_us) {
+  const std::optional<absl::Duration> age = ToDuration(from);
+  if (!age || *age < absl::ZeroDuration())
+    return BadField(std::move(field), "AGE_OUT_OF_RANGE", "must not be negative");
+  *age_us = ToMicrosUp(*age);
+  return std::nullopt;
+}
+
+bool IsEnded(int state) { return state == v1::TASK_STATE_ACKED || state == v1::TASK_STATE_CANCELLED; }
+
+Refusal CopyStates(const v1::TaskFilter& filter, const std::string& field, Among among, storage::v1::TaskQuery* query) {
+  static_assert(static_cast<int>(v1::TASK_STATE_CANCELLED) == static_cast<int>(storage::v1::TaskState_MAX),
+                "both enums have the same values");
+  const bool ended =
+      among == Among::kHistory || (among == Among::kEither && std::ranges::any_of(filter.states(), IsEnded));
+  if (ended) query->mutable_history();
+  for (const int state : filter.states()) {
+    if (ended && !IsEnded(state)) {
+      return BadField(field, "STATE_NOT_LISTED",
+                      "must be only TASK_STATE_ACKED (4) or CANCELLED (6): the history has no other tasks");
+    }
+    if (!v1::TaskState_IsValid(state) || state == v1::TASK_STATE_UNSPECIFIED || (!ended && IsEnded(state))) {
+      return BadField(field, "STATE_NOT_LISTED", "must be TASK_STATE_READY (1), LEASED (2), DELAYED (3) or DEAD (5)");
+    }
+    const bool of_cause = state == v1::TASK_STATE_DEAD_OF_CAUSE;
+    query->add_states(of_cause ? storage::v1::TASK_STATE_DEAD : static_cast<storage::v1::TaskState>(state));
+  }
+  return std::nullopt;
+}
+
+// Without the state, the same request would choose other tasks on an older node.
+Refusal CopyCause(const v1::TaskFilter& filter, const std::string& field, storage::v1::TaskQuery* query) {
+  const auto marks = std::ranges::count(filter.states(), v1::TASK_STATE_DEAD_OF_CAUSE);
+  if (filter.cause().empty() && marks == 0) return std::nullopt;
+  if (marks != 1 || filter.states_size() != 1) {
+    return BadField(field + ".states", "CAUSE_WITHOUT_STATE", "must be only TASK_STATE_DEAD_OF_CAUSE (7) for a cause");
+  }
+  const std::vector<absl::string_view> parts = absl::StrSplit(filter.cause(), '-');
+  std::array<uint64_t, 3> numbers = {0, INT64_MAX, UINT64_MAX};
+  bool valid = parts.size() <= numbers.size() && parts.front().size() == kCauseKindDigits;
+  for (size_t i = 0; valid && i < parts.size(); ++i) {
+    const char* const end = parts[i].data() + parts[i].size();
+    const std::from_chars_result read = std::from_chars(parts[i].data(), end, numbers[i], 16);
+    valid = read.ec == std::errc() && read.ptr == end && numbers[1] <= INT64_MAX;
+  }
+  if (!valid) {
+    return BadField(field + ".cause", "CAUSE_INVALID",
+                    "must be the id or kind of a cause, as `fila dlq causes` shows it");
+  }
+  query->mutable_cause()->set_kind(numbers[0]);
+  query->mutable_cause()->set_until_us(static_cast<int64_t>(numbers[1]));
+  query->mutable_cause()->set_before_place(numbers[2]);
+  return std::nullopt;
+}
+
+bool HasHistoryFields(const v1::TaskFilter& filter) {
+  return !IsZero(filter.ended_from()) || !IsZero(filter.ended_before()) || filter.history_number() != 0;
+}
+
+Refusal CopyEndTime(const google::protobuf::Timestamp& from, std::string field, int64_t* time_us) {
+  if (from.seconds() < 0 || from.seconds() > kTimestampSecondsMax || from.nanos() < 0 || from.nanos() > 999'999'999) {
+    return BadField(std::move(field), "TIME_OUT_OF_RANGE", "must be a time from 1970 on");
+  }
+  *time_us = ToMicrosUp(FromProto(from) - absl::UnixEpoch());
+  return std::nullopt;
+}
+
+Refusal CopyHistoryFields(const v1::TaskFilter& filter, const std::string& field, storage::v1::TaskQuery* query) {
+  if (!HasHistoryFields(filter)) return std::nullopt;
+  if (!query->has_history()) {
+    return BadField(field + ".states", "ONLY_IN_HISTORY",
+                    "must be TASK_STATE_ACKED (4) or CANCELLED (6) for ended_from, ended_before or history_number");
+  }
+  int64_t from_us = 0;
+  int64_t before_us = 0;
+  if (Refusal refusal = CopyEndTime(filter.ended_from(), field + ".ended_from", &from_us)) return refusal;
+  if (Refusal refusal = CopyEndTime(filter.ended_before(), field + ".ended_before", &before_us)) return refusal;
+  query->mutable_history()->set_from_us(from_us);
+  query->mutable_history()->set_before_us(before_us);
+  query->mutable_history()->set_number(filter.history_number());
+  return std::nullopt;
+}
+
+}  // namespace
+
+Refusal CopyFilter(const v1::TaskFilter& filter, const std::string& field, Among among, storage::v1::TaskQuery* query) {
+  if (Refusal refusal = CopyStates(filter, field + ".states", among, query)) return refusal;
+  if (Refusal refusal = CopyCause(filter, field, query)) return refusal;
+  if (Refusal refusal = CopyHistoryFields(filter, field, query)) return refusal;
+  if (filter.headers().size() > kHeadersMax) {
+    return BadField(field + ".headers", "HEADERS_TOO_MANY", "must be 0-64 headers");
+  }
+  for (const auto& [name, value] : filter.headers()) {
+    storage::v1::Header* header = query->add_headers();
+    header->set_name(name);
+    header->set_value(value);
+  }
+  if (Refusal r = CheckName(filter.worker_id(), kWorkerIdBytesMax, field + ".worker_id", "WORKER_ID_INVALID")) return r;
+  query->set_worker_id(filter.worker_id());
+  if (filter.priority() > kPriorityMax) {
+    return BadField(field + ".priority", "PRIORITY_OUT_OF_RANGE", "must be 0-9");
+  }
+  if (filter.has_priority()) query->set_priority(filter.priority());
+  if (Refusal r = CheckName(filter.group(), kGroupBytesMax, field + ".group", "GROUP_INVALID")) return r;
+  query->set_group(filter.group());
+  int64_t min_age_us = 0;
+  int64_t max_age_us = 0;
+  if (Refusal refusal = CopyAge(filter.min_age(), field + ".min_age", &min_age_us)) return refusal;
+  if (Refusal refusal = CopyAge(filter.max_age(), field + ".max_age", &max_age_us)) return refusal;
+  query->set_min_age_us(min_age_us);
+  query->set_max_age_us(max_age_us);
+  return std::nullopt;
+}
+
+bool IsEmpty(const v1::TaskFilter& filter) {
+  return filter.states().empty() && filter.headers().empty() && filter.worker_id().empty() &&
+         IsZero(filter.min_age()) && IsZero(filter.max_age()) && !filter.has_priority() && filter.group().empty() &&
+         filter.cause().empty() && !HasHistoryFields(filter);
+}
+
+std::string CauseId(uint64_t kind, std::optional<int64_t> until_us, std::optional<uint64_t> before_place) {
+  std::string id = absl::StrCat(absl::Hex(kind, absl::kZeroPad12));
+  if (until_us.has_value()) absl::StrAppend(&id, "-", absl::Hex(*until_us));
+  if (before_place.has_value()) absl::StrAppend(&id, "-", absl::Hex(*before_place));
+  return id;
+}
+
+}  // namespace fila::api
