@@ -222,6 +222,14 @@ absl::StatusOr<v1::ListTasksResponse> Client::ListTasks(v1::ListTasksRequest req
   return Make(*core_, Effect::kRead, StartListTasks, std::move(request));
 }
 
+absl::StatusOr<v1::GetTaskStatusResponse> Client::GetTaskStatus(v1::GetTaskStatusRequest request) {
+  return Make(*core_, Effect::kRead, StartGetTaskStatus, std::move(request));
+}
+
+absl::StatusOr<v1::ListCausesResponse> Client::ListCauses(v1::ListCausesRequest request) {
+  return Make(*core_, Effect::kRead, StartListCauses, std::move(request));
+}
+
 absl::StatusOr<v1::ListGroupsResponse> Client::ListGroups(v1::ListGroupsRequest request) {
   return Make(*core_, Effect::kRead, StartListGroups, std::move(request));
 }
@@ -245,6 +253,15 @@ absl::StatusOr<v1::RunTasksResponse> Client::RunTasks(v1::RunTasksRequest reques
 absl::StatusOr<v1::RedriveTasksResponse> Client::RedriveTasks(v1::RedriveTasksRequest request) {
   if (request.request_id().empty()) request.set_request_id(MakeUuid());
   return Make(*core_, Effect::kWrite, StartRedriveTasks, std::move(request));
+}
+
+absl::StatusOr<v1::RerunTaskResponse> Client::RerunTask(v1::RerunTaskRequest request) {
+  if (request.new_task_id().empty()) request.set_new_task_id(MakeUuid());
+  return Make(*core_, Effect::kWrite, StartRerunTask, std::move(request));
+}
+
+absl::StatusOr<v1::EraseTasksResponse> Client::EraseTasks(v1::EraseTasksRequest request) {
+  return Make(*core_, Effect::kWrite, StartEraseTasks, std::move(request));
 }
 
 absl::StatusOr<v1::CreateScheduleResponse> Client::CreateSchedule(v1::CreateScheduleRequest request) {

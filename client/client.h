@@ -166,7 +166,9 @@ class Client {
   absl::StatusOr<v1::GetQueueStatsResponse> GetQueueStats(v1::GetQueueStatsRequest request);
   absl::StatusOr<v1::ListQueuesResponse> ListQueues(v1::ListQueuesRequest request);
   absl::StatusOr<v1::GetTaskResponse> GetTask(v1::GetTaskRequest request);
+  absl::StatusOr<v1::GetTaskStatusResponse> GetTaskStatus(v1::GetTaskStatusRequest request);
   absl::StatusOr<v1::ListTasksResponse> ListTasks(v1::ListTasksRequest request);
+  absl::StatusOr<v1::ListCausesResponse> ListCauses(v1::ListCausesRequest request);
   absl::StatusOr<v1::ListGroupsResponse> ListGroups(v1::ListGroupsRequest request);
   absl::StatusOr<v1::UpdateGroupResponse> UpdateGroup(v1::UpdateGroupRequest request);
   absl::StatusOr<v1::CancelTasksResponse> CancelTasks(v1::CancelTasksRequest request);
@@ -174,6 +176,9 @@ class Client {
   absl::StatusOr<v1::RunTasksResponse> RunTasks(v1::RunTasksRequest request);
   // A retry does not redrive more tasks, because it has the same request_id.
   absl::StatusOr<v1::RedriveTasksResponse> RedriveTasks(v1::RedriveTasksRequest request);
+  // A retry does not add a second copy, because it has the same new_task_id.
+  absl::StatusOr<v1::RerunTaskResponse> RerunTask(v1::RerunTaskRequest request);
+  absl::StatusOr<v1::EraseTasksResponse> EraseTasks(v1::EraseTasksRequest request);
 
   // A retry creates the same schedule, so it succeeds.
   absl::StatusOr<v1::CreateScheduleResponse> CreateSchedule(v1::CreateScheduleRequest request);

@@ -8,23 +8,45 @@
 #include <typeinfo>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
-
 namespace fila::client {
 namespace {
 
-// Call this in a catch block. `what` can be empty.
-HandlerThread::Outcome Thrown(const v1::LeasedTask& task, const std::string& what) {
-  std::string reason = "the handler threw ";
-  if (const std::type_info* const type = abi::__cxa_current_exception_type(); type == nullptr) {
-    reason += "an exception of another language";
-  } else {
-    const std::unique_ptr<char, void (*)(void*)> name(abi::__cxa_demangle(type->name(), nullptr, nullptr, nullptr),
-                                                      std::free);
-    reason += name == nullptr ? type->name() : name.get();
+// Call this in a catch block.
+std::string TypeOfException() {
+  const std::type_info* const type = abi::__cxa_current_exception_type();
+  if (type == nullptr) return "an exception of another language";
+  const std::unique_ptr<char, void (*)(void*)> name(abi::__cxa_demangle(type->name(), nullptr, nullptr, nullptr),
+                                                    std::free);
+  return name == nullptr ? type->name() : name.get();
+}
+
+// The type and the text of an exception. Then sets *error to the one that is nested in it, if any.
+std::string TakeException(std::exception_ptr* error) {
+  const auto with = [](const std::string& what) { return TypeOfException() + (what.empty() ? "" : ": ") + what; };
+  try {
+    std::rethrow_exception(std::exchange(*error, nullptr));
+  } catch (const std::exception& thrown) {
+    if (const auto* nested = dynamic_cast<const std::nested_exception*>(&thrown)) *error = nested->nested_ptr();
+    return with(thrown.what());
+  } catch (const char* text) {
+    return with(text);
+  } catch (const std::string& text) {
+    return with(text);
+  } catch (...) {
+    return with("");
   }
-  if (!what.empty()) absl::StrAppend(&reason, ": ", what);
-  return {.verdict = {.kind = Verdict::Kind::kNack, .reason = std::move(reason), .delay = RetryDelay(task.attempt())},
+}
+
+// Call this in a catch block. The stack is gone by then, so the nested exceptions stand in for its trace.
+HandlerThread::Outcome Thrown(const v1::LeasedTask& task) {
+  std::exception_ptr error = std::current_exception();
+  std::string trace = error == nullptr ? TypeOfException() : TakeException(&error);
+  std::string reason = "the handler threw " + trace;
+  while (error != nullptr) trace += "\ncaused by " + TakeException(&error);
+  return {.verdict = {.kind = Verdict::Kind::kNack,
+                      .reason = std::move(reason),
+                      .delay = RetryDelay(task.attempt()),
+                      .stack_trace = std::move(trace)},
           .threw = true};
 }
 
@@ -44,14 +66,8 @@ std::optional<HandlerThread::Outcome> HandlerThread::Run(const std::stop_token& 
   Outcome outcome;
   try {
     outcome.verdict = (*handler_)(task_, stop);
-  } catch (const std::exception& error) {
-    outcome = Thrown(task_, error.what());
-  } catch (const char* text) {
-    outcome = Thrown(task_, text);
-  } catch (const std::string& text) {
-    outcome = Thrown(task_, text);
   } catch (...) {
-    outcome = Thrown(task_, "");
+    outcome = Thrown(task_);
   }
   if (state_.exchange(State::kIdle) == State::kAbandoned) return std::nullopt;
   return outcome;

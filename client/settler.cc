@@ -114,6 +114,7 @@ void Settler::Nack(v1::LeasedTask task, Verdict verdict) {
   } else {
     if (absl::StripAsciiWhitespace(verdict.reason).empty()) verdict.reason = "the handler failed and gave no reason";
     request.set_reason(Sendable(verdict.reason, kReasonBytesMax));
+    request.set_stack_trace(Sendable(CutMiddle(verdict.stack_trace, kStackTraceBytesMax), kStackTraceBytesMax));
     request.set_reject(verdict.reject);
     if (!verdict.reject) *request.mutable_delay() = ToProto(delay);
     if (std::optional<v1::Progress> last = leases_.LastProgress(task)) *lease.mutable_progress() = *std::move(last);

@@ -77,6 +77,8 @@ struct Verdict {
   bool whole_group = false;
   // The handler has not worked on the task, so it counts neither as handled nor for WorkerOptions::tasks_max.
   bool passed_over = false;
+  // For a nack: where it failed, or whatever is too long for `reason`. A node keeps 4 KiB, from its start and its end.
+  std::string stack_trace = {};
 };
 
 // Why a handler was asked to stop.

@@ -8,15 +8,17 @@ fila_layer(NAME fila_cli
     cluster/can_stop.cc cluster/cluster.cc cluster/events.cc cluster/health.cc cluster/inspect.cc cluster/members.cc
     cluster/node_disk.cc cluster/removal_plan.cc cluster/saved_file.cc cluster/snapshot.cc cluster/status.cc
     cluster/snapshot_sources.cc cluster/stop_verdict.cc
-    exec/command_guard.cc exec/shell.cc exec/task_variables.cc
+    exec/command_guard.cc exec/error_text.cc exec/shell.cc exec/task_variables.cc
     post/content_coding.cc post/endpoint_health.cc post/http_client.cc post/http_connection.cc post/http_text.cc
     post/http_tls.cc post/http_url.cc post/libcurl.cc post/outage.cc post/post_settings.cc post/task_poster.cc
     post/webhook.cc
     queues/caller_trace.cc queues/dlq.cc queues/enqueue.cc queues/group.cc queues/line_reader.cc queues/queue.cc
     queues/queue_change.cc queues/schedule.cc queues/set.cc queues/setting_notes.cc queues/task.cc queues/tasks.cc
-    queues/worker.cc
+    queues/worker.cc queues/task_choice.cc
+    settings/apply.cc settings/cluster_settings.cc settings/export.cc settings/keys.cc settings/settings_file.cc
     work/output_guard.cc work/parallel_printer.cc work/task_json.cc work/task_printer.cc work/work.cc
-  LINK fila_client fila_journal fila_store CLI11::CLI11 nlohmann_json::nlohmann_json absl::str_format
+  LINK fila_client fila_journal fila_requests fila_store tomlplusplus::tomlplusplus
+       CLI11::CLI11 nlohmann_json::nlohmann_json absl::str_format
        OpenSSL::SSL ${CMAKE_DL_LIBS})
 # Only their headers: post/libcurl.cc loads these libraries.
 foreach(header curl/curl.h brotli/decode.h zlib.h zstd.h)

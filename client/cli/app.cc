@@ -43,8 +43,8 @@ class CommandLine {
                   absl::Hours(24));
     app_.footer(kCommandFooter);  // subcommands copy it when they are added
     for (const auto declare : {DeclareEnqueue, DeclareWork, DeclareStatus, DeclareHealth, DeclareQueue, DeclareWorker,
-                               DeclareTask, DeclareSet, DeclareGroup, DeclareSchedule, DeclareDlq, DeclareCluster,
-                               DeclareBench, DeclareInspect, DeclareCompletion}) {
+                               DeclareTask, DeclareSet, DeclareGroup, DeclareSchedule, DeclareDlq, DeclareExport,
+                               DeclareApply, DeclareCluster, DeclareBench, DeclareInspect, DeclareCompletion}) {
       declare(fila);
     }
     app_.footer("");

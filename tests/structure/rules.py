@@ -37,6 +37,7 @@ ARROWS = {
     "client/cli/bench": COMMAND,
     "client/cli/cluster": COMMAND,
     "client/cli/queues": COMMAND,
+    "client/cli/settings": COMMAND,
     "client/cli/exec": COMMAND,
     "client/cli/post": {"client/cli/exec", *COMMAND},
     "client/cli/work": {"client/cli/exec", "client/cli/post", *COMMAND},
@@ -50,6 +51,8 @@ INTERFACES = {
     "server/queue/views": {"server/queue/machine/task_machine.h"},
     # The handshake refuses nodes whose rules are too old.
     "server/transport": {"server/queue/apply_version.h"},
+    # `fila apply` checks a file by the nodes' own rules.
+    "client/cli/settings": {"server/requests/queue_changes.h", "server/requests/schedule_plan.h"},
     # `fila inspect` and `fila cluster snapshot --data-dir` read a stopped node's disk.
     "client/cli/cluster": {
         "server/journal/data_directory.h", "server/journal/journal.h", "server/store/live_store.h",
@@ -66,7 +69,7 @@ LIBRARIES = {
     r"glog/": ("common/log.h",),
     r"isa-l": ("common/",),
     r"CLI/": ("server/settings/flags.cc", "client/"),
-    r"toml\+\+/": ("server/settings/config_file.cc", "server/security/auth_file.cc"),
+    r"toml\+\+/": ("server/settings/config_file.cc", "server/security/auth_file.cc", "client/cli/settings/keys.cc", "client/cli/settings/settings_file.cc"),
     r"openssl/": ("server/security/", "client/security.cc", "client/cli/post/webhook.cc", "client/cli/post/http_tls.cc"),
     r"curl/|brotli/|zlib\.h|zstd\.h": ("client/cli/post/",),
     r"nlohmann/": ("client/", "server/gateway/legacy_message.cc", "server/connections/stream_meter.cc", "server/dashboard.cc", "server/rest/openapi.cc", "server/rest/json_value.cc"),

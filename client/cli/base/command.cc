@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/output.h"
+#include "client/failure.h"
 #include "common/proto_time.h"
 #include "common/text_file.h"
 
@@ -54,6 +55,8 @@ int Fail(Console& console, const std::string& what, const absl::Status& status, 
     console.err << why;
   }
   if (client::NobodyAnswers(status)) console.err << " (--server, FILA_SERVERS)";
+  if (const std::string reason = client::ReasonOf(status); !reason.empty())
+    console.err << " (" << Escape(reason) << ")";
   console.err << " [" << absl::StatusCodeToString(status.code()) << "]" << std::endl;
   return unknown ? kExitUnknown : kExitFailed;
 }

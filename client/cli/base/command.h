@@ -68,22 +68,6 @@ inline constexpr uint32_t kPageSize = 1000;
 // What the command line did not set.
 inline constexpr absl::Duration kUnset = -absl::InfiniteDuration();
 
-// Which tasks to list or change.
-struct TasksSettings {
-  std::string queue;
-  std::vector<std::string> task_ids;
-  std::vector<std::string> states;
-  std::vector<std::pair<std::string, std::string>> headers;
-  std::string worker_id;
-  std::optional<uint32_t> priority;
-  std::string group;
-  absl::Duration min_age = absl::ZeroDuration();
-  uint64_t limit = 100;  // to list; 0: all
-  bool with_payload = false;
-  bool all = false;
-  bool dry_run = false;
-};
-
 struct BenchSettings {
   enum class Mode { kLibrary, kUnary, kStream, kBatch, kCycle };
   Mode mode = Mode::kLibrary;
@@ -114,7 +98,6 @@ std::string SettingsTable(const v1::QueueSettings& settings);
 // Such as "5 per second, 10 at once", or "no limit".
 std::string RateText(const v1::Rate& rate);
 
-v1::TaskFilter FilterOf(const TasksSettings& settings);
 // The start of a task's payload, for a table.
 std::string PreviewCell(const v1::ListedTask& listed);
 

@@ -122,6 +122,8 @@ void DeclareSet(Command fila);
 void DeclareSchedule(Command fila);
 void DeclareDlq(Command fila);
 void DeclareGroup(Command fila);
+void DeclareExport(Command fila);
+void DeclareApply(Command fila);
 void DeclareCluster(Command fila);
 void DeclareMembers(Command cluster);
 void DeclareCanStop(Command cluster);
@@ -130,9 +132,8 @@ void DeclareEvents(Command cluster);
 void DeclareBench(Command fila);
 void DeclareInspect(Command fila);
 void DeclareCompletion(Command fila);
-// Options that several commands have. The first returns --delay.
+// Options that several commands have. Returns --delay.
 Option DeclareTaskFields(Command command, TaskFields& to);
-void DeclareFilter(Command command, TasksSettings& to);
 
 }  // namespace fila::cli
 

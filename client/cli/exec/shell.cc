@@ -18,14 +18,14 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/exec/command_guard.h"
 #include "common/cut_text.h"
-#include "common/names.h"
 
 extern char** environ;
 
 namespace fila::cli {
 namespace {
 
-constexpr size_t kTailBytes = 4096;   // how much of stderr to keep for LastLines
+constexpr size_t kTailBytes = 64 << 10;  // of the start and of the end of stderr; a trace can be that far from either
+constexpr size_t kReadBytes = 4096;
 constexpr size_t kReasonBytes = 200;  // the longest reason; a node keeps 256 bytes per attempt
 constexpr size_t kReportBytes = 512;  // of a line of progress: two numbers, and more than a node keeps of a note
 // The exit codes of a shell that could not find or run a command (POSIX, 2.8.2).
@@ -123,8 +123,8 @@ class Relay {
   // The first part of the command's stdout.
   std::string& kept() { return kept_; }
   bool output_lost() const { return output_lost_; }
-  // The last part of its stderr.
-  const std::string& tail() const { return tail_; }
+  // Its stderr, without the middle if it is very long.
+  const std::string& errors() const { return errors_kept_; }
 
  private:
   void Run() {
@@ -172,8 +172,8 @@ class Relay {
   size_t TakeErrors() {
     const std::string_view text = Read(&errors_);
     if (!text.empty()) show_(text);
-    tail_ += text;
-    if (tail_.size() > kTailBytes) tail_.erase(0, tail_.size() - kTailBytes);
+    errors_kept_ += text;
+    if (errors_kept_.size() > 3 * kTailBytes) errors_kept_ = CutMiddle(errors_kept_, 2 * kTailBytes);
     return text.size();
   }
 
@@ -216,10 +216,10 @@ class Relay {
   const size_t kept_max_;
   const Shell::Show& show_;
   const Shell::Show& report_;
-  std::array<char, kTailBytes> bytes_;
+  std::array<char, kReadBytes> bytes_;
   std::string kept_;
   bool output_lost_ = false;
-  std::string tail_;
+  std::string errors_kept_;
   std::string line_;  // an unfinished report
   std::thread thread_;
 };
@@ -240,47 +240,7 @@ std::vector<char*> EnvironmentWith(std::vector<std::string>& added) {
   return environment;
 }
 
-// Removes control characters from a line, and makes it valid UTF-8.
-std::string Clean(std::string_view line) {
-  std::string clean;
-  while (!line.empty()) {
-    size_t length = 1;
-    while (length < 4 && !IsUtf8(line.substr(0, length))) ++length;
-    const std::string_view character = line.substr(0, length);
-    if (!IsUtf8(character)) {
-      clean += '?';
-      length = 1;
-    } else if (IsPrintable(character)) {
-      clean += character;
-    } else if (character == "\t") {
-      clean += ' ';
-    }
-    line.remove_prefix(length);
-  }
-  return clean;
-}
-
 }  // namespace
-
-std::string LastLines(std::string_view written, size_t bytes_max) {
-  constexpr absl::string_view kBetween = " | ";
-  std::string lines;
-  while (!written.empty()) {
-    const size_t newline = written.rfind('\n');
-    const size_t begin = newline == std::string_view::npos ? 0 : newline + 1;
-    const std::string line = Clean(written.substr(begin));
-    written = written.substr(0, newline == std::string_view::npos ? 0 : newline);
-    if (line.find_first_not_of(' ') == std::string::npos) continue;
-    if (lines.empty()) {
-      lines = line;
-      if (lines.size() > bytes_max) return std::string(CutText(lines, bytes_max));
-      continue;
-    }
-    if (line.size() + kBetween.size() + lines.size() > bytes_max) break;
-    lines = absl::StrCat(line, kBetween, lines);
-  }
-  return lines;
-}
 
 Shell::Shell(std::string command, ShellOutput output, Show show, size_t kept_max)
     : command_(std::move(command)), output_(output), show_(std::move(show)), kept_max_(kept_max) {}
@@ -321,12 +281,13 @@ CommandEnd Shell::Run(std::string_view input, const Variables& variables, const 
             .output_lost = relay.output_lost(),
             .snooze = StartOfFile(pipes.snooze)};
   }
-  const std::string errors = LastLines(relay.tail(), kReasonBytes);
+  const std::string errors = WhatWentWrong(relay.errors(), kReasonBytes);
   return {.problem = absl::StrCat(exited ? "exited with " : "was killed by signal ", number, errors.empty() ? "" : ": ",
                                   errors),
           .started = !exited || (number != kCanNotRun && number != kNotFound),
           .rejects = exited && number == kExitReject,
-          .output_lost = relay.output_lost()};
+          .output_lost = relay.output_lost(),
+          .errors = AsStackTrace(relay.errors())};
 }
 
 }  // namespace fila::cli

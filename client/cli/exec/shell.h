@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "client/cli/exec/error_text.h"
+
 namespace fila::cli {
 
 // Where the command's stdout goes.
@@ -17,10 +19,6 @@ enum class ShellOutput {
   kStderr,      // to this program's stderr
   kWithErrors,  // to the same place as the command's stderr
 };
-
-// Returns the last lines of a program's output as one line for people, at most `bytes_max` long. Joins them with " | ",
-// removes control characters, and replaces invalid UTF-8 with '?'.
-std::string LastLines(std::string_view written, size_t bytes_max);
 
 // The exit code of a command whose task can never succeed: EX_DATAERR of sysexits.h.
 inline constexpr int kExitReject = 65;
@@ -35,6 +33,7 @@ struct CommandEnd {
   std::string output = {};   // the first part of its stdout
   bool output_lost = false;  // where stdout goes, nobody takes it
   std::string snooze = {};   // if it exited with 0: the start of what it wrote to the file in FILA_SNOOZE
+  std::string errors = {};   // otherwise: the start and the end of its stderr, as a node keeps them
 };
 
 // Thread-safe. Call IgnoreSigpipe first.

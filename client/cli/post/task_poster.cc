@@ -161,7 +161,11 @@ client::Verdict TaskPoster::Judge(const v1::LeasedTask& task, const HttpRequest&
             .delay = std::clamp(*asked, kRetryAfterMin, kRetryAfterMax),
             .whole_group = options_.settings.snooze_group};
   }
-  return {.kind = Kind::kNack, .reason = reason, .delay = backoff, .reject = answer.status == 422};
+  return {.kind = Kind::kNack,
+          .reason = reason,
+          .delay = backoff,
+          .reject = answer.status == 422,
+          .stack_trace = AsStackTrace(absl::StrReplaceAll(answer.body, hidden_))};
 }
 
 std::string TaskPoster::Excerpt(const std::string& body) const {

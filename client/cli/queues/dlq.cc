@@ -1,4 +1,4 @@
-// `fila dlq list` and `fila dlq redrive`: tasks that failed for good.
+// `fila dlq`: tasks that failed for good.
 #include <algorithm>
 #include <chrono>
 #include <ostream>
@@ -9,6 +9,8 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/table.h"
+#include "client/cli/queues/task.h"
+#include "client/cli/queues/task_choice.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
@@ -18,6 +20,7 @@ struct DlqSettings {
   TasksSettings tasks;         // which dead letters
   std::string to_queue;        // for a redrive; empty: their own
   std::optional<double> rate;  // for a redrive, per second; unset: at once
+  uint32_t counted_max = 0;    // for causes; 0: the node decides
 };
 
 constexpr size_t kTasksPerCall = 1000;
@@ -42,10 +45,7 @@ void Add(const v1::RedriveTasksResponse& one, v1::RedriveTasksResponse* sum) {
   sum->set_next_page_token(one.next_page_token());
 }
 
-bool HasFilter(const TasksSettings& tasks) {
-  return !tasks.headers.empty() || tasks.priority.has_value() || !tasks.group.empty() ||
-         tasks.min_age > absl::ZeroDuration();
-}
+bool HasFilter(const TasksSettings& tasks) { return FilterOf(tasks).ByteSizeLong() > 0; }
 
 // What all calls of a redrive have in common.
 v1::RedriveTasksRequest RequestOf(const DlqSettings& settings) {
@@ -100,12 +100,12 @@ int RunDlqList(const Common& common, const DlqSettings& settings, Console& conso
   v1::ListTasksRequest request;
   request.set_queue(settings.tasks.queue);
   *request.mutable_filter() = FilterOf(settings.tasks);
-  request.mutable_filter()->add_states(v1::TASK_STATE_DEAD);
+  if (settings.tasks.cause.empty()) request.mutable_filter()->add_states(v1::TASK_STATE_DEAD);
   request.set_page_size(kPageSize);
   request.set_with_preview(common.format == Format::kPeople);
   do {
     const auto page = client.ListTasks(request);
-    if (!page.ok()) return FailNamed(console, "dlq list", page.status());
+    if (!page.ok()) return FailNamed(console, "dlq list", WithUpgradeHint(page.status()));
     for (const v1::ListedTask& listed : page->tasks()) {
       if (common.format == Format::kJson) {
         console.out << Print(ToJson(listed.task())) << '\n';
@@ -122,6 +122,43 @@ int RunDlqList(const Common& common, const DlqSettings& settings, Console& conso
   return kExitDone;
 }
 
+int RunDlqCauses(const Common& common, const DlqSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::ListCausesRequest request;
+  request.set_queue(settings.tasks.queue);
+  *request.mutable_filter() = FilterOf(settings.tasks);
+  request.set_max_causes(static_cast<uint32_t>(settings.tasks.limit));
+  request.set_max_tasks(settings.counted_max);
+  const auto listed = client.ListCauses(std::move(request));
+  if (!listed.ok()) return FailNamed(console, "dlq causes", WithUpgradeHint(listed.status()));
+  std::vector<std::vector<std::string>> rows = {{"cause", "tasks", "last died", "example", "reason"}};
+  uint64_t shown = 0;
+  for (const v1::Cause& cause : listed->causes()) {
+    if (common.format == Format::kJson) console.out << Print(ToJson(cause)) << '\n';
+    const std::string& reason = cause.tasks() == 1 ? cause.example_reason() : cause.pattern();
+    rows.push_back({cause.id(), absl::StrCat(cause.tasks()), TimeText(cause.last_time()), cause.example_task_id(),
+                    reason.empty() ? "-" : reason});
+    shown += cause.tasks();
+  }
+  if (common.format == Format::kPeople) console.out << (rows.size() == 1 ? "no dead letters\n" : Table(rows));
+  console.out.flush();
+  if (shown < listed->tasks()) {
+    console.err << "fila: " << listed->tasks() - shown << " more dead letters have other causes; see --limit"
+                << std::endl;
+  }
+  if (listed->incomplete()) {
+    console.err << "fila: only the oldest " << listed->tasks() << " dead letters are counted; see --max-tasks"
+                << std::endl;
+  }
+  return kExitDone;
+}
+
+int RunDlqCancel(const Common& common, const DlqSettings& settings, Console& console) {
+  TasksSettings dead = settings.tasks;
+  dead.states = {"dead"};
+  return RunTaskCancel(common, dead, console);
+}
+
 int RunDlqRedrive(const Common& common, const DlqSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
   v1::RedriveTasksResponse sum;
@@ -129,7 +166,7 @@ int RunDlqRedrive(const Common& common, const DlqSettings& settings, Console& co
       settings.tasks.task_ids.empty() ? RedriveFound(client, settings, &sum) : RedriveNamed(client, settings, &sum);
   if (!status.ok()) {
     if (sum.redriven() > 0) console.err << "fila: dlq redrive: " << sum.redriven() << " tasks were redriven, then:\n";
-    return FailNamed(console, "dlq redrive", status);
+    return FailNamed(console, "dlq redrive", WithUpgradeHint(status));
   }
   if (common.format == Format::kJson) {
     console.out << Print(ToJson(sum)) << std::endl;
@@ -152,17 +189,35 @@ int RunDlqRedrive(const Common& common, const DlqSettings& settings, Console& co
 
 void DeclareDlq(Command fila) {
   auto& to = fila.New<DlqSettings>();
-  const Command dlq = fila.Group("dlq", "show and retry dead letters: tasks that failed for good");
+  const Command dlq = fila.Group("dlq", "show, retry and cancel dead letters: tasks that failed for good");
   const Command list = dlq.Add("list", "show the dead letters of a queue, oldest first", to, RunDlqList);
   list.Queue("--queue,queue", to.tasks.queue, "queue [default]");
   DeclareFilter(list, to.tasks);
+  DeclareCause(list, to.tasks);
+  const Command causes = dlq.Add("causes", "show why they failed, the most frequent cause first", to, RunDlqCauses);
+  causes.Queue("--queue,queue", to.tasks.queue, "queue [default]");
+  DeclareFilter(causes, to.tasks);
+  causes.Number("--limit", to.tasks.limit, "show at most this many causes [100]", 1, kPageSize);
+  causes.Number("--max-tasks", to.counted_max, "count at most this many dead letters [100000]", 1, kCountMax);
   const Command redrive = dlq.Add("redrive", "return dead letters to their queue", to, RunDlqRedrive);
   redrive.Queue("--queue,queue", to.tasks.queue, "queue [default]");
   redrive.Texts("--task-id", to.tasks.task_ids, "return only this task; can be repeated [all]", TaskIdProblem);
   DeclareFilter(redrive, to.tasks);
+  DeclareCause(redrive, to.tasks);
   redrive.Queue("--to", to.to_queue, "put them into this queue instead");
   redrive.Rate(to.rate, "at most this many per second, as 0.5 [all at once]", 0.001);
   redrive.Flag("--dry-run", to.tasks.dry_run, "change nothing, only count");
+  const Command cancel = dlq.Add("cancel", "cancel dead letters: they can't be redriven any more", to, RunDlqCancel);
+  cancel.Queue("--queue,queue", to.tasks.queue, "queue [default]");
+  cancel.Texts("--task-id", to.tasks.task_ids, "cancel only this task; can be repeated", TaskIdProblem);
+  DeclareFilter(cancel, to.tasks);
+  DeclareCause(cancel, to.tasks);
+  cancel.Flag("--all", to.tasks.all, "all dead letters, if nothing else says which");
+  cancel.Flag("--dry-run", to.tasks.dry_run, "change nothing, only count");
+  cancel.Check([&to](const Console&) {
+    const bool chosen = to.tasks.all || !to.tasks.task_ids.empty() || HasFilter(to.tasks);
+    return chosen ? "" : "cancel: say which dead letters: use --cause, another filter, or --all";
+  });
 }
 
 }  // namespace fila::cli

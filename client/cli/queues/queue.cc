@@ -8,6 +8,7 @@
 #include "client/cli/queues/task.h"
 #include "common/proto_time.h"
 #include "common/rate_text.h"
+#include "common/values.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
@@ -83,7 +84,11 @@ int RunQueueStats(const Common& common, const std::string& queue, Console& conso
   if (common.format == Format::kJson) {
     console.out << Print(ToJson(*stats)) << std::endl;
   } else {
-    console.out << Table({Headings(), Row(*stats)}) << "with " << stats->bytes() << " bytes of payloads and headers\n\n"
+    console.out << Table({Headings(), Row(*stats)}) << "with " << stats->bytes() << " bytes of payloads and headers\n"
+                << (stats->kept() == 0 ? ""
+                                       : absl::StrCat("its history has ", stats->kept(), " ended tasks, in ",
+                                                      stats->kept_bytes(), " bytes\n"))
+                << "\n"
                 << OldestTable(*stats) << SettingsTable(stats->settings()) << std::flush;
   }
   return kExitDone;
@@ -105,6 +110,8 @@ std::string SettingsTable(const v1::QueueSettings& settings) {
   if (const uint32_t most = settings.max_leased_per_group(); most > 0) {
     leased = absl::StrCat(settings.max_leased() == 0 ? "" : leased + ", and ", most, " per group");
   }
+  std::string history = Shown(settings.keep_done(), "");
+  history = history.empty() ? "none" : absl::StrCat(history, ", up to ", FormatSize(settings.keep_done_bytes()));
   return Table({{"lease", Shown(settings.lease_duration(), "as the node says (lease_default)")},
                 {"max attempts", Limit(settings.max_attempts())},
                 {"time limit", Shown(settings.time_limit(), "none")},
@@ -118,7 +125,8 @@ std::string SettingsTable(const v1::QueueSettings& settings) {
                 {"max bytes", Limit(settings.max_bytes())},
                 {"max leased", leased},
                 {"rate", RateText(settings.rate())},
-                {"group rate", RateText(settings.rate_per_group())}},
+                {"group rate", RateText(settings.rate_per_group())},
+                {"history", history}},
                Numbers::kLeft);
 }
 

@@ -3,6 +3,7 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/report.h"
 #include "client/cli/queues/setting_notes.h"
+#include "client/failure.h"
 #include "common/proto_time.h"
 #include "common/values.h"
 
@@ -19,6 +20,8 @@ struct QueueChangeSettings {
   absl::Duration ttl = kUnset;
   absl::Duration time_limit = kUnset;
   absl::Duration dead_retention = kUnset;
+  absl::Duration keep_done = kUnset;
+  std::optional<uint64_t> keep_done_bytes;
   std::optional<uint32_t> max_attempts;
   std::optional<uint64_t> max_tasks;
   std::optional<uint64_t> max_bytes;
@@ -48,6 +51,8 @@ void FillSettings(const QueueChangeSettings& from, v1::QueueSettings* to) {
   if (from.ttl != kUnset) *to->mutable_default_ttl() = ToProto(from.ttl);
   if (from.time_limit != kUnset) *to->mutable_time_limit() = ToProto(from.time_limit);
   if (from.dead_retention != kUnset) *to->mutable_dead_letter_retention() = ToProto(from.dead_retention);
+  if (from.keep_done != kUnset) *to->mutable_keep_done() = ToProto(from.keep_done);
+  if (from.keep_done_bytes.has_value()) to->set_keep_done_bytes(*from.keep_done_bytes);
   if (from.max_tasks.has_value()) to->set_max_tasks(*from.max_tasks);
   if (from.max_bytes.has_value()) to->set_max_bytes(*from.max_bytes);
   if (from.max_leased.has_value()) to->set_max_leased(*from.max_leased);
@@ -82,6 +87,11 @@ void DeclareQueueSettings(Command command, QueueChangeSettings& to) {
   command.Value("--ordered-groups", "process each group in order, one task at a time", ordered).Type("TEXT:{yes,no}");
   command.Duration("--dead-retention", to.dead_retention, "drop dead letters after this time; 0: never", zero,
                    kScheduleMax);
+  command.Duration(
+      "--keep-done", to.keep_done,
+      "keep done and cancelled tasks in a history for this time; 0: keep none, and drop those that are there", zero,
+      kScheduleMax);
+  command.Size("--keep-done-bytes", to.keep_done_bytes, "drop the oldest of them beyond this size; 0: 1GiB", kAny);
   command.Duration("--dedup-window", to.dedup_window, "remember the ids of finished tasks for this time",
                    absl::Seconds(1), kWeek);
   command.Number("--max-tasks", to.max_tasks, "refuse new tasks while the queue has this many; 0: no limit", 0, kAny);
@@ -110,12 +120,28 @@ void NoteRoundedRates(Console& console, const std::string& queue, const v1::Queu
                   asked.rate_per_group(), applied.rate_per_group());
 }
 
+// An older node ignores these settings. If they are all that an update has, it refuses that as empty.
+template <typename Response>
+bool LacksHistory(const v1::QueueSettings& asked, const absl::StatusOr<Response>& response) {
+  if (!asked.has_keep_done() && !asked.has_keep_done_bytes()) return false;
+  return response.ok() ? !response->settings().has_keep_done()
+                       : client::ReasonOf(response.status()) == "SETTINGS_EMPTY";
+}
+
+int FailWithoutHistory(Console& console, const std::string& what) {
+  return Fail(
+      console, what,
+      absl::FailedPreconditionError(
+          "the queue keeps no history: --keep-done needs version 0.4.0 on all nodes; other settings are saved"));
+}
+
 int RunQueueCreate(const Common& common, const QueueChangeSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
   v1::CreateQueueRequest request;
   request.set_queue(settings.queue);
   FillSettings(settings, request.mutable_settings());
   const auto created = client.CreateQueue(request);
+  if (LacksHistory(request.settings(), created)) return FailWithoutHistory(console, "queue create");
   const int exit_code = Report<v1::CreateQueueResponse>(
       common, console, "queue create", created, [](const auto& done) { return SettingsTable(done.settings()); });
   if (created.ok()) NoteRoundedRates(console, settings.queue, request.settings(), created->settings());
@@ -130,6 +156,7 @@ int RunQueueUpdate(const Common& common, const QueueChangeSettings& settings, Co
   request.set_apply_to_existing(settings.existing);
   UpdateNotes notes(common, request);
   const auto updated = client.UpdateQueue(request);
+  if (LacksHistory(request.settings(), updated)) return FailWithoutHistory(console, "queue update");
   const int exit_code = Report<v1::UpdateQueueResponse>(
       common, console, "queue update", updated, [](const auto& done) { return SettingsTable(done.settings()); });
   if (!updated.ok()) return exit_code;
@@ -217,7 +244,8 @@ void DeclareQueueChanges(Command queue) {
   resume.Flag("--deliveries", to.deliveries, "only deliver again");
   resume.Flag("--enqueues", to.enqueues, "only accept new tasks again");
   add("purge", "cancel all tasks of a queue", RunQueuePurge);
-  add("delete", "delete a queue and its settings", RunQueueDelete).Flag("--force", to.force, "delete its tasks, too");
+  add("delete", "delete a queue with its settings and its history", RunQueueDelete)
+      .Flag("--force", to.force, "delete its tasks, too");
 }
 
 }  // namespace fila::cli

@@ -1,4 +1,4 @@
-// `fila task get`: shows a task with its attempts.
+// `fila task get`, `status` and `rerun`: the commands for one task.
 #include "client/cli/queues/task.h"
 
 #include <algorithm>
@@ -6,13 +6,17 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
+#include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
+#include "client/cli/queues/task_choice.h"
 #include "common/proto_time.h"
+#include "common/uuid.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
@@ -21,10 +25,23 @@ namespace {
 struct TaskSettings {
   std::string queue;
   std::string task_id;
+  uint64_t history_number = 0;
+  std::string new_task_id;
 };
 
-std::string Shown(const google::protobuf::Timestamp& time) {
-  return absl::FormatTime("%Y-%m-%d %H:%M:%E3S UTC", FromProto(time), absl::UTCTimeZone());
+// Each once, with the attempts that have it.
+void PrintStackTraces(const v1::GetTaskResponse& got, Console& console) {
+  for (auto attempt = got.attempts().begin(); attempt != got.attempts().end(); ++attempt) {
+    const auto is_same = [&](const v1::Attempt& other) { return other.stack_trace() == attempt->stack_trace(); };
+    if (attempt->stack_trace().empty() || std::any_of(got.attempts().begin(), attempt, is_same)) continue;
+    std::vector<uint32_t> numbers;
+    for (const v1::Attempt& other : got.attempts()) {
+      if (is_same(other)) numbers.push_back(other.attempt());
+    }
+    const std::string text(absl::StripTrailingAsciiWhitespace(attempt->stack_trace()));
+    console.out << "\nstack trace of attempt" << (numbers.size() > 1 ? "s " : " ") << absl::StrJoin(numbers, ", ")
+                << ":\n  " << absl::StrReplaceAll(Escape(text, Text::kLines), {{"\n", "\n  "}}) << '\n';
+  }
 }
 
 void PrintTask(const v1::GetTaskResponse& got, Console& console) {
@@ -32,7 +49,11 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   std::vector<std::vector<std::string>> facts = {{"task", task.task_id()}, {"queue", task.queue()}};
   facts.push_back({"state", StateOf(task)});
   facts.push_back({"attempts", absl::StrCat(task.attempt())});
-  facts.push_back({"enqueued", Shown(task.enqueue_time())});
+  facts.push_back({"enqueued", TimeText(task.enqueue_time())});
+  if (task.has_end_time()) facts.push_back({"ended", TimeText(task.end_time())});
+  if (task.has_lease_time()) facts.push_back({"took", Took(task.lease_time(), task.end_time())});
+  if (!task.end_reason().empty()) facts.push_back({"why", task.end_reason()});
+  if (task.history_number() != 0) facts.push_back({"history number", absl::StrCat(task.history_number())});
   if (task.priority() > 0) facts.push_back({"priority", absl::StrCat(task.priority())});
   if (!task.group().empty()) facts.push_back({"group", task.group()});
   if (!task.set().empty()) facts.push_back({"set", task.set()});
@@ -40,7 +61,7 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   if (!task.replaced_by().empty()) facts.push_back({"replaced by", task.replaced_by()});
   if (task.snoozes() > 0) facts.push_back({"snoozes", absl::StrCat(task.snoozes())});
   if (!task.snooze_reason().empty()) facts.push_back({"last snooze", task.snooze_reason()});
-  if (task.has_expire_time()) facts.push_back({"expires", Shown(task.expire_time())});
+  if (task.has_expire_time()) facts.push_back({"expires", TimeText(task.expire_time())});
   if (task.has_time_limit()) facts.push_back({"time limit", absl::FormatDuration(FromProto(task.time_limit()))});
   if (!got.result_problem().empty()) facts.push_back({"result", got.result_problem()});
   if (task.has_age()) facts.push_back({"age", Age(task.age())});
@@ -52,7 +73,7 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   if (!task.worker_id().empty()) facts.push_back({"worker", task.worker_id()});
   if (task.has_progress()) facts.push_back({"progress", ProgressOf(task.progress())});
   if (task.has_due_time()) {
-    facts.push_back({task.state() == v1::TASK_STATE_LEASED ? "leased until" : "ready at", Shown(task.due_time())});
+    facts.push_back({task.state() == v1::TASK_STATE_LEASED ? "leased until" : "ready at", TimeText(task.due_time())});
   }
   for (auto& row : WaitRows(task.waits_for())) facts.push_back(std::move(row));
   console.out << Table(facts, Numbers::kLeft);
@@ -61,12 +82,17 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
     const bool reported = std::ranges::any_of(got.attempts(), &v1::Attempt::has_progress);
     if (reported) rows[0].emplace_back("last progress");
     for (const v1::Attempt& attempt : got.attempts()) {
-      const absl::Duration took = FromProto(attempt.end_time()) - FromProto(attempt.lease_time());
-      rows.push_back({absl::StrCat(attempt.attempt()), attempt.worker_id(), Shown(attempt.lease_time()),
-                      absl::FormatDuration(absl::Trunc(took, absl::Milliseconds(1))), HowItEnded(attempt)});
+      rows.push_back({absl::StrCat(attempt.attempt()), attempt.worker_id(), TimeText(attempt.lease_time()),
+                      Took(attempt.lease_time(), attempt.end_time()), HowItEnded(attempt)});
       if (reported) rows.back().push_back(attempt.has_progress() ? ProgressOf(attempt.progress()) : "-");
     }
     console.out << '\n' << Table(rows);
+  }
+  PrintStackTraces(got, console);
+  if (task.history_number() != 0) {
+    console.out << "\npayload:\n" << DataForOut(console, got.payload()) << '\n';
+    if (!got.result().empty()) console.out << "\nresult:\n" << DataForOut(console, got.result()) << '\n';
+    return;
   }
   const bool ended = task.state() == v1::TASK_STATE_ACKED || task.state() == v1::TASK_STATE_CANCELLED;
   const std::string& text = ended ? got.result() : got.payload();
@@ -78,6 +104,7 @@ int RunTaskGet(const Common& common, const TaskSettings& settings, Console& cons
   v1::GetTaskRequest request;
   request.set_queue(settings.queue);
   request.set_task_id(settings.task_id);
+  request.set_history_number(settings.history_number);
   const auto got = client.GetTask(std::move(request));
   if (!got.ok()) return FailNamed(console, "task get", got.status());
   if (common.format == Format::kJson) {
@@ -89,7 +116,59 @@ int RunTaskGet(const Common& common, const TaskSettings& settings, Console& cons
   return kExitDone;
 }
 
+std::string StatusText(const v1::GetTaskStatusResponse& status, const Console& console) {
+  v1::Task task;
+  task.set_state(status.state());
+  std::vector<std::vector<std::string>> facts = {{"state", StateOf(task)},
+                                                 {"attempts", absl::StrCat(status.attempt())},
+                                                 {"enqueued", TimeText(status.enqueue_time())}};
+  if (status.has_due_time()) facts.push_back({"ready at", TimeText(status.due_time())});
+  if (status.has_end_time()) facts.push_back({"ended", TimeText(status.end_time())});
+  if (status.has_progress()) facts.push_back({"progress", ProgressOf(status.progress())});
+  if (!status.reason().empty()) facts.push_back({"why", status.reason()});
+  if (!status.result_problem().empty()) facts.push_back({"result", status.result_problem()});
+  return Table(facts, Numbers::kLeft) +
+         (status.result().empty() ? "" : "\n" + DataForOut(console, status.result()) + "\n");
+}
+
+int RunTaskStatus(const Common& common, const TaskSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::GetTaskStatusRequest request;
+  request.set_queue(settings.queue);
+  request.set_task_id(settings.task_id);
+  const auto status = client.GetTaskStatus(std::move(request));
+  if (!status.ok()) return FailNamed(console, "task status", WithUpgradeHint(status.status()));
+  return Report<v1::GetTaskStatusResponse>(common, console, "task status", status,
+                                           [&console](const auto& got) { return StatusText(got, console); });
+}
+
+int RunTaskRerun(const Common& common, const TaskSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::RerunTaskRequest request;
+  request.set_queue(settings.queue);
+  request.set_task_id(settings.task_id);
+  request.set_history_number(settings.history_number);
+  request.set_new_task_id(settings.new_task_id.empty() ? MakeUuid() : settings.new_task_id);
+  const auto copy = client.RerunTask(request);
+  if (client::OutcomeUnknown(copy.status())) {
+    return Fail(console, "task rerun", copy.status(), "repeat it with --new-id " + ShellWord(request.new_task_id()));
+  }
+  if (!copy.ok()) return FailNamed(console, "task rerun", WithUpgradeHint(copy.status()));
+  return Report<v1::RerunTaskResponse>(common, console, "task rerun", copy, [](const auto& added) {
+    return absl::StrCat(added.duplicate() ? "nothing added: the queue already has task " : "added task ",
+                        Escape(added.task_id()), "\n");
+  });
+}
+
 }  // namespace
+
+std::string TimeText(const google::protobuf::Timestamp& time) {
+  return absl::FormatTime("%Y-%m-%d %H:%M:%E3S UTC", FromProto(time), absl::UTCTimeZone());
+}
+
+std::string Took(const google::protobuf::Timestamp& from, const google::protobuf::Timestamp& to) {
+  return absl::FormatDuration(absl::Trunc(FromProto(to) - FromProto(from), absl::Milliseconds(1)));
+}
 
 std::string StateOf(const v1::Task& task) {
   const std::string name = v1::TaskState_Name(task.state());
@@ -105,7 +184,7 @@ std::string ProgressOf(const v1::TaskProgress& progress) {
 std::string WaitLabel(const v1::WaitReason& reason) {
   const std::string name = v1::WaitKind_IsValid(reason.kind()) ? v1::WaitKind_Name(reason.kind()) : "other";
   std::string kind = absl::StrReplaceAll(absl::AsciiStrToLower(absl::StripPrefix(name, "WAIT_KIND_")), {{"_", " "}});
-  if (reason.has_until()) absl::StrAppend(&kind, ", until ", Shown(reason.until()));
+  if (reason.has_until()) absl::StrAppend(&kind, ", until ", TimeText(reason.until()));
   return kind;
 }
 
@@ -135,10 +214,20 @@ std::string HowItEnded(const v1::Attempt& attempt) {
 void DeclareTask(Command fila) {
   auto& to = fila.New<TaskSettings>();
   const Command task = fila.Group("task", "show and change tasks");
-  const Command get = task.Add("get", "show a task: what it waits for, its attempts and its payload", to, RunTaskGet);
-  get.Queue("--queue", to.queue, "queue [default]");
-  get.Text("--task-id,task-id", to.task_id, "id of the task", TaskIdProblem).Required();
+  const auto add = [&](const char* name, const char* help, Command::Runner<TaskSettings> run) {
+    const Command command = task.Add(name, help, to, run);
+    command.Queue("--queue", to.queue, "queue [default]");
+    command.Text("--task-id,task-id", to.task_id, "id of the task", TaskIdProblem).Required();
+    if (run == RunTaskStatus) return command;
+    command.Number("--number", to.history_number,
+                   "its number in the history, if several tasks have had the id [the newest]", 1, kAny);
+    return command;
+  };
+  add("get", "show a task: what it waits for, its attempts and its payload", RunTaskGet);
+  add("status", "show only the state and the result of a task; the permission status is enough", RunTaskStatus);
   DeclareTasks(task);
+  add("rerun", "add a copy of a task from the queue's history", RunTaskRerun)
+      .Text("--new-id", to.new_task_id, "id of the copy [a new UUID]", TaskIdProblem);
 }
 
 }  // namespace fila::cli

@@ -1,4 +1,4 @@
-// What `fila task get` shares with `fila queue stats` and `fila group list`.
+// What `fila task get` shares with the commands that list tasks, queues and groups.
 #ifndef FILA_CLIENT_CLI_QUEUES_TASK_H_
 #define FILA_CLIENT_CLI_QUEUES_TASK_H_
 
@@ -9,6 +9,11 @@
 #include "fila/v1/admin.pb.h"
 
 namespace fila::cli {
+
+// Such as "2026-12-24 18:30:00.000 UTC".
+std::string TimeText(const google::protobuf::Timestamp& time);
+// Such as "1.25s".
+std::string Took(const google::protobuf::Timestamp& from, const google::protobuf::Timestamp& to);
 
 // Such as "group snooze, until 2026-12-24 18:30:00.000 UTC".
 std::string WaitLabel(const v1::WaitReason& reason);

@@ -1,15 +1,16 @@
-// `fila task list`, `cancel`, `release` and `run`.
+// `fila task list`, `cancel`, `release`, `run` and `erase`.
 #include <algorithm>
 #include <limits>
 #include <ostream>
 #include <set>
-#include <tuple>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/table.h"
+#include "client/cli/queues/task.h"
+#include "client/cli/queues/task_choice.h"
 #include "common/cut_text.h"
 #include "common/proto_time.h"
 #include "nlohmann/json.hpp"
@@ -38,6 +39,31 @@ std::vector<std::string> Row(const v1::ListedTask& listed, const TasksSettings& 
   return row;
 }
 
+std::vector<std::string> EndedRow(const v1::ListedTask& listed, const TasksSettings& settings) {
+  const v1::Task& task = listed.task();
+  const auto or_none = [](const std::string& text) { return text.empty() ? "-" : text; };
+  return {task.task_id(),
+          absl::StrCat(task.history_number()),
+          task.state() == v1::TASK_STATE_ACKED ? "done" : "cancelled",
+          TimeText(task.end_time()),
+          absl::StrCat(task.attempt()),
+          task.has_lease_time() ? Took(task.lease_time(), task.end_time()) : "-",
+          or_none(task.worker_id()),
+          or_none(task.group()),
+          or_none(task.end_reason()),
+          settings.with_payload ? Beginning(listed.payload(), listed.payload().size()) : PreviewCell(listed)};
+}
+
+// An empty list must not look as if nothing had run.
+void NoteMissingHistory(client::Client& client, const std::string& queue, Console& console) {
+  v1::GetQueueStatsRequest request;
+  request.set_queue(queue);
+  const auto stats = client.GetQueueStats(std::move(request));
+  if (!stats.ok() || FromProto(stats->settings().keep_done()) != absl::ZeroDuration()) return;
+  console.err << "fila: this queue keeps no ended tasks; to keep them from now on: fila queue update " << stats->queue()
+              << " --keep-done 7d" << std::endl;
+}
+
 nlohmann::ordered_json JsonOf(const v1::ListedTask& listed, const TasksSettings& settings) {
   return settings.with_payload ? ToJson(listed) : ToJson(listed.task());
 }
@@ -57,14 +83,16 @@ int ChangeTasks(const Common& common, const TasksSettings& settings, Console& co
   size_t next_id = 0;
   Response sum;
   do {
-    selection.clear_task_ids();
-    for (size_t i = 0; i < kPageSize && next_id < settings.task_ids.size(); ++i) {
-      selection.add_task_ids(settings.task_ids[next_id++]);
+    if (selection.page_token().empty()) {
+      selection.clear_task_ids();
+      for (size_t i = 0; i < kPageSize && next_id < settings.task_ids.size(); ++i) {
+        selection.add_task_ids(settings.task_ids[next_id++]);
+      }
     }
     const absl::StatusOr<Response> response = (client.*call)(request);
     if (!response.ok()) {
       if (changed > 0) console.err << "fila: task " << command << ": " << changed << " tasks are done, then:\n";
-      return FailNamed(console, "task " + command, response.status());
+      return FailNamed(console, "task " + command, WithUpgradeHint(response.status()));
     }
     changed += ((*response).*count)();
     sum = *response;
@@ -87,23 +115,28 @@ int RunTaskList(const Common& common, const TasksSettings& settings, Console& co
   std::vector<std::vector<std::string>> rows = {{"task", "state", "age", "attempts", "worker"}};
   if (settings.with_payload) rows.front().push_back("payload");
   rows.front().insert(rows.front().end(), {"set", "progress", "payload", "snoozes", "replace key"});
+  const bool ended = ChoosesEnded(settings);
+  if (ended) rows = {{"task", "number", "state", "ended", "attempts", "took", "worker", "group", "why", "payload"}};
   uint64_t left = settings.limit == 0 ? std::numeric_limits<uint64_t>::max() : settings.limit;
+  bool found = false;
   v1::ListTasksRequest request;
   request.set_queue(settings.queue);
   *request.mutable_filter() = FilterOf(settings);
+  if (!settings.task_ids.empty()) request.set_task_id(settings.task_ids.front());
   request.set_with_payload(settings.with_payload);
   request.set_with_preview(common.format == Format::kPeople && !settings.with_payload);
   do {
     request.set_page_size(static_cast<uint32_t>(std::min<uint64_t>(left, kPageSize)));
     const auto page = client.ListTasks(request);
-    if (!page.ok()) return FailNamed(console, "task list", page.status());
+    if (!page.ok()) return FailNamed(console, "task list", WithUpgradeHint(page.status()));
     for (const v1::ListedTask& listed : page->tasks()) {
       if (common.format == Format::kJson) {
         console.out << Print(JsonOf(listed, settings)) << '\n';
       } else {
-        rows.push_back(Row(listed, settings));
+        rows.push_back(ended ? EndedRow(listed, settings) : Row(listed, settings));
       }
     }
+    found = found || !page->tasks().empty();
     left -= static_cast<uint64_t>(page->tasks_size());
     request.set_page_token(page->next_page_token());
   } while (left > 0 && !request.page_token().empty());
@@ -111,15 +144,11 @@ int RunTaskList(const Common& common, const TasksSettings& settings, Console& co
     console.out << (rows.size() == 1 ? std::string("no tasks\n") : SparseTable(std::move(rows), 5));
   }
   console.out.flush();
+  if (ended && !found) NoteMissingHistory(client, settings.queue, console);
   if (!request.page_token().empty()) {
     console.err << "fila: only the first " << settings.limit << " are shown; --limit 0 shows all" << std::endl;
   }
   return kExitDone;
-}
-
-int RunTaskCancel(const Common& common, const TasksSettings& settings, Console& console) {
-  return ChangeTasks(common, settings, console, "cancel", "cancelled", &client::Client::CancelTasks,
-                     &v1::CancelTasksResponse::cancelled, &v1::CancelTasksResponse::set_cancelled);
 }
 
 int RunTaskRelease(const Common& common, const TasksSettings& settings, Console& console) {
@@ -132,36 +161,23 @@ int RunTaskRun(const Common& common, const TasksSettings& settings, Console& con
                      &v1::RunTasksResponse::started, &v1::RunTasksResponse::set_started);
 }
 
+int RunTaskErase(const Common& common, const TasksSettings& settings, Console& console) {
+  return ChangeTasks(common, settings, console, "erase", "erased", &client::Client::EraseTasks,
+                     &v1::EraseTasksResponse::erased, &v1::EraseTasksResponse::set_erased);
+}
+
 }  // namespace
+
+int RunTaskCancel(const Common& common, const TasksSettings& settings, Console& console) {
+  return ChangeTasks(common, settings, console, "cancel", "cancelled", &client::Client::CancelTasks,
+                     &v1::CancelTasksResponse::cancelled, &v1::CancelTasksResponse::set_cancelled);
+}
 
 std::string PreviewCell(const v1::ListedTask& listed) {
   const v1::PayloadPreview& preview = listed.preview();
   if (preview.payload_bytes() == 0) return "-";
   if (preview.text().empty()) return absl::StrCat("(", preview.payload_bytes(), " B, not text)");
   return Beginning(preview.text(), preview.payload_bytes());
-}
-
-v1::TaskFilter FilterOf(const TasksSettings& settings) {
-  v1::TaskFilter filter;
-  for (const std::string& name : settings.states) {
-    v1::TaskState state = v1::TASK_STATE_UNSPECIFIED;
-    std::ignore = v1::TaskState_Parse("TASK_STATE_" + absl::AsciiStrToUpper(name), &state);
-    filter.add_states(state);
-  }
-  for (const auto& [name, value] : settings.headers) (*filter.mutable_headers())[name] = value;
-  filter.set_worker_id(settings.worker_id);
-  if (settings.priority.has_value()) filter.set_priority(*settings.priority);
-  filter.set_group(settings.group);
-  if (settings.min_age > absl::ZeroDuration()) *filter.mutable_min_age() = ToProto(settings.min_age);
-  return filter;
-}
-
-void DeclareFilter(Command command, TasksSettings& to) {
-  command.Headers(to.headers, "only tasks with this header; can be repeated");
-  command.Number("--priority", to.priority, "only tasks with this priority", 0, 9);
-  command.Text("--group", to.group, "only tasks of this group", NameProblem);
-  command.Duration("--older-than", to.min_age, "only tasks that have been in the queue for this long",
-                   absl::ZeroDuration(), absl::InfiniteDuration());
 }
 
 void DeclareTasks(Command task) {
@@ -173,13 +189,15 @@ void DeclareTasks(Command task) {
     DeclareFilter(command, to);
     return command;
   };
-  const auto add_states = [&](Command command) {
-    const auto check = [](const std::string& text) {
-      return ChoiceProblem(text, {"ready", "leased", "delayed", "dead"});
+  const auto add_states = [&](Command command, const std::vector<std::string>& states) {
+    // Tables and JSON call a task that is done "acked".
+    const auto check = [states](const std::string& text) {
+      return ChoiceProblem(text == "acked" ? "done" : text, states);
     };
-    command
-        .Texts("--state", to.states, "only tasks in this state: ready, leased, delayed or dead; can be repeated", check)
-        .Type("TEXT:{ready,leased,delayed,dead}");
+    const std::string help =
+        absl::StrCat("only tasks in this state: ", absl::StrJoin(states.begin(), states.end() - 1, ", "), " or ",
+                     states.back(), "; can be repeated");
+    command.Texts("--state", to.states, help, check).Type(absl::StrCat("TEXT:{", absl::StrJoin(states, ","), "}"));
     return command;
   };
   const auto add_change = [&](const char* name, const char* help, Command::Runner<TasksSettings> run) {
@@ -187,20 +205,37 @@ void DeclareTasks(Command task) {
     command.Texts("--task-id,task-id", to.task_ids, "ids of the tasks", TaskIdProblem).List();
     command.Flag("--all", to.all, "all tasks, if nothing else says which");
     command.Flag("--dry-run", to.dry_run, "change nothing, only count");
-    command.Check([&to, name](const Console&) {
+    command.Check([&to, name, run](const Console&) {
       const bool chosen = to.all || !to.task_ids.empty() || FilterOf(to).ByteSizeLong() > 0;
-      return chosen ? "" : absl::StrCat(name, ": say which tasks: name them, filter them, or use --all");
+      return chosen ? ChoiceOfTasksProblem(to, run == RunTaskErase)
+                    : absl::StrCat(name, ": say which tasks: name them, filter them, or use --all");
     });
     return command;
   };
-  const Command list = add_states(add("list", "show unfinished tasks, oldest first", RunTaskList));
+  const Command list =
+      add("list", "show unfinished tasks, oldest first; with --state done or cancelled: the history, newest first",
+          RunTaskList);
+  add_states(list, {"ready", "leased", "delayed", "dead", "done", "cancelled"});
+  DeclareCause(list, to);
+  DeclareEndTimes(list, to);
+  list.Texts("--task-id", to.task_ids, "in the history: only the tasks that have had this id", TaskIdProblem);
+  list.Check([&to](const Console&) -> std::string {
+    if (to.task_ids.size() > (ChoosesEnded(to) ? 1 : 0)) {
+      return "--task-id: give one, with --state done or cancelled; fila task get shows any task";
+    }
+    return ChoiceOfTasksProblem(to, ChoosesEnded(to));
+  });
   list.Flag("--payload", to.with_payload,
             "show payloads even if they are not text; with --json: whole, and with headers");
   list.Number("--limit", to.limit, "show at most this many; 0: all [100]", 0, kAny);
-  add_states(add_change("cancel", "cancel tasks: they are never delivered again", RunTaskCancel));
+  const Command cancel = add_change("cancel", "cancel tasks: they are never delivered again", RunTaskCancel);
+  DeclareCause(add_states(cancel, {"ready", "leased", "delayed", "dead"}), to);
   add_change("release", "take tasks away from their workers; stop a hung worker first, or it gets them again",
              RunTaskRelease);
   add_change("run", "make delayed tasks ready now", RunTaskRun);
+  const Command erase = add_change("erase", "remove ended tasks from the queue's history", RunTaskErase);
+  DeclareEndTimes(add_states(erase, {"done", "cancelled"}), to);
+  erase.Number("--number", to.history_number, "only the task with this number in the history", 1, kAny);
 }
 
 }  // namespace fila::cli

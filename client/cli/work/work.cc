@@ -255,7 +255,8 @@ class TaskHandler {
     return {.kind = Verdict::Kind::kNack,
             .reason = absl::StrCat("the command ", problem),
             .delay = client::RetryDelay(task.attempt()),
-            .reject = end.rejects};
+            .reject = end.rejects,
+            .stack_trace = std::move(end.errors)};
   }
 
   // The worker stops, and the attempt does not count.

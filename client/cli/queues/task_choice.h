@@ -1,0 +1,62 @@
+// The options that choose tasks, for `fila task` and `fila dlq`.
+#ifndef FILA_CLIENT_CLI_QUEUES_TASK_CHOICE_H_
+#define FILA_CLIENT_CLI_QUEUES_TASK_CHOICE_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/cli/base/options.h"
+
+namespace fila::cli {
+
+// A time, or how long ago.
+struct PastTime {
+  bool given() const { return moment.has_value() || ago != absl::ZeroDuration(); }
+
+  std::optional<absl::Time> moment;
+  absl::Duration ago;
+};
+
+// Which tasks to list or change.
+struct TasksSettings {
+  std::string queue;
+  std::vector<std::string> task_ids;
+  std::vector<std::string> states;
+  std::vector<std::pair<std::string, std::string>> headers;
+  std::string worker_id;
+  std::optional<uint32_t> priority;
+  std::string group;
+  absl::Duration min_age = absl::ZeroDuration();
+  std::string cause;
+  // Only in the history.
+  PastTime since;
+  PastTime until;
+  uint64_t history_number = 0;
+
+  uint64_t limit = 100;  // to list; 0: all
+  bool with_payload = false;
+  bool all = false;
+  bool dry_run = false;
+};
+
+v1::TaskFilter FilterOf(const TasksSettings& settings);
+// Whether the states are those of the history.
+bool ChoosesEnded(const TasksSettings& settings);
+// What is wrong with the combination of the options, or nothing. `ended`: the command reads the history.
+std::string ChoiceOfTasksProblem(const TasksSettings& settings, bool ended);
+
+// Says in plain words if an older node has refused a cause or the history, or does not know the call.
+absl::Status WithUpgradeHint(const absl::Status& status);
+
+void DeclareFilter(Command command, TasksSettings& to);
+void DeclareCause(Command command, TasksSettings& to);
+void DeclareEndTimes(Command command, TasksSettings& to);
+// `fila task cancel`, which `fila dlq cancel` is a form of.
+int RunTaskCancel(const Common& common, const TasksSettings& settings, Console& console);
+
+}  // namespace fila::cli
+
+#endif  // FILA_CLIENT_CLI_QUEUES_TASK_CHOICE_H_
