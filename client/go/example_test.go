@@ -161,6 +161,20 @@ func ExampleSnoozeGroup() {
 
 func callCustomer([]byte) int { return http.StatusOK }
 
+func ExampleClient_Status() {
+	ctx := context.Background()
+	client, err := fila.Dial(fila.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+
+	task, err := client.Status(ctx, "letters", "welcome-ana")
+	if err == nil && task.State == fila.StateDone {
+		fmt.Println(string(task.Result))
+	}
+}
+
 func ExampleReplacedError() {
 	ctx := context.Background()
 	client, err := fila.Dial(fila.Config{})

@@ -15,8 +15,10 @@ from fila.errors import (BatchFailed, Conflict, Denied, Error, Invalid, NotDone,
                          TaskFailed, Unavailable, UpgradeNeeded, WorkerStuck)
 from fila.hooks import Enqueue, Hook
 from fila.sets import TaskSet
+from fila.status import Progress, TaskStatus
 from fila.tasks import Done, FinishedSet, Later, NewTask, Receipt, Reject, Result, Retry, Task
 
 __all__ = ["BatchFailed", "Client", "Conflict", "Denied", "Done", "Enqueue", "Error", "FinishedSet", "Hook", "Invalid",
-           "Later", "NewTask", "NotDone", "NotFound", "Receipt", "Refused", "Reject", "Result", "Retry", "SetNotOpen",
-           "Task", "TaskFailed", "TaskSet", "Unavailable", "UpgradeNeeded", "Worker", "WorkerStuck", "worker"]
+           "Later", "NewTask", "NotDone", "NotFound", "Progress", "Receipt", "Refused", "Reject", "Result", "Retry",
+           "SetNotOpen", "Task", "TaskFailed", "TaskSet", "TaskStatus", "Unavailable", "UpgradeNeeded", "Worker",
+           "WorkerStuck", "worker"]

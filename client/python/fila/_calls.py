@@ -10,7 +10,7 @@ import copy
 import logging
 import random
 import time
-from typing import Any, Iterable, List, Optional, Sequence, Set, Tuple
+from typing import Any, Iterable, List, Optional, Sequence, Set, Tuple, Union
 
 from fila import _arguments, _hooked
 from fila._across import Across
@@ -19,11 +19,13 @@ from fila._ids import new_id
 from fila._member_changes import note_seen_voters
 from fila._route import Route
 from fila._set_calls import SetCalls
+from fila._status_call import get_status
 from fila._steps import Answer, Pause, Steps, Try, method_of
 from fila._traces import TraceFallback
 from fila.errors import Error, Failure, NotDone, TaskFailed
 from fila.hooks import Edit, Enqueue, Hook
-from fila.tasks import NewTask, Receipt, Result, Seconds, duration, receipt_of
+from fila.status import TaskStatus
+from fila.tasks import Label, NewTask, Receipt, Result, Seconds, duration, receipt_of
 from fila.v1 import queue_pb2, schedule_pb2, set_pb2
 
 TRY_SECONDS = 10.0  # then another node is asked, with twice the time
@@ -132,6 +134,9 @@ class Calls:
 
     def enqueue_across(self, tasks: Iterable[Tuple[str, object]], atomic: bool, set: str) -> Steps[List[Receipt]]:
         return Across(self.call, tasks, self._batch_size, self.timeout, set, self.traces).run(self.hooks, atomic)
+
+    def status(self, queue: Union[str, Receipt], task_id: Optional[Label]) -> Steps[TaskStatus]:
+        return get_status(self.call, queue, task_id)
 
     def wait(self, receipt: Receipt, timeout: Optional[Seconds]) -> Steps[Result]:
         """The result of a task that may not have ended yet."""

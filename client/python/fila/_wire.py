@@ -311,7 +311,8 @@ class GrpcWire(Wire):
 def _lane_of(request: Any) -> str:
     if "wait" in request.DESCRIPTOR.fields_by_name:
         return WAITING
-    has_large_answer = isinstance(request, (admin_pb2.ListTasksRequest, admin_pb2.GetTaskRequest))
+    has_large_answer = isinstance(request, (admin_pb2.ListTasksRequest, admin_pb2.GetTaskRequest,
+                                            admin_pb2.GetTaskStatusRequest))
     return LARGE if has_large_answer or request.ByteSize() > LARGE_BYTES else SMALL
 
 

@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import copy
 from datetime import datetime
-from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Set, Tuple, TypeVar
+from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Set, Tuple, TypeVar, Union
 
 from fila import _calls, _hooked, _run, _settings
 from fila._lookout import Lookout
@@ -16,6 +16,7 @@ from fila._watchdog import STUCK_SECONDS
 from fila.errors import Failure
 from fila.hooks import Hook
 from fila.sets import TaskSet
+from fila.status import TaskStatus
 from fila.tasks import Label, NewTask, Receipt, Result, Seconds
 
 T = TypeVar("T")
@@ -63,6 +64,10 @@ class Client:
     async def wait(self, receipt: Receipt, timeout: Optional[Seconds] = float("inf")) -> Result:
         """As fila.Client.wait."""
         return await self._carry_out(self._calls.wait(receipt, timeout))
+
+    async def status(self, queue: Union[str, Receipt], task_id: Optional[Label] = None) -> TaskStatus:
+        """As fila.Client.status."""
+        return await self._carry_out(self._calls.status(queue, task_id))
 
     async def open_set(self, name: str, queue: str, payload: object = None, *, abandon_after: Optional[Seconds] = None,
                        parent: str = "", count_redriven: bool = False) -> TaskSet:

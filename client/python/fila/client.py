@@ -6,7 +6,7 @@ import asyncio
 import copy
 import time
 from datetime import datetime
-from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Tuple, TypeVar
+from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Tuple, TypeVar, Union
 
 from fila import _calls, _hooked, _settings, aio
 from fila._lookout import Lookout
@@ -16,6 +16,7 @@ from fila._watchdog import STUCK_SECONDS
 from fila.errors import Failure
 from fila.hooks import Hook
 from fila.sets import TaskSet
+from fila.status import TaskStatus
 from fila.tasks import Label, NewTask, Receipt, Result, Seconds
 
 T = TypeVar("T")
@@ -71,6 +72,12 @@ class Client:
         """Waits until a task has ended, and returns what its handler returned. Raises TaskFailed if it has failed for good or
         was replaced, and NotDone after `timeout` seconds. In another process, use Receipt(queue, task_id)."""
         return self._carry_out(self._calls.wait(receipt, timeout))
+
+    def status(self, queue: Union[str, Receipt], task_id: Optional[Label] = None) -> TaskStatus:
+        """Returns a task's state and result without waiting. It takes a queue and an id, or only a Receipt, and needs the
+        permission `status`. A finished task is found for 10 minutes, or for as long as its queue keeps it. Raises NotFound
+        after that, and UpgradeNeeded if the node is older than 0.4.0."""
+        return self._carry_out(self._calls.status(queue, task_id))
 
     def open_set(self, name: str, queue: str, payload: object = None, *, abandon_after: Optional[Seconds] = None,
                  parent: str = "", count_redriven: bool = False) -> TaskSet:

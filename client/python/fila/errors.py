@@ -63,7 +63,8 @@ class Conflict(Error):
 
 
 class NotFound(Error, LookupError):
-    """There is no such queue, task, set or schedule. Finished tasks are forgotten after 10 minutes."""
+    """There is no such queue, task, set or schedule. Finished tasks are forgotten after 10 minutes, unless their queue
+    keeps them."""
 
 
 class Denied(Error):

@@ -1,0 +1,73 @@
+package fila
+
+import (
+	"context"
+	"time"
+
+	"fila.example/fila/filapb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/timestamppb"
+)
+
+// TaskStatus says how far a task is. Its times are cluster times, and zero if they don't apply.
+type TaskStatus struct {
+	State      State
+	Attempt    int // the number of its current or last attempt; 0 before the first
+	EnqueuedAt time.Time
+	DueAt      time.Time // if it is delayed
+	EndedAt    time.Time // if it is a dead letter or in the queue's history
+	Progress   *Progress // its handler's last report, if it is leased; otherwise nil
+	// What its handler returned, once it is done, and why that is missing or incomplete.
+	Result        []byte
+	ResultProblem string
+	// Why it was cancelled or, if it has not finished, why its last attempt failed.
+	Reason string
+	// The id of the newer task with the same ReplaceKey, if that has cancelled it.
+	ReplacedBy string
+}
+
+// Progress is a handler's report, from Delivery.Progress.
+type Progress struct {
+	Done, Total int // a total of 0 means unknown
+	Note        string
+}
+
+var taskStates = map[filapb.TaskState]State{
+	filapb.TaskState_TASK_STATE_READY:     StateReady,
+	filapb.TaskState_TASK_STATE_LEASED:    StateLeased,
+	filapb.TaskState_TASK_STATE_DELAYED:   StateDelayed,
+	filapb.TaskState_TASK_STATE_ACKED:     StateDone,
+	filapb.TaskState_TASK_STATE_DEAD:      StateDead,
+	filapb.TaskState_TASK_STATE_CANCELLED: StateCancelled,
+}
+
+// Status returns a task's state and result without waiting. It needs the permission `status`. A finished task is found for
+// 10 minutes, or for as long as its queue keeps it. Otherwise the error is ErrTaskNotFound or ErrQueueNotFound. With a node
+// older than 0.4.0, it is ErrUpgradeNeeded.
+func (c *Client) Status(ctx context.Context, queue, taskID string) (TaskStatus, error) {
+	response, err := filapb.NewAdminServiceClient(c.conn).GetTaskStatus(ctx, &filapb.GetTaskStatusRequest{Queue: queue, TaskId: taskID})
+	if status.Code(err) == codes.Unimplemented {
+		err = &Error{Code: codes.FailedPrecondition, Reason: ErrUpgradeNeeded,
+			Message: "the node is too old to report a task's status; upgrade all nodes to 0.4.0"}
+	}
+	if err != nil {
+		return TaskStatus{}, err
+	}
+	task := TaskStatus{
+		State: taskStates[response.State], Attempt: int(response.Attempt),
+		EnqueuedAt: timeOrZero(response.EnqueueTime), DueAt: timeOrZero(response.DueTime), EndedAt: timeOrZero(response.EndTime),
+		Result: response.Result, ResultProblem: response.ResultProblem, Reason: response.Reason, ReplacedBy: response.ReplacedBy,
+	}
+	if report := response.Progress; report != nil {
+		task.Progress = &Progress{Done: int(report.Done), Total: int(report.Total), Note: report.Note}
+	}
+	return task, nil
+}
+
+func timeOrZero(message *timestamppb.Timestamp) time.Time {
+	if message == nil {
+		return time.Time{}
+	}
+	return message.AsTime()
+}
