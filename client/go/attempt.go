@@ -72,8 +72,10 @@ func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 		if reason := recover(); reason != nil {
 			r.logger.Error("fila: a handler panicked", "task", task.TaskId, "panic", reason, "stack", string(debug.Stack()))
 			got.failure = nackFor(task, fmt.Errorf("panic: %v", reason))
+			got.failure.StackTrace = crashTrace(got.failure.Reason)
 		} else if !returned {
 			got.failure = nackFor(task, errors.New("the handler called runtime.Goexit"))
+			got.failure.StackTrace = crashTrace(got.failure.Reason)
 		}
 		got.told = context.Cause(ctx)
 		ended <- got

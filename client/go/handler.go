@@ -15,7 +15,8 @@ import (
 // If it returns an error or panics, the task is delivered again after a delay: 0.1 s after the first attempt, and twice as
 // long after each further one, up to 7 minutes. Each delay is up to a quarter longer, at random. RetryAfter sets an exact
 // one. After the last attempt that the queue allows, 20 by default, the task becomes a dead letter. Reject makes it one at
-// once. Snooze returns it without using an attempt.
+// once. Snooze returns it without using an attempt. A failed attempt keeps up to 4 KiB of a panic's stack, or of what %+v
+// prints for the error.
 //
 // The context ends when the lease is lost or the time limit is over, because then another worker may have the task:
 // context.Cause returns ErrLeaseLost or ErrTimedOut. Return then; until you do, the handler counts against Concurrency. When

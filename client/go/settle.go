@@ -36,7 +36,7 @@ func nackFor(task attempt, err error) *filapb.NackRequest {
 		delay := durationpb.New(possibleDelay(chosen.delay))
 		return &filapb.NackRequest{Reason: cutReason(chosen.reason), Delay: delay, Snooze: true, WholeGroup: chosen.wholeGroup}
 	}
-	request := &filapb.NackRequest{Reason: reasonOf(err), Reject: errors.As(err, new(*rejection))}
+	request := &filapb.NackRequest{Reason: reasonOf(err), StackTrace: errorTrace(err), Reject: errors.As(err, new(*rejection))}
 	if !request.Reject {
 		request.Delay = durationpb.New(retryDelay(err, int(task.Attempt)))
 	}

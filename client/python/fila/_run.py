@@ -25,6 +25,7 @@ from fila._ids import new_id
 from fila._progress import Reporter
 from fila._reserve import Reserve
 from fila._short_reserve import ShortReserve
+from fila._stack_traces import stack_trace_of
 from fila._steps import Steps
 from fila._watchdog import STUCK_SECONDS, Watchdog, gil_timer
 from fila._worker import (Settlement, Worker, after_failure, after_success, follow_ups_refused, lease_of,
@@ -419,7 +420,7 @@ class _Shift:
         if isinstance(error, asyncio.CancelledError):
             if self._hurried:
                 return returned(task, "the worker was stopped")
-            return returned(task, "the handler was cancelled", retry_delay(task.attempt))
+            return returned(task, "the handler was cancelled", retry_delay(task.attempt), stack_trace_of(error))
         if error is None and task._warned:  # it may have left its work unfinished
             return returned(task, "the worker could not extend the lease")
         if error is None:

@@ -15,6 +15,7 @@ from typing import Any, Callable, List, Optional, Union
 from fila import _arguments
 from fila._encoding import encode
 from fila._reasons import KEPT_BYTES, cut, text_of, with_traceback
+from fila._stack_traces import stack_trace_of
 from fila.tasks import Done, Later, Reject, Retry, Seconds, Task, duration, new_task
 from fila.v1 import queue_pb2
 
@@ -189,14 +190,14 @@ def follow_ups_refused(task: Task, error: Exception) -> queue_pb2.NackRequest:
 def after_failure(task: Task, error: BaseException) -> Settlement:
     """The request for a task whose handler raised `error`."""
     if isinstance(error, Reject):
-        return _rejected(task, _reason(error))
+        return _rejected(task, _reason(error), stack_trace_of(error))
     if isinstance(error, Later):
         request = returned(task, text_of(error), _chosen_delay(task, error))
         request.snooze, request.whole_group = True, bool(error.whole_group)
         return request
     if isinstance(error, Retry):
-        return returned(task, _reason(error), _chosen_delay(task, error))
-    return returned(task, with_traceback(error), retry_delay(task.attempt))
+        return returned(task, _reason(error), _chosen_delay(task, error), stack_trace_of(error))
+    return returned(task, with_traceback(error), retry_delay(task.attempt), stack_trace_of(error))
 
 
 def _chosen_delay(task: Task, error: Union[Later, Retry]) -> float:
@@ -212,10 +213,12 @@ def _reason(error: BaseException) -> str:
     return text_of(error) if text_of(error).strip() else with_traceback(error)
 
 
-def returned(task: Task, reason: str, delay: Seconds = 0.0) -> queue_pb2.NackRequest:
+def returned(task: Task, reason: str, delay: Seconds = 0.0, stack_trace: str = "") -> queue_pb2.NackRequest:
     """The request that gives a task back to be tried again. Counts as an attempt."""
-    return queue_pb2.NackRequest(queue=task.queue, leases=[lease_with_progress(task)], reason=cut(reason), delay=duration(delay))
+    return queue_pb2.NackRequest(queue=task.queue, leases=[lease_with_progress(task)], reason=cut(reason),
+                                 delay=duration(delay), stack_trace=stack_trace)
 
 
-def _rejected(task: Task, reason: str) -> queue_pb2.NackRequest:
-    return queue_pb2.NackRequest(queue=task.queue, leases=[lease_with_progress(task)], reason=cut(reason), reject=True)
+def _rejected(task: Task, reason: str, stack_trace: str = "") -> queue_pb2.NackRequest:
+    return queue_pb2.NackRequest(queue=task.queue, leases=[lease_with_progress(task)], reason=cut(reason), reject=True,
+                                 stack_trace=stack_trace)

@@ -23,6 +23,7 @@ from fila._celery.link import log
 from fila._celery.message import TASK_ID, Raw, from_payload, to_request
 from fila._celery.routes import Arguments, Binding
 from fila._ids import new_id
+from fila._stack_traces import stack_trace_of
 from fila._watchdog import exit_soon
 from fila.tasks import duration
 from fila.v1 import admin_pb2, queue_pb2
@@ -319,11 +320,11 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def _consumer_of(self, queue: str) -> Optional[_Consumer]:
         return next((consumer for consumer in self._by_tag.values() if consumer.queue == queue), None)
 
-    def _settle(self, tag: str, verdict: str, reason: str = "") -> None:
+    def _settle(self, tag: str, verdict: str, reason: str = "", stack_trace: str = "") -> None:
         if not self.link:
             raise exceptions.ConnectionError("the channel is closed, so the task is delivered again")
         self._unsettled.pop(tag, None)
-        self.link.send(link.SETTLE, tag, verdict, reason)
+        self.link.send(link.SETTLE, tag, verdict, reason, stack_trace)
 
     def _deliver(self, queue: str, task_id: str, tag: str, attempt: int, no_reserve: bool, payload: bytes) -> bool:
         """Whether a consumer has got it."""
@@ -339,7 +340,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             if not self._serves_worker() or isinstance(error, (MemoryError, *self.connection.connection_errors)):
                 raise
             log.exception("task %s in queue %s is now a dead letter, because Celery failed to read it", task_id, queue)
-            self._settle(tag, link.REJECT, f"Celery failed to read it: {type(error).__name__}")
+            self._settle(tag, link.REJECT, f"Celery failed to read it: {type(error).__name__}", stack_trace_of(error))
         return message is not None
 
     def _message(self, queue: str, task_id: str, tag: str, delivery: _Delivery, payload: bytes, *, no_ack: bool) -> Any:

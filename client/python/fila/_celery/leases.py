@@ -35,6 +35,7 @@ class Lease:
     reason: str = ""
     lost: bool = False
     no_reserve: bool = False
+    stack_trace: str = ""
 
     @property
     def tag(self) -> str:
@@ -65,8 +66,9 @@ class Leases:
     async def run(self) -> None:
         await asyncio.gather(self._keep_extending(), self._keep_settling())
 
-    def settle(self, lease: Lease, verdict: str, reason: str = "") -> None:
+    def settle(self, lease: Lease, verdict: str, reason: str = "", stack_trace: str = "") -> None:
         lease.decide(verdict, reason, self._broker)
+        lease.stack_trace = stack_trace
         self._decided.put_nowait(lease)
 
     def return_after(self, queue: str, fetcher: "asyncio.Task[None]") -> None:
@@ -142,7 +144,7 @@ def _batches(leases: Iterable[Lease]) -> Iterator[List[Lease]]:
     """Leases that can share a call."""
     groups: DefaultDict[Tuple[object, ...], List[Lease]] = collections.defaultdict(list)
     for lease in leases:
-        groups[lease.queue, lease.verdict, lease.reason].append(lease)
+        groups[lease.queue, lease.verdict, lease.reason, lease.stack_trace].append(lease)
     for group in groups.values():
         yield from (group[first:first + CALL_LEASES] for first in range(0, len(group), CALL_LEASES))
 
@@ -160,5 +162,6 @@ def settlement(batch: List[Lease]) -> Any:
                                             lease_duration=duration(ABANDONED_SECONDS))
     if first.verdict in (REJECT, REQUEUE, SNOOZE):
         return queue_pb2.NackRequest(queue=first.queue, leases=leases, reason=first.reason,
-                                     reject=first.verdict == REJECT, snooze=first.verdict == SNOOZE)
+                                     reject=first.verdict == REJECT, snooze=first.verdict == SNOOZE,
+                                     stack_trace=first.stack_trace)
     return queue_pb2.NackRequest(queue=first.queue, leases=leases, not_begun=True)

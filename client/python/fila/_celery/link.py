@@ -3,7 +3,8 @@
 Each frame is a length and a pickled tuple. The worker's first one is (broker, the files it has read, its name). Then:
 
     to the keeper    (CONSUME, queue, its name without the prefix)  (CANCEL, queue, tags seen)  (PREFETCH, count)
-                     (HOLD, queue, task id, lease token, attempt, no_reserve)  (SETTLE, tag, verdict, reason)
+                     (HOLD, queue, task id, lease token, attempt, no_reserve)
+                     (SETTLE, tag, verdict, reason, stack trace)
                      (CLOSE,)  (FLUSH, id)  (WAKE, how often)  (VOTERS, servers, roster)
     to the worker    (TASK, queue, task id, tag, attempt, no_reserve, payload)  (CANCEL, queue)  (LOG, level, text)
                      (WAKE,)  (FLUSH, id)  (VOTERS, servers, roster)

@@ -74,10 +74,10 @@ class Window:
         self._write(frame(CANCEL, queue))
         self._deliver()
 
-    def settle(self, tag: str, verdict: str, reason: str) -> None:
+    def settle(self, tag: str, verdict: str, reason: str, stack_trace: str = "") -> None:
         lease: Optional[Lease] = self.delivered.pop(tag, None)
         if lease:
-            self._leases.settle(lease, verdict, reason)
+            self._leases.settle(lease, verdict, reason, stack_trace)
             self._settled_at.append(time.monotonic())
             self._deliver()
 
