@@ -3,9 +3,10 @@
 import base64
 import re
 
+from clients import Library
 from queues import Queue, seconds_between
 from scenarios import scenario
-from stage import wait_until
+from stage import Stage, wait_until
 from working import PRECISION
 
 LAST_WORDS = {"done": "3", "total": "10", "note": "last words"}  # what the payload `progress` reports
@@ -30,6 +31,16 @@ def reason_and_progress_are_kept_after(stage, client, action, settings, end, rea
     check_explained(client, queue, payload, end, reason)
     queue.add(next="echo")
     wait_until("the worker goes on", lambda: worker.attempts("next"))
+
+
+@scenario()
+def a_crash_keeps_its_stack_trace(stage: Stage, client: Library) -> None:
+    """That of a command is its stderr."""
+    queue = Queue(stage.shared_node, stage.queue, max_attempts=1)
+    queue.add(doomed="crash")
+    client.worker(queue.node.address, queue.name)
+    attempt, = queue.wait_for("doomed", "DEAD")["attempts"]
+    assert "crashed" in attempt.get("stack_trace", ""), attempt
 
 
 @scenario()

@@ -228,6 +228,10 @@ class Tasks(Case):
         SHARED.wait_until_empty("foreign")
         self.assertEqual(SHARED.stats("foreign").dead, len(payloads) + 4)
         self.assertIn("is now a dead letter, because it is not a Celery message", SHARED.log())
+        attempts = [CLIENT.call(admin_pb2.GetTaskRequest(queue="foreign", task_id=listed.task.task_id)).attempts[-1]
+                    for listed in CLIENT.call(admin_pb2.ListTasksRequest(queue="foreign")).tasks]
+        self.assertEqual({(each.reason.startswith("Celery failed to read it"), "Traceback" in each.stack_trace)
+                          for each in attempts}, {(True, True), (False, False)})
 
 
 class Producers(Case):

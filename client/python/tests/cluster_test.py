@@ -16,6 +16,7 @@ sys.path.append(f"{sys.path[0]}/../../../tests")
 
 from harness import PATIENCE_SECONDS, main, wait_until
 from harness.cluster import Cluster
+from outcomes import StackTraces, Statuses  # noqa: F401 (main() runs them)
 
 import fila
 import fila.aio

@@ -21,7 +21,7 @@ case $verb in
   sleep) sleep "$first" ;;
   hang) ! hangs || exec sleep 600 ;;
   stuck) trap '' TERM && exec sleep 600 ;;
-  crash) kill -KILL $$ ;;
+  crash) echo crashed >&2 && kill -KILL $$ ;;
   snooze) snooze "${first}s" ;;
   hold) snooze "group ${first}s" ;;
   result) letters "$first" ;;
