@@ -82,6 +82,8 @@ class Failover(WithCluster):
             self.assertEqual(stopped.wait(PATIENCE_SECONDS), 0)
             self.assertEqual(self.leased_to(stopped), [], "tasks of the stopped worker stay leased")
             CLUSTER.start_all()
+        for worker in workers.values():  # while it starts, SIGTERM would kill it
+            wait_until("the new worker has tasks", lambda process=worker: self.leased_to(process))
         enough.set()
         producer.join(PATIENCE_SECONDS)
         wait_until("all is done", lambda: len(done()) >= len(added))
