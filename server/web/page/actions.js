@@ -5,7 +5,6 @@ import {option} from "./commands.js";
 import {ask} from "./dialog.js";
 import {count, counted} from "./format.js";
 
-const IDS_PER_CALL = 1000;
 const post = (path, body) => call("POST", path, {body});
 
 export function transferLeadership(id) {
@@ -138,26 +137,25 @@ export const CHANGES_OF = {
 const selection = (kind, fields) => (kind === "redrive" ? fields : {selection: fields});
 
 // Changes the tasks page by page, or only counts them. Returns how many there were.
-async function changeAll(kind, queue, {ids, filter}, dryRun, progress, signal) {
+async function changeAll(kind, queue, {id, filter}, dryRun, progress, signal) {
   let total = 0;
-  let position = 0;
   let token = "";
   do {
-    const part = ids ? {task_ids: ids.slice(position, position + IDS_PER_CALL)} : {filter, page_token: token};
+    const part = id ? {task_ids: [id]} : {filter, page_token: token};
     const answer = await post(queuePath(queue, `/tasks:${kind}`), selection(kind, {...part, dry_run: dryRun}));
     total += Number(answer[CHANGES[kind].result] ?? 0);
     progress(`${counted(total, "task")} so far …`);
-    position += IDS_PER_CALL;
     token = answer.next_page_token;
-  } while ((ids ? position < ids.length : token) && !signal.aborted);
+  } while (token && !signal.aborted);
   return total;
 }
 
 // The options of `fila` for a filter of the API.
-function options({states = [], headers = {}, group, worker_id: worker, min_age: age}, kind) {
+function options({states = [], headers = {}, group, worker_id: worker, min_age: age, cause}, kind) {
   return [
-    ...(kind === "cancel" ? states.flatMap((state) => ["--state", state.replace("TASK_STATE_", "").toLowerCase()])
-                          : []),
+    ...(cause ? option("--cause", cause) : []),
+    ...(kind === "cancel" && !cause ? states : [])
+        .flatMap((state) => ["--state", state.replace("TASK_STATE_", "").toLowerCase()]),
     ...Object.entries(headers).flatMap(([name, value]) => option("--header", `${name}=${value}`)),
     ...(group ? option("--group", group) : []),
     ...(worker ? option("--worker", worker) : []),
@@ -166,25 +164,24 @@ function options({states = [], headers = {}, group, worker_id: worker, min_age: 
 }
 
 // The words after `fila …` that choose the same tasks.
-function wordsFor(kind, {ids, filter}) {
-  if (ids) return ids.flatMap((id) => option("--task-id", id));
+function wordsFor(kind, {id, filter}) {
+  if (id) return option("--task-id", id);
   const words = options(filter, kind);
   return words.length || kind === "redrive" ? words : ["--all"];
 }
 
-// Changes the tasks with these ids, or all that match the filter, after showing how many there are. `which` names them.
+// Changes the task with this id, or all that match the filter, after showing how many there are. `which` names them.
 export function changeTasks(kind, queue, chosen, which) {
   const {verb, text, done, method, command, danger} = CHANGES[kind];
-  const many = chosen.ids?.length > IDS_PER_CALL;
-  const shown = many ? {ids: chosen.ids.slice(0, IDS_PER_CALL)} : chosen;
-  const words = [...command, queue, ...wordsFor(kind, shown)];
+  const {id} = chosen;
+  const words = [...command, queue, ...wordsFor(kind, chosen)];
   // `fila task` of version 0.1.0 reads the id "[a,b]" as the two ids a and b.
-  const misread = kind !== "redrive" && shown.ids?.some((id) => id.startsWith("[") && id.endsWith("]"));
-  const request = {queue, ...selection(kind, shown.ids ? {task_ids: shown.ids} : shown)};
+  const misread = kind !== "redrive" && id?.startsWith("[") && id.endsWith("]");
+  const request = {queue, ...selection(kind, id ? {task_ids: [id]} : chosen)};
   return ask({
     title: `${verb} ${which}?`,
-    text: many ? `${text} The commands name the first ${count(IDS_PER_CALL)}.` : text,
-    verb: labelOf(kind, chosen.ids?.length === 1 ? "the task" : "the tasks"),
+    text,
+    verb: labelOf(kind, id ? "the task" : "the tasks"),
     danger,
     fila: misread ? null : words,
     grpcurl: [`AdminService/${method}`, request],

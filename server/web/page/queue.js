@@ -3,22 +3,23 @@
 import {CHANGES_OF, changeTasks, deleteQueue, pauseQueue, purgeQueue, resumeQueue, verbOf} from "./actions.js";
 import {queuePath, read} from "./api.js";
 import {el, render} from "./dom.js";
-import {readFailures} from "./failures.js";
+import {failureTable, readFailures} from "./failures.js";
 import {bytes, count, counted, duration, rate, seconds} from "./format.js";
 import {groupsOf} from "./groups.js";
 import {taskLink} from "./links.js";
 import {repeat, restAfter} from "./live.js";
 import {ratesOf} from "./rates.js";
 import {changeSettings, settingList} from "./settings.js";
-import {filterOf, parametersOf, problemOf} from "./task_filter.js";
+import {filterOf, inState, parametersOf, problemOf} from "./task_filter.js";
 import {GroupStart, readTasks} from "./task_list.js";
-import {failureTable, taskTable} from "./task_tables.js";
+import {taskTable} from "./task_tables.js";
 import {waitBox} from "./waiting.js";
 import {queueWorkers, readWorkers} from "./worker_table.js";
 
 const PAGE_TASKS = 25;
 const WORKERS_SHOWN = 5;
 const REFRESH_MILLISECONDS = 3_000;
+const RECOUNT_MILLISECONDS = 30_000;
 const STATES = ["ready", "leased", "delayed", "dead"];
 const MEANINGS = {
   ready: "Can be delivered now",
@@ -50,7 +51,7 @@ class QueueView {
 
   constructor(main, name, query, signal) {
     Object.assign(this, {main, name, query, signal});
-    this.#arriving = query.has("group") || query.has("worker");
+    this.#arriving = query.has("group") || query.has("worker") || query.has("cause");
     this.#groups = groupsOf(name, () => this.#draw());
     const pause = (took) => (this.#groupStart?.searching && !this.#problem ? 0 : restAfter(took, REFRESH_MILLISECONDS));
     this.refresh = repeat(() => this.#read(), pause, signal);
@@ -101,7 +102,7 @@ class QueueView {
     await start?.search(this.signal);
     if (start?.searching) return;
     const state = this.#state;
-    const which = {parameters: parametersOf(filter), state, wanted: this.#wanted, from: start?.from};
+    const which = {parameters: parametersOf(inState(filter, state)), wanted: this.#wanted, from: start?.from};
     const page = await readTasks(this.name, which, this.signal);
     if (state === this.#state && asked === String(this.query)) this.#page = page;
   }
@@ -113,12 +114,13 @@ class QueueView {
     this.#draw();
   }
 
-  // Reading all dead letters is work for the node, so this happens only when there are others than before.
+  // Counting causes is work for the node, so it happens rarely while the number of dead letters stays the same.
   async #readFailures() {
     const asked = String(this.query);
-    const wanted = this.#state === "dead" ? `${this.#stats.dead} ${this.query}` : "";
+    const round = Math.floor(performance.now() / RECOUNT_MILLISECONDS);
+    const wanted = this.#state === "dead" ? `${this.#stats.dead} ${round} ${this.query}` : "";
     if (wanted === this.#failuresOf) return;
-    const found = wanted ? await readFailures(this.name, parametersOf(filterOf(this.query)), this.signal) : null;
+    const found = wanted ? await readFailures(this.name, filterOf(this.query), this.signal) : null;
     // Their buttons must not act on tasks that the reader has filtered out meanwhile.
     if (asked !== String(this.query)) return;
     this.#failures = found;
@@ -127,6 +129,8 @@ class QueueView {
 
   // Keeps what the reader chose in the page's address, so it can be shared.
   #choose(key, value) {
+    if (key === "state") this.query.delete("cause");
+    if (key === "cause") this.query.set("state", "dead");
     if (value)
       this.query.set(key, value);
     else
@@ -216,12 +220,24 @@ class QueueView {
       const filter = filterOf(this.query);
       const which = `all ${state} tasks${Object.keys(filter).length ? " that match" : ""}`;
       // The other changes only concern tasks in one state anyway.
-      if (kind === "cancel") filter.states = [`TASK_STATE_${state.toUpperCase()}`];
-      return changeTasks(kind, this.name, {filter}, which);
+      const narrowed = kind === "cancel" || filter.cause ? inState(filter, state) : filter;
+      return changeTasks(kind, this.name, {filter: narrowed}, which);
     };
     return el("p", {class: "bulk"},
         CHANGES_OF[state].map(
             (kind) => this.#button(`${verbOf(kind)} all`, change(kind), kind === "cancel" ? "quiet" : "")));
+  }
+
+  #causes() {
+    const show = (id) => {
+      this.#arriving = true;
+      this.#choose("cause", id);
+    };
+    const after = () => {
+      this.#failuresOf = "";
+      this.refresh();
+    };
+    return failureTable(this.#failures, this.name, {chosen: this.query.get("cause"), show, after});
   }
 
   #why() {
@@ -243,13 +259,16 @@ class QueueView {
     }
     const page = this.#page;
     const group = this.query.get("group");
+    const cause = this.query.get("cause");
     const more = () => {
       this.#wanted += 2 * PAGE_TASKS;
       this.refresh();
     };
     return el("section", {"data-key": "tasks"},
         el("header", {class: "title"},
-            el("h2", {}, `${this.#state} tasks`, group && el("small", {}, `of the group ${group}`)),
+            el("h2", {}, `${this.#state} tasks`, group && el("small", {}, `of the group ${group}`),
+                cause && el("small", {}, "with one cause")),
+            cause && el("button", {class: "quiet", onclick: () => this.#choose("cause", "")}, "Show all causes"),
             group && this.#states(), page?.tasks.length > 0 && this.#bulk()),
         this.#filters(), this.#groups.controlsOf(group), taskTable(page, this.name, this.#state),
         page?.next && el("p", {class: "follow"}, el("button", {onclick: more}, "Show more")));
@@ -266,14 +285,14 @@ class QueueView {
     const groups = {chosen: this.query.get("group"), expected: this.#page?.tasks.some(({task}) => task.group)};
     render(this.main, this.#header(STATES.reduce((sum, state) => sum + Number(stats[state] ?? 0), 0)),
         this.#problem && el("p", {class: "problem", "data-key": "problem"}, this.#problem.message), this.#why(),
-        this.#tabs(), failureTable(this.#failures, this.name, this.refresh),
+        this.#tabs(), this.#causes(),
         el("div", {class: "pair", "data-key": "pair"}, queueWorkers(this.name, stats, this.#workers),
             this.#groups.section(groups)),
         this.#tasks(), this.#groups.restrictedSection(),
         el("section", {"data-key": "settings"}, el("h2", {}, "Settings"), settingList(stats.settings),
             this.#admin !== false &&
                 el("p", {}, this.#button("Change settings", () => changeSettings(this.name, stats.settings), ""))));
-    // A link to the tasks of a group or a worker must show them, and they are further down.
+    // A link to the tasks of a group, a worker or a cause must show them, and they are further down.
     if (this.#arriving && this.#page) {
       this.#arriving = false;
       this.main.querySelector("section[data-key=tasks]").scrollIntoView();

@@ -147,7 +147,7 @@ export const task = {
       if (signal.aborted) return;
       const {task: shown, attempts = []} = answer;
       const [level, ...sentence] = why(shown, stats, attempts);
-      const change = (kind) => async () => (await changeTasks(kind, queue, {ids: [id]}, "this task")) && refresh();
+      const change = (kind) => async () => (await changeTasks(kind, queue, {id}, "this task")) && refresh();
       render(main, back.cloneNode(true),
           el("header", {class: "title"}, title(),
               el("span", {class: "actions"},

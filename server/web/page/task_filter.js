@@ -2,7 +2,7 @@
 
 import {DURATION_HINT, parseDuration} from "./format.js";
 
-const PARAMETERS = ["state", "group", "header", "worker", "older"];
+const PARAMETERS = ["state", "group", "header", "worker", "older", "cause"];
 
 // What is wrong with the text of a filter; empty if nothing is.
 export function problemOf(name, text) {
@@ -19,6 +19,7 @@ export function filterOf(query) {
     if (query.getAll(key).some((other) => other !== text)) throw new Error(`The address has "${key}" twice.`);
     if (problemOf(key, text)) throw new Error(`The filter "${key}" is not understood. ${problemOf(key, text)}`);
   }
+  if (query.get("cause") && query.get("state") !== "dead") throw new Error("The filter \"cause\" needs state=dead.");
   const [name, ...value] = (query.get("header") ?? "").split("=");
   const age = parseDuration(query.get("older") ?? "");
   return {
@@ -26,10 +27,16 @@ export function filterOf(query) {
     ...(query.get("worker") && {worker_id: query.get("worker")}),
     ...(name && {headers: {[name]: value.join("=")}}),
     ...(age && {min_age: `${age}s`}),
+    ...(query.get("cause") && {cause: query.get("cause")}),
   };
 }
 
-// The same as parameters of a GET.
+// The filter, for tasks in this state only. Older nodes would ignore a cause, but they refuse its state.
+export function inState(filter, state) {
+  return {...filter, states: [filter.cause ? "TASK_STATE_DEAD_OF_CAUSE" : `TASK_STATE_${state.toUpperCase()}`]};
+}
+
+// A TaskFilter as parameters of a GET.
 export function parametersOf({headers = {}, ...filter}) {
   return Object.fromEntries([
     ...Object.entries(filter).map(([name, value]) => [`filter.${name}`, value]),

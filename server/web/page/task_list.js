@@ -17,13 +17,12 @@ async function readPage(queue, query, signal) {
 }
 
 // Returns { tasks, next } with up to `wanted` tasks, from the page `from` on. It makes no more than `wanted` calls.
-export async function readTasks(queue, {parameters, state, wanted, from = ""}, signal) {
-  const filter = {...parameters, "filter.states": `TASK_STATE_${state.toUpperCase()}`};
+export async function readTasks(queue, {parameters, wanted, from = ""}, signal) {
   const tasks = [];
   let next = from;
   for (let calls = 0; calls < wanted && tasks.length < wanted; calls += 1) {
     const size = Math.min(wanted - tasks.length, PAGE_TASKS_MAX);
-    const answer = await readPage(queue, {...filter, page_size: size, page_token: next}, signal);
+    const answer = await readPage(queue, {...parameters, page_size: size, page_token: next}, signal);
     tasks.push(...(answer.tasks ?? []));
     next = answer.next_page_token;
     if (!next) break;

@@ -1,9 +1,8 @@
-// The tables of a queue: its tasks in one state, and why its dead letters failed.
+// The table of a queue's tasks in one state.
 
-import {changeTasks, labelOf} from "./actions.js";
 import {el} from "./dom.js";
-import {DEAD_READ_MAX, reasonOf} from "./failures.js";
-import {ago, bytes, count, counted, duration, moment, seconds, until} from "./format.js";
+import {reasonOf} from "./failures.js";
+import {ago, bytes, count, duration, moment, seconds, until} from "./format.js";
 import {taskLink, workerLink} from "./links.js";
 import {progressText, taskProgress} from "./progress.js";
 import {waitCell} from "./waiting.js";
@@ -85,23 +84,4 @@ export function taskTable(page, queue, state) {
               el("th", {scope: "col", class: "number attempt"}, "Attempt"),
               details.map(({name, look}) => el("th", {scope: "col", class: look}, name)))),
       el("tbody", {}, page.tasks.map((listed) => taskRow(listed, queue, state, details))));
-}
-
-// A row for each group of dead letters. `after` is called when one has been redriven or cancelled.
-export function failureTable(failures, queue, after) {
-  if (!failures?.groups.length) return null;
-  const change = (kind, group) => async () =>
-      (await changeTasks(kind, queue, {ids: group.ids}, counted(group.ids.length, "dead letter"))) && after();
-  return el("section", {class: "failures", "data-key": "failures"},
-      el("h2", {}, "Why they failed", failures.more && el("small", {}, `the oldest ${count(DEAD_READ_MAX)}`)),
-      el("ul", {},
-          failures.groups.map(
-              (group) => el("li", {"data-key": group.key}, el("b", {class: "number"}, count(group.ids.length)),
-                  el("span", {class: "reason"}, group.reason,
-                      group.newest && el("small", {}, `last ${ago(group.newest)}`)),
-                  el("span", {class: "act"},
-                      ["redrive", "cancel"].map(
-                          (kind) =>
-                              el("button", {class: kind === "cancel" ? "quiet" : "", onclick: change(kind, group)},
-                                  labelOf(kind, "tasks"))))))));
 }
