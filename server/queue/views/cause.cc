@@ -101,7 +101,7 @@ class CauseReader {
     std::string_view token = rest.substr(0, rest.find_first_of(kTokenEnds));
     if (Has(token, "://") || token.starts_with('/')) token = rest.substr(0, rest.find_first_of(kUrlEnds));
     token = token.substr(0, token.find_last_not_of(".:!?,;)]") + 1);
-    if (token.empty()) {
+    if (token.empty() || (token.starts_with(':') && !token.starts_with("::"))) {
       AddMark(rest.front());
       return at + 1;
     }
@@ -174,7 +174,7 @@ class CauseReader {
       return false;
     }
     const bool has_phrase = rest.size() > 1 && rest[0] == ' ' && IsUpper(rest[1]);  // as in "503 Service Unavailable"
-    return has_phrase || marks_.find_first_of(":([") != std::string::npos ||
+    return has_phrase || Has(marks_, ":") || pattern_.ends_with(" (") || pattern_.ends_with(" [") ||
            IsOneOf(before_, {"", "/", "-", "got", "received", "returned", "with", "failed", "error"});
   }
 
