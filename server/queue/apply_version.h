@@ -34,7 +34,7 @@ namespace fila::queue {
 //    was not begun, and leave a group its turn; a key's newer task ends the older one; a series keeps its max_delay,
 //    and schedules follow it; inner sets keep their parent; switching ordered groups off frees all groups; a new ttl
 //    or retention can reach existing tasks; one command can add tasks to several queues; queues can keep their ended
-//    tasks; attempts have stack traces.
+//    tasks; attempts have stack traces; a sweep searches fewer places at a time.
 inline constexpr uint32_t kApplyVersion = 7;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
@@ -85,6 +85,7 @@ inline constexpr uint32_t kApplyVersionOfExpiryReviews = kExistingTasks.apply_ve
 inline constexpr uint32_t kApplyVersionOfSeveralQueues = kSeveralQueues.apply_version;
 inline constexpr uint32_t kApplyVersionOfHistory = kHistory.apply_version;
 inline constexpr uint32_t kApplyVersionOfStackTraces = 7;
+inline constexpr uint32_t kApplyVersionOfShortSweeps = 7;
 static_assert(kGroupSettings.apply_version == kApplyVersionOfGroupGates);
 static_assert(kRedrivenMembers.apply_version == kApplyVersionOfComposedSets);
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.

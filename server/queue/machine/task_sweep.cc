@@ -19,6 +19,8 @@ constexpr size_t kSweepTasks = 250;
 constexpr uint64_t kSweepPlacesMin = uint64_t{1} << 18;
 constexpr uint64_t kSweepPlacesMax = uint64_t{1} << 21;
 constexpr uint64_t kSweepPart = 16;
+// From kApplyVersionOfShortSweeps on, the least step and the part are smaller by this.
+constexpr uint64_t kShortSweepDivisor = 4;
 // A step goes on to further queues until it has done this much.
 constexpr Work kSweepBudget = {.rows = 1000, .bytes = uint64_t{1} << 20};
 // The same for the tasks that leave one history. They can have many rows each.
@@ -84,9 +86,11 @@ bool TaskMachine::SweepQueue(uint32_t number) {
   // A queue that is here only for a review must keep its `oldest`.
   if (row.oldest > row.removed_below && !queue->deleted() && apply_version_ >= kApplyVersionOfGroupGates)
     return reviewed;
+  const uint64_t divisor = apply_version_ >= kApplyVersionOfShortSweeps ? kShortSweepDivisor : 1;
   const uint64_t part =
-      apply_version_ >= kApplyVersionOfLargeSweeps ? (row.removed_below - row.oldest) / kSweepPart : 0;
-  const uint64_t to = std::min(row.removed_below, row.oldest + std::clamp(part, kSweepPlacesMin, kSweepPlacesMax));
+      apply_version_ >= kApplyVersionOfLargeSweeps ? (row.removed_below - row.oldest) / kSweepPart / divisor : 0;
+  const uint64_t to =
+      std::min(row.removed_below, row.oldest + std::clamp(part, kSweepPlacesMin / divisor, kSweepPlacesMax));
   const PlacedTasks placed = FindPlaced(ledger_.table(), row.number, {.from = row.oldest, .to = to}, kSweepTasks);
   for (const PlacedTask& task : placed.tasks) DeleteRemoved(queue, task.task_id);
   row.oldest = placed.next;
