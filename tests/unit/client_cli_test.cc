@@ -494,7 +494,8 @@ TEST_F(CliTest, UnknownHostNamesAreReported) {
 TEST_F(CliTest, ErrorsOfATaskDontMentionItsPositionInTheRequest) {
   {
     std::lock_guard lock(cluster_.mutex);
-    const google::rpc::Status large = FilaError(3, "tasks[0].payload: must have at most 1 bytes");
+    google::rpc::Status large = FilaError(3, "PAYLOAD_TOO_LARGE");
+    large.set_message("tasks[0].payload: must have at most 1 bytes");
     node_.task_errors["large"] = {large, large};
     node_.batch_errors = {
         ToGrpc(FilaError(3, "request: must have at most 9 bytes in all; split it")),
@@ -508,9 +509,10 @@ TEST_F(CliTest, ErrorsOfATaskDontMentionItsPositionInTheRequest) {
         << ran.err;
   }
   EXPECT_EQ(Fila({"enqueue", "--payload", "large"}).err,
-            "fila: enqueue: payload: must have at most 1 bytes [INVALID_ARGUMENT]\n");
+            "fila: enqueue: payload: must have at most 1 bytes (PAYLOAD_TOO_LARGE) [INVALID_ARGUMENT]\n");
   const Ran lines = Fila({"enqueue", "--payload", "-"}, "small\nlarge\n");
-  EXPECT_EQ(Lines(lines.err)[0], "fila: line 2: payload: must have at most 1 bytes [INVALID_ARGUMENT]");
+  EXPECT_EQ(Lines(lines.err)[0],
+            "fila: line 2: payload: must have at most 1 bytes (PAYLOAD_TOO_LARGE) [INVALID_ARGUMENT]");
 }
 
 TEST_F(CliTest, EnqueueAddsAFileAsOneTask) {
@@ -720,7 +722,7 @@ TEST(Json, HasProtoNamesDefaultsAndNumbers) {
   EXPECT_EQ(Print(ToJson(stats)),
             R"({"queue":"","ready":0,"leased":0,"delayed":0,"dead":0,"oldest_age":"3s","index":0,)"
             R"("deliveries_paused":false,"enqueues_paused":false,"bytes":0,"added":0,"oldest_task_id":"",)"
-            R"("waits_for":[]})");
+            R"("waits_for":[],"kept":0,"kept_bytes":0,"temporary":false})");
 }
 
 TEST(Table, AlignsNumbersToTheRight) { EXPECT_EQ(Table({{"a", "bb"}, {"x", "1"}}), "a  bb\nx   1\n"); }

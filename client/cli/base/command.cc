@@ -55,8 +55,9 @@ int Fail(Console& console, const std::string& what, const absl::Status& status, 
     console.err << why;
   }
   if (client::NobodyAnswers(status)) console.err << " (--server, FILA_SERVERS)";
-  if (const std::string reason = client::ReasonOf(status); !reason.empty())
-    console.err << " (" << Escape(reason) << ")";
+  // The reason of the last attempt would say that nothing was done.
+  const std::string reason = unknown ? "" : client::ReasonOf(status);
+  if (!reason.empty()) console.err << " (" << Escape(reason) << ")";
   console.err << " [" << absl::StatusCodeToString(status.code()) << "]" << std::endl;
   return unknown ? kExitUnknown : kExitFailed;
 }
