@@ -167,7 +167,8 @@ Refusal PlanChange(const Request& request, const ApiSettings&, storage::v1::Task
   return std::nullopt;
 }
 
-// CancelTasks, ReleaseTasks, RunTasks and EraseTasks: finds the tasks, then changes those that are still as they were found.
+// CancelTasks, ReleaseTasks, RunTasks and EraseTasks: finds the tasks, then changes those that are still as they were
+// found.
 template <typename Request, typename Response>
 grpc::ServerUnaryReactor* ChangeTasks(const Arrival& arrival, const Request& request, storage::v1::TaskQuery&& query,
                                       Response* response) {

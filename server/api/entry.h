@@ -246,7 +246,8 @@ class EntryService final : public MethodTable {
   ApiEnv* const env_;
 };
 
-// Each is in the file of its service. Those for groups, causes, the history and for changing a queue belong to AdminService.
+// Each is in the file of its service. Those for groups, causes, the history and for changing a queue belong to
+// AdminService.
 void AddQueueMethods(EntryService* service);
 void AddAdminMethods(EntryService* service);
 void AddQueueChangeMethods(EntryService* service);

@@ -26,8 +26,8 @@ class History {
   // history, and so do its attempts.
   void Keep(CachedQueue* queue, std::string_view task_id, const TaskRow& row, LeaseEnd end);
 
-  // Takes about `tasks_max` tasks out, if they must go. Stops when the entry's work has reached `until`. Returns true if
-  // no more must go; it has then planned to look again.
+  // Takes about `tasks_max` tasks out, if they must go. Stops when the entry's work has reached `until`. Returns true
+  // if no more must go; it has then planned to look again.
   bool Trim(CachedQueue* queue, uint64_t tasks_max, const Work& until);
 
   // Returns how many of the tasks are gone now, so a repeat has the same outcome.

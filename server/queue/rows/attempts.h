@@ -1,5 +1,5 @@
-// The rows of a task's attempts: one that lists them, and one for each stack trace. A task usually fails in the same way
-// each time, so attempts name their traces by hash and share them.
+// The rows of a task's attempts: one that lists them, and one for each stack trace. A task usually fails in the same
+// way each time, so attempts name their traces by hash and share them.
 #ifndef FILA_SERVER_QUEUE_ROWS_ATTEMPTS_H_
 #define FILA_SERVER_QUEUE_ROWS_ATTEMPTS_H_
 

@@ -34,9 +34,9 @@ void VisitQueues(const Table& table, std::string_view from, const QueueVisitor& 
 // Returns a page with the task, or without any if there is none. Empty if there is no such queue.
 std::optional<storage::v1::TaskPage> ReadTask(const Table& table, std::string_view queue, std::string_view task_id);
 
-// Reads tasks that have not ended, or those of the history, with only the last attempt. Looks at no more than 1,000 tasks, so a page can be
-// short or even empty although there are more. Named tasks can also pass the budget, and are then left for another
-// call. Returns nothing if there is no such queue.
+// Reads tasks that have not ended, or those of the history, with only the last attempt. Looks at no more than 1,000
+// tasks, so a page can be short or even empty although there are more. Named tasks can also pass the budget, and are
+// then left for another call. Returns nothing if there is no such queue.
 std::optional<storage::v1::TaskPage> ReadTasks(const Table& table, const storage::v1::TaskQuery& query);
 
 // Schedules by name, starting at `from`. A page ends after about 2 MiB.
