@@ -28,6 +28,8 @@ using google::protobuf::FieldDescriptor;
 constexpr int kSmall = 3000;
 // The large state may cost twice as much, and this much more: it is chance where a scan meets deleted rows.
 constexpr Work kChance = {.rows = 3000, .bytes = 300'000};
+// A view passes about this many deleted rows before it gives way (server/store/layered_table.cc).
+constexpr uint64_t kViewChanceRows = 10'000;
 
 uint32_t Seed() {
   return ::testing::GTEST_FLAG(shuffle) ? static_cast<uint32_t>(::testing::UnitTest::GetInstance()->random_seed()) : 0;
@@ -213,7 +215,8 @@ TEST_P(WorkIsBounded, AndDoesNotGrowWithTheState) {
     SCOPED_TRACE("after a change of " + NameOf(settings->field(i)));
     const Costs before = CostsAfterChange(&small, settings->field(i));
     for (const auto& [name, work] : CostsAfterChange(&large, settings->field(i))) {
-      EXPECT_LE(work.rows, 2 * before.at(name).rows + kChance.rows) << name;
+      EXPECT_LE(work.rows, 2 * before.at(name).rows + (name.starts_with("view") ? kViewChanceRows : kChance.rows))
+          << name;
       EXPECT_LE(work.bytes, 2 * before.at(name).bytes + kChance.bytes) << name;
     }
   }

@@ -18,7 +18,7 @@ from google.protobuf import json_format
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import PATIENCE_SECONDS, TOP, http, main
+from harness import PATIENCE_SECONDS, TOP, http, main, wait_until
 from harness.cluster import Cluster, caller as entry_of
 
 Code = grpc.StatusCode
@@ -53,6 +53,10 @@ CASES = {
     "GetQueueStats": [Case(MAIL, "monitor:mail")],
     "GetTask": [Case(MAIL | {"task_id": "one"}, "admin:mail")],
     "ListTasks": [Case(MAIL, "admin:mail")],
+    "GetTaskStatus": [Case(MAIL | {"task_id": "one"}, "status:mail")],
+    "ListCauses": [Case(MAIL, "admin:mail")],
+    "RerunTask": [Case(MAIL | {"task_id": "none"}, "admin:mail", True, Code.NOT_FOUND)],
+    "EraseTasks": [Case(CHOSEN, "admin:mail", True)],
     "ListGroups": [Case(MAIL, "admin:mail")],
     "UpdateGroup": [Case(MAIL | {"group": "ana", "settings": {"paused": True}}, "admin:mail", True)],
     "CreateQueue": [Case(MAIL | {"settings": {"max_attempts": 77}}, "admin:mail", True, Code.ALREADY_EXISTS)],
@@ -99,7 +103,7 @@ BODIES = {"Enqueue": "task", "UpdateQueue": "settings", "UpdateGroup": "settings
 
 # A caller's name lists its permissions.
 ROOT = "enqueue:* dequeue:* admin:* broadcast:* listen:*"
-CALLERS = [f"{right}:{queue}" for right in ("enqueue", "dequeue", "admin", "broadcast", "listen")
+CALLERS = [f"{right}:{queue}" for right in ("enqueue", "dequeue", "status", "admin", "broadcast", "listen")
            for queue in ("mail", "other", "*")]
 CALLERS += ["monitor:*", "dequeue:mail enqueue:mail", "dequeue:mail enqueue:next", "admin:mail enqueue:next",
             "dequeue:mail enqueue:mail enqueue:next", "enqueue:* dequeue:other admin:other", ROOT]
@@ -129,7 +133,9 @@ def auth_entry(caller):
 
 def has(caller, need):
     permission, queue = need.split(":")
-    enough = {need, f"{permission}:*"} | ({f"admin:{queue}", "admin:*"} if permission == "monitor" else set())
+    enough = {need, f"{permission}:*"}
+    if permission in ("monitor", "status"):
+        enough |= {f"admin:{queue}", "admin:*"}
     return bool(enough & set(caller.split()))
 
 
@@ -262,6 +268,37 @@ class Permissions(unittest.TestCase):
         request = {"schedule": SCHEDULE["schedule"] | {"queue": "other"}, "replace": True}
         for call in (self.over_grpc, self.over_http):
             self.assertEqual(call("CreateSchedule", request, "admin:other"), Code.PERMISSION_DENIED)
+
+    def call(self, path, caller, body=None):
+        status, answer = self.send("GET" if body is None else "POST", f"/v1/{path}", body, caller)
+        return status, json.loads(answer)
+
+    def test_page_tokens_name_only_what_the_caller_may_see(self):
+        for kind, caller in (("sets", "enqueue:mail"), ("schedules", "admin:mail")):
+            names = {f"page-{number:04}": "mail" if number in (0, 1, 1100) else "apart" for number in range(1103)}
+            for name, queue in names.items():
+                fields = {"name": name, "queue": queue} | ({"every": "86400s"} if kind == "schedules" else {})
+                self.assertEqual(self.over_grpc(*(("OpenSet", fields) if kind == "sets" else
+                                                  ("CreateSchedule", {"schedule": fields})), ROOT), Code.OK)
+            pages, token = [], "page"
+            while token:
+                page = self.call(f"{kind}?page_size=1&page_token={token}", caller)[1]
+                token = page["next_page_token"]
+                pages.append(([item.get("schedule", item)["name"] for item in page[kind]], token))
+            self.assertEqual(pages, [(["page-0000"], "page-0001"), (["page-0001"], "page-1100"), (["page-1100"], "")])
+
+    def test_only_status_and_admin_reach_the_history_and_status_shows_no_content(self):
+        self.call("queues", ROOT, {"queue": "other", "settings": {"keep_done": "3600s", "dedup_window": "1s"}})
+        self.call("queues/other/tasks", ROOT, {"task_id": "kept", "payload_text": "hidden", "headers": {"a": "hidden"}})
+        for action, fields, result in (("nack", {"stack_trace": "hidden"}, {}), ("ack", {}, {"result_text": "42"})):
+            [task] = self.call("queues/other/tasks:dequeue", ROOT, {"worker_id": "hidden"})[1]["tasks"]
+            lease = {"task_id": "kept", "lease_token": task["lease_token"]} | result
+            self.call(f"queues/other/tasks:{action}", ROOT, {"leases": [lease]} | fields)
+        wait_until("waiting for it needs the dedup window",
+                   lambda: self.call("queues/other/tasks:wait", "enqueue:other", {"task_id": "kept"})[0] == 404)
+        status = self.call("queues/other/statuses/kept?payloads=text", "status:other")[1]
+        self.assertEqual((status["state"], status["result_text"]), ("TASK_STATE_ACKED", "42"))
+        self.assertNotIn("hidden", json.dumps(status))
 
     def test_changes_and_backups_are_logged_without_secrets(self):
         log = self.cluster.folder / "1.log"

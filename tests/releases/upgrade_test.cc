@@ -643,6 +643,61 @@ TEST(From0eaba79, ExactRatesSettingsForExistingTasksAndSeveralQueuesWaitForTheLa
   cluster.ExpectSameStates();
 }
 
+// Sends the request itself, since `fila` could check the version first.
+grpc::StatusCode CancelByCause(MixedCluster& nodes, int id, const std::string& cause) {
+  v1::CancelTasksRequest request;
+  request.set_queue("mail");
+  request.mutable_selection()->mutable_filter()->set_cause(cause);
+  request.mutable_selection()->mutable_filter()->add_states(v1::TASK_STATE_DEAD_OF_CAUSE);
+  v1::CancelTasksResponse response;
+  grpc::ClientContext context;
+  return v1::AdminService::NewStub(nodes.api(id).channel())->CancelTasks(&context, request, &response).error_code();
+}
+
+TEST(From0eaba79, ItRefusesCausesAndTheHistoryWaitsForTheLastNode) {
+  MixedCluster cluster(Release("RELEASE_0eaba79"));
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  const auto fail = [&](const std::string& id, const std::string& message) {
+    ExpectSaid(cluster.Ask(3, {"enqueue", "--queue", "mail", "--task-id", id, message}), 0, "");
+    cluster.Ask(3, {"work", "--queue", "mail", "--exec", "echo in the trace >&2; cat >&2; exit 65"});
+    return cluster.Ask(3, {"task", "get", "--queue", "mail", id}).out;
+  };
+  const Words keep = {"queue", "update", "mail", "--keep-done", "1h"};
+  const Words done = {"task", "list", "--queue", "mail", "--state", "cancelled"};
+  EXPECT_THAT(fail("busy", "error 503"), HasSubstr("dead"));
+  EXPECT_EQ(CancelByCause(cluster, 3, "0123456789ab"), grpc::StatusCode::INVALID_ARGUMENT);
+  for (const Words& call : {keep,
+                            done,
+                            {"queue", "create", "new", "--keep-done", "1h"},
+                            {"dlq", "causes", "mail"},
+                            {"dlq", "cancel", "mail", "--cause", "0123456789ab"},
+                            {"dlq", "redrive", "mail", "--cause", "0123456789ab"},
+                            {"task", "erase", "--queue", "mail", "--all"},
+                            {"export"}}) {
+    ExpectSaid(cluster.Ask(3, call), 1, "version 0.4.0");
+  }
+
+  for (const int id : {3, 2}) cluster.Replace(id, ThisBuild());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  ASSERT_TRUE(cluster.MakeLeader(3));
+  ExpectSaid(cluster.Ask(3, keep), 1, "version 0.4.0");
+  ExpectSaid(cluster.Ask(3, {"queue", "update", "mail", "--keep-done", "0", "--max-attempts", "3"}), 0, "none");
+  EXPECT_THAT(fail("gone", "error 404"), ::testing::Not(HasSubstr("stack trace")));
+  ExpectSaid(cluster.Ask(3, {"dlq", "causes", "mail"}), 0, "error 503");
+  cluster.ExpectSameStates();
+
+  cluster.Replace(1, ThisBuild());
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  cluster.ExpectVersions();
+  ExpectSaid(cluster.Ask(3, keep), 0, "1h, up to 1GiB");
+  EXPECT_THAT(fail("new", "error 404"), HasSubstr("stack trace of attempt 1:\n  in the trace"));
+  const std::string causes = cluster.Ask(3, {"dlq", "causes", "mail"}).out;
+  EXPECT_EQ(CancelByCause(cluster, 3, causes.substr(causes.find('\n') + 1, 12)), grpc::StatusCode::OK);
+  ExpectSaid(cluster.Ask(3, done), 0, "gone");
+  ExpectSaid(cluster.Ask(3, {"dlq", "list", "mail"}), 0, "busy");
+  cluster.ExpectSameStates();
+}
+
 // The release does not set itself aside, so the nominee must refuse its log.
 TEST(From0eaba79, ItsImageFromBeforeTheGrowthErasesNothing) {
   Cluster cluster(3);

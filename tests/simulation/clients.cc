@@ -89,6 +89,7 @@ std::string SerializedUpdate(const Call& call, const Wish& wish) {
       FillUpdate(call, command.mutable_nack());
       command.mutable_nack()->set_delay_us(wish.delay);
       command.mutable_nack()->set_reject(call.marker % kNacksPerReject == 0);
+      command.mutable_nack()->set_stack_trace(std::string(call.marker % 8, '.'));
       command.mutable_nack()->set_snooze(wish.snooze);
       command.mutable_nack()->set_whole_group(wish.whole_group);
       break;

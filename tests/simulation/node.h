@@ -80,6 +80,7 @@ class Node {
   bool stray() const { return stray_; }
   // Only while running.
   replica::View view() const { return replica_->view(); }
+  const queue::MapTable& table() const { return store_->table(); }
   const queue::AppliedState& applied() const { return store_->machine().applied(); }
 
   // Sets `--peers` for the next start: sorted, with this node's own id. The default is all nodes of the world.

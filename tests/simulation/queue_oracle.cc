@@ -176,6 +176,7 @@ void QueueOracle::OnCommand(const Command& command, const CommandResult& result)
       return OnChangeSet(command.change_set(), result.set());
     case Command::kRestore:
       return OnRestore(command.restore(), result.restore());
+    case Command::kErase:
     case Command::kVerify:
     case Command::KIND_NOT_SET:
       Require(false, kResults, "a command that nobody has made");

@@ -14,6 +14,7 @@
 #include "tests/simulation/restore.h"
 #include "tests/simulation/workload.h"
 #include "tests/simulation/world.h"
+#include "tests/unit/history_rows.h"
 
 namespace fila::sim {
 namespace {
@@ -109,6 +110,10 @@ class Run {
     Within(kLivenessMax, "every node knows the leader's time", [this] { return ClocksAgree(); });
     // After a short dedup window, a late copy of an enqueue can add its task again.
     Within(kLivenessMax, "every task that arrived late is acknowledged", drained);
+    for (const Node* node : world_.Present()) {
+      const std::string problem = node->running() ? queue::testing::HistoryRowsProblem(node->table().rows()) : "";
+      if (!problem.empty()) throw Violation("a history has exactly the rows of its tasks", problem);
+    }
   }
 
   // Starts a partial partition that lasts until the run ends. Every node must still serve its clients, and all later

@@ -295,6 +295,14 @@ Wish Pause(const std::string& queue, bool deliveries, bool enqueues) {
   return wish;
 }
 
+// Lets the queue keep its ended tasks: for a moment or not at all, and often only a few. `choice` is any number.
+Wish WithHistory(uint64_t choice, Wish change) {
+  storage::v1::QueueSettings* settings = change.command.mutable_configure_queue()->mutable_settings();
+  settings->set_keep_done_us(static_cast<int64_t>(choice % 5) * 200 * kMillisecond);
+  settings->set_keep_done_bytes(choice % 3 * 500);
+  return change;
+}
+
 Wish LetFlow(const std::string& queue) {
   Wish wish = Pause(queue, false, false);
   storage::v1::QueueSettings* settings = wish.command.mutable_configure_queue()->mutable_settings();
@@ -361,7 +369,7 @@ Wish Workload::ChooseOperation(int client) {
   if (random().Chance(0.2)) return ChooseSchedule(client);
   const std::string queue = AnyQueue();
   const uint64_t what = random().Below(100);
-  if (what < 25) return Pause(queue, random().Chance(0.3), random().Chance(0.2));
+  if (what < 25) return WithHistory(what, Pause(queue, random().Chance(0.3), random().Chance(0.2)));
   Wish wish;
   wish.kind = CallKind::kOperate;
   wish.queue = queue;

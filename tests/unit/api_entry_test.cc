@@ -184,7 +184,7 @@ TEST_F(ApiEntry, AHandlerListsOnlyWhatBelongsToTheCallersQueues) {
   service_.ListStored<v1::ListSchedulesRequest, int>("ListSchedules", two, &ListAll);
   Serve();
   EXPECT_THAT(List("root"), ElementsAre("a", "b", "next=c"));
-  EXPECT_THAT(List("admin-of-a"), ElementsAre("a", "next=c"));
+  EXPECT_THAT(List("admin-of-a"), ElementsAre("a", "next="));
   EXPECT_THAT(List("producer"), ElementsAre("next="));
 }
 

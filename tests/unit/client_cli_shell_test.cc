@@ -16,6 +16,7 @@
 
 #include "client/cli/base/output.h"
 #include "client/cli/exec/shell.h"
+#include "common/names.h"
 
 namespace fila::cli {
 namespace {
@@ -27,7 +28,39 @@ TEST(LastLines, AreJoinedIntoOneCleanLine) {
   EXPECT_EQ(LastLines("one\ntwo\nthree\n", 11), "two | three") << "as many of the last lines as fit";
   EXPECT_EQ(LastLines("a long last line\n", 6), "a long");
   EXPECT_EQ(LastLines("na\u00efve", 3), "na") << "characters stay whole";
-  EXPECT_EQ(LastLines("\x1b[31mred\x1b[0m\tand\xff gone\r\n", 100), "[31mred[0m and? gone");
+  EXPECT_EQ(LastLines("\x1b[31mred\x1b[0m\tand\xff gone\r\n", 100), "red and? gone");
+}
+
+TEST(WhatWentWrong, IsTheMessageOfAStackWhereverItStands) {
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {"/app/send.js:1\nthrow new Error(text);\n^\n\nError: box is full\n    at send (/app/send.js:1:7)\n    at run "
+       "(node:x:2:3)\n\nNode.js v18.1.0\n",
+       "Error: box is full"},
+      {"/app/send.js:1\nthrow new Error(text);\n^\n\n[Error: box is full]\n\nNode.js v18.1.0\n",
+       "[Error: box is full]"},
+      {"Error: connect\n    at f (x:1:2) {\n  errno: -111,\n  code: 'X'\n}\n\nNode.js v20.0.0\n", "Error: connect"},
+      {"Error: two\nlines\n    at f (x:1:2)\n", "Error: two | lines"},
+      {"starting\nTraceback (most recent call last):\n  File \"a.py\", line 1\nKeyError: 1\n\nDuring handling, another "
+       "occurred:\n\n"
+       "Traceback (most recent call last):\n  File \"a.py\", line 3\n    from x import y\nValueError: box is full\n",
+       "ValueError: box is full"},
+      {"panic: box is full\n\ngoroutine 1 [running]:\nmain.main()\n\t/app/main.go:4 +0x25\nexit status 2\n",
+       "panic: box is full"},
+      {"Exception in thread \"main\" a.Wrapped: oops\n\tat A.main(A.java:3)\nCaused by: java.io.IOException: box is "
+       "full\n\tat A.f(A.java:9)\n\t... 1 more\n",
+       "Caused by: java.io.IOException: box is full"},
+      {"a.rb:2:in `send': box is full (RuntimeError)\n\tfrom a.rb:5:in `<main>'\n",
+       "a.rb:2:in `send': box is full (RuntimeError)"},
+      {"PHP Fatal error:  Uncaught Exception: box is full in a.php:2\nStack trace:\n#0 {main}\n  thrown in a.php on "
+       "line 2\n",
+       "PHP Fatal error:  Uncaught Exception: box is full in a.php:2"},
+      {"thread 'main' panicked at src/main.rs:2:5:\nbox is full\nnote: run with `RUST_BACKTRACE=1` to see more\n",
+       "thread 'main' panicked at src/main.rs:2:5: | box is full"},
+      {"Error: handled\n    at f (x:1:2)\nsending\nthe box is full\n", "Error: handled | the box is full"},
+      {"reading ana\n\x1b[31mcp: cannot create 'x'\x1b[0m\n", "cp: cannot create 'x'"},
+      {"", ""},
+  };
+  for (const auto& [written, reason] : cases) EXPECT_EQ(WhatWentWrong(written, 200), reason) << written;
 }
 
 class ShellTest : public ::testing::Test {
@@ -52,13 +85,22 @@ TEST_F(ShellTest, ACommandGetsItsInputAndVariables) {
 }
 
 TEST_F(ShellTest, AFailureContainsTheLastLinesOfStderr) {
-  EXPECT_EQ(Run("echo first >&2; echo 'no such file' >&2; exit 3"), "exited with 3: first | no such file");
-  EXPECT_EQ(shown_, "first\nno such file\n");
+  EXPECT_EQ(Run("echo first >&2; echo 'disk is full' >&2; exit 3"), "exited with 3: first | disk is full");
+  EXPECT_EQ(shown_, "first\ndisk is full\n");
   EXPECT_EQ(Run("false"), "exited with 1");
   EXPECT_EQ(Run("kill -9 $$"), "was killed by signal 9");
   // More than fits in a pipe, while the input is waiting too.
   EXPECT_EQ(Run("yes text | head -c 300000 >&2; cat >/dev/null; exit 1", std::string(300'000, 'x')).substr(0, 21),
             "exited with 1: text |");
+}
+
+TEST_F(ShellTest, AFailureKeepsTheStartAndTheEndOfStderr) {
+  Shell shell("{ echo 'error: first'; yes é | head -n 200000; echo last; } >&2; exit 1", ShellOutput::kStdout,
+              [](auto) {});
+  const CommandEnd end = shell.Run("", {});
+  EXPECT_EQ(end.problem, "exited with 1: error: first | last");
+  EXPECT_TRUE(end.errors.starts_with("error: first\né\n") && end.errors.ends_with("é\nlast") && IsUtf8(end.errors));
+  EXPECT_NEAR(end.errors.size(), 4090, 6);
 }
 
 // Whether the process is running. A zombie is not.

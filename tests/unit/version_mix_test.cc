@@ -182,6 +182,8 @@ class VersionMix : public ApiTest {
         {kExistingTasks, k040, kBlocks,
          Plan<v1::UpdateQueueRequest>("settings { default_ttl {} } apply_to_existing: true")},
         {kSeveralQueues, k040, kBlocks, Plan<v1::EnqueueBatchRequest>("queue: '-' tasks { queue: 'a' }")},
+        {kHistory, k040, kBlocks, setting("keep_done { seconds: 60 }")},
+        {kHistory, k040, kBlocks, setting("keep_done_bytes: 5000000")},
     };
   }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Sets, control of groups, changed settings, debouncing, skipped ticks, progress and wait reasons on real nodes."""
+"""Sets, groups, settings and their files, debouncing, ticks, progress, wait reasons and histories on real nodes."""
 
 import sys
 
@@ -10,10 +10,12 @@ from debounce import Debounce  # noqa: F401
 from failures import Failures  # noqa: F401
 from group_control import GroupControl  # noqa: F401
 from harness import main
+from history import Causes, History  # noqa: F401
 from insight import Insight  # noqa: F401
 from limits import Limits  # noqa: F401
 from listings import Groups, Previews  # noqa: F401
 from sets import Sets, SetsAndFaults  # noqa: F401
+from settings_files import SettingsFiles  # noqa: F401
 from waiting import Waiting  # noqa: F401
 
 if __name__ == "__main__":

@@ -40,9 +40,12 @@ constexpr auto kExemptions = std::to_array<Exemption>({
     {".OpenSet.task.deliver_at", "nobody knows when the set finishes"},
     {".ReleaseTasks.selection.filter.states", "the call chooses leased tasks"},
     {".RunTasks.selection.filter.states", "the call chooses delayed tasks"},
-    {".RedriveTasks.filter.states", "the call chooses dead letters"},
-    {".TASK_STATE_ACKED", "a filter can't choose finished tasks"},
-    {".TASK_STATE_CANCELLED", "a filter can't choose finished tasks"},
+    {".ListCauses.filter.states", "the call chooses dead letters"},
+    {".filter.cause", "some calls choose no dead letters, or all causes"},
+    {".filter.ended_from", "most calls can't choose from the history"},
+    {".filter.ended_before", "most calls can't choose from the history"},
+    {".filter.history_number", "most calls can't choose from the history"},
+    {".default_burst", "only responses have it"},
 });
 
 // Maps, durations and the like count as single values.

@@ -33,10 +33,14 @@ TEST(Coverage, MethodsWithoutFieldsAndValuesOfEnumsCount) {
 }
 
 TEST(Coverage, AnExemptionEndsWhenItsPartIsUsed) {
-  const std::string stale = "no longer exempt: .TASK_STATE_ACKED (a filter can't choose finished tasks)";
-  EXPECT_FALSE(Lacks(Coverage(), "fila.v1.TASK_STATE_ACKED"));
+  const std::string stale = "no longer exempt: .RunTasks.selection.filter.states (the call chooses delayed tasks)";
+  EXPECT_FALSE(Lacks(Coverage(), "gRPC fila.v1.AdminService.RunTasks.selection.filter.states"));
   EXPECT_FALSE(Lacks(Coverage(), stale));
-  EXPECT_TRUE(Lacks(After("ListTasks", "filter { states: TASK_STATE_ACKED }"), stale));
+  const std::string request = "selection { filter { states: TASK_STATE_READY } }";
+  Coverage coverage = After("RunTasks", request);
+  const MethodDescriptor& method = FindMethod("RunTasks");
+  coverage.Add(Transport::kHttp, method, *ParseText(method.input_type(), request));
+  EXPECT_TRUE(Lacks(coverage, stale));
 }
 
 }  // namespace

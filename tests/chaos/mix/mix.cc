@@ -26,7 +26,8 @@ Mix::Mix(const testing::Cluster& cluster, Ledger* ledger, uint64_t seed) : ledge
                             .http_port = cluster.http_port(id),
                             .port = cluster.port(id)});
   }
-  Start({TaskSteps(), LimitSteps(), AdminSteps(), SetSteps(), InsightSteps(), GroupSteps(), ReplaceSteps()},
+  Start({TaskSteps(), LimitSteps(), AdminSteps(), SetSteps(), InsightSteps(), GroupSteps(), ReplaceSteps(),
+         HistorySteps()},
         kStoryThreads, kBetweenStories);
   Start({HeavySteps()}, 1, kBetweenHeavyStories);
   Start({ClusterSteps()}, 1, kBetweenStories);

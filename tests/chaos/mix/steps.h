@@ -27,6 +27,7 @@ std::vector<Step> SetSteps();
 std::vector<Step> InsightSteps();
 std::vector<Step> GroupSteps();
 std::vector<Step> ReplaceSteps();
+std::vector<Step> HistorySteps();
 // These move many megabytes, so they run less often.
 std::vector<Step> HeavySteps();
 std::vector<Step> ClusterSteps();
@@ -41,12 +42,13 @@ inline constexpr char kTaskFields[] =
     " priority: 7 group: 'group/ü' ttl { seconds: 86400 } time_limit { seconds: 86400 } ";
 
 // Checks that the queue has a task with kTaskFields.
-inline void ExpectTaskFields(Story& s, const std::string& queue, const std::string& id, const std::string& state) {
+inline void ExpectTaskFields(Story& s, const std::string& queue, const std::string& id, const std::string& state,
+                             bool expires = true) {
   s.Call("GetTask", absl::StrCat("queue: '", queue, "' task_id: '", id, "' consistency: READ_CONSISTENCY_LINEARIZABLE"))
       .Is("task.task_id task.state task.priority task.group", absl::StrCat(id, " TASK_STATE_", state, " 7 group/ü"))
       .Is("payload headers.key headers.value", std::string("a\0\377", 3) + " k ü &=+")
       .Is("task.time_limit.seconds", "86400")
-      .Counts("task.expire_time", 1);
+      .Counts("task.expire_time", expires ? 1 : 0);
 }
 
 // The paths of a queue's counts.

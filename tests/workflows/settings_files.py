@@ -1,0 +1,144 @@
+"""`fila export` and `fila apply`."""
+
+import base64
+import re
+import tomllib
+
+from stage import Case, Cluster
+
+EVERYTHING = """
+[queues."mail.eu"]
+lease = "1m30s"
+max_attempts = 0
+time_limit = "2h"
+retry_delay = "1.5s"
+retry_delay_max = "10m"
+ttl = "2d"
+expired = "drop"
+ordered_groups = true
+dead_retention = "30d"
+keep_done = "7d"
+keep_done_bytes = "512MiB"
+dedup_window = "1h"
+max_tasks = 1000
+max_bytes = 123456
+max_leased = 7
+max_leased_per_group = 2
+rate = "1 per 7 seconds"
+rate_per_group = "50 per second"
+burst_per_group = 5
+
+[queues."mail.eu".groups."Zoë \\"Z\\" #1"]
+rate = 0
+max_leased = 0
+
+[queues."mail.eu".groups.ana]
+rate = "6 per hour"
+burst = 2
+
+[schedules.binary]
+every = "1d"
+queue = "default"
+payload_base64 = "/wA="
+
+[schedules.report]
+cron = "30 6 * * mon-fri"
+time_zone = "Europe/Lisbon"
+queue = "mail.eu"
+payload = "line\\r\\n\\u0000é"
+headers = { "a b" = "c", kind = "report" }
+priority = 9
+group = "ana"
+delay = "5s"
+ttl = "1h"
+time_limit = "1m"
+replace_key = "k"
+max_delay = "1h"
+missed = "all"
+overlap = "skip"
+"""
+
+
+class SettingsFiles(Case):
+    def apply(self, text, *options, encoding="utf-8"):
+        path = self.cluster.folder / "fila.toml"
+        path.write_bytes(text.encode(encoding))
+        return self.cluster.run("apply", path, *options)
+
+    def exported(self):
+        return tomllib.loads(self.cluster.fila("export"))
+
+    def own_cluster(self):
+        """For tests that look at everything, or prune."""
+        self.cluster = self.enterContext(Cluster((1,)))
+        self.cluster.wait_ready()
+        return self.cluster
+
+    def test_every_setting_comes_back_as_it_was_written(self):
+        c = self.own_cluster()
+        self.assertEqual(self.apply(EVERYTHING).returncode, 0)
+        c.call("queues/reply/tasks?temporary_queue=true", {})
+        self.assertEqual(c.fila("export").partition("\n")[2], EVERYTHING)
+        self.assertEqual(self.apply(EVERYTHING, "--prune").stdout, "nothing to change\n")
+        self.assertEqual(base64.b64decode(c.json("schedule", "list")[0]["schedule"]["task"]["payload_base64"]),
+                         b"\xff\0")
+        paths = c.call("openapi.json")["components"]["schemas"]
+        [settings] = [schema for name, schema in paths.items() if name.endswith("QueueSettings")]
+        self.assertEqual(len(tomllib.loads(EVERYTHING)["queues"]["mail.eu"]), len(settings["properties"]) + 2,
+                         "a key for each setting, a burst and the groups")
+
+    def test_only_prune_removes_and_nothing_ends_a_pause_or_a_task(self):
+        c = self.own_cluster()
+        self.apply(EVERYTHING)
+        c.fila("queue", "create", "other", "--max-attempts", "3", "--max-leased", "1")
+        c.add("other", "waiting")
+        c.fila("queue", "pause", "mail.eu")
+        c.fila("group", "pause", "mail.eu", "ana")
+        c.fila("schedule", "pause", "report")
+        small = '[queues."mail.eu"]\nmax-leased = 8\n[schedules.report]\nevery = "1h"\nqueue = "mail.eu"\n'
+        before = self.exported()
+        self.assertRegex(self.apply(small, "--dry-run", "--prune").stdout,
+                         r"(?s)  - max_leased = 7\n  \+ max_leased = 8\n.*delete \[schedules.binary\]")
+        self.assertEqual(self.exported(), before)
+
+        self.apply(small)
+        before["queues"]["mail.eu"]["max_leased"] = 8
+        del before["schedules"]["report"]["cron"], before["schedules"]["report"]["time_zone"]
+        before["schedules"]["report"]["every"] = "1h"
+        self.assertEqual(self.exported(), before)
+
+        self.assertIn("leaves the history of mail.eu alone", self.apply(small, "--prune").stderr)
+        defaults = {"max_attempts": 20, "dedup_window": "10m"}
+        self.assertEqual(self.exported(), {
+            "queues": {"mail.eu": defaults | {"max_leased": 8, "keep_done": "7d", "keep_done_bytes": "512MiB"},
+                       "other": defaults},
+            "schedules": {"report": {"every": "1h", "queue": "mail.eu"}}})
+        self.assertTrue(c.call("queues/mail.eu")["deliveries_paused"] and c.json("schedule", "list")[0]["paused"])
+        self.assertTrue(c.json("group", "list", "mail.eu")[0]["settings"]["paused"])
+        self.assertEqual(c.task_ids("other"), {"waiting"})
+        self.assertEqual(self.apply("# nothing\n", "--prune").returncode, 2)
+
+    def test_more_groups_than_a_page_has_are_exported(self):
+        text = "".join(f"[queues.big.groups.c{number}]\nmax_leased = {number + 1}\n" for number in range(1050))
+        self.assertEqual(self.apply(text).returncode, 0)
+        self.assertEqual(self.exported()["queues"]["big"]["groups"], tomllib.loads(text)["queues"]["big"]["groups"])
+
+    def test_a_mistake_names_its_line_and_nothing_is_changed(self):
+        for table, line in (("queues.a", 'lease = "0.5s"'), ("queues.a", "lease = 30"), ("queues.a", "atempts = 3"),
+                            ("queues.a", "max_attempts = 1001"), ("queues.a", "burst = 3"), ("queues.a", "ttl = 1d"),
+                            ("queues.a", "paused = true"), ("queues.a", "max_tasks = -1"), ("queues.a", "rate = [1]"),
+                            ("queues.a.groups.g", 'rate = "fast"'), ("schedules.s", 'cron = "61 * * * *"'),
+                            ("queues.a", "[queues.Mail]"), ("queues.a", "[queues.mail.eu]"), ("queues.a", "[queue.b]"),
+                            ("queues.a", "[schedules.s]"), ("schedules.s", 'time_zone = "Mars"\ncron = "@daily"'),
+                            ("schedules.s", 'priority = 10\nevery = "1h"')):
+            done = self.apply(f"[queues.untouched]\n\n[{table}]\n{line}\n")
+            self.assertEqual((done.returncode, re.findall(r"fila\.toml:(\d+): ", done.stderr)), (2, ["4"]), done.stderr)
+        self.assertNotIn("untouched", self.exported().get("queues", {}))
+
+    def test_files_are_read_as_people_save_them(self):
+        text = ('# Zoë\r\n[queues.saved]\r\n\tretry-delay = " 2 min "  # why\r\n'
+                '[queues.saved.groups."Zoë"]\r\nrate = 0.5')
+        self.assertEqual(self.apply(text).returncode, 0)
+        for encoding in ("utf-8-sig", "utf-16", "utf-16-be"):
+            self.assertEqual(self.apply(text, encoding=encoding).stdout, "nothing to change\n", encoding)
+        self.assertIn("UTF-8", self.apply(text, encoding="cp1252").stderr)
