@@ -89,6 +89,15 @@ class Round:
     def bench(self, mode: str, in_progress: int, *options: object) -> Speed:
         return self.bench_on(self.cluster(), mode, in_progress, *options)
 
+    def cycle_with_history(self, *settings: str) -> Speed:
+        @contextlib.contextmanager
+        def nodes() -> Iterator[Cluster]:
+            with self.cluster() as cluster:
+                cluster.fila("queue", "create", "kept", "--keep-done", "1d", *settings)
+                yield cluster
+
+        return self.bench_on(nodes(), "cycle", 1000, "--queue", "kept")
+
     def distant(self, round_trip_ms: int, leader: int, in_progress: int, payload_bytes: int, *options: object) -> Speed:
         nodes = new_distant_cluster(self.setup.data, self.programs, self.setup.port, round_trip_ms, leader)
         return self.bench_on(nodes, "library", in_progress, "--payload-bytes", payload_bytes, *options)
