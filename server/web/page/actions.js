@@ -3,7 +3,8 @@
 import {call, queuePath} from "./api.js";
 import {option} from "./commands.js";
 import {ask} from "./dialog.js";
-import {count, counted} from "./format.js";
+import {counted} from "./format.js";
+import {hasHistory} from "./settings.js";
 
 const post = (path, body) => call("POST", path, {body});
 
@@ -48,11 +49,12 @@ export function resumeQueue(queue) {
   });
 }
 
-export function purgeQueue(queue, tasks) {
+export function purgeQueue(queue, tasks, {settings}) {
+  const fate = hasHistory(settings) ? " They move to its history as cancelled, with their payloads." : "";
   return ask({
     title: `Cancel all tasks in ${queue}?`,
-    text: `It has ${
-        counted(tasks, "task")}, dead letters included. None of them is delivered again, and this can't be undone.`,
+    text: `It has ${counted(tasks, "task")}, dead letters included. None of them is delivered again, and this can't ` +
+        `be undone.${fate}`,
     verb: "Cancel all tasks",
     danger: true,
     fila: ["queue", "purge", queue],
@@ -66,12 +68,14 @@ export function purgeQueue(queue, tasks) {
   });
 }
 
-export function deleteQueue(queue, tasks) {
+export function deleteQueue(queue, tasks, {kept}) {
+  const parts = [
+    "its settings", tasks && `its ${counted(tasks, "task")}`, Number(kept) && `its history of ${counted(kept, "task")}`
+  ];
   return ask({
     title: `Delete ${queue}?`,
-    text: `This deletes its settings${
-        tasks ? ` and its ${counted(tasks, "task")}`
-              : ""}, and can't be undone. The next task for it creates it again, with default settings.`,
+    text: `This deletes ${new Intl.ListFormat("en").format(parts.filter(Boolean))}. It can't be undone. The next ` +
+        "task for it creates it again, with default settings.",
     verb: "Delete the queue",
     danger: true,
     fila: ["queue", "delete", queue, ...(tasks ? ["--force"] : [])],

@@ -103,9 +103,9 @@ export const read = (path, query, signal, milliseconds) =>
 export const queuePath = (queue, rest = "") => `/v1/queues/${encodeURIComponent(queue)}${rest}`;
 
 // Browsers and proxies rewrite a path with an id such as ".." or "a//b", so those go into the query.
-export const readTask = (queue, id, signal) =>
-    (/^\.\.?$|[/\\]/.test(id) ? read(queuePath(queue, "/tasks/-"), {task_id: id}, signal)
-                              : read(queuePath(queue, `/tasks/${encodeURIComponent(id)}`), {}, signal));
+export const readTask = (queue, id, query, signal) =>
+    (/^\.\.?$|[/\\]/.test(id) ? read(queuePath(queue, "/tasks/-"), {...query, task_id: id}, signal)
+                              : read(queuePath(queue, `/tasks/${encodeURIComponent(id)}`), query, signal));
 
 // Yields the objects of a node's event stream. This is no EventSource, because that can't send a token.
 export async function* stream(node, path, query, signal) {

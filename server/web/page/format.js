@@ -70,6 +70,9 @@ export function ago(time) {
 // How long it is until a moment: "12 s".
 export const until = (time) => duration(Math.max(0, (Date.parse(time) - Date.now()) / 1000));
 
+// How long it is from one moment to another.
+export const between = (start, end) => duration(Math.max(0, (Date.parse(end) - Date.parse(start)) / 1000));
+
 // The time of day; with the date if that is another day.
 export function moment(time) {
   const date = new Date(time);

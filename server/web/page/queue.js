@@ -2,15 +2,17 @@
 
 import {CHANGES_OF, changeTasks, deleteQueue, pauseQueue, purgeQueue, resumeQueue, verbOf} from "./actions.js";
 import {queuePath, read} from "./api.js";
+import {filaCommand} from "./commands.js";
 import {el, render} from "./dom.js";
 import {failureTable, readFailures} from "./failures.js";
+import {filterForm} from "./filter_form.js";
 import {bytes, count, counted, duration, rate, seconds} from "./format.js";
 import {groupsOf} from "./groups.js";
 import {taskLink} from "./links.js";
 import {repeat, restAfter} from "./live.js";
 import {ratesOf} from "./rates.js";
-import {changeSettings, settingList} from "./settings.js";
-import {filterOf, inState, parametersOf, problemOf} from "./task_filter.js";
+import {changeSettings, hasHistory, settingList} from "./settings.js";
+import {ENDED_STATES, filterOf, filtersNotFor, inState, isEnded, parametersOf} from "./task_filter.js";
 import {GroupStart, readTasks} from "./task_list.js";
 import {taskTable} from "./task_tables.js";
 import {waitBox} from "./waiting.js";
@@ -27,12 +29,6 @@ const MEANINGS = {
   delayed: "Will be ready later",
   dead: "Failed for good",
 };
-const FILTERS = [
-  {name: "group", label: "Group"},
-  {name: "header", label: "Header", hint: "name=value"},
-  {name: "worker", label: "Worker", only: "leased"},
-  {name: "older", label: "Older than", hint: "10m"},
-];
 
 class QueueView {
   #stats;  // GetQueueStatsResponse
@@ -96,14 +92,15 @@ class QueueView {
   async #readTasks() {
     const asked = String(this.query);
     const filter = filterOf(this.query);
-    if (filter.group !== this.#groupStart?.group)
-      this.#groupStart = filter.group && new GroupStart(this.name, filter.group);
+    // The history finds a group's tasks without a search.
+    const group = isEnded(this.#state) ? undefined : filter.group;
+    if (group !== this.#groupStart?.group) this.#groupStart = group && new GroupStart(this.name, group);
     const start = this.#groupStart;
     await start?.search(this.signal);
     if (start?.searching) return;
     const state = this.#state;
-    const which = {parameters: parametersOf(inState(filter, state)), wanted: this.#wanted, from: start?.from};
-    const page = await readTasks(this.name, which, this.signal);
+    const parameters = {...parametersOf(inState(filter, state)), task_id: this.query.get("id") || undefined};
+    const page = await readTasks(this.name, {parameters, wanted: this.#wanted, from: start?.from}, this.signal);
     if (state === this.#state && asked === String(this.query)) this.#page = page;
   }
 
@@ -129,7 +126,7 @@ class QueueView {
 
   // Keeps what the reader chose in the page's address, so it can be shared.
   #choose(key, value) {
-    if (key === "state") this.query.delete("cause");
+    if (key === "state") filtersNotFor(value).forEach((name) => this.query.delete(name));
     if (key === "cause") this.query.set("state", "dead");
     if (value)
       this.query.set(key, value);
@@ -154,7 +151,7 @@ class QueueView {
     const {name} = this;
     const stats = this.#stats;
     const {added, ended} = this.#rates;
-    const remove = async () => (await deleteQueue(name, total)) && (location.hash = "#/queues");
+    const remove = async () => (await deleteQueue(name, total, stats)) && (location.hash = "#/queues");
     return el("header", {class: "title"}, el("h1", {}, name),
         el("p", {class: "summary"}, stats.deliveries_paused && el("span", {class: "tag"}, "paused"),
             stats.enqueues_paused && el("span", {class: "tag"}, "refuses tasks"),
@@ -167,7 +164,7 @@ class QueueView {
                     ? this.#button("Resume", () => resumeQueue(name), "")
                     : this.#button("Pause", () => pauseQueue(name, "deliveries"), ""),
                 !stats.enqueues_paused && this.#button("Refuse new tasks", () => pauseQueue(name, "enqueues")),
-                total > 0 && this.#button("Purge", () => purgeQueue(name, total)),
+                total > 0 && this.#button("Purge", () => purgeQueue(name, total, stats)),
                 el("button", {class: "quiet", onclick: remove}, "Delete")));
   }
 
@@ -182,35 +179,24 @@ class QueueView {
       };
       return el("button", properties, el("b", {}, count(number)), state);
     };
-    return el("div", {class: "tabs", role: "group", "aria-label": "State"}, STATES.map(tab));
+    const {kept, settings} = this.#stats;
+    const ended = {
+      "aria-pressed": String(isEnded(this.#state)),
+      title: "Done or cancelled",
+      onclick: () => this.#choose("state", "ended"),
+    };
+    return el("div", {class: "tabs", role: "group", "aria-label": "State"}, STATES.map(tab),
+        el("button", ended, el("b", {}, hasHistory(settings) ? count(kept) : "–"), "in the history"));
   }
 
   // The tabs are out of sight after a link to a group, and their counts are those of the whole queue.
-  #states() {
+  #states(group) {
+    const states = group ? [...STATES, ...ENDED_STATES] : isEnded(this.#state) ? ENDED_STATES : [];
     const button = (state) => el("button",
         {class: "quiet", "aria-pressed": String(state === this.#state), onclick: () => this.#choose("state", state)},
         state);
-    return el("span", {class: "states", role: "group", "aria-label": "State in this group"}, STATES.map(button));
-  }
-
-  #filters() {
-    const open = ({target: {value}}) => {
-      const id = encodeURIComponent(value.trim());
-      if (id) location.hash = `#/queues/${encodeURIComponent(this.name)}/tasks/${id}`;
-    };
-    const field = (label, properties, hidden) =>
-        el("label", {hidden}, label, el("input", {autocomplete: "off", ...properties}));
-    return el("form", {class: "filters", onsubmit: (event) => event.preventDefault()},
-        field("Task id", {placeholder: "opens it", onchange: open}), FILTERS.map(({name, label, hint, only}) => {
-          const onchange = ({target}) => {
-            // Spaces can be part of a name.
-            const text = name === "older" ? target.value.trim() : target.value;
-            target.setCustomValidity(problemOf(name, text));
-            if (target.reportValidity()) this.#choose(name, text);
-          };
-          const value = this.query.get(name) ?? "";
-          return field(label, {value, placeholder: hint, onchange}, Boolean(only && only !== this.#state));
-        }));
+    return states.length > 0 &&
+        el("span", {class: "states", role: "group", "aria-label": "State of the listed tasks"}, states.map(button));
   }
 
   // Changes everything that the filters match.
@@ -251,12 +237,23 @@ class QueueView {
     return waitBox(reasons, this.name, [`Why the oldest ${Number(ready) ? "ready" : "delayed"} task waits `, task]);
   }
 
+  #noHistory() {
+    return el("section", {"data-key": "tasks"}, el("h2", {}, "Ended tasks"),
+        el("p", {class: "empty"},
+            "This queue keeps no history. To keep the tasks that end from now on, set “History keeps tasks for” in " +
+                "the settings below, or run: ",
+            el("code", {}, filaCommand(["queue", "update", this.name, "--keep-done", "7d"]))));
+  }
+
   #tasks() {
     if (this.#admin === false) {
       return el("section", {"data-key": "tasks"}, el("h2", {}, "Tasks"),
           el("p", {class: "empty"},
               "To see the tasks and groups of this queue, you need the permission admin for it."));
     }
+    const {kept, kept_bytes: size, settings} = this.#stats;
+    const ended = isEnded(this.#state);
+    if (ended && !hasHistory(settings)) return this.#noHistory();
     const page = this.#page;
     const group = this.query.get("group");
     const cause = this.query.get("cause");
@@ -269,8 +266,12 @@ class QueueView {
             el("h2", {}, `${this.#state} tasks`, group && el("small", {}, `of the group ${group}`),
                 cause && el("small", {}, "with one cause")),
             cause && el("button", {class: "quiet", onclick: () => this.#choose("cause", "")}, "Show all causes"),
-            group && this.#states(), page?.tasks.length > 0 && this.#bulk()),
-        this.#filters(), this.#groups.controlsOf(group), taskTable(page, this.name, this.#state),
+            this.#states(group), !ended && page?.tasks.length > 0 && this.#bulk()),
+        ended &&
+            el("p", {class: "summary kept"},
+                `The history has ${counted(kept, "task")}, ${bytes(size)}. The newest come first.`),
+        filterForm(this.name, this.query, this.#state, (name, text) => this.#choose(name, text)),
+        this.#groups.controlsOf(group), taskTable(page, this.name, this.#state),
         page?.next && el("p", {class: "follow"}, el("button", {onclick: more}, "Show more")));
   }
 

@@ -63,6 +63,15 @@ const SETTINGS = [
     ...choice(["dead", "EXPIRED_TASKS_DEAD", "become dead letters"], ["drop", "EXPIRED_TASKS_DROP", "are dropped"])
   },
   {key: "dead_letter_retention", name: "Dead letters are kept", zero: "forever", flag: "--dead-retention", ...time},
+  {key: "keep_done", name: "History keeps tasks for", zero: "no history", flag: "--keep-done", ...time},
+  {
+    key: "keep_done_bytes",
+    name: "History bytes, at most",
+    zero: "the default",
+    flag: "--keep-done-bytes",
+    ...number,
+    show: bytes
+  },
   {key: "dedup_window", name: "Finished ids are kept", required: true, flag: "--dedup-window", ...time},
   {key: "max_tasks", name: "Tasks, at most", zero: "no limit", flag: "--max-tasks", ...number},
   {key: "max_bytes", name: "Bytes, at most", zero: "no limit", flag: "--max-bytes", ...number, show: bytes},
@@ -91,6 +100,8 @@ const EXISTING = {
   name: "Tasks and dead letters in the queue",
   ...choice(["no", false, "keep their expiry"], ["yes", true, "get the new expiry"]),
 };
+
+export const hasHistory = (settings) => seconds(settings?.keep_done) > 0;
 
 export function settingList(settings = {}) {
   const row = ({key, name, zero, show, write}) =>
@@ -129,7 +140,7 @@ export function changeSettings(queue, settings) {
     title: `Settings of ${queue}`,
     text: "They apply from now on, also to waiting tasks. Delays and attempts that have begun go on. Tasks and dead " +
         "letters keep their expiry, unless you change the last field: the new one counts from when each was added or " +
-        "died, so they can expire at once.",
+        "died, so they can expire at once. A shorter or smaller history drops the tasks that no longer fit.",
     verb: "Save",
     fields: [...SETTINGS, EXISTING].map((setting) => field(setting, settings)),
     commands: (elements) => {

@@ -4,14 +4,14 @@ import {CHANGES_OF, changeTasks, labelOf} from "./actions.js";
 import {queuePath, read, readTask} from "./api.js";
 import {el, render} from "./dom.js";
 import {reasonOf} from "./failures.js";
-import {ago, bytes, content, count, counted, duration, indented, moment, seconds, until} from "./format.js";
-import {groupAddress, setLink, taskLink, workerLink} from "./links.js";
+import {ago, between, bytes, content, count, counted, duration, indented, moment, seconds, until} from "./format.js";
+import {eraseTask, newTaskId, rerunTask} from "./kept_actions.js";
+import {groupAddress, queueAddress, queueLink, setLink, taskLink, workerLink} from "./links.js";
 import {repeat} from "./live.js";
 import {taskProgress} from "./progress.js";
 import {waitBox} from "./waiting.js";
 
 const REFRESH_MILLISECONDS = 2_000;
-const between = (start, end) => duration(Math.max(0, (Date.parse(end) - Date.parse(start)) / 1000));
 
 // How often it failed. A redriven task can have more attempts than its queue allows: then the number would confuse.
 function failed({attempt}, {settings}) {
@@ -59,6 +59,23 @@ function step(key, level, title, time, ...details) {
       time && el("time", {datetime: time, title: ago(time)}, moment(time)), details);
 }
 
+function failedStep(attempt) {
+  if (attempt.end === "ATTEMPT_END_TOO_LATE") return step("late", "bad", "Too late", attempt.end_time);
+  const {attempt: number, lease_time: start, end_time: end, worker_id: worker, stack_trace: trace, progress} = attempt;
+  return step(`attempt ${number} ${start}`, "bad", `Attempt ${number} failed`, start,
+      el("p", {}, `after ${between(start, end)}${worker ? ` at ${worker}` : ""}`),
+      el("p", {class: "reason"}, reasonOf(attempt)), progress && el("p", {}, "last progress: ", taskProgress(progress)),
+      trace && el("details", {}, el("summary", {}, "Stack trace"), el("pre", {class: "stack", tabindex: "0"}, trace)));
+}
+
+// Only the history knows more than the state.
+function endDetails({attempt, lease_time: start, end_time: end, worker_id: worker, end_reason: reason}) {
+  return [
+    start && el("p", {}, `after ${between(start, end)} in attempt ${attempt}`, worker && [" at ", workerLink(worker)]),
+    reason && el("p", {class: "reason"}, reason),
+  ];
+}
+
 function life(task, attempts) {
   const forgotten = attempts.length ? attempts[0].attempt - 1 : 0;
   const running = task.state === "TASK_STATE_LEASED";
@@ -71,15 +88,7 @@ function life(task, attempts) {
       forgotten > 0 &&
           step("forgotten", "note", counted(forgotten, "earlier attempt"), null,
               el("p", {}, "Only the newest 20 are kept.")),
-      attempts.map((attempt) => (attempt.end === "ATTEMPT_END_TOO_LATE"
-                           ? step("late", "bad", "Too late", attempt.end_time)
-                           : step(`attempt ${attempt.attempt} ${attempt.lease_time}`, "bad",
-                                 `Attempt ${attempt.attempt} failed`, attempt.lease_time,
-                                 el("p", {},
-                                     `after ${between(attempt.lease_time, attempt.end_time)}${
-                                         attempt.worker_id ? ` at ${attempt.worker_id}` : ""}`),
-                                 el("p", {class: "reason"}, reasonOf(attempt)),
-                                 attempt.progress && el("p", {}, "last progress: ", taskProgress(attempt.progress))))),
+      attempts.map(failedStep),
       task.snoozes > 0 &&
           step("snoozed", "note", task.snoozes === 1 ? "Snoozed once" : `Snoozed ${count(task.snoozes)} times`, null,
               task.snooze_reason && el("p", {class: "reason"}, task.snooze_reason)),
@@ -89,7 +98,7 @@ function life(task, attempts) {
               task.progress && el("p", {class: "reason"}, taskProgress(task.progress))),
       task.state === "TASK_STATE_DELAYED" && step("delayed", "wait", "Ready again", task.due_time),
       task.state === "TASK_STATE_READY" && step("ready", "wait", "Ready", null),
-      ends[task.state] && step("end", ends[task.state][0], ends[task.state][1], null));
+      ends[task.state] && step("end", ...ends[task.state], task.end_time, endDetails(task)));
 }
 
 function carried(title, base64) {
@@ -120,47 +129,82 @@ function facts({task, headers = {}, traceparent}) {
   ];
 }
 
+function body(answer, stats) {
+  const {task, attempts = [], result_problem: problem} = answer;
+  const [level, ...sentence] = why(task, stats, attempts);
+  return [
+    task.waits_for?.length ? waitBox(task.waits_for, task.queue)
+                           : el("p", {class: `why ${level}`, role: "status"}, sentence),
+    el("div", {class: "pair", "data-key": "pair"},
+        el("section", {}, el("h2", {}, "What happened"), life(task, attempts)),
+        el("div", {}, el("section", {}, el("h2", {}, "Details"), facts(answer)), carried("Payload", answer.payload),
+            carried("Result", answer.result),
+            problem && el("p", {class: "problem"}, `The result is missing or incomplete: ${problem}`))),
+  ];
+}
+
+class TaskView {
+  #denied = false;
+  #nextCopy = newTaskId();  // stays until it is added, so that trying again is safe
+  #copy;                    // the id of the last one that was added
+
+  constructor(main, {queue, id, query}, signal) {
+    Object.assign(this, {main, queue, id, signal, number: query.get("number") || undefined});
+    this.#draw(null, el("p", {class: "empty"}, "Reading …"));
+    this.refresh = repeat(() => this.#read(), REFRESH_MILLISECONDS, signal);
+  }
+
+  async #read() {
+    if (this.#denied) return;  // the node would log each refusal
+    const {queue, id, number, signal} = this;
+    const reads = [readTask(queue, id, {history_number: number}, signal), read(queuePath(queue), {}, signal)];
+    await Promise.all(reads).then(
+        ([answer, stats]) => this.#draw(this.#actions(answer.task), body(answer, stats)), (error) => {
+          this.#denied = error.http === 403;
+          this.#draw(null, this.#problem(error));
+        });
+  }
+
+  #problem({reason, message}) {
+    if (this.#denied)
+      return el("p", {class: "empty"}, "To see this task, you need the permission admin for its queue.");
+    const gone = this.number && (reason === "TASK_NOT_FOUND" || reason === "TASK_NOT_KEPT");
+    return el("p", {class: "problem"},
+        gone ? "This task is not in the history. It was erased, or dropped because of the history's limits." : message);
+  }
+
+  #actions(task) {
+    const button = (label, look, onclick) => el("button", {class: look, onclick}, label);
+    if (Number(task.history_number))
+      return [button("Run again", "", () => this.#rerun(task)), button("Erase", "quiet", () => this.#erase(task))];
+    const change = (kind) => async () =>
+        (await changeTasks(kind, this.queue, {id: this.id}, "this task")) && this.refresh();
+    return (CHANGES_OF[task.state.replace("TASK_STATE_", "").toLowerCase()] ?? [])
+        .map((kind) => button(labelOf(kind, "task"), kind === "cancel" ? "quiet" : "", change(kind)));
+  }
+
+  async #rerun(task) {
+    if (!await rerunTask(task, this.#nextCopy)) return;
+    [this.#copy, this.#nextCopy] = [this.#nextCopy, newTaskId()];
+    this.refresh();
+  }
+
+  async #erase(task) {
+    if (await eraseTask(task)) location.hash = `${queueAddress(this.queue)}?state=ended`;
+  }
+
+  #draw(actions, content) {
+    if (this.signal.aborted) return;
+    render(this.main, el("p", {class: "back"}, queueLink(this.queue)),
+        el("header", {class: "title"}, el("h1", {class: "mono"}, this.id), el("span", {class: "actions"}, actions)),
+        this.#copy &&
+            el("p", {class: "why copy", "data-key": "copy", role: "status"}, "It was added again as ",
+                taskLink(this.queue, this.#copy), "."),
+        content);
+  }
+}
 
 export const task = {
   name: "task",
-  show(main, {queue, id}, signal) {
-    const back = el("p", {class: "back"}, el("a", {href: `#/queues/${encodeURIComponent(queue)}`}, queue));
-    const title = () => el("h1", {class: "mono"}, id);
-    render(main, back.cloneNode(true), title(), el("p", {class: "empty"}, "Reading …"));
-    let denied = false;
-    const refresh = repeat(async () => {
-      if (denied) return;  // the node would log each refusal
-      let answer, stats;
-      try {
-        [answer, stats] = await Promise.all([
-          readTask(queue, id, signal),
-          read(queuePath(queue), {}, signal),
-        ]);
-      } catch (error) {
-        denied = error.http === 403;
-        const problem = denied
-            ? el("p", {class: "empty"}, "To see this task, you need the permission admin for its queue.")
-            : el("p", {class: "problem"}, error.message);
-        if (!signal.aborted) render(main, back.cloneNode(true), title(), problem);
-        return;
-      }
-      if (signal.aborted) return;
-      const {task: shown, attempts = []} = answer;
-      const [level, ...sentence] = why(shown, stats, attempts);
-      const change = (kind) => async () => (await changeTasks(kind, queue, {id}, "this task")) && refresh();
-      render(main, back.cloneNode(true),
-          el("header", {class: "title"}, title(),
-              el("span", {class: "actions"},
-                  (CHANGES_OF[shown.state.replace("TASK_STATE_", "").toLowerCase()] ?? [])
-                      .map((kind) => el("button", {class: kind === "cancel" ? "quiet" : "", onclick: change(kind)},
-                               labelOf(kind, "task"))))),
-          shown.waits_for?.length ? waitBox(shown.waits_for, queue)
-                                  : el("p", {class: `why ${level}`, role: "status"}, sentence),
-          el("div", {class: "pair"}, el("section", {}, el("h2", {}, "What happened"), life(shown, attempts)),
-              el("div", {}, el("section", {}, el("h2", {}, "Details"), facts(answer)),
-                  carried("Payload", answer.payload), carried("Result", answer.result),
-                  answer.result_problem &&
-                      el("p", {class: "problem"}, `The result is missing or incomplete: ${answer.result_problem}`))));
-    }, REFRESH_MILLISECONDS, signal);
-  },
+  show: (main, parameters, signal) => new TaskView(main, parameters, signal),
 };

@@ -2,11 +2,35 @@
 
 import {DURATION_HINT, parseDuration} from "./format.js";
 
-const PARAMETERS = ["state", "group", "header", "worker", "older", "cause"];
+// The states that the reader can list, and those of the API. The last three are in the queue's history.
+const STATES = {
+  ready: ["READY"],
+  leased: ["LEASED"],
+  delayed: ["DELAYED"],
+  dead: ["DEAD"],
+  ended: ["ACKED", "CANCELLED"],
+  done: ["ACKED"],
+  cancelled: ["CANCELLED"],
+};
+export const ENDED_STATES = ["ended", "done", "cancelled"];
+export const isEnded = (state) => ENDED_STATES.includes(state);
+
+// The filters that only some states have.
+const STATES_OF = {
+  cause: ["dead"],
+  id: ENDED_STATES,
+  within: ENDED_STATES
+};
+const PARAMETERS = ["state", "group", "header", "worker", "older", ...Object.keys(STATES_OF)];
+
+// The names of the filters that this state does not have.
+export const filtersNotFor = (state) => Object.keys(STATES_OF).filter((name) => !STATES_OF[name].includes(state));
 
 // What is wrong with the text of a filter; empty if nothing is.
 export function problemOf(name, text) {
+  if (name === "state" && !Object.hasOwn(STATES, text)) return `Choose from ${Object.keys(STATES).join(", ")}.`;
   if (name === "older" && text && parseDuration(text) === undefined) return DURATION_HINT;
+  if (name === "within" && text && !parseDuration(text)) return DURATION_HINT;
   if (name === "header" && text && !/^[^=]+=/.test(text)) return "Write the header as name=value.";
   return "";
 }
@@ -19,7 +43,8 @@ export function filterOf(query) {
     if (query.getAll(key).some((other) => other !== text)) throw new Error(`The address has "${key}" twice.`);
     if (problemOf(key, text)) throw new Error(`The filter "${key}" is not understood. ${problemOf(key, text)}`);
   }
-  if (query.get("cause") && query.get("state") !== "dead") throw new Error("The filter \"cause\" needs state=dead.");
+  const misplaced = filtersNotFor(query.get("state")).find((key) => query.get(key));
+  if (misplaced) throw new Error(`The filter "${misplaced}" needs state=${STATES_OF[misplaced][0]}.`);
   const [name, ...value] = (query.get("header") ?? "").split("=");
   const age = parseDuration(query.get("older") ?? "");
   return {
@@ -27,13 +52,14 @@ export function filterOf(query) {
     ...(query.get("worker") && {worker_id: query.get("worker")}),
     ...(name && {headers: {[name]: value.join("=")}}),
     ...(age && {min_age: `${age}s`}),
+    ...(query.get("within") && {max_age: `${parseDuration(query.get("within"))}s`}),
     ...(query.get("cause") && {cause: query.get("cause")}),
   };
 }
 
 // The filter, for tasks in this state only. Older nodes would ignore a cause, but they refuse its state.
 export function inState(filter, state) {
-  return {...filter, states: [filter.cause ? "TASK_STATE_DEAD_OF_CAUSE" : `TASK_STATE_${state.toUpperCase()}`]};
+  return {...filter, states: (filter.cause ? ["DEAD_OF_CAUSE"] : STATES[state]).map((name) => `TASK_STATE_${name}`)};
 }
 
 // A TaskFilter as parameters of a GET.

@@ -2,9 +2,10 @@
 
 import {el} from "./dom.js";
 import {reasonOf} from "./failures.js";
-import {ago, bytes, count, duration, moment, seconds, until} from "./format.js";
+import {ago, between, bytes, count, duration, moment, seconds, until} from "./format.js";
 import {taskLink, workerLink} from "./links.js";
 import {progressText, taskProgress} from "./progress.js";
+import {isEnded} from "./task_filter.js";
 import {waitCell} from "./waiting.js";
 
 // The column that matters most in each state: its name, and what it has for a task.
@@ -14,6 +15,7 @@ const TIMES = {
   delayed: ["Ready in", (task) => until(task.due_time)],
   dead: ["Failed", (task) => (task.last_attempt ? ago(task.last_attempt.end_time) : "–")],
 };
+const timeOf = (state) => (isEnded(state) ? ["Ended", (task) => moment(task.end_time)] : TIMES[state]);
 
 const detail = (name, text, content = text) =>
     el("td", {class: "detail", "data-name": name, title: text || undefined}, text ? content : "–");
@@ -27,6 +29,18 @@ function payloadCell({text, payload_bytes: size} = {}) {
 
 // These columns appear if a listed task has something for them.
 const DETAILS = [
+  {
+    name: "Outcome",
+    look: "outcome-column",
+    has: ({task}) => task.end_time,
+    cell: ({task}) => detail("Outcome", task.state === "TASK_STATE_ACKED" ? "done" : task.end_reason || "cancelled"),
+  },
+  {
+    name: "Took",
+    look: "took",
+    has: ({task}) => task.lease_time,
+    cell: ({task}) => detail("Took", task.lease_time && between(task.lease_time, task.end_time)),
+  },
   {name: "Payload", has: ({preview}) => preview, cell: ({preview}) => payloadCell(preview)},
   {
     name: "Waits for",
@@ -40,7 +54,7 @@ const DETAILS = [
   },
   {
     name: "Last failure",
-    has: ({task}) => task.last_attempt && task.state !== "TASK_STATE_LEASED",
+    has: ({task}) => task.last_attempt && task.state !== "TASK_STATE_LEASED" && !task.end_time,
     cell: ({task}) => detail("Last failure", task.last_attempt && reasonOf(task.last_attempt)),
   },
   {
@@ -59,14 +73,14 @@ const DETAILS = [
 
 function taskRow(listed, queue, state, details) {
   const {task} = listed;
-  return el("tr", {"data-key": task.task_id},
-      el("th", {scope: "row", class: "mono", title: task.task_id}, taskLink(queue, task.task_id)),
+  return el("tr", {"data-key": `${task.task_id} ${task.history_number}`},
+      el("th", {scope: "row", class: "mono", title: task.task_id}, taskLink(queue, task.task_id, task.history_number)),
       el("td", {
         class: "number",
-        "data-name": TIMES[state][0],
+        "data-name": timeOf(state)[0],
         title: task.enqueue_time && `Added ${moment(task.enqueue_time)}`,
       },
-          TIMES[state][1](task)),
+          timeOf(state)[1](task)),
       el("td", {class: "number"}, count(task.attempt)), details.map(({cell}) => cell(listed, queue)));
 }
 
@@ -80,7 +94,7 @@ export function taskTable(page, queue, state) {
   return el("table", {class: "tasks"},
       el("thead", {},
           el("tr", {}, el("th", {scope: "col", class: "id"}, "Task"),
-              el("th", {scope: "col", class: "number time"}, TIMES[state][0]),
+              el("th", {scope: "col", class: "number time"}, timeOf(state)[0]),
               el("th", {scope: "col", class: "number attempt"}, "Attempt"),
               details.map(({name, look}) => el("th", {scope: "col", class: look}, name)))),
       el("tbody", {}, page.tasks.map((listed) => taskRow(listed, queue, state, details))));
