@@ -14,7 +14,9 @@ import urllib.parse
 
 sys.path.append(f"{sys.path[0]}/..")
 
+import failure_views
 import group_views
+import history_views
 import member_views
 import waiting_views
 import work_views
@@ -241,7 +243,8 @@ def texts_have_enough_contrast(page, _):
         set_theme(page.browser, theme)
         for route, sign in (("", "Nodes"), ("queues", "letters"), ("queues/bills", "Why they failed"),
                             ("sets", "many-000"), ("schedules", "report"), ("protocol", "What happened"),
-                            ("workers", "rack-"), ("queues/shops", "Fullest groups"), ("queues/tenants", "paused")):
+                            ("workers", "rack-"), ("queues/shops", "Fullest groups"), ("queues/tenants", "paused"),
+                            ("queues/past?state=ended", "purged")):
             page.browser.execute_script("location.hash = '#/' + arguments[0]", route)
             page.wait_for(sign, "main")
             faint = page.browser.execute_script(CONTRAST)
@@ -301,7 +304,8 @@ TESTS = (the_overview_agrees_with_fila_status, a_group_of_dead_letters_is_redriv
          settings_are_changed, a_dialog_does_not_outlive_its_view, an_unknown_address_is_reported,
          markup_in_a_task_is_only_text, the_shown_command_changes_only_its_task, a_filter_lists_what_it_cancels,
          a_payload_is_shown_exactly, the_page_works_under_a_path_of_a_proxy, *work_views.TESTS,
-         *waiting_views.TESTS, *group_views.TESTS, texts_have_enough_contrast, a_hundred_thousand_events_are_smooth,
+         *waiting_views.TESTS, *group_views.TESTS, *failure_views.TESTS, *history_views.TESTS,
+         texts_have_enough_contrast, a_hundred_thousand_events_are_smooth,
          the_past_keeps_its_leaders, a_token_is_asked_for, *member_views.TESTS, an_election_is_seen,
          the_page_survives_its_node)
 

@@ -48,7 +48,7 @@ def a_group_is_limited_paused_and_reset(page, cluster):
     page.wait_for("A burst needs a rate.", "dialog")
     fill(page, rate="0.5", max_leased="0")
     run_the_shown_command(page, cluster)
-    assert own() == {"rate": {"per_second": 0.5, "burst": 7}, "max_leased": 0}, own()
+    assert own() == {"rate": {"per_second": 0.5, "burst": 7, "default_burst": False}, "max_leased": 0}, own()
     fill(page, burst="8")
     confirm(page, "Save")
     page.wait_for("1 task; own rate: 0.5 per second, in bursts of up to 8; own limit: none", ".restricted")
