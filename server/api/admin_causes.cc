@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,6 +33,12 @@ class CauseCount {
   bool has_more() const { return query_.from() != 0 && response_->tasks() < tasks_max_; }
 
   grpc::Status ReadPage() {
+    // The ids carry this time, so that no task ages into a cause, or out of it.
+    if (query_.now_us() == 0 && (query_.min_age_us() != 0 || query_.max_age_us() != 0)) {
+      const absl::StatusOr<QueueStatsPage> stats = backend_->GetQueue(query_.queue());
+      if (!stats.ok()) return ReadError(stats.status(), query_.queue());
+      query_.set_now_us(stats->cluster_time_us);
+    }
     query_.set_max_tasks(static_cast<uint32_t>(std::min<uint64_t>(kPageSizeMax, tasks_max_ - response_->tasks())));
     const absl::StatusOr<storage::v1::TaskPage> page = backend_->ListTasks(query_);
     if (!page.ok()) return ReadError(page.status(), query_.queue());
@@ -76,10 +81,9 @@ class CauseCount {
     std::ranges::stable_sort(sorted, std::greater<>(), [](const auto& cause) { return cause.second.tasks; });
     sorted.resize(std::min<size_t>(sorted.size(), causes_max_));
     response_->set_incomplete(query_.from() != 0);
-    const auto before_place = response_->incomplete() ? std::optional(query_.from()) : std::nullopt;
     for (const auto& [kind, counted] : sorted) {
       v1::Cause* cause = response_->add_causes();
-      cause->set_id(CauseId(kind, counted.last_us, before_place));
+      cause->set_id(CauseId(kind, {counted.last_us, query_.from(), query_.now_us()}));
       cause->set_kind(CauseId(kind));
       cause->set_pattern(counted.pattern);
       cause->set_tasks(counted.tasks);

@@ -304,7 +304,7 @@ absl::StatusOr<storage::v1::TaskPage> Node::GetTask(const std::string& queue, co
 }
 
 absl::StatusOr<storage::v1::TaskPage> Node::ListTasks(storage::v1::TaskQuery query) {
-  query.set_now_us(ClusterTimeUs(0));
+  if (query.now_us() == 0) query.set_now_us(ClusterTimeUs(0));
   absl::StatusOr<storage::v1::TaskPage> page = store_->ListTasks(query);
   if (page.ok()) page->set_cluster_time_us(ClusterTimeUs(page->cluster_time_us()));
   return page;

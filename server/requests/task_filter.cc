@@ -55,20 +55,21 @@ Refusal CopyCause(const v1::TaskFilter& filter, const std::string& field, storag
     return BadField(field + ".states", "CAUSE_WITHOUT_STATE", "must be only TASK_STATE_DEAD_OF_CAUSE (7) for a cause");
   }
   const std::vector<absl::string_view> parts = absl::StrSplit(filter.cause(), '-');
-  std::array<uint64_t, 3> numbers = {0, INT64_MAX, UINT64_MAX};
+  std::array<uint64_t, 4> numbers = {};
   bool valid = parts.size() <= numbers.size() && parts.front().size() == kCauseKindDigits;
   for (size_t i = 0; valid && i < parts.size(); ++i) {
     const char* const end = parts[i].data() + parts[i].size();
     const std::from_chars_result read = std::from_chars(parts[i].data(), end, numbers[i], 16);
-    valid = read.ec == std::errc() && read.ptr == end && numbers[1] <= INT64_MAX;
+    valid = read.ec == std::errc() && read.ptr == end && numbers[i] <= INT64_MAX;
   }
   if (!valid) {
     return BadField(field + ".cause", "CAUSE_INVALID",
                     "must be the id or kind of a cause, as `fila dlq causes` shows it");
   }
   query->mutable_cause()->set_kind(numbers[0]);
-  query->mutable_cause()->set_until_us(static_cast<int64_t>(numbers[1]));
-  query->mutable_cause()->set_before_place(numbers[2]);
+  query->mutable_cause()->set_until_us(parts.size() == 1 ? INT64_MAX : static_cast<int64_t>(numbers[1]));
+  query->mutable_cause()->set_before_place(numbers[2] == 0 ? UINT64_MAX : numbers[2]);
+  query->set_now_us(static_cast<int64_t>(numbers[3]));
   return std::nullopt;
 }
 
@@ -137,10 +138,11 @@ bool IsEmpty(const v1::TaskFilter& filter) {
          filter.cause().empty() && !HasHistoryFields(filter);
 }
 
-std::string CauseId(uint64_t kind, std::optional<int64_t> until_us, std::optional<uint64_t> before_place) {
+std::string CauseId(uint64_t kind, const CauseBounds& bounds) {
   std::string id = absl::StrCat(absl::Hex(kind, absl::kZeroPad12));
-  if (until_us.has_value()) absl::StrAppend(&id, "-", absl::Hex(*until_us));
-  if (before_place.has_value()) absl::StrAppend(&id, "-", absl::Hex(*before_place));
+  absl::StrAppend(&id, "-", absl::Hex(bounds.until_us), "-", absl::Hex(bounds.before_place), "-",
+                  absl::Hex(bounds.ages_at_us));
+  while (id.ends_with("-0")) id.resize(id.size() - 2);
   return id;
 }
 

@@ -25,8 +25,15 @@ Refusal CopyFilter(const v1::TaskFilter& filter, const std::string& field, Among
 // Whether the filter has no condition, like one that is absent.
 bool IsEmpty(const v1::TaskFilter& filter);
 
-// For TaskFilter.cause: the kind and, if they are given, the bounds of storage::v1::CauseFilter.
-std::string CauseId(uint64_t kind, std::optional<int64_t> until_us = {}, std::optional<uint64_t> before_place = {});
+// What a count of dead letters covered.
+struct CauseBounds {
+  int64_t until_us = 0;       // as in storage::v1::CauseFilter; 0: no bound
+  uint64_t before_place = 0;  // the same
+  int64_t ages_at_us = 0;     // the time for the filter's ages; 0 if it had none
+};
+
+// For TaskFilter.cause.
+std::string CauseId(uint64_t kind, const CauseBounds& bounds = {});
 
 }  // namespace fila::api
 

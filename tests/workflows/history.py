@@ -111,6 +111,24 @@ class Causes(Case):
         self.assertEqual(c.run("dlq", "cancel", "hooks").returncode, 2)
         self.assertEqual([c.call("queues/hooks")[count] for count in ("ready", "dead")], ["20", "1"])
 
+    def test_no_task_ages_into_a_cause_or_out_of_it(self):
+        c = self.cluster
+
+        def listed(query):
+            return len(c.call(f"queues/aging/tasks?{query}")["tasks"])
+
+        c.call("queues/aging/tasks", {"task_id": "old"})
+        wait_until("it is old", lambda: listed("filter.min_age=2s"))
+        c.call("queues/aging/tasks", {"task_id": "young"})
+        for task in reversed(c.lease("aging", 2)):
+            c.settle("nack", task, reject=True, reason="boom")
+        counted = {f"{age}&filter.cause={cause['id']}&filter.states=TASK_STATE_DEAD_OF_CAUSE": int(cause["tasks"])
+                   for age in ("filter.min_age=2s", "filter.max_age=2s")
+                   for cause in c.call(f"queues/aging/causes?{age}")["causes"]}
+        self.assertTrue(counted)
+        wait_until("both are old", lambda: listed("filter.min_age=2s") == 2)
+        self.assertEqual({query: listed(query) for query in counted}, counted)
+
     def test_thousands_are_counted_and_cancelled_in_parts(self):
         c = self.cluster
         for reason in ("first kind", "second kind", "first kind"):

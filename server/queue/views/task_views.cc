@@ -17,7 +17,7 @@ namespace {
 bool Matches(const storage::v1::TaskQuery& query, const TaskRow& row, int64_t now_us) {
   if (row.state == TaskState::kEnded || !Wants(query, StateOf(row))) return false;
   if (!query.worker_id().empty() && row.worker_id != query.worker_id()) return false;
-  const int64_t age_us = now_us - row.enqueued_us;
+  const int64_t age_us = std::max<int64_t>(now_us - row.enqueued_us, 0);
   return age_us >= query.min_age_us() && (query.max_age_us() == 0 || age_us <= query.max_age_us());
 }
 
@@ -63,7 +63,8 @@ class PageFiller {
       : table_(table),
         queue_(queue),
         query_(query),
-        now_us_(std::max(query.now_us(), page->cluster_time_us())),
+        now_us_(query.has_cause() || query.with_causes() ? query.now_us()
+                                                         : std::max(query.now_us(), page->cluster_time_us())),
         page_(page) {}
 
   bool full() const {
