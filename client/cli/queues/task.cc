@@ -90,8 +90,12 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   }
   PrintStackTraces(got, console);
   if (task.history_number() != 0) {
-    console.out << "\npayload:\n" << DataForOut(console, got.payload()) << '\n';
-    if (!got.result().empty()) console.out << "\nresult:\n" << DataForOut(console, got.result()) << '\n';
+    const auto print = [&console](const char* title, const std::string& data) {
+      const std::string text = DataForOut(console, data);
+      console.out << '\n' << title << ":\n" << text << (text.ends_with('\n') ? "" : "\n");
+    };
+    print("payload", got.payload());
+    if (!got.result().empty()) print("result", got.result());
     return;
   }
   const bool ended = task.state() == v1::TASK_STATE_ACKED || task.state() == v1::TASK_STATE_CANCELLED;
