@@ -32,6 +32,7 @@ DOCUMENTS = {"README.md": ("Transcript.Readme", ()), "docs/QUEUES.md": ("Transcr
              "docs/PYTHON.md": ("Transcript.Python", ()), "docs/TRACING.md": ("Transcript.Tracing", ()),
              "docs/reference/grpcurl.md": ("Transcript.EveryCallWithGrpcurl", ("grpcurl", "ghz")),
              "docs/TUTORIAL.md": ("Transcript.Tutorial", ()), "docs/RECIPES.md": ("Transcript.Recipes", ()),
+             "docs/HISTORY.md": ("Transcript.History", ()), "docs/SETTINGS-IN-GIT.md": ("Transcript.SettingsInGit", ()),
              "docs/HTTP.md": ("Transcript.HttpWithCurl", ("curl",))}
 START_THEIR_OWN_CLUSTER = ("README.md", "docs/TUTORIAL.md")
 SECONDS_MAX = 120  # ends a document that hangs
