@@ -39,6 +39,18 @@ TEST(WhatWentWrong, IsTheMessageOfAStackWhereverItStands) {
       {"/app/send.js:1\nthrow new Error(text);\n^\n\n[Error: box is full]\n\nNode.js v18.1.0\n",
        "[Error: box is full]"},
       {"Error: connect\n    at f (x:1:2) {\n  errno: -111,\n  code: 'X'\n}\n\nNode.js v20.0.0\n", "Error: connect"},
+      {"Error: no file\nEmitted 'error' event on A instance at:\n    at f (x:1:2)\n\nNode.js v20.0.0\n",
+       "Error: no file"},
+      {"throw text\n^\nbox is full\n(Use `node --trace-uncaught` to show the exception)\n\nNode.js v20.0.0\n",
+       "box is full"},
+      {"TypeError: fetch failed\n    at f (x:1:2) {\n  [cause]: Error: refused\n      at g (x:3:4)\n}\n",
+       "TypeError: fetch failed | [cause]: Error: refused"},
+      {"  + Exception Group Traceback (most recent call last):\n  | ExceptionGroup: one\n  +-+--- 1 ---\n    | "
+       "Traceback "
+       "(most recent call last):\n    |   File \"a.py\"\n    | KeyError: 'to'\n    +------\n",
+       "KeyError: 'to'"},
+      {"+ cp a b\ncp: cannot stat 'a'\n+ rm errors.tmp\n", "cp: cannot stat 'a'"},
+      {"ERROR box is full\n10 sent, 0 errors\nbye\n", "ERROR box is full | bye"},
       {"Error: two\nlines\n    at f (x:1:2)\n", "Error: two | lines"},
       {"starting\nTraceback (most recent call last):\n  File \"a.py\", line 1\nKeyError: 1\n\nDuring handling, another "
        "occurred:\n\n"

@@ -64,7 +64,7 @@ bool StartsWithOneOf(absl::string_view line, std::initializer_list<const char*> 
 // A line of a stack in JavaScript, Java, C#, Ruby, Perl or PHP.
 bool IsFrame(const std::string& line) {
   if (line.size() > 1 && line[0] == '#' && absl::ascii_isdigit(static_cast<unsigned char>(line[1]))) return true;
-  return line == "Stack trace:" ||
+  return line == "Stack trace:" || StartsWithOneOf(line, {"Emitted 'error' event ", "(Use `node "}) ||
          (line.starts_with(' ') && StartsWithOneOf(absl::StripLeadingAsciiWhitespace(line), {"at ", "from "}));
 }
 
@@ -75,11 +75,25 @@ bool IsTrailer(const std::string& line) {
 }
 
 bool LooksLikeError(const std::string& line) {
-  const std::string lower = absl::AsciiStrToLower(line);
+  const std::string lower = " " + absl::AsciiStrToLower(line);
+  for (const char* summary : {" 0 error", " 0 fail", " no error", "exiting now", "previous errors"}) {
+    if (absl::StrContains(lower, summary)) return false;
+  }
   const auto words = {"error",   "exception", "fatal",     "fail",    "panic",       "denied",
                       "cannot",  "can't",     "could not", "invalid", "no such",     "not found",
                       "refused", "timed out", "unable to", "unknown", "unrecognized"};
   return std::ranges::any_of(words, [&lower](const char* word) { return absl::StrContains(lower, word); });
+}
+
+// Without the commands that `set -x` shows, and the frame around a group of Python's exceptions.
+ErrorLines LinesWithMessages(std::string_view written) {
+  ErrorLines lines;
+  for (const std::string& line : CleanLines(written)) {
+    const absl::string_view text = absl::StripLeadingAsciiWhitespace(line);
+    if (StartsWithOneOf(text, {"+ ", "++ ", "+-"})) continue;
+    lines.emplace_back(line.starts_with(' ') && absl::StartsWith(text, "| ") ? text.substr(2) : line);
+  }
+  return lines;
 }
 
 // `end` if there is none.
@@ -123,7 +137,9 @@ std::string MessageAboveStack(const ErrorLines& lines) {
   for (int left = kMessageLinesMax; !LooksLikeError(*first); --first, --left) {
     if (first == lines.begin() || left == 0 || IsFrame(*std::prev(first))) return Paragraph(last, stack);
   }
-  return Paragraph(first, stack);
+  const auto cause =
+      FindLastLine(stack, lines.end(), [](const std::string& line) { return absl::StrContains(line, " [cause]: "); });
+  return Paragraph(first, stack) + (cause == lines.end() ? "" : " | " + Paragraph(cause, cause + 1));
 }
 
 }  // namespace
@@ -149,7 +165,7 @@ std::string LastLines(std::string_view written, size_t bytes_max) {
 }
 
 std::string WhatWentWrong(std::string_view written, size_t bytes_max) {
-  const ErrorLines lines = CleanLines(written);
+  const ErrorLines lines = LinesWithMessages(written);
   std::string message = MessageOfMarkedTrace(lines);
   if (message.empty()) message = MessageAboveStack(lines);
   if (!message.empty()) return std::string(CutText(message, bytes_max));
