@@ -43,7 +43,7 @@ TEST(Cause, IdsDontSplitIt) {
   for (const char* reason :
        {"user $ not found", "KeyError: $", "order $: out of stock", "no row with id=$", "{\"id\":$}",
         "the endpoint answered 404: no such customer '$'", "the command exited with 3: can't send mail #$",
-        "timeout after $ ms", "DoesNotExist: User($)", "can't read items[$]"}) {
+        "timeout after $ ms", "DoesNotExist: User($)", "can't read items[$]", "用户$不存在"}) {
     EXPECT_EQ(CausesWith(reason, ids), 1U) << reason;
   }
 }
@@ -93,7 +93,14 @@ TEST(Cause, StatusesAndExitCodesSplitIt) {
   }
 }
 
+TEST(Cause, DatesDontSplitIt) {
+  EXPECT_EQ(CausesWith("expired on $ 10:00:00 GMT", {"Mon, 28 Dec 2026", "Fri, 1 Jan 2027"}), 1U);
+}
+
 TEST(Cause, OtherWordsAndEndsSplitIt) {
+  EXPECT_EQ(
+      CausesWith("$", {"用户123不存在", "订单456支付失败", "ORA-00001", "ORA-01555", "error TS2304", "error TS1005"}),
+      6U);
   EXPECT_EQ(CausesWith("$: 7", {"KeyError", "ValueError", "socket.timeout", "socket.gaierror", "requests.Timeout"}),
             5U);
   EXPECT_EQ(CausesWith("$", {"", "disk full", "disco cheio", "磁盘已满", "超时"}), 5U);

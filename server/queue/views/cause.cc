@@ -47,9 +47,30 @@ bool NamesStatus(std::string_view word) {
                               "exitcode", "exit_code", "returncode", "return_code", "errorcode", "error_code"});
 }
 
-// Anything with a digit; also hexadecimal ones without, and those like "cus_NffrFeUfNVHib".
+bool IsDayOrMonth(std::string_view word) {
+  return IsOneOf(word, {"Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun", "Jan", "Feb", "Mar", "Apr", "May", "Jun",
+                        "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"});
+}
+
+// Such as "TS2304" or "ORA-00001".
+bool LooksLikeCode(std::string_view word) {
+  const size_t digits = word.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ-");
+  return IsUpper(word.front()) && digits <= 5 && word.size() - digits >= 3 && word.size() - digits <= 5 &&
+         std::ranges::all_of(word.substr(digits), IsDigit);
+}
+
+// Chinese and Japanese have no spaces, so a token also ends where their characters begin or end.
+std::string_view InOneScript(std::string_view token) {
+  const auto is_wide = [](char first) { return static_cast<unsigned char>(first) >= 0xE3; };
+  for (size_t at = 1; at < token.size(); ++at) {
+    if ((token[at] & 0xC0) != 0x80 && is_wide(token[at]) != is_wide(token[0])) return token.substr(0, at);
+  }
+  return token;
+}
+
+// Anything with a digit; also hexadecimal ones without, those like "cus_NffrFeUfNVHib", and the words of a date.
 bool IsId(std::string_view word) {
-  if (std::ranges::any_of(word, IsDigit)) return true;
+  if (std::ranges::any_of(word, IsDigit) || IsDayOrMonth(word)) return true;
   if (word.size() >= 8 && word.find_first_not_of("abcdefABCDEF-") == std::string_view::npos) return true;
   const std::string_view tail = word.substr(word.rfind('_') + 1);
   return tail.size() < word.size() && tail.size() >= 10 && IsLower(word.front()) &&
@@ -98,7 +119,7 @@ class CauseReader {
   // Returns where it ends.
   size_t ReadToken(size_t at) {
     const std::string_view rest = reason_.substr(at);
-    std::string_view token = rest.substr(0, rest.find_first_of(kTokenEnds));
+    std::string_view token = InOneScript(rest.substr(0, rest.find_first_of(kTokenEnds)));
     if (Has(token, "://") || token.starts_with('/')) token = rest.substr(0, rest.find_first_of(kUrlEnds));
     token = token.substr(0, token.find_last_not_of(".:!?,;)]") + 1);
     if (token.empty() || (token.starts_with(':') && !token.starts_with("::"))) {
@@ -162,6 +183,9 @@ class CauseReader {
   bool IsStatus(std::string_view word, std::string_view rest) const {
     if (before_ == "sqlstate" && word.size() == 5) return true;
     if (word.size() == 7 && Lower(word).starts_with("http") && IsDigit(word.back())) return true;
+    if (LooksLikeCode(word)) {
+      return word.starts_with("ORA-") || NamesStatus(before_) || (before_ == "error" && marks_.empty());
+    }
     if (word.starts_with('-')) word.remove_prefix(1);
     const std::optional<uint64_t> number = ParseNumber({word.data(), word.size()}, 99'999);
     if (!number.has_value() || (rest.size() > 1 && rest[0] == '.' && IsDigit(rest[1]))) return false;
