@@ -118,6 +118,18 @@ class SettingsFiles(Case):
         self.assertEqual(c.task_ids("other"), {"waiting"})
         self.assertEqual(self.apply("# nothing\n", "--prune").returncode, 2)
 
+    def test_a_file_removes_no_task_from_a_history(self):
+        c = self.cluster
+        c.fila("queue", "create", "kept", "--keep-done", "30d")
+        c.add("kept", "a", payload_text="x" * 5000)
+        c.settle("ack", *c.lease("kept", 1))
+        for line in ("keep_done = 0", 'keep_done_bytes = "4KiB"'):
+            ran = self.apply(f"[queues.first]\n[queues.kept]\n{line}\n")
+            self.assertIn("would remove tasks from the history of kept", ran.stderr)
+        self.assertNotIn("first", self.exported()["queues"])
+        self.assertEqual(self.apply('[queues.kept]\nkeep_done = "7d"\n').returncode, 0)
+        self.assertEqual(c.call("queues/kept")["kept"], "1")
+
     def test_more_groups_than_a_page_has_are_exported(self):
         text = "".join(f"[queues.big.groups.c{number}]\nmax_leased = {number + 1}\n" for number in range(1050))
         self.assertEqual(self.apply(text).returncode, 0)

@@ -76,6 +76,7 @@ class ChangeFinder {
     }
     for (const auto& [name, queue] : file.queues) {
       if (absl::Status status = prune_ ? absl::OkStatus() : ReadQueue(name); !status.ok()) return status;
+      if (absl::Status status = CheckHistoryStays(name, queue); !status.ok()) return status;
       FindOfQueue(name, queue);
       if (absl::Status status = FindOfGroups(name, queue.groups); !status.ok()) return status;
     }
@@ -96,6 +97,45 @@ class ChangeFinder {
     if (!stats->settings().has_keep_done()) return NodeTooOldForFiles();
     if (!stats->temporary()) now_.queues[name] = stats->settings();
     return absl::OkStatus();
+  }
+
+  // An old file must not undo a longer history that somebody has asked for since.
+  absl::Status CheckHistoryStays(const std::string& name, const FileQueue& wanted) {
+    const auto now = now_.queues.find(name);
+    if (now == now_.queues.end()) return absl::OkStatus();
+    const v1::QueueSettings stored = AsStored(wanted.settings, now_.defaults).value();
+    const auto named = [&wanted](const SettingKey& key) { return NamesSetting(wanted, key); };
+    for (const TableChange::Difference& difference : DifferencesOf(now->second, stored, named)) {
+      absl::StatusOr<bool> removes = false;
+      if (difference.key->name == "keep_done_bytes") removes = KeepsMoreThan(name, stored.keep_done_bytes());
+      if (difference.key->name == "keep_done") removes = KeepsOlderThan(name, stored.keep_done());
+      if (!removes.ok()) return removes.status();
+      if (!*removes) continue;
+      return absl::FailedPreconditionError(absl::StrCat("this ", std::string(difference.key->name),
+                                                        " would remove tasks from the history of ", name,
+                                                        "; if you want that, set it with `fila queue update` first"));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<bool> KeepsMoreThan(const std::string& queue, uint64_t bytes) {
+    v1::GetQueueStatsRequest request;
+    request.set_queue(queue);
+    const auto stats = client_.GetQueueStats(std::move(request));
+    if (!stats.ok()) return stats.status();
+    return stats->kept_bytes() > bytes;
+  }
+
+  absl::StatusOr<bool> KeepsOlderThan(const std::string& queue, const google::protobuf::Duration& age) {
+    v1::ListTasksRequest request;
+    request.set_queue(queue);
+    request.set_page_size(1);
+    request.mutable_filter()->add_states(v1::TASK_STATE_ACKED);
+    request.mutable_filter()->add_states(v1::TASK_STATE_CANCELLED);
+    *request.mutable_filter()->mutable_min_age() = age;
+    const auto page = client_.ListTasks(std::move(request));
+    if (!page.ok()) return page.status();
+    return !page->tasks().empty();
   }
 
   void FindOfQueue(const std::string& name, const FileQueue& wanted) {
@@ -228,8 +268,8 @@ int RunApply(const Common& common, const ApplySettings& settings, Console& conso
     PrintChange(change, common, console);
   }
   for (const std::string& queue : finder.spared()) {
-    console.err << "fila: --prune leaves the history of " << queue << " alone; to end it, write keep_done = 0"
-                << std::endl;
+    console.err << "fila: --prune leaves the history of " << queue
+                << " alone; `fila queue update --keep-done 0` ends it" << std::endl;
   }
   if (common.format == Format::kJson) return kExitDone;
   if (finder.changes().empty()) console.out << "nothing to change" << std::endl;
