@@ -51,7 +51,7 @@ grpc::ServerUnaryReactor* GetTaskStatus(const Arrival& arrival, const v1::GetTas
   const auto read = [backend = arrival.env->backend, &request, queue, response](std::string*) {
     absl::StatusOr<storage::v1::TaskPage> page = FindEvenKept(backend, {.queue = queue, .task_id = request.task_id()});
     if (!page.ok()) return ReadError(page.status(), queue);
-    if (page->tasks().empty()) return ToGrpcStatus(TaskNotFound(queue, request.task_id()));
+    if (page->tasks().empty()) return ToGrpcStatus(NotEvenKept(backend, queue, request.task_id()));
     FillStatus(page->mutable_tasks(0), response);
     response->set_index(page->index());
     return grpc::Status::OK;
@@ -96,6 +96,12 @@ absl::StatusOr<storage::v1::TaskPage> FindEvenKept(Backend* backend, const Wante
   const bool same = !kept->tasks().empty() && kept->tasks(0).enqueue_index() == known->tasks(0).enqueue_index() &&
                     kept->tasks(0).enqueued_us() == known->tasks(0).enqueued_us();
   return same ? kept : known;
+}
+
+Error NotEvenKept(Backend* backend, const std::string& queue, const std::string& task_id) {
+  const absl::StatusOr<QueueStatsPage> page = backend->GetQueue(queue);
+  const bool has_history = page.ok() && !page->queues.empty() && page->queues[0].settings.keep_done_us() > 0;
+  return has_history ? TaskNotFoundOrKept(queue, task_id) : TaskNotFound(queue, task_id);
 }
 
 void AddHistoryMethods(EntryService* service) {

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "server/requests/backend.h"
+#include "server/requests/errors.h"
 
 namespace fila::api {
 
@@ -17,6 +18,9 @@ struct WantedTask {
 
 // As Backend::GetTask. WaitTask must not use this: its permission does not cover the history.
 absl::StatusOr<storage::v1::TaskPage> FindEvenKept(Backend* backend, const WantedTask& wanted);
+
+// If that found nothing. It advises a history only to a queue that has none.
+Error NotEvenKept(Backend* backend, const std::string& queue, const std::string& task_id);
 
 }  // namespace fila::api
 

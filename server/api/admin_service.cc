@@ -88,7 +88,7 @@ grpc::Status ReadTask(const ApiEnv& env, const std::string& queue, const v1::Get
   absl::StatusOr<storage::v1::TaskPage> page =
       FindEvenKept(env.backend, {.queue = queue, .task_id = request.task_id(), .number = request.history_number()});
   if (!page.ok()) return ReadError(page.status(), queue);
-  if (page->tasks().empty()) return ToGrpcStatus(TaskNotFound(queue, request.task_id()));
+  if (page->tasks().empty()) return ToGrpcStatus(NotEvenKept(env.backend, queue, request.task_id()));
   storage::v1::TaskDetails& details = *page->mutable_tasks(0);
   FillTask(queue, details, page->cluster_time_us(), response->mutable_task());
   *response->mutable_task()->mutable_waits_for() = WaitReasonsOf(details, WaitContextOf(env, queue, *page));

@@ -103,7 +103,7 @@ grpc::Status WaitCall::Read() {
   }
   absl::StatusOr<storage::v1::TaskPage> ended = env_->backend->GetTask(queue_, task_id_);
   if (!ended.ok()) return ReadError(ended.status(), queue_);
-  if (ended->tasks().empty()) return ToGrpcStatus(TaskNotFound(queue_, task_id_));
+  if (ended->tasks().empty()) return ToGrpcStatus(TaskNotRemembered(queue_, task_id_));
   storage::v1::TaskDetails* task = ended->mutable_tasks(0);
   const bool cancelled = task->state() == storage::v1::TASK_STATE_CANCELLED;
   if (!cancelled && task->state() != storage::v1::TASK_STATE_ENDED) return grpc::Status::OK;  // added just now

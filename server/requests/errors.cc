@@ -227,6 +227,22 @@ Error QueueFull() {
       .retry_after = absl::Milliseconds(500)};
 }
 
+Error TaskNotRemembered(std::string_view queue, std::string_view task_id) {
+  Error error = TaskNotFound(queue, task_id);
+  error.message =
+      absl::StrCat("The queue ", Quoted({queue.data(), queue.size()}),
+                   " has no task with this task_id. The task may have ended before the dedup window. If the "
+                   "queue keeps ended tasks (--keep-done), `fila task status` finds it.");
+  return error;
+}
+
+Error TaskNotFoundOrKept(std::string_view queue, std::string_view task_id) {
+  Error error = TaskNotFound(queue, task_id);
+  error.message = absl::StrCat("The queue ", Quoted({queue.data(), queue.size()}),
+                               " has no such task. The task may have ended before its history begins, or been erased.");
+  return error;
+}
+
 Error TaskNotKept(std::string_view queue, std::string_view task_id) {
   Error error = TaskNotFound(queue, task_id);
   error.reason = "TASK_NOT_KEPT";

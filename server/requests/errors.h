@@ -92,6 +92,10 @@ Error QueueFull();
 
 // The queue has no such task, and remembers no finished one.
 Error TaskNotFound(std::string_view queue, std::string_view task_id);
+// The same for WaitTask, which never looks into a history.
+Error TaskNotRemembered(std::string_view queue, std::string_view task_id);
+// The same for a queue that has a history.
+Error TaskNotFoundOrKept(std::string_view queue, std::string_view task_id);
 // Its history has none to run again.
 Error TaskNotKept(std::string_view queue, std::string_view task_id);
 
