@@ -83,7 +83,7 @@ class CauseCount {
     response_->set_incomplete(query_.from() != 0);
     for (const auto& [kind, counted] : sorted) {
       v1::Cause* cause = response_->add_causes();
-      cause->set_id(CauseId(kind, {counted.last_us, query_.from(), query_.now_us()}));
+      cause->set_id(CauseId(kind, {counted.last_us, ConditionsOf(query_), query_.from(), query_.now_us()}));
       cause->set_kind(CauseId(kind));
       cause->set_pattern(counted.pattern);
       cause->set_tasks(counted.tasks);

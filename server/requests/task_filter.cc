@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "common/crc32c.h"
 #include "common/proto_time.h"
 #include "server/requests/bounds.h"
 
@@ -47,7 +48,7 @@ Refusal CopyStates(const v1::TaskFilter& filter, const std::string& field, Among
   return std::nullopt;
 }
 
-// Without the state, the same request would choose other tasks on an older node.
+// Call this last. Without the state, the same request would choose other tasks on an older node.
 Refusal CopyCause(const v1::TaskFilter& filter, const std::string& field, storage::v1::TaskQuery* query) {
   const auto marks = std::ranges::count(filter.states(), v1::TASK_STATE_DEAD_OF_CAUSE);
   if (filter.cause().empty() && marks == 0) return std::nullopt;
@@ -55,7 +56,7 @@ Refusal CopyCause(const v1::TaskFilter& filter, const std::string& field, storag
     return BadField(field + ".states", "CAUSE_WITHOUT_STATE", "must be only TASK_STATE_DEAD_OF_CAUSE (7) for a cause");
   }
   const std::vector<absl::string_view> parts = absl::StrSplit(filter.cause(), '-');
-  std::array<uint64_t, 4> numbers = {};
+  std::array<uint64_t, 5> numbers = {};
   bool valid = parts.size() <= numbers.size() && parts.front().size() == kCauseKindDigits;
   for (size_t i = 0; valid && i < parts.size(); ++i) {
     const char* const end = parts[i].data() + parts[i].size();
@@ -66,10 +67,15 @@ Refusal CopyCause(const v1::TaskFilter& filter, const std::string& field, storag
     return BadField(field + ".cause", "CAUSE_INVALID",
                     "must be the id or kind of a cause, as `fila dlq causes` shows it");
   }
+  if (numbers[2] != 0 && numbers[2] != ConditionsOf(*query)) {
+    return BadField(
+        field + ".cause", "CAUSE_OF_OTHER_FILTER",
+        "must come with the filters that it was counted with, such as a group; others would choose other tasks");
+  }
   query->mutable_cause()->set_kind(numbers[0]);
   query->mutable_cause()->set_until_us(parts.size() == 1 ? INT64_MAX : static_cast<int64_t>(numbers[1]));
-  query->mutable_cause()->set_before_place(numbers[2] == 0 ? UINT64_MAX : numbers[2]);
-  query->set_now_us(static_cast<int64_t>(numbers[3]));
+  query->mutable_cause()->set_before_place(numbers[3] == 0 ? UINT64_MAX : numbers[3]);
+  query->set_now_us(static_cast<int64_t>(numbers[4]));
   return std::nullopt;
 }
 
@@ -105,7 +111,6 @@ Refusal CopyHistoryFields(const v1::TaskFilter& filter, const std::string& field
 
 Refusal CopyFilter(const v1::TaskFilter& filter, const std::string& field, Among among, storage::v1::TaskQuery* query) {
   if (Refusal refusal = CopyStates(filter, field + ".states", among, query)) return refusal;
-  if (Refusal refusal = CopyCause(filter, field, query)) return refusal;
   if (Refusal refusal = CopyHistoryFields(filter, field, query)) return refusal;
   if (filter.headers().size() > kHeadersMax) {
     return BadField(field + ".headers", "HEADERS_TOO_MANY", "must be 0-64 headers");
@@ -129,7 +134,7 @@ Refusal CopyFilter(const v1::TaskFilter& filter, const std::string& field, Among
   if (Refusal refusal = CopyAge(filter.max_age(), field + ".max_age", &max_age_us)) return refusal;
   query->set_min_age_us(min_age_us);
   query->set_max_age_us(max_age_us);
-  return std::nullopt;
+  return CopyCause(filter, field, query);
 }
 
 bool IsEmpty(const v1::TaskFilter& filter) {
@@ -138,10 +143,23 @@ bool IsEmpty(const v1::TaskFilter& filter) {
          filter.cause().empty() && !HasHistoryFields(filter);
 }
 
+uint32_t ConditionsOf(const storage::v1::TaskQuery& query) {
+  storage::v1::TaskQuery conditions;
+  *conditions.mutable_headers() = query.headers();
+  std::sort(conditions.mutable_headers()->begin(), conditions.mutable_headers()->end(),
+            [](const auto& one, const auto& other) { return one.name() < other.name(); });
+  conditions.set_worker_id(query.worker_id());
+  conditions.set_group(query.group());
+  if (query.has_priority()) conditions.set_priority(query.priority());
+  conditions.set_min_age_us(query.min_age_us());
+  conditions.set_max_age_us(query.max_age_us());
+  return conditions.ByteSizeLong() == 0 ? 0 : Crc32c(conditions.SerializeAsString()) | 1U;
+}
+
 std::string CauseId(uint64_t kind, const CauseBounds& bounds) {
   std::string id = absl::StrCat(absl::Hex(kind, absl::kZeroPad12));
-  absl::StrAppend(&id, "-", absl::Hex(bounds.until_us), "-", absl::Hex(bounds.before_place), "-",
-                  absl::Hex(bounds.ages_at_us));
+  absl::StrAppend(&id, "-", absl::Hex(bounds.until_us), "-", absl::Hex(bounds.conditions), "-",
+                  absl::Hex(bounds.before_place), "-", absl::Hex(bounds.ages_at_us));
   while (id.ends_with("-0")) id.resize(id.size() - 2);
   return id;
 }

@@ -25,10 +25,14 @@ Refusal CopyFilter(const v1::TaskFilter& filter, const std::string& field, Among
 // Whether the filter has no condition, like one that is absent.
 bool IsEmpty(const v1::TaskFilter& filter);
 
+// A checksum of the conditions that a count of dead letters can have; 0 without any.
+uint32_t ConditionsOf(const storage::v1::TaskQuery& query);
+
 // What a count of dead letters covered.
 struct CauseBounds {
   int64_t until_us = 0;       // as in storage::v1::CauseFilter; 0: no bound
-  uint64_t before_place = 0;  // the same
+  uint32_t conditions = 0;    // ConditionsOf its query
+  uint64_t before_place = 0;  // as in storage::v1::CauseFilter; 0: no bound
   int64_t ages_at_us = 0;     // the time for the filter's ages; 0 if it had none
 };
 

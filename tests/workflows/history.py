@@ -61,6 +61,9 @@ class History(Case):
         self.assertRegex(c.run("task", "get", "--queue", "plain", "old").stderr,
                          r"may have ended.*--keep-done 7d \(TASK_NOT_FOUND\) \[NOT_FOUND\]\n")
         self.assertIn("(TASK_NOT_KEPT)", c.run("task", "rerun", "--queue", "plain", "a").stderr)
+        c.fila("queue", "create", "monthly", "--keep-done", "30d")
+        for command in ("get", "status"):  # that advice would shorten this one
+            self.assertRegex(c.run("task", command, "--queue", "monthly", "old").stderr, r"its history[^-]*NOT_FOUND")
         done = ["--state", "done"]
         for wrong in (["--since", "1h"], [*done, "--state", "dead"], [*done, "--since", "then"]):
             self.assertEqual(c.run("task", "list", "--queue", "plain", *wrong).returncode, 2, wrong)
@@ -110,6 +113,15 @@ class Causes(Case):
         self.assertIn("(CAUSE_INVALID)", c.run("dlq", "cancel", "hooks", "--cause", "answered 401").stderr)
         self.assertEqual(c.run("dlq", "cancel", "hooks").returncode, 2)
         self.assertEqual([c.call("queues/hooks")[count] for count in ("ready", "dead")], ["20", "1"])
+
+    def test_an_id_needs_the_filters_that_it_was_counted_with(self):
+        c = self.cluster
+        c.call("queues/some/tasks:batch", {"tasks": [{"group": group} for group in ("ana", "bob", "ana")]})
+        c.settle("nack", *c.lease("some", 3), reject=True, reason="boom")
+        [cause] = c.json("dlq", "causes", "some", "--group", "ana")
+        for other in ([], ["--group", "bob"]):
+            self.assertIn("CAUSE_OF_OTHER_FILTER", c.run("dlq", "cancel", "some", "--cause", cause["id"], *other).stderr)
+        self.assertEqual(c.fila("dlq", "cancel", "some", "--cause", cause["id"], "--group", "ana"), "cancelled: 2\n")
 
     def test_no_task_ages_into_a_cause_or_out_of_it(self):
         c = self.cluster

@@ -128,6 +128,8 @@ class QueueView {
   #choose(key, value) {
     if (key === "state") filtersNotFor(value).forEach((name) => this.query.delete(name));
     if (key === "cause") this.query.set("state", "dead");
+    // A cause's id belongs to the filters that it was counted with.
+    if (key !== "cause" && key !== "state") this.query.delete("cause");
     if (value)
       this.query.set(key, value);
     else

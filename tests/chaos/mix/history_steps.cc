@@ -59,7 +59,8 @@ void CausesChooseWhatTheyShowed(Story& s) {
                           .Is("causes.tasks causes.pattern incomplete", "2 1 HTTP 503 for # HTTP 404 for # true");
   fail("HTTP 503 for 5");
   const auto of_cause = [&](const std::string& field, size_t row) {
-    return StrCat("filter { states: TASK_STATE_DEAD_OF_CAUSE cause: '", shown.All(field).at(row), "' }");
+    return StrCat("filter { states: TASK_STATE_DEAD_OF_CAUSE cause: '", shown.All(field).at(row), "'", kOfTaskFields,
+                  "}");
   };
   s.Call("ListTasks", of_cause("causes.kind", 0)).Is("tasks.task.task_id", "0 2 4");
   s.Call("CancelTasks", StrCat("selection {", of_cause("causes.id", 0), "}")).Is("cancelled", "2");

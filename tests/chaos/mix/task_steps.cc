@@ -132,8 +132,8 @@ void AConsumer(Story& s) {
   }
   stream.Write(StrCat("begun: 4 extend { queue: '$q'", leases[0], "lease_duration { seconds: 7200 } }"));
   stream.Read("extend").Is("extend.results.status", "ACK_STATUS_OK");
-  for (const std::string& update : {leases[1] + "delay { seconds: 3600 } reason: 'busy'", leases[2] + "reject: true",
-                                    leases[3] + "not_begun: true"}) {
+  for (const std::string& update : {leases[1] + "delay { seconds: 3600 } reason: 'busy'",
+                                    leases[2] + "reject: true stack_trace: 'at 1'", leases[3] + "not_begun: true"}) {
     stream.Write(StrCat("nack { queue: '$q'", update, "}"));
     stream.Read("nack").Settled("nack.results.status", 1);
   }
