@@ -120,7 +120,8 @@ class Causes(Case):
         c.settle("nack", *c.lease("some", 3), reject=True, reason="boom")
         [cause] = c.json("dlq", "causes", "some", "--group", "ana")
         for other in ([], ["--group", "bob"]):
-            self.assertIn("CAUSE_OF_OTHER_FILTER", c.run("dlq", "cancel", "some", "--cause", cause["id"], *other).stderr)
+            ran = c.run("dlq", "cancel", "some", "--cause", cause["id"], *other)
+            self.assertIn("CAUSE_OF_OTHER_FILTER", ran.stderr)
         self.assertEqual(c.fila("dlq", "cancel", "some", "--cause", cause["id"], "--group", "ana"), "cancelled: 2\n")
 
     def test_no_task_ages_into_a_cause_or_out_of_it(self):
