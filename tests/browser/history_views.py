@@ -38,6 +38,8 @@ def leave(page):
 
 def a_history_is_switched_on(page, cluster):
     cluster.fila("queue", "create", "plain")
+    page.open("queues/plain/tasks/never")
+    page.wait_for("--keep-done", "main")
     page.open("queues/plain?state=done")
     page.wait_for("This queue keeps no history", "main")
     page.click("Change settings")
@@ -54,8 +56,7 @@ def a_history_is_switched_on(page, cluster):
     page.click("Delete")
     page.wait_for("its history of 1 task", "dialog")
     page.open("queues/plain/tasks/never")
-    page.wait_for("may have ended", "main")
-    page.wait_for("--keep-done", "main")
+    page.wait_for("may have ended before its history begins", "main")
     leave(page)
 
 
