@@ -154,8 +154,8 @@ class Fields(unittest.TestCase):
 
     def test_a_backup_keeps_snoozes_and_what_holds_a_group(self) -> None:
         self.start()
-        rate = {"per_second": 0.001, "burst": len(TASKS)}
-        own = {"rate": {"per_second": 2, "burst": 5}, "max_leased": 4, "paused": True}
+        rate = {"per_second": 0.001, "burst": len(TASKS), "default_burst": False}
+        own = {"rate": {"per_second": 2, "burst": 5, "default_burst": False}, "max_leased": 4, "paused": True}
         self.call("queues", {"queue": "mail", "settings": {"rate_per_group": rate}})
         self.call("queues/mail/groups/no%20tasks/a:b", own, "PATCH")
         self.enqueue_all("mail")
