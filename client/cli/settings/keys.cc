@@ -96,8 +96,8 @@ std::pair<const Message*, const FieldDescriptor*> PlaceOf(const SettingKey& key,
 
 // "drop" for EXPIRED_TASKS_DROP.
 std::string WordOf(const google::protobuf::EnumValueDescriptor& value) {
-  const std::string name(value.name());
-  return absl::AsciiStrToLower(name.substr(name.rfind('_') + 1));
+  const std::string name = absl::AsciiStrToLower(value.name());
+  return name.substr(name.rfind('_') + 1);
 }
 
 std::string SetWord(const std::string& text, Message* message, const FieldDescriptor* field) {
