@@ -24,6 +24,8 @@ constexpr uint64_t kTrimNumbersMax = 64;
 constexpr int64_t kHistoryLookPeriodUs = 1'000'000;
 // Sets the keys of these looks apart from all others of their kind.
 constexpr uint64_t kHistoryLookKeysFrom = uint64_t{3} << 62;
+// Moved content has its task's number in the history above this, so it takes no place from other tasks.
+constexpr uint64_t kMovedPlacesFrom = uint64_t{1} << 62;
 
 // What a history shows of the task, or needs to find its rows.
 TaskRow WhatIsKept(const TaskRow& row, LeaseEnd end) {
@@ -69,7 +71,7 @@ void History::Keep(CachedQueue* queue, std::string_view task_id, const TaskRow& 
                .group = lane.group};
   TaskRow task = WhatIsKept(row, end);
   if (!row.apart) kept.content = FindContent(ledger.table(), of, row, &key_, &content_);
-  if (row.apart && !row.replaced_by.empty() && row.token == 0) MoveContent(*queue, &task, &kept);
+  if (row.apart && !row.replaced_by.empty() && row.token == 0 && !kept.has_attempts) MoveContent(*queue, &task, &kept);
   task_.clear();
   Encode(task, &task_);
   kept.task = task_;
@@ -110,7 +112,7 @@ void History::MoveContent(const CachedQueue& queue, TaskRow* task, KeptRow* kept
   kept->content_lost = ledger.work().bytes >= kBudget.bytes;
   if (!kept->content_lost) ledger.Get(key_, &content_);
   ledger.Delete(key_);
-  task->sequence = machine_.meta->next_sequence++;
+  task->sequence = kMovedPlacesFrom | (queue.row.history.newest + 1);
   task->apart = !kept->content_lost;
   if (task->apart) ledger.Put(SequenceKey(RowKind::kContent, queue.row.number, task->sequence, &key_), content_);
 }
