@@ -73,8 +73,8 @@ def load(producer: Producer) -> Iterator[list[str]]:
         producing.result()
 
 
-def check_forgotten(nodes: Nodes, *removed: int) -> None:
-    """While no node answers, clients dial all addresses that they know."""
+def cut_off(nodes: Nodes, *removed: int) -> None:
+    """While no node answers, clients dial all addresses that they know. The removed ones must not be among them."""
     def dials_since_a_removed_node() -> int:
         last = max([began] + [moment for node in removed for moment in nodes.links[node].dials])
         return min(sum(moment > last for moment in nodes.links[node].dials) for node in nodes.ids)
@@ -82,7 +82,7 @@ def check_forgotten(nodes: Nodes, *removed: int) -> None:
     began = max(moment for link in nodes.links.values() for moment in link.dials)
     for node in nodes.ids:
         nodes.links[node].lead_to(None)
-    wait_until("the removed nodes are no longer dialled", lambda: dials_since_a_removed_node() >= 12)
+    wait_until("only the present nodes are dialled", lambda: dials_since_a_removed_node() >= 12)
     for node in nodes.ids:
         nodes.links[node].lead_to(nodes.address(node))
 
@@ -104,12 +104,12 @@ def all_nodes_are_replaced(stage: Stage, client: Library) -> None:
             wait_until("the client has found a new node", lambda: nodes.is_connected(program.process, *NEW))
         nodes.discard(*OLD)
         round_trip(idle, nodes.queue(4, "rare"))
-        for node in NEW:  # a client that reconnects hears of the last removal at once
-            nodes.links[node].lead_to(nodes.address(node))
+        # A client whose call has failed hears of the last removal at once. Only breaking its connection may fail none.
+        cut_off(nodes)
         round_trip(idle, nodes.queue(4, "rare"))
         confirmed = len(tasks)
         wait_until("a later task has begun", lambda: any(map(worker.attempts, tasks[confirmed + 1:])))
-        check_forgotten(nodes, 2, 3)
+        cut_off(nodes, 2, 3)
     for task in tasks:
         nodes.queue(4).wait_for(task, "ACKED")
     assert worker.process.running() and waiting.process.running()
