@@ -1,4 +1,4 @@
-// A worker returns a task for a while, and that is no failure (docs/PROTOCOL.md, Tasks).
+// A worker returns a task for a while, and that is no failure (docs/TASK-RULES.md, Snoozes).
 #ifndef FILA_SERVER_QUEUE_MACHINE_SNOOZER_H_
 #define FILA_SERVER_QUEUE_MACHINE_SNOOZER_H_
 

@@ -1,4 +1,4 @@
-// Operators cancel tasks, or run delayed ones at once (docs/PROTOCOL.md, Tasks).
+// Operators cancel tasks, or run delayed ones at once (docs/TASK-RULES.md, Operators).
 #include <algorithm>
 #include <utility>
 

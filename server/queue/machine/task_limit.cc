@@ -1,5 +1,5 @@
 // The limits of a queue: how much it holds, how many of its tasks are leased, and how fast it delivers them
-// (docs/PROTOCOL.md, Limits).
+// (docs/TASK-RULES.md, Limits).
 #include <algorithm>
 
 #include "server/queue/machine/task_machine.h"

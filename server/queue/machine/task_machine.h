@@ -78,7 +78,7 @@ struct QueueCounts {
   storage::v1::QueueSettings settings;
 };
 
-// The life of a task (docs/PROTOCOL.md, rules 17 and 18):
+// The life of a task (rule 17 of docs/PROTOCOL.md, and rule 18 of docs/TASK-RULES.md):
 //
 //     Enqueue ──> ready ──Lease──> leased ──Ack──> ended ──window──> forgotten
 //        │        ^ ^ ^──Nack, Release,──┘ │ │

@@ -1,4 +1,4 @@
-// Operators create, change, empty and delete queues (docs/PROTOCOL.md, Tasks).
+// Operators create, change, empty and delete queues (docs/TASK-RULES.md, Operators).
 #include <algorithm>
 #include <utility>
 

@@ -1,4 +1,4 @@
-// Restores a snapshot, part by part (docs/PROTOCOL.md, Tasks). Its rows are those of a task state, so they go straight
+// Restores a snapshot, part by part (docs/PROTOCOL.md). Its rows are those of a task state, so they go straight
 // into the table. The counters come last: until then, nothing else looks at the rows.
 #include <algorithm>
 #include <tuple>

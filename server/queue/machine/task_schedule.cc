@@ -1,4 +1,4 @@
-// Schedules add tasks at regular times (docs/PROTOCOL.md, Tasks). The leader's clock decides when; this makes sure that
+// Schedules add tasks at regular times (docs/TASK-RULES.md). The leader's clock decides when; this makes sure that
 // each tick counts once.
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-// One command adds tasks to several queues: each task by itself, or all or none (docs/PROTOCOL.md, Several queues).
+// One command adds tasks to several queues: each task by itself, or all or none (docs/TASK-RULES.md, Several queues).
 #include <algorithm>
 #include <map>
 

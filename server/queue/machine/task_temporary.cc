@@ -1,4 +1,4 @@
-// Temporary queues delete themselves (docs/PROTOCOL.md, Tasks). One that has been empty for a while becomes dormant: it
+// Temporary queues delete themselves (docs/TASK-RULES.md). One that has been empty for a while becomes dormant: it
 // has no name that a call could use, but still recognises repeated enqueues and acks. The next queue with its name
 // takes over what it remembers. Otherwise it is forgotten after its dedup window.
 //
