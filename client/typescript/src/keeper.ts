@@ -96,7 +96,7 @@ export class Keeper {
         }
       }
     }
-    this.tell({kind: "tasks", tasks});
+    this.tell({kind: "tasks", tasks, at: Date.now()});
   }
 
   /** Repeats the request for as long as no node answers, because that returns the tasks of a lost answer. */

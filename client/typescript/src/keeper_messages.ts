@@ -64,7 +64,7 @@ export type ToKeeper =
   {kind: "stop" | "close"};
 
 export type ToWorker =
-  {kind: "tasks"; tasks: Leased[]} |  // answers each take, also after a stop
+  {kind: "tasks"; tasks: Leased[]; at: number} |  // answers each take, also after a stop; `at` is its Date.now()
   {kind: "lost"; tokens: string[]} |  // each is answered with a drop
   {kind: "log"; level: "warn" | "error"; text: string} |
   {kind: "failed"; message: string; code: Code; facts: Partial<FilaError>} |

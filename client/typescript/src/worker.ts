@@ -7,7 +7,7 @@ import {Format, millisecondsIn} from "./encoding.js";
 import {FilaError} from "./errors.js";
 import type {Client} from "./index.js";
 import {startKeeper} from "./keeper_link.js";
-import {Outcome, ToKeeper, ToWorker} from "./keeper_messages.js";
+import {Leased, Outcome, ToKeeper, ToWorker} from "./keeper_messages.js";
 import {checkOptions} from "./producer.js";
 import {Reserve, Waiting} from "./reserve.js";
 import {around, aroundEnqueue} from "./tasks.js";
@@ -44,6 +44,7 @@ export class WorkerStuck extends Error {
 interface Running {
   attempt: Attempt;
   token: string;
+  began: number;
   timer?: Timer;
   /** Its outcome no longer counts in the last two. */
   state: "running" | "hurried" | "ended" | "stuck";
@@ -61,7 +62,8 @@ export class Worker {
   private readonly timers: {reserve?: Timer; grace?: Timer} = {};
   private readonly onAbort = () => this.beginToStop();
   private phase: "working" | "stopping" | "closing" = "working";
-  private isTaking = false;
+  /** The dequeue that is under way. The tasks of an outdated one would overtake a reserve that has gone back. */
+  private taking?: "forPlaces" | "forReserve" | "outdated";
   private isScheduled = false;
   private hasBlocked = false;  // then it takes one task at a time, because the time limits of others would run
   private error?: Error;
@@ -73,7 +75,7 @@ export class Worker {
     check(handler, options);
     if (client.isClosed) throw closed();
     const {concurrency = 1, lease = 30_000, stuck = 30_000, backoff = defaultBackoff, signal} = options;
-    [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(options.prefetch)];
+    [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(options.prefetch, concurrency)];
     const {logger, timeout} = client.calls;
     this.surroundings = {queue: name, format, logger, backoff, report: (token, progress) => this.send({kind: "progress", token, progress})};
     this.done = new Promise((resolve, reject) => this.end = () => {
@@ -129,16 +131,24 @@ export class Worker {
     if (message.kind === "log") return this.surroundings.logger[message.level](message.text);
     if (message.kind === "closed") return this.end();
     if (message.kind === "failed") this.beginToStop(new FilaError(message.message, message.code, message.facts));
-    if (message.kind === "tasks") {
-      this.isTaking = false;
-      this.reserve.add(message.tasks);
-    }
+    if (message.kind === "tasks") this.receive(message.tasks, message.at);
     if (message.kind === "lost") {
       const tokens = new Set(message.tokens);
       this.reserve.remove((leased) => tokens.has(leased.lease_token));
       for (const token of tokens) this.interrupt(token, "its lease has ended; unless it was cancelled, another worker may get it");
     }
     this.schedule();
+  }
+
+  /** Tasks also wait while the event loop is blocked. That counts only with a reserve, so that a busy program still gets some. */
+  private receive(tasks: Leased[], at: number): void {
+    if (this.taking === "outdated") this.giveBack(tasks.map((leased) => leased.lease_token));
+    else this.reserve.add(tasks, this.taking === "forReserve" ? Math.max(Date.now() - at, 0) : 0);
+    this.taking = undefined;
+  }
+
+  private giveBack(tokens: string[]): void {
+    if (tokens.length) this.send({kind: "settle", outcomes: tokens.map((token) => ({kind: "unbegun", token}))});
   }
 
   /** Through the event loop, so that timers and signals get their turn between handlers. */
@@ -154,13 +164,14 @@ export class Worker {
   /** It talks to the keeper before it begins handlers, because one may block. */
   private step(): void {
     const returned = this.phase === "working" ? this.reserve.removeIfLate() : this.reserve.remove(() => true);
-    if (returned.length) this.send({kind: "settle", outcomes: returned.map((token) => ({kind: "unbegun", token}))});
+    this.giveBack(returned);
+    if (returned.length && this.taking && this.reserve.isShort) this.taking = "outdated";
     if (this.phase === "stopping") return this.closeIfIdle();
     const size = this.reserve.size, inHand = this.running.size + this.reserve.length;
     const room = Math.min(this.concurrency + size - inHand, this.hasBlocked ? Number(!this.reserve.length) : DEQUEUE_TASKS);
     // While all places are taken, a dequeue for a few tasks is not worth it.
-    if (!this.isTaking && room > 0 && (inHand < this.concurrency || room >= Math.min(size / 2, DEQUEUE_TASKS))) {
-      this.isTaking = true;
+    if (!this.taking && room > 0 && (inHand < this.concurrency || room >= Math.min(size / 2, DEQUEUE_TASKS))) {
+      this.taking = size ? "forReserve" : "forPlaces";
       this.send({kind: "take", count: room});
     }
     void this.beginSome();
@@ -168,7 +179,7 @@ export class Worker {
 
   /** A handler that does not wait for anything is settled before the next begins, because that one may block. */
   private async beginSome(): Promise<void> {
-    const until = now() + SLICE;
+    const until = Math.min(now() + SLICE, this.reserve.deadline);
     await undefined;  // from a microtask, the next tick comes after all other microtasks
     for (let next; this.phase === "working" && this.running.size < this.concurrency && (next = this.reserve.next());) {
       const began = now(), hadBlocked = this.hasBlocked;
@@ -195,14 +206,14 @@ export class Worker {
   }
 
   private closeIfIdle(): void {
-    if (this.isTaking || [...this.running.values()].some((each) => each.state !== "stuck")) return;
+    if (this.taking || [...this.running.values()].some((each) => each.state !== "stuck")) return;
     this.phase = "closing";
     this.send({kind: "close"});
   }
 
   private begin({leased, since}: Waiting): void {
     const attempt = new Attempt(leased, this.surroundings), token = leased.lease_token;
-    const running: Running = {attempt, token, state: "running"};
+    const running: Running = {attempt, token, began: now(), state: "running"};
     this.running.set(token, running);
     const limit = leased.time_limit && millisecondsIn(leased.time_limit);
     if (limit && limit < 2 ** 31) running.timer = after(since + limit - now(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
@@ -225,12 +236,13 @@ export class Worker {
   private finish(running: Running, decide: () => Outcome): void {
     clearTimeout(running.timer);
     this.running.delete(running.token);
-    this.reserve.finished();
     this.schedule();
-    if (running.state === "ended" || running.state === "stuck") return;
-    const outcome = decide(), group = running.attempt.group;
-    if (outcome.kind === "failed" && outcome.nack.whole_group && group) outcome.unbegun = this.reserve.remove((leased) => leased.group === group);
-    this.settle(outcome);
+    if (running.state !== "ended" && running.state !== "stuck") {
+      const outcome = decide(), group = running.attempt.group;
+      if (outcome.kind === "failed" && outcome.nack.whole_group && group) outcome.unbegun = this.reserve.remove((leased) => leased.group === group);
+      this.settle(outcome);
+    }
+    this.reserve.finished(now() - running.began, this.running.size + 1);  // last, because settling can take longer than a handler
   }
 
   /** The cluster has ended the attempt, and counted it. Its handler keeps its place until it returns. */

@@ -6,6 +6,7 @@ import {execFileSync} from "node:child_process";
 import {once} from "node:events";
 import {createServer} from "node:http";
 import {setTimeout as sleep} from "node:timers/promises";
+import {Worker as Thread} from "node:worker_threads";
 
 import {BatchError, Client, FilaError, NotDone, Reject, Retry, Snooze, TaskFailed} from "fila";
 import {Client as FetchClient} from "fila/fetch";
@@ -156,6 +157,75 @@ export async function aHandlerThatBlocksTheLoopKeepsItsLease() {
     return [task.attempt, found.state, found.progress?.done];
   }, {lease: 3000});
   assert.deepEqual(await queue.wait(receipt), [1, "TASK_STATE_LEASED", "18446744073709551615"]);
+  await client.close();
+}
+
+/** The worker's time passes only with `clock.now`, and its keeper's as usual. `takes` has the size of each dequeue. */
+function watchWorker() {
+  const clock = {now: 0}, takes = [], {postMessage} = Thread.prototype;
+  performance.now = Date.now = () => clock.now;
+  Thread.prototype.postMessage = function (message) {
+    if (message.kind === "take") takes.push(message.count);
+    postMessage.call(this, message);
+  };
+  return {clock, takes};
+}
+
+export async function tasksWithARateShareDequeuesFor20MillisecondsOfWork() {
+  await queue.configure({rate: {perSecond: 100000}});
+  const receipts = await queue.enqueueMany(Array(500).keys()), {clock, takes} = watchWorker();
+  queue.work(() => void clock.now++, {concurrency: 4});
+  await queue.wait(receipts.pop());
+  await client.close();
+  assert.ok(takes.length < 100 && Math.max(...takes) <= 1 + 20, `${takes.length} dequeues: ${takes}`);
+}
+
+export async function theFullReserveReturnsAfterAThousandOtherTasks() {
+  await queue.enqueue(0, {replaceKey: "key"});
+  const receipts = await queue.enqueueMany(Array(1200).keys()), {clock, takes} = watchWorker();
+  let early;
+  queue.work((task) => {
+    clock.now++;
+    if (task.data === 900) early = Math.max(...takes.slice(1));
+  }, {prefetch: 45});
+  await queue.wait(receipts.pop());
+  await client.close();
+  assert.ok(early <= 1 + 20 && Math.max(...takes.slice(1)) > 1 + 20, `${takes}`);
+}
+
+export async function aLateReserveGoesBackAndKeepsItsOrder() {
+  await queue.configure({rate: {perSecond: 100000}});
+  const numbers = [...Array(200).keys()], seen = [], {clock, takes} = watchWorker();
+  const receipts = await queue.enqueueMany(numbers);
+  let known = 0;
+  queue.work((task) => {
+    // Some of these are the first to begin after a dequeue was sent.
+    clock.now += takes.length > known && task.data > 50 && task.data < 150 ? 60 : 1;
+    known = takes.length;
+    seen.push([task.data, task.attempt]);
+  });
+  await Promise.all(receipts.map((receipt) => queue.wait(receipt)));
+  await client.close();
+  assert.deepEqual(seen, numbers.map((number) => [number, 1]));
+}
+
+export async function aBlockedLoopLetsNoTaskWithAKeyFollowANewerOne() {
+  const post = (verb, body) => execFileSync("curl", ["-sf", `http://${process.env.FILA_HTTP_SERVERS}/v1/queues/${name}/tasks${verb}`,
+    "-H", "Content-Type: application/json", "-d", JSON.stringify(body)]);
+  await queue.enqueue(true);
+  queue.work((task) => {
+    if (!task.data) return;
+    post("", {task_id: "older", payload_text: "false", replace_key: "key"});
+    const deadlines = new Set();  // a second one shows that the keeper has the task
+    while (deadlines.size < 2) {
+      const found = lookAndBlock("older");
+      if (found.state === "TASK_STATE_LEASED") deadlines.add(found.due_time);
+    }
+    post("", {replace_key: "key"});
+    post(":dequeue", {lease_duration: "3600s"});
+  }, {prefetch: 1, lease: 9000});
+  await until(async () => ["done", "cancelled"].includes((await queue.status("older"))?.state));
+  assert.equal((await queue.status("older")).state, "cancelled");
   await client.close();
 }
 
