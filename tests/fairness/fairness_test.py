@@ -27,7 +27,7 @@ from stage import Node, Stage
 from starts import Starts, check_rate, check_series
 
 # Their prefetch; empty means the default. `fila` stands for the C++ library too.
-PREFETCH = {"python": "", "asyncio": 50, "fila": 50, "go": ""}
+PREFETCH = {"python": "", "asyncio": 50, "fila": 50, "go": "", "typescript": ""}
 PREPARING = {client: threading.Lock() for client in PREFETCH}
 
 
