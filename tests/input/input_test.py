@@ -68,7 +68,7 @@ class Case(unittest.TestCase):
 
 class WindowsFiles(Case):
     def test_are_lists(self):
-        lines = ["a.jpg", "", "ação \u0a05\u0100\u0a05 😀", "last"]  # in UTF-16, the bytes of a newline are in there
+        lines = ["a.jpg", "ação \u0a05\u0100\u0a05 😀", "last"]  # in UTF-16, the bytes of a newline are in there
         meant = ([line.encode() for line in lines], "")
         self.assertEqual(self.enqueued("\r\n".join(lines).encode()), meant)
         for encoding in ENCODINGS:
@@ -100,6 +100,36 @@ class WindowsFiles(Case):
             for encoding in ENCODINGS:
                 self.fila(*enqueue, saved("\ufeffsecret\r\n".encode(encoding)))
             self.refused("UNAUTHENTICATED", "fila", *enqueue, saved(b"other"))
+
+
+class BlankLines(Case):
+    LINES = ("", "a", " \t", " b ", "")
+
+    def test_are_tasks_with_one_warning(self) -> None:
+        warning = "fila: enqueue: line {} is blank, and becomes a task; --skip-blank skips such lines\n"
+        self.assertEqual(self.enqueued(b"a\n \n\n"), ([b"a", b" ", b""], warning.format(2)))
+        for encoding in ENCODINGS:
+            self.assertEqual(self.enqueued(("\ufeff" + "\r\n".join(self.LINES) + "\r\n").encode(encoding)),
+                             ([line.encode() for line in self.LINES], warning.format(1)))
+        receipts = self.fila("enqueue", "--queue", self.queue, "--json", data=b"\n\n")
+        self.assertEqual(len([json.loads(line) for line in receipts.splitlines()]), 2)
+
+    def test_can_be_skipped(self) -> None:
+        windows = "\ufeff" + "\r\n".join(self.LINES) + "\r\n "
+        for data in "\n".join(self.LINES).encode(), *(windows.encode(encoding) for encoding in ENCODINGS):
+            self.assertEqual(self.enqueued(data, "--skip-blank"), ([b"a", b" b "], ""))
+        self.assertEqual(self.enqueued(windows.encode(), "--skip-blank", "--raw"), ([b"a\r", b" b \r"], ""))
+        self.assertEqual(self.fila("enqueue", "--skip-blank", data=b"\n\n"), "")
+
+    def test_count_in_line_numbers(self) -> None:
+        payloads, said = self.enqueued(b"\n" + b"x" * (2 << 20) + b"\n\n" + b"x" * (5 << 20) + b"\na\n", "--skip-blank")
+        self.assertEqual(payloads, [b"a"])
+        self.assertRegex(said, r"line 2: payload.*\n.*line 4: the line is over.*\n.*2 of 3 tasks failed")
+
+    def test_mean_nothing_in_other_payloads(self) -> None:
+        for source, payload in (("--payload", ""), b""), (("--file", "-"), b"\n\n"), (("--file", saved(b" ")), b" "):
+            self.assertEqual(self.enqueued(b"\n\n", *source), ([payload], ""))
+            self.refused("is for lines of stdin", "fila", "enqueue", "--skip-blank", *source)
 
 
 class TooMuch(Case):

@@ -10,9 +10,11 @@
 #include <optional>
 #include <ostream>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "client/cli/base/interruptible_input.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
@@ -39,6 +41,7 @@ struct EnqueueSettings {
   TaskFields task;
   uint64_t count = 1;
   InputKind kind = InputKind::kDetect;
+  bool skip_blank = false;
   enum class Source { kText, kLines, kFiles } source = Source::kText;
   enum class Until { kAdded, kEnded } until = Until::kAdded;  // kEnded: wait for the task's result
 };
@@ -131,7 +134,8 @@ class OrderedSender {
         client_(OptionsOf(common)) {}
 
   // Sends a task. Returns false, without sending it, if stdout can't be written: nobody would see the receipt.
-  bool Send(std::string payload) {
+  // `position` is the number of its line, file or copy, from 1.
+  bool Send(uint64_t position, std::string payload) {
     const size_t bytes = payload.size();
     // The library sends tasks with the same key one by one, so those read ahead would only use up their timeouts.
     const size_t window_tasks = settings_.task.replace_key.empty() ? kWindowTasks : 1;
@@ -145,7 +149,7 @@ class OrderedSender {
     bytes_ += bytes;
     const uint64_t number = first_ + slots_.size();
     v1::NewTask task = MakeTask(settings_, std::move(payload));
-    slots_.push_back({.bytes = bytes, .task_id = task.task_id(), .result = std::nullopt});
+    slots_.push_back({.position = position, .bytes = bytes, .task_id = task.task_id(), .result = std::nullopt});
     if (trace_.active()) {
       slots_.back().untraced = std::make_unique<v1::NewTask>(task);
       trace_.Stamp(&task);
@@ -156,12 +160,12 @@ class OrderedSender {
   }
 
   // Like Send, for a task that could not be read: reports `why` in its place.
-  bool Skip(const absl::Status& why) {
+  bool Skip(uint64_t position, const absl::Status& why) {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [&] { return slots_.size() < kWindowTasks; });
     if (!output_.ok()) return false;
     const uint64_t number = first_ + slots_.size();
-    slots_.push_back({.bytes = 0, .task_id = "", .result = std::nullopt});
+    slots_.push_back({.position = position, .bytes = 0, .task_id = "", .result = std::nullopt});
     lock.unlock();
     Put(number, absl::InvalidArgumentError(why.message()));
     return true;
@@ -198,6 +202,7 @@ class OrderedSender {
 
  private:
   struct Slot {
+    uint64_t position;
     size_t bytes;
     std::string task_id;
     std::optional<absl::StatusOr<client::Enqueued>> result;
@@ -255,9 +260,9 @@ class OrderedSender {
       return;
     }
     ++failed_;
-    const std::string name = settings_.files.size() > 1                            ? settings_.files[first_ - 1]
-                             : settings_.source == EnqueueSettings::Source::kLines ? absl::StrCat("line ", first_)
-                                                                                   : absl::StrCat("task ", first_);
+    const char* unit = settings_.source == EnqueueSettings::Source::kLines ? "line " : "task ";
+    const std::string name =
+        settings_.files.size() > 1 ? settings_.files[slot.position - 1] : absl::StrCat(unit, slot.position);
     progress_.Clear();
     // The exit code of an unknown outcome has priority over that of a failure.
     exit_code_ = std::max(
@@ -292,17 +297,34 @@ class OrderedSender {
 
 enum class Ending { kEnd, kUnreadable, kStopped };
 
+// Input that keeps its bytes can still have a byte-order mark and a carriage return here.
+bool IsBlankLine(absl::string_view line) {
+  return absl::StripAsciiWhitespace(absl::StripPrefix(line, "\xef\xbb\xbf")).empty();
+}
+
 // Sends the lines of stdin. Does not send a line that was cut off by the signal.
-Ending SendLines(OrderedSender& sender, InputKind kind, const std::atomic<bool>& stopped, const Console& console) {
-  LineReader reader(*console.in.rdbuf(), kind, [&sender](const std::string& what) {
+Ending SendLines(OrderedSender& sender, const EnqueueSettings& settings, const std::atomic<bool>& stopped,
+                 const Console& console) {
+  LineReader reader(*console.in.rdbuf(), settings.kind, [&sender](const std::string& what) {
     sender.Say(what + "; --text reads the input as Windows text, and --raw turns this warning off");
   });
+  bool warned = false;
+  uint64_t number = 0;
   while (std::optional<absl::StatusOr<std::string>> line = reader.Next()) {
+    ++number;
     if (!line->ok() && !absl::IsInvalidArgument(line->status())) {
       sender.Say(absl::StrCat("stdin ", line->status().message()));
       return Ending::kUnreadable;
     }
-    if (stopped || !(line->ok() ? sender.Send(**std::move(line)) : sender.Skip(line->status())))
+    if (stopped) return Ending::kStopped;
+    if (line->ok() && IsBlankLine(**line)) {
+      if (settings.skip_blank) continue;
+      if (!warned) {
+        sender.Say(absl::StrCat("line ", number, " is blank, and becomes a task; --skip-blank skips such lines"));
+      }
+      warned = true;
+    }
+    if (!(line->ok() ? sender.Send(number, **std::move(line)) : sender.Skip(number, line->status())))
       return Ending::kStopped;
   }
   return console.in_buffer != nullptr && console.in_buffer->cut_short() ? Ending::kStopped : Ending::kEnd;
@@ -328,7 +350,7 @@ Ending SendNumbered(OrderedSender& sender, const EnqueueSettings& settings, cons
       return Ending::kUnreadable;
     }
     if (stopped) return Ending::kStopped;  // what came from stdin may be cut off
-    if (!(next.ok() ? sender.Send(*next) : sender.Skip(next.status()))) return Ending::kStopped;
+    if (!(next.ok() ? sender.Send(sent + 1, *next) : sender.Skip(sent + 1, next.status()))) return Ending::kStopped;
   }
   return Ending::kEnd;
 }
@@ -344,8 +366,8 @@ int SendMany(const Common& common, const EnqueueSettings& settings, const std::s
     if (console.in_buffer != nullptr) console.in_buffer->End();
   });
   OrderedSender sender(common, settings, console, lines ? 0 : std::max(settings.count, settings.files.size()));
-  const Ending read = lines ? SendLines(sender, settings.kind, stopped, console)
-                            : SendNumbered(sender, settings, payload, stopped, console);
+  const Ending read =
+      lines ? SendLines(sender, settings, stopped, console) : SendNumbered(sender, settings, payload, stopped, console);
   const int code = sender.Finish(read == Ending::kEnd ? Extent::kAll : Extent::kUntilSignal, stopped);
   if (read != Ending::kUnreadable) return code;
   console.err << "fila: " << (lines ? "can't read the rest of stdin; the lines" : "the files before it")
@@ -364,6 +386,9 @@ std::string ChooseSource(EnqueueSettings& to, Option payload, const Console& con
     return "enqueue: a payload is needed, as in: fila enqueue hello";
   } else if (to.kind == InputKind::kText) {
     return "--text: is for stdin and --file, not for a payload on the command line";
+  }
+  if (to.skip_blank && to.source != Source::kLines) {
+    return "--skip-blank: is for lines of stdin, as in: fila enqueue --skip-blank < list.txt";
   }
   if (!to.set.empty() && !to.task.replace_key.empty()) {
     return "--replace-key: can't be used with --set, because a replaced member would count as failed";
@@ -548,6 +573,7 @@ void DeclareEnqueue(Command fila) {
       command.Flag("--text", to.kind, InputKind::kText, "read stdin or the files as Windows text: CRLF, UTF-16");
   command.Flag("--raw", to.kind, InputKind::kRaw, "keep the bytes of lines that look like Windows text")
       .Excludes(as_text);
+  command.Flag("--skip-blank", to.skip_blank, "skip lines of stdin that are empty or have only spaces and tabs");
   const Option delay = DeclareTaskFields(command, to.task);
   command.Text("--task-id", to.task_id, "id of the task; adding it again has no effect [a new id]", TaskIdProblem);
   command.Text("--set", to.set, "make the tasks members of this set; see fila set", SetProblem).Type("SET");
