@@ -174,7 +174,7 @@ api::ApiServerOptions ServerOptions(const NodeConfig& config, const security::Se
                   .streams_per_address_max = config.streams_per_address_max};
   options.extra_services = std::move(peer_services);
   options.configure = transport::ConfigurePeerServer;
-  static_assert(api::kMessageBytesMax >= transport::kPeerMessageBytesMax, "the two share a server");
+  static_assert(api::kMessageBytesMax >= transport::kPeerMessageBytesMax, "one limit serves both");
   return options;
 }
 

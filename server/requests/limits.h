@@ -67,8 +67,8 @@ inline constexpr size_t kStrangersRequestBytesMax = 4096;
 // 4 MiB.
 inline constexpr int kStreamResultsPerResponse = 4096;
 
-// Nodes and clients share a server, and nodes send each other up to 16 MiB. So a client's message above
-// max_request_bytes is read first and then refused.
+// The servers for nodes and for clients have the same limit, and nodes send each other up to 16 MiB. So a client's
+// message above max_request_bytes is read first and then refused.
 inline constexpr int kMessageBytesMax = (16 << 20) + (64 << 10);
 
 inline constexpr size_t kHealthWatchersMax = 10'000;
