@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/escape.h"
 #include "common/names.h"
@@ -18,6 +19,12 @@ std::string Quoted(absl::string_view text) {
     std::replace_if(
         quoted.begin(), quoted.end(), [](char c) { return !absl::ascii_isascii(c); }, '?');
   return EscapeLine(quoted);
+}
+
+std::string AsValue(absl::string_view text) {
+  std::string quoted = Quoted(text);
+  const bool word = !text.empty() && !absl::StrContains(text, ' ') && quoted == absl::StrCat("\"", text, "\"");
+  return word ? std::string(text) : quoted;
 }
 
 }  // namespace fila

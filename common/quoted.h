@@ -11,6 +11,8 @@ namespace fila {
 // Returns `text` in double quotes, as a value for an `event key=value …` line. Replaces characters that would end the
 // value or the line. The result is UTF-8, even if `text` is not.
 std::string Quoted(absl::string_view text);
+// The same, but a single word stays as it is.
+std::string AsValue(absl::string_view text);
 
 }  // namespace fila
 

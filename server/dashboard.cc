@@ -74,7 +74,11 @@ bool Dashboard::Trusts(const std::string& origin) const {
                      [&](const std::string& own) { return web::IsSameOrigin(own, origin); });
 }
 
-void Dashboard::OnLeadershipChanged() { history_.SetLeader(absl::Now(), node_.leader().id); }
+void Dashboard::OnLeadershipChanged() {
+  const std::lock_guard lock(leader_mutex_);
+  const NodeId leader = node_.leader().id;
+  history_.SetLeader(absl::Now(), leader, node_.leader_failed_at());
+}
 
 void Dashboard::Sample() {
   std::error_code unknown;
@@ -112,6 +116,8 @@ std::string Dashboard::State() {
   }
   const web::Recent recent = history_.Read();
   state["interval"] = absl::ToInt64Seconds(web::kSampleInterval);
+  state["time"] = ToText(absl::Now());
+  if (recent.outages_since.has_value()) state["outages_since"] = ToText(*recent.outages_since);
   state["samples"] = json::array();
   state["outages"] = json::array();
   for (const web::Sample& sample : recent.samples) state["samples"].push_back(ToJson(sample));

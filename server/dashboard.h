@@ -34,7 +34,7 @@ class Dashboard {
   http::Handlers handlers();
   // Whether `origin` is the page of another node.
   bool Trusts(const std::string& origin) const;
-  // Call this whenever the node's leader may have changed. Never blocks.
+  // Call this whenever the node's leader may have changed. Waits for no I/O.
   void OnLeadershipChanged();
 
  private:
@@ -48,6 +48,7 @@ class Dashboard {
   web::History history_;
   std::atomic<uint64_t> disk_free_{0};  // read by the sampler, because a disk can hang
   std::atomic<uint64_t> disk_size_{0};
+  std::mutex leader_mutex_;  // so that the history learns of leaders in their order
   std::mutex mutex_;
   std::condition_variable_any stopping_;
   std::jthread sampler_;  // last: it uses the others

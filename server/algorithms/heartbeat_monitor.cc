@@ -86,6 +86,15 @@ absl::Time HeartbeatMonitor::SuspectedFrom(NodeId id) const {
   return std::min(silent, peer.refused ? *peer.broken_at : *peer.broken_at + options_.reconnect_grace);
 }
 
+absl::Time HeartbeatMonitor::FailedSince(NodeId id, absl::Time now) const {
+  const Peer& peer = peers_.at(id);
+  // Without recent echoes, what was heard may have waited in a buffer while this process was paused.
+  const absl::Time echoed = peer.link.newest();
+  const absl::Time last = peer.heard_at > echoed + options_.timeout ? echoed : peer.heard_at;
+  const absl::Time until = peer.broken_at.value_or(now);
+  return until - last <= options_.interval * 3 / 2 ? until : last;
+}
+
 absl::Time HeartbeatMonitor::LinkUpUntil(NodeId id) const {
   return std::min(SuspectedFrom(id), peers_.at(id).link.newest() + options_.timeout);
 }

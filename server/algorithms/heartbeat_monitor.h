@@ -78,6 +78,8 @@ class HeartbeatMonitor {
   bool Suspected(NodeId peer, absl::Time now) const { return now >= SuspectedFrom(peer); }
   // When the peer will be suspected if nothing more is heard from it.
   absl::Time SuspectedFrom(NodeId peer) const;
+  // When the peer fell silent or its stream broke, as far as this node can tell; `now` if it seems to work.
+  absl::Time FailedSince(NodeId peer, absl::Time now) const;
   bool StreamBroken(NodeId peer) const { return peers_.at(peer).broken_at.has_value(); }
   bool LinkUp(NodeId peer, absl::Time now) const { return now < LinkUpUntil(peer); }
   // When the link will count as down if no more echoes come.

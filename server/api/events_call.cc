@@ -2,12 +2,22 @@
 
 #include <utility>
 
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
+
 namespace fila::api {
 namespace {
 
 void Put(const std::vector<EventPtr>& events, v1::WatchEventsResponse* response) {
   response->Clear();
   for (const EventPtr& event : events) *response->add_events() = *event;
+}
+
+// The steps of tasks show the ids of all tasks, so they need the permission to list those.
+bool IsHiddenFrom(const security::Caller& caller, const v1::Event& event) {
+  if (event.name() != "task_step") return false;
+  const absl::string_view rest = absl::StripPrefix(event.detail(), "queue=");
+  return !caller.May(security::Permission::kAdmin, rest.substr(0, rest.find(' ')));
 }
 
 }  // namespace
@@ -71,7 +81,12 @@ void EventsCall::WriteNext() {
   if (std::exchange(first_ready_, false)) {
     writing_ = true;
   } else if (watch_ != nullptr && !end_) {
-    const TakenEvents taken = watch_->Take(kEventsPerResponse);
+    TakenEvents taken;
+    const auto hidden = [this](const EventPtr& event) { return IsHiddenFrom(permit_.caller, *event); };
+    // The watch wakes this call again only after it had nothing to give.
+    do {
+      taken = watch_->Take(kEventsPerResponse);
+    } while (std::erase_if(taken.events, hidden) > 0 && taken.events.empty());
     if (taken.missed > 0) end_ = ToGrpcStatus(WatcherTooSlow(taken.missed));
     writing_ = !taken.events.empty();
     Put(taken.events, &response_);

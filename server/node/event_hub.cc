@@ -1,6 +1,7 @@
 #include "server/node/event_hub.h"
 
 #include <algorithm>
+#include <deque>
 #include <iterator>
 #include <utility>
 
@@ -70,9 +71,7 @@ void EventHub::Publish(const std::vector<Happening>& happened) {
       last_lamport_ = std::max(last_lamport_, event->lamport());
       event->set_lamport(last_lamport_);
       for (QueuedWatch* watch : watches_) watch->Offer(event, scope);
-      if (scope != api::EventScope::kLogged) continue;
-      kept_.push_back(event);
-      if (kept_.size() > api::kRecentEventsMax) kept_.pop_front();
+      if (scope == api::EventScope::kLogged) kept_.Add(event);
     }
     for (QueuedWatch* watch : std::vector(watches_)) {
       watch->WakeIfNeeded();
@@ -104,21 +103,20 @@ std::shared_ptr<v1::Event> EventHub::ToEvent(const Happening& happening) const {
 
 std::vector<api::EventPtr> EventHub::Recent(size_t events_max) const {
   std::lock_guard lock(mutex_);
-  return NewestKept(events_max);
-}
-
-std::vector<api::EventPtr> EventHub::NewestKept(size_t events_max) const {
-  return {kept_.end() - static_cast<ptrdiff_t>(std::min(events_max, kept_.size())), kept_.end()};
+  return kept_.Newest(events_max);
 }
 
 api::WatchBegun EventHub::Watch(api::EventScope scope, size_t recent_max, std::function<void()> wake) {
   std::lock_guard lock(mutex_);
   if (watches_.size() >= kWatchersMax) return {};
   api::WatchBegun begun;
-  begun.recent = NewestKept(recent_max);
+  begun.recent = kept_.Newest(recent_max);
   auto watch = std::make_unique<QueuedWatch>(this, scope, std::move(wake));
   watches_.push_back(watch.get());
-  if (scope == api::EventScope::kAll) ++watching_everything_;
+  if (scope == api::EventScope::kAll) {
+    ++watching_everything_;
+    ++watches_of_everything_;
+  }
   begun.watch = std::move(watch);
   return begun;
 }

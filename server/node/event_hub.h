@@ -1,5 +1,5 @@
 // Passes protocol events on to people: to the log, and to everyone who watches (ClusterService/WatchEvents). It keeps
-// the newest events for later watchers.
+// past events for later watchers.
 //
 // The node never waits for the log or a watcher. Each watcher has a bounded queue; when it overflows, the watcher is
 // dropped and learns how many events it missed.
@@ -8,7 +8,6 @@
 
 #include <atomic>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -18,6 +17,7 @@
 
 #include "common/ids.h"
 #include "server/node/event_log.h"
+#include "server/node/kept_events.h"
 #include "server/requests/backend.h"
 
 namespace fila::node {
@@ -45,6 +45,9 @@ class EventHub {
   // Whether anybody watches everything. If not, events of scope kAll can be skipped.
   bool everything_watched() const { return watching_everything_.load(std::memory_order_relaxed) > 0; }
 
+  // Rises with each new watcher of everything, who needs to learn the node's state.
+  uint64_t watches_of_everything() const { return watches_of_everything_.load(); }
+
   // `happened` is in the order of the events. Writes them to the log and queues them for each watcher.
   void Publish(const std::vector<Happening>& happened);
 
@@ -62,13 +65,13 @@ class EventHub {
   void Leave(QueuedWatch* watch);
   // The caller holds the lock.
   void Remove(QueuedWatch* watch);
-  std::vector<api::EventPtr> NewestKept(size_t events_max) const;
 
   const NodeId self_;
   std::atomic<size_t> watching_everything_{0};
+  std::atomic<uint64_t> watches_of_everything_{0};
 
   mutable std::mutex mutex_;  // never held over I/O
-  std::deque<api::EventPtr> kept_;
+  KeptEvents kept_;
   std::vector<QueuedWatch*> watches_;
   uint64_t last_lamport_ = 0;
   uint64_t dropped_ = 0;

@@ -118,10 +118,15 @@ void Loop::StepAll(std::vector<Arrival>* arrivals) {
   }
   Step(ReadClocks(), replica::Drained{});
   const replica::View view = replica_.view();
+  recorder_.NoteState(view, [this] { return replica_.LastEpochs(kLastEpochsMax); });
   recorder_.EndRound(view, now.monotonic);
   meter_.EndRound(view, now.monotonic);
   calls_open_.store(calls_.size(), std::memory_order_relaxed);
   if (caught_up_.exchange(view.caught_up) != view.caught_up) leadership_changed_ = true;
+  if (const NodeId before = std::exchange(leader_, view.leader); before != kNoNode && before != leader_) {
+    const absl::Duration ago = now.monotonic - replica_.LeaderFailedSince(before, now.monotonic);
+    leader_failed_at_ns_ = absl::ToUnixNanos(now.wall - ago);
+  }
   if (published_->Update(view)) leadership_changed_ = true;
 }
 

@@ -69,6 +69,9 @@ class Loop {
 
   // Any thread; never blocks.
   bool caught_up() const { return caught_up_.load(); }
+  // When the last leader that this node has lost ceased to work, by the wall clock. It is set before the loss is
+  // published. Any thread; never blocks.
+  absl::Time leader_failed_at() const { return absl::FromUnixNanos(leader_failed_at_ns_.load()); }
   // Calls waiting for their answer. Any thread.
   size_t calls_open() const { return calls_open_.load(std::memory_order_relaxed); }
   // When the last round began (monotonic). Never long ago while the loop runs, because it ticks. Any thread.
@@ -110,6 +113,8 @@ class Loop {
   std::atomic<size_t> calls_open_{0};  // as of the last round
   std::atomic<int64_t> turned_at_ns_;
   std::atomic<bool> caught_up_{false};
+  NodeId leader_ = kNoNode;  // as of the last round
+  std::atomic<int64_t> leader_failed_at_ns_{0};
   absl::Time next_tick_ = absl::InfinitePast();
   bool leadership_changed_ = false;
   bool stopping_ = false;

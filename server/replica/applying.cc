@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/quoted.h"
 #include "server/replica/core.h"
 
 namespace fila::replica {
@@ -56,10 +57,12 @@ void Replica::Impl::On(Applied& event) {
   next_due_us_ = event.hints.next_due_us;
   if (Serving()) {
     for (const queue::RequeuedTask& task : event.hints.requeued) {
-      Trace(absl::StrCat("task_requeued queue=", task.queue, " task_id=", task.task_id, " attempt=", task.attempt));
+      Trace(absl::StrCat("task_requeued queue=", task.queue, " task_id=", AsValue(task.task_id),
+                         " attempt=", task.attempt));
     }
     for (const queue::DeadTask& task : event.hints.dead) {
-      Trace(absl::StrCat("task_dead queue=", task.queue, " task_id=", task.task_id, " attempts=", task.attempts));
+      Trace(absl::StrCat("task_dead queue=", task.queue, " task_id=", AsValue(task.task_id),
+                         " attempts=", task.attempts));
     }
   }
   calls_.OnApplied(event);

@@ -319,5 +319,9 @@ Replica::~Replica() = default;
 Effects Replica::Step(const Now& now, Event event) { return impl_->Step(now, std::move(event)); }
 View Replica::view() const { return impl_->view(); }
 v1::GetClusterStatusResponse Replica::ClusterStatus(const Now& now) const { return impl_->ClusterStatus(now); }
+absl::Time Replica::LeaderFailedSince(NodeId leader, absl::Time now) const {
+  return impl_->LeaderFailedSince(leader, now);
+}
+std::vector<Epoch> Replica::LastEpochs(size_t entries_max) const { return impl_->LastEpochs(entries_max); }
 
 }  // namespace fila::replica

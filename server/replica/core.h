@@ -75,6 +75,8 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   Effects Step(const Now& now, Event event);
   View view() const;
   v1::GetClusterStatusResponse ClusterStatus(const Now& now) const;
+  absl::Time LeaderFailedSince(NodeId leader, absl::Time now) const;
+  std::vector<Epoch> LastEpochs(size_t entries_max) const;
 
  private:
   // core.cc

@@ -81,6 +81,11 @@ class Replica {
   View view() const;
   // For GetClusterStatus.
   v1::GetClusterStatusResponse ClusterStatus(const Now& now) const;
+  // Since when `leader`, which this node has just lost, was of no use to it: because that leader failed, or the links
+  // to a majority. `now` if neither did, as in a handover. Times are monotonic.
+  absl::Time LeaderFailedSince(NodeId leader, absl::Time now) const;
+  // The epochs of the log's last entries, oldest first. Fewer than `entries_max` if memory has no more.
+  std::vector<Epoch> LastEpochs(size_t entries_max) const;
 
  private:
   class Impl;

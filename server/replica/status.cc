@@ -68,6 +68,26 @@ View Replica::Impl::view() const {
   return view;
 }
 
+absl::Time Replica::Impl::LeaderFailedSince(NodeId leader, absl::Time now) const {
+  const auto failed_since = [&](NodeId id) {
+    return peers_.contains(id) ? links_.monitor().FailedSince(id, now) : now;
+  };
+  std::vector<absl::Time> voters;
+  for (const Member& voter : voters_.committed().members) voters.push_back(failed_since(voter.id));
+  if (voters.empty()) return failed_since(leader);
+  std::sort(voters.rbegin(), voters.rend());
+  return std::min(failed_since(leader), voters[Majority(voters.size()) - 1]);
+}
+
+std::vector<Epoch> Replica::Impl::LastEpochs(size_t entries_max) const {
+  std::vector<Epoch> epochs;
+  for (LogIndex index = log_.last_index(); log_.Has(index) && epochs.size() < entries_max; --index) {
+    epochs.push_back(log_.At(index).header.epoch);
+  }
+  std::reverse(epochs.begin(), epochs.end());
+  return epochs;
+}
+
 Standing Replica::Impl::standing() const {
   return {.leader = leader() && !IsSetAside() ? std::optional(*leader()) : std::nullopt,
           .leads = Leading(),

@@ -1,6 +1,14 @@
 #include "server/web/history.h"
 
+#include <algorithm>
+
 namespace fila::web {
+namespace {
+
+// From the end of the loop's round to the call of SetLeader.
+constexpr absl::Duration kReportDelay = absl::Milliseconds(10);
+
+}  // namespace
 
 void History::Add(absl::Time now, const Totals& totals) {
   const std::lock_guard lock(mutex_);
@@ -22,16 +30,23 @@ void History::Add(absl::Time now, const Totals& totals) {
   added_ = totals;
 }
 
-void History::SetLeader(absl::Time now, NodeId leader) {
+void History::SetLeader(absl::Time now, NodeId leader, absl::Time failed_at) {
   const std::lock_guard lock(mutex_);
   std::deque<Outage>& outages = recent_.outages;
   const bool out = !outages.empty() && !outages.front().length.has_value();
   // A node that has just started does not miss a leader yet.
   if (!out && leader_ != kNoNode && leader != leader_) {
-    outages.push_front({.start = now, .length = std::nullopt});
-    if (outages.size() > kOutagesMax) outages.pop_back();
+    const bool handover = leader != kNoNode && now - failed_at < kReportDelay;
+    const absl::Time start = handover ? now : std::min(now, std::max(failed_at, leader_since_));
+    outages.push_front({.start = start, .length = std::nullopt});
+    if (outages.size() > kOutagesMax) {
+      outages.pop_back();
+      recent_.outages_since = outages.back().start;
+    }
   }
   if (leader == kNoNode) return;
+  if (leader_ == kNoNode) recent_.outages_since = now;
+  if (out || leader != leader_) leader_since_ = now;
   leader_ = leader;
   if (outages.empty() || outages.front().length.has_value()) return;
   outages.front().length = now - outages.front().start;

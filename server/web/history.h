@@ -39,7 +39,7 @@ struct Sample {
   absl::Duration oldest_age;
 };
 
-// A time in which the node knew no leader. A planned handover has length 0.
+// A time in which the node had no working leader, also before it noticed that. A planned handover has length 0.
 struct Outage {
   absl::Time start;
   std::optional<absl::Duration> length;  // empty while it lasts
@@ -47,8 +47,9 @@ struct Outage {
 };
 
 struct Recent {
-  std::deque<Sample> samples;  // oldest first
-  std::deque<Outage> outages;  // newest first
+  std::deque<Sample> samples;               // oldest first
+  std::deque<Outage> outages;               // newest first
+  std::optional<absl::Time> outages_since;  // none is missing from then on; empty until there is a leader
 };
 
 // Thread-safe.
@@ -56,8 +57,9 @@ class History {
  public:
   // Call this every kSampleInterval.
   void Add(absl::Time now, const Totals& totals);
-  // Call this when the leader may have changed. `leader` kNoNode: none is known.
-  void SetLeader(absl::Time now, NodeId leader);
+  // Call this when the leader may have changed. `leader` kNoNode: none is known. If it has changed,
+  // `failed_at` is when the one before ceased to work.
+  void SetLeader(absl::Time now, NodeId leader, absl::Time failed_at);
 
   Recent Read() const;
 
@@ -66,6 +68,7 @@ class History {
   std::optional<absl::Time> added_at_;
   Totals added_;
   NodeId leader_ = kNoNode;  // the last known one
+  absl::Time leader_since_;
   Recent recent_;
 };
 

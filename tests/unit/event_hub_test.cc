@@ -78,6 +78,22 @@ TEST(EventHub, KeepsTheNewestLoggedEvents) {
   EXPECT_EQ(NamesOf(begun.watch->Take(10).events), (std::vector<std::string>{"third"}));
 }
 
+TEST(EventHub, AFloodOfOneKindDisplacesNoOtherKind) {
+  KeptEvents kept;
+  const auto add = [&](const char* name, uint64_t lamport) {
+    auto event = std::make_shared<v1::Event>();
+    event->set_name(name);
+    event->set_lamport(lamport);
+    kept.Add(std::move(event));
+  };
+  add("election_win", 1);
+  for (uint64_t lamport = 2; lamport <= 5'000; ++lamport) add(lamport % 2 == 0 ? "task_dead" : "reply_cs", lamport);
+  const std::vector<api::EventPtr> all = kept.Newest(2 * api::kRecentEventsMax);
+  ASSERT_EQ(all.size(), api::kRecentEventsMax);
+  EXPECT_EQ(all[0]->name(), "election_win");
+  for (size_t i = 1; i < all.size(); ++i) ASSERT_EQ(all[i]->lamport(), 4'001 + i);
+}
+
 TEST(EventHub, ASlowWatcherIsDroppedWithoutDelayingOthers) {
   EventHub hub(NodeId{1});
   const api::WatchBegun slow = hub.Watch(EventScope::kAll, 0, NoWake());
@@ -175,14 +191,14 @@ void RunRound(EventRecorder* recorder, LogIndex commit_before, LogIndex commit_a
   replica::PeerMessage message;
   message.envelope.set_source(3);
   message.envelope.set_lamport(20);
-  message.envelope.mutable_prepare();
+  for (const LogIndex index : {7, 8}) message.envelope.mutable_prepare()->add_entries()->set_index(index);
   recorder->Before(message);
   replica::Effects effects;
   effects.received_lamport = 21;
   peer::v1::Envelope& answer = effects.send.emplace_back();
   answer.set_target(3);
   answer.set_lamport(22);
-  answer.mutable_prepare_ok();
+  answer.mutable_prepare_ok()->set_last_index(8);
   effects.trace.push_back({.text = "before_the_answer", .lamport = 21});
   effects.trace.push_back({.text = "after_the_answer", .lamport = 22});
   recorder->After(effects);
@@ -204,8 +220,8 @@ TEST(EventRecorder, AWatcherOfAllEventsGetsMessagesAndCommitsInLamportOrder) {
     lines.push_back(absl::StrCat(event->lamport(), " ", event->name(), " ", event->detail()));
     EXPECT_EQ(event->cluster_time().seconds(), 6);
   }
-  EXPECT_EQ(lines, (std::vector<std::string>{"21 message_received from=3 type=prepare sent_lamport=20",
-                                             "21 before_the_answer ", "22 message_sent to=3 type=prepare_ok",
+  EXPECT_EQ(lines, (std::vector<std::string>{"21 message_received from=3 type=prepare sent_lamport=20 entries=7-8",
+                                             "21 before_the_answer ", "22 message_sent to=3 type=prepare_ok through=8",
                                              "22 after_the_answer ", "22 commit_learned from=7 through=8 epoch=4.3"}));
   RunRound(&recorder, 8, 8);
   for (const api::EventPtr& event : begun.watch->Take(10).events) EXPECT_NE(event->name(), "commit_learned");

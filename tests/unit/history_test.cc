@@ -25,27 +25,44 @@ TEST(History, RatesAreThoseBetweenTwoSamples) {
 
 TEST(History, AnOutageEndsWithTheNextLeader) {
   History history;
-  history.SetLeader(At(0), kNoNode);
-  history.SetLeader(At(1), kOne);
+  history.SetLeader(At(0), kNoNode, At(0));
+  history.SetLeader(At(1), kOne, At(1));
   EXPECT_TRUE(history.Read().outages.empty()) << "a node that starts has missed nothing";
-  history.SetLeader(At(10), kNoNode);
-  history.SetLeader(At(11), kNoNode);
+  history.SetLeader(At(10), kNoNode, At(10));
+  history.SetLeader(At(11), kNoNode, At(11));
   EXPECT_FALSE(history.Read().outages[0].length.has_value());
-  history.SetLeader(At(12), kTwo);
-  history.SetLeader(At(13), kTwo);
+  history.SetLeader(At(12), kTwo, At(12));
+  history.SetLeader(At(13), kTwo, At(13));
   const Recent recent = history.Read();
   ASSERT_EQ(recent.outages.size(), 1u);
   EXPECT_EQ(recent.outages[0].length, absl::Seconds(2));
   EXPECT_EQ(recent.outages[0].leader, kTwo);
 }
 
+TEST(History, AnOutageBeginsWhenTheLeaderFailedNotWhenThatWasNoticed) {
+  History history;
+  history.SetLeader(At(1), kOne, absl::UnixEpoch());
+  history.SetLeader(At(13), kNoNode, At(10));
+  history.SetLeader(At(14), kTwo, At(10));
+  history.SetLeader(At(25), kOne, At(20));  // a node that was frozen learns of both at once
+  history.SetLeader(At(30), kTwo, absl::InfinitePast());
+  const Recent recent = history.Read();
+  ASSERT_EQ(recent.outages.size(), 3u);
+  EXPECT_EQ(recent.outages[2].start, At(10));
+  EXPECT_EQ(recent.outages[2].length, absl::Seconds(4));
+  EXPECT_EQ(recent.outages[1].length, absl::Seconds(5));
+  EXPECT_EQ(recent.outages[0].start, At(25)) << "a leader can't fail before it leads";
+  EXPECT_EQ(recent.outages_since, At(1));
+}
+
 TEST(History, AHandoverIsAnOutageWithoutLength) {
   History history;
-  for (int i = 0; i < 100; ++i) history.SetLeader(At(i), i % 2 == 0 ? kOne : kTwo);
+  for (int i = 0; i < 100; ++i) history.SetLeader(At(i), i % 2 == 0 ? kOne : kTwo, At(i));
   const Recent recent = history.Read();
   EXPECT_EQ(recent.outages.size(), kOutagesMax);
   EXPECT_EQ(recent.outages[0].length, absl::ZeroDuration());
   EXPECT_EQ(recent.outages[0].start, At(99));
+  EXPECT_EQ(recent.outages_since, At(50));
 }
 
 }  // namespace

@@ -161,12 +161,15 @@ class Follower {
   }
 
   // Returns the index of the first new event among the recent ones of a node that is followed again: the one after the
-  // last event printed.
+  // last event printed. The node may have forgotten that one, and still have older ones.
   int Unseen(const std::string& name, const v1::WatchEventsResponse& recent) {
     std::lock_guard lock(mutex_);
     const auto last = printed_.find(name);
     for (int i = recent.events_size(); last != printed_.end() && i > 0; --i) {
-      if (MessageDifferencer::Equals(recent.events(i - 1), last->second)) return i;
+      const v1::Event& event = recent.events(i - 1);
+      const bool older = event.has_cluster_time() && event.lamport() <= last->second.lamport() &&
+                         FromProto(event.cluster_time()) < FromProto(last->second.cluster_time());
+      if (older || MessageDifferencer::Equals(event, last->second)) return i;
     }
     return 0;
   }

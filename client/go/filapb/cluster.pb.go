@@ -1493,13 +1493,12 @@ func (x *TransferLeadershipResponse) GetLeaderId() uint32 {
 // Selects events.
 type WatchEventsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Start with this many recent events, 0-1,000. A node keeps the newest 1,000 `logged` events in memory. If this is
-	// above 0, the first response contains exactly these, and may be empty.
+	// Start with this many recent events, 0-1,000. If this is above 0, the first response contains exactly these, and
+	// may be empty. A node keeps 1,000 `logged` events in memory, and forgets the oldest of the most frequent kind first.
 	Recent uint32 `protobuf:"varint,1,opt,name=recent,proto3" json:"recent,omitempty"`
 	// End the stream after the recent events.
 	RecentOnly bool `protobuf:"varint,2,opt,name=recent_only,json=recentOnly,proto3" json:"recent_only,omitempty"`
-	// Only `logged` events. Leaves out `message_sent`, `message_received`, `commit_decided` and `commit_learned`, which
-	// happen with every call.
+	// Only `logged` events. Leaves out those that happen with every call, such as `message_sent` and `commit_decided`.
 	LoggedOnly    bool `protobuf:"varint,3,opt,name=logged_only,json=loggedOnly,proto3" json:"logged_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
