@@ -5,8 +5,6 @@ import contextlib
 import functools
 import json
 import os
-import pathlib
-import re
 import shlex
 import subprocess
 import sys
@@ -18,50 +16,18 @@ import failure_views
 import group_views
 import history_views
 import member_views
+import protocol_views
 import waiting_views
 import work_views
 from harness import PROGRAMS, named, run, wait_until
 from harness.chromium import open_browser, set_theme
 from harness.cluster import Cluster, caller
 from harness.nginx import nginx
+from page import Page, complaints, script
 
 MARKUP = "<img src=x onerror=\"document.title='owned'\"><b>&amp;</b>"
-CONTRAST, MANY_EVENTS, PAST_LEADERS = (pathlib.Path(__file__).with_name(name).read_text(encoding="utf-8")
-                                       for name in ("contrast.js", "many_events.js", "past_leaders.js"))
+CONTRAST, MANY_EVENTS, PAST_LEADERS = map(script, ("contrast.js", "many_events.js", "past_leaders.js"))
 FRAME_MILLISECONDS = 16
-
-
-class Page:
-    """The page in the browser, by what people see."""
-
-    def __init__(self, browser, cluster):
-        self.browser, self.cluster = browser, cluster
-
-    def open(self, route="", node=1):
-        self.browser.get("about:blank")  # or the browser would only change the part after #
-        # The page reads the node's own state, which can lag. After a consistent read, that has all earlier changes.
-        self.cluster.fila("--direct", "--server", self.cluster.address(node), "queue", "list")
-        self.browser.get(f"{self.cluster.url(node)}/#/{route}")
-
-    def text(self, selector="body"):
-        """Each look also checks the whole page, attributes included, for an object that was turned into text."""
-        text, slip = self.browser.execute_script(r"""
-            return [[...document.querySelectorAll(arguments[0])].map((found) => found.innerText).join("\n"),
-                    document.documentElement.outerHTML.match(/.{0,60}\[object \w+\].{0,60}/)?.[0]];""", selector)
-        assert not slip, f"the page shows an object: {slip}"
-        return text
-
-    def wait_for(self, text, selector="body"):
-        wait_until(f"{text!r} in {selector}", lambda: text in self.text(selector))
-
-    def click(self, word, selector="button, a"):
-        """Clicks the first visible element that says exactly this."""
-        script = """
-            const found = [...document.querySelectorAll(arguments[1])].find(
-              (one) => one.innerText.trim() === arguments[0] && one.checkVisibility() && !one.disabled);
-            found?.click();
-            return Boolean(found);"""
-        wait_until(f"a {selector} that says {word!r}", lambda: self.browser.execute_script(script, word, selector))
 
 
 def counts_of(cluster, queue):
@@ -306,17 +272,8 @@ TESTS = (the_overview_agrees_with_fila_status, a_group_of_dead_letters_is_redriv
          a_payload_is_shown_exactly, the_page_works_under_a_path_of_a_proxy, *work_views.TESTS,
          *waiting_views.TESTS, *group_views.TESTS, *failure_views.TESTS, *history_views.TESTS,
          texts_have_enough_contrast, a_hundred_thousand_events_are_smooth,
-         the_past_keeps_its_leaders, a_token_is_asked_for, *member_views.TESTS, an_election_is_seen,
-         the_page_survives_its_node)
-
-# A killed node does not answer, and one with an auth file refuses a page without a token.
-EXPECTED = re.compile(r"net::ERR_|status of 401")
-
-
-def complaints(browser):
-    """Unexpected errors in the browser's console."""
-    return [entry["message"] for entry in browser.get_log("browser")
-            if entry["level"] == "SEVERE" and not EXPECTED.search(entry["message"])]
+         the_past_keeps_its_leaders, a_token_is_asked_for, *member_views.TESTS, *protocol_views.TESTS,
+         an_election_is_seen, the_page_survives_its_node)
 
 
 def on_the_page(shared_page, test):

@@ -12,9 +12,9 @@ import {queueTable} from "./queues.js";
 import {scheduleTable} from "./schedules.js";
 import {oneSet, setTable} from "./sets.js";
 import {task} from "./task.js";
+import {switchTheme, themeButton, watchTheme} from "./theme.js";
 import {oneWorker, workerTable} from "./workers.js";
 
-const THEME = "fila-theme";
 const RELOADED_FOR = "fila-reloaded-for";
 const LINKS = [
   ["#/", "Overview", "1"], ["#/queues", "Queues", "2"], ["#/protocol", "Protocol", "3"], ["#/sets", "Sets", "4"],
@@ -75,24 +75,6 @@ function show() {
   scrollTo(0, 0);
 }
 
-const prefersDark = matchMedia("(prefers-color-scheme: dark)");
-const isDark = () => (localStorage.getItem(THEME) ?? (prefersDark.matches ? "dark" : "light")) === "dark";
-
-function applyTheme() {
-  document.documentElement.dataset.theme = isDark() ? "dark" : "light";
-  drawTop();
-}
-
-function switchTheme() {
-  const wanted = isDark() ? "light" : "dark";
-  // What the system wants needs no setting, so the page follows the system again.
-  if (wanted === (prefersDark.matches ? "dark" : "light"))
-    localStorage.removeItem(THEME);
-  else
-    localStorage.setItem(THEME, wanted);
-  applyTheme();
-}
-
 // One bar per node, the leader's is taller: the health of the cluster in every view.
 function brand() {
   const {status, failure} = cluster;
@@ -118,13 +100,7 @@ function drawTop() {
             title: `Key ${key}`,
           },
                         name))),
-      el("button", {
-        class: "theme",
-        onclick: switchTheme,
-        "aria-label": isDark() ? "Light theme" : "Dark theme",
-        title: "Light or dark (key D)"
-      },
-          isDark() ? "☀" : "☾"));
+      themeButton("Light or dark (key D)"));
 }
 
 function tokenForm() {
@@ -187,7 +163,6 @@ onChange(() => {
 addEventListener("hashchange", show);
 addEventListener("keydown", onKey);
 addEventListener("securitypolicyviolation", onBlocked);
-prefersDark.addEventListener("change", applyTheme);
 watchCluster(forever);
-applyTheme();
+watchTheme(drawTop);
 show();

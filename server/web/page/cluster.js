@@ -2,12 +2,12 @@
 
 import {call, callNode, learnUrls, Refused, way} from "./api.js";
 import {follow, repeat} from "./live.js";
+import {mergeOutages} from "./outages.js";
 
 const STATUS_MILLISECONDS = 2_000;
 const STATE_MILLISECONDS = 5_000;
 const OTHERS_MILLISECONDS = 15_000;  // only their disks and outages are of interest
-const SAME_OUTAGE_MILLISECONDS = 2_000;
-const HOME_MILLISECONDS = 3_000;  // while the node that served the page is gone
+const HOME_MILLISECONDS = 3_000;     // while the node that served the page is gone
 
 export const cluster = {
   status: null,       // the newest GetClusterStatusResponse
@@ -62,6 +62,7 @@ async function readOthers(signal) {
   await Promise.all(others.map(async (url) => {
     try {
       cluster.others.set(url, await callNode(url, "GET", "/web/state", {signal}));
+      changed();  // a frozen node keeps the rest waiting
     } catch {
       cluster.others.delete(url);
     }
@@ -100,8 +101,11 @@ export function watchCluster(signal) {
   }, STATUS_MILLISECONDS, signal);
   const othersNow = repeat(readOthers, () => (homeIsGone() ? HOME_MILLISECONDS : OTHERS_MILLISECONDS), signal);
   const stateNow = repeat(async () => {
+    const newest = JSON.stringify(cluster.state?.outages[0]);
     await readState(signal);
-    if (cluster.state && learnUrls(cluster.state)) othersNow();
+    // The others can tell whether a new outage was one of the cluster.
+    const isNew = JSON.stringify(cluster.state?.outages[0]) !== newest;
+    if (cluster.state && (learnUrls(cluster.state) || isNew)) othersNow();
   }, STATE_MILLISECONDS, signal);
   followCurrent(() => {
     statusNow();
@@ -109,23 +113,9 @@ export function watchCluster(signal) {
   }, signal);
 }
 
-// All leaderless times, newest first. Several nodes report the same one; the shortest counts, because calls succeeded
-// again as soon as one node knew the new leader.
-export function outages() {
-  const found = [];
-  for (const outage of [cluster.state, ...cluster.others.values()].flatMap((state) => state?.outages ?? [])) {
-    // A node that is cut off knows no leader, but the others may have one.
-    if (outage.seconds === null && cluster.status?.leader_id) continue;
-    const start = Date.parse(outage.start);
-    const known =
-        found.find((one) => one.leader_id === outage.leader_id && Math.abs(one.at - start) < SAME_OUTAGE_MILLISECONDS);
-    if (!known)
-      found.push({...outage, at: start});
-    else if (outage.seconds !== null)
-      known.seconds = Math.min(known.seconds ?? Infinity, outage.seconds);
-  }
-  return found.sort((one, other) => other.at - one.at);
-}
+// All leaderless times, newest first.
+export const outages = () =>
+    mergeOutages([cluster.state, ...cluster.others.values()].filter(Boolean), Boolean(cluster.status?.leader_id));
 
 // The /web/state of a node, if the browser can reach it.
 export function stateOf(id) {

@@ -2,23 +2,34 @@
 //
 // Only what is in sight is drawn, so the number of events does not matter. On narrow screens, time runs down.
 
+import {drawLabels} from "./arrow_labels.js";
 import {relatedTo} from "./causes.js";
+import {labelOf} from "./meanings.js";
 import {fit, palette} from "./palette.js";
 
 const GUTTER = 72;          // for the names of the nodes
-const EDGE = 56;            // across, beside the outer lines
-const CLOCK_EDGE = 104;     // instead of the first one if the times stand there
+const EDGE = 56;            // across, before the first line
+const CLOCK_EDGE = 104;     // instead, if the times stand there
+const LAST_EDGE = 42;       // after the last line
 const AHEAD = 28;           // between the newest event and the edge
 const MARGIN_COLUMNS = 80;  // arrows that begin or end this far out of sight are still drawn
 const ZOOM = {
   min: 3,
   max: 60,
-  start: 16
+  start: 24,
+  labels: 10  // from here on
 };
 const HIT_PIXELS = 9;
 const RELATED_ITEMS_MAX = 3000;  // so far before and after the selected one, causes and effects are shown
 const UNRELATED_ALPHA = 0.16;
-const LABEL_PIXELS = 12;
+// Two places for the words of an event, from its node's line. Those of the outer lines are out of the arrows' way.
+const LABEL_PIXELS = {
+  first: [-10, -24],
+  inner: [-8, 17],
+  last: [19, 34]
+};
+// An arrow next to these says the same.
+const UNLABELLED = new Set(["commit_learned", "request_cs", "reply_cs", "flush_postponed"]);
 const TIME_PIXELS = 130;
 const CLOCK = new Intl.DateTimeFormat(
     "en-GB", {hour: "2-digit", minute: "2-digit", second: "2-digit", fractionalSecondDigits: 2});
@@ -43,14 +54,23 @@ export class Diagram {
     this.zoom = Math.min(ZOOM.max, Math.max(ZOOM.min, this.zoom * factor));
   }
 
-  // `nodes`: { id, up, leads, standing } in the order of their lines.
+  // Zooms so that this many columns are in sight, as far as their labels stay readable.
+  fit(columns) {
+    this.zoom = Math.min(ZOOM.max, Math.max(ZOOM.labels, (this.length - GUTTER - AHEAD) / columns));
+  }
+
+  resetZoom() {
+    this.zoom = ZOOM.start;
+  }
+
+  // `nodes`: { id, up, leads, standing, why } in the order of their lines. `why` can replace the word "down".
   draw(nodes) {
     const {context, width, height} = fit(this.canvas);
     this.down = width < 560;
     this.length = this.down ? height : width;
     const across = this.down ? width : height;
     const first = this.down ? CLOCK_EDGE : EDGE;
-    const space = (across - first - EDGE) / Math.max(1, nodes.length - 1);
+    const space = (across - first - LAST_EDGE) / Math.max(1, nodes.length - 1);
     this.lanes = new Map(nodes.map((node, i) => [node.id, nodes.length === 1 ? across / 2 : first + i * space]));
     this.context = context;
     this.colors = palette();
@@ -64,6 +84,7 @@ export class Diagram {
     this.#drawTimes();
     this.#relate();
     this.#drawArrows();
+    if (this.zoom >= ZOOM.labels) this.#drawLabels();
     this.#drawEvents();
     if (this.hovered && this.hovered !== this.selected) this.#drawChosen(this.hovered);
     if (this.selected) this.#drawChosen(this.selected);
@@ -79,13 +100,13 @@ export class Diagram {
     this.silences = newest === undefined
         ? []
         : history.lives.silences(nodes.filter((node) => !node.up && !node.standing).map(({id}) => id), newest);
-    const at = history.placeOf(Math.floor(this.end));
+    const at = this.selected?.at ?? history.placeOf(Math.floor(this.end));
     const during = (spans, id) => spans.some((span) => span.id === id && span.from <= at && at < span.to);
-    const live = this.end > history.last - 1;
-    this.states = new Map(nodes.map(({id, up, leads, standing}) => {
-      if (live) return [id, standing ?? (!up ? "down" : leads ? "leads" : "")];
+    const live = !this.selected && this.end > history.last - 1;
+    this.states = new Map(nodes.map(({id, up, leads, standing, why = "down"}) => {
+      if (live) return [id, standing ?? (!up ? why : leads ? "leads" : "")];
       if (during(this.voteless, id)) return [id, "no vote"];
-      return [id, during(this.silences, id) ? "down" : during(this.terms, id) ? "leads" : ""];
+      return [id, during(this.silences, id) ? why : during(this.terms, id) ? "leads" : ""];
     }));
   }
 
@@ -161,7 +182,7 @@ export class Diagram {
       if (this.down)
         context.fillText(text, 4, along + 4);
       else if (along + 74 < this.length)
-        context.fillText(text, along, 18);
+        context.fillText(text, along, 14);
       free = along + TIME_PIXELS;
     }
   }
@@ -179,13 +200,26 @@ export class Diagram {
     return {start, end, whole: Boolean(twin)};
   }
 
+  // Each message once: at its receipt, if that is known. Leaves out those to a node that never came.
+  #messages() {
+    return this.shown.filter(
+        (item) => item.message && !(item.sent && (item.twin || !this.lanes.has(Number(item.fields.to)))));
+  }
+
+  #drawLabels() {
+    const arrows = this.#messages().map((item) => ({
+      ...this.#ends(item),
+      text: labelOf(item.fields),
+      color: this.colors[item.algorithm],
+      alpha: this.isRelated(item) ? 1 : UNRELATED_ALPHA * 2,
+    }));
+    drawLabels(this.context, arrows, {lanes: [...this.lanes.values()], down: this.down, paper: this.colors.paper});
+  }
+
   #drawArrows() {
     const {context, colors} = this;
     const groups = new Map();
-    for (const item of this.shown) {
-      // Each message once: at its receipt, if that is known.
-      if (!item.message || (item.sent && item.twin)) continue;
-      if (item.sent && !this.lanes.has(Number(item.fields.to))) continue;  // to a node that never came
+    for (const item of this.#messages()) {
       const key = `${item.algorithm} ${item.twin ? "whole" : "half"} ${this.isRelated(item)}`;
       if (!groups.has(key)) groups.set(key, []);
       groups.get(key).push(item);
@@ -229,6 +263,7 @@ export class Diagram {
   #drawEvents() {
     const {context, colors} = this;
     const free = new Map();
+    const ids = [...this.lanes.keys()];
     for (const item of this.shown) {
       if (item.message) continue;
       const [x, y] = this.#point(item.column, item.node);
@@ -237,14 +272,17 @@ export class Diagram {
       context.beginPath();
       context.arc(x, y, item.logged ? 5 : 3, 0, 7);
       context.fill();
-      if (!item.telling || this.down) continue;
+      if (UNLABELLED.has(item.name) || this.down || x < GUTTER || x > this.length) continue;
       const wide = context.measureText(item.did).width;
-      if (x < (free.get(item.node) ?? 0) || x + wide > this.length) continue;
+      const left = Math.min(x - 4, this.length - wide);
+      const line = item.node === ids[0] ? "first" : item.node === ids.at(-1) ? "last" : "inner";
+      const side = LABEL_PIXELS[line].find((by) => left >= (free.get(`${item.node} ${by}`) ?? 0));
+      if (side === undefined) continue;
       context.fillStyle = colors.paper;  // so that arrows don't cross the words
-      context.fillRect(x - 6, y - LABEL_PIXELS - 11, wide + 4, 15);
+      context.fillRect(left - 2, y + side - 11, wide + 4, 15);
       context.fillStyle = colors[item.algorithm];
-      context.fillText(item.did, x - 4, y - LABEL_PIXELS);
-      free.set(item.node, x + wide + 8);
+      context.fillText(item.did, left, y + side);
+      free.set(`${item.node} ${side}`, left + wide + 8);
     }
     context.globalAlpha = 1;
   }
@@ -280,11 +318,12 @@ export class Diagram {
       const across = this.lanes.get(node.id);
       const [x, y] = this.down ? [across, 16] : [0, across];
       const state = this.states.get(node.id);
-      context.fillStyle = state === "down" ? colors.bad : colors.ink;
+      const down = state === "down" || state === node.why;
+      context.fillStyle = down ? colors.bad : colors.ink;
       context.font = `600 13px system-ui, sans-serif`;
       context.fillText(`Node ${node.id}`, x, y);
       context.font = FONT;
-      context.fillStyle = state === "down" ? colors.bad : colors.soft;
+      context.fillStyle = down ? colors.bad : colors.soft;
       context.fillText(state, x, y + 15);
     }
     context.textAlign = "left";

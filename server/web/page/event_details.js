@@ -7,7 +7,8 @@ import {ALGORITHMS, ofEvent, ofMessage, ruleName} from "./meanings.js";
 const HELP = [
   "It shows what the message or event is for, and the rule behind it. The diagram follows Lamport's clocks: each arrow " +
       "points from an earlier to a later time, and a silence takes no room.",
-  "Messages are shown from the moment when you opened this page. Of the time before, the nodes only remember events.",
+  "Below each node is the end of its log, at the moment that you have chosen. A dashed entry is only in memory, an " +
+      "outlined one is prepared on disk, and a filled one is committed. The section is the critical one: only its holder writes.",
 ];
 const SHOWN_ALREADY = new Set(["from", "to", "type", "sent_lamport"]);
 const CLOCK = new Intl.DateTimeFormat(
@@ -34,15 +35,16 @@ function rowsOf(item) {
   return [...rows, ["Cluster time", clock(item)], ...others.map(([key, value]) => [key.replaceAll("_", " "), value])];
 }
 
-// `item` of the history, or null.
-export function details(item) {
+// `item` of the history, or null. `follow` is called with a task that the reader wants to follow.
+export function details(item, follow) {
   if (!item) return [el("h2", {}, "Click an arrow or a dot"), HELP.map((text) => el("p", {class: "help"}, text))];
   const {fields} = item;
-  const {algorithm, rule, text} = item.message ? ofMessage(fields.type, fields.inner) : ofEvent(item.name, fields);
+  const {algorithm, rule, text} = item.message ? ofMessage(fields) : ofEvent(item.name, fields);
   const title = item.message ? fields.type.replaceAll("_", " ") : `Node ${item.node} ${item.did}`;
   return [
     el("h2", {}, el("span", {class: `dot ${algorithm}`}), title),
     text && el("p", {}, text),
+    fields.task_id && el("p", {}, el("button", {onclick: () => follow(fields)}, "Follow this task")),
     el("p", {class: "rule"}, ruleName(rule), el("small", {}, ` ${ALGORITHMS[algorithm]}, docs/PROTOCOL.md`)),
     el("p", {class: "hint"}, "Pale events are independent: they neither led to this, nor were they influenced by it."),
     el("dl", {class: "settings"},

@@ -5,15 +5,23 @@
 
 import {Lives} from "./lives.js";
 import {ofEvent, ofMessage} from "./meanings.js";
+import {NodeStates} from "./node_states.js";
+import {search} from "./search.js";
 
 const ITEMS_MAX = 100_000;
 const DROPPED_AT_ONCE = 10_000;
+const OLD_STORY_MAX = 1_000;  // so many telling events outlive the others
 const SETTLE_MILLISECONDS = 250;
 // There are too many of these to tell a story.
 const TELLS_NOTHING = new Set([
   "time_sync", "flush_postponed", "request_cs", "reply_cs", "release_cs", "task_dead", "task_requeued", "route",
-  "tasks_recovered"
+  "tasks_recovered", "mutex_deferred"
 ]);
+// Only a node that has heard from a majority, or at least from one node, has these events.
+const IN_TOUCH = new Set(["message_received", "leader_announce_received", "election_win"]);
+
+const BEGINS_ELECTION = /^(leader_(disconnected|timeout|lost_quorum)|election_start|handover_started)$/;
+const ELECTION_MILLISECONDS_MAX = 2_000;  // without a majority, nodes try again and again
 
 // Details are `key=value`, with quotes around values that contain spaces.
 function fieldsOf(detail) {
@@ -26,7 +34,7 @@ function fieldsOf(detail) {
 function itemOf(event) {
   const message = event.name === "message_sent" || event.name === "message_received";
   const fields = fieldsOf(event.detail ?? "");
-  const {algorithm, did} = message ? ofMessage(fields.type, fields.inner) : ofEvent(event.name, fields);
+  const {algorithm, did} = message ? ofMessage(fields) : ofEvent(event.name, fields);
   return {
     node: event.node_id,
     lamport: Number(event.lamport ?? 0),
@@ -48,16 +56,22 @@ function itemOf(event) {
 }
 
 const same = (a, b) => a && a.lamport === b.lamport && a.name === b.name && a.detail === b.detail && a.time === b.time;
+// A node can forget an event, and keep older ones of other kinds.
+const isKnown = (item, last) => same(last, item) || (item.time < last?.time && item.lamport <= last.lamport);
 
 export class History {
   items = [];    // all, in order
   visible = [];  // those of the chosen algorithms
   version = 0;   // rises with each change
   lives = new Lives();
+  states = new NodeStates();
+  #offset = 0;         // from a Lamport time to its place
+  #latest = 0;         // of all places
   #waiting = [];       // { item, since }
   #ends = new Map();   // "node/lamport" of a message's sending → its end that is known so far
   #nodes = new Map();  // id → { last, floor, at, logged }
   #chosen;
+  #only = false;  // whether the visible items are a list that was given
 
   constructor(chosen) {
     this.#chosen = chosen;
@@ -73,7 +87,7 @@ export class History {
     let items = events.map(itemOf);
     if (first && items.length) {
       const {logged} = this.#node(items[0].node);
-      items = items.slice(items.findLastIndex((item) => same(logged, item)) + 1);
+      items = items.slice(items.findLastIndex((item) => isKnown(item, logged)) + 1);
     }
     let heard = 0;
     for (const item of [...items].reverse()) {
@@ -93,32 +107,36 @@ export class History {
     const ready = this.#waiting.findIndex(({since}) => now - since < SETTLE_MILLISECONDS);
     const fresh = this.#waiting.splice(0, ready < 0 ? this.#waiting.length : ready).map(({item}) => item);
     if (!fresh.length) return fresh;
-    const latest = this.items.at(-1)?.at ?? 0;
-    for (const item of fresh) this.#place(item, latest);
+    for (const item of fresh) this.#place(item);
     fresh.sort((a, b) => a.at - b.at);
     insert(this.items, fresh);
     if (this.items.length > ITEMS_MAX) this.#forget();
-    const shown = fresh.filter((item) => this.#chosen.has(item.algorithm));
+    const shown = this.#only ? [] : fresh.filter((item) => this.#chosen.has(item.algorithm));
     if (shown.length) this.#number(insert(this.visible, shown));
     this.version += 1;
     return fresh;
   }
 
   // A restart resets a node's clock. What happens before it hears from the others comes right before that, or after all
-  // earlier events if it has heard nothing yet.
-  #place(item, latest) {
+  // earlier events if it has heard nothing yet. If all nodes have restarted, no clock catches up, so all are shifted.
+  #place(item) {
     const node = this.#node(item.node);
     if (item.lamport < node.last || (!item.lamport && node.at === undefined)) {
-      node.floor = item.heard ? Math.max(node.at ?? 0, item.heard - 0.5) : latest;
+      node.floor = item.heard ? Math.max(node.at ?? 0, this.#offset + item.heard - 0.5) : this.#latest;
       this.lives.restarted(item.node, node.floor);
     }
     node.last = item.lamport;
-    node.at = item.at = item.lamport > node.floor ? item.lamport : node.floor + item.lamport / 1e9;
+    if (IN_TOUCH.has(item.name) && this.#offset + item.lamport <= node.floor) this.#offset = Math.ceil(this.#latest);
+    const place = this.#offset + item.lamport;
+    node.at = item.at = item.lamport && place > node.floor ? place : node.floor + item.lamport / 1e9;
+    this.#latest = Math.max(this.#latest, item.at);
     this.lives.note(item);
+    this.states.note(item);
     if (!item.message) return;
     const key = item.sent ? `${item.node}/${item.lamport}` : `${item.fields.from}/${item.fields.sent_lamport}`;
     const twin = this.#ends.get(key);
-    if (twin && twin.sent !== item.sent) {
+    // After a restart, a node uses the same Lamport times again.
+    if (twin && twin.sent !== item.sent && twin.at >= this.#node(twin.node).floor) {
       item.twin = twin;
       twin.twin = item;
       this.#ends.delete(key);
@@ -138,18 +156,40 @@ export class History {
 
   #forget() {
     const oldest = this.items[DROPPED_AT_ONCE].at;
-    this.items.splice(0, DROPPED_AT_ONCE);
-    this.visible.splice(0, search(this.visible, (item) => item.at >= oldest));
+    const story = this.items.splice(0, DROPPED_AT_ONCE).filter((item) => item.telling).slice(-OLD_STORY_MAX);
+    this.items.unshift(...story);
+    this.states.forget(oldest);
+    if (!this.#only) {
+      // The columns of the rest stay, so that the picture does not jump.
+      this.visible.splice(0, search(this.visible, (item) => item.at >= oldest));
+      const next = this.visible[0]?.column ?? 0;
+      const older = story.filter((item) => item.at < oldest && this.#chosen.has(item.algorithm));
+      older.forEach((item, i) => item.column = next - older.length + i);
+      this.visible.unshift(...older);
+    }
     for (const [key, item] of this.#ends)
       if (item.at < oldest) this.#ends.delete(key);
   }
 
-  choose(chosen) {
+  // Shows the items of these algorithms. With `only`, it shows these items instead, and no new ones.
+  choose(chosen, only) {
     this.#chosen = chosen;
-    this.visible = this.items.filter((item) => chosen.has(item.algorithm));
+    this.#only = Boolean(only);
+    this.visible = only ?? this.items.filter((item) => chosen.has(item.algorithm));
     if (this.visible.length) this.visible[0].column = 0;
     this.#number(1);
     this.version += 1;
+  }
+
+  // The places where the last election began, and where it was won. Undefined if none is known.
+  lastElection() {
+    const isWin = (item) => item.name === "election_win";
+    const wins = this.items.filter(isWin);
+    const [before, win] = [wins.at(-2), wins.at(-1)];
+    if (!win) return undefined;
+    const begins = (item) => BEGINS_ELECTION.test(item.name) && item.at > (before?.at ?? -Infinity) &&
+        !(item.time < win.time - ELECTION_MILLISECONDS_MAX);
+    return {from: Math.min(this.items.find(begins)?.at ?? Infinity, win.at), to: win.at};
   }
 
   // The index of the first visible item in this column or after it.
@@ -186,18 +226,4 @@ function insert(list, fresh) {
   }
   while (i < tail.length) list.push(tail[i++]);
   return start;
-}
-
-// The first index for which `reached` is true, if it stays so from there on.
-function search(list, reached) {
-  let low = 0;
-  let high = list.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (reached(list[middle]))
-      high = middle;
-    else
-      low = middle + 1;
-  }
-  return low;
 }

@@ -10,6 +10,8 @@ export const ALGORITHMS = {
   heartbeat: "Heartbeats",
 };
 
+const ID_CHARACTERS_MAX = 20;
+
 // algorithm, rule, text
 const MESSAGES = {
   heartbeat: [
@@ -50,6 +52,7 @@ const MESSAGES = {
       ["election", 15, "The sender has a higher id than the leader and is in step, so it asks for leadership."],
   handover: ["election", 16, "The leader has finished its calls, and lets the other node lead. No call fails."],
   prepare: ["commit", 10, "First phase: the leader sends log entries. Each one is a change to tasks or queues."],
+  commit: ["commit", 11, "Second phase: a prepare without entries tells the follower how far the log is committed."],
   prepare_ok: ["commit", 10, "The sender has the entries on its disk. With a majority of these, they are committed."],
   forward: ["mutex", 13, "Brings a call to the leader. Only the node inside the write section adds to the log."],
   forward_reply: ["mutex", 13, "The leader's answer to a call that another node brought."],
@@ -125,14 +128,19 @@ const EVENTS = {
     "commit", 12, "dropped entries in doubt", "They were never committed, so no client was told that they succeeded."
   ],
   commit_decided: [
-    "commit", 11, "committed {from}–{through}",
+    "commit", 11, "committed {range}",
     "A majority has these entries on disk. They are final, and the clients get their answers."
   ],
   commit_learned: [
     "commit", 11, "learned of the commit", "The leader told it that these entries are committed, so it applies them."
   ],
-  task_requeued: ["commit", 18, "returned a task", "Its lease expired without an ack, so another worker gets it."],
-  task_dead: ["commit", 18, "gave up a task", "The task has used up its attempts, and is a dead letter."],
+  task_step:
+      ["commit", 18, "{step} {task}", "The leader has applied the log entry that does this, and answers the client."],
+  log_changed: ["state", 10, "", ""],
+  section_changed: ["state", 13, "", ""],
+  tasks_recovered: ["election", 14, "read {count} tasks", "It has found these tasks on its own disk."],
+  task_requeued: ["commit", 18, "returned {task}", "Its lease expired without an ack, so another worker gets it."],
+  task_dead: ["commit", 18, "gave up {task}", "The task has used up its attempts, and is a dead letter."],
   request_cs: ["mutex", 13, "wants to write", "Ricart and Agrawala: it asks every node for permission."],
   reply_cs: ["mutex", 13, "permits node {to}", "It does not want to write, or its own request is younger."],
   mutex_deferred:
@@ -186,9 +194,11 @@ export const ruleName = (rule) => `Rule ${rule === 0 ? "0a" : rule}: ${RULES[rul
 
 // What a message means: { algorithm, rule, text }. A newer node can send some that this page does not know.
 // `inner`: what it carries, if it travels through another node.
-export function ofMessage(type, inner) {
-  const [algorithm, rule, text] = MESSAGES[type] ?? ["heartbeat", 1, ""];
-  if (inner === "heartbeat") return {algorithm: inner, rule, text};
+export function ofMessage({type, inner, commit}) {
+  const [algorithm, rule, text] = MESSAGES[commit && !inner ? "commit" : type] ?? ["heartbeat", 1, ""];
+  // These never end, so they are hidden with their kind, whichever way they take.
+  const carried = MESSAGES[inner]?.[0];
+  if (carried === "heartbeat" || carried === "clock") return {algorithm: carried, rule, text};
   return {algorithm, rule, text};
 }
 
@@ -203,5 +213,18 @@ function variantOf(name, {target, via, reason}) {
 export function ofEvent(name, fields) {
   const known = variantOf(name, fields);
   const [algorithm, rule, did, text] = EVENTS[known] ?? ["election", 14, name.replaceAll("_", " "), ""];
-  return {algorithm, rule, text, did: did.replace(/\{(\w+)\}/g, (_, key) => fields[key] ?? "?")};
+  const {task_id: id = "a task", from, through} = fields;
+  const values = {...fields, task: shortId(id), range: from === through ? from : `${from}–${through}`};
+  return {algorithm, rule, text, did: did.replace(/\{(\w+)\}/g, (_, key) => values[key] ?? "?")};
+}
+
+// Generated ids begin with the time, so they differ at the end.
+export const shortId = (id) => (id.length > ID_CHARACTERS_MAX ? `…${[...id].slice(-8).join("")}` : id);
+
+// A few words for a message's arrow.
+export function labelOf({type, inner, target, entries, commit, through}) {
+  const name =
+      commit ? "commit" : (inner ?? type).replace(/_request$/, "?").replace(/^leader_/, "").replaceAll("_", " ");
+  const number = name === "forward reply" ? undefined : entries ?? commit ?? through;
+  return [name, number, inner && `for ${target}`].filter(Boolean).join(" ");
 }

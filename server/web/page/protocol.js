@@ -1,58 +1,75 @@
-// The protocol, live: follows the events of every node that the browser can reach, and lets people move through them.
+// The protocol, live: shows the nodes' events, and lets people move through them.
 
-import {way} from "./api.js";
-import {cluster, onChange} from "./cluster.js";
 import {Diagram} from "./diagram.js";
 import {el, render} from "./dom.js";
 import {clock, details} from "./event_details.js";
 import {listen} from "./gestures.js";
-import {isUp} from "./health.js";
 import {History} from "./history.js";
-import {follow} from "./live.js";
-import {ALGORITHMS} from "./meanings.js";
-import {allNodes, standingOf} from "./members.js";
+import {ALGORITHMS, shortId} from "./meanings.js";
+import {nodeCards} from "./node_cards.js";
+import {NodeSource} from "./node_source.js";
 import {Scrubber} from "./scrubber.js";
+import {isStep, trailOf} from "./task_trail.js";
 
-const RECENT = 1000;  // all that a node keeps
 const STORY_MAX = 60;
 const ZOOM_STEP = 1.4;
-const GLIDE = 0.14;  // the part of the way to the newest event that each frame goes
+const GLIDE = 0.14;              // the part of the way to the newest event that each frame goes
+const TRAIL_MILLISECONDS = 250;  // between two searches for the task that is followed
+const LANE_PIXELS = 84;          // so that labels fit between the lines
+const COLUMNS_BESIDE = 4;        // on each side of an election
+// The others would soon push an election out of sight.
+export const SHOWN_AT_FIRST =
+    Object.keys(ALGORITHMS).filter((algorithm) => !["heartbeat", "clock"].includes(algorithm));
 
 const still = matchMedia("(prefers-reduced-motion: reduce)");
 
-class ProtocolView {
+// Its owner puts `controls`, `stage`, `aside` and `list` on the page. `source` is like a NodeSource, and can have
+// `toolsOf(id)` for the nodes' cards.
+export class ProtocolView {
   paused = false;
-  #chosen = new Set(Object.keys(ALGORITHMS).filter((algorithm) => algorithm !== "heartbeat"));
-  #history = new History(this.#chosen);
-  #story = [];        // the events that tell what happened, newest first
-  #open = new Map();  // url → whether its events arrive
-  #seen = new Set();  // the ids that have a line
+  #chosen = new Set(SHOWN_AT_FIRST);
+  history = new History(this.#chosen);
+  #story = [];   // the events that tell what happened, newest first
+  #task = null;  // the one that is followed: { queue, task_id }, or {} for the next one
+  #trailAt = 0;
+  #note = "";
+  #cardsShown = "";
 
-  constructor(main, signal) {
+  constructor(source, signal) {
+    this.source = source;
     this.signal = signal;
     const label = "Space-time diagram of the messages between the nodes. The list below tells the same in words.";
     this.canvas = el("canvas", {class: "diagram", tabindex: "0", role: "img", "aria-label": label});
     this.strip = el("canvas", {class: "strip", "aria-hidden": "true"});
-    this.diagram = new Diagram(this.canvas, this.#history);
-    this.scrubber = new Scrubber(this.strip, this.#history);
+    this.diagram = new Diagram(this.canvas, this.history);
+    this.scrubber = new Scrubber(this.strip, this.history);
     this.controls = el("div", {class: "controls"});
     this.legend = el("div", {class: "legend", role: "group", "aria-label": "Show"});
-    this.aside = el("section", {"aria-live": "polite"});
+    this.cards = el("div", {class: "cards"});
+    this.stage = el("div", {class: "stage"}, this.legend, this.canvas, this.strip, this.cards);
+    this.aside = el("section", {class: "details", "aria-live": "polite"});
     this.list = el("section", {class: "story"});
-    main.append(el("header", {class: "title"}, el("h1", {}, "Protocol"), this.controls),
-        el("div", {class: "stage"}, this.legend, this.canvas, this.strip),
-        el("div", {class: "pair"}, this.aside, this.list));
     listen(this, signal);
-    onChange(() => this.#followNew(), signal);
-    this.#followNew();
+    source.feed(this, signal);
     this.pause(false);
-    this.select(null);
     this.#drawStory();
     requestAnimationFrame((now) => this.#frame(now));
   }
 
+  // Takes events of one node, as History does.
+  add(events, first) {
+    this.history.add(events, first, performance.now());
+  }
+
+  // Says something beside the controls.
+  tell(note) {
+    this.#note = note;
+    this.#drawControls();
+  }
+
   pause(wanted) {
     this.paused = wanted;
+    if (!wanted) this.select(null);
     this.#drawControls();
   }
 
@@ -60,7 +77,8 @@ class ProtocolView {
   select(item) {
     this.diagram.selected = item;
     if (item) this.pause(true);
-    render(this.aside, details(item));
+    this.aside.classList.toggle("chosen", Boolean(item));
+    render(this.aside, details(item, (task) => this.follow(task)));
   }
 
   zoom(steps) {
@@ -74,91 +92,136 @@ class ProtocolView {
   // Stands still with this column at the end of the picture.
   goTo(column) {
     this.pause(true);
-    this.diagram.end = Math.min(this.#history.last, Math.max(this.#history.first + 1, column));
+    this.diagram.end = Math.min(this.history.last, Math.max(this.history.first + 1, column));
   }
 
-  // Shows or hides the events of an algorithm, and stays at the same moment.
-  #toggle(algorithm) {
-    const history = this.#history;
-    if (!this.#chosen.delete(algorithm)) this.#chosen.add(algorithm);
-    const at = history.visible[history.indexAt(this.diagram.end)]?.at;
+  // Shows these algorithms, and stays at the same moment.
+  choose(algorithms) {
+    const {history, diagram} = this;
+    const at = history.placeOf(diagram.end);
+    if (this.#task) diagram.resetZoom();
+    this.#task = null;
+    this.#chosen = new Set(algorithms);
     history.choose(this.#chosen);
-    this.diagram.end = this.paused && at !== undefined ? history.columnOf(at) : history.last;
+    diagram.end = this.paused && at !== undefined ? history.columnOf(at) : history.last;
     this.#drawControls();
   }
 
-  // Learns of nodes while it runs: the first one says where the others are.
-  #followNew() {
-    for (const url of way.urls) {
-      if (this.#open.has(url)) continue;
-      this.#open.set(url, false);
-      let first = true;
-      const onEvents = (events) => {
-        this.#history.add(events, first, performance.now());
-        first = false;
-      };
-      const onOpen = (arrives) => {
-        if (!arrives) first = true;
-        if (this.#open.get(url) === arrives) return;
-        this.#open.set(url, arrives);
-        this.#drawControls();
-      };
-      follow(url, {recent: RECENT}, {onEvents, onOpen}, this.signal);
-    }
+  showLastElection() {
+    const election = this.history.lastElection();
+    if (!election) return this.tell("These nodes remember no election.");
+    this.choose([...this.#chosen, "election"]);
+    this.select(null);
+    const [from, to] = [election.from, election.to].map((at) => this.history.columnOf(at));
+    this.diagram.fit(to - from + 2 * COLUMNS_BESIDE);
+    this.goTo(to + COLUMNS_BESIDE);
   }
 
-  // The lines of the diagram. A node that has left keeps its line, because its messages are still there.
-  #lanes() {
-    const nodes = allNodes(cluster.status);
-    for (const node of nodes)
-      if (standingOf(node) !== "absent") this.#seen.add(node.node_id);
-    return [...this.#seen].sort((one, other) => one - other).map((id) => {
-      const node = nodes.find((one) => one.node_id === id);
-      if (!node) return {id, up: false, leads: false, standing: "absent"};
-      return {id, up: isUp(node), leads: id === cluster.status.leader_id, standing: standingOf(node)};
-    });
+  // Shows only what belongs to a task. Without one, that is the newest task, or else the next.
+  follow(task) {
+    this.#task = task ?? {};
+    this.#trailAt = -Infinity;
+    this.pause(false);
+  }
+
+  #findTrail(now) {
+    const {history, diagram} = this;
+    this.#trailAt = now;
+    if (!this.#task.task_id) {
+      this.#task = history.items.findLast((item) => item.name === "task_step")?.fields ?? {};
+      this.#drawControls();
+    }
+    const before = history.visible;
+    const trail = this.#task.task_id ? trailOf(history.items, this.#task) : [];
+    if (trail.length === before.length && trail.every((item, i) => item === before[i])) return;
+    history.choose(this.#chosen, trail);
+    this.#drawControls();
+    if (this.paused) return;
+    diagram.fit(history.last - history.first + 2);
+    diagram.end = history.last;
   }
 
   #frame(now) {
     if (this.signal.aborted) return;
-    const {diagram} = this;
-    const fresh = this.#history.settle(now).filter((item) => item.telling);
+    const {diagram, history} = this;
+    const fresh = history.settle(now).filter((item) => item.telling);
     if (fresh.length) {
-      this.#story = [...this.#story, ...fresh].sort((a, b) => b.at - a.at).slice(0, STORY_MAX);
+      // A node without a majority calls one election after the other.
+      const isNew = (item, i, all) => item.name !== "election_start" ||
+          all.find((older, j) => j > i && older.node === item.node)?.name !== item.name;
+      this.#story = [...this.#story, ...fresh].sort((a, b) => b.at - a.at).filter(isNew).slice(0, STORY_MAX);
       this.#drawStory();
     }
+    if (this.#task && now - this.#trailAt > TRAIL_MILLISECONDS) this.#findTrail(now);
     if (!this.paused) {
-      const rest = this.#history.last - diagram.end;
+      const rest = history.last - diagram.end;
       // Glide to the newest event, but don't chase it across several screens.
       const jump = still.matches || rest > diagram.columns * 2 || rest < 0.02;
       diagram.end += jump ? rest : rest * GLIDE;
     }
-    diagram.draw(this.#lanes());
+    const lanes = this.source.lanes();
+    diagram.draw(lanes);
     this.scrubber.draw(diagram.end - diagram.columns, diagram.end, now);
+    this.#drawCards(lanes);
     requestAnimationFrame((next) => this.#frame(next));
+  }
+
+  // As of the chosen item, or of the end of the picture.
+  #drawCards(lanes) {
+    const {diagram, history} = this;
+    const place = !this.paused ? Infinity : diagram.selected?.at ?? history.placeOf(Math.floor(diagram.end));
+    const nodes = lanes.map((lane) => {
+      const state = diagram.states.get(lane.id);
+      const down = state === "down" || state === lane.why;
+      const log = history.states.logOf(lane.id, place) ?? (this.paused ? undefined : lane.log);
+      return {id: lane.id, state, log, section: down ? undefined : history.states.sectionOf(lane.id, place)};
+    });
+    const shown = JSON.stringify([nodes, lanes]);
+    if (shown === this.#cardsShown) return;
+    this.#cardsShown = shown;
+    this.canvas.style.minHeight = `${lanes.length * LANE_PIXELS}px`;
+    render(this.cards, nodeCards(nodes.map((node) => ({...node, tools: this.source.toolsOf?.(node.id)}))));
   }
 
   #drawControls() {
     const button = (text, title, onclick, properties) => el("button", {title, onclick, ...properties}, text);
-    const arrive = [...this.#open.values()].filter(Boolean).length;
     render(this.controls,
         button(this.paused ? "Go live" : "Pause", "Space", () => this.pause(!this.paused),
             {class: this.paused ? "main" : ""}),
         button("−", "Key -", () => this.zoom(-1), {"aria-label": "Zoom out"}),
         button("+", "Key +", () => this.zoom(1), {"aria-label": "Zoom in"}),
-        arrive < this.#open.size &&
-            el("small", {}, `${arrive} of ${this.#open.size} nodes send their events to this page.`));
-    render(this.legend, Object.entries(ALGORITHMS).map(([key, name]) => {
-      const properties = {"aria-pressed": String(this.#chosen.has(key)), onclick: () => this.#toggle(key)};
-      return el("button", properties, el("span", {class: `dot ${key}`}), name);
-    }));
+        button("Last election", undefined, () => this.showLastElection()),
+        button("Follow a task", "Shows only the messages of the newest task", () => this.follow()),
+        el("small", {}, this.#note));
+    render(this.legend, this.#task ? this.#following() : Object.keys(ALGORITHMS).map((key) => this.#switchOf(key)));
+  }
+
+  #switchOf(algorithm) {
+    const isOn = this.#chosen.has(algorithm);
+    const onclick = () =>
+        this.choose(isOn ? [...this.#chosen].filter((one) => one !== algorithm) : [...this.#chosen, algorithm]);
+    return el("button", {"aria-pressed": String(isOn), onclick}, el("span", {class: `dot ${algorithm}`}),
+        ALGORITHMS[algorithm]);
+  }
+
+  #following() {
+    const {queue, task_id: id} = this.#task;
+    const steps = this.history.visible.filter(isStep).map(({fields, did}) => fields.step ?? did.split(" ", 1)[0]);
+    const text = id
+        ? ["Following ", el("b", {}, shortId(id)), ` in ${queue}: ${steps.join(", ") || "waiting for its next step"}`]
+        : "Waiting for a task. With tokens, this needs the permission admin for its queue.";
+    return [
+      el("p", {class: "following"}, text),
+      el("button", {class: "quiet", onclick: () => this.choose(this.#chosen)}, "Show everything")
+    ];
   }
 
   #drawStory() {
     const line = (item) => {
       const onclick = () => {
+        this.choose([...this.#chosen, item.algorithm]);
         this.select(item);
-        this.goTo(this.#history.columnOf(item.at) + this.diagram.columns / 2);
+        this.goTo(this.history.columnOf(item.at) + this.diagram.columns / 2);
       };
       return el("li", {},
           el("button", {onclick}, el("span", {class: `dot ${item.algorithm}`}), el("time", {}, clock(item)),
@@ -173,5 +236,12 @@ class ProtocolView {
 export const protocol = {
   title: "Protocol",
   name: "protocol",
-  show: (main, _, signal) => new ProtocolView(main, signal),
+  show(main, {query}, signal) {
+    const view = new ProtocolView(new NodeSource(), signal);
+    const before = "Messages are shown from the moment when you opened this view. Of the time before, the nodes only " +
+        "remember events.";
+    main.append(el("header", {class: "title"}, el("h1", {}, "Protocol"), view.controls), view.stage,
+        el("div", {class: "pair"}, el("div", {}, view.aside, el("p", {class: "hint help"}, before)), view.list));
+    if (query.has("task")) view.follow({queue: query.get("queue"), task_id: query.get("task")});
+  },
 };

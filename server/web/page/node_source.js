@@ -1,0 +1,55 @@
+// What the protocol view shows on a node's page: the events of every node that the browser can reach.
+
+import {way} from "./api.js";
+import {cluster, onChange} from "./cluster.js";
+import {isUp} from "./health.js";
+import {follow} from "./live.js";
+import {allNodes, standingOf} from "./members.js";
+
+const RECENT = 1000;  // all that a node keeps
+
+export class NodeSource {
+  #open = new Map();  // url → whether its events arrive
+  #seen = new Set();  // the ids that have a line
+
+  // Gives `view` the events until the signal aborts. Learns of nodes meanwhile: the first says where the others are.
+  feed(view, signal) {
+    const followNew = () =>
+        way.urls.filter((url) => !this.#open.has(url)).forEach((url) => this.#follow(url, view, signal));
+    onChange(followNew, signal);
+    followNew();
+  }
+
+  #follow(url, view, signal) {
+    this.#open.set(url, false);
+    let first = true;
+    const onEvents = (events) => {
+      view.add(events, first);
+      first = false;
+    };
+    const onOpen = (arrives) => {
+      if (!arrives) first = true;
+      if (this.#open.get(url) === arrives) return;
+      this.#open.set(url, arrives);
+      const arrive = [...this.#open.values()].filter(Boolean).length;
+      view.tell(
+          arrive < this.#open.size ? `${arrive} of ${this.#open.size} nodes send their events to this page.` : "");
+    };
+    follow(url, {recent: RECENT}, {onEvents, onOpen}, signal);
+  }
+
+  // The lines of the diagram. A node that has left keeps its line, because its messages are still there.
+  lanes() {
+    const nodes = allNodes(cluster.status);
+    for (const node of nodes)
+      if (standingOf(node) !== "absent") this.#seen.add(node.node_id);
+    return [...this.#seen].sort((one, other) => one - other).map((id) => {
+      const node = nodes.find((one) => one.node_id === id);
+      if (!node) return {id, up: false, leads: false, standing: "absent"};
+      // For a node that is too old to report its log, or whose events don't arrive.
+      const [prepared, committed] = [Number(node.prepared_index ?? 0), Number(node.committed_index ?? 0)];
+      const log = isUp(node) ? {last: prepared, prepared, committed, epochs: []} : undefined;
+      return {id, up: isUp(node), leads: id === cluster.status.leader_id, standing: standingOf(node), log};
+    });
+  }
+}

@@ -1,0 +1,37 @@
+// When the cluster had no leader, from what each node says about itself in its /web/state. Pure.
+
+const SAME_MILLISECONDS = 2_000;  // the nodes' clocks differ, and so do the moments at which they notice a change
+
+function spanOf(outage, state) {
+  const at = Date.parse(outage.start);
+  return {
+    ...outage,
+    at,
+    end: outage.seconds === null ? Date.parse(state.time) || Infinity : at + outage.seconds * 1000
+  };
+}
+
+// Whether this node had a leader during an outage of another one, which must then have been frozen or cut off.
+function refutes(state, {at, end}) {
+  if (!(Date.parse(state.outages_since) < at && end <= Date.parse(state.time))) return false;
+  return !state.outages.map((own) => spanOf(own, state))
+              .some((own) => own.at < at + SAME_MILLISECONDS && end - SAME_MILLISECONDS < own.end);
+}
+
+// Newest first. Several nodes report the same outage; the shortest counts, because calls succeeded again as soon as one
+// node knew the new leader. `hasLeader`: whether the cluster has one now.
+export function mergeOutages(states, hasLeader) {
+  const found = [];
+  for (const outage of states.flatMap((state) => state.outages.map((one) => spanOf(one, state)))) {
+    if (outage.seconds === null ? hasLeader : states.some((state) => refutes(state, outage))) continue;
+    const known =
+        found.find((one) => one.leader_id === outage.leader_id && Math.abs(one.at - outage.at) < SAME_MILLISECONDS);
+    if (!known)
+      found.push(outage);
+    else if (outage.seconds !== null)
+      known.seconds = Math.min(known.seconds, outage.seconds);
+  }
+  // A node that was cut off earlier has been without a leader for longer than the cluster.
+  const lasting = found.filter((one) => one.seconds === null).sort((one, other) => other.at - one.at)[0];
+  return found.filter((one) => one.seconds !== null || one === lasting).sort((one, other) => other.at - one.at);
+}
