@@ -20,6 +20,7 @@ usage() {
   cat <<'HELP'
 usage: ./run-local.sh [--nodes 3] [--base-port 50051] [--data-dir data] [--detach] [--no-build] [--stop] [--clean]
                       [-- NODE FLAGS]
+       ./run-local.sh --sandbox [--nodes 3] [--base-port 50051] [--no-build] [-- NODE FLAGS]
 
 Installs missing packages with apt, builds filad and fila, starts the nodes, waits for a leader, and prints the addresses.
 ENTER or Ctrl-C stops the nodes. In the release archive and the Debian package, it installs and builds nothing.
@@ -34,6 +35,8 @@ ENTER or Ctrl-C stops the nodes. In the release archive and the Debian package, 
   --no-build       use the programs in build/release as they are
   --stop           stop the nodes of DIR
   --clean          stop the nodes of DIR and delete their data and logs; with --detach, then start new ones
+  --sandbox        start a throwaway cluster of 3 or 5 nodes instead, and a page on which you can break it, with a
+                   guided tour. The page is on port 8070, shifted like HTTP. Needs Python 3.11; leaves DIR alone
   -- FLAGS         flags for every node (see `filad --help`)
 
 To grow or shrink a cluster, give another number, odd or even. Nodes that run get the new list, one restart at a time.
@@ -46,7 +49,7 @@ HELP
 
 wrong() { echo "run-local.sh: $1 (see ./run-local.sh --help)" >&2; exit 2; }
 
-nodes='' nodes_before=0 base_port=50051 detach=no stop=no clean=no
+nodes='' nodes_before=0 base_port=50051 detach=no stop=no clean=no sandbox=no not_for_sandbox=
 node_flags=()
 
 number() { [[ $2 =~ ^[0-9]{1,5}$ ]] || wrong "$1 takes a number, not '$2'"; }
@@ -69,6 +72,7 @@ parse() {
         value=$2
         shift ;;
     esac
+    [[ ! $flag =~ ^--(data-dir|detach|stop|clean)$ ]] || not_for_sandbox=$flag
     case $flag in
       --nodes) number "$flag" "$value"; nodes=$((10#$value)) ;;
       --base-port) number "$flag" "$value"; base_port=$((10#$value)) ;;
@@ -77,12 +81,18 @@ parse() {
       --no-build) build=no ;;
       --stop) stop=yes ;;
       --clean) clean=yes ;;
+      --sandbox) sandbox=yes ;;
       --help | -h) usage; exit 0 ;;
       --) shift; node_flags=("$@"); break ;;
       *) wrong "unknown argument '$flag'" ;;
     esac
     shift
   done
+  if [[ $sandbox == yes ]]; then
+    [[ -z $not_for_sandbox ]] || wrong "the sandbox keeps nothing and runs until ENTER or Ctrl-C, so it takes no $not_for_sandbox"
+    [[ ${nodes:=3} == [35] ]] || wrong "the sandbox has 3 or 5 nodes, not $nodes"
+    return
+  fi
   data_dir=$(realpath -m -- "$data_dir")
   [[ $clean == yes ]] || nodes_before=$(last_size)
   nodes=${nodes:-$((nodes_before > 0 ? nodes_before : 3))}
@@ -394,6 +404,17 @@ leave() {
   exit 0
 }
 
+# Hands this process over to the sandbox's program.
+run_sandbox() {
+  local python port=$((base_port - 50051 + 8070))
+  ((port >= 1024 && port <= 65535)) || port=0
+  for python in python3 /usr/bin/python3; do
+    "$python" -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null &&
+      exec "$python" -BEs "$top/scripts/sandbox" "$filad" "$fila" "$nodes" "$port" "${node_flags[@]}"
+  done
+  wrong "the sandbox needs Python 3.11 or later; on Debian, install the package python3"
+}
+
 parse "$@"
 if [[ $clean == yes ]]; then
   stop_all
@@ -404,6 +425,7 @@ elif [[ $stop == yes ]]; then
   exit 0
 fi
 build
+[[ $sandbox == no ]] || run_sandbox
 started=() sleeper="" leader=""
 [[ $detach == yes ]] || trap leave INT TERM HUP
 ((nodes >= nodes_before)) || shrink

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Takes the pictures of the web page for the documents: docs/pictures/*.png, for light and dark themes.
 
-Starts a cluster of this build, gives it work, kills its leader, and lets two nodes join. Takes about four minutes.
-Needs chromium, chromium-driver, python3-selenium, fonts-inter and pngquant.
+Starts a cluster of this build, gives it work, kills its leader, and lets two nodes join. Also runs a sandbox.
+Takes about four minutes. Needs chromium, chromium-driver, python3-selenium, fonts-inter and pngquant.
 """
 
 import itertools
@@ -11,12 +11,14 @@ import subprocess
 import sys
 import tempfile
 import threading
+from typing import Any
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.append(os.path.join(TOP, "tests"))
 from harness import PROGRAMS, wait_until
-from harness.chromium import open_browser, set_theme
+from harness.chromium import open_browser, set_size, set_theme
 from harness.cluster import Cluster
+from harness.sandbox import Sandbox
 
 WIDTH = 1200
 HISTORY_SECONDS = 90
@@ -84,10 +86,9 @@ class Load:
             process.wait()
 
 
-def take(browser, name, height, scale=2):
+def take(browser, name, height, scale=2, width=WIDTH):
     """Saves what the browser shows, in both themes."""
-    browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride",
-                            {"width": WIDTH, "height": height, "deviceScaleFactor": scale, "mobile": False})
+    set_size(browser, width, height, scale)
     for theme in ("light", "dark"):
         set_theme(browser, theme)
         # Two frames later, everything is drawn in the new colors.
@@ -121,6 +122,21 @@ def add_trouble(cluster: Cluster, load: Load) -> None:
              "--exec", "echo 340/800 writing > $FILA_PROGRESS; sleep 600")
 
 
+def take_sandbox(browser: Any) -> None:
+    """The step of the tour in which the leader is killed."""
+    def find(selector: str) -> list[Any]:
+        return browser.find_elements("css selector", selector)
+
+    with Sandbox() as sandbox:
+        set_size(browser, 1280, 720)
+        browser.get(sandbox.url + "/#failover")
+        for move in range(2):
+            wait_until("the move", lambda: find(".tour li button.main"))[0].click()
+            wait_until("its result", lambda: len(find(".tour .seen")) > move)
+            wait_until("some tasks", lambda: sandbox.state()["tally"]["done"] > 8 + 4 * move)
+        take(browser, "sandbox", 720, width=1280)
+
+
 def main():
     with tempfile.NamedTemporaryFile("w", suffix=".conf") as fonts:
         fonts.write(FONTS)
@@ -128,6 +144,7 @@ def main():
         os.environ["FONTCONFIG_FILE"] = fonts.name
         browser = open_browser(WIDTH, 900)
     try:
+        take_sandbox(browser)
         with Cluster() as cluster, Load(cluster) as load:
             text = lambda: browser.execute_script("return document.body.innerText")
             browser.get(cluster.url(1) + "/#/protocol")
@@ -137,9 +154,8 @@ def main():
             wait_until("an election", lambda: "Node 1 follows node 2" in text())
             load.stop.wait(1)
             browser.execute_script("""
-                const lines = [...document.querySelectorAll(".story button")];
-                lines.find((one) => one.innerText.includes("Node 2 leads")).click();
-                document.activeElement.blur();""")
+                const buttons = [...document.querySelectorAll(".controls button")];
+                buttons.find((one) => one.innerText === "Last election").click();""")
             take(browser, "protocol", 840)
             cluster.start(3)
             browser.get(cluster.url(1) + "/#/")

@@ -24,3 +24,9 @@ def set_theme(browser, theme):
     """Lets the system want a light or a dark theme."""
     features = [{"name": "prefers-color-scheme", "value": theme}]
     browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": features})
+
+
+def set_size(browser, width, height, scale=1):
+    """Of the page itself, without the window around it."""
+    browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride",
+                            {"width": width, "height": height, "deviceScaleFactor": scale, "mobile": False})

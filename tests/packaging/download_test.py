@@ -18,6 +18,7 @@ sys.dont_write_bytecode = True
 sys.path.append(f"{sys.path[0]}/..")
 
 from harness import PROGRAMS, TOP, main
+from harness.sandbox import Sandbox
 
 VERSION = re.search(r"project\(fila VERSION (\S+)", (TOP / "CMakeLists.txt").read_text())[1]
 MAKE_RELEASE = TOP / "scripts/make-release.sh"
@@ -140,6 +141,13 @@ class Scripts(unittest.TestCase):
         listed = run("dpkg-deb", "--contents", downloaded("*.deb"))
         for script in self.named_in(MANUALS[1]):
             self.assertRegex(listed, rf"(?m)^-rwxr-xr-x .*/doc/fila/{re.escape(script)}$")
+
+    def test_start_a_sandbox(self):
+        for folder in UNPACKED, MANUALS[1]:
+            with Sandbox(top=folder) as sandbox:
+                sandbox.act("worker")
+                sandbox.act("send", count=1)
+                sandbox.wait_for_tally(done=1)
 
     def test_make_the_certificates_with_which_the_security_guide_begins(self):
         for folder, manual in zip((UNPACKED, MANUALS[1]), MANUALS):

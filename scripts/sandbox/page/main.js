@@ -1,0 +1,54 @@
+// Puts the sandbox's page together: the tally, the nodes' own protocol view, the controls and the tour.
+
+import {el, render} from "../dom.js";
+import {ProtocolView} from "../protocol.js";
+import {themeButton, watchTheme} from "../theme.js";
+
+import {nodeTools, panel} from "./controls.js";
+import {language, otherLanguage, say, switchLanguage} from "./language.js";
+import {onChange, sandbox, watch} from "./sandbox.js";
+import {tally} from "./tally.js";
+import {Tour} from "./tour.js";
+
+const forever = new AbortController().signal;
+
+// As a NodeSource.
+const source = {
+  feed: (view) => watch((events) => view.add(events, false), forever),
+  // The cards are drawn anew when this changes, so it includes the language of their buttons.
+  lanes: () => (sandbox.state?.nodes ?? []).map(({id, state, leader}) => ({
+    id,
+    up: state === "up",
+    leads: leader === id,
+    why: state === "up" ? undefined : state,
+    language: language(),
+  })),
+  toolsOf: nodeTools,
+};
+
+const view = new ProtocolView(source, forever);
+const tour = new Tour(view, draw);
+const controls = el("section", {class: "panel"});
+const guide = el("section", {class: "tour"});
+view.stage.prepend(view.controls);
+document.getElementById("sandbox").append(el("div", {class: "bench"}, view.stage, controls),
+    el("div", {class: "side"}, guide, el("div", {class: "told"}, view.aside, view.list)));
+
+function draw() {
+  const changeLanguage = () => {
+    switchLanguage();
+    draw();
+  };
+  document.documentElement.lang = language();
+  render(document.getElementById("bar"), el("h1", {class: "brand"}, "Fila", el("small", {}, "sandbox")),
+      sandbox.state && tally(sandbox.state.tally),
+      el("button", {class: "quiet", lang: otherLanguage().code, onclick: changeLanguage}, otherLanguage().name),
+      themeButton());
+  render(document.getElementById("done"), sandbox.problem && say(sandbox.problem));
+  if (!sandbox.state) return;
+  render(controls, panel(sandbox.state));
+  render(guide, tour.show());
+}
+
+onChange(draw, forever);
+watchTheme(draw);

@@ -1,0 +1,76 @@
+// Talks to the sandbox's program: reads its state and the nodes' events, and sends it actions.
+
+import {callNode, Refused, way} from "../api.js";
+import {repeat} from "../live.js";
+
+const READ_MILLISECONDS = 150;
+const PROBLEM_MILLISECONDS = 5_000;
+
+export const sandbox = {
+  state: null,  // the newest answer
+  problem: "",  // the key of a sentence for the reader
+  reads: 0,     // that have begun
+  read: 0,      // the number of the one that gave `state`
+};
+
+const changes = new EventTarget();
+let readNow = () => {};
+let problemTimer = 0;
+
+// Calls `listener` after each change, until the signal aborts.
+export const onChange = (listener, signal) => changes.addEventListener("change", listener, {signal});
+
+function tell(problem) {
+  sandbox.problem = problem;
+  changes.dispatchEvent(new Event("change"));
+}
+
+// `onEvents` gets lists of events, each of one node.
+export function watch(onEvents, signal) {
+  readNow = repeat(async () => {
+    const read = ++sandbox.reads;
+    const query = {events_known: sandbox.state?.events_known ?? 0};
+    const state = await callNode(way.home, "GET", "/sandbox/state", {query}).catch(() => null);
+    if (!state) return tell("gone");
+    if (sandbox.state && sandbox.state.run !== state.run) return location.reload();
+    let start = 0;
+    state.events.forEach((event, i) => {
+      if (state.events[i + 1]?.node_id === event.node_id) return;
+      onEvents(state.events.slice(start, i + 1));
+      start = i + 1;
+    });
+    Object.assign(sandbox, {state, read});
+    tell(sandbox.problem === "gone" ? "" : sandbox.problem);
+  }, READ_MILLISECONDS, signal);
+}
+
+// Resolves with the condition's value once that is true of a state that was read after this call.
+export function until(condition, signal) {
+  const before = sandbox.reads;
+  const done = new AbortController();
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    signal.addEventListener("abort", () => reject(signal.reason), {signal: done.signal});
+    onChange(() => {
+      const value = sandbox.read > before && condition(sandbox.state);
+      if (!value) return;
+      done.abort();
+      resolve(value);
+    }, AbortSignal.any([signal, done.signal]));
+  });
+}
+
+// Returns the ids of the tasks that were sent. After a failure, it tells the reader, and returns null.
+export async function act(...actions) {
+  try {
+    return (await callNode(way.home, "POST", "/sandbox/actions", {body: actions})).tasks;
+  } catch (error) {
+    if (error instanceof Refused && !error.reason) throw error;  // a mistake of this page
+    tell(error instanceof Refused ? `too_many_${error.reason}` : "gone");
+    clearTimeout(problemTimer);
+    problemTimer = setTimeout(() => tell(""), PROBLEM_MILLISECONDS);
+    return null;
+  } finally {
+    readNow();
+  }
+}

@@ -1,0 +1,20 @@
+// The numbers that say whether the cluster has kept its promise.
+
+import {el} from "../dom.js";
+
+import {language, say} from "./language.js";
+
+const SHOWN = ["confirmed", "done", "waiting", "repeated", "lost"];
+
+export function tally(counts) {
+  const figure = (key) => el("div", {class: `${key} ${counts[key] ? "some" : ""}`, title: say(`${key}_means`)},
+      el("dt", {}, say(key)), el("dd", {}, counts[key].toLocaleString(language())));
+  const notes = [
+    counts.unconfirmed > 0 && say("unconfirmed", {count: counts.unconfirmed}),
+    counts.elsewhere > 0 && say("elsewhere", {count: counts.elsewhere}),
+    say(counts.checked ? "checked" : "unchecked"),
+  ];
+  return [
+    el("dl", {class: "tally"}, SHOWN.map(figure)), el("p", {class: "tally-notes"}, notes.filter(Boolean).join(" "))
+  ];
+}
