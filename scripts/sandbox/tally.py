@@ -24,6 +24,7 @@ class Tally:
         self._finished: set[str] = set()
         self._gone: set[str] = set()  # confirmed, but the cluster knows nothing of them
         self._ended: set[str] = set()  # the cluster says so
+        self._ending: set[str] = set()  # it has said so only once
         self._checked = False
 
     def new_task(self) -> str:
@@ -76,7 +77,10 @@ class Tally:
                   for task in expected.difference(listed(node))}
         with self._lock:
             self._gone.update(task for task, state in states.items() if state is None)
-            self._ended.update(task for task, state in states.items() if state in ENDED)
+            # A worker's report can come a moment after its ack.
+            ending = {task for task, state in states.items() if state in ENDED}
+            self._ended |= ending & self._ending
+            self._ending = ending
             self._checked = True
 
 

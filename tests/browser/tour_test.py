@@ -15,10 +15,11 @@ from page import Page, complaints, script
 
 STEPS = 11
 # What must be there after a move, by step and move: texts in the diagram, and a text in a part of the page.
-DRAWN = {(2, 1): ["forward", r"prepare \d+", r"added task-\d+"], (3, 1): [r"leased task-\d+", r"acked task-\d+"],
-         (4, 2): ["promise"], (4, 3): ["promise"], (4, 4): ["promise", "frozen"], (6, 2): [r"returned task-\d+"],
-         (7, 1): ["time reply"], (8, 2): ["forward for 3", "forward reply for 1"], (10, 1): ["re(quest|ply) cs"]}
-SHOWN = {(7, 2): ("error ms", ".details"), (9, 1): ("Node 1 keeps calls", ".details"),
+ELECTION = r"(promise|prevote|sync)\??|announce"
+DRAWN = {(1, 1): [ELECTION], (2, 1): ["forward.*", r"prepare \d+.*"], (4, 2): [ELECTION], (4, 3): [ELECTION],
+         (4, 4): [ELECTION, "frozen"], (7, 1): ["time reply"], (8, 2): [r".* for [13]"], (10, 1): ["re(quest|ply) cs"]}
+SHOWN = {(3, 1): ("leased, acked", ".following"), (6, 2): ("returned, leased, acked", ".following"),
+         (7, 2): ("error ms", ".details"), (9, 1): ("Node 1 keeps calls", ".details"),
          (10, 1): ("waits for the section", ".cards")}
 OUT_OF_VIEW = """
     const box = (one) => one?.getBoundingClientRect();

@@ -10,7 +10,7 @@ const isStep = (step, task) => ({fields}) => fields.step === step && (!task || f
 
 // Breaks the leader with this action, and shows the election of another one.
 async function depose(scene, action) {
-  scene.mark();
+  await scene.mark();
   await scene.act({do: action, node: scene.top});
   const win = await scene.saw("election_win", ({node}) => node !== scene.top);
   await scene.saw("leader_announce_received", ({at}) => at > win.at);
@@ -60,7 +60,7 @@ export const STEPS = {
       },
       (scene) => depose(scene, "kill"),
       async (scene) => {
-        scene.mark();
+        await scene.mark();
         await heal(scene);
         await scene.saw("leader_announce_received", ({fields}) => Number(fields.leader) === scene.top);
         scene.view.showLastElection();

@@ -15,12 +15,14 @@ class Scene {
     this.view = view;
     this.ids = sandbox.state.nodes.map((node) => node.id);
     this.top = this.ids.at(-1);  // it leads when all is well
-    this.mark();
   }
 
-  // From now on, `saw` and `tally` are about what comes later.
-  mark() {
-    this.known = new Set(this.view.history.items);
+  // From now on, `saw` and `tally` are about what comes later. Earlier events can still be on their way to the diagram.
+  async mark() {
+    const {history} = this.view;
+    const readAt = await this.until(() => performance.now());
+    await this.until(() => history.waitingSince > readAt);
+    this.known = new Set(history.items);
     this.tally = sandbox.state.tally;
   }
 
@@ -62,7 +64,7 @@ class Scene {
     await this.settled();
     await this.until(({workers, tally}) => !workers && !tally.unconfirmed);
     this.live(SHOWN_AT_FIRST);
-    this.mark();
+    await this.mark();
   }
 
   live(algorithms) {

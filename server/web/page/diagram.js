@@ -38,6 +38,7 @@ const FONT = "12px system-ui, sans-serif";
 export class Diagram {
   zoom = ZOOM.start;  // pixels per column
   end = 0;            // the column at the end of the picture
+  length = 0;         // in pixels along the time, as last drawn
   selected = null;
   hovered = null;
 

@@ -183,8 +183,12 @@ export class History {
 
   // The places where the last election began, and where it was won. Undefined if none is known.
   lastElection() {
-    const isWin = (item) => item.name === "election_win";
-    const wins = this.items.filter(isWin);
+    // The winner may be dead by now, and then only its followers remember.
+    const wins = [];
+    for (const item of this.items) {
+      const isNews = item.name === "leader_announce_received" && item.fields.epoch !== wins.at(-1)?.fields.epoch;
+      if (isNews || item.name === "election_win") wins.push(item);
+    }
     const [before, win] = [wins.at(-2), wins.at(-1)];
     if (!win) return undefined;
     const begins = (item) => BEGINS_ELECTION.test(item.name) && item.at > (before?.at ?? -Infinity) &&
@@ -204,6 +208,11 @@ export class History {
   // The place of what is in this column. Undefined if there is nothing yet.
   placeOf(column) {
     return this.visible[Math.min(this.indexAt(column), this.visible.length - 1)]?.at;
+  }
+
+  // When the oldest event came that has no place yet.
+  get waitingSince() {
+    return this.#waiting[0]?.since ?? Infinity;
   }
 
   get first() {

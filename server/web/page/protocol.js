@@ -16,7 +16,8 @@ const ZOOM_STEP = 1.4;
 const GLIDE = 0.14;              // the part of the way to the newest event that each frame goes
 const TRAIL_MILLISECONDS = 250;  // between two searches for the task that is followed
 const LANE_PIXELS = 84;          // so that labels fit between the lines
-const COLUMNS_BESIDE = 4;        // on each side of an election
+const NO_ELECTION = "These nodes remember no election.";
+const COLUMNS_BESIDE = 4;  // on each side of an election
 // The others would soon push an election out of sight.
 export const SHOWN_AT_FIRST =
     Object.keys(ALGORITHMS).filter((algorithm) => !["heartbeat", "clock"].includes(algorithm));
@@ -109,7 +110,8 @@ export class ProtocolView {
 
   showLastElection() {
     const election = this.history.lastElection();
-    if (!election) return this.tell("These nodes remember no election.");
+    if (!election) return this.tell(NO_ELECTION);
+    if (this.#note === NO_ELECTION) this.tell("");
     this.choose([...this.#chosen, "election"]);
     this.select(null);
     const [from, to] = [election.from, election.to].map((at) => this.history.columnOf(at));
