@@ -92,6 +92,7 @@ class Sandbox:
             "dying_worker": lambda: (self._workers.start, HANGS),
             "stop_workers": lambda: (self._workers.stop,),
             "heal": lambda: (self._heal,),
+            "reset": lambda: (self._tally.reset,),
             "wipe": lambda: (self._wipe,),
         }
         function, *arguments = plans[one_of(action, "do", plans)]()

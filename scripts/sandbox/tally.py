@@ -19,6 +19,7 @@ class Tally:
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._sent = 0
+        self._unconfirmed: set[str] = set()
         self._confirmed: set[str] = set()
         self._begun: collections.Counter[str] = collections.Counter()
         self._finished: set[str] = set()
@@ -30,10 +31,13 @@ class Tally:
     def new_task(self) -> str:
         with self._lock:
             self._sent += 1
-            return f"task-{self._sent}"
+            task = f"task-{self._sent}"
+            self._unconfirmed.add(task)
+            return task
 
     def confirm(self, task: str) -> None:
         with self._lock:
+            self._unconfirmed.remove(task)
             self._confirmed.add(task)
 
     def begin(self, task: str) -> None:
@@ -44,13 +48,19 @@ class Tally:
         with self._lock:
             self._finished.add(task)
 
+    def reset(self) -> None:
+        """Goes on counting only the tasks that are waiting or unconfirmed."""
+        with self._lock:
+            self._confirmed = self._waiting()
+
     def counts(self) -> dict[str, int]:
         """`checked` is false while the cluster can't say what it has."""
         with self._lock:
+            unfinished = self._confirmed - self._finished
             return {"confirmed": len(self._confirmed), "done": len(self._confirmed & self._finished),
-                    "waiting": len(self._waiting()), "lost": len(self._gone - self._finished),
+                    "waiting": len(self._waiting()), "lost": len(unfinished & self._gone),
                     "repeated": sum(times - 1 for task, times in self._begun.items() if task in self._confirmed),
-                    "elsewhere": len(self._ended - self._finished), "unconfirmed": self._sent - len(self._confirmed),
+                    "elsewhere": len(unfinished & self._ended), "unconfirmed": len(self._unconfirmed),
                     "checked": self._checked}
 
     def _waiting(self) -> set[str]:

@@ -121,7 +121,7 @@ def one_of_two_kept_tasks_with_an_id_is_run_again_and_erased(page, cluster):
     page.click("Run again", "dialog button")
     page.click(copy, "main a")
     page.wait_for("Ready", ".life")
-    assert (page.text(".payload"), page.text(".actions")) == ("older", "Cancel task")
+    assert (page.text(".payload"), page.text(".actions")) == ("older", "Cancel task\nFollow")
     assert lease(cluster, "twice")["task_id"] == copy and not int(cluster.call("queues/twice").get("ready", 0))
     page.browser.get(older)
     page.click("Erase")

@@ -19,7 +19,7 @@ ELECTION = r"(promise|prevote|sync)\??|announce"
 DRAWN = {(1, 1): [ELECTION], (2, 1): ["forward.*", r"prepare \d+.*"], (4, 2): [ELECTION], (4, 3): [ELECTION],
          (4, 4): [ELECTION, "frozen"], (7, 1): ["time reply"], (8, 2): [r".* for [13]"], (10, 1): ["re(quest|ply) cs"]}
 SHOWN = {(3, 1): ("leased, acked", ".following"), (6, 2): ("returned, leased, acked", ".following"),
-         (7, 2): ("error ms", ".details"), (9, 1): ("Node 1 keeps calls", ".details"),
+         (7, 2): ("error ms", ".details"), (9, 1): ("Node 1 keeps calls", ".story"),
          (10, 1): ("waits for the section", ".cards")}
 OUT_OF_VIEW = """
     const box = (one) => one?.getBoundingClientRect();
@@ -93,6 +93,30 @@ def each_control_works(page, sandbox):
     press("classic", ".panel", lambda state: state["mutex_mode"] == "classic")
     page.click("Wipe all disks")
     wait_until("the tally shows a loss", lambda: tally(page)["lost"])
+    press("Reset", "#bar", lambda state: not state["tally"]["lost"])
+
+
+def the_tour_goes_on_after_other_buttons(page, sandbox):
+    def move(label):
+        page.click(label, ".tour li button")
+        page.wait_for(label, ".tour .seen")
+
+    page.click("Next")
+    move("Send a task to node 1")
+    page.click("Kill", '.card[data-key="3"] button')
+    sandbox.wait_for_leader(2, 1, 2)
+    move("Freeze the followers, and send one")
+    assert [node["state"] for node in sandbox.state()["nodes"]] == ["frozen", "frozen", "up"]
+    page.click("Next")
+    page.click("Next")
+    move("Keep sending, with a worker")
+    move("Kill the leader")
+    page.wait_for("stand still", ".controls")
+    page.click("Restart", ".card button")
+    page.wait_for("Pause", ".controls")
+    page.wait_for("Node 3 takes over", ".story")
+    sandbox.wait_for_leader(3)
+    move("Restart it")
 
 
 def the_page_needs_no_node(page, sandbox):
@@ -130,9 +154,10 @@ def in_a_sandbox(test, *arguments):
 
 
 TESTS = {"InEnglish": (walk, None, "light", "Tour, step {} of {}", "Next"),
-         "InPortuguese": (walk, "Português", "dark", "Roteiro, passo {} de {}", "Seguir"),
+         "InPortuguese": (walk, "Português", "dark", "Roteiro, passo {} de {}", "Próximo"),
          "BothLanguagesHaveTheSameTexts": (both_languages_have_the_same_texts,),
-         "EachControlWorks": (each_control_works,), "ThePageNeedsNoNode": (the_page_needs_no_node,)}
+         "EachControlWorks": (each_control_works,), "ThePageNeedsNoNode": (the_page_needs_no_node,),
+         "GoesOnAfterOtherButtons": (the_tour_goes_on_after_other_buttons,)}
 
 if __name__ == "__main__":
     sys.exit(run({f"Tour.{name}": functools.partial(in_a_sandbox, *test) for name, test in TESTS.items()}))

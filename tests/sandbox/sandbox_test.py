@@ -107,6 +107,10 @@ class Tally(unittest.TestCase):
         sandbox.wait_for_tally(checked=False, waiting=3, lost=0)
         sandbox.act("wipe")
         sandbox.wait_for_tally(confirmed=5, done=2, waiting=0, lost=3, checked=True)
+        sandbox.act("send", count=1)
+        sandbox.wait_for_tally(confirmed=6)
+        sandbox.act("reset")
+        sandbox.wait_for_tally(confirmed=1, done=0, waiting=1, repeated=0, lost=0, unconfirmed=0)
 
     def test_asks_the_cluster_and_not_its_own_buttons(self):
         sandbox = self.enterContext(Sandbox())

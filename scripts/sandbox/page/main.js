@@ -21,6 +21,7 @@ const source = {
     up: state === "up",
     leads: leader === id,
     why: state === "up" ? undefined : state,
+    note: leader ? "" : "no leader",
     language: language(),
   })),
   toolsOf: nodeTools,
@@ -31,6 +32,9 @@ const tour = new Tour(view, draw);
 const controls = el("section", {class: "panel"});
 const guide = el("section", {class: "tour"});
 view.stage.prepend(view.controls);
+// People who press a button want to see its effect.
+for (const part of [view.cards, controls])
+  part.addEventListener("click", ({target}) => target.closest("button") && view.pause(false));
 document.getElementById("sandbox").append(el("div", {class: "bench"}, view.stage, controls),
     el("div", {class: "side"}, guide, el("div", {class: "told"}, view.aside, view.list)));
 

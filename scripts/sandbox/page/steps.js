@@ -1,5 +1,6 @@
 // What the moves of the tour do, and what each must see before it counts as done. Each gets a Scene (tour.js).
-// Their texts are in the words_*.js files, under the same names and in the same order.
+// Their texts are in the words_*.js files, under the same names and in the same order. The reader can
+// press any button between two moves, so a move repairs what it needs.
 
 import {SHOWN_AT_FIRST} from "../protocol.js";
 
@@ -10,6 +11,7 @@ const isStep = (step, task) => ({fields}) => fields.step === step && (!task || f
 
 // Breaks the leader with this action, and shows the election of another one.
 async function depose(scene, action) {
+  await heal(scene);
   await scene.mark();
   await scene.act({do: action, node: scene.top});
   const win = await scene.saw("election_win", ({node}) => node !== scene.top);
@@ -27,8 +29,17 @@ async function heal(scene) {
 // An event at which one node holds the critical section, and another one waits for it.
 function contest({view: {history}, ids, known}) {
   const sections = ({at}) => ids.map((id) => history.states.sectionOf(id, at));
+  const isNews = (item) => !known.has(item) && !item.fields.call && item.name !== "release_cs";
   return history.visible.find(
-      (item) => !known.has(item) && sections(item).includes("held") && sections(item).includes("wanted"));
+      (item) => isNews(item) && ["held", "wanted"].every((one) => sections(item).includes(one)));
+}
+
+// Cuts the link between node 1 and the leader, and waits for the detour.
+async function cut(scene) {
+  await scene.act(...each("start", scene.ids), {do: "link", between: [1, scene.top], state: "cut"});
+  const isRoute = ({name, node, fields}) => name === "route" && node === 1 && Number(fields.target) === scene.top;
+  await scene.until(() => Number(scene.view.history.items.findLast(isRoute)?.fields.via ?? scene.top) !== scene.top);
+  await scene.settled();
 }
 
 export const STEPS = {
@@ -37,7 +48,7 @@ export const STEPS = {
     moves: [
       async (scene) => scene.follow((await scene.send({node: 1}))[0]),
       async (scene) => {
-        scene.live(SHOWN_AT_FIRST);
+        await heal(scene);
         await scene.act(...each("freeze", scene.ids.slice(0, -1)), {do: "send", count: 1, node: scene.top});
         await scene.until(({nodes, tally}) => !nodes.at(-1).leader && tally.unconfirmed);
       },
@@ -60,9 +71,8 @@ export const STEPS = {
       },
       (scene) => depose(scene, "kill"),
       async (scene) => {
-        await scene.mark();
         await heal(scene);
-        await scene.saw("leader_announce_received", ({fields}) => Number(fields.leader) === scene.top);
+        await scene.mark();
         scene.view.showLastElection();
       },
       (scene) => depose(scene, "freeze"),
@@ -77,7 +87,7 @@ export const STEPS = {
       },
       async (scene) => {
         await heal(scene);
-        await scene.until(({tally}) => tally.checked && tally.waiting >= 3 && tally.lost === scene.tally.lost);
+        await scene.until(({tally}) => tally.checked && tally.lost === scene.tally.lost);
       },
     ],
   },
@@ -102,6 +112,7 @@ export const STEPS = {
         scene.point(await scene.saw("time_sync", ({node}) => node === 1));
       },
       async (scene) => {
+        await heal(scene);
         scene.live(["clock"]);
         await scene.act({do: "link", between: [1, scene.top], state: "slow"});
         scene.point(await scene.saw("time_sync", ({fields}) => Number(fields.error_ms) > SLOW_CLOCK_MILLISECONDS));
@@ -110,12 +121,11 @@ export const STEPS = {
   },
   routing: {
     moves: [
+      cut,
       async (scene) => {
-        await scene.act({do: "link", between: [1, scene.top], state: "cut"});
-        await scene.saw("route", ({node, fields}) => node === 1 && fields.via !== fields.target);
-        await scene.settled();
+        await cut(scene);
+        scene.follow((await scene.send({node: 1}))[0]);
       },
-      async (scene) => scene.follow((await scene.send({node: 1}))[0]),
     ],
   },
   mailbox: {
@@ -124,7 +134,7 @@ export const STEPS = {
         await scene.act(...each("kill", scene.ids.slice(1)));
         await scene.until(({nodes}) => !nodes[0].leader);
         await scene.act({do: "send", count: 1, node: 1});
-        scene.point(await scene.saw("mailbox_push", ({fields}) => fields.calls));
+        await scene.saw("mailbox_push", ({fields}) => fields.calls);
       },
       async (scene) => {
         await heal(scene);

@@ -3,6 +3,7 @@
 import {el} from "../dom.js";
 
 import {language, say} from "./language.js";
+import {act} from "./sandbox.js";
 
 const SHOWN = ["confirmed", "done", "waiting", "repeated", "lost"];
 
@@ -15,6 +16,8 @@ export function tally(counts) {
     say(counts.checked ? "checked" : "unchecked"),
   ];
   return [
-    el("dl", {class: "tally"}, SHOWN.map(figure)), el("p", {class: "tally-notes"}, notes.filter(Boolean).join(" "))
+    el("dl", {class: "tally"}, SHOWN.map(figure)),
+    el("button", {class: "quiet", title: say("reset_means"), onclick: () => act({do: "reset"})}, say("reset")),
+    el("p", {class: "tally-notes"}, notes.filter(Boolean).join(" "))
   ];
 }

@@ -141,12 +141,13 @@ export class Tour {
         },
             filled(label)),
         el("span", {class: "mark"}, i < seen ? say("seen") : i === current && say("watching")),
+        i === current && this.#running && el("small", {class: "late"}, say("late")),
         i === current && el("p", {class: "look", role: "status"}, filled(look)));
     const turn = (key, by, properties) =>
         el("button", {disabled: !NAMES[step + by], onclick: () => this.#go(step + by), ...properties}, say(key));
     return [
       el("header", {}, el("small", {}, say("step", {number: step + 1, count: NAMES.length})), turn("back", -1),
-          turn("next", 1, {class: seen === moves.length ? "main" : ""})),
+          turn("next", 1, {class: seen === moves.length && NAMES[step + 1] ? "main" : ""})),
       el("h2", {}, title),
       el("p", {}, filled(text)),
       el("ol", {"data-key": NAMES[step]}, moves.map(move)),

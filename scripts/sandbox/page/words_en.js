@@ -13,6 +13,8 @@ export const ENGLISH = {
   lost_means: "Confirmed tasks that no worker has finished, and that the cluster no longer has",
   unconfirmed: "Sent, but no receipt yet: {count}.",
   elsewhere: "Ended from outside the sandbox: {count}.",
+  reset: "Reset",
+  reset_means: "Forgets the tasks that are done or lost",
   checked: "Checked against the cluster.",
   unchecked: "No leader to check against.",
 
@@ -67,6 +69,7 @@ export const ENGLISH = {
   next: "Next",
   seen: "✓ seen",
   watching: "watching …",
+  late: "Nothing happens? The first button starts this step again.",
   tour: {
     election: {
       title: "The nodes elect a leader",
@@ -121,7 +124,7 @@ export const ENGLISH = {
         [
           "Freeze the leader",
           "Now nothing breaks. The others miss its heartbeats after 0.4 s, and elect again. Press “Thaw” on node " +
-              "{top} and “Go live” to see it learn that it no longer leads."
+              "{top} to see it learn that it no longer leads."
         ],
       ],
     },
@@ -183,7 +186,7 @@ export const ENGLISH = {
       moves: [
         [
           "Kill the others, and send to node 1",
-          "Node 1 keeps the call, and tries elections in vain. The tally shows one task without a receipt."
+          "The list below says that node 1 keeps the call. The tally shows one task without a receipt."
         ],
         ["Restart the others", "There is a leader again. Node 1 passes the call on, and the receipt comes."],
       ],
@@ -200,14 +203,14 @@ export const ENGLISH = {
     },
     loss: {
       title: "Can the tally see a loss?",
-      text: "It compares the receipts with what the workers did and what the cluster has. Take away what no cluster " +
-          "can do without.",
+      text:
+          "It compares the receipts with what the workers did and what the cluster has. So it must notice when all disks are wiped.",
       moves: [
         ["Send three tasks", "They are confirmed, and wait on the disks."],
         [
           "Wipe all disks",
           "The new cluster has none of them, so they count as “lost”. Only a backup would help now. That ends the " +
-              "tour: try to lose a task in any other way."
+              "tour: reset the tally, and try to lose a task with the other buttons."
         ],
       ],
     },

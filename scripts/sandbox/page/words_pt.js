@@ -13,6 +13,8 @@ export const PORTUGUESE = {
   lost_means: "Tarefas confirmadas que nenhum worker terminou e que o cluster não tem mais",
   unconfirmed: "Ainda sem recibo: {count}.",
   elsewhere: "Encerradas fora do sandbox: {count}.",
+  reset: "Zerar",
+  reset_means: "Esquece as tarefas feitas ou perdidas",
   checked: "Conferido com o cluster.",
   unchecked: "Sem líder para conferir.",
 
@@ -64,9 +66,10 @@ export const PORTUGUESE = {
 
   step: "Roteiro, passo {number} de {count}",
   back: "Voltar",
-  next: "Seguir",
+  next: "Próximo",
   seen: "✓ visto",
   watching: "observando …",
+  late: "Nada acontece? O primeiro botão recomeça este passo.",
   tour: {
     election: {
       title: "Os nós elegem um líder",
@@ -114,14 +117,13 @@ export const PORTUGUESE = {
         ],
         [
           "Matar o líder",
-          "As conexões dele caem, então os outros percebem na hora e elegem um novo líder. A imagem para nessa " +
-              "eleição, mas o placar continua."
+          "As conexões dele caem, então os outros percebem na hora e elegem um novo líder. O diagrama fica parado nessa eleição, mas o placar continua."
         ],
         ["Reiniciá-lo", "O nó {top} se atualiza e pede a liderança. O líder termina suas chamadas e a entrega."],
         [
           "Congelar o líder",
           "Agora nada cai. Após 0,4 s sem heartbeats, os outros fazem nova eleição. Aperte “Descongelar” no nó " +
-              "{top} e “Go live” para vê-lo descobrir que não lidera mais."
+              "{top} para vê-lo descobrir que não lidera mais."
         ],
       ],
     },
@@ -183,7 +185,7 @@ export const PORTUGUESE = {
       moves: [
         [
           "Matar os outros e enviar ao nó 1",
-          "O nó 1 guarda a chamada e tenta eleições em vão. O placar mostra uma tarefa sem recibo."
+          "A lista abaixo diz que o nó 1 guarda a chamada (“keeps calls”). O placar mostra uma tarefa sem recibo."
         ],
         ["Reiniciar os outros", "Há um líder de novo. O nó 1 repassa a chamada, e o recibo chega."],
       ],
@@ -200,14 +202,14 @@ export const PORTUGUESE = {
     },
     loss: {
       title: "O placar enxerga uma perda?",
-      text: "Ele compara os recibos com o que os workers fizeram e com o que o cluster tem. Tire aquilo de que todo " +
-          "cluster precisa.",
+      text:
+          "Ele compara os recibos com o que os workers fizeram e com o que o cluster tem. Então ele precisa notar quando todos os discos são apagados.",
       moves: [
         ["Enviar três tarefas", "Elas estão confirmadas e esperam nos discos."],
         [
           "Apagar todos os discos",
           "O novo cluster não tem nenhuma delas, então contam como “perdidas”. Agora só um backup ajudaria. O roteiro " +
-              "acaba aqui: tente perder uma tarefa de outro jeito."
+              "acaba aqui: zere o placar e tente perder uma tarefa com os outros botões."
         ],
       ],
     },

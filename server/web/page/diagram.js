@@ -64,7 +64,8 @@ export class Diagram {
     this.zoom = ZOOM.start;
   }
 
-  // `nodes`: { id, up, leads, standing, why } in the order of their lines. `why` can replace the word "down".
+  // `nodes`: { id, up, leads, standing, why, note } in the order of their lines. `why` can replace the word "down",
+  // and `note` is about a node that is up.
   draw(nodes) {
     const {context, width, height} = fit(this.canvas);
     this.down = width < 560;
@@ -104,8 +105,8 @@ export class Diagram {
     const at = this.selected?.at ?? history.placeOf(Math.floor(this.end));
     const during = (spans, id) => spans.some((span) => span.id === id && span.from <= at && at < span.to);
     const live = !this.selected && this.end > history.last - 1;
-    this.states = new Map(nodes.map(({id, up, leads, standing, why = "down"}) => {
-      if (live) return [id, standing ?? (!up ? why : leads ? "leads" : "")];
+    this.states = new Map(nodes.map(({id, up, leads, standing, why = "down", note = ""}) => {
+      if (live) return [id, standing ?? (!up ? why : leads ? "leads" : note)];
       if (during(this.voteless, id)) return [id, "no vote"];
       return [id, during(this.silences, id) ? why : during(this.terms, id) ? "leads" : ""];
     }));
@@ -175,16 +176,18 @@ export class Diagram {
     const {context, colors} = this;
     context.fillStyle = colors.soft;
     let free = GUTTER;
+    let newest = 0;  // the order is Lamport's, so an event of a node that is cut off can stand before earlier ones
     for (const item of this.shown) {
       const [x, y] = this.#point(item.column, item.node);
       const along = this.down ? y : x;
-      if (!item.time || along < free || along > this.length) continue;
+      if (!(item.time >= newest) || along < free || along > this.length) continue;
       const text = CLOCK.format(item.time);
       if (this.down)
         context.fillText(text, 4, along + 4);
       else if (along + 74 < this.length)
         context.fillText(text, along, 14);
       free = along + TIME_PIXELS;
+      newest = item.time;
     }
   }
 

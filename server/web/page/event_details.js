@@ -40,7 +40,8 @@ export function details(item, follow) {
   if (!item) return [el("h2", {}, "Click an arrow or a dot"), HELP.map((text) => el("p", {class: "help"}, text))];
   const {fields} = item;
   const {algorithm, rule, text} = item.message ? ofMessage(fields) : ofEvent(item.name, fields);
-  const title = item.message ? fields.type.replaceAll("_", " ") : `Node ${item.node} ${item.did}`;
+  const title = item.message ? (fields.commit ? "commit" : fields.inner ?? fields.type).replaceAll("_", " ")
+                             : `Node ${item.node} ${item.did}`;
   return [
     el("h2", {}, el("span", {class: `dot ${algorithm}`}), title),
     text && el("p", {}, text),

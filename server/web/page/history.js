@@ -48,6 +48,7 @@ function itemOf(event) {
     logged: Boolean(event.logged),
     telling: Boolean(event.logged) && !TELLS_NOTHING.has(event.name),  // worth some words
     sent: event.name === "message_sent",
+    when: 0,     // its time or, if its node knew none, about that
     heard: 0,    // of an event before its node heard from others: the Lamport time when it did
     at: 0,       // its place in the order
     column: 0,   // the same without gaps, among the visible ones
@@ -65,7 +66,8 @@ export class History {
   version = 0;   // rises with each change
   lives = new Lives();
   states = new NodeStates();
-  #offset = 0;         // from a Lamport time to its place
+  #offset = 0;  // from a Lamport time to its place
+  #newestTime = 0;
   #latest = 0;         // of all places
   #waiting = [];       // { item, since }
   #ends = new Map();   // "node/lamport" of a message's sending → its end that is known so far
@@ -90,11 +92,13 @@ export class History {
       items = items.slice(items.findLastIndex((item) => isKnown(item, logged)) + 1);
     }
     let heard = 0;
+    let when = this.#newestTime = items.reduce((newest, {time = 0}) => Math.max(newest, time), this.#newestTime);
     for (const item of [...items].reverse()) {
       if (item.lamport)
         heard = item.lamport;
       else
         item.heard = heard;
+      item.when = when = item.time ?? when;
     }
     for (const item of items) {
       if (item.logged) this.#node(item.node).logged = item;

@@ -48,7 +48,9 @@ export class Lives {
 
   // The node has restarted here.
   restarted(id, at) {
-    if (this.#last.has(id)) this.#silences.push({id, from: this.#last.get(id), to: at});
+    if (!this.#last.has(id)) return;
+    this.#silences.push({id, from: this.#last.get(id), to: at});
+    this.#mark(at, id, false);
   }
 
   // Who led when: [{ id, from, to }].

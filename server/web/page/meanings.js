@@ -138,7 +138,9 @@ const EVENTS = {
       ["commit", 18, "{step} {task}", "The leader has applied the log entry that does this, and answers the client."],
   log_changed: ["state", 10, "", ""],
   section_changed: ["state", 13, "", ""],
-  tasks_recovered: ["election", 14, "read {count} tasks", "It has found these tasks on its own disk."],
+  tasks_recovered: [
+    "election", 14, "read its disk", "It has found the tasks of the entries that it had applied. Later entries follow."
+  ],
   task_requeued: ["commit", 18, "returned {task}", "Its lease expired without an ack, so another worker gets it."],
   task_dead: ["commit", 18, "gave up {task}", "The task has used up its attempts, and is a dead letter."],
   request_cs: ["mutex", 13, "wants to write", "Ricart and Agrawala: it asks every node for permission."],

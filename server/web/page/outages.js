@@ -1,28 +1,37 @@
 // When the cluster had no leader, from what each node says about itself in its /web/state. Pure.
 
 const SAME_MILLISECONDS = 2_000;  // the nodes' clocks differ, and so do the moments at which they notice a change
+const TERM_MILLISECONDS_MIN = 100;
 
-function spanOf(outage, state) {
-  const at = Date.parse(outage.start);
-  return {
-    ...outage,
-    at,
-    end: outage.seconds === null ? Date.parse(state.time) || Infinity : at + outage.seconds * 1000
-  };
+// A node's outages, with `at` and `end`. One that thaws first believes in its old leader, which is no end of the outage.
+function spansOf(state) {
+  const spans = [];
+  for (const outage of [...state.outages].reverse()) {
+    const start = Date.parse(outage.start);
+    const end = outage.seconds === null ? Date.parse(state.time) || Infinity : start + outage.seconds * 1000;
+    const at = start - spans.at(-1)?.end < TERM_MILLISECONDS_MIN ? spans.pop().at : start;
+    spans.push({
+      ...outage,
+      start: new Date(at).toISOString(),
+      seconds: outage.seconds === null ? null : (end - at) / 1000,
+      at,
+      end
+    });
+  }
+  return spans;
 }
 
 // Whether this node had a leader during an outage of another one, which must then have been frozen or cut off.
 function refutes(state, {at, end}) {
   if (!(Date.parse(state.outages_since) < at && end <= Date.parse(state.time))) return false;
-  return !state.outages.map((own) => spanOf(own, state))
-              .some((own) => own.at < at + SAME_MILLISECONDS && end - SAME_MILLISECONDS < own.end);
+  return !spansOf(state).some((own) => own.at < at + SAME_MILLISECONDS && end - SAME_MILLISECONDS < own.end);
 }
 
 // Newest first. Several nodes report the same outage; the shortest counts, because calls succeeded again as soon as one
 // node knew the new leader. `hasLeader`: whether the cluster has one now.
 export function mergeOutages(states, hasLeader) {
   const found = [];
-  for (const outage of states.flatMap((state) => state.outages.map((one) => spanOf(one, state)))) {
+  for (const outage of states.flatMap(spansOf)) {
     if (outage.seconds === null ? hasLeader : states.some((state) => refutes(state, outage))) continue;
     const known =
         found.find((one) => one.leader_id === outage.leader_id && Math.abs(one.at - outage.at) < SAME_MILLISECONDS);

@@ -104,7 +104,8 @@ function leaders() {
                                  outage.seconds === null ? `for ${duration((Date.now() - outage.at) / 1000)}`
                                      : outage.seconds ? `${duration(outage.seconds)} without a leader`
                                                       : "no pause"),
-                             el("time", {datetime: outage.start, title: moment(outage.start)}, ago(outage.start))))),
+                             el("time", {datetime: outage.start, title: moment(outage.start)},
+                                 ago(outage.at + outage.seconds * 1000))))),
       el("p", {class: "follow"}, el("a", {href: "#/protocol"}, "Watch the nodes agree")));
 }
 

@@ -17,6 +17,7 @@ const GLIDE = 0.14;              // the part of the way to the newest event that
 const TRAIL_MILLISECONDS = 250;  // between two searches for the task that is followed
 const LANE_PIXELS = 84;          // so that labels fit between the lines
 const NO_ELECTION = "These nodes remember no election.";
+const PAUSED = "The diagram and the logs stand still.";
 const COLUMNS_BESIDE = 4;  // on each side of an election
 // The others would soon push an election out of sight.
 export const SHOWN_AT_FIRST =
@@ -151,7 +152,8 @@ export class ProtocolView {
       // A node without a majority calls one election after the other.
       const isNew = (item, i, all) => item.name !== "election_start" ||
           all.find((older, j) => j > i && older.node === item.node)?.name !== item.name;
-      this.#story = [...this.#story, ...fresh].sort((a, b) => b.at - a.at).filter(isNew).slice(0, STORY_MAX);
+      this.#story =
+          [...this.#story, ...fresh].sort((a, b) => b.when - a.when || b.at - a.at).filter(isNew).slice(0, STORY_MAX);
       this.#drawStory();
     }
     if (this.#task && now - this.#trailAt > TRAIL_MILLISECONDS) this.#findTrail(now);
@@ -194,7 +196,7 @@ export class ProtocolView {
         button("+", "Key +", () => this.zoom(1), {"aria-label": "Zoom in"}),
         button("Last election", undefined, () => this.showLastElection()),
         button("Follow a task", "Shows only the messages of the newest task", () => this.follow()),
-        el("small", {}, this.#note));
+        el("small", {}, this.#note || (this.paused && PAUSED)));
     render(this.legend, this.#task ? this.#following() : Object.keys(ALGORITHMS).map((key) => this.#switchOf(key)));
   }
 
@@ -242,8 +244,9 @@ export const protocol = {
     const view = new ProtocolView(new NodeSource(), signal);
     const before = "Messages are shown from the moment when you opened this view. Of the time before, the nodes only " +
         "remember events.";
-    main.append(el("header", {class: "title"}, el("h1", {}, "Protocol"), view.controls), view.stage,
-        el("div", {class: "pair"}, el("div", {}, view.aside, el("p", {class: "hint help"}, before)), view.list));
+    main.append(el("header", {class: "title"}, el("h1", {}, "Protocol"), view.controls),
+        el("div", {class: "watch"}, view.stage,
+            el("div", {}, view.aside, el("p", {class: "hint help"}, before), view.list)));
     if (query.has("task")) view.follow({queue: query.get("queue"), task_id: query.get("task")});
   },
 };

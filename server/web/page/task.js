@@ -179,8 +179,8 @@ class TaskView {
       return [button("Run again", "", () => this.#rerun(task)), button("Erase", "quiet", () => this.#erase(task))];
     const change = (kind) => async () =>
         (await changeTasks(kind, this.queue, {id: this.id}, "this task")) && this.refresh();
-    const changes = (CHANGES_OF[task.state.replace("TASK_STATE_", "").toLowerCase()] ??
-        []).map((kind) => button(labelOf(kind, "task"), kind === "cancel" ? "quiet" : "", change(kind)));
+    const kinds = CHANGES_OF[task.state.replace("TASK_STATE_", "").toLowerCase()] ?? [];
+    const changes = kinds.map((kind) => button(labelOf(kind, "task"), kind === "cancel" ? "quiet" : "", change(kind)));
     const follow = () => location.hash = `#/protocol?${new URLSearchParams({queue: this.queue, task: this.id})}`;
     return [changes, changes.length > 0 && button("Follow", "quiet", follow)];
   }
