@@ -145,8 +145,9 @@ TEST(Damage, ARunningLeaderRepairsADamagedEntry) {
   cluster.KillAll();
   cluster.Start(2);
   cluster.Start(3);
-  const int leader = cluster.WaitForLeader();
-  ASSERT_NE(leader, 0);
+  // Node 2 may lead first, but then hands over, and never reads its damaged entry.
+  const int leader = 3;
+  ASSERT_TRUE(WaitUntil(kPatience, [&] { return cluster.WaitForLeader() == leader; }));
   DamageMarker(cluster.data_dir(leader), 0);
   cluster.Start(1);  // to send it the missing entries, the leader must read its disk
   const auto repaired = [&] { return !SegmentsWithMarker(cluster.data_dir(leader)).empty(); };
