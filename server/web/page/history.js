@@ -17,7 +17,7 @@ const TELLS_NOTHING = new Set([
   "time_sync", "flush_postponed", "request_cs", "reply_cs", "release_cs", "task_dead", "task_requeued", "route",
   "tasks_recovered", "mutex_deferred"
 ]);
-// Only a node that has heard from a majority, or at least from one node, has these events.
+// A node that has one of these has set its Lamport clock by the others.
 const IN_TOUCH = new Set(["message_received", "leader_announce_received", "election_win"]);
 
 const BEGINS_ELECTION = /^(leader_(disconnected|timeout|lost_quorum)|election_start|handover_started)$/;
