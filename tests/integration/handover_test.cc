@@ -246,8 +246,10 @@ TEST(Handover, ALeaderThatIsTerminatedHandsOverAndNoCallFails) {
   ASSERT_TRUE(load.WaitForMore(kTasksBetween));
   // The target can be either of them: the leader chooses one that is in step, and under load that varies.
   EXPECT_NE(cluster.log(3).find("handover_sent target="), std::string::npos);
+  // The other node may call an election, if it hears that node 3 has stepped down before it hears of the successor.
   for (const int id : {1, 2}) {
-    EXPECT_EQ(cluster.log(id).find("election_start"), std::string::npos) << "no election was needed: node " << id;
+    const std::string log = cluster.log(id);
+    EXPECT_LE(log.find("handover_received"), log.find("epoch_start")) << "an election made it lead: node " << id;
   }
   ExpectNoFailures(&load);
 }
