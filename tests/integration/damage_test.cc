@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,15 +33,14 @@ std::vector<std::string> SegmentsWithMarker(const std::string& data_dir, const s
   return found;
 }
 
-// Overwrites the marker in the node's journal, and `around` bytes on each side of it.
+// Overwrites the marker in the node's journal, and `around` bytes on each side of it. Leaves all other bytes alone,
+// because the node may be reading or writing them.
 void DamageMarker(const std::string& data_dir, size_t around) {
   const std::vector<std::string> segments = SegmentsWithMarker(data_dir);
   ASSERT_EQ(segments.size(), 1u);
-  std::string bytes = ReadFile(segments[0]);
-  const size_t at = bytes.find(kMarker);
-  const size_t from = at - around;
-  std::fill_n(bytes.begin() + static_cast<std::ptrdiff_t>(from), sizeof(kMarker) - 1 + 2 * around, '\xaa');
-  WriteFile(segments[0], bytes);
+  std::fstream file(segments[0], std::ios::binary | std::ios::in | std::ios::out);
+  file.seekp(static_cast<std::streamoff>(ReadFile(segments[0]).find(kMarker) - around));
+  ASSERT_TRUE(file << std::string(sizeof(kMarker) - 1 + 2 * around, '\xaa') << std::flush);
 }
 
 // Enqueues one task with the marker, one before it and one after it. Then kills all nodes.
@@ -152,7 +152,12 @@ TEST(Damage, ARunningLeaderRepairsADamagedEntry) {
   cluster.Start(1);  // to send it the missing entries, the leader must read its disk
   const auto repaired = [&] { return !SegmentsWithMarker(cluster.data_dir(leader)).empty(); };
   EXPECT_TRUE(WaitUntil(kPatience, repaired)) << "it is in the leader's journal again";
-  const auto caught_up = [&] { return !SegmentsWithMarker(cluster.data_dir(1)).empty(); };
+  // If node 1 asks again before the repair is synced, it gets a copy of the task state, and never the entry.
+  const auto caught_up = [&] {
+    v1::GetClusterStatusResponse ours, leaders;
+    return cluster.api(leader).Status(&leaders).ok() && cluster.api(1).Status(&ours).ok() &&
+           ours.commit_index() >= leaders.commit_index();
+  };
   EXPECT_TRUE(WaitUntil(kPatience, caught_up));
   EXPECT_TRUE(cluster.process(leader).running());
   ExpectAllTasks(cluster.api(1));
