@@ -186,6 +186,7 @@ HttpAnswer HttpConnection::Post(const HttpRequest& request, const std::stop_toke
   HttpAnswer answer{.sent = exchange_.sends > 0, .status = exchange_.status};
   if (code != CURLE_OK) answer.problem = exchange_.sends > 1 ? kConnectionClosed : Describe(code);
   if (answer.status / 100 == 2) {
+    answer.cut_request = std::cmp_less(Info<curl_off_t>(CURLINFO_SIZE_UPLOAD_T), request.body.size());
     const bool marked = Info<long>(CURLINFO_HTTP_VERSION) >= CURL_HTTP_VERSION_2_0 || answer.status == 204 ||
                         !Field("Content-Length").empty() || !Field("Transfer-Encoding").empty();
     if (!marked) answer.unmarked_time = absl::FromChrono(steady_clock::now() - exchange_.head_time);

@@ -41,9 +41,10 @@ struct HttpRequest {
 };
 
 struct HttpAnswer {
-  bool sent = false;    // false: the server can't have seen the request
-  std::string problem;  // why the answer is missing or incomplete
-  unsigned status = 0;  // 0: none came
+  bool sent = false;         // false: the server can't have seen the request
+  std::string problem;       // why the answer is missing or incomplete
+  unsigned status = 0;       // 0: none came
+  bool cut_request = false;  // it ended the connection while a part of the request's body was still unsent
   std::string retry_after;
   std::string date;
   std::string body;  // decoded

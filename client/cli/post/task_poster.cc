@@ -114,6 +114,11 @@ client::Verdict TaskPoster::Post(const v1::LeasedTask& task, const std::stop_tok
   const HttpRequest request = RequestFor(task);
   HttpAnswer answer = http_.Post(request, either.get_token());
   const unsigned status = answer.status;
+  if (answer.cut_request && answer.problem.empty() && !told_of_cut_.exchange(true)) {
+    options_.show(absl::StrCat("task ", task.task_id(), " counts as done, but the endpoint answered ", status,
+                               " and hung up before it had the whole payload. If it needs large payloads, it must "
+                               "read them before it answers. This is said only once"));
+  }
   client::Verdict verdict = Judge(task, request, std::move(answer));
   // One customer at their limit says nothing about the others.
   if (verdict.whole_group && status == 429 && !task.group().empty()) ticket.name = "\ngroup " + task.group();

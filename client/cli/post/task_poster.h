@@ -2,6 +2,7 @@
 #ifndef FILA_CLIENT_CLI_POST_TASK_POSTER_H_
 #define FILA_CLIENT_CLI_POST_TASK_POSTER_H_
 
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -50,6 +51,7 @@ class TaskPoster {
   HttpClient http_;
   Outage outage_;
   std::stop_source end_all_;
+  std::atomic<bool> told_of_cut_ = false;
 };
 
 }  // namespace fila::cli
