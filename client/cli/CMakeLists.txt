@@ -16,7 +16,8 @@ fila_layer(NAME fila_cli
     queues/queue_change.cc queues/schedule.cc queues/set.cc queues/setting_notes.cc queues/task.cc queues/tasks.cc
     queues/worker.cc queues/task_choice.cc
     settings/apply.cc settings/cluster_settings.cc settings/export.cc settings/keys.cc settings/settings_file.cc
-    work/output_guard.cc work/parallel_printer.cc work/task_json.cc work/task_printer.cc work/work.cc
+    work/left_behind.cc work/output_guard.cc work/parallel_printer.cc work/task_json.cc work/task_printer.cc
+    work/work.cc
   LINK fila_client fila_journal fila_requests fila_store tomlplusplus::tomlplusplus
        CLI11::CLI11 nlohmann_json::nlohmann_json absl::str_format
        OpenSSL::SSL ${CMAKE_DL_LIBS})

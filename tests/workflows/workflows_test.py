@@ -16,6 +16,7 @@ from limits import Limits  # noqa: F401
 from listings import Groups, Previews  # noqa: F401
 from sets import Sets, SetsAndFaults  # noqa: F401
 from settings_files import SettingsFiles  # noqa: F401
+from surprises import Surprises  # noqa: F401
 from waiting import Waiting  # noqa: F401
 
 if __name__ == "__main__":

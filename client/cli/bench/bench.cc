@@ -27,6 +27,7 @@ namespace {
 
 constexpr uint64_t kConcurrencyMax = 100'000;
 constexpr uint64_t kConcurrencyWithRate = 4'000;  // below a node's limit for one address, streams_per_address_max
+constexpr uint64_t kTasksWorthNoting = 10'000;
 constexpr absl::Duration kBenchTimeMax = absl::Hours(24);
 using Mode = BenchSettings::Mode;
 
@@ -188,6 +189,16 @@ std::vector<std::string> WarningsOf(const BenchSettings& settings, const BenchFi
   return warnings;
 }
 
+void NoteLeftTasks(const BenchRun& run, const BenchFigures& figures, Console& console) {
+  const BenchSettings& settings = run.settings;
+  if (settings.mode == Mode::kCycle || figures.messages < kTasksWorthNoting) return;
+  console.err << "fila: bench: its tasks stay in "
+              << (settings.queues > 1
+                      ? absl::StrCat("the queues ", run.queue, "-1 to ", run.queue, "-", settings.queues)
+                      : "the queue " + run.queue)
+              << "; fila queue delete NAME --force removes a queue with all its tasks" << std::endl;
+}
+
 // Opens the report without changing it, so that a wrong path is noticed before the benchmark and not after it.
 absl::Status CheckReport(const std::string& path) {
   errno = 0;
@@ -242,6 +253,7 @@ int RunBench(const Common& common, const BenchSettings& settings, Console& conso
                                                  : ForPeople(settings, figures, results))
               << std::flush;
   for (const std::string& warning : warnings) console.err << "fila: bench: " << Escape(warning) << std::endl;
+  if (common.format == Format::kPeople) NoteLeftTasks(run, figures, console);
   if (!settings.report.empty()) {
     const BenchReport report{.results = results, .settings = SettingsOf(run, began), .warnings = warnings};
     const absl::Status written = WriteReport(settings.report, ToHtml(report, figures));

@@ -144,7 +144,9 @@ int RunQueueCreate(const Common& common, const QueueChangeSettings& settings, Co
   if (LacksHistory(request.settings(), created)) return FailWithoutHistory(console, "queue create");
   const int exit_code = Report<v1::CreateQueueResponse>(
       common, console, "queue create", created, [](const auto& done) { return SettingsTable(done.settings()); });
-  if (created.ok()) NoteRoundedRates(console, settings.queue, request.settings(), created->settings());
+  if (!created.ok()) return exit_code;
+  NoteRoundedRates(console, settings.queue, request.settings(), created->settings());
+  NoteLease(console, request.settings());
   return exit_code;
 }
 
@@ -161,6 +163,7 @@ int RunQueueUpdate(const Common& common, const QueueChangeSettings& settings, Co
       common, console, "queue update", updated, [](const auto& done) { return SettingsTable(done.settings()); });
   if (!updated.ok()) return exit_code;
   NoteRoundedRates(console, settings.queue, request.settings(), updated->settings());
+  NoteLease(console, request.settings());
   notes.Write(console);
   if (!settings.existing || updated->applied_to_existing()) return exit_code;
   return Fail(console, "queue update",

@@ -131,6 +131,12 @@ void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rat
        ShellWord(wanted), asked.burst() == 0 ? "" : absl::StrCat(" ", options.burst, " ", asked.burst()));
 }
 
+void NoteLease(Console& console, const v1::QueueSettings& asked) {
+  if (FromProto(asked.lease_duration()) == absl::ZeroDuration()) return;
+  Note(console, "--lease does not affect fila work and the workers of Fila's libraries, which ask for their own lease ",
+       "and extend it; to limit how long an attempt can take, use --time-limit");
+}
+
 UpdateNotes::UpdateNotes(const Common& common, v1::UpdateQueueRequest request)
     : client_(OptionsForNotes(common)), request_(std::move(request)) {
   if (const auto stats = Stats()) before_ = stats->settings();

@@ -19,6 +19,9 @@ struct RateOptions {
 // Writes a note to stderr if the nodes have rounded the rate.
 void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& applied);
 
+// Writes a note to stderr if `asked` has a lease, which most workers don't use.
+void NoteLease(Console& console, const v1::QueueSettings& asked);
+
 // Notes on the tasks and groups that an update leaves alone. Construct it before the update is sent. Its own calls only
 // read, and give up soon: if one fails, there are fewer notes, but no error.
 class UpdateNotes {

@@ -20,6 +20,7 @@
 #include "client/cli/exec/shell.h"
 #include "client/cli/exec/task_variables.h"
 #include "client/cli/post/task_poster.h"
+#include "client/cli/work/left_behind.h"
 #include "client/cli/work/task_printer.h"
 #include "client/cli/work/turns.h"
 #include "client/worker.h"
@@ -427,6 +428,8 @@ int RunWork(const Common& common, const WorkSettings& settings, Console& console
   handler.Flush();
   signals.Forget();
   const int exit_code = handler.Finish(ended, worker, stopped);
+  const bool drained = settings.count == 0 && !stopped && (exit_code == kExitDone || exit_code == kExitNothing);
+  if (drained && settings.prints()) NoteLeftBehind(client, QueueOf(settings), console);
   if (worker.abandoned() > 0) std::_Exit(exit_code);  // those threads still use `handler`; all output is flushed
   return exit_code;
 }

@@ -1,0 +1,27 @@
+#include "client/cli/work/left_behind.h"
+
+#include <ostream>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace fila::cli {
+
+void NoteLeftBehind(client::Client& client, const std::string& queue, Console& console) {
+  v1::GetQueueStatsRequest request;
+  request.set_queue(queue);
+  const auto stats = client.GetQueueStats(std::move(request));
+  if (!stats.ok()) return;
+  std::vector<std::string> counts;
+  for (const auto& [count, state] : {std::pair(stats->ready(), "ready"), std::pair(stats->leased(), "leased"),
+                                     std::pair(stats->delayed(), "delayed"), std::pair(stats->dead(), "dead")}) {
+    if (count > 0) counts.push_back(absl::StrCat(count, " ", state));
+  }
+  if (counts.empty()) return;
+  console.err << "fila: work: queue " << queue << " still has tasks (" << absl::StrJoin(counts, ", ")
+              << "); to see them: fila task list --queue " << queue << std::endl;
+}
+
+}  // namespace fila::cli

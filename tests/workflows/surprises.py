@@ -1,0 +1,46 @@
+"""What `fila` says on stderr when a command succeeds, but does less than people take it to do."""
+
+from stage import Case
+
+
+class Surprises(Case):
+    def said(self, words, code=0):
+        done = self.cluster.run(*words.split())
+        self.assertEqual(done.returncode, code, done.stderr)
+        return done.stderr
+
+    def test_draining_a_queue_names_what_stays_in_it(self):
+        c = self.cluster
+        drain = "work --queue mail --json --parallel 8 --count 0 --wait 1s"
+        c.fill("mail", ana=2)
+        self.assertEqual(self.said(drain), "")
+        c.fill("mail", bob=4)
+        c.settle("nack", c.lease("mail", most=3)[0], reject=True)
+        c.add("mail", "later", delay="3600s")
+        self.assertEqual(self.said(drain), "fila: work: queue mail still has tasks (2 leased, 1 delayed, 1 dead); "
+                                           "to see them: fila task list --queue mail\n")
+        c.fill("mail", eve=2)
+        self.assertEqual(self.said("work --queue mail --wait 60s"), "", "it was asked for only one")
+        c.fila("queue", "pause", "mail")
+        self.assertIn("(1 ready, 2 leased, ", self.said(drain, code=3))
+
+    def test_a_task_that_expires_before_it_is_due(self):
+        for options in "--delay 1h --ttl 1m", "--delay 1h --ttl 1h --count 3", "--delay 1d --ttl 1h --json":
+            self.assertEqual(self.said(f"enqueue --queue late {options} x").count("expire before it is due"), 1)
+        for options in "--delay 1m --ttl 1h", "--ttl 1m", "--delay 1h --ttl 1m --replace-key a --max-delay 9s":
+            self.assertEqual(self.said(f"enqueue --queue late {options} x"), "", options)
+        tomorrow = self.cluster.shell("date -u -d tomorrow +%FT%TZ").strip()
+        self.assertIn("expire before", self.said(f"enqueue --queue late --at {tomorrow} --ttl 1h x"))
+        self.assertEqual(self.said(f"enqueue --queue late --at {tomorrow} --ttl 2d x"), "")
+
+    def test_the_lease_of_a_queue_does_not_reach_our_workers(self):
+        for command in "create", "update":
+            self.assertIn("use --time-limit", self.said(f"queue {command} slow --lease 5m"))
+        self.assertEqual(self.said("queue update slow --lease 0"), "")
+
+    def test_a_benchmark_says_where_its_tasks_stay(self):
+        bench = "bench --concurrency 1000 --messages"
+        self.assertIn("stay in the queue bench; ", self.said(f"{bench} 10000"))
+        self.assertIn("stay in the queues b-1 to b-3; ", self.said(f"{bench} 10000 --queue b --queues 3"))
+        for options in "100", "10000 --mode cycle", "10000 --json":
+            self.assertEqual(self.said(f"{bench} {options}"), "", options)
