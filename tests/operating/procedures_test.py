@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Follows procedures of docs/OPERATING.md and docs/SECURITY.md on real nodes, with the commands of those pages."""
+"""Follows procedures of the manual on real nodes, with the commands of its pages."""
 
 import contextlib
 import json
@@ -33,7 +33,7 @@ class Procedures(unittest.TestCase):
 
     def test_a_cluster_is_measured_and_left_empty(self):
         cluster = self.enterContext(Cluster())
-        bench, = commands(MANUAL, "Size a cluster")
+        bench, = commands("docs/PERFORMANCE.md", "Size a cluster")
         self.assertRegex(cluster.shell(re.sub(r"--duration \S+", "--duration 1s", bench)), r"throughput +[1-9]")
         wait_until("no task is left", lambda: cluster.metric(3, "fila_tasks") == 0)
 

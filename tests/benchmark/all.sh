@@ -1,0 +1,35 @@
+#!/usr/bin/env bash
+# Measures the figures of docs/PERFORMANCE.md, except Celery's, and draws its charts. README.md says what it needs.
+set -u
+cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.." || exit 1
+# shellcheck source=scripts/packages.sh
+source scripts/packages.sh
+# shellcheck source=scripts/configure.sh
+source scripts/configure.sh
+readonly here=tests/benchmark port=19551
+failed=0
+
+# measure COMMAND…: goes on after a failure, because the others take long.
+measure() {
+  printf '\n## %s\n\n' "$*"
+  "$@" || { echo "failed: $*" >&2; failed=1; }
+}
+
+# on_cluster COMMAND…: for a benchmark that starts no nodes.
+# shellcheck disable=SC2317  # measure calls it
+on_cluster() (
+  local place=(--base-port "$port" --data-dir build/benchmark-nodes)
+  trap './run-local.sh --clean "${place[@]}" >&2' EXIT
+  ./run-local.sh --no-build --detach "${place[@]}" >&2 && FILA_SERVERS=127.0.0.1:$port "$@"
+)
+
+fila_build_for_tests release filad fila bench_floor integration_tests >&2 || exit 1
+measure $here/ratios.py --rounds 3 --seconds 3 --stored 3000000 --listed 1000000 --chart docs/compare.svg
+measure $here/service.py --chart docs/service.svg
+measure $here/history.py
+measure on_cluster $here/group_rate.py --concurrency 1 --beside nothing ungrouped --handler-ms 0 10 --prefetch default
+measure $here/typescript.py
+measure $here/post_compare.py
+measure $here/memory.py
+measure build/release/bin/integration_tests '--gtest_filter=FailoverTiming.*'
+exit "$failed"
