@@ -17,7 +17,7 @@ tests/suites.txt). The checks that need no build come first, and end the run if 
                of 1 GiB of tasks, upgrades from all releases, the Go examples, containers, the package, and bare systems
   --failed     the suites that failed or were not reached, and have not passed since; each at the size that it had
   --built DIR  take the test programs from the build directory DIR as they are, and install no packages; a relative path
-               starts at the top of the tree
+               starts at the top of the tree. Most suites in Python and shell still take filad and fila from build/release
 
 Suites run side by side; CTEST_PARALLEL_LEVEL=1 runs one at a time. A test that can't run here is skipped, with its reason.
 With CI=true, a skip fails the run, and warnings are errors. Without git's history, the upgrades are left out.

@@ -34,7 +34,7 @@ fila_build_for_tests() {
 
 # Builds filad and fila; installs and configures what is missing.
 fila_build_programs() {
-  local processor_minutes=10 processors
+  local processor_minutes=12 processors
   fila_install "${fila_build_packages[@]}" || return
   if ! fila_configured release; then
     processors=$(nproc)
