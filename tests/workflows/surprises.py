@@ -1,5 +1,7 @@
 """What `fila` says on stderr when a command succeeds, but does less than people take it to do."""
 
+import json
+
 from stage import Case
 
 
@@ -16,9 +18,11 @@ class Surprises(Case):
         self.assertEqual(self.said(drain), "")
         c.fill("mail", bob=4)
         c.settle("nack", c.lease("mail", most=3)[0], reject=True)
-        c.add("mail", "later", delay="3600s")
-        self.assertEqual(self.said(drain), "fila: work: queue mail still has tasks (2 leased, 1 delayed, 1 dead); "
-                                           "to see them: fila task list --queue mail\n")
+        c.add("mail", "later", delay="3600s", payload_text="reminder")
+        note, _, advice = self.said(drain).partition("; to print them: ")
+        self.assertEqual(note, "fila: work: queue mail still has tasks (2 leased, 1 delayed, 1 dead)")
+        printed = [json.loads(line) for line in c.shell(advice).splitlines()]
+        self.assertEqual(sorted(task["payload"] for task in printed), ["", "", "", "reminder"])
         c.fill("mail", eve=2)
         self.assertEqual(self.said("work --queue mail --wait 60s"), "", "it was asked for only one")
         c.fila("queue", "pause", "mail")
@@ -37,6 +41,17 @@ class Surprises(Case):
         for command in "create", "update":
             self.assertIn("use --time-limit", self.said(f"queue {command} slow --lease 5m"))
         self.assertEqual(self.said("queue update slow --lease 0"), "")
+
+    def test_a_schedule_brings_a_deleted_queue_back(self):
+        c = self.cluster
+        c.fila("schedule", "create", "daily", "--every", "1d", "--queue", "reports", "x")
+        for queue in "reports", "other":
+            c.fila("queue", "create", queue)
+        self.assertEqual(self.said("queue delete other"), "")
+        self.assertIn("schedule daily will create queue reports again", self.said("queue delete reports"))
+        c.fila("schedule", "pause", "daily")
+        c.fila("queue", "create", "reports")
+        self.assertEqual(self.said("queue delete reports"), "")
 
     def test_a_benchmark_says_where_its_tasks_stay(self):
         bench = "bench --concurrency 1000 --messages"

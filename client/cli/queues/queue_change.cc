@@ -212,8 +212,11 @@ int RunQueueDelete(const Common& common, const QueueChangeSettings& settings, Co
   v1::DeleteQueueRequest request;
   request.set_queue(settings.queue);
   request.set_force(settings.force);
-  return Report<v1::DeleteQueueResponse>(common, console, "queue delete", client.DeleteQueue(std::move(request)),
-                                         [](const auto&) { return "deleted\n"; });
+  const auto deleted = client.DeleteQueue(std::move(request));
+  const int exit_code = Report<v1::DeleteQueueResponse>(common, console, "queue delete", deleted,
+                                                        [](const auto&) { return "deleted\n"; });
+  if (deleted.ok()) NoteSchedules(common, console, settings.queue);
+  return exit_code;
 }
 
 }  // namespace

@@ -137,6 +137,23 @@ void NoteLease(Console& console, const v1::QueueSettings& asked) {
        "and extend it; to limit how long an attempt can take, use --time-limit");
 }
 
+void NoteSchedules(const Common& common, Console& console, const std::string& queue) {
+  client::Client client(OptionsForNotes(common));
+  v1::ListSchedulesRequest ask;
+  ask.set_page_size(kPageSize);
+  do {
+    const auto page = client.ListSchedules(ask);
+    if (!page.ok()) return;
+    for (const v1::ListedSchedule& listed : page->schedules()) {
+      const v1::Schedule& schedule = listed.schedule();
+      if (listed.paused() || (schedule.queue().empty() ? "default" : schedule.queue()) != queue) continue;
+      return Note(console, "schedule ", schedule.name(), " will create queue ", queue,
+                  " again, with the default settings; to see all schedules: fila schedule list");
+    }
+    ask.set_page_token(page->next_page_token());
+  } while (!ask.page_token().empty());
+}
+
 UpdateNotes::UpdateNotes(const Common& common, v1::UpdateQueueRequest request)
     : client_(OptionsForNotes(common)), request_(std::move(request)) {
   if (const auto stats = Stats()) before_ = stats->settings();

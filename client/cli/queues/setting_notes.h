@@ -22,6 +22,9 @@ void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rat
 // Writes a note to stderr if `asked` has a lease, which most workers don't use.
 void NoteLease(Console& console, const v1::QueueSettings& asked);
 
+// Writes a note to stderr if a schedule will bring this deleted queue back, without its settings.
+void NoteSchedules(const Common& common, Console& console, const std::string& queue);
+
 // Notes on the tasks and groups that an update leaves alone. Construct it before the update is sent. Its own calls only
 // read, and give up soon: if one fails, there are fewer notes, but no error.
 class UpdateNotes {

@@ -21,7 +21,7 @@ void NoteLeftBehind(client::Client& client, const std::string& queue, Console& c
   }
   if (counts.empty()) return;
   console.err << "fila: work: queue " << queue << " still has tasks (" << absl::StrJoin(counts, ", ")
-              << "); to see them: fila task list --queue " << queue << std::endl;
+              << "); to print them: fila task list --queue " << queue << " --json --payload --limit 0" << std::endl;
 }
 
 }  // namespace fila::cli
