@@ -157,7 +157,7 @@ stop_nodes() {
     rm -f "$data_dir/$id.pid"
   done
   case $stopped in
-    0) echo "no node is running" ;;
+    0) echo "no node is running with its data in $data_dir" ;;
     1) echo "stopped 1 node" ;;
     *) echo "stopped $stopped nodes" ;;
   esac
