@@ -63,6 +63,28 @@ TEST(Damage, ANomineesEntryComesFromAPromiser) {
             "");
 }
 
+TEST(Damage, ALeadersCommittedEntryComesFromAFollower) {
+  EXPECT_EQ(PlayThree(R"(
+    kill 1
+    enqueue a t1 at 3
+    a is done
+    enqueue b t2 at 3
+    b is done
+    enqueue c t3 at 3
+    c is done
+    committed 2
+    kill 2 3
+    damage 3 back 2    # below the commit index, so the election does not fetch it
+    start 2 3
+    leader 3
+    event entry_repaired
+    start 1
+    committed 1
+    never state_installed
+  )"),
+            "");
+}
+
 TEST(Disk, ANewLeaderNeverGivesOutTheLogThatItDiscarded) {
   EXPECT_EQ(PlayThree(R"(
     enqueue a t1 at 3
