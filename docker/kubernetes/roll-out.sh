@@ -34,10 +34,11 @@ fields='{.metadata.generation},{.status.observedGeneration},{.status.updateRevis
 fields+=',{.spec.ordinals.start},{.spec.replicas}'
 deadline=$((SECONDS + wait_seconds))
 while true; do
+  asked=$SECONDS # a slow answer can be as old as its question
   found=$(kube get "statefulset/$name" -o "jsonpath=$fields") || exit 1
   IFS=, read -r generation observed wanted strategy first replicas <<<"$found"
   [[ $observed != "$generation" ]] || break
-  ((SECONDS <= deadline)) || { give_up "Kubernetes has not seen the change" "Is its controller running?"; exit 1; }
+  ((asked <= deadline)) || { give_up "Kubernetes has not seen the change" "Is its controller running?"; exit 1; }
   sleep 0.2
 done
 [[ $strategy == OnDelete ]] || wrong "$name has the updateStrategy $strategy, so Kubernetes replaces its pods itself; set OnDelete"
