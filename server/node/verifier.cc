@@ -27,6 +27,8 @@ constexpr absl::Duration kAbsence = absl::Seconds(2);
 constexpr size_t kComparisonsKept = 4;
 // Begins the difference of a node that can't read its state. Such a node needs no order to get a copy.
 constexpr char kDamagedStore[] = "damaged store: ";
+// The difference of a node that agrees with all who answered, if those are no majority.
+constexpr char kTooFew[] = "too few nodes could be compared";
 
 bool SaysDamaged(const v1::Member& member) { return member.condition() == replica::kStoreDamagedCondition; }
 bool IsDamaged(const v1::ReplicaState& state) { return absl::StartsWith(state.difference(), kDamagedStore); }
@@ -35,6 +37,15 @@ bool IsDamaged(const v1::ReplicaState& state) { return absl::StartsWith(state.di
 bool KnowsMore(const v1::ReplicaState& earlier, const v1::ReplicaState& later) {
   return later.condition() == v1::REPLICA_CONDITION_UNSPECIFIED ||
          (later.condition() == v1::REPLICA_CONDITION_SAME && earlier.condition() == v1::REPLICA_CONDITION_REPAIRED);
+}
+
+// If the nodes that did not answer are needed for a majority, the others "differ" whether they are right or not.
+bool IsConclusive(const v1::VerifyReplicasResponse& comparison) {
+  const auto has = [&comparison](v1::ReplicaCondition condition) {
+    return std::ranges::count(comparison.replicas(), condition, &v1::ReplicaState::condition) > 0;
+  };
+  return has(v1::REPLICA_CONDITION_SAME) || has(v1::REPLICA_CONDITION_REPAIRED) ||
+         !has(v1::REPLICA_CONDITION_UNSPECIFIED);
 }
 
 StateDigest DamageReport(LogIndex index, const std::string& damage) {
@@ -226,7 +237,11 @@ v1::VerifyReplicasResponse Verifier::Judge(const v1::GetClusterStatusResponse& c
     }
     replica->set_condition(right != nullptr && difference.empty() ? v1::REPLICA_CONDITION_SAME
                                                                   : v1::REPLICA_CONDITION_DIFFERS);
-    if (!difference.empty()) replica->set_difference(Describe(difference));
+    if (!difference.empty()) {
+      replica->set_difference(Describe(difference));
+    } else if (right == nullptr) {
+      replica->set_difference(kTooFew);
+    }
   }
   return response;
 }
@@ -260,7 +275,7 @@ absl::StatusOr<v1::VerifyReplicasResponse> Verifier::Verify(bool repair, absl::D
   absl::Duration patience = kRepairTime;
   for (bool repaired = wrong.empty(); !repaired && MonotonicNow() < until; patience *= 2) {
     absl::StatusOr<v1::VerifyReplicasResponse> next = Compare(std::min(until, MonotonicNow() + patience));
-    if (next.ok()) {
+    if (next.ok() && IsConclusive(*next)) {
       repaired = true;
       for (v1::ReplicaState& replica : *next->mutable_replicas()) {
         const auto found = wrong.find(replica.node_id());
