@@ -36,6 +36,9 @@ class Surprises(Case):
         tomorrow = self.cluster.shell("date -u -d tomorrow +%FT%TZ").strip()
         self.assertIn("expire before", self.said(f"enqueue --queue late --at {tomorrow} --ttl 1h x"))
         self.assertEqual(self.said(f"enqueue --queue late --at {tomorrow} --ttl 2d x"), "")
+        for command in "set open {} --queue late", "schedule create {} --every 1d --queue late":
+            self.assertIn("expire before", self.said(command.format("short") + " --delay 1h --ttl 1m x"))
+            self.assertEqual(self.said(command.format("long") + " --delay 1m --ttl 1h x"), "")
 
     def test_the_lease_of_a_queue_does_not_reach_our_workers(self):
         for command in "create", "update":

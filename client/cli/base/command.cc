@@ -1,5 +1,6 @@
 #include "client/cli/base/command.h"
 
+#include <algorithm>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
@@ -18,6 +19,13 @@ client::Options OptionsOf(const Common& common) {
   options.security = common.security;
   options.on_wait = common.on_wait;
   return options;
+}
+
+client::Options OptionsForNotes(Common common) {
+  constexpr absl::Duration kTimeoutMax = absl::Seconds(5);
+  common.timeout = std::min(common.timeout, kTimeoutMax);
+  common.on_wait = nullptr;
+  return OptionsOf(common);
 }
 
 absl::Status CheckMember(const Common& common, const std::string& address, const std::string& cluster_id) {

@@ -87,6 +87,8 @@ struct BenchSettings {
 int Run(int argc, const char* const* argv, Console& console);
 
 client::Options OptionsOf(const Common& common);
+// For calls that only serve a note. They must not make a command wait twice as long for a cluster that is down.
+client::Options OptionsForNotes(Common common);
 
 // Asks the node at an address that the cluster advertises. Fails if it does not answer, or belongs to another cluster.
 absl::Status CheckMember(const Common& common, const std::string& address, const std::string& cluster_id);

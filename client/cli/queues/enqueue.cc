@@ -23,6 +23,7 @@
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/queues/caller_trace.h"
 #include "client/cli/queues/line_reader.h"
+#include "client/cli/queues/setting_notes.h"
 #include "common/proto_time.h"
 #include "common/uuid.h"
 #include "nlohmann/json.hpp"
@@ -516,20 +517,9 @@ int AwaitResult(const Common& common, const EnqueueSettings& settings, Console& 
   return kExitFailed;
 }
 
-// A ttl counts from the enqueue, not from the end of the delay.
-bool ExpiresBeforeDue(const EnqueueSettings& settings) {
-  const TaskFields& task = settings.task;
-  absl::Duration delay = settings.at ? *settings.at - absl::Now() : task.delay;
-  if (task.max_delay > absl::ZeroDuration()) delay = std::min(delay, task.max_delay);
-  return task.ttl > absl::ZeroDuration() && task.ttl <= delay;
-}
-
 int RunEnqueue(const Common& common, const EnqueueSettings& settings, Console& console) {
   IgnoreSigpipe();
-  if (ExpiresBeforeDue(settings)) {
-    console.err << "fila: enqueue: the task will expire before it is due, because --ttl counts from now; make --ttl "
-                << "longer than the delay" << std::endl;
-  }
+  NoteEarlyExpiry(console, settings.task, settings.at);
   if (settings.source == EnqueueSettings::Source::kLines || settings.files.size() > 1) {
     return SendMany(common, settings, "", console);
   }

@@ -8,21 +8,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/time/clock.h"
 #include "client/cli/base/output.h"
 #include "common/proto_time.h"
 #include "common/rate_text.h"
 
 namespace fila::cli {
 namespace {
-
-// Notes must not make a command wait twice as long for a cluster that is down.
-constexpr absl::Duration kNoteTimeoutMax = absl::Seconds(5);
-
-client::Options OptionsForNotes(Common common) {
-  common.timeout = std::min(common.timeout, kNoteTimeoutMax);
-  common.on_wait = nullptr;
-  return OptionsOf(common);
-}
 
 template <typename... Words>
 void Note(Console& console, const Words&... words) {
@@ -135,6 +127,13 @@ void NoteLease(Console& console, const v1::QueueSettings& asked) {
   if (FromProto(asked.lease_duration()) == absl::ZeroDuration()) return;
   Note(console, "--lease does not affect fila work and the workers of Fila's libraries, which ask for their own lease ",
        "and extend it; to limit how long an attempt can take, use --time-limit");
+}
+
+void NoteEarlyExpiry(Console& console, const TaskFields& task, std::optional<absl::Time> due) {
+  absl::Duration delay = due ? *due - absl::Now() : task.delay;
+  if (task.max_delay > absl::ZeroDuration()) delay = std::min(delay, task.max_delay);
+  if (task.ttl == absl::ZeroDuration() || task.ttl > delay) return;
+  Note(console, "the task will expire before it is due, because --ttl includes the delay; make --ttl longer");
 }
 
 void NoteSchedules(const Common& common, Console& console, const std::string& queue) {

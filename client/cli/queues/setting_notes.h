@@ -22,6 +22,9 @@ void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rat
 // Writes a note to stderr if `asked` has a lease, which most workers don't use.
 void NoteLease(Console& console, const v1::QueueSettings& asked);
 
+// Writes a note to stderr if the task's ttl ends before its delay, or before `due`.
+void NoteEarlyExpiry(Console& console, const TaskFields& task, std::optional<absl::Time> due = std::nullopt);
+
 // Writes a note to stderr if a schedule will bring this deleted queue back, without its settings.
 void NoteSchedules(const Common& common, Console& console, const std::string& queue);
 

@@ -9,7 +9,8 @@
 
 namespace fila::cli {
 
-void NoteLeftBehind(client::Client& client, const std::string& queue, Console& console) {
+void NoteLeftBehind(const Common& common, const std::string& queue, Console& console) {
+  client::Client client(OptionsForNotes(common));
   v1::GetQueueStatsRequest request;
   request.set_queue(queue);
   const auto stats = client.GetQueueStats(std::move(request));

@@ -9,7 +9,7 @@
 namespace fila::cli {
 
 // Writes one line to stderr if the queue still has tasks. Says nothing if the caller may not read the queue's counts.
-void NoteLeftBehind(client::Client& client, const std::string& queue, Console& console);
+void NoteLeftBehind(const Common& common, const std::string& queue, Console& console);
 
 }  // namespace fila::cli
 

@@ -429,7 +429,7 @@ int RunWork(const Common& common, const WorkSettings& settings, Console& console
   signals.Forget();
   const int exit_code = handler.Finish(ended, worker, stopped);
   const bool drained = settings.count == 0 && !stopped && (exit_code == kExitDone || exit_code == kExitNothing);
-  if (drained && settings.prints()) NoteLeftBehind(client, QueueOf(settings), console);
+  if (drained && settings.prints()) NoteLeftBehind(common, QueueOf(settings), console);
   if (worker.abandoned() > 0) std::_Exit(exit_code);  // those threads still use `handler`; all output is flushed
   return exit_code;
 }
