@@ -22,6 +22,7 @@ constexpr absl::Duration kWatch = absl::Seconds(1);
 constexpr absl::Duration kWatchOfGiven = absl::Seconds(2);
 constexpr absl::Duration kAvoid = absl::Seconds(10);
 constexpr absl::Duration kStall = absl::Seconds(1);
+constexpr absl::Duration kTimeToFollow = absl::Milliseconds(500);  // for a node to hear of a new leader
 
 // How often to check the chosen node.
 constexpr int kIdle = 0;
@@ -302,6 +303,7 @@ void Cluster::Settle(const PeerPtr& peer) {
   const bool same_leader = std::exchange(chosen_in_, newest_) == newest_;
   ExpectCluster(*peer);
   const NodePtr before = chosen();
+  if (!same_leader || before != peer->node) chosen_at_ = steady_clock::now();
   {
     std::lock_guard lock(mutex_);
     target_ = peer->node;
@@ -365,6 +367,7 @@ void Cluster::Tick() {
     if (now >= fallback_at_) SettleForFallback();
   } else if (peer != nullptr) {
     if (Needed()) Watch(peer);
+    if (Needed() && peer->led) WatchFormerChoices(*peer);
     // The given servers may lead to another cluster by now, or overrule a single voter.
     const bool doubtful = ComparesServers() && peer->answer.has_value() && peer->answer->members_size() == 1;
     if ((!peer->given || doubtful) && now >= Later(last_watch_of_given_, kWatchOfGiven)) {
@@ -388,6 +391,20 @@ void Cluster::Watch(const PeerPtr& peer) {
   } else if (stuck_ || now >= Later(last_watch_, kWatch)) {
     last_watch_ = now;
     Ask(peer);
+  }
+}
+
+// A node that no longer leads forwards the calls that it has. It can't if it is cut off from the others, or frozen.
+void Cluster::WatchFormerChoices(const Peer& current) {
+  for (const PeerPtr& peer : std::vector<PeerPtr>(peers_)) {
+    if (peer.get() == &current || !peer->node->HasMovableCalls()) continue;
+    const bool cut_off = !peer->asked && !peer->led && peer->asked_at >= Later(chosen_at_, kTimeToFollow);
+    const bool silent = Unanswered(*peer, patience_.Lateness()) && !MayBeSlow(*peer);
+    if (cut_off || silent) {
+      peer->node->CancelMovableCalls();
+    } else if (steady_clock::now() >= Later(peer->asked_at, peer->led ? kWatch : kTimeToFollow)) {
+      Ask(peer);
+    }
   }
 }
 

@@ -8,7 +8,8 @@
 // while it is idle, because all nodes could be replaced before its next call.
 //
 // While calls wait, a regular check watches the chosen node. A broken connection, silence or news of another leader
-// starts a new search. Until it has a result, calls continue through the old node.
+// starts a new search. Until it has a result, calls continue through the old node. Those that still wait there
+// afterwards are moved if that node falls silent, or stays without a leader.
 //
 // Only the given servers decide which cluster is meant. A discovered address can be chosen only while its current
 // connection has reported that cluster's id. A server that may be a wiped founder is followed only if no voter answers.
@@ -182,6 +183,7 @@ class Cluster {
   bool Needed() const;
   void Tick();
   void Watch(const PeerPtr& peer);
+  void WatchFormerChoices(const Peer& current);
   void StartTicking();
   void NoteStall();
 
@@ -200,6 +202,7 @@ class Cluster {
   SteadyTime fallback_at_;  // when to choose the fallback
   Epoch newest_;            // the newest epoch in this cluster's answers that named a leader
   Epoch chosen_in_;         // newest_ when the node was chosen
+  SteadyTime chosen_at_;    // when the chosen node, or its epoch, last changed
   Loop::TimerId tick_ = 0;
   SteadyTime last_watch_;
   SteadyTime last_watch_of_given_;

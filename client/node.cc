@@ -56,11 +56,11 @@ Node::Node(std::string address, std::shared_ptr<const Security> security)
   connections_.emplace_back(channel_);
 }
 
-Stubs& Node::Add(grpc::ClientContext* context, Load load, size_t bytes) {
+Stubs& Node::Add(grpc::ClientContext* context, Load load, size_t bytes, Tie tie) {
   std::lock_guard lock(mutex_);
   if (closed_) context->TryCancel();
   Connection* const poll_on = load == Load::kPoll ? &ForPoll() : nullptr;
-  calls_[context] = {.poll_on = poll_on, .bytes = bytes};
+  calls_[context] = {.poll_on = poll_on, .bytes = bytes, .tie = tie};
   if (poll_on == nullptr) return connections_.front().stubs;
   ++poll_on->polls;
   return poll_on->stubs;
@@ -133,6 +133,18 @@ void Node::CancelCalls() {
   // The lock keeps the contexts alive. It can't deadlock: a cancelled call ends on another thread, not in TryCancel.
   std::lock_guard lock(mutex_);
   for (const auto& [context, call] : calls_) context->TryCancel();
+}
+
+bool Node::HasMovableCalls() {
+  std::lock_guard lock(mutex_);
+  return std::any_of(calls_.begin(), calls_.end(), [](const auto& call) { return call.second.tie == Tie::kAnyNode; });
+}
+
+void Node::CancelMovableCalls() {
+  std::lock_guard lock(mutex_);
+  for (const auto& [context, call] : calls_) {
+    if (call.tie == Tie::kAnyNode) context->TryCancel();
+  }
 }
 
 void Node::Close() {

@@ -28,6 +28,9 @@ namespace fila::client {
 // The kind of a call. A poll is one that may wait at the node for a long time: for a task, or for its end.
 enum class Load { kCall, kPoll };
 
+// Whether a call is meant for one node, or is repeated at the chosen one if it is cancelled.
+enum class Tie { kThisNode, kAnyNode };
+
 // The services of a node on one connection. Thread-safe.
 class Stubs {
  public:
@@ -68,8 +71,11 @@ class Node {
 
   // Call Add before a call starts, and Remove after it has ended. CancelCalls reaches the calls in between. Add returns
   // the stubs for the call. `bytes`: the size of its request.
-  Stubs& Add(grpc::ClientContext* context, Load load = Load::kCall, size_t bytes = 0);
+  Stubs& Add(grpc::ClientContext* context, Load load = Load::kCall, size_t bytes = 0, Tie tie = Tie::kThisNode);
   void Remove(grpc::ClientContext* context);
+  // Those with Tie::kAnyNode.
+  bool HasMovableCalls();
+  void CancelMovableCalls();
   // Cancels every unfinished call. Used when the node is silent and another one leads.
   void CancelCalls();
   // Cancels all later calls, too.
@@ -104,6 +110,7 @@ class Node {
   struct Call {
     Connection* poll_on = nullptr;  // null: it is no poll
     size_t bytes = 0;
+    Tie tie = Tie::kThisNode;
   };
 
   Connection& ForPoll();

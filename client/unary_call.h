@@ -113,8 +113,8 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
                            std::chrono::duration_cast<std::chrono::system_clock::duration>(left));
     token_version_ = core_.Stamp(&*context_);
     node_->NameCluster(&*context_);
-    start_(node_->Add(&*context_, plan_.load, request_.ByteSizeLong()), &*context_, &request_, &response_,
-           [self = this->shared_from_this()](grpc::Status status) { self->OnAnswer(status); });
+    start_(node_->Add(&*context_, plan_.load, request_.ByteSizeLong(), Tie::kAnyNode), &*context_, &request_,
+           &response_, [self = this->shared_from_this()](grpc::Status status) { self->OnAnswer(status); });
   }
 
   void NewContext() {

@@ -111,7 +111,7 @@ func (c *cluster) start() {
 	}
 }
 
-// chooseAmong returns the leader. If it is not among them, those that answer take turns.
+// chooseAmong returns the leader. If it is not among them, those that know it take turns, or else all that answer.
 func (c *cluster) chooseAmong(targets []target) target {
 	var leader target
 	var newest time.Time
@@ -126,6 +126,9 @@ func (c *cluster) chooseAmong(targets []target) target {
 	}
 	if leader.node != nil || len(candidates) == 0 {
 		return leader
+	}
+	if led := slices.DeleteFunc(slices.Clone(candidates), func(n target) bool { return n.unled.Load() }); len(led) > 0 {
+		candidates = led
 	}
 	return c.nextOf(candidates)
 }

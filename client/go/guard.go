@@ -43,7 +43,7 @@ func (n *node) isStuck(l *link) bool {
 		patience += 3 * state.roundTrip
 	}
 	// Not cancelled on return: nodes limit how many calls a client cancels.
-	go l.probe(n.cluster.open)
+	go n.leaveIfCutOff(l)
 	if _, bytes := l.load(); bytes > uploadBytesMin {
 		go n.probeQuickLane()
 	}

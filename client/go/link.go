@@ -120,10 +120,14 @@ func (l *link) keepGuard() bool {
 
 // probe makes a small call, and reports whether the node answered it.
 func (l *link) probe(ctx context.Context) bool {
+	_, err := l.health(ctx)
+	return answered(err)
+}
+
+func (l *link) health(ctx context.Context) (*grpc_health_v1.HealthCheckResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	_, err := grpc_health_v1.NewHealthClient(l).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
-	return answered(err)
+	return grpc_health_v1.NewHealthClient(l).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
 }
 
 // answered reports whether a health call reached a server. A refusal counts too.

@@ -113,6 +113,9 @@ func (c *cluster) note(n *node, answer *clusterStatus) bool {
 	defer c.mutex.Unlock()
 	was := n.believed
 	n.answer, n.believed = answer, c.roster.learn(answer)
+	if answer != nil {
+		n.unled.Store(answer.LeaderId == 0)
+	}
 	if was && c.isStray(answer) {
 		n.disconnect(nil) // ends the calls that wait there
 	}

@@ -32,6 +32,7 @@ type node struct {
 	security *security
 	cluster  *cluster
 	state    atomic.Pointer[nodeState] // nil while it does not answer
+	unled    atomic.Bool               // its last answer named no leader
 	given    bool
 	open     context.Context // ends when the node is forgotten, or the client is closed
 	end      context.CancelFunc

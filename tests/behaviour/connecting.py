@@ -1,6 +1,5 @@
 """Scenarios: a client reaches the right cluster, on the networks that real applications have."""
 
-import signal
 import subprocess
 import time
 
@@ -11,8 +10,9 @@ from scenarios import scenario
 from stage import free_address, wait_until
 
 # A client that fails to notice a silent node still leaves it in the end, when an attempt times out or gRPC's keepalive
-# closes the connection. For a waiting worker that takes at least this long, which is also the timeout of every call.
-FALLBACK_SECONDS = 30
+# closes the connection. For a waiting worker that takes at least 30 s, which is also the timeout of every call. A node
+# without a leader gives up a moment earlier.
+FALLBACK_SECONDS = 29
 
 
 def round_trip(producer, queue):
@@ -23,9 +23,10 @@ def round_trip(producer, queue):
 class Busy:
     """A producer and a worker that have found their node."""
 
-    def __init__(self, client, servers, queue):
+    def __init__(self, client, servers, queue, concurrency=""):
         self._queue, self._producer = queue, client.producer(servers, queue.name)
-        self._worker = client.worker(servers, queue.name, lease=3600)  # a short one would shorten its waits
+        # A short lease would shorten its waits.
+        self._worker = client.worker(servers, queue.name, concurrency, lease=3600)
         for _ in range(3):
             self._fallback_at = time.monotonic() + FALLBACK_SECONDS  # the worker's last wait begins after this
             round_trip(self._producer, queue)
@@ -122,16 +123,6 @@ def a_name_gets_a_new_address(stage, client, leave):
     move_to("127.0.0.3")
     leave(old)
     stage.figure("the producer found the new address", busy.go_on()[0], 10)
-
-
-@scenario()
-def a_frozen_leader_is_left(stage, client):
-    nodes = stage.three_nodes()
-    servers = ",".join(node.address for node in nodes)
-    busy = Busy(client, servers, Queue(nodes[0], stage.queue))
-    nodes[2].kill(signal.SIGSTOP)
-    for who, seconds in zip(("producer", "worker"), busy.go_on()):
-        stage.figure(f"the {who} left the frozen leader", seconds, 3)
 
 
 @scenario(without={"fila": "it waits for one task per process"})

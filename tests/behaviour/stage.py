@@ -98,7 +98,7 @@ class Stage(contextlib.ExitStack):
     def link(self, address=None, **options):
         return self.enter_context(contextlib.closing(network.Link(address or free_address(), **options)))
 
-    def _nodes(self, addresses, flags_of_each, token=None):
+    def _nodes(self, addresses, flags_of_each, token=None, peers_of_each=None):
         folder = self.new_path("nodes")
         folder.mkdir()
         cluster = Cluster(range(1, len(addresses) + 1), programs=self.programs, folder=folder,
@@ -106,7 +106,7 @@ class Stage(contextlib.ExitStack):
         cluster.token = token
         self.callback(cluster.close)
         for number, flags in zip(cluster.ids, flags_of_each):
-            cluster.start(number, *flags)
+            cluster.start(number, *flags, peers=peers_of_each and peers_of_each[number])
         cluster.wait_ready()
         return [Node(cluster, number) for number in cluster.ids]
 
@@ -120,10 +120,11 @@ class Stage(contextlib.ExitStack):
         link = self.link(target=address, **options)
         return self.node(*network.advertising(link.address), address=address), link
 
-    def three_nodes(self, addresses=None, advertised=None):
+    def three_nodes(self, addresses=None, advertised=None, peers_of_each=None):
         """Returns them when the last one leads."""
         addresses = addresses or [free_address() for _ in range(3)]
-        nodes = self._nodes(addresses, [network.advertising(known) for known in advertised or addresses])
+        nodes = self._nodes(addresses, [network.advertising(known) for known in advertised or addresses],
+                            peers_of_each=peers_of_each)
         wait_until("node 3 leads", lambda: all(node.call("cluster")["leader_id"] == 3 for node in nodes))
         return nodes
 

@@ -5,6 +5,9 @@ Calls that wait and large calls have connections of their own, so they never hol
 Silence alone does not show that a node is gone: the network may be slow, or busy with our own upload. So after a second
 of silence the node gets a small question. Its calls are ended only if a question that was asked later is answered
 first: by another node of the cluster, or on a new connection to the same address.
+
+A node that is cut off from the others still answers, but holds its calls until it has a leader again. So they are also
+ended if it names no leader twice in a row, and another node has named one in between.
 """
 
 from __future__ import annotations
@@ -76,6 +79,10 @@ class _Node:
         self.waiters: List[Tuple[float, Report]] = []  # for a knock; until when, by time.monotonic()
         self.wanted = False  # a Knock step has timed out
         self.unclaimed: Optional[Tuple[float, Answer]] = None  # until when, by time.monotonic()
+
+    @property
+    def is_leaderless(self) -> bool:
+        return bool(self.status.cluster_id) and not self.status.leader_id
 
     def take_connections(self) -> List[Connection]:
         taken = [each for group in (*self.lanes.values(), self.retired, self.knocks) for each in group]
@@ -251,8 +258,20 @@ class GrpcWire(Wire):
             if node.wanted and not was_awaited:
                 node.unclaimed = time.monotonic() + UNCLAIMED_SECONDS, outcome
             connection.cluster = outcome.response.cluster_id
+            leaderless_at = node.answered_knock_at if node.is_leaderless else at
             node.status, node.wanted, node.round_trip = outcome.response, False, time.monotonic() - began
             node.heard_at, node.answered_knock_at = self._clock, at
+            if node.calls and node.is_leaderless:
+                self._leave_if_cut_off(node, leaderless_at)
+
+    def _leave_if_cut_off(self, node: _Node, leaderless_at: float) -> None:
+        for other in self._others(node):
+            is_led = other.status.leader_id and other.status.configuration_index >= node.status.configuration_index
+            is_between = leaderless_at <= other.answered_knock_at < node.answered_knock_at
+            if is_led and is_between and other.status.cluster_id == node.status.cluster_id:
+                return self._cut(node, f"{node.address} has lost its leader")
+            if not other.knocks and self._clock - other.last_knock_at >= QUIET_SECONDS:
+                self._knock(other)
 
     def _end_waiters(self, node: _Node) -> None:
         now = time.monotonic()
@@ -290,7 +309,7 @@ class GrpcWire(Wire):
         node.retired = [each for each in node.retired if each.calls]
         is_silent = node.calls and self._clock - node.heard_at >= QUIET_SECONDS
         if not node.knocks:
-            if is_silent and self._clock - node.last_knock_at >= QUIET_SECONDS:
+            if (is_silent or (node.calls and node.is_leaderless)) and self._clock - node.last_knock_at >= QUIET_SECONDS:
                 self._knock(node)
             return
         if (is_silent or node.waiters) and self._clock - node.last_knock_at >= max(REDIAL_SECONDS, 3 * node.round_trip):
@@ -299,9 +318,12 @@ class GrpcWire(Wire):
         if is_silent and self._clock >= doubted_at:
             self._ask_others(node, doubted_at)
 
+    def _others(self, node: _Node) -> List[_Node]:
+        addresses = {member.address for member in node.status.members}.union(self._nodes) - {node.address, ""}
+        return [self._node(address) for address in addresses]
+
     def _ask_others(self, node: _Node, doubted_at: float) -> None:
-        for address in {member.address for member in node.status.members}.union(self._nodes) - {node.address, ""}:
-            other = self._node(address)
+        for other in self._others(node):
             if other.answered_knock_at >= doubted_at and other.status.cluster_id == node.status.cluster_id:
                 return self._cut(node, f"{node.address} has stopped answering")
             if not other.knocks and other.last_knock_at < max(doubted_at, self._clock - QUIET_SECONDS):

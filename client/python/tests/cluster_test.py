@@ -11,6 +11,7 @@ import sys
 import threading
 import time
 import unittest
+from unittest import mock
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
 
@@ -20,6 +21,7 @@ from outcomes import StackTraces, Statuses  # noqa: F401 (main() runs them)
 
 import fila
 import fila.aio
+from fila import _settings, _steps, _wire
 from fila.v1 import admin_pb2, cluster_pb2
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -239,6 +241,29 @@ class Handlers(WithCluster):
                 return [result.json() for result in results]
 
         self.assertEqual(asyncio.run(main()), list(range(0, 40, 2)))
+
+
+class NoLeader(unittest.TestCase):
+    def test_nodes_keep_their_calls_and_are_asked_about_once_a_second(self):
+        """Two nodes of five are left, and each has a call."""
+        cluster = self.enterContext(Cluster(ids=(1, 2, 3, 4, 5)))
+        wait_until("both have joined", lambda: all(cluster.view(node).get("leader_id") for node in (1, 2)))
+        for node in 3, 4, 5:
+            cluster.kill(node)
+        wait_until("both have lost it", lambda: not any(cluster.view(node).get("leader_id") for node in (1, 2)))
+        wire, outcomes = _wire.GrpcWire(_settings.Settings.of(cluster.servers, 30, "", "", "", "")), []
+        self.addCleanup(wire.close)
+        began = time.monotonic()
+        with mock.patch.object(wire, "_knock", wraps=wire._knock) as knock:
+            for node in 1, 2:
+                wire.start(_steps.Try(cluster.address(node), admin_pb2.ListQueuesRequest(), 60), outcomes.append)
+
+            def questions():
+                return [call.args[0].address for call in list(knock.call_args_list)].count(cluster.address(1))
+
+            wait_until("node 1 was asked four times", lambda: questions() >= 4)
+            self.assertLessEqual(questions(), time.monotonic() - began + 1)
+        self.assertEqual(outcomes, [])
 
 
 class NoServer(unittest.TestCase):
