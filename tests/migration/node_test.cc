@@ -30,7 +30,9 @@ void ExpectAllSame(Cluster* cluster) {
   RunResult verified;
   WaitUntil(4 * kPatience, [&] {
     verified = Fila(*cluster, {"cluster", "verify"});
-    return verified.exit_code == 0 || absl::StrContains(verified.out, "differs");
+    // With a majority that has not started yet, the first node "differs" too.
+    return verified.exit_code == 0 ||
+           (absl::StrContains(verified.out, "differs") && !absl::StrContains(verified.out, "too few nodes"));
   });
   EXPECT_EQ(verified.out, "node 1: same\nnode 2: same\nnode 3: same\n") << verified.error;
 }
