@@ -39,6 +39,12 @@ void Configurations::OnRepair(const Entry& entry) {
   }
 }
 
+void Configurations::OnCopiedState(Configuration applied) {
+  if (applied.members.empty()) return;  // the formation
+  std::erase_if(stack_, [&applied](const Configuration& known) { return known.index <= applied.index; });
+  stack_.insert(stack_.begin(), std::move(applied));
+}
+
 const Configuration& Configurations::Committed(LogIndex commit) const {
   return newest().index <= commit || stack_.size() == 1 ? newest() : stack_[stack_.size() - 2];
 }

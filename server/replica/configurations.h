@@ -21,6 +21,9 @@ class Configurations {
   void OnTruncate(LogIndex last);
   // The body of a damaged entry is readable again.
   void OnRepair(const Entry& entry);
+  // A copied task state has applied this one. It becomes the base, because a node that has lost its own state knows
+  // nothing of those between the formation and the beginning of its journal.
+  void OnCopiedState(Configuration applied);
 
   const Configuration& newest() const { return stack_.back(); }
   // The newest configuration that is committed, if the log is up to `commit`. One that has a successor always is

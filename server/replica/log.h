@@ -65,6 +65,8 @@ class Log {
   };
   // Forgets all entries. The next one follows `base`.
   void BeginAfter(Base base);
+  // The log stays, but a copy replaces the task state.
+  void OnCopiedState(Configuration applied) { configurations_.OnCopiedState(std::move(applied)); }
   // The entry's body can't be read from this node's disk.
   void MarkFaulty(LogIndex index) { Mutable(index).faulty = true; }
   // The entry's body is readable again.

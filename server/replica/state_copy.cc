@@ -132,6 +132,7 @@ void Replica::Impl::UseCopy() {
     const auto damaged = faulty_.upper_bound(to_apply_.last_given());
     const bool skips_damage = damaged != faulty_.end() && damaged->first <= state.index;
     if (!skips_damage && !replaces) return DropCopy("not needed");
+    log_.OnCopiedState(std::move(copy_->copy->configuration));
     // The log up to there may not be synced yet, and nothing is applied before it is.
     installing_ = Installation{.request = copy_->request, .position = disk_.last_position()};
     copy_.reset();

@@ -215,6 +215,33 @@ TEST(LateChange, DoesNotRemoveANodeThatWasAddedAgain) {
   )");
 }
 
+TEST(LateChange, IsRefusedByALeaderWhoseTaskStateWasLost) {
+  HoldsWithout(PlantedBug::kLateChangeCounts, R"(
+    nodes 3
+    start 1 2 3
+    leader 3
+    remove h 1 at 3
+    h answers admitted
+    enqueue a t1 at 3
+    a is done
+    committed 3
+    flush 3            # its journal no longer has the removal
+    add i 1 at 3
+    i answers admitted
+    committed 1
+    committed 3
+    kill 3
+    ruin 3
+    start 3
+    event state_installed
+    transfer e to 3 at 2
+    e is done
+    leader 3
+    late h at 2
+    h answers late_copy
+  )");
+}
+
 TEST(LateChange, DoesNotAdmitTheNextDisk) {
   HoldsWithout(PlantedBug::kLateChangeCounts, R"(
     nodes 3
