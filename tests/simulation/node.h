@@ -201,7 +201,7 @@ class Node {
   void Append(const std::vector<PositionedRecord>& records);
   void Answer(const replica::Reply& reply);
   void CheckMetadata() const;
-  void CheckOldCopy(const Record& record) const;
+  void CheckOldCopy(const Record& record);
   void OnDurable(const Record& record);
   // An image is back in the cluster's history once it has a new incarnation, and knows that it has not forked.
   void NoteRejoining();

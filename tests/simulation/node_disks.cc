@@ -124,9 +124,16 @@ void Node::NoteRejoining() {
   world_->Note(machine_, [] { return "is back in the history of the cluster"; });
 }
 
-void Node::CheckOldCopy(const Record& record) const {
+void Node::CheckOldCopy(const Record& record) {
   const LogModel& log = disk_->written();
   if (log.metadata().incarnation != who_.incarnation) return;  // its new one is being synced
+  const Member disk{.id = id(), .incarnation = who_.incarnation};
+  const auto has_forgotten = [&](const auto& other) {
+    const Metadata& known = other->disk().written().metadata();
+    const bool removed = known.voters.index != 0 && !known.voters.HasId(id());
+    return other->id() != id() && removed && std::ranges::count(known.claims, disk, &DiskClaim::member) == 0;
+  };
+  known_old_ = known_old_ && std::ranges::none_of(world_->nodes(), has_forgotten);
   const auto* write = std::get_if<WriteMetadata>(&record);
   if (write != nullptr && write->metadata.incarnation != who_.incarnation) {
     if (!put_back_) throw Violation(kOldCopy, absl::StrCat("node ", ToInt(id()), " distrusts a sound disk"));
