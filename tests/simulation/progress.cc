@@ -57,8 +57,14 @@ void Progress::CheckLater() {
 }
 
 void Progress::Check() {
-  const bool committed = world_->oracle().last_index() > committed_;
+  bool committed = world_->oracle().last_index() > committed_;
   committed_ = world_->oracle().last_index();
+  // A leader that commits its own removal steps down at once, so the oracle only sees that entry under the next one.
+  for (const auto& node : world_->nodes()) {
+    const LogIndex voters = node->stray() ? 0 : node->disk().durable().metadata().voters.index;
+    committed |= voters > std::max(voters_, committed_);
+    voters_ = std::max(voters_, voters);
+  }
   NoteCalls();  // first, because a call can be made and committed between two checks
   FindWorkingMajorities();
   const NodeSet catching_up = FindCatchingUp();

@@ -60,6 +60,7 @@ class Progress {
   bool all_work_ = false;
   bool watching_ = false;
   LogIndex committed_ = 0;
+  LogIndex voters_ = 0;  // the newest CONFIG that a disk has as committed
   Micros longest_ = 0;
   uint64_t writes_ = 0;                  // that were done, each begun after the one before had ended
   ptrdiff_t next_write_from_ = 0;        // in the history
