@@ -274,6 +274,8 @@ class QueueOracle {
   void OutrunInGroups();
   // For a dequeue that got a suspect, which may have taken the last delivery that another task's group allowed.
   bool OutrunUndelivered(const std::string& queue);
+  // Whether a dequeue, up to the current one, has chosen this task last among those with its key.
+  bool WasChosenForKey(const Task& task);
   // For a task that ends now.
   int64_t KnownUntilUs(const Task& task) const;
   // Whether the queue is too full for one of the tasks at the positions [from, to), if they are added in order.

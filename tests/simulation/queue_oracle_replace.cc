@@ -91,15 +91,19 @@ bool QueueOracle::OutrunUndelivered(const std::string& queue) {
   for (auto& [key, task] : tasks_) {
     if (!task.replaceable || task.queue != queue || !IsDue(task)) continue;
     if (queues_.at(queue).groups.Allowance(task.group, now_.cluster_time_us) > 0) continue;
-    std::string row_key;
-    std::string row;
-    queue::NameKey(queue::RowKind::kDelivered, NumberOf(queue), task.replace_key, &row_key);
-    if (!replay_.After(commands_done_).Get(row_key, &row)) continue;
-    queue::RowReader reader(row);
-    reader.Varint();
-    if (reader.rest() == task.id) outran |= Outrun(&task);
+    if (WasChosenForKey(task)) outran |= Outrun(&task);
   }
   return outran;
+}
+
+bool QueueOracle::WasChosenForKey(const Task& task) {
+  std::string row_key;
+  std::string row;
+  queue::NameKey(queue::RowKind::kDelivered, NumberOf(task.queue), task.replace_key, &row_key);
+  if (!replay_.After(commands_done_).Get(row_key, &row)) return false;
+  queue::RowReader reader(row);
+  reader.Varint();
+  return reader.rest() == task.id;
 }
 
 int64_t QueueOracle::KnownUntilUs(const Task& task) const {

@@ -35,6 +35,8 @@ void QueueOracle::CheckTurn(const Task& leased) {
   for (auto& [key, task] : tasks_) {
     if (task.state != Task::State::kReady || &task == &leased || task.priority != leased.priority) continue;
     if (task.group != leased.group || task.queue != leased.queue || task.suspect || !IsDue(task)) continue;
+    const Task* newer = task.outran_from == 0 ? nullptr : FindReplaceable(task.queue, task.replace_key);
+    if (newer != nullptr && newer != &task && WasChosenForKey(*newer)) continue;  // for OutrunUndelivered
     const bool same_side = rotates == (task.rotating_since != 0);
     if (same_side && rotates) {
       Require(leased.rotating_since <= task.rotating_since, kStarves, "task ", leased.id, " came back after ", key);
