@@ -359,8 +359,10 @@ void Nemesis::DiskLow() {
   world_->scheduler().After(Outage(), [node] { node->Deliver(replica::DiskSpace{false}); });
 }
 
+// A real node gets this order in an entry, so its state is never empty.
 void Nemesis::ReplaceState() {
-  if (Node* node = AnyRunning(); node != nullptr) node->Deliver(replica::ReplaceState{});
+  Node* node = AnyRunning();
+  if (node != nullptr && node->applied().index > 0) node->Deliver(replica::ReplaceState{});
 }
 
 void Nemesis::DamageState() {
