@@ -89,10 +89,13 @@ class Workers(unittest.TestCase):
 
         http(f"{cluster.url(2)}/v1/queues/mail/tasks:dequeue", {"worker_id": "script"}, headers={"User-Agent": "sh/5"})
         self.assertEqual(self.until_listed("script")["library"], "sh/5")
+        earlier = cluster.call("queues/mail")["index"]
         with socket.create_connection(("127.0.0.1", json_port)) as legacy:
             line = {"type": "dequeue", "source": 9001, "target": None, "lamport_ts": 1, "payload": {}}
             legacy.sendall(json.dumps(line).encode() + b"\n")
             old = self.until_listed("legacy-9001")
+            wait_until("the log has its dequeue, the first of that queue",
+                       lambda: cluster.call("queues/mail")["index"] != earlier)
         self.assertEqual((old["library"], old["address"], old["queues"]), ("legacy JSON", "127.0.0.1", ["default"]))
 
         before = cluster.call("queues/mail")["index"]
