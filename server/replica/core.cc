@@ -163,6 +163,7 @@ void Replica::Impl::OnNewDisk(NodeId id) {
   peer.heartbeat.reset();
   peer.answered_sequence = 0;
   peer.known_commit = 0;
+  peer.last_led = {};  // an old copy that ran alone may have led epochs that the cluster has yet to reach
   peer.joining_traced = false;
 }
 

@@ -43,7 +43,7 @@ struct Peer {
   std::string version;  // of its build; empty until it was heard
   uint32_t feature_level = 0;
   Came came = Came::kDirectly;           // how its last message came, heartbeats not counted
-  Epoch last_led;                        // the last epoch that it led; it has stepped down since
+  Epoch last_led;                        // the last epoch that its disk led; it has stepped down since
   std::optional<PeerProcess> on_stream;  // at the other end of the direct stream
   bool claims_checked = false;           // it has said what it knows about this node's disk
   bool joining_traced = false;

@@ -109,6 +109,52 @@ TEST(WrongNode, AnImageWhoseEpochHasPassedTheClustersErasesNothing) {
   )");
 }
 
+// Only node 4 hears of the image's epoch. It has no vote, so it can't lead the others past that epoch.
+TEST(WrongNode, ARepairedNodeIsFollowedInAnEpochThatItsImageHadPassed) {
+  EXPECT_EQ(Play(R"(
+    nodes 4 without preemption
+    list 1 at 1
+    start 1
+    leader 1
+    run 50
+    copy 1
+    kill 1
+    list 1 2 3 4 at 1
+    start 1 2 3 4
+    ready 2
+    ready 3
+    add h 2 at 1
+    h answers admitted
+    add h 3 at 1
+    h answers admitted
+    voters 1 2 3 at 1 2 3 4
+    run 5
+    kill 1 2 3
+    revert 1
+    alone 1 with a task
+    alone 1
+    alone 1
+    alone 1
+    alone 1
+    start 1
+    aside 1
+    run 200
+    kill 1
+    wipe 1
+    start 1 2 3
+    some leader
+    ready 1
+    admit r 1 at 2
+    r answers admitted
+    member 1
+    transfer e to 1 at 2
+    leader 1
+    enqueue b t1 at 4
+    b is done
+  )"),
+            "");
+}
+
 TEST(WrongNode, AnImageThatNeverLedAloneOnlyNeedsToBeAdmitted) {
   EXPECT_EQ(Play(std::string(kGrown) + R"(
     start 1
