@@ -185,6 +185,9 @@ void AddLargeTasks(Profile* profile) {
   profile->options.limits.batches_in_flight = 1;
   profile->options.limits.batch_commands = replica::Limits().batch_commands;
   profile->options.limits.batch_bytes = replica::Limits().batch_bytes;
+  // Several clients may send the same large tasks, which together are more than a node takes on at first.
+  AimdLimit::Range& work = profile->options.limits.enqueue_work;
+  if (profile->no_call_may_fail) work.first = work.most;
 }
 
 // The profile's nodes become the founders, with any ids, among up to five machines.
