@@ -362,7 +362,7 @@ void Nemesis::DiskLow() {
 // A real node gets this order in an entry, so its state is never empty.
 void Nemesis::ReplaceState() {
   Node* node = AnyRunning();
-  if (node != nullptr && node->applied().index > 0) node->Deliver(replica::ReplaceState{});
+  if (node != nullptr && node->applied().index > 0) node->ReplaceState();
 }
 
 void Nemesis::DamageState() {

@@ -169,6 +169,11 @@ void Node::DamageState(StateDamage damage) {
   Deliver(replica::StateDamaged{.unusable = damage == StateDamage::kUnusable});
 }
 
+void Node::ReplaceState() {
+  differs_in_life_ = life();
+  Deliver(replica::ReplaceState{});
+}
+
 void Node::Crash(CrashKind kind) {
   if (state_ == State::kDown) return;
   world_->Note(machine_, [&] {
@@ -701,6 +706,7 @@ void Node::Install(const replica::InstallState& install) {
     if (applying_ || !to_apply_.empty()) return Install(install);
     InstallCopied();
     installing_ = false;
+    differs_in_life_.reset();
     applied_handed_over_ = store_->machine().applied().index;
     world_->checks().Applied(who_, store_->machine().applied());
     Deliver(replica::StateInstalled{store_->machine().applied()});

@@ -140,6 +140,9 @@ class Node {
   // The task state is damaged until a copy replaces it.
   void DamageState(StateDamage damage);
   bool state_damaged() const { return store_->damage() != StateDamage::kNone; }
+  // The process is told that its task state differs from the others'. It applies nothing until it has a copy.
+  void ReplaceState();
+  bool state_differs() const { return differs_in_life_ == life(); }
   // Until `until`, the disk is full or broken: the next sync fails and ends the process, and so does every start.
   void FailDisk(Micros until) { disk_fails_until_ = until; }
   // Until `until`, the inbox is full, and half of the messages from peers are dropped.
@@ -247,6 +250,7 @@ class Node {
   bool stray_ = false;
   WrongNodeChecks wrong_node_checks_;  // of this process
   bool known_old_ = false;
+  std::optional<uint64_t> differs_in_life_;
   std::unique_ptr<replica::Replica> replica_;
   bool wiped_ = false;
   bool gone_ = false;

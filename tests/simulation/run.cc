@@ -122,6 +122,12 @@ class Run {
     world_.RunUntil(world_.now() + world_.profile().faults.outage.high);  // until all temporary cuts are healed
     // The cluster can only form while all nodes reach each other.
     Within(kLivenessMax, "the first leader serves", [this] { return world_.checks().reigns() > 0; });
+    // A blank node with a backup joins no cluster that lacks a leader, so it could not pass a copy of the state on.
+    Within(kLivenessMax, "every node with a backup has joined", [this] {
+      return !world_.profile().restore || std::ranges::none_of(world_.Present(), [](const Node* node) {
+        return node->disk().durable().metadata().cluster_id.empty();
+      });
+    });
     world_.Note(kNoNode, [] { return "a permanent partial partition begins"; });
     nemesis_.CutPermanently();
     const size_t before = clients_.history().size();
@@ -146,8 +152,13 @@ class Run {
     return applied.size() == 1 && *applied.begin() == world_.checks().chosen_last();
   }
 
-  // Rule 8: copies are not relayed, and a leader takes none. So a node may have to wait for another link.
+  // Rule 8: copies are not relayed, and a leader takes none. So a node may have to wait for another link. And no link
+  // helps a node whose state differs if all other states are damaged.
   bool HasNoSourceOfState(const Node& node) {
+    const auto is_no_source = [&](const Node* other) { return other == &node || other->state_damaged(); };
+    if (node.state_differs() && world_.Leader() != &node && std::ranges::all_of(world_.Present(), is_no_source)) {
+      return true;
+    }
     if (world_.profile().permanent_links == PermanentLinks::kAll) return false;
     const Node* leader = world_.Leader();
     if (leader == nullptr || leader == &node || !leader->state_damaged()) return false;
