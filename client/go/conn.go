@@ -38,6 +38,7 @@ type conn struct {
 	lastWarned     atomic.Int64 // Unix time in nanoseconds
 	hasSets        atomic.Bool  // all nodes are known to support sets
 	warnedOfTraces atomic.Bool
+	warnedOfExpiry atomic.Bool
 }
 
 // tryFor is a call option that replaces the client's timeout. An attempt that has begun gets the time to send its request.
@@ -51,6 +52,7 @@ func (c *conn) Invoke(ctx context.Context, method string, request, response any,
 	if err := c.checkSetSupport(ctx, request, options); err != nil {
 		return err
 	}
+	c.warnOfEarlyExpiry(ctx, request)
 	request = withIDs(request)
 	wait, size := waitOf(request), sizeOf(request)
 	timeout, grace := wait+c.timeout, time.Duration(0)

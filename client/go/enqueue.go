@@ -39,7 +39,7 @@ type Task struct {
 	At    time.Time
 	// 0-9. Higher priorities are delivered first.
 	Priority int
-	// If the task was not delivered within this time, it becomes a dead letter. Default: that of the queue.
+	// If the task was not delivered within this time, delay included, it becomes a dead letter. Default: that of the queue.
 	TTL time.Duration
 	// For example "customer-17". The groups of a queue take turns.
 	Group string

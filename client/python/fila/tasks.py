@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import functools
 import json
+import logging
 import time
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
@@ -38,12 +40,12 @@ class NewTask(NoPayload):
     """A payload with options, for many tasks at once (enqueue_many) and for next tasks (Done)."""
 
     payload: object  # bytes, str, or anything JSON
-    id: Label = ""  # adding a task with the same id again has no effect; empty: a new id
+    id: Label = ""  # a repeat with this id adds nothing, and raises Conflict if the payload's bytes differ; empty: a new id
     headers: Mapping[str, str] = field(default_factory=dict)  # strings for the worker, beside the payload
     delay: Seconds = 0.0  # deliver it after this time
     at: Optional[datetime] = None  # or at this time
     priority: int = 0  # 0-9; higher ones are delivered first
-    ttl: Optional[Seconds] = None  # don't deliver it later than this; None: the queue decides
+    ttl: Optional[Seconds] = None  # don't deliver it later than this after its enqueue, delay included; None: the queue decides
     group: Label = ""  # groups take turns, such as "customer-17"
     time_limit: Optional[Seconds] = None  # an attempt that takes longer fails; None: the queue decides
     set: str = ""  # it becomes a member of this set (Client.open_set)
@@ -85,7 +87,20 @@ class NewTask(NoPayload):
             message.replace_key = _arguments.label("replace_key", self.replace_key)
         if self.max_delay:
             message.max_delay.CopyFrom(duration_option("max_delay", self.max_delay))
+        if self.ttl is not None and _expires_early(message):
+            _warn_once_of_expiry()
         return message
+
+
+def _expires_early(task: queue_pb2.NewTask) -> bool:
+    """Nodes accept such a task, but never deliver it."""
+    delay = task.deliver_at.ToNanoseconds() - time.time_ns() if task.HasField("deliver_at") else task.delay.ToNanoseconds()
+    return bool(0 < task.ttl.ToNanoseconds() <= min(delay, task.max_delay.ToNanoseconds() or delay))
+
+
+@functools.lru_cache(maxsize=None)
+def _warn_once_of_expiry() -> None:
+    logging.getLogger("fila").warning("a task will expire before it is due, because ttl includes the delay; make ttl longer")
 
 
 def duration_option(name: str, value: Seconds) -> duration_pb2.Duration:

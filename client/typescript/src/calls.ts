@@ -2,6 +2,7 @@
 
 import {Cluster, Node} from "./cluster.js";
 import {bodyOf, FilaError, invalid, unavailable} from "./errors.js";
+import {hasEarlyExpiry} from "./expiry.js";
 import {after, jitter, now, sleep} from "./timers.js";
 import {Transport} from "./transport.js";
 import {Turns} from "./turns.js";
@@ -31,6 +32,7 @@ export interface CallOptions {
 
 export class Calls {
   private warnedAt = -Infinity;
+  private warnedOfExpiry = false;
   // Apart, so that polling holds up no change. Those who make long waits limit them themselves.
   private readonly turns = {look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity)};
 
@@ -40,6 +42,10 @@ export class Calls {
   async call<Response>(method: string, path: string, request?: object, options: CallOptions = {}): Promise<Response> {
     const body = request && JSON.stringify(request);
     if (body && body.length > BODY_MOST) throw invalid(`the request is too large: it has over ${BODY_MOST >> 20} MiB`);
+    if (!this.warnedOfExpiry && hasEarlyExpiry(request)) {
+      this.warnedOfExpiry = true;
+      this.logger.warn("fila: a task will expire before it is due, because ttl includes the delay; make ttl longer");
+    }
     const {signal, wait = 0} = options;
     const extra = wait + (body?.length ?? 0) / SLOWEST_BYTES_PER_MILLISECOND;
     const turns = this.turns[wait ? "wait" : method === "GET" || path.includes(":wait") ? "look" : "change"];

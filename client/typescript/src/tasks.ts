@@ -10,7 +10,7 @@ export type State = "ready" | "leased" | "delayed" | "done" | "dead" | "cancelle
 
 /** Times are in milliseconds. */
 export interface TaskOptions {
-  /** Adding a task with the same id again has no effect, until 10 minutes after it has ended. Default: a new UUID. */
+  /** Adding the same task with this id again has no effect, until 10 minutes after it has ended. Default: a new UUID. */
   id?: Label;
   /** Strings for the worker, beside the payload. */
   headers?: Record<string, string>;
@@ -20,7 +20,7 @@ export interface TaskOptions {
   at?: Date;
   /** 0-9. Higher ones are delivered first. */
   priority?: number;
-  /** Don't deliver it later than this. Default: the queue decides. */
+  /** Don't deliver it later than this after its enqueue, delay included. Default: the queue decides. */
   ttl?: number;
   /** Groups take turns, such as "customer-17". */
   group?: Label;

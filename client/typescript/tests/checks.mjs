@@ -63,6 +63,22 @@ export async function everyOptionArrives() {
   await client.close();
 }
 
+export async function aTaskThatExpiresBeforeItIsDueGetsOneWarning() {
+  const hour = 3600000, at = new Date(Date.now() + hour);
+  const enqueue = (own, task) => own.enqueueMany([queue.task(0), task]);
+  const schedule = (own, task) => own.schedules.set(name, task, {every: 24 * hour});
+  for (const [options, add, wanted] of [
+    [{delay: hour, ttl: hour}, enqueue, 1], [{delay: hour, ttl: 60000}, schedule, 1], [{at, ttl: 60000}, enqueue, 1],
+    [{at, ttl: 2 * hour}, enqueue, 0], [{delay: hour}, enqueue, 0], [{delay: hour, ttl: 60000, replaceKey: "a", maxDelay: 1000}, enqueue, 0],
+  ]) {
+    const warnings = [], own = new Client({logger: {...quiet, warn: (text) => warnings.push(text)}});
+    await add(own, queue.task(1, options));
+    await add(own, queue.task(2, options));
+    assert.equal(warnings.filter((text) => text.includes("expire before it is due")).length, wanted, JSON.stringify(options));
+    await own.close();
+  }
+}
+
 export async function oneBadTaskFailsNoOther() {
   const tasks = [queue.task(1), queue.task(2, {id: "\ud83d"}), queue.task(3, {priority: 10}), queue.task("x".repeat(2 << 20)), queue.task(4)];
   const error = await client.enqueueMany(tasks).catch((caught) => caught);
