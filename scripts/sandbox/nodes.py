@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import itertools
 import json
+import os
 import pathlib
 import shutil
 import signal
@@ -55,6 +56,9 @@ class Node:
     def freeze(self) -> None:
         if self.process and self.state == "up":
             self.process.send_signal(signal.SIGSTOP)
+            # Its threads go on until one of them has taken the signal, and could still store a task that is sent next.
+            with contextlib.suppress(ChildProcessError):  # it has ended
+                os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
             self._frozen, self.leader = True, 0
 
     def thaw(self) -> None:

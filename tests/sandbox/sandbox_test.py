@@ -14,10 +14,11 @@ import sys
 import tempfile
 import unittest
 
-sys.path.append(f"{sys.path[0]}/..")
+sys.path += [f"{sys.path[0]}/..", f"{sys.path[0]}/../../scripts/sandbox"]
 
 from harness import FILA, PATIENCE_SECONDS, PROGRAMS, TOP, free_ports, http, main, output_of, wait_until
 from harness.sandbox import PAGE_BELOW_BASE, Sandbox
+from nodes import Node
 
 NOBODY = 65534
 
@@ -42,6 +43,16 @@ def pids_of(sandbox):
 
 
 class Faults(unittest.TestCase):
+    def test_a_freeze_returns_only_when_the_process_stands_still(self):
+        node = Node(1, pathlib.Path())
+        node.process = self.enterContext(subprocess.Popen(["cat"], stdin=subprocess.PIPE))
+        self.addCleanup(node.kill)
+        os.sched_setscheduler(node.process.pid, os.SCHED_IDLE, os.sched_param(0))  # it takes signals late
+        for _ in range(100):
+            node.freeze()
+            self.assertEqual(state_of(node.process.pid), "T")
+            node.thaw()
+
     def test_signals_reach_the_processes(self):
         sandbox = self.enterContext(Sandbox())
         first, _, third = pids_of(sandbox)
