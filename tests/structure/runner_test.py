@@ -143,8 +143,9 @@ class Runner(unittest.TestCase):
         self.assertRegex(said, "left out, .*history.*: b\n")
 
     def test_ctrl_c_ends_the_suites(self):
-        with self.start(["a quick waits - flock held sh -c 'touch began && tail -f /dev/null'"]) as run:
-            wait_until("the suite runs", (self.tree / "began").exists)
+        began = self.tree / "began"  # written by the last process itself: one that starts after the signal misses it
+        with self.start(["a quick waits - flock held tail -v -f /dev/null >began"]) as run:
+            wait_until("the suite runs", lambda: began.exists() and began.read_text())
             os.killpg(run.pid, signal.SIGINT)
             self.assertEqual(run.wait(), 130)
         output_of("flock", self.tree / "held", "true")
