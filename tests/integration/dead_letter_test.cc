@@ -57,7 +57,9 @@ TEST(DeadLetter, ATaskWhoseWorkerIsKilledGoesToTheNextOne) {
   ASSERT_EQ(tasks.size(), 1u);
   EXPECT_EQ(tasks[0].task_id(), "a");
   EXPECT_EQ(tasks[0].attempt(), 2u);
-  EXPECT_THAT(cluster.log(leader), HasSubstr("task_requeued queue=default task_id=a attempt=1"));
+  EXPECT_TRUE(WaitUntil(kPatience, [&] {
+    return absl::StrContains(cluster.log(leader), "task_requeued queue=default task_id=a attempt=1");
+  }));
   const RunResult got = Fila(cluster, {"task", "get", "--task-id", "a", "--json"});
   EXPECT_EQ(got.exit_code, 0) << got.error;
   EXPECT_THAT(got.out, AllOf(HasSubstr(R"("state":"TASK_STATE_LEASED")"), HasSubstr(R"("worker_id":"victim")"),
