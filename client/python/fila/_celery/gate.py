@@ -52,7 +52,7 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
 
     def _apply_async(self, target: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
         request = getattr(options.get("accept_callback"), "__self__", None)
-        if not isinstance(request, Request) or not _standing_of(request):
+        if not isinstance(request, Request) or not (standing := _standing_of(request)):
             return self._apply(target, *arguments, **options)
         if self._kinds & _POOLS_WITH_A_LINE:
             turn = Turn(lambda: self._await_verdict(request), target, options["accept_callback"], options["callback"])
@@ -65,7 +65,7 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
         if verdict is _Verdict.BEGIN:
             if "prefork" in self._kinds:
                 broker, on_result = request.message.channel.connection.broker, options["callback"]
-                target = functools.partial(run_in_child, broker, _standing_of(request), target)
+                target = functools.partial(run_in_child, broker, standing, target)
                 options["callback"] = lambda result: _discard(request) if result == REVOKED else on_result(result)
             return self._apply(target, *arguments, **options)
         if verdict is _Verdict.SKIP:
