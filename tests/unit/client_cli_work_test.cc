@@ -49,6 +49,7 @@ TEST_F(CliTest, WorkReturnsTasksThatItCantPrint) {
     EXPECT_EQ(cluster_.nacked.size() + cluster_.to_lease.size(), 3u) << arguments.back();
     cluster_.nacked.clear();
     cluster_.to_lease.clear();
+    cluster_.leased.clear();  // the next round uses the same ids
   }
 }
 

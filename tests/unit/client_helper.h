@@ -79,6 +79,7 @@ struct FakeCluster {
   std::vector<std::string> request_ids;
   std::map<std::string, std::vector<v1::LeasedTask>> leased;  // by request_id
   std::vector<std::string> not_begun;                         // returned to `to_lease`
+  std::set<std::string> asked_at_once;                        // request_ids of dequeues without a wait
 
   // Locks the mutex, for reading the state while nodes run.
   std::unique_lock<std::mutex> Look() { return std::unique_lock<std::mutex>(mutex); }
@@ -300,6 +301,10 @@ class FakeNode {
         if (look > until) break;
         cluster_.changed.wait_until(lock, look);
       }
+      // IsCancelled() can lag behind the repeat that a client sends after it has cancelled. A real node then releases
+      // the tasks when the call ends, which a synchronous handler can't see. So the repeat ends the first call.
+      if (request->has_wait() && cluster_.asked_at_once.contains(request->request_id())) return grpc::Status::OK;
+      if (!request->has_wait()) cluster_.asked_at_once.insert(request->request_id());
       const int most = request->max_tasks() == 0 ? 1 : static_cast<int>(request->max_tasks());
       while (!cluster_.to_lease.empty() && response->tasks_size() < most && !context->IsCancelled()) {
         cluster_.leased[request->request_id()].push_back(cluster_.to_lease.front());
