@@ -6,6 +6,7 @@
 #include <latch>
 #include <stdexcept>
 
+#include "absl/cleanup/cleanup.h"
 #include "client/lease_keeper.h"
 #include "client/worker.h"
 #include "client_helper.h"
@@ -233,7 +234,10 @@ TEST_F(WorkerEnd, AStuckWorkerEndsAndItsHandlerCanOutliveIt) {
         [this, &late, released = released_](const v1::LeasedTask& task) {
           Put("stuck", absl::ZeroDuration(), 8);  // ends this attempt, and then waits for a thread
           released.wait();
-          late.set_value_at_thread_exit(task.task_id());
+          // ThreadSanitizer can't follow set_value_at_thread_exit(), which releases the result inside libstdc++.
+          thread_local absl::Cleanup at_exit = [promise = std::move(late), id = task.task_id()]() mutable {
+            promise.set_value(id);
+          };
           return Verdict{};
         },
         nullptr);
