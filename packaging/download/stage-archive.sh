@@ -48,6 +48,7 @@ bundle_libraries "${bundled[@]}"
 # common/bundled_zones.h looks here.
 tar -C /usr/share -c --exclude=zoneinfo/{localtime,posix,right} zoneinfo | tar -C "$root/share/fila" -x
 /usr/bin/python3 -m zipfile --extract "$wheel" "$root/python"
+cp client/python/{pyproject.toml,README.md,LICENSE} "$root/python"  # so that pip can install the folder, as in a clone
 cp run-local.sh LICENSE "$root"
 # So that the manual's commands work at the top of the archive, as they do at the top of a clone.
 ln -s share/doc/fila/{docker,examples,scripts} "$root"

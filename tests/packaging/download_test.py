@@ -214,6 +214,15 @@ class PythonTesting(unittest.TestCase):
         found = self.filad_of_a_cluster(PYTHONPATH=installed, PATH=UNPACKED / "bin")
         self.assertEqual(found, (UNPACKED / "bin/filad").resolve())
 
+    def test_pip_installs_the_folder_of_the_archive(self):
+        folder, installed = pathlib.Path(WORK.name, "python-folder"), pathlib.Path(WORK.name, "from-folder")
+        shutil.copytree(UNPACKED / "python", folder)  # pip leaves its build there
+        run(sys.executable, "-m", "pip", "install", "--no-index", "--no-deps", "--no-build-isolation",
+            "--target", installed, folder)
+        run("diff", "-r", "--exclude=__pycache__", UNPACKED / "python/fila", installed / "fila")
+        found = self.filad_of_a_cluster(PYTHONPATH=installed, PATH=UNPACKED / "bin")
+        self.assertEqual(found, (UNPACKED / "bin/filad").resolve())
+
 
 class BareSystem:
     """The tests of each release. Each has a new container, in which an empty folder hides the system's time zones."""
