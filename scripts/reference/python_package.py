@@ -25,6 +25,8 @@ ALIASES = {"Seconds": "tasks", "Label": "tasks", "Servers": "_settings", "File":
            "Edit": "hooks"}
 WITHOUT_MEMBERS = {"fila.celery.Transport"}  # only kombu calls them
 COLUMNS = 110
+OTHER_NAME = re.compile(r"(?<=^As )fila(\.\w+)+")
+CODE = re.compile(r"(`[^`]*`)|[$@]\w+(\.\w+)*")
 
 Function = Union[ast.FunctionDef, ast.AsyncFunctionDef]
 FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
@@ -78,8 +80,8 @@ def described(name: str, text: str) -> str:
             continue
         if parts and re.match(r"\w+: ", part):
             part = re.sub(r"^(\w+): ", r"- `\1`: ", part, flags=re.MULTILINE)
-        part = re.sub(r"(?<=^As )fila(\.\w+)+", lambda other: link_to(f"`{other[0]}`"), part)
-        parts.append(escape(re.sub(r"(`[^`]*`)|[$@]\w+(\.\w+)*", lambda code: code[1] or f"`{code[0]}`", part)))
+        part = OTHER_NAME.sub(lambda other: link_to(f"`{other[0]}`"), part)
+        parts.append(escape(CODE.sub(lambda code: code[1] or f"`{code[0]}`", part)))
     return blocks(*parts).replace("\n```\n\n```python\n", "\n\n")
 
 
