@@ -16,7 +16,7 @@ measure() {
 }
 
 # on_cluster COMMAND…: for a benchmark that starts no nodes.
-# shellcheck disable=SC2317  # measure calls it
+# shellcheck disable=SC2317,SC2329  # measure calls it
 on_cluster() (
   local place=(--base-port "$port" --data-dir build/benchmark-nodes)
   trap './run-local.sh --clean "${place[@]}" >&2' EXIT

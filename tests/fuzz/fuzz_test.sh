@@ -28,7 +28,7 @@ build() {
 }
 
 # fuzz TARGET: prints how many inputs it tried, or what it found.
-# shellcheck disable=SC2317  # run_test calls it
+# shellcheck disable=SC2317,SC2329  # run_test calls it
 fuzz() {
   local run=build/fuzz/runs/$1
   "$program" "--target=$1" "--prepare=$run" || return

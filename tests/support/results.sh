@@ -29,7 +29,7 @@ skip_suite() {
 
 # script_is_test NAME: the rest of the script is one test, with the new folder $work. It ends with pass, fail WHY or
 # skip WHY, which call the script's function clean_up.
-# shellcheck disable=SC2317  # the script calls them
+# shellcheck disable=SC2317,SC2329  # the script calls them
 script_is_test() {
   begin_test "$1"
   work=$(mktemp -d "${TMPDIR:-/tmp}/fila-test-XXXXXX")
