@@ -27,13 +27,14 @@ types=/usr/share/nodejs/@types
 [[ -d $types/node ]] || types=$PWD/.cache/node-types
 [[ -d $types/node ]] || fetch_types >&2
 
-cd client/typescript
 package=$work/package
-tsc --typeRoots "$types" --types node --outDir "$package/dist/node" >&2
+tsc -p client/typescript --typeRoots "$types" --types node --outDir "$package/dist/node" >&2
 # Without Node's types, so that this fails if the entry for other runtimes needs anything of Node.
-tsc --strict --target es2020 --lib es2022,dom --module es2020 --moduleResolution node --typeRoots "$work/none" \
-  --outDir "$package/dist/web" src/fetch.ts >&2
+# It runs outside the package's folder, because tsc 6 refuses a file argument where it finds a tsconfig.json.
+tsc --strict --target es2020 --lib es2022,dom --module es2020 --typeRoots "$work/none" \
+  --outDir "$package/dist/web" client/typescript/src/fetch.ts >&2
 echo '{"type": "module"}' >"$package/dist/web/package.json"
+cd client/typescript
 cp package.json README.md LICENSE "$package"
 
 archive=$output/fila-$(sed -n 's/^  "version": "\(.*\)",$/\1/p' package.json).tgz
