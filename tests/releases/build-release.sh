@@ -29,7 +29,16 @@ releases_of() {
 
 is_built() { [[ -x $tree/build/release/bin/filad && -x $tree/build/release/bin/fila ]]; }
 
+# The last release gets main's flags, so that ccache has the files that are unchanged since. Nobody can fix a warning in a
+# release, so even in CI, warnings are errors only on the system where it is known to have none.
+is_strict() {
+  [[ $(releases_of last) == "$name $commit" ]] &&
+    CI='' bash -c 'source scripts/packages.sh && source scripts/configure.sh && fila_is_strict'
+}
+
 build() {
+  local options=(-DFILA_TESTS=OFF)
+  ! is_strict || options+=(-DFILA_WERROR=ON)
   mkdir -p "$tree"
   (
     exec 9<"$tree" && flock 9  # another clone may be building it
@@ -38,7 +47,7 @@ build() {
     cd "$tree"
     # A release may need other packages than this build, so its own script installs them.
     bash -c 'source scripts/packages.sh && fila_install "${fila_build_packages[@]}"'
-    cmake --preset release -DFILA_TESTS=OFF
+    cmake --preset release "${options[@]}"
     ninja -j "$(nproc)" -C build/release filad fila
   ) </dev/null >&2
 }
