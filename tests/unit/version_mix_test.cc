@@ -38,7 +38,7 @@ constexpr Build k030 = {"0.3.0", 3, 6};
 constexpr Build k040 = {"0.4.0", 4, 7};
 constexpr Build kToday = {"today", kFeatureLevel, queue::kApplyVersion};
 constexpr Build kNext = {"next", kFeatureLevel + 1, queue::kApplyVersion + 1};
-constexpr Build kBuilds[] = {kUnheard, k010, k020, k030, kToday, kNext};
+constexpr Build kBuilds[] = {kUnheard, k010, k020, k030, k040, kToday, kNext};
 
 // A cluster, as node 1 sees it.
 struct Mix {

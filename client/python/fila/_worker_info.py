@@ -6,7 +6,7 @@ import socket
 
 from fila.v1 import queue_pb2
 
-VERSION = "0.4.0"  # a copy of the package that was never installed has no metadata to read it from
+VERSION = "0.5.0"  # a copy of the package that was never installed has no metadata to read it from
 
 
 def worker_info(library: str) -> queue_pb2.WorkerInfo:
