@@ -48,7 +48,8 @@ class Span:
 @functools.cache
 def find_opentelemetry():
     try:
-        sys.path.insert(0, output_of(TOP / "scripts/fetch-opentelemetry.sh", seconds=FETCH_SECONDS).strip())
+        folder = output_of(TOP / "scripts/fetch-python-packages.sh", "opentelemetry", seconds=FETCH_SECONDS)
+        sys.path.insert(0, folder.strip())
     except AssertionError as error:
         raise Skipped(f"OpenTelemetry for Python can't be had: {error}") from None
 

@@ -1,13 +1,25 @@
 #!/usr/bin/env bash
-# Unpacks OpenTelemetry for Python into .cache/opentelemetry, once, and prints the folder for PYTHONPATH.
+# Unpacks Python packages for the tests into .cache/NAME, once, and prints the folder for PYTHONPATH.
 #
-# Only Debian unstable has these packages. They are pure Python, so they work on other releases too. apt gets its own lists for
+# usage: scripts/fetch-python-packages.sh opentelemetry|django
+#
+# Debian 12 and 13 lack these packages. They are pure Python, so they work on other releases too. apt gets its own lists for
 # this, and installs nothing. It uses its mirror of Debian, or FILA_MIRROR.
 set -euo pipefail
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/.."
 # shellcheck source=scripts/packages.sh
 source scripts/packages.sh
-readonly folder=$PWD/.cache/opentelemetry
+
+suites=(unstable)
+case ${1:-} in
+  opentelemetry) packages=(python3-opentelemetry-{api,sdk,semantic-conventions} python3-typing-extensions) ;;
+  django)
+    suites+=(trixie-backports)  # for Django 5.2: Debian 12's Python is too old for Django 6, which unstable will get
+    packages=(python3-django{/trixie-backports,-tasks,-stubs-ext} python3-{asgiref,sqlparse,typing-extensions})
+    ;;
+  *) echo 'usage: scripts/fetch-python-packages.sh opentelemetry|django' >&2; exit 2 ;;
+esac
+readonly folder=$PWD/.cache/$1
 
 # shellcheck disable=SC2016  # apt expands it
 mirror() { echo "${FILA_MIRROR:-$(apt-get indextargets --format '$(SITE)' 'Label: Debian' | sed -n 1p)}"; }
@@ -20,11 +32,13 @@ fetch() {
   trap 'rm -rf "$work"' EXIT
   cd "$work"
   mkdir -p lists/partial
-  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg target=Packages] $(mirror) unstable main" >sources.list
+  for suite in "${suites[@]}"; do
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg target=Packages] $(mirror) $suite main"
+  done >sources.list
   local package apt=(apt-get -qq -o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=-
     -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work" -o "APT::Sandbox::User=$(id -un)")
   "${apt[@]}" update
-  "${apt[@]}" download python3-opentelemetry-{api,sdk,semantic-conventions} python3-typing-extensions
+  "${apt[@]}" download "${packages[@]}"
   for package in ./*.deb; do dpkg-deb --extract "$package" root; done
   mv --no-target-directory root/usr/lib/python3/dist-packages "$folder" || [[ -d $folder ]]  # another run can be faster
 }
