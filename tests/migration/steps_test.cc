@@ -133,6 +133,11 @@ TEST(MigrationSteps, TheStoresOf0eaba79HaveFormat7AndItsNewRows) {
   ExpectStoresOf("0eaba79", 7, {'g', 'h', 'k'});  // groups and replace keys
 }
 
+TEST(MigrationSteps, TheStoresOf40540e68HaveFormat8AndItsNewRows) {
+  // Stack traces, the history, delivered keys, revokes and tasks that keep coming back.
+  ExpectStoresOf("40540e68", 8, {'a', 'd', 'i', 'j', 'l', 'o', 'v', 'r'});
+}
+
 // Node 1 flushed halfway through the log, and node 3 near its end, for a backup. So the nodes of a mixed cluster agree.
 void ExpectSameRowsFromTheLogOf(const std::string& release) {
   const TempFolder folder;
@@ -151,6 +156,7 @@ void ExpectSameRowsFromTheLogOf(const std::string& release) {
 
 TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAsAae15b6) { ExpectSameRowsFromTheLogOf("aae15b6"); }
 TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs0eaba79) { ExpectSameRowsFromTheLogOf("0eaba79"); }
+TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs40540e68) { ExpectSameRowsFromTheLogOf("40540e68"); }
 
 // The order in which a batch changes its queues is part of the keys of their ended tasks.
 TEST(MigrationSteps, AnOldRedriveThatFindsNothingChangesNoRow) {

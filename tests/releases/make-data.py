@@ -20,6 +20,7 @@ import releases
 import resized
 from contents import FLAGS, Contents
 from control_contents import ControlContents
+from history_contents import HistoryContents
 from nodes import IDS, Nodes
 from workflow_contents import WorkflowContents
 
@@ -42,6 +43,8 @@ def archive(folder, entries, target):
 
 
 def contents_of(release):
+    if releases.has_history(release):
+        return HistoryContents
     if releases.has_controls(release):
         return ControlContents
     return WorkflowContents if releases.has_workflows(release) else Contents
@@ -67,7 +70,7 @@ def make(release, programs, folder):
 
 
 def make_resized(release, programs, folder):
-    resized.fill(programs, folder)
+    resized.fill(release, programs, folder)
     check_journal_is_ahead(folder, resized.VOTERS)
     archive(folder, (*resized.IDS, "backup"), releases.stored(release, releases.RESIZED))
 

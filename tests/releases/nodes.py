@@ -72,9 +72,9 @@ class Nodes(Cluster):
     def fila(self, *arguments):
         return output_of(self.programs / "fila", "--server", self.address(3), *arguments, env=self.environment)
 
-    def task(self, queue, task_id, node=3):
+    def task(self, queue, task_id, node=3, **fields):
         """All that GetTask knows of a task, without what changes by itself."""
-        found = self.call("GetTask", node, queue=queue, task_id=task_id)
+        found = self.call("GetTask", node, queue=queue, task_id=task_id, **fields)
         del found["index"]
         found["task"].pop("age", None)
         del found["task"]["waits_for"]
@@ -84,6 +84,18 @@ class Nodes(Cluster):
         """The groups of a queue. Of what they wait for, only the kinds: texts and times can change."""
         return [group | {"waits_for": [reason["kind"] for reason in group["waits_for"]]}
                 for group in self.call("ListGroups", node, queue=queue)["groups"]]
+
+    def history(self, queue, node=3, **wanted):
+        """All that GetTask knows of the ended tasks that match the filter, the newest first."""
+        listed = self.call("ListTasks", node, queue=queue,
+                           filter={"states": ["TASK_STATE_ACKED", "TASK_STATE_CANCELLED"], **wanted})["tasks"]
+        return [self.task(queue, one["task"]["task_id"], node, history_number=one["task"]["history_number"])
+                for one in listed]
+
+    def revoke_times(self, queue, keys, node=3):
+        """By key, for those that are revoked. The scope is named like the queue, and each task like its key."""
+        tasks = [{"task_id": key, "key": key} for key in keys]
+        return self.call("CheckRevoked", node, queue=queue, scope=queue, tasks=tasks)["revoke_times"]
 
     def schedule(self, name):
         return next(found for found in self.call("ListSchedules")["schedules"] if found["schedule"]["name"] == name)

@@ -34,9 +34,19 @@ def has_controls(release):
     return release["formats"]["store"] >= 7
 
 
+def has_history(release):
+    """Whether it can store ended tasks, stack traces, revokes and exact rates."""
+    return release["formats"]["store"] >= 8
+
+
 def can_resize(release):
     """Whether it can add and remove members."""
     return release["formats"]["apply"] >= 6
+
+
+def can_introduce(release):
+    """Whether it can add a member that the others' `peers` lack."""
+    return release["formats"]["apply"] >= 7
 
 
 def find_buf():

@@ -2,6 +2,8 @@
 """This build opens what each release stored, and keeps its protos, headers and formats.
 
 usage: tests/releases/releases_test.py [TEST]
+
+Protos needs buf, so it runs only if it is named.
 """
 
 import collections
@@ -25,6 +27,7 @@ from contents import LAST_QUEUE
 from control_checks import ControlChecks
 from formats import Formats, Guard  # noqa: F401
 from harness import PROGRAMS, main, wait_until
+from history_checks import HistoryChecks
 from nodes import IDS, Nodes, shifted_clock
 from releases import RELEASES, TOP
 from resized import ResizedChecks
@@ -167,7 +170,8 @@ def add_tests_of(release):
     if release["formats"]["backup"]:
         members["test_its_backup_restores_whole"] = StoredData.check_backup
     name = f"Release_{release['name']}"
-    more = [checks for checks, applies in ((ResizedChecks, releases.can_resize), (ControlChecks, releases.has_controls),
+    more = [checks for checks, applies in ((ResizedChecks, releases.can_resize), (HistoryChecks, releases.has_history),
+                                           (ControlChecks, releases.has_controls),
                                            (WorkflowChecks, releases.has_workflows)) if applies(release)]
     globals()[name] = type(name, (*more, StoredData, unittest.TestCase), members)
 
@@ -184,7 +188,16 @@ class Releases(unittest.TestCase):
         wanted += [releases.stored(release, releases.RESIZED) for release in RELEASES if releases.can_resize(release)]
         self.assertCountEqual(releases.HERE.glob("data/*/*"), wanted, "run tests/releases/make-data.py NAME")
 
-    def test_the_protos_of_the_newest_are_not_broken(self):
+    def test_every_header_that_one_installed_is_still_installed(self):
+        wanted = {name for path in releases.HERE.glob("programs/*/headers.txt") for name in path.read_text().split()}
+        self.assertIn("fila/client/client.h", wanted)
+        prefix = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        subprocess.check_output(["cmake", "--install", PROGRAMS.parent, "--prefix", prefix])
+        self.assertEqual({name for name in wanted if not (prefix / "include" / name).is_file()}, set())
+
+
+class Protos(unittest.TestCase):
+    def test_those_of_the_newest_release_are_not_broken(self):
         buf = releases.find_buf() or self.skipTest("buf is missing; ./run-tests.sh installs it if Go is there")
         # buf compares an image only with an image, because we have two modules.
         image = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "protos.binpb"
@@ -192,13 +205,6 @@ class Releases(unittest.TestCase):
         done = subprocess.run([buf, "breaking", image, "--against", releases.stored(RELEASES[-1], releases.PROTOS)],
                               cwd=TOP, capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-
-    def test_every_header_that_one_installed_is_still_installed(self):
-        wanted = {name for path in releases.HERE.glob("programs/*/headers.txt") for name in path.read_text().split()}
-        self.assertIn("fila/client/client.h", wanted)
-        prefix = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        subprocess.check_output(["cmake", "--install", PROGRAMS.parent, "--prefix", prefix])
-        self.assertEqual({name for name in wanted if not (prefix / "include" / name).is_file()}, set())
 
 
 class Version(unittest.TestCase):
@@ -228,4 +234,5 @@ class Version(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    main(jobs=3)
+    main(jobs=3, default=[name for name, kind in globals().items()
+                          if isinstance(kind, type) and issubclass(kind, unittest.TestCase) and kind is not Protos])

@@ -2,6 +2,8 @@
 
 Nodes 1, 2 and 3 founded the cluster. Then 4 took the place of 1, which is in the stores, and 5 that of 2, which is
 only in the journals. So a build that forgets either change counts the wrong votes.
+
+Since 40540e68, node 5 joins by its address, which the nodes store. The tests' `peers` must override that address.
 """
 
 import signal
@@ -20,22 +22,26 @@ def enqueue(cluster, task_id):
     cluster.fila("enqueue", "--queue", QUEUE, "--task-id", task_id, "x")
 
 
-def exchange(cluster, old, new):
-    cluster.fila("cluster", "add-member", str(new))
+def exchange(cluster, old, new, address=None):
+    cluster.fila("cluster", "add-member", f"{address}:{new}" if address else str(new))
     enqueue(cluster, f"added-{new}")
     cluster.fila("cluster", "remove-member", str(old))
     enqueue(cluster, f"removed-{old}")
 
 
-def fill(programs, folder):
+def fill(release, programs, folder):
     """Leaves the data directories of all five nodes, which were killed, and the file `backup`."""
     with Cluster(programs=programs, folder=folder) as cluster:
         enqueue(cluster, "founded")
-        cluster.join(4, 5)
+        introduces = releases.can_introduce(release)
+        cluster.join(*([4] if introduces else [4, 5]))
         exchange(cluster, old=1, new=4)
-        cluster.relist(*IDS)  # a node that stops flushes its store
+        cluster.relist(*cluster.ids)  # a node that stops flushes its store
         (folder / "restarted").touch()
-        exchange(cluster, old=2, new=5)
+        if introduces:
+            cluster.set_ids(*IDS)
+            cluster.start(5)
+        exchange(cluster, old=2, new=5, address=cluster.address(5) if introduces else None)
         cluster.fila("cluster", "transfer", "--to", "5")
         cluster.fila("cluster", "snapshot", folder / "backup")
         for node in IDS:  # so that none sees the others die

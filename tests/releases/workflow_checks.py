@@ -9,6 +9,8 @@ HALVES = ("stored", "journal")
 class WorkflowChecks:
     """Extends the checks of StoredData in releases_test.py."""
 
+    lasting_sets = ["journal-closed", "stored-closed"]
+
     def check_reads(self, node):
         super().check_reads(node)
         self.assert_has(self.nodes.call("ListSets", node)["sets"], self.expected["sets"])
@@ -36,8 +38,7 @@ class WorkflowChecks:
     def check_time_has_passed(self):
         super().check_time_has_passed()
         wait_until("the abandoned and the finished sets are forgotten",
-                   lambda: [one["name"] for one in self.nodes.call("ListSets")["sets"]] ==
-                   ["journal-closed", "stored-closed"])
+                   lambda: [one["name"] for one in self.nodes.call("ListSets")["sets"]] == self.lasting_sets)
         for half in HALVES:
             [attempt] = wait_until("an attempt has ended", lambda: self.nodes.task(f"{half}-limits", "a-1")["attempts"])
             self.assertEqual(attempt["end"], "ATTEMPT_END_TIMED_OUT")
