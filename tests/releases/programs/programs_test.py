@@ -6,6 +6,8 @@ A new release gets a new folder, with programs for what it adds. Check them agai
 
 A program passes if it exits with 0. It finds three fresh nodes with max_attempts 2 through FILA_SERVERS, the first
 one's other ports through NODE_HTTP and NODE_JSON, `fila` and `filad` on PATH, and the Python package on PYTHONPATH.
+A program in TypeScript must also compile, and finds the nodes through FILA_HTTP_SERVERS. One named django_*.py gets
+Django 5.2 and django-tasks.
 """
 
 import argparse
@@ -17,10 +19,11 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 
 sys.path.append(f"{sys.path[0]}/../..")
 
-from harness import PROGRAMS, TOP, Skipped, free_ports, run, wait_until
+from harness import PROGRAMS, TOP, Skipped, free_ports, need, output_of, run, wait_until
 from harness.cluster import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -32,7 +35,7 @@ def programs_of(tree):
     return PROGRAMS if tree == TOP else tree / "build/release/bin"
 
 
-def go_command(program, tree):
+def go_command(program, tree, _):
     version = shutil.which("go") and subprocess.check_output(["go", "env", "GOVERSION"], text=True)
     found = re.search(r"go1\.(\d+)", version or "")
     if not found or int(found[1]) < 24:
@@ -41,12 +44,32 @@ def go_command(program, tree):
     return ["go", "run", "-C", tree / "client/go", "-race", program]
 
 
-# How to run each kind of program. Other files are data. Debian's Python is the one that has grpcio.
+def typescript_command(program, tree, folder):
+    node = need("node")
+    output_of(tree / "client/typescript/build.sh", folder, seconds=SECONDS_MAX)
+    output_of("tsc", "--strict", "--skipLibCheck", "--target", "es2022", "--module", "nodenext", "--types", "node",
+              shutil.copy(program, folder), cwd=folder, seconds=SECONDS_MAX)
+    return [node, f"{folder}/{program.stem}.mjs"]
+
+
+def python_path(program, tree):
+    folders = [str(tree / "client/python")]
+    if program.match("django_*.py"):
+        try:
+            folders.append(output_of(TOP / "scripts/fetch-python-packages.sh", "django", seconds=SECONDS_MAX).strip())
+        except AssertionError as error:
+            raise Skipped(f"can't fetch Django: {error}") from None
+    return ":".join(folders)
+
+
+# How to run each kind of program, given the tree and an empty folder. Other files are data.
+# Debian's Python is the one that has grpcio.
 COMMANDS = {
-    ".cc": lambda program, tree: [programs_of(tree) / f"{program.stem}_{program.parent.name}"],
+    ".cc": lambda program, tree, _: [programs_of(tree) / f"{program.stem}_{program.parent.name}"],
     ".go": go_command,
-    ".py": lambda program, _: ["/usr/bin/python3", "-B", program],
-    ".sh": lambda program, _: ["bash", program],
+    ".mts": typescript_command,
+    ".py": lambda program, *_: ["/usr/bin/python3", "-B", program],
+    ".sh": lambda program, *_: ["bash", program],
 }
 
 
@@ -59,9 +82,11 @@ def has_programs(release):
 def run_program(program, tree, cluster, json_port):
     environment = cluster.environment | {
         "NODE_HTTP": cluster.url(1), "NODE_JSON": f"127.0.0.1:{json_port}", "GOTOOLCHAIN": "local",
-        "PATH": f"{cluster.programs}:{os.environ['PATH']}", "PYTHONPATH": str(tree / "client/python")}
-    subprocess.run(COMMANDS[program.suffix](program, tree), cwd=program.parent, env=environment,
-                   stdin=subprocess.DEVNULL, timeout=SECONDS_MAX, check=True)
+        "PATH": f"{cluster.programs}:{os.environ['PATH']}", "PYTHONPATH": python_path(program, tree),
+        "FILA_HTTP_SERVERS": ",".join(map(cluster.url, cluster.ids))}
+    with tempfile.TemporaryDirectory(prefix="fila-program-") as folder:
+        subprocess.run(COMMANDS[program.suffix](program, tree, folder), cwd=program.parent, env=environment,
+                       stdin=subprocess.DEVNULL, timeout=SECONDS_MAX, check=True)
 
 
 def main():
@@ -70,6 +95,7 @@ def main():
     parser.add_argument("--release", choices=listed, help="run only the programs of this release")
     parser.add_argument("--tree", type=pathlib.Path, default=TOP,
                         help="the checkout whose build/release/bin and client packages to use")
+    parser.add_argument("programs", nargs="*", help="with --release: run only these, such as stubs")
     options = parser.parse_args()
     tree = options.tree.resolve()
     codes = []
@@ -82,7 +108,7 @@ def main():
         with cluster:
             wait_until("the last node leads, so leadership stays", lambda: cluster.leader() == cluster.ids[-1])
             cluster.wait_ready()
-            codes.append(run(tests, patterns=()))
+            codes.append(run(tests, patterns=options.programs))
     sys.exit(max(codes))
 
 
