@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
@@ -453,7 +454,6 @@ TEST(FromAae15b6, SnoozesGroupsKeysAndNestedSetsWaitForTheLastNodeEvenIfItIsDown
 
 TEST(FromAae15b6, StatusShowsVersionsThroughARelay) { ExpectVersionsThroughARelay(Release("RELEASE_aae15b6")); }
 
-// CI runs this suite, so only one node goes back.
 TEST(From0eaba79, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
   const Build previous = Release("RELEASE_0eaba79");
   ASSERT_NE(previous.version, ThisBuild().version);
@@ -492,34 +492,42 @@ void ExpectFeaturesOf0eaba79(MixedCluster* cluster, const std::string& name) {
   expect_ok(v1::WorkerService::NewStub(api.channel())->ListWorkers(&listing, {}, &workers));
 }
 
-TEST(From0eaba79, ItsFeaturesAreNeverRefusedEvenIfAnOldNodeIsDown) {
-  MixedCluster cluster(Release("RELEASE_0eaba79"));
+void ExpectFeaturesInEveryMix(const Build& release, void (*expect_features)(MixedCluster*, const std::string&)) {
+  MixedCluster cluster(release);
   ASSERT_TRUE(cluster.WaitUntilWhole());
   for (const int id : {3, 2, 1}) {
     cluster.Replace(id, ThisBuild());
     ASSERT_TRUE(cluster.WaitUntilWhole());
     cluster.ExpectVersions();
-    ExpectFeaturesOf0eaba79(&cluster, absl::StrCat("up-", id));
+    expect_features(&cluster, absl::StrCat("up-", id));
     // After this restart, the others don't know the version of node 1.
     cluster.KillAll();
     for (const int other : {2, 3}) cluster.Start(other);
-    ExpectFeaturesOf0eaba79(&cluster, absl::StrCat("down-", id));
+    expect_features(&cluster, absl::StrCat("down-", id));
     cluster.Start(1);
     ASSERT_TRUE(cluster.WaitUntilWhole());
     cluster.ExpectSameStates();
   }
 }
 
-TEST(From0eaba79, EitherBuildRemovesAndAddsANodeOfTheOther) {
-  MixedCluster cluster(Release("RELEASE_0eaba79"));
+TEST(From0eaba79, ItsFeaturesAreNeverRefusedEvenIfAnOldNodeIsDown) {
+  ExpectFeaturesInEveryMix(Release("RELEASE_0eaba79"), ExpectFeaturesOf0eaba79);
+}
+
+enum class AddBy : uint8_t { kId, kAddress };
+
+void ExpectEitherBuildToChangeMembers(const Build& release, AddBy add_by) {
+  MixedCluster cluster(release);
   ASSERT_TRUE(cluster.WaitUntilWhole());
   cluster.Replace(3, ThisBuild());
   ASSERT_TRUE(cluster.WaitUntilWhole());
   cluster.ExpectVersions();
-  for (const auto& [leader, subject] : {std::pair{3, "1"}, std::pair{2, "3"}}) {
+  for (const auto& [leader, subject] : {std::pair{3, 1}, std::pair{2, 3}}) {
+    const std::string id = absl::StrCat(subject);
+    const std::string added = add_by == AddBy::kId ? id : absl::StrCat(cluster.address(subject), ":", id);
     ASSERT_TRUE(cluster.MakeLeader(leader));
-    for (const char* change : {"remove-member", "add-member"}) {
-      const RunResult result = cluster.Ask(leader, {"cluster", change, subject});
+    for (const auto& [change, node] : {std::pair{"remove-member", id}, std::pair{"add-member", added}}) {
+      const RunResult result = cluster.Ask(leader, {"cluster", change, node});
       ASSERT_EQ(result.exit_code, 0) << change << ' ' << subject << ": " << result.error;
       EXPECT_EQ(cluster.Ask(leader, {"enqueue", change}).exit_code, 0);
     }
@@ -527,6 +535,10 @@ TEST(From0eaba79, EitherBuildRemovesAndAddsANodeOfTheOther) {
     cluster.ExpectVersions();
     cluster.ExpectSameStates();
   }
+}
+
+TEST(From0eaba79, EitherBuildRemovesAndAddsANodeOfTheOther) {
+  ExpectEitherBuildToChangeMembers(Release("RELEASE_0eaba79"), AddBy::kId);
 }
 
 TEST(From0eaba79, AnIntroductionIsRefusedUntilAllVotersAreKnownToBeUpgraded) {
@@ -727,6 +739,47 @@ TEST(From0eaba79, ItsImageFromBeforeTheGrowthErasesNothing) {
   EXPECT_TRUE(WaitUntil(kPatience, [&] { return cluster.log(3).find("promise_refused from=1") != std::string::npos; }));
   cluster.Start(2);
   EXPECT_EQ(Fila(cluster, {"task", "get", "kept"}).exit_code, 0);
+}
+
+// CI runs this suite, so only one node goes back.
+TEST(From40540e68, NoCallFailsOnTheWayUpOrBackAfterTheLastNode) {
+  const Build previous = Release("RELEASE_40540e68");
+  ASSERT_NE(previous.version, ThisBuild().version);
+  MixedCluster cluster(previous);
+  ASSERT_TRUE(cluster.WaitUntilWhole());
+  Loads loads(cluster);
+  loads.AddWorkflows("40540e68");
+  ASSERT_TRUE(loads.WaitForProgress());
+  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 2, 3}));
+  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, previous, {1}));
+  loads.Finish();
+  cluster.ExpectSameStates();
+}
+
+// Node 3 accepts the features of 0eaba79, and every one that 40540e68 added for clients.
+void ExpectFeaturesOf40540e68(MixedCluster* cluster, const std::string& name) {
+  ASSERT_NO_FATAL_FAILURE(ExpectFeaturesOf0eaba79(cluster, name));
+  SCOPED_TRACE(name);
+  const std::string queue = name + "-kept";
+  ExpectSaid(cluster->Ask(3, {"queue", "create", queue, "--keep-done", "1h"}), 0, "1h, up to 1GiB");
+  ExpectSaid(cluster->Ask(3, {"queue", "update", queue, "--rate", "1/day"}), 0, "1 per day");
+  ExpectSaid(cluster->Ask(3, {"queue", "update", queue, "--ttl", "2h", "--existing"}), 0, "2h");
+  EXPECT_EQ(AddToTwoQueues(cluster->api(3)), "");
+  v1::RevokeRequest revoke;
+  revoke.set_scope(name);
+  revoke.add_keys("key");
+  v1::RevokeResponse revoked;
+  grpc::ClientContext context;
+  const grpc::Status status = cluster->api(3).queue().Revoke(&context, revoke, &revoked);
+  EXPECT_TRUE(status.ok()) << status.error_message();
+}
+
+TEST(From40540e68, ItsFeaturesAreNeverRefusedEvenIfAnOldNodeIsDown) {
+  ExpectFeaturesInEveryMix(Release("RELEASE_40540e68"), ExpectFeaturesOf40540e68);
+}
+
+TEST(From40540e68, EitherBuildRemovesANodeOfTheOtherAndAddsItByItsAddress) {
+  ExpectEitherBuildToChangeMembers(Release("RELEASE_40540e68"), AddBy::kAddress);
 }
 
 TEST(From1c5c0f4, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {

@@ -22,6 +22,7 @@ from fila.v1 import admin_pb2, queue_pb2, schedule_pb2
 from harness import wait_until
 
 HOUR = 3600
+DAILY = 1 / (24 * HOUR)
 PATIENCE_SECONDS = 30
 TRACEPARENT = "00-11111111111111112222222222222222-3333333333333333-01"
 
@@ -149,6 +150,60 @@ class ControlStory(Story):
         self._client.call(admin_pb2.UpdateGroupRequest(queue=self._queue, group=group, settings=settings))
 
 
+class HistoryStory(ControlStory):
+    """Also uses what 40540e68 added."""
+
+    def __init__(self, client, name):
+        super().__init__(client, name)
+        self._kept, self._rare = f"{name}-kept", f"{name}-rare"
+
+    def begin(self):
+        """Also leaves a task in a history, a dead letter with a stack trace, a revoked task and an exact rate."""
+        client, kept, rare = self._client, self._kept, self._rare
+        client.configure_queue(kept, keep_done=HOUR)
+        client.configure_queue(rare, rate=DAILY)
+        unwanted = fila.NewTask("", id="unwanted", delay=HOUR, headers={"fila-revoke-key": f"{rare}/key"})
+        client.enqueue_across([(kept, fila.NewTask("bill", id="done", priority=5)), (kept, fila.NewTask("", id="dead")),
+                               (rare, unwanted)], atomic=True)
+        done, dead = self._take(kept)
+        self._ack([done])
+        client.call(queue_pb2.NackRequest(queue=kept, leases=[{"task_id": "dead", "lease_token": dead.lease_token}],
+                                          reject=True, reason="status 503", stack_trace="in send"))
+        client.call(queue_pb2.RevokeRequest(scope=rare, keys=["key"]))
+        client.call(admin_pb2.UpdateQueueRequest(queue=rare, settings={"default_ttl": {"seconds": 2 * HOUR}},
+                                                 apply_to_existing=True))
+        super().begin()
+
+    def finish(self):
+        super().finish()
+        client, kept, rare = self._client, self._kept, self._rare
+        expect(client.get_queue(rare).settings.rate.per_second, DAILY)
+        expect(client.status(rare, "unwanted").state, "ready")
+        check = queue_pb2.CheckRevokedRequest(queue=rare, scope=rare, tasks=[{"task_id": "unwanted", "key": "key"}])
+        expect(list(client.call(check).revoke_times), ["unwanted"])
+        wait_until(f"the ttl has reached the task in {rare}",
+                   lambda: self._task(rare, "unwanted").HasField("expire_time"), PATIENCE_SECONDS)
+
+        expect(client.call(admin_pb2.GetTaskRequest(queue=kept, task_id="dead")).attempts[-1].stack_trace, "in send")
+        [cause] = client.call(admin_pb2.ListCausesRequest(queue=kept)).causes
+        of_cause = {"cause": cause.id, "states": [admin_pb2.TASK_STATE_DEAD_OF_CAUSE]}
+        client.call(admin_pb2.CancelTasksRequest(queue=kept, selection={"filter": of_cause}))
+        client.call(admin_pb2.RerunTaskRequest(queue=kept, task_id="done", new_task_id="again"))
+        [again] = self._take(kept)
+        expect((again.payload, again.priority), (b"bill", 5))
+        self._ack([again])
+        client.call(admin_pb2.EraseTasksRequest(queue=kept, selection={"task_ids": ["done"]}))
+        ended = {"states": [admin_pb2.TASK_STATE_ACKED, admin_pb2.TASK_STATE_CANCELLED]}
+        history = client.call(admin_pb2.ListTasksRequest(queue=kept, filter=ended)).tasks
+        expect([one.task.task_id for one in history], ["again", "dead"])
+
+
+def story_of(release):
+    if releases.has_history(release):
+        return HistoryStory
+    return ControlStory if releases.has_controls(release) else Story
+
+
 def run_stories(kind, client, thread, stop):
     try:
         for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
@@ -169,7 +224,7 @@ def main():
     # Nobody takes its first task, so every leader must skip its ticks.
     client.call(schedule_pb2.CreateScheduleRequest(schedule={
         "name": "careful", "every": {"seconds": 1}, "queue": "careful", "overlap": schedule_pb2.OVERLAP_SKIP}))
-    kind = ControlStory if releases.has_controls(releases.named(sys.argv[3])) else Story
+    kind = story_of(releases.named(sys.argv[3]))
     longest = kind(client, "longest")
     longest.begin()
     with concurrent.futures.ThreadPoolExecutor(threads) as pool:

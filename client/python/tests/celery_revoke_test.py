@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """A revoked task never runs, with real workers on real nodes. Needs a build.
 
-The workers here hear no broadcasts, unless a test says so. Upgrade runs only if it is named. It builds the last
-release.
+The workers here hear no broadcasts, unless a test says so. Upgrade and UpgradeFrom0eaba79 build a release, so they run
+only if they are named.
 """
 
 import os
@@ -263,15 +263,38 @@ class Ids(unittest.TestCase):
         self.assertTrue(is_revoked(30 * DAY, successor["properties"]))
 
 
-class Upgrade(Case):
-    def test_revokes_hold_once_the_last_node_is_new_also_for_tasks_from_before(self):
-        release = output_of(TOP / "tests/releases/build-release.sh", "last", seconds=3600).strip()
+class OnARelease(Case):
+    def start(self, name):
+        """Returns a cluster of that release, and a shop on it. A node that restarts gets this build."""
+        release = output_of(TOP / "tests/releases/build-release.sh", name, seconds=3600).strip()
         cluster = Cluster(handover_seconds=None)
         self.addCleanup(cluster.close)
         cluster._command[0] = f"{release}/filad"
         shop = self.deployment(cluster.start_all(), producer="", worker="")
-        worker, unwanted, _ = shop.fill("prefork")
         cluster._command[0] = FILAD
+        return cluster, shop
+
+
+class Upgrade(OnARelease):
+    def test_revokes_from_every_mix_with_the_last_release_hold(self):
+        cluster, shop = self.start("last")
+        unwanted = []
+        for node in cluster.ids:
+            unwanted.append(shop.send("record", "unwanted"))
+            unwanted[-1].revoke()
+            cluster.stop(node)
+            cluster.start(node)
+            cluster.wait_ready()
+        shop.worker("--pool=solo")
+        for task in unwanted:
+            shop.await_state(task, "REVOKED")
+        self.assertEqual(shop.notes("unwanted"), [])
+
+
+class UpgradeFrom0eaba79(OnARelease):
+    def test_revokes_hold_once_the_last_node_is_new_also_for_tasks_from_before(self):
+        cluster, shop = self.start("0eaba79")
+        worker, unwanted, _ = shop.fill("prefork")
 
         def warnings_of_revoke(task_id):
             program = f"from celery_app import app; app.control.revoke('{task_id}')"

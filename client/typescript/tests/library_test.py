@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """The TypeScript package on real nodes: checks.mjs, the guide, a proxy and a rolling upgrade. Needs a build.
 
-tests/behaviour has what it shares with the other clients. Upgrade runs only if it is named. It builds the last release.
+tests/behaviour has what it shares with the other clients. Upgrade and UpgradeFrom0eaba79 build a release, so they run
+only if they are named.
 """
 
 import os
@@ -111,8 +112,10 @@ class Proxy(UnderLoad):
 
 
 class Upgrade(UnderLoad):
-    def test_from_the_last_release_fails_no_call(self):
-        release = output_of(TOP / "tests/releases/build-release.sh", "last", seconds=3600).strip()
+    release = "last"
+
+    def test_fails_no_call(self):
+        release = output_of(TOP / "tests/releases/build-release.sh", self.release, seconds=3600).strip()
         cluster = Cluster(handover_seconds=None)
         self.addCleanup(cluster.close)
         cluster._command[0] = f"{release}/filad"
@@ -124,6 +127,12 @@ class Upgrade(UnderLoad):
             cluster.wait_ready()
             self.goes_on()
         self.finish()
+
+
+class UpgradeFrom0eaba79(Upgrade):
+    """Its nodes name no HTTP addresses, and take no batch for several queues."""
+
+    release = "0eaba79"
 
 
 if __name__ == "__main__":
