@@ -226,7 +226,7 @@ TEST_F(Cli, TheOldestTaskGetsOlderWhileNothingIsWritten) {
   ASSERT_EQ(Fila(1, {"enqueue", "--queue", "ageing", "--payload", "a"}).exit_code, 0);
   for (const int node : {1, 2, 3}) {
     std::string last;
-    EXPECT_TRUE(WaitUntil(kPatience, [&] {
+    EXPECT_TRUE(WaitSparinglyUntil(kPatience, [&] {
       last = Fila(node, {"queue", "stats", "--queue", "ageing", "--json"}).out;
       return absl::StrContains(last, R"("ready":1)") && !absl::StrContains(last, R"("oldest_age":"0.)") &&
              !absl::StrContains(last, R"("oldest_age":"0s)");

@@ -184,7 +184,9 @@ RunResult Fila(const Cluster& cluster, const std::vector<std::string>& arguments
 std::map<std::string, std::string> Snapshot(const std::string& directory) {
   std::map<std::string, std::string> files;
   for (const auto& entry : std::filesystem::recursive_directory_iterator(directory)) {
-    files[entry.path().string()] = entry.is_regular_file() ? ReadFile(entry.path().string()) : "";
+    const std::string path = entry.path().string();
+    files[path] =
+        entry.is_regular_file() ? absl::StrCat(entry.file_size(), " bytes: ", ReadWithoutFinalZeros(path)) : "";
   }
   return files;
 }

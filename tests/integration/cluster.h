@@ -113,7 +113,7 @@ class Cluster {
 std::vector<std::string> FilaCommand(const Cluster& cluster, const std::vector<std::string>& arguments);
 RunResult Fila(const Cluster& cluster, const std::vector<std::string>& arguments);
 
-// All files below a directory, with their contents. Shows whether something was changed.
+// All files below a directory, with their sizes and contents. Shows whether something was changed.
 std::map<std::string, std::string> Snapshot(const std::string& directory);
 
 }  // namespace fila::testing

@@ -68,7 +68,7 @@ TEST_F(Connect, AWorkerWaitsForRoomInTheNextQueueAndKeepsItsTask) {
   };
   ASSERT_TRUE(WaitUntil(kPatience, [&] { return !leased_until().empty(); }));
   const std::string first = leased_until();
-  EXPECT_TRUE(WaitUntil(kPatience, [&] { return leased_until() > first; })) << "the lease is not extended";
+  EXPECT_TRUE(WaitSparinglyUntil(kPatience, [&] { return leased_until() > first; })) << "the lease is not extended";
   EXPECT_THAT(Fila(cluster_, {"work", "--queue", "next"}).out, HasSubstr("first"));
   worker.join();
   EXPECT_THAT(Fila(cluster_, {"work", "--queue", "next"}).out, HasSubstr("second"));

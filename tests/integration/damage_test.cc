@@ -28,7 +28,8 @@ constexpr size_t kAround = 256;  // reaches both copies of a small entry's ident
 std::vector<std::string> SegmentsWithMarker(const std::string& data_dir, const std::string& marker = kMarker) {
   std::vector<std::string> found;
   for (const auto& entry : std::filesystem::directory_iterator(data_dir + "/journal")) {
-    if (ReadFile(entry.path().string()).find(marker) != std::string::npos) found.push_back(entry.path().string());
+    const std::string path = entry.path().string();
+    if (ReadWithoutFinalZeros(path).find(marker) != std::string::npos) found.push_back(path);
   }
   return found;
 }
@@ -39,7 +40,7 @@ void DamageMarker(const std::string& data_dir, size_t around) {
   const std::vector<std::string> segments = SegmentsWithMarker(data_dir);
   ASSERT_EQ(segments.size(), 1u);
   std::fstream file(segments[0], std::ios::binary | std::ios::in | std::ios::out);
-  file.seekp(static_cast<std::streamoff>(ReadFile(segments[0]).find(kMarker) - around));
+  file.seekp(static_cast<std::streamoff>(ReadWithoutFinalZeros(segments[0]).find(kMarker) - around));
   ASSERT_TRUE(file << std::string(sizeof(kMarker) - 1 + 2 * around, '\xaa') << std::flush);
 }
 
@@ -53,8 +54,9 @@ void EnqueueTasksAndKillAll(Cluster* cluster) {
     ASSERT_TRUE(cluster->api(1).Enqueue("", task.first, task.second).ok());
     // A node that lags would write two tasks into one frame, whose tables are then far from the marker.
     for (int id = 1; id <= cluster->size(); ++id) {
-      ASSERT_TRUE(
-          WaitUntil(kPatience, [&] { return !SegmentsWithMarker(cluster->data_dir(id), task.second).empty(); }));
+      const std::string segment = cluster->data_dir(id) + "/journal/0000000001.seg";
+      const auto written = [&] { return ReadWithoutFinalZeros(segment).find(task.second) != std::string::npos; };
+      ASSERT_TRUE(WaitUntil(kPatience, written));
     }
   }
   cluster->KillAll();
@@ -86,7 +88,7 @@ TEST(Damage, ADamagedEntryIsRepairedFromAPeer) {
   cluster.StartAll();
   ASSERT_NE(cluster.WaitForLeader(), 0);
   const auto repaired = [&] { return !SegmentsWithMarker(cluster.data_dir(1)).empty(); };
-  EXPECT_TRUE(WaitUntil(kPatience, repaired)) << "it is in the journal again";
+  EXPECT_TRUE(WaitSparinglyUntil(kPatience, repaired)) << "it is in the journal again";
   EXPECT_THAT(cluster.log(1), HasSubstr("journal_entry_faulty"));
   ExpectAllTasks(cluster.api(1));
 }
@@ -98,7 +100,7 @@ TEST(Damage, TheNextLeaderRepairsAnEntryFromAPeer) {
   cluster.StartAll();
   ASSERT_NE(cluster.WaitForLeader(), 0);
   const auto repaired = [&] { return !SegmentsWithMarker(cluster.data_dir(3)).empty(); };
-  EXPECT_TRUE(WaitUntil(kPatience, repaired)) << "it is in the journal again";
+  EXPECT_TRUE(WaitSparinglyUntil(kPatience, repaired)) << "it is in the journal again";
   ExpectAllTasks(cluster.api(3));
 }
 
@@ -114,15 +116,12 @@ void WriteTornEntry(const std::string& data_dir) {
   (*journal)->Append(
       {{.position = 1, .record = AppendEntry{.entry = MakeEntry(header, std::string(kBodyBytes, 't'))}}});
   (*journal)->Stop();
-  for (const auto& segment : std::filesystem::directory_iterator(data_dir + "/journal")) {
-    std::string bytes = ReadFile(segment.path().string());
-    const size_t body = bytes.find(std::string(kBodyBytes, 't'));
-    if (body == std::string::npos) continue;
-    const size_t lost = (body / journal::kSectorBytes + 2) * journal::kSectorBytes;
-    std::fill_n(bytes.begin() + static_cast<std::ptrdiff_t>(lost), journal::kSectorBytes, '\0');
-    return WriteFile(segment.path().string(), bytes);
-  }
-  ADD_FAILURE() << "the entry is in no segment";
+  const std::vector<std::string> segments = SegmentsWithMarker(data_dir, std::string(kBodyBytes, 't'));
+  ASSERT_EQ(segments.size(), 1u);
+  const size_t body = ReadWithoutFinalZeros(segments[0]).find(std::string(kBodyBytes, 't'));
+  std::fstream file(segments[0], std::ios::binary | std::ios::in | std::ios::out);
+  file.seekp(static_cast<std::streamoff>((body / journal::kSectorBytes + 2) * journal::kSectorBytes));
+  ASSERT_TRUE(file << std::string(journal::kSectorBytes, '\0') << std::flush);
 }
 
 TEST(Damage, AfterAPowerFailureOfAllNodesDuringAWriteTheyFindALeader) {
@@ -155,7 +154,7 @@ TEST(Damage, ARunningLeaderRepairsADamagedEntry) {
     return !SegmentsWithMarker(cluster.data_dir(leader)).empty() ||
            cluster.log(1).find("state_installed") != std::string::npos;
   };
-  EXPECT_TRUE(WaitUntil(kPatience, repaired_or_copied));
+  EXPECT_TRUE(WaitSparinglyUntil(kPatience, repaired_or_copied));
   const auto caught_up = [&] {
     v1::GetClusterStatusResponse ours, leaders;
     return cluster.api(leader).Status(&leaders).ok() && cluster.api(1).Status(&ours).ok() &&

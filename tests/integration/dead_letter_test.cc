@@ -151,7 +151,7 @@ TEST(DeadLetter, LargeOnesMoveToAnotherQueueInShortPages) {
   std::vector<std::string> enqueue = {"enqueue", "--queue", "large", "--ttl", "1s", "--file"};
   enqueue.insert(enqueue.end(), 10, payload);
   ASSERT_EQ(Fila(cluster, enqueue).exit_code, 0);
-  ASSERT_TRUE(WaitUntil(kPatience, [&] {
+  ASSERT_TRUE(WaitSparinglyUntil(kPatience, [&] {
     return absl::StrContains(Fila(cluster, {"dlq", "redrive", "large", "--dry-run", "--json"}).out, "10");
   }));
   const std::string url = absl::StrCat("http://127.0.0.1:", cluster.http_port(1), "/v1/queues/large/tasks:redrive");

@@ -19,6 +19,8 @@ namespace fila::testing {
 namespace {
 
 constexpr int kPollIntervalMs = 10;
+constexpr int kSparingPauseMs = 200;
+constexpr size_t kPieceBytes = size_t{64} << 10;
 
 // Runs between fork and exec, so it can only make system calls. Signals are blocked until it sets `mask`.
 [[noreturn]] void Become(char* const* argv, const char* out_path, const char* error_path, const sigset_t& mask) {
@@ -119,11 +121,34 @@ std::string ReadFile(const std::string& path) {
   return text.str();
 }
 
+std::string ReadWithoutFinalZeros(const std::string& path) {
+  const std::string zeros(kPieceBytes, '\0');
+  std::string piece = zeros;
+  std::string bytes;
+  std::ifstream file(path, std::ios::binary);
+  for (size_t offset = 0; file; offset += kPieceBytes) {
+    file.read(piece.data(), kPieceBytes);
+    piece.resize(static_cast<size_t>(file.gcount()));
+    if (zeros.starts_with(piece)) continue;
+    bytes.resize(offset);
+    bytes.append(piece, 0, piece.find_last_not_of('\0') + 1);
+  }
+  return bytes;
+}
+
 void WriteFile(const std::string& path, const std::string& text) {
   std::ofstream file(path, std::ios::binary | std::ios::trunc);
   file << text;
 }
 
 void PauseBetweenPolls() { poll(nullptr, 0, kPollIntervalMs); }
+
+bool WaitSparinglyUntil(absl::Duration bound, const std::function<bool()>& condition) {
+  return WaitUntil(bound, [&] {
+    if (condition()) return true;
+    poll(nullptr, 0, kSparingPauseMs);
+    return false;
+  });
+}
 
 }  // namespace fila::testing

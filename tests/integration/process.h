@@ -5,6 +5,7 @@
 
 #include <sys/types.h>
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -56,6 +57,8 @@ RunResult RunProgram(const std::vector<std::string>& argv, absl::Duration bound 
 
 // The content of a file; empty if it can't be read.
 std::string ReadFile(const std::string& path);
+// Leaves out the zeros at the end. They make up most of a journal, and copying them takes long.
+std::string ReadWithoutFinalZeros(const std::string& path);
 void WriteFile(const std::string& path, const std::string& text);
 
 // Waits a moment before a condition is checked again.
@@ -71,6 +74,9 @@ bool WaitUntil(absl::Duration bound, Condition condition) {
   }
   return true;
 }
+
+// WaitUntil with longer pauses, for a condition that starts a program or is costly in another way.
+bool WaitSparinglyUntil(absl::Duration bound, const std::function<bool()>& condition);
 
 }  // namespace fila::testing
 

@@ -39,19 +39,20 @@ class Schedule : public ::testing::Test {
 
 TEST_F(Schedule, EachTickAddsOneTaskWhileLeadersDie) {
   ASSERT_EQ(Fila(cluster_, {"schedule", "create", "beat", "--every", "1s", "--queue", "beat", "x"}).exit_code, 0);
-  ASSERT_TRUE(WaitUntil(kPatience, [&] { return Ticks("beat").size() >= 2; }));
+  ASSERT_TRUE(WaitSparinglyUntil(kPatience, [&] { return Ticks("beat").size() >= 2; }));
   for (int kills = 0; kills < 3; ++kills) {
     const int leader = cluster_.WaitForLeader();
     ASSERT_NE(leader, 0);
     cluster_.Kill(leader);
     const size_t before = Ticks("beat").size();
-    ASSERT_TRUE(WaitUntil(kPatience, [&] { return Ticks("beat").size() > before + 1; })) << "it has stopped";
+    ASSERT_TRUE(WaitSparinglyUntil(kPatience, [&] { return Ticks("beat").size() > before + 1; })) << "it has stopped";
     cluster_.Start(leader);
   }
   cluster_.KillAll();
   cluster_.StartAll();
   const size_t before = Ticks("beat").size();
-  ASSERT_TRUE(WaitUntil(kPatience, [&] { return Ticks("beat").size() > before + 1; })) << "it has not come back";
+  ASSERT_TRUE(WaitSparinglyUntil(kPatience, [&] { return Ticks("beat").size() > before + 1; }))
+      << "it has not come back";
   const std::vector<absl::Time> ticks = Ticks("beat");
   for (size_t i = 1; i < ticks.size(); ++i) EXPECT_EQ(ticks[i] - ticks[i - 1], absl::Seconds(1)) << i;
 }

@@ -60,7 +60,7 @@ std::string QueuesIn(const std::string& file) {
   Cluster restored(1);
   restored.set_flags({"--restore", file});
   restored.StartAll();
-  EXPECT_TRUE(WaitUntil(kPatience, [&] { return Fila(restored, {"health", "--ready"}).exit_code == 0; }));
+  EXPECT_TRUE(WaitSparinglyUntil(kPatience, [&] { return Fila(restored, {"health", "--ready"}).exit_code == 0; }));
   return Fila(restored, {"queue", "list"}).out + Fila(restored, {"task", "get", "--queue", "one", "last"}).out;
 }
 
@@ -89,7 +89,8 @@ TEST(Snapshot, TheSurvivorGivesAllItsTasksWhetherItRunsOrNot) {
   for (int id = 1; id <= 3; ++id) {
     if (id != survivor) old.Kill(id);
   }
-  EXPECT_TRUE(WaitUntil(kPatience, [&] { return Fila(old, {"status"}).out.find("--local") != std::string::npos; }));
+  EXPECT_TRUE(
+      WaitSparinglyUntil(kPatience, [&] { return Fila(old, {"status"}).out.find("--local") != std::string::npos; }));
 
   const std::string running = old.directory() + "/from-node";
   const RunResult asked = Fila(old, {"cluster", "snapshot", "--local", running});
@@ -160,8 +161,8 @@ TEST(Snapshot, ARefusedRestoreShowsInTheStatusAndInReadiness) {
   };
   const auto expect_refusal = [&] {
     cluster.StartAll();
-    EXPECT_TRUE(
-        WaitUntil(kPatience, [&] { return Fila(cluster, {"status"}).out.find("not restored") != std::string::npos; }));
+    EXPECT_TRUE(WaitSparinglyUntil(
+        kPatience, [&] { return Fila(cluster, {"status"}).out.find("not restored") != std::string::npos; }));
     EXPECT_THAT(Fila(cluster, {"health", "--ready"}).out, HasSubstr("not ready"));
   };
   ASSERT_EQ(SaveInShell(cluster, "fila cluster snapshot first && fila cluster snapshot second").exit_code, 0);
@@ -171,7 +172,7 @@ TEST(Snapshot, ARefusedRestoreShowsInTheStatusAndInReadiness) {
   restart("/first");
   std::filesystem::remove_all(cluster.data_dir(1));
   cluster.StartAll();
-  EXPECT_TRUE(WaitUntil(kPatience, [&] { return Fila(cluster, {"health", "--ready"}).exit_code == 0; }));
+  EXPECT_TRUE(WaitSparinglyUntil(kPatience, [&] { return Fila(cluster, {"health", "--ready"}).exit_code == 0; }));
   restart("/second");
   expect_refusal();
 }
