@@ -8,7 +8,29 @@ namespace fila::testing {
 namespace {
 
 constexpr absl::Duration kAttemptDeadline = absl::Seconds(2);
+constexpr absl::Duration kAckDeadline = absl::Seconds(10);
 constexpr uint32_t kDrainTasksMax = 100;
+
+// Acknowledges all these tasks in one call.
+void ExpectAcknowledged(Api& api, const std::string& queue, const std::vector<v1::LeasedTask>& tasks) {
+  v1::AckRequest request;
+  request.set_queue(queue);
+  for (const v1::LeasedTask& task : tasks) {
+    v1::LeaseRef* lease = request.add_leases();
+    lease->set_task_id(task.task_id());
+    lease->set_lease_token(task.lease_token());
+  }
+  grpc::ClientContext context;
+  context.set_wait_for_ready(true);
+  context.set_deadline(absl::ToChronoTime(absl::Now() + kAckDeadline));
+  v1::AckResponse response;
+  const CallStatus status = ToCallStatus(api.queue().Ack(&context, request, &response));
+  ASSERT_TRUE(status.ok()) << status;
+  ASSERT_EQ(response.results_size(), request.leases_size());
+  for (int i = 0; i < response.results_size(); ++i) {
+    EXPECT_EQ(response.results(i).status(), v1::ACK_STATUS_OK) << request.leases(i).task_id();
+  }
+}
 
 }  // namespace
 
@@ -58,11 +80,8 @@ std::map<std::string, uint32_t> Drain(Api& api, const std::string& queue) {
   while (absl::Now() - progress < kPatience) {
     std::vector<v1::LeasedTask> tasks;
     if (!api.Dequeue(Ask(queue, kDrainTasksMax, absl::Milliseconds(200)), &tasks).ok()) continue;
+    if (!tasks.empty()) ExpectAcknowledged(api, queue, tasks);
     for (const v1::LeasedTask& task : tasks) {
-      v1::AckStatus acked;
-      const CallStatus status = api.Ack(task, &acked);
-      EXPECT_TRUE(status.ok()) << status;
-      EXPECT_EQ(acked, v1::ACK_STATUS_OK) << task.task_id();
       EXPECT_EQ(task.payload(), "payload of " + task.task_id());
       EXPECT_TRUE(drained.emplace(task.task_id(), task.attempt()).second)
           << task.task_id() << " was delivered again after its ack";
