@@ -64,6 +64,7 @@ class Bystander {
         Call(cluster_.api(1), absl::StrCat("kept-", i));
         Api fresh(cluster_.address(1));
         Call(fresh, absl::StrCat("fresh-", i));
+        if (slow_) PauseBetweenPolls();
       }
     });
   }
@@ -75,6 +76,8 @@ class Bystander {
     const int until = calls_ + count;
     EXPECT_TRUE(WaitUntil(kPatience, [&] { return calls_ >= until || failed_; }));
   }
+  // From now on it only polls the node. For a test that only waits for a timeout.
+  void SlowDown() { slow_ = true; }
   void Stop() {
     stop_ = true;
     if (thread_.joinable()) thread_.join();
@@ -90,6 +93,7 @@ class Bystander {
 
   Cluster& cluster_;
   std::atomic<bool> stop_{false};
+  std::atomic<bool> slow_{false};
   std::atomic<bool> failed_{false};
   std::atomic<int> calls_{0};
   std::thread thread_;
@@ -136,6 +140,7 @@ TEST(Hostile, SilentAndSlowConnectionsMakeRoomForNewOnesAndTimeOut) {
   bystander.AwaitCalls(20);
   EXPECT_TRUE(WaitUntil(kPatience, [&] { return Refused(&cluster, "made_room") > 300; }));
   EXPECT_LE(CountOpen(&silent) + CountOpen(&more), 128U);
+  bystander.SlowDown();
 
   // A client that sends its preface byte by byte is slow too.
   RawSocket bytewise(cluster.port(1), "127.0.0.5");
