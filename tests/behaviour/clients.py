@@ -44,6 +44,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 import network
@@ -237,9 +238,12 @@ def cpp(programs, _):
     return functools.partial(Library, command=[programs / "behaviour_driver"])
 
 
-def python(style, *_):
+def python(style, _, folder):
+    # A copy with bytecode, or each of the many drivers would compile the package again.
+    package = shutil.copytree(TOP / "client/python/fila", folder / style / "fila")
+    subprocess.run(["/usr/bin/python3", "-m", "compileall", "-q", package], check=True)
     return functools.partial(Library, command=["/usr/bin/python3", "-B", DRIVERS / "driver.py", style],
-                             environment={"PYTHONPATH": str(TOP / "client/python")})
+                             environment={"PYTHONPATH": str(package.parent)})
 
 
 def go(_, folder):
