@@ -86,6 +86,17 @@ def advertised_addresses_lead_to_another_cluster(stage, client, from_the_start):
 
 
 @scenario()
+def work_goes_on_after_the_leader_is_killed(stage, client):
+    nodes = stage.three_nodes()
+    servers, queue = ",".join(node.address for node in nodes), Queue(nodes[0], stage.queue)
+    client.worker(servers, queue.name)
+    producer = client.producer(servers, queue.name)
+    round_trip(producer, queue)
+    nodes[-1].kill()
+    round_trip(producer, queue)
+
+
+@scenario()
 def the_given_address_gets_a_new_cluster(stage, client):
     """As after a restore."""
     old = stage.node()
