@@ -1,8 +1,17 @@
 #!/usr/bin/env bash
 # Tests the Go package, with the race detector. Prints the results as GoogleTest does.
 #
-# usage: client/go/test.sh     tests with real nodes need a build (./run-tests.sh makes one)
+# usage: client/go/test.sh [lint | tests | quick]     without an argument: lint, then tests
+#
+# lint    gofmt, go vet, and whether the stubs are current
+# tests   those with real nodes need a build (./run-tests.sh makes one)
+# quick   the tests without short deadlines. No race detector, for which Go compiles all dependencies again
 set -uo pipefail
+readonly part=${1:-all}
+case $#/$part in
+  0/all | 1/lint | 1/tests | 1/quick) ;;
+  *) echo 'usage: client/go/test.sh [lint | tests | quick]' >&2; exit 2 ;;
+esac
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")" || exit 1
 # shellcheck source=tests/support/results.sh
 source ../../tests/support/results.sh
@@ -46,12 +55,27 @@ current_stubs() {
   return "$status"
 }
 
+# These tests expect something to happen within a second.
+readonly short_deadlines=(
+  ACallWithoutTimeForARepeatFailsAtOnce WithoutAnyNodeNothingIsDone AClosedConnectionPointsToTLS
+  ALostAnswerMakesTheOutcomeUnknown ALeaseLastsAsLongAsItsHandler AHandlerLearnsThatItsLeaseIsLost
+  AWorkerUsesNoMoreOfItsGracePeriodThanItNeeds TasksThatArriveLateInTheirLeaseAreStillDone
+)
+
+# go_test FLAG…: leaves vet to the lint part. With other flags, it would analyse all dependencies again.
+go_test() { go test "$@" -vet=off -count 1 -timeout 180s -v . | from_go_test GoClient; }
+
 report GoClient.FindsGo usable
 [[ $word == OK ]] || exit 0
 failed=0
-report GoClient.IsFormatted formatted || failed=1
-report GoClient.PassesVet go vet ./... || failed=1
-report GoClient.OpenTelemetryPassesVet go vet -C filaotel ./... || failed=1
-report GoClient.HasCurrentStubs current_stubs || failed=1
-go test -race -count 1 -timeout 180s -v . | from_go_test GoClient || failed=1
+if [[ $part == all || $part == lint ]]; then
+  report GoClient.IsFormatted formatted || failed=1
+  report GoClient.PassesVet go vet ./... || failed=1
+  report GoClient.OpenTelemetryPassesVet go vet -C filaotel ./... || failed=1
+  report GoClient.HasCurrentStubs current_stubs || failed=1
+fi
+case $part in
+  all | tests) go_test -race || failed=1 ;;
+  quick) go_test -skip "$(IFS='|' && echo "^Test(${short_deadlines[*]})$")" || failed=1 ;;
+esac
 exit "$failed"
