@@ -5,7 +5,7 @@
 #
 # lint    gofmt, go vet, and whether the stubs are current
 # tests   those with real nodes need a build (./run-tests.sh makes one)
-# quick   the tests without short deadlines. No race detector, for which Go compiles all dependencies again
+# quick   most tests, and none with a short deadline. No race detector, for which Go compiles all dependencies again
 set -uo pipefail
 readonly part=${1:-all}
 case $#/$part in
@@ -17,21 +17,14 @@ cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")" || exit 1
 source ../../tests/support/results.sh
 export GOTOOLCHAIN=local
 
-# report NAME COMMAND…: runs the command as one test, and sets `word` to its end. If it prints "skip: WHY", it is skipped.
+# report NAME COMMAND…: runs the command as one test. If it prints "skip: WHY", it is skipped.
 report() {
-  local output
-  word=OK
+  local output word=OK
   begin_test "$1"
   output=$("${@:2}" 2>&1) || word=FAILED
   [[ $output != 'skip: '* ]] || word=SKIPPED
   [[ -z $output ]] || echo "${output#skip: }"
   end_test "$word"
-}
-
-usable() {
-  local problem
-  printf 'go1.24\n%s\n' "$(go env GOVERSION 2>/dev/null)" | sort -VC || { echo 'skip: Go 1.24 is not at hand'; return; }
-  problem=$(go mod download 2>&1) || echo "skip: Go's modules can't be had: ${problem##*$'\n'}"
 }
 
 formatted() {
@@ -65,8 +58,7 @@ readonly short_deadlines=(
 # go_test FLAG…: leaves vet to the lint part. With other flags, it would analyse all dependencies again.
 go_test() { go test "$@" -vet=off -count 1 -timeout 180s -v . | from_go_test GoClient; }
 
-report GoClient.FindsGo usable
-[[ $word == OK ]] || exit 0
+need_go GoClient client/go
 failed=0
 if [[ $part == all || $part == lint ]]; then
   report GoClient.IsFormatted formatted || failed=1
@@ -76,6 +68,7 @@ if [[ $part == all || $part == lint ]]; then
 fi
 case $part in
   all | tests) go_test -race || failed=1 ;;
-  quick) go_test -skip "$(IFS='|' && echo "^Test(${short_deadlines[*]})$")" || failed=1 ;;
+  # The test of the installation changes Go's module cache, so it can't run twice at a time.
+  quick) go_test -skip "$(IFS='|' && echo "^Test(${short_deadlines[*]}|ThePackageInstallsFromAGitURL)$")" || failed=1 ;;
 esac
 exit "$failed"

@@ -40,8 +40,8 @@ def play(scenario, client, options, shared):
             new_client = prepared(client, shared.programs, shared.folder)
         with stage:
             scenario.function(stage, new_client(stage))
-    except (clients.Missing, Skipped) as why:
-        raise Skipped(str(why)) from None
+    except Skipped:
+        raise
     except Exception:
         raise Failed(f"{traceback.format_exc(-3)}{stage.last_words()}logs are kept in {stage.folder}") from None
     shutil.rmtree(stage.folder)

@@ -41,13 +41,13 @@ A handler logs "begins TASK_ID ATTEMPT", and does what the payload says:
 import collections
 import functools
 import json
-import os
 import pathlib
 import re
 import shutil
 import subprocess
 
 import network
+from harness import need_go
 from stage import wait_until
 
 DRIVERS = pathlib.Path(__file__).resolve().parent / "drivers"
@@ -57,10 +57,6 @@ TOP = DRIVERS.parents[2]
 SET_REASONS = {"ALREADY_EXISTS": "SET_DIFFERS", "NOT_FOUND": "SET_NOT_FOUND", "FAILED_PRECONDITION": "SET_NOT_OPEN"}
 
 Receipt = collections.namedtuple("Receipt", "task_id first_state")
-
-
-class Missing(Exception):
-    """Why a client can't be tested here."""
 
 
 class Producer:
@@ -248,12 +244,8 @@ def python(style, _, folder):
 
 def go(_, folder):
     # The driver is built in the package's module, so it needs no module of its own.
-    options = {"cwd": TOP / "client/go", "env": os.environ | {"GOTOOLCHAIN": "local"}}
-    try:
-        subprocess.run(["go", "mod", "download"], capture_output=True, check=True, **options)
-    except (OSError, subprocess.CalledProcessError):
-        raise Missing("Go 1.24 or its modules are not at hand") from None
-    subprocess.run(["go", "build", "-o", folder / "driver", DRIVERS / "driver.go"], check=True, **options)
+    module = TOP / "client/go"
+    subprocess.run([need_go(module), "build", "-o", folder / "driver", DRIVERS / "driver.go"], check=True, cwd=module)
     return functools.partial(Library, command=[folder / "driver"])
 
 

@@ -3,8 +3,8 @@
 import subprocess
 import time
 
-import clients
 import network
+from harness import Skipped
 from queues import Queue
 from scenarios import scenario
 from stage import free_address, wait_until
@@ -115,7 +115,7 @@ def a_name_gets_a_new_address(stage, client, leave):
     hosts, port = stage.folder / "hosts", network.endpoint(free_address())[1]
     own_hosts = {"LD_PRELOAD": "libnss_wrapper.so", "NSS_WRAPPER_HOSTS": str(hosts)}
     if subprocess.run(["true"], env=own_hosts, capture_output=True, check=False).stderr:
-        raise clients.Missing("libnss-wrapper is not installed")
+        raise Skipped("libnss-wrapper is not installed")
     client.environment |= own_hosts | {"GRPC_DNS_RESOLVER": "native", "GODEBUG": "netdns=cgo"}
     name = f"node.test:{port}"
     queue = Queue(stage.node(*network.advertising(name)), stage.queue)

@@ -31,9 +31,7 @@ case $language in
     export PYTHONPATH=$top/client/python PYTHONDONTWRITEBYTECODE=1
     producer=(/usr/bin/python3 producer.py) worker=(/usr/bin/python3 worker.py) ;;
   go)
-    printf 'go1.24\n%s\n' "$(go env GOVERSION 2>/dev/null)" | sort -VC || skip 'Go 1.24 is not at hand'
-    export GOTOOLCHAIN=local
-    go mod download >"$work/download.log" 2>&1 || skip "Go's modules can't be had: $(tail -n 1 "$work/download.log")"
+    problem=$("$top/tests/support/check-go.sh" examples/go) || skip "$problem"
     go build -o "$work/go/" ./producer ./worker >"$work/build.log" 2>&1 || fail "$(tail -n 1 "$work/build.log")"
     producer=("$work/go/producer") worker=("$work/go/worker") ;;
 esac

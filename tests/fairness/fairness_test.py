@@ -116,8 +116,8 @@ def play(client: str, kind: str, seed: int, shared: Stage, node: Node) -> None:
         with stage:
             one = Play(node, stage.queue, mixes.KINDS[kind](random.Random(f"{seed} {client}")))
             one.watch(new_client(stage).worker(node.address, stage.queue, prefetch=PREFETCH[client]))
-    except clients.Missing as why:
-        raise Skipped(str(why)) from None
+    except Skipped:
+        raise
     except Exception:
         raise Failed(f"{traceback.format_exc(-2)}{stage.last_words(3)}logs are kept in {stage.folder}\n"
                      f"to repeat it: {sys.argv[0]} --seed {seed} {client}.{kind}") from None

@@ -11,11 +11,14 @@ import functools
 import itertools
 import re
 import shutil
+import subprocess
 import sys
 import threading
 import time
 import traceback
 import unittest
+
+from .basics import TOP
 
 Skipped = unittest.SkipTest
 PASSED, FAILED, SKIPPED = "       OK ", "  FAILED  ", "  SKIPPED "
@@ -31,6 +34,14 @@ def need(program, path=None):
     if found is None:
         raise Skipped(f"{program} is not installed")
     return found
+
+
+def need_go(folder):
+    """Returns Go's path, or skips the test if Go can't build the module in this folder of the tree."""
+    done = subprocess.run([TOP / "tests/support/check-go.sh", folder], stdout=subprocess.PIPE, text=True, check=False)
+    if done.returncode != 0:
+        raise Skipped(done.stdout.strip())
+    return need("go")
 
 
 def camel_case(name):

@@ -13,7 +13,7 @@ import subprocess
 import threading
 from typing import Callable, Iterator
 
-from harness import TOP, need, output_of
+from harness import TOP, need_go, output_of
 
 
 def new_secret() -> str:
@@ -21,8 +21,8 @@ def new_secret() -> str:
 
 
 def build_receiver(folder: pathlib.Path) -> pathlib.Path:
-    output_of(need("go"), "build", "-buildvcs=false", "-o", folder / "receiver", cwd=TOP / "tests/post/receiver",
-              env=os.environ | {"GOTOOLCHAIN": "local"}, seconds=600)
+    module = TOP / "tests/post/receiver"
+    output_of(need_go(module), "build", "-buildvcs=false", "-o", folder / "receiver", cwd=module, seconds=600)
     return folder / "receiver"
 
 

@@ -8,7 +8,7 @@ cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.."
 # shellcheck source=tests/support/results.sh
 source tests/support/results.sh
 
-command -v go >/dev/null || skip_suite Upgrade "Go is missing"
+need_go Upgrade examples/go
 
 names=()
 while [[ ${1:--} != -* ]]; do names+=("$1") && shift; done

@@ -27,6 +27,12 @@ skip_suite() {
   exit 0
 }
 
+# need_go NAME FOLDER: ends the script with a skip, unless Go can build the module in that folder of the tree.
+need_go() {
+  local problem
+  problem=$("${BASH_SOURCE[0]%/*}/check-go.sh" "$2") || skip_suite "$1" "$problem"
+}
+
 # script_is_test NAME: the rest of the script is one test, with the new folder $work. It ends with pass, fail WHY or
 # skip WHY, which call the script's function clean_up.
 # shellcheck disable=SC2317,SC2329  # the script calls them

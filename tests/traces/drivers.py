@@ -18,11 +18,10 @@ import json
 import logging
 import logging.handlers
 import os
-import shutil
 import subprocess
 import sys
 
-from harness import PATIENCE_SECONDS, TOP, Skipped, output_of, wait_until
+from harness import PATIENCE_SECONDS, TOP, Skipped, need_go, output_of, wait_until
 
 import fila.aio
 
@@ -58,11 +57,9 @@ class Go:
     """`log` is that of the last run."""
 
     def __init__(self, folder):
-        options = {"cwd": TOP / "tests/traces/go", "env": os.environ | {"GOTOOLCHAIN": "local"}}
-        if not shutil.which("go"):
-            raise Skipped("Go is not installed")
+        module = TOP / "tests/traces/go"
         self._program, self.log = folder / "driver", ""
-        output_of("go", "build", "-o", self._program, ".", seconds=FETCH_SECONDS, **options)
+        output_of(need_go(module), "build", "-o", self._program, ".", seconds=FETCH_SECONDS, cwd=module)
 
     def run(self, servers, *steps, child=False):
         done = subprocess.run([self._program], input=json.dumps({"steps": steps, "child": child}), text=True,

@@ -15,7 +15,6 @@ import functools
 import json
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
@@ -23,7 +22,7 @@ import tempfile
 
 sys.path.append(f"{sys.path[0]}/../..")
 
-from harness import PROGRAMS, TOP, Skipped, free_ports, need, output_of, run, wait_until
+from harness import PROGRAMS, TOP, Skipped, free_ports, need, need_go, output_of, run, wait_until
 from harness.cluster import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -36,12 +35,8 @@ def programs_of(tree):
 
 
 def go_command(program, tree, _):
-    version = shutil.which("go") and subprocess.check_output(["go", "env", "GOVERSION"], text=True)
-    found = re.search(r"go1\.(\d+)", version or "")
-    if not found or int(found[1]) < 24:
-        raise Skipped("Go 1.24 is not at hand")
     # The package's own tests use -race too, so its libraries are compiled only once.
-    return ["go", "run", "-C", tree / "client/go", "-race", program]
+    return [need_go(tree / "client/go"), "run", "-C", tree / "client/go", "-race", program]
 
 
 def typescript_command(program, tree, folder):
