@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Unpacks Python packages for the tests into .cache/NAME, once, and prints the folder for PYTHONPATH.
+# Unpacks Python packages for the tests into ~/.cache/fila/python/NAME, once, and prints the folder for PYTHONPATH.
 #
 # usage: scripts/fetch-python-packages.sh opentelemetry|django
 #
@@ -9,6 +9,8 @@ set -euo pipefail
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/.."
 # shellcheck source=scripts/packages.sh
 source scripts/packages.sh
+# shellcheck source=scripts/tools.sh
+source scripts/tools.sh
 
 suites=(unstable)
 case ${1:-} in
@@ -19,7 +21,7 @@ case ${1:-} in
     ;;
   *) echo 'usage: scripts/fetch-python-packages.sh opentelemetry|django' >&2; exit 2 ;;
 esac
-readonly folder=$PWD/.cache/$1
+readonly folder=$fila_shared_cache/python/$1
 
 # shellcheck disable=SC2016  # apt expands it
 mirror() { echo "${FILA_MIRROR:-$(apt-get indextargets --format '$(SITE)' 'Label: Debian' | sed -n 1p)}"; }
@@ -27,7 +29,7 @@ mirror() { echo "${FILA_MIRROR:-$(apt-get indextargets --format '$(SITE)' 'Label
 fetch() {
   [[ -n $(mirror) ]] || fila_update_lists  # apt knows its mirrors only once it has their lists
   [[ -n $(mirror) ]] || { echo 'apt uses no mirror of Debian here; set FILA_MIRROR to one'; return 1; }
-  mkdir -p .cache
+  mkdir -p "${folder%/*}"
   work=$(mktemp -d "$folder-XXXXXX")
   trap 'rm -rf "$work"' EXIT
   cd "$work"

@@ -31,7 +31,7 @@ package=$work/package
 tsc -p client/typescript --typeRoots "$types" --types node --outDir "$package/dist/node" >&2
 # Without Node's types, so that this fails if the entry for other runtimes needs anything of Node.
 # It runs outside the package's folder, because tsc 6 refuses a file argument where it finds a tsconfig.json.
-tsc --strict --target es2020 --lib es2022,dom --module es2020 --typeRoots "$work/none" \
+tsc --strict --skipLibCheck --target es2020 --lib es2022,dom --module es2020 --typeRoots "$work/none" \
   --outDir "$package/dist/web" client/typescript/src/fetch.ts >&2
 echo '{"type": "module"}' >"$package/dist/web/package.json"
 cd client/typescript
