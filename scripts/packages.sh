@@ -18,18 +18,22 @@ fila_deb_packages=(debhelper pandoc python3)
 fila_release_packages=(node-typescript patchelf python3-pip python3-setuptools python3-wheel)
 # To build the tests, and to run those of --quick.
 fila_quick_packages=(
-  ca-certificates curl git libgtest-dev libgmock-dev openssl procps python3 python3-grpcio wamerican
+  ca-certificates curl git libgtest-dev libgmock-dev openssl procps python3 python3-grpcio
   iproute2 nftables  # the chaos test cuts links with them
 )
-# To run the other tests.
+# For the other tests of ./run-tests.sh without options.
+fila_default_packages=(
+  nodejs node-typescript  # the TypeScript package
+  xz-utils  # stored data of the releases
+)
+# For all remaining tests.
 fila_test_packages=(
   python3-mypy python3-pip python3-setuptools python3-venv python3-wheel python3-selenium python3-yaml python3-gevent
   python3-celery  # the broker for Celery
   python3-pydantic  # version 1; tests/frameworks has version 2
   fish zsh  # shell completion
-  nodejs    # runs the TypeScript package
+  wamerican  # a word list as input
   jq        # scripts that were written against a release
-  xz-utils  # stored data of the releases
   libnss-wrapper  # a name that gets a new address
   gunicorn php-cli libacl1 libapparmor1  # endpoints for fila work --post; the libraries are for PHP-FPM (see tools.sh)
   spin  # checks the model of rule 20

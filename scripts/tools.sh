@@ -22,16 +22,17 @@ fila_find_tools() {
 # fila_has_go VERSION: true if Go is there, in that version or a later one.
 fila_has_go() {
   local version
-  version=$(go env GOVERSION 2>/dev/null) || return 1
+  version=$(GOTOOLCHAIN=local go env GOVERSION 2>/dev/null) || return 1
   printf 'go%s\n%s\n' "$1" "$version" | sort -VC
 }
 
-# Builds the Go tools that are not at hand, and says why if it can't.
+# fila_install_go_tools NAME…: builds those that are not at hand, and says why if it can't.
 fila_install_go_tools() {
   local entry tool go name
   for entry in "${fila_go_tools[@]}"; do
     read -r tool go <<<"$entry"
     name=$(basename "${tool%@*}")
+    [[ " $* " == *" $name "* ]] || continue
     command -v "$name" && continue
     fila_has_go "$go" || { echo "not installed: $name, which needs Go $go or later"; continue; }
     GOBIN=$fila_tool_directory GOTOOLCHAIN=local go install "$tool" || echo "not installed: $name, because go install failed"

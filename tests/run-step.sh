@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
 # Runs one step for CTest (tests/suites.cmake), with its output in build/test-logs. People use ./run-tests.sh.
 #
-# usage: tests/run-step.sh BUILD_DIRECTORY quick|default|full (SUITE | build-NEED [TARGET…])
+# usage: tests/run-step.sh BUILD_DIRECTORY (SUITE | build-NEED [TARGET…])
 #
 # Under run-tests.sh, it adds a line to $FOLDER_OF_RUN/results: name, wall and processor seconds, passed, failed, skipped.
-# shellcheck disable=SC2317  # the table's commands call these functions
+# shellcheck disable=SC2317,SC2329  # the table's commands call these functions
 set -u
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/.." || exit 1
 # shellcheck source=tests/support/suites.sh
 source tests/support/suites.sh
 # shellcheck source=tests/support/results.sh
 source tests/support/results.sh
-bin=$(realpath -m --relative-to=. "$1/bin") mode=$2 step=$3 jobs=$(nproc)
-shift 3
-[[ -z ${FOLDER_OF_RUN:-} || ! -e $pending/$step ]] || mode=$(<"$pending/$step")
+bin=$(realpath -m --relative-to=. "$1/bin") step=$2 jobs=$(nproc) size=named seeds=''
+shift 2
+[[ -z ${FOLDER_OF_RUN:-} || ! -e $pending/$step ]] || read -r size seeds <"$pending/$step"
 # Python is Debian's, because another one on PATH may not have grpcio.
 # shellcheck disable=SC2034
 readonly log=$logs/$step.log python=/usr/bin/python3 untimed='-FailoverTiming.*:FullSize.*'
@@ -21,25 +21,32 @@ readonly log=$logs/$step.log python=/usr/bin/python3 untimed='-FailoverTiming.*:
 # shellcheck disable=SC2034
 readonly deadlines='CliTest.*:Client.*:WorkerTest.*:HttpServerTest.*:ApiQueue.MoreLargeEnqueues*'
 
-# by_run QUICK DEFAULT FULL: prints the one for this run.
-by_run() {
-  case $mode in
-    quick) echo "$1" ;;
-    default) echo "$2" ;;
+# listed SEPARATOR FILE: prints the names of tests in the file, joined.
+listed() { grep '^[^#]' "$2" | paste -sd "$1"; }
+
+# by_size SHORT NAMED FULL: prints NAMED if the suite or its area was named, FULL with --full, and otherwise SHORT.
+by_size() {
+  case $size in
+    named) echo "$2" ;;
     full) echo "$3" ;;
+    *) echo "$1" ;;
   esac
 }
+seeds=${seeds:-$(by_size 500 4000 10000)}
+
+# one_per SEEDS: prints 1 for every so many of this run's seeds, rounded up.
+one_per() { echo $(((seeds + $1 - 1) / $1)); }
 
 skip() { (skip_suite "$@"); }
 
 # simulate DIRECTORY SEEDS: the simulator without its planted bugs.
 simulate() { "$1/simulation_tests" '--gtest_filter=-*PlantedBugs*' "--seeds=$2" "--jobs=$jobs"; }
 
-# in_shards COMMAND…: runs a share of a GoogleTest program's tests on each processor. Prints each share at its end.
+# in_shards COUNT COMMAND…: runs so many shares of a GoogleTest program's tests side by side. Prints each share at its end.
 in_shards() {
   local shard code=0 pids=()
-  for ((shard = 0; shard < jobs; ++shard)); do
-    GTEST_TOTAL_SHARDS=$jobs GTEST_SHARD_INDEX=$shard "$@" >"$log.$shard" 2>&1 &
+  for ((shard = 0; shard < $1; ++shard)); do
+    GTEST_TOTAL_SHARDS=$1 GTEST_SHARD_INDEX=$shard "${@:2}" >"$log.$shard" 2>&1 &
     pids+=("$!")
   done
   for shard in "${!pids[@]}"; do
@@ -69,25 +76,45 @@ sanitized() {
 }
 
 kubernetes() {
-  fila_has_go 1.24 || { skip Kubernetes 'Go 1.24 is not at hand'; return; }
+  need_go Kubernetes tests/kubernetes
   go run -C tests/kubernetes . "$PWD"
 }
 
 run_suite() {
-  local command
-  read -r _ _ _ _ command < <(suites "$1") && eval "$command"
+  local needs command release
+  read -r _ _ _ _ needs command < <(suites "$1") || return
+  if [[ $needs =~ image:([a-z,]+) ]]; then
+    docker version >/dev/null 2>&1 || { skip "$1" 'no Docker engine answers'; return; }
+    for release in ${BASH_REMATCH[1]//,/ }; do
+      docker image inspect "debian:$release-slim" >/dev/null 2>&1 ||
+        { skip "$1" "there is no image of Debian $release; docker/make-base.sh $release says why"; return; }
+    done
+  fi
+  eval "$command"
 }
 
-# build NEED TARGET…: a tool or Docker engine that is missing fails nothing here, because its tests say that they are skipped.
+# Passes the output of a build on, and tells run-tests.sh how far Ninja is: at its first step, and then every ten seconds at most.
+with_progress() {
+  local line due=0
+  while IFS= read -r line || [[ -n $line ]]; do
+    printf '%s\n' "$line"
+    [[ -n ${FOLDER_OF_RUN:-} && $SECONDS -ge $due && $line =~ ^\[([1-9][0-9]*)/([0-9]+)\] ]] || continue
+    echo "$step: ${BASH_REMATCH[1]} of ${BASH_REMATCH[2]} steps are done" >>"$FOLDER_OF_RUN/progress"
+    due=$((SECONDS + 10))
+  done
+}
+
+# build NEED TARGET…: a tool or an image that can't be had fails nothing here, because its tests say that they are skipped.
 build() {
   case $1 in
     go-tools)
-      [[ $mode != quick || ${CI:-} == true ]] || return 0  # a newcomer's --quick does without them
-      timeout --foreground "$fila_go_seconds_max" bash -c 'source scripts/tools.sh && fila_install_go_tools' || true ;;
-    image) ! docker version >/dev/null 2>&1 || printf '%s\n' "${@:2}" | xargs -n 1 docker/make-base.sh ;;
+      # shellcheck disable=SC2016  # the inner shell expands it
+      timeout --foreground "$fila_go_seconds_max" bash -c 'source scripts/tools.sh && fila_install_go_tools "$@"' "$@" || true ;;
+    image) ! docker version >/dev/null 2>&1 || printf '%s\n' "${@:2}" | xargs -n 1 docker/make-base.sh || true ;;
     old) tests/releases/build-release.sh "${@:2}" ;;
     *) fila_build_for_tests "$@" ;;
-  esac
+  esac 2>&1 | with_progress
+  return "${PIPESTATUS[0]}"
 }
 
 run_step() { if [[ $step == build-* ]]; then build "${step#build-}" "$@"; else run_suite "$step"; fi; }
@@ -105,6 +132,7 @@ ok=$(count OK) bad=$(count FAILED) skipped=$(count SKIPPED)
 ((code == 0 || bad > 0)) || bad=1
 [[ -z ${FOLDER_OF_RUN:-} ]] || echo "$step $wall $((user + system)) $ok $bad $skipped" >>"$FOLDER_OF_RUN/results"
 ((bad == 0)) || { show_failure "$step"; exit 1; }
+show_skips "$step"
 show_notes "$step"
 [[ $skipped == 0 || ${CI:-} != true ]] || exit 1
 rm -f "$pending/$step"

@@ -1,31 +1,34 @@
 # Turns suites.txt into tests, and their needs into fixtures. CTest reads this when it starts, so nothing has to be configured.
-# Labels name the runs that include a suite: `ctest -L quick`.
+# Labels name a suite's area, and the runs that include it: `ctest -L quick`.
 #
 # chosen  the suites; default: all
 # built   a build directory to take as it is; default: build/release, with the targets that the suites need
-# mode    quick, default or full
 cmake_policy(VERSION 3.25)
 set(runs_from_quick quick default full)
 set(runs_from_default default full)
+set(runs_from_ci ci full)
 set(runs_from_full full)
 set(programs build/release)
 if(built)
   set(programs ${built})
 endif()
-if(NOT mode)
-  set(mode default)
-endif()
-set(step ${CMAKE_CURRENT_LIST_DIR}/run-step.sh ${programs} ${mode})
+set(step ${CMAKE_CURRENT_LIST_DIR}/run-step.sh ${programs})
 
 # What computes yields to the nodes of other suites. With the lowest priority it would starve, and finish last.
 set(prefix_computes nice -n 6)
 set(locks_computes processors)
 set(properties_alone RUN_SERIAL ON)
 
+# Older sanitizers abort where the kernel randomises addresses widely, as on Ubuntu. A container may forbid turning that off.
+execute_process(COMMAND setarch -R true RESULT_VARIABLE refused ERROR_QUIET)
+if(NOT refused)
+  set(prefix_sanitized setarch -R)
+endif()
+
 file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/suites.txt rows REGEX "^[a-z]" ENCODING UTF-8)
 foreach(row IN LISTS rows)
   string(REGEX MATCHALL "[^ ]+" words "${row}")
-  list(POP_FRONT words name from load needs)
+  list(POP_FRONT words name area from load needs)
   if(chosen AND NOT name IN_LIST chosen)
     continue()
   endif()
@@ -46,8 +49,12 @@ foreach(row IN LISTS rows)
     endif()
   endforeach()
   list(APPEND fixtures ${required})
-  add_test(${name} ${prefix_${load}} ${step} ${name})
-  set_tests_properties(${name} PROPERTIES LABELS "${runs_from_${from}}" SKIP_RETURN_CODE 77 FIXTURES_REQUIRED "${required}"
+  set(prefix ${prefix_${load}})
+  if(needs MATCHES "(asan|tsan|fuzz):")
+    list(APPEND prefix ${prefix_sanitized})
+  endif()
+  add_test(${name} ${prefix} ${step} ${name})
+  set_tests_properties(${name} PROPERTIES LABELS "${area};${runs_from_${from}}" SKIP_RETURN_CODE 77 FIXTURES_REQUIRED "${required}"
     RESOURCE_LOCK "${locks}" ${properties_${load}})
 endforeach()
 

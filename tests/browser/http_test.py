@@ -306,10 +306,11 @@ TESTS = (a_duration_can_have_any_number_of_digits, answers_name_the_cluster_and_
          answers_have_what_the_description_requires,
          nothing_selects_more_than_was_meant, an_error_names_the_field_and_its_form, a_plus_is_a_space_only_in_text,
          payloads_can_be_text_or_json, chunked_bodies_are_read_within_limits, head_is_get_without_the_body,
-         node_go_and_curl_add_and_find_tasks, a_quiet_event_stream_passes_nginx, a_wait_outlasts_the_request_timeout,
+         a_wait_outlasts_the_request_timeout,
          a_browser_needs_a_name_of_the_node, a_node_with_tokens_takes_any_name, the_description_agrees_with_the_node)
+WITH_OTHER_PROGRAMS = (a_quiet_event_stream_passes_nginx, node_go_and_curl_add_and_find_tasks)
 
 
 if __name__ == "__main__":
     with Cluster((1,), ("--http_allowed_hosts", "fila.example")) as shared:
-        sys.exit(run(named("Http", TESTS, shared), jobs=3))
+        sys.exit(run(named("HttpPrograms", WITH_OTHER_PROGRAMS, shared) | named("Http", TESTS, shared), jobs=3))

@@ -16,7 +16,7 @@ from harness import TOP, free_ports, main, output_of, ports, wait_until
 
 PASSES = "echo '[       OK ] A.B (1 ms)'"
 SKIPS = "skip A.C 'it needs a moon'"
-NINJA = '#!/bin/sh\necho "$2" $(shift 4; echo "$@") >>built; [ ! -e broken ]\n'
+NINJA = '#!/bin/sh\necho "$2" $(shift 4; echo "$@") >>built; echo "[3/9] Building"; sh ./compiling\n'
 SUITE = """
 import threading, unittest
 from harness import main
@@ -35,6 +35,8 @@ class Broken(unittest.TestCase):
     test_never_begins = lambda self: None
 main(jobs=2)
 """
+SIZED = [f"{name} {area} {run} waits - echo {name} $seeds >>ran && {PASSES}" for name, area, run in
+         (("a", "web", "quick"), ("b", "queue", "default"), ("c", "queue", "ci"), ("d", "web", "full"))]
 
 
 def awaits(file):
@@ -44,24 +46,28 @@ def awaits(file):
 class Runner(unittest.TestCase):
     def setUp(self):
         self.tree = tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="fila runner ")))
-        output_of("cp", "-r", "--parents", "run-tests.sh", "scripts", "tests/run-step.sh", "tests/suites.cmake",
+        output_of("cp", "-r", "--parents", ".ci", "run-tests.sh", "scripts", "tests/run-step.sh", "tests/suites.cmake",
                   "tests/support", "tests/releases/build-release.sh", "tests/releases/releases.json", tree, cwd=TOP)
         with (tree / "scripts/packages.sh").open("a") as packages:
-            packages.write("fila_has_apt() { false; }\n")
+            packages.write("fila_has_apt() { false; }\nfila_install() { printf '%s\\n' \"$@\" >>installed; }\n")
+        (tree / "compiling").touch()
         (tree / "made/bin").mkdir(parents=True)
         # With the normal priority, because a busy machine has no time to spare.
         for name, script in ("cmake", "#!/bin/sh\n"), ("ninja", NINJA), ("nice", '#!/bin/sh\nshift 2; exec "$@"\n'):
-            (tree / "made/bin" / name).write_text(script)
-            (tree / "made/bin" / name).chmod(0o755)
+            self.fake(name, script)
 
-    def start(self, rows, *arguments, ci=""):
+    def fake(self, program, script):
+        (self.tree / "made/bin" / program).write_text(script)
+        (self.tree / "made/bin" / program).chmod(0o755)
+
+    def start(self, rows, *arguments, ci="", program="run-tests.sh"):
         (self.tree / "tests/suites.txt").write_text("\n".join(rows) + "\n")
         environment = {"CI": ci, "CTEST_PARALLEL_LEVEL": "4", "PATH": f"{self.tree}/made/bin:{os.environ['PATH']}"}
-        return subprocess.Popen(["env", "--default-signal", self.tree / "run-tests.sh", *arguments], env=environment,
+        return subprocess.Popen(["env", "--default-signal", self.tree / program, *arguments], env=environment,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, process_group=0)
 
-    def run_with(self, rows, *arguments, ci=""):
-        with self.start(rows, *arguments, ci=ci) as run:
+    def run_with(self, rows, *arguments, **options):
+        with self.start(rows, *arguments, **options) as run:
             said = run.communicate()[0]
         return run.returncode, said
 
@@ -70,42 +76,94 @@ class Runner(unittest.TestCase):
         (self.tree / file).unlink()
         return lines
 
-    def test_a_larger_run_includes_the_smaller_ones(self):
-        rows = [f"a quick waits - {PASSES}", f"b default waits - {PASSES}", f"c full waits - {PASSES}"]
-        for arguments, count in ((["--quick"], 1), ([], 2), (["--full"], 3), (["c"], 1)):
-            code, said = self.run_with(rows, *arguments, ci="true")
-            self.assertEqual((code, said.splitlines()[-1]), (0, f"{count} passed, 0 failed"))
+    def test_each_run_has_its_suites_and_seeds(self):
+        for arguments, names, seeds in (("--quick", "a", 500), ("", "ab", 500), ("--ci", "c", 500), ("d", "d", 4000),
+                                        ("--full", "abcd", 10000), ("Web", "ad", 4000), ("web a b", "abd", 4000),
+                                        ("--full queue", "bc", 10000), ("--full --seeds 7", "abcd", 7)):
+            with self.subTest(arguments):
+                code, said = self.run_with(SIZED, *arguments.split(), ci="true")
+                self.assertEqual((code, said.splitlines()[-1]), (0, f"{len(names)} passed, 0 failed"))
+                self.assertEqual(sorted(self.take("ran")), [f"{name} {seeds}" for name in names])
+
+    def test_listing_runs_nothing(self):
+        self.assertEqual(self.run_with(SIZED, "--list", "web"), (0, "a\nd\n"))
+        self.assertFalse((self.tree / "build").exists())
+
+    def test_ci_runs_the_plain_command_and_then_its_own_suites(self):
+        code, said = self.run_with(SIZED[1:], program=".ci/run")
+        self.assertEqual((code, self.take("ran")), (0, ["b 500", "c 500"]))
+        self.assertRegex(said, r"CI took \d+ min \d+ s .*: 18 min")
+        for run in "default", "ci":
+            self.assertEqual(self.run_with([*SIZED, f"e web {run} waits - {SKIPS}"], program=".ci/run")[0], 1)
+
+    def test_a_run_that_is_over_its_budget_says_so_and_passes(self):
+        with (self.tree / "scripts/packages.sh").open("a") as packages:
+            packages.write("SECONDS=60000\n")
+        for arguments, minutes in ("", 6), ("web", 15), ("web queue", 30), ("--full", 120):
+            code, said = self.run_with(SIZED, *arguments.split())
+            self.assertEqual(code, 0)
+            self.assertRegex(said, rf"total 100\d min \d+ s \(budget on two cores: {minutes} min")
+
+    def test_the_plain_command_installs_no_linter(self):
+        for arguments, expected in ("--quick", set()), ("", {"nodejs"}), ("--ci", {"nodejs", "flake8"}):
+            self.run_with(SIZED, *arguments.split())
+            self.assertEqual(set(self.take("installed")) & {"nodejs", "flake8"}, expected)
+
+    def test_a_build_shows_progress_while_it_runs(self):
+        (self.tree / "compiling").write_text(awaits("seen"))
+        with self.start([f"a web quick waits nodes {PASSES}"]) as run:
+            self.assertIn("build-release: 3 of 9 steps are done\n", run.stdout)
+            (self.tree / "seen").write_text("yes\n")
+            self.assertIn("1 passed, 0 failed", run.stdout.read())
+
+    def test_a_suite_without_its_image_is_skipped(self):
+        for docker, reason in ("false", "no Docker engine"), ('[ "$1" = version ]', "there is no image of Debian sid"):
+            self.fake("docker", f"#!/bin/sh\n{docker}\n")
+            code, said = self.run_with(["a web quick waits image:sid false"])
+            self.assertEqual(code, 0, said)
+            self.assertIn(f"skipped a: {reason}", said)
+
+    def test_go_must_be_new_enough_and_get_its_modules(self):
+        (self.tree / "go.mod").write_text("module a\n\ngo 1.24\n")
+        for version, download, expected in (("1.23.9", "true", "skipped A: Go 1.24 or later is not installed"),
+                                            ("1.24.0", "echo offline; false", "can't be had: offline"),
+                                            ("1.100.1", "true", "1 passed, 0 failed")):
+            self.fake("go", f'#!/bin/sh\nif [ "$1" = env ]; then echo go{version}; else {download}; fi\n')
+            code, said = self.run_with([f"a web quick waits - need_go A . && {PASSES}"])
+            self.assertEqual(code, 0, said)
+            self.assertIn(expected, said)
 
     def test_a_skip_is_printed_with_its_reason(self):
-        code, said = self.run_with([f"a quick waits - {PASSES} && {SKIPS}"], "--built", "made")
+        code, said = self.run_with([f"a web quick waits - {PASSES} && {SKIPS}"], "--built", "made")
         self.assertEqual(code, 77)
         self.assertIn("skipped A.C: it needs a moon", said)
 
     def test_a_skip_fails_in_ci(self):
-        self.assertEqual(self.run_with([f"a quick waits - {PASSES} && {SKIPS}"], ci="true")[0], 1)
+        self.assertEqual(self.run_with([f"a web quick waits - {PASSES} && {SKIPS}"], ci="true")[0], 1)
 
     def test_a_suite_that_is_absent_or_silent_or_crashes_fails(self):
         for command in ("./absent_test.sh", "true", f"{PASSES} && false"):
-            code, said = self.run_with([f"a quick waits - {command}", f"b quick waits - {PASSES}"])
+            code, said = self.run_with([f"a web quick waits - {command}", f"b web quick waits - {PASSES}"])
             self.assertEqual(code, 1, command)
             self.assertRegex(said, r"\nb .* 1 passed")
 
     def test_a_wrong_option_is_explained(self):
         for arguments, advice in ((["b"], "tests/suites.txt"), (["--quik"], "unknown option"),
                                   (["--built"], "needs a build"), (["--built", ""], "needs a build"),
-                                  (["--built", "absent"], "/absent/bin")):
+                                  (["--built", "absent"], "/absent/bin"), (["--seeds"], "needs a number"),
+                                  (["--seeds", "0"], "needs a number"), (["--seeds=1e5"], "needs a number")):
             with self.subTest(arguments):
-                code, said = self.run_with([f"a quick waits - {PASSES}"], *arguments)
+                code, said = self.run_with([f"a web quick waits - {PASSES}"], *arguments)
                 self.assertEqual(code, 2, said)
                 self.assertIn(advice, said)
 
     def test_suites_that_wait_run_side_by_side(self):
-        rows = [f"{a} quick waits - echo here >{a} && {awaits(b)} && {PASSES}" for a, b in ("ab", "ba")]
+        rows = [f"{a} web quick waits - echo here >{a} && {awaits(b)} && {PASSES}" for a, b in ("ab", "ba")]
         code, said = self.run_with(rows)
         self.assertEqual(code, 0, said)
 
     def test_a_suite_that_needs_a_quiet_machine_runs_alone(self):
-        rows = [f"{name} quick {load} - echo {name} >>ran && python3 -c 'import unittest' && echo {name} >>ran "
+        rows = [f"{name} web quick {load} - echo {name} >>ran && python3 -c 'import unittest' && echo {name} >>ran "
                 f"&& {PASSES}" for name, load in zip("abcd", ("waits", "alone", "computes", "alone"))]
         self.assertEqual(self.run_with(rows)[0], 0)
         ran = "".join(self.take("ran"))
@@ -114,37 +172,38 @@ class Runner(unittest.TestCase):
             self.assertEqual(len(before), 2 * len(set(before)), ran)
 
     def test_builds_once_and_only_what_the_chosen_suites_need(self):
-        rows = [f"a quick waits nodes test -e built && {PASSES}", f"b quick waits release:x,fila+asan:y {PASSES}",
-                f"c full waits release:z+tsan:y {PASSES}"]
+        rows = [f"a web quick waits nodes test -e built && {PASSES}",
+                f"b web quick waits release:x,fila+asan:y {PASSES}", f"c web full waits release:z+tsan:y {PASSES}"]
         self.assertEqual(self.run_with(rows)[0], 0)
         self.assertEqual(self.take("built"), ["build/release filad fila x", "build/asan y"])
 
     def test_a_failed_build_fails_the_run_without_its_suites(self):
-        (self.tree / "broken").touch()
-        code, said = self.run_with([f"a quick waits nodes {PASSES}"])
+        (self.tree / "compiling").write_text("false")
+        code, said = self.run_with([f"a web quick waits nodes {PASSES}"])
         self.assertEqual((code, said.splitlines()[-1]), (1, "0 passed, 1 failed"))
 
     def test_a_cheap_check_ends_the_run_before_any_build(self):
-        code, said = self.run_with([f"a quick waits nodes {PASSES}", "b quick first - false"])
+        code, said = self.run_with([f"a web quick waits nodes {PASSES}", "b web quick first - false"])
         self.assertEqual((code, (self.tree / "built").exists()), (1, False))
         self.assertIn("suites not reached: 1", said)
 
     def test_repeats_what_has_not_passed_at_its_size(self):
-        rows = [f"{name} quick {load} - echo {name} $mode >>ran && {check} && {PASSES}" for name, load, check in
+        rows = [f"{name} web quick {load} - echo {name} $size $seeds >>ran && {check} && {PASSES}"
+                for name, load, check in
                 (("a", "first", "true"), ("b", "first", "test -e fixed"), ("c", "waits", "true"))]
-        self.assertEqual((self.run_with(rows, "--full")[0], self.run_with(rows, "a")[0]), (1, 0))
+        self.assertEqual((self.run_with(rows, "--full", "--seeds=7")[0], self.run_with(rows, "a")[0]), (1, 0))
         (self.tree / "ran").rename(self.tree / "fixed")
-        self.assertEqual((self.run_with(rows, "--failed")[0], self.take("ran")), (0, ["b full", "c full"]))
+        self.assertEqual((self.run_with(rows, "--failed")[0], self.take("ran")), (0, ["b full 7", "c full 7"]))
         self.assertEqual(self.run_with(rows, "--failed"), (0, "nothing to repeat: no suite has failed\n"))
 
     def test_passes_without_history_and_says_what_it_left_out(self):
-        code, said = self.run_with([f"a quick waits - {PASSES}", "b quick alone old:last false"], ci="true")
+        code, said = self.run_with([f"a web quick waits - {PASSES}", "b web quick alone old:last false"], ci="true")
         self.assertEqual(code, 0, said)
         self.assertRegex(said, "left out, .*history.*: b\n")
 
     def test_ctrl_c_ends_the_suites(self):
         began = self.tree / "began"  # written by the last process itself: one that starts after the signal misses it
-        with self.start(["a quick waits - flock held tail -v -f /dev/null >began"]) as run:
+        with self.start(["a web quick waits - flock held tail -v -f /dev/null >began"]) as run:
             wait_until("the suite runs", lambda: began.exists() and began.read_text())
             os.killpg(run.pid, signal.SIGINT)
             self.assertEqual(run.wait(), 130)

@@ -15,7 +15,8 @@ import rules
 import sharing
 from harness import TOP, Failed, Skipped, run
 
-RULES = (*rules.ALL, lists.every_suite_is_listed, lists.unlinted_files_exist, sharing.tests_use_the_harness,
+RULES = (*rules.ALL, lists.every_suite_is_listed, lists.the_plain_run_needs_one_build, lists.areas_are_documented,
+         lists.short_tests_exist, lists.unlinted_files_exist, sharing.tests_use_the_harness,
          anchors.links_lead_to_headings)
 
 # What each rule must find: (rule, path, text with a violation, text without one).
@@ -65,8 +66,12 @@ PLANTED = [
     (rules.translation_shows_the_same, "docs/pt-BR/ROTEIRO.md", "| B | `fila absent` |", "> `fila`"),
     (lists.every_suite_is_listed, "tests/x/x_test.py", "#!/usr/bin/python3", '"""A module of a suite."""'),
     (lists.every_suite_is_listed, "tests/x/CMakeLists.txt", "fila_test(NAME x_tests SOURCES x.cc)", "add_library(x x.cc)"),
-    (lists.every_suite_is_listed, "tests/suites.txt", "x quick waits - tests/x/absent_test.sh", "x quick waits - true"),
-    (lists.every_suite_is_listed, "tests/suites.txt", "x defualt waits - true", "# x defualt waits - true"),
+    (lists.every_suite_is_listed, "tests/suites.txt", "x web quick waits - tests/x/absent_test.sh", "x web quick waits - true"),
+    (lists.every_suite_is_listed, "tests/suites.txt", "x web defualt waits - true", "# x web defualt waits - true"),
+    (lists.the_plain_run_needs_one_build, "tests/suites.txt", "x web default waits nodes+asan:filad true",
+     "x web default waits nodes+release:a,b true"),
+    (lists.areas_are_documented, "tests/suites.txt", "x wep ci waits - true", ""),
+    (lists.short_tests_exist, "tests/integration/short.txt", "Absent.*", "# Absent.*"),
     (lists.unlinted_files_exist, "tests/structure/unlinted.txt", "common/absent.h", "# common/absent.h"),
     *((sharing.tests_use_the_harness, path, bad, good) for path, bad, good in (
         ("tests/x/x.py", "def wait_until(what):", "def wait_until_empty():"),
@@ -144,7 +149,8 @@ def check(test, tree):
 
 def main():
     tree = tracked_files()
-    tests = [(f"Tree.{rule.__name__}", rule) for rule in (*RULES, clang_format, alert_rules)]
+    tests = [(f"Tree.{rule.__name__}", rule) for rule in RULES]
+    tests += [(f"Format.{rule.__name__}", rule) for rule in (clang_format, alert_rules)]
     tests += [("Protos.buf_lint", buf_lint), ("Planted.dead_formatter", a_formatter_that_dies_is_noticed)]
     tests += [(f"Planted.{case[0].__name__}/{n}", planted(*case)) for n, case in enumerate(PLANTED)]
     uncovered = set(RULES) - {case[0] for case in PLANTED}

@@ -1,4 +1,4 @@
-# Reads tests/suites.txt and the logs of its suites. Sourced by run-tests.sh and tests/run-step.sh, at the top of the tree.
+# Reads tests/suites.txt and the logs of its suites. Sourced by .ci/run, run-tests.sh and tests/run-step.sh, at the top of the tree.
 # shellcheck shell=bash
 # shellcheck source=scripts/packages.sh
 source scripts/packages.sh
@@ -9,7 +9,7 @@ source scripts/tools.sh
 fila_find_tools
 
 readonly logs=$PWD/build/test-logs log_tail_lines=60
-# Has a file for each suite that was chosen and has not passed yet. It says quick, default or full.
+# Has a file for each suite that was chosen and has not passed yet. It has the size, and the number of --seeds if given.
 # shellcheck disable=SC2034
 readonly pending=$logs/pending
 
@@ -18,6 +18,9 @@ suites() { awk -v names=" $* " '/^[a-z]/ && (names == "  " || index(names, " " $
 
 # counts PASSED FAILED SKIPPED
 counts() { echo "$1 passed, $2 failed$( (($3 == 0)) || echo ", $3 skipped")"; }
+
+# show_time WHAT BUDGET: how long this script has run. The budget can be empty.
+show_time() { echo "$1 $((SECONDS / 60)) min $((SECONDS % 60)) s${2:+ (budget on two cores: $2)}"; }
 
 # What the failed tests said, of much the beginning and the end; without one (a build, a crash), the end of the log.
 show_failure() {
@@ -37,11 +40,15 @@ show_failure() {
   echo "----"
 }
 
-# What is worth reading even if the step passed. The reason for a skip is what the test said last.
+# The reason for a skip is what the test said last.
+show_skips() {
+  awk '/^\[  SKIPPED \] .*\([0-9]+ ms/ { print "skipped " $4 ": " said }
+    !/^\[/ && NF { said = $0 }' "$logs/$1.log"
+}
+
+# What is worth reading even if the step passed.
 show_notes() {
   local file=$logs/$1.log
-  awk '/^\[  SKIPPED \] .*\([0-9]+ ms/ { print "  skipped " $4 ": " said }
-    !/^\[/ && NF { said = $0 }' "$file"
   case $1 in
     chaos) sed -n '/^fault  /,/^$/p' "$file" ;;
     failover-times) grep 'failover' "$file" ;;
