@@ -3,14 +3,14 @@
 #
 # usage: tests/packaging/bare_test.sh [--keep] [bookworm] [trixie] [-- ARGUMENTS OF run-tests.sh]
 #
-# Without a release it tries both, and without arguments it runs `./run-tests.sh --quick`. --keep leaves the containers running.
+# Without a release it tries both. On trixie, the tests run without root. --keep leaves the containers running.
 # tests/packaging/containers.sh says what it needs.
 set -uo pipefail
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.." || exit 1
 # shellcheck source=tests/packaging/containers.sh
 source tests/packaging/containers.sh
 
-releases=() test_arguments=(--quick)
+releases=() test_arguments=()
 while (($#)); do
   case $1 in
     -h | --help) sed -n '2,/^set /{s/^# \{0,1\}//p}' tests/packaging/bare_test.sh; exit 0 ;;
@@ -35,15 +35,29 @@ TheExamplesOfTheReadmeWork() { inside tests/documents/transcript_test.py README.
 
 TheTestsPass() { inside ./run-tests.sh "${test_arguments[@]}"; }
 
+TheTestsPassWithoutRoot() {
+  # shellcheck disable=SC2016  # the container's shell expands it
+  with_scripts 'fila_install "${fila_quick_packages[@]}" "${fila_default_packages[@]}"' &&
+    inside sh -c 'useradd --create-home newcomer && install -d -o newcomer /ccache/newcomer && chown -R newcomer .' &&
+    inside runuser -u newcomer -- env CCACHE_DIR=/ccache/newcomer ./run-tests.sh "${test_arguments[@]}"
+}
+
+TheLintersPass() {
+  with_scripts 'fila_install eslint flake8 python3-mypy shellcheck' && inside ./run-tests.sh --built build/release lint
+}
+
 # Debian builds its grpcio differently in each release.
-PythonAndCeleryPass() {
+TheLibrariesAndCeleryPass() {
   with_scripts 'fila_install python3-celery python3-gevent python3-mypy python3-pip python3-setuptools python3-venv python3-wheel' &&
-    inside ./run-tests.sh --built build/release python-{package,cluster,programs,sets} celery
+    inside ./run-tests.sh --built build/release python-{package,cluster,programs,sets} celery unit-deadlines
 }
 
 for release in "${releases[@]}"; do
   begin_suite Bare "$release"
-  run ItIsBare && run AClusterStartsAndDeliversATask && run TheExamplesOfTheReadmeWork && run TheTestsPass &&
-    run PythonAndCeleryPass
+  { run ItIsBare && run AClusterStartsAndDeliversATask && run TheExamplesOfTheReadmeWork; } || continue
+  case $release in
+    bookworm) run TheTestsPass ;;
+    trixie) run TheTestsPassWithoutRoot && run TheLintersPass ;;
+  esac && run TheLibrariesAndCeleryPass
 done
 ((failures == 0))

@@ -25,7 +25,7 @@ TheLibrariesAreNew() {
   done'
 }
 
-TheQuickTestsPass() { inside ./run-tests.sh --quick; }
+TheQuickTestsPass() { inside ./run-tests.sh --quick && inside ./run-tests.sh --built build/release unit-deadlines; }
 
 AnOutsideProjectUsesTheLibrary() { inside ./run-tests.sh --built build/release cpp-library; }
 
