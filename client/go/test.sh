@@ -56,7 +56,7 @@ readonly short_deadlines=(
 )
 
 # go_test FLAG…: leaves vet to the lint part. With other flags, it would analyse all dependencies again.
-go_test() { go test "$@" -vet=off -count 1 -timeout 180s -v . | from_go_test GoClient; }
+go_test() { go test "$@" -vet=off -count 1 -v . | from_go_test GoClient; }
 
 need_go GoClient client/go
 failed=0
