@@ -11,6 +11,7 @@ import errno
 import os
 import signal
 import sys
+import threading
 import time
 
 from children import Children
@@ -40,8 +41,7 @@ def wait_for_enter() -> None:
     with contextlib.suppress(OSError):
         if os.read(0, 1024) or os.isatty(0):
             return
-    while True:
-        signal.pause()
+    threading.Event().wait()
 
 
 def leave(*_: object) -> None:
@@ -62,7 +62,9 @@ def run(filad: str, fila: str, size: int, port: int, flags: list[str]) -> None:
               f"Their data and logs are in {children.folder}\n"
               f"Open http://{HOST}:{server.server_address[1]}/\n"
               "ENTER or Ctrl-C ends the sandbox, and deletes its data", flush=True)
-        wait_for_enter()
+        reader = in_background(wait_for_enter)
+        while reader.is_alive():
+            time.sleep(0.1)  # if another thread takes a signal, Python handles it only when this one wakes
         leave()
 
 

@@ -21,9 +21,10 @@
 Tests that are plain functions go to `run` instead. Only harness.cluster needs more than Python's own library.
 """
 
-from .basics import FILA, FILAD, PATIENCE_SECONDS, PROGRAMS, TOP, freeze, http, output_of, wait_until
+from .basics import FILA, FILAD, PATIENCE_SECONDS, PROGRAMS, TOP, freeze, http, output_of, wait_for_stop, wait_until
 from .ports import free_address, free_ports, local_base_port
 from .runner import Failed, Skipped, main, named, need, need_go, run
 
 __all__ = ["FILA", "FILAD", "PATIENCE_SECONDS", "PROGRAMS", "TOP", "Failed", "Skipped", "free_address", "free_ports",
-           "freeze", "http", "local_base_port", "main", "named", "need", "need_go", "output_of", "run", "wait_until"]
+           "freeze", "http", "local_base_port", "main", "named", "need", "need_go", "output_of", "run",
+           "wait_for_stop", "wait_until"]

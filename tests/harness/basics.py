@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import math
 import os
 import pathlib
 import signal
@@ -26,6 +27,12 @@ def wait_until(what, condition, seconds=PATIENCE_SECONDS):
         time.sleep(pause)
         pause = min(pause * 1.2, 0.1)
     return found
+
+
+def wait_for_stop(event):
+    """Waits for an event that a signal's handler sets. It polls, because Python runs handlers only on the main thread,
+    and doesn't wake that when another thread takes the signal."""
+    wait_until("the program is told to stop", event.is_set, math.inf)
 
 
 def freeze(process):

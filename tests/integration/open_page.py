@@ -17,6 +17,10 @@ import sys
 import threading
 import urllib.parse
 
+sys.path.append(f"{sys.path[0]}/..")
+
+from harness import wait_for_stop
+
 LOCAL = "consistency=READ_CONSISTENCY_LOCAL"
 VIEWS = {"page", "state", "cluster", "events", "metrics", "queues", "queue", "tasks", "task"}
 stopping = threading.Event()
@@ -79,7 +83,9 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: stopping.set())
     jobs = [(look, int(port)) for port in sys.argv[2:] for look in (refresh, follow)]
     with concurrent.futures.ThreadPoolExecutor(len(jobs)) as pool:
-        seen = sum(pool.map(lambda job: repeat(*job), jobs), collections.Counter())
+        counts = pool.map(lambda job: repeat(*job), jobs)
+        wait_for_stop(stopping)
+        seen = sum(counts, collections.Counter())
     print("the page read:", ", ".join(f"{view} {count}" for view, count in sorted(seen.items())))
     assert set(seen) == VIEWS, f"never read: {VIEWS - set(seen)}"
 

@@ -19,7 +19,7 @@ sys.path.append(f"{sys.path[0]}/..")
 import fila
 import releases
 from fila.v1 import admin_pb2, queue_pb2, schedule_pb2
-from harness import wait_until
+from harness import wait_for_stop, wait_until
 
 HOUR = 3600
 DAILY = 1 / (24 * HOUR)
@@ -228,7 +228,9 @@ def main():
     longest = kind(client, "longest")
     longest.begin()
     with concurrent.futures.ThreadPoolExecutor(threads) as pool:
-        list(pool.map(lambda thread: run_stories(kind, client, thread, stop), range(threads)))
+        ends = pool.map(lambda thread: run_stories(kind, client, thread, stop), range(threads))
+        wait_for_stop(stop)
+        list(ends)
     longest.finish()
     [careful] = client.call(schedule_pb2.ListSchedulesRequest()).schedules
     assert careful.tasks == 1 and careful.skipped > 0, careful

@@ -194,6 +194,12 @@ class Guards(unittest.TestCase):
 
 
 class Life(unittest.TestCase):
+    def test_ends_whichever_thread_takes_the_signal(self):
+        with Sandbox() as sandbox:
+            second_thread = os.listdir(f"/proc/{sandbox.process.pid}/task")[1]
+            os.kill(int(second_thread), signal.SIGTERM)  # Linux prefers the thread that is named
+            self.assertEqual(sandbox.process.wait(PATIENCE_SECONDS), 0)
+
     def test_nothing_outlives_it(self):
         ends = {"ENTER": lambda process: print(file=process.stdin, flush=True)} | {
             number.name: lambda process, number=number: process.send_signal(number)
