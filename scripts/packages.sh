@@ -126,7 +126,7 @@ This system has no apt, so nothing was installed for you. Fila needs Linux and:
   libraries  gRPC, Protocol Buffers, Abseil, glog, RocksDB, CLI11, toml++, nlohmann/json, Boost 1.81 or later, ISA-L,
              jemalloc, prometheus-cpp, OpenSSL, libsystemd, libcurl 7.88 or later, zlib, Brotli and Zstandard, each with its
              headers; the time zone database
-  for tests  GoogleTest, Python 3 with grpcio, curl, and a word list in /usr/share/dict/words
+  for tests  GoogleTest, Python 3 with grpcio, curl, git, openssl, xz, and Node with TypeScript
 docs/DEVELOPING.md lists the versions that were tried.
 Or run the cluster in Docker, which needs none of them: docker compose up -d (see docker/README.md).
 TEXT

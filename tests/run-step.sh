@@ -81,15 +81,8 @@ kubernetes() {
 }
 
 run_suite() {
-  local needs command release
-  read -r _ _ _ _ needs command < <(suites "$1") || return
-  if [[ $needs =~ image:([a-z,]+) ]]; then
-    docker version >/dev/null 2>&1 || { skip "$1" 'no Docker engine answers'; return; }
-    for release in ${BASH_REMATCH[1]//,/ }; do
-      docker image inspect "debian:$release-slim" >/dev/null 2>&1 ||
-        { skip "$1" "there is no image of Debian $release; docker/make-base.sh $release says why"; return; }
-    done
-  fi
+  local command
+  read -r _ _ _ _ _ command < <(suites "$1") || return
   eval "$command"
 }
 
@@ -110,7 +103,7 @@ build() {
     go-tools)
       # shellcheck disable=SC2016  # the inner shell expands it
       timeout --foreground "$fila_go_seconds_max" bash -c 'source scripts/tools.sh && fila_install_go_tools "$@"' "$@" || true ;;
-    image) ! docker version >/dev/null 2>&1 || printf '%s\n' "${@:2}" | xargs -n 1 docker/make-base.sh || true ;;
+    image) printf '%s\n' "${@:2}" | xargs -n 1 tests/support/check-image.sh || true ;;
     old) tests/releases/build-release.sh "${@:2}" ;;
     *) fila_build_for_tests "$@" ;;
   esac 2>&1 | with_progress

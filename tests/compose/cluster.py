@@ -5,19 +5,17 @@ import json
 import os
 import platform
 import re
-import shutil
 import subprocess
 import tempfile
 import threading
 import time
 
-from harness import FILA, TOP, Skipped, free_ports, wait_until
+from harness import FILA, TOP, Skipped, free_ports, need_image, wait_until
 from load import PATIENCE_SECONDS, TASKS_PER_SECOND, run
 
 BASE = "debian:bookworm-slim"
 NODES = (1, 2, 3)
 NODES_MAX = 5
-PULL_SECONDS_MAX = 60
 BUILD_SECONDS_MAX = 3600
 LAG_ENTRIES_MAX = TASKS_PER_SECOND
 MOMENT_SECONDS_MAX = 0.2
@@ -39,7 +37,6 @@ class Images:
         self.name, self.now, self.next = name, f"{name}:now", f"{name}:next"
 
     def build_whole(self):
-        run([os.path.join(TOP, "docker/make-base.sh")], BUILD_SECONDS_MAX)
         build = ("build", "-q", "-f", os.path.join(TOP, "docker/Dockerfile"))
         docker(*build, "-t", self.now, TOP, seconds=BUILD_SECONDS_MAX)
         docker(*build, "-t", self.next, "--build-arg", "FILA_VERSION=next", TOP, seconds=BUILD_SECONDS_MAX)
@@ -224,18 +221,9 @@ def compose_command():
 
 
 def need_engine(whole_image):
-    if not shutil.which("docker"):
-        raise Skipped("there is no docker command (apt-get install docker.io docker-compose)")
-    if subprocess.run(["docker", "version"], capture_output=True, check=False).returncode != 0:
-        raise Skipped("the Docker engine does not answer")
+    need_image("bookworm")
     compose_command()
     if whole_image:
         return
     if platform.freedesktop_os_release().get("VERSION_CODENAME") != "bookworm":
         raise Skipped("build/release was not built on Debian bookworm, as the image is; --whole-image builds it there")
-    have = subprocess.run(["docker", "image", "inspect", BASE], capture_output=True, check=False).returncode == 0
-    with contextlib.suppress(subprocess.TimeoutExpired):
-        have = have or subprocess.run(["docker", "pull", BASE], capture_output=True, check=False,
-                                      timeout=PULL_SECONDS_MAX).returncode == 0
-    if not have:
-        raise Skipped(f"there is no image {BASE}, and it can't be pulled (docker/make-base.sh builds it)")

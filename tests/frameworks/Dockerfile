@@ -9,7 +9,8 @@ RUN apt-get -qq update && \
 # These are pure Python, and each Django gets a folder for PYTHONPATH. One day, Django 6 will move to unstable.
     mirror=$(apt-get indextargets --format '$(SITE)' 'Label: Debian' | sed -n 1p) && \
     printf 'deb %s %s main\n' "$mirror" unstable "$mirror" experimental >/etc/apt/sources.list.d/django.list && \
-    apt-get -qq update && mkdir /tmp/debs && cd /tmp/debs && \
+# 77 skips the tests: not every mirror has these two.
+    { apt-get -qq update || exit 77; } && mkdir /tmp/debs && cd /tmp/debs && \
     unpack() { folder=$1; shift; apt-get -qq -o APT::Sandbox::User=root download "$@" && for deb in *.deb; do dpkg-deb -x "$deb" root; done && \
       mv root/usr/lib/python3/dist-packages "$folder" && rm -r ./*; } && \
     { unpack /opt/django python3-django/experimental python3-asgiref/unstable || \

@@ -17,7 +17,7 @@ import tempfile
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import FILAD, TOP, Skipped, output_of, run
+from harness import FILAD, TOP, Skipped, need_image, output_of, run
 
 HERE = pathlib.Path(__file__).resolve().parent
 IMAGE = f"fila-frameworks-test:{hashlib.sha256((HERE / 'Dockerfile').read_bytes()).hexdigest()[:12]}"
@@ -30,14 +30,21 @@ def succeeds(*command):
     return shutil.which(command[0]) and subprocess.run(command, capture_output=True, check=False).returncode == 0
 
 
+def has_image():
+    return succeeds("docker", "image", "inspect", IMAGE)
+
+
 def make_image():
-    if not succeeds("docker", "version"):
-        raise Skipped("no Docker engine answers")
+    need_image("trixie")
     with (HERE / "Dockerfile").open() as file:
         fcntl.flock(file, fcntl.LOCK_EX)  # the suites share it
-        if not succeeds("docker", "image", "inspect", IMAGE):
-            output_of(TOP / "docker/make-base.sh", "trixie", seconds=BUILD_SECONDS)
-            output_of("docker", "build", "--force-rm", "--tag", IMAGE, "-", stdin=file, seconds=BUILD_SECONDS)
+        try:
+            if not has_image():
+                output_of("docker", "build", "--force-rm", "--tag", IMAGE, "-", stdin=file, seconds=BUILD_SECONDS)
+        except AssertionError as failure:
+            if "code: 77" in str(failure):  # see the Dockerfile
+                raise Skipped("apt's mirror lacks Debian unstable or experimental") from failure
+            raise
 
 
 def pack_node(folder):
@@ -70,4 +77,4 @@ if __name__ == "__main__":
     if len(sys.argv) < 2 or sys.argv[1] not in SUITES:
         sys.exit(__doc__)
     code = run({"Frameworks.HaveAnImage": make_image}, patterns=())
-    sys.exit(code or (run_inside(sys.argv[1], sys.argv[2:]) if succeeds("docker", "version") else 0))
+    sys.exit(code or (run_inside(sys.argv[1], sys.argv[2:]) if has_image() else 0))

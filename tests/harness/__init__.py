@@ -23,8 +23,8 @@ Tests that are plain functions go to `run` instead. Only harness.cluster needs m
 
 from .basics import FILA, FILAD, PATIENCE_SECONDS, PROGRAMS, TOP, freeze, http, output_of, wait_for_stop, wait_until
 from .ports import free_address, free_ports, local_base_port
-from .runner import Failed, Skipped, main, named, need, need_go, run
+from .runner import Failed, Skipped, main, named, need, need_go, need_image, run
 
 __all__ = ["FILA", "FILAD", "PATIENCE_SECONDS", "PROGRAMS", "TOP", "Failed", "Skipped", "free_address", "free_ports",
-           "freeze", "http", "local_base_port", "main", "named", "need", "need_go", "output_of", "run",
+           "freeze", "http", "local_base_port", "main", "named", "need", "need_go", "need_image", "output_of", "run",
            "wait_for_stop", "wait_until"]

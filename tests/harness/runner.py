@@ -36,12 +36,21 @@ def need(program, path=None):
     return found
 
 
-def need_go(folder):
-    """Returns Go's path, or skips the test if Go can't build the module in this folder of the tree."""
-    done = subprocess.run([TOP / "tests/support/check-go.sh", folder], stdout=subprocess.PIPE, text=True, check=False)
+def _skip_unless(check, argument):
+    done = subprocess.run([TOP / "tests/support" / check, argument], stdout=subprocess.PIPE, text=True, check=False)
     if done.returncode != 0:
         raise Skipped(done.stdout.strip())
+
+
+def need_go(folder):
+    """Returns Go's path, or skips the test if Go can't build the module in this folder of the tree."""
+    _skip_unless("check-go.sh", folder)
     return need("go")
+
+
+def need_image(release):
+    """Skips the test, unless Docker has the image of this release of Debian, or can get it."""
+    _skip_unless("check-image.sh", release)
 
 
 def camel_case(name):

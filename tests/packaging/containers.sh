@@ -21,9 +21,9 @@ remove_container() {
   container=
 }
 
-# begin_suite SUITE RELEASE: the next tests are SUITE.TEST/RELEASE, in a new container. Without Docker, ends with a skip.
+# begin_suite SUITE RELEASE: the next tests are SUITE.TEST/RELEASE, in a new container. Without its image, ends with a skip.
 begin_suite() {
-  docker version >/dev/null 2>&1 || skip_suite "$1" 'no Docker engine answers'
+  need_image "$1" "$2"
   remove_container
   suite=$1 release=$2 container=fila-${1,,}-$2-$$
   trap remove_container EXIT
@@ -32,7 +32,7 @@ begin_suite() {
 
 # Most folders are volumes, because installing and compiling are much slower on some of Docker's storage drivers.
 ItIsBare() {
-  docker/make-base.sh "$release" && mkdir -p "$cache" || return
+  mkdir -p "$cache" || return
   docker run --detach --init --name "$container" --volume={/usr/{bin,include,lib,libexec,share},/var,/src} --workdir /src/fila \
     --volume "$cache:/ccache" --env CCACHE_DIR=/ccache \
     "${docker_options[@]}" "debian:$release-slim" sleep infinity || return

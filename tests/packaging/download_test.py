@@ -17,7 +17,7 @@ import unittest
 sys.dont_write_bytecode = True
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import PROGRAMS, TOP, main
+from harness import PROGRAMS, TOP, main, need_image
 from harness.sandbox import Sandbox
 
 VERSION = re.search(r"project\(fila VERSION (\S+)", (TOP / "CMakeLists.txt").read_text())[1]
@@ -229,11 +229,9 @@ class BareSystem:
 
     @classmethod
     def setUpClass(cls):
-        if not shutil.which("docker") or attempt("docker", "version").returncode != 0:
-            raise unittest.SkipTest("no Docker engine answers")
+        need_image(cls.release)
         if cls.release == "bookworm" and "does not run on Debian 12" in (UNPACKED / "README.md").read_text():
             raise unittest.SkipTest("an archive for Debian 12 must be made on Debian 12")
-        run(TOP / "docker/make-base.sh", cls.release)
 
     def shell(self, script, *options):
         """Returns what the script printed. It starts in the archive's folder, which is read-only."""

@@ -7,14 +7,13 @@ It needs a build and Docker. Arguments name tests. DebianUnstable runs only if i
 import os
 import pathlib
 import shutil
-import subprocess
 import sys
 import tempfile
 import unittest
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import TOP, main, output_of
+from harness import TOP, main, need_image, output_of
 from harness.cluster import Cluster
 
 BUILD_SECONDS = 1800
@@ -44,17 +43,11 @@ SCRIPT = """
 """
 
 
-def succeeds(*command):
-    return shutil.which(command[0]) and subprocess.run(command, capture_output=True, check=False).returncode == 0
-
-
 class Installation:
     def image(self):
-        if not succeeds("docker", "version"):
-            self.skipTest("no Docker engine answers")
+        need_image(self.release)
         name = f"fila-npm-test:{self.release}"
-        if not succeeds("docker", "image", "inspect", name):
-            output_of(TOP / "docker/make-base.sh", self.release, seconds=BUILD_SECONDS)
+        if not output_of("docker", "images", "--quiet", name):
             recipe = (f"FROM debian:{self.release}-slim\nRUN apt-get -qq update && DEBIAN_FRONTEND=noninteractive "
                       f"apt-get -qq install --no-install-recommends {PACKAGES} >/dev/null")
             output_of("docker", "build", "--force-rm", "--tag", name, "-", input=recipe, seconds=BUILD_SECONDS)
@@ -68,7 +61,7 @@ class Installation:
         shutil.rmtree(folder / "node_modules")
         for file in "use.mts", "use.cts":
             (folder / file).write_text(PROGRAM.replace("SERVERS", servers))
-        self.addCleanup(succeeds, "docker", "rm", "--force", name)
+        self.addCleanup(output_of, "docker", "rm", "--force", name, check=False)
         printed = output_of("docker", "run", "--init", f"--name={name}", "--network=host",
                             f"--volume={folder}:/given:ro", f"--env=FILA_HTTP_SERVERS={servers}",
                             image, "bash", "-ec", SCRIPT, seconds=600)

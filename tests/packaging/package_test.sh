@@ -107,7 +107,7 @@ TheArchiveInstallsAsTheManualSays() {
   inside test -e /var/lib/fila/LOCK
 }
 
-docker image inspect debian:bookworm-slim >/dev/null 2>&1 || skip_suite Package "no Docker engine with the image debian:bookworm-slim"
+need_image Package bookworm
 architecture=$(dpkg --print-architecture) || skip_suite Package "this is not Debian"
 trap 'docker rm -f "$container" >/dev/null 2>&1; rm -rf "$packages"' EXIT
 packages=$(mktemp -d "${TMPDIR:-/tmp}/fila-package-XXXXXX")

@@ -119,7 +119,7 @@ class Runner(unittest.TestCase):
     def test_a_suite_without_its_image_is_skipped(self):
         for docker, reason in ("false", "no Docker engine"), ('[ "$1" = version ]', "there is no image of Debian sid"):
             self.fake("docker", f"#!/bin/sh\n{docker}\n")
-            code, said = self.run_with(["a web quick waits image:sid false"])
+            code, said = self.run_with(["a web quick waits image:sid need_image a sid && false"])
             self.assertEqual(code, 0, said)
             self.assertIn(f"skipped a: {reason}", said)
 

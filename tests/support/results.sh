@@ -33,6 +33,12 @@ need_go() {
   problem=$("${BASH_SOURCE[0]%/*}/check-go.sh" "$2") || skip_suite "$1" "$problem"
 }
 
+# need_image NAME RELEASE: ends the script with a skip, unless Docker has the image of that release of Debian, or can get it.
+need_image() {
+  local problem
+  problem=$("${BASH_SOURCE[0]%/*}/check-image.sh" "$2") || skip_suite "$1" "$problem"
+}
+
 # script_is_test NAME: the rest of the script is one test, with the new folder $work. It ends with pass, fail WHY or
 # skip WHY, which call the script's function clean_up.
 # shellcheck disable=SC2317,SC2329  # the script calls them
