@@ -68,12 +68,13 @@ done
 run=${mode:-default}
 [[ $repeat == no && -z ${named[*]}${areas[*]} ]] || run=''
 
-# is_chosen SUITE AREA FROM
+# is_chosen SUITE AREA FROM: an area and --full have all of a suite X, so they leave out X-short.
 is_chosen() {
   case $run in
-    '') [[ " ${named[*]} " == *" $1 "* || -n ${areas[$2]:-} || ($repeat == yes && -e $pending/$1) ]] ;;
+    '') [[ " ${named[*]} " == *" $1 "* || (-n ${areas[$2]:-} && $1 != *-short) || ($repeat == yes && -e $pending/$1) ]] ;;
     default) [[ $3 == quick || $3 == default ]] ;;
     quick | ci) [[ $3 == "$run" ]] ;;
+    full) [[ $1 != *-short ]] ;;
   esac
 }
 
@@ -117,7 +118,6 @@ budget() {
   [[ -z $seeds ]] || return 0
   case $run in
     default) echo '6 min, or 15 the first time' ;;
-    ci) echo '12 min once everything is built' ;;
     full) echo '120 min once everything is built' ;;
     '') [[ $repeat == yes || -n $mode${named[*]} ]] || echo "$((15 * ${#areas[@]})) min once everything is built" ;;
   esac

@@ -85,6 +85,11 @@ class Runner(unittest.TestCase):
                 self.assertEqual((code, said.splitlines()[-1]), (0, f"{len(names)} passed, 0 failed"))
                 self.assertEqual(sorted(self.take("ran")), [f"{name} {seeds}" for name in names])
 
+    def test_a_part_of_a_suite_does_not_run_beside_the_whole(self):
+        rows = ["a-short web quick waits - true", "a web full waits - true"]
+        for arguments, name in ("", "a-short"), ("a-short", "a-short"), ("web", "a"), ("--full", "a"):
+            self.assertEqual(self.run_with(rows, "--list", *arguments.split()), (0, f"{name}\n"))
+
     def test_listing_runs_nothing(self):
         self.assertEqual(self.run_with(SIZED, "--list", "web"), (0, "a\nd\n"))
         self.assertFalse((self.tree / "build").exists())
