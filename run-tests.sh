@@ -24,6 +24,7 @@ tests/suites.txt). The checks that need no build come first, and end the run if 
   --built DIR  take the test programs from the build directory DIR as they are, and install no packages; a relative path
                starts at the top of the tree. Most suites in Python and shell still take filad and fila from build/release
 
+With an area or a suite, --quick, --ci and --full set only its size: how many seeds it tries, and how long chaos lasts.
 Suites run side by side; CTEST_PARALLEL_LEVEL=1 runs one at a time. A test that can't run here is skipped, with its reason.
 With CI=true, a skip fails the run, and warnings are errors. Without git's history, the upgrades are left out.
 A run prints its time beside its budget, but never fails for it.
@@ -91,6 +92,8 @@ choose() {
   done < <(suites)
 }
 
+show_left_out() { ((${#left_out[@]} == 0)) || echo "left out, because git's history of the releases is not here: ${left_out[*]}"; }
+
 # Notes each suite as pending, with its size and the seeds that were asked for.
 note_sizes() {
   local suite size asked
@@ -129,7 +132,7 @@ run_suites() {
   printf '%s\n' "set(chosen $*)" "set(built [[$built]])" "include([[$PWD/tests/suites.cmake]])" >"$FOLDER_OF_RUN/CTestTestfile.cmake"
   ctest --test-dir "$FOLDER_OF_RUN" --output-on-failure --parallel "${CTEST_PARALLEL_LEVEL:-$(($(nproc) > 2 ? 6 : 2 * $(nproc)))}" 2>&1 |
     grep --line-buffered -vE '^( +Start +[0-9]+: |Internal ctest |Test project |Failed test dependencies|$)' |
-    sed -u '/^[0-9]*% tests passed, /,$d; /\*\*\*Not Run/d'
+    sed -u '/^[0-9]*% tests passed, /,$d; /\*\*\*Not Run/d; s/\*\*\*Skipped/ Has skips/'
   return "${PIPESTATUS[0]}"
 }
 
@@ -145,7 +148,7 @@ finish() {
   for name in "${chosen[@]}"; do grep -q "^$name " "$FOLDER_OF_RUN/results" || unreached=$((unreached + 1)); done
   while read -r name _; do show_skips "$name"; done <"$FOLDER_OF_RUN/results"
   show_time total "$(budget)"
-  ((${#left_out[@]} == 0)) || echo "left out, because git's history of the releases is not here: ${left_out[*]}"
+  show_left_out
   ((unreached == 0)) || echo "suites not reached: $unreached"
   ((failed + unreached == 0)) || echo "./run-tests.sh --failed repeats what has not passed"
   counts "$passed" "$failed" "$skipped"
@@ -159,7 +162,7 @@ finish() {
 }
 
 choose
-[[ $list == no ]] || { printf '%s\n' "${chosen[@]}"; exit 0; }
+[[ $list == no ]] || { printf '%s\n' "${chosen[@]}"; show_left_out >&2; exit 0; }
 mkdir -p "$pending" && FOLDER_OF_RUN=$(mktemp -d "$logs/run-XXXXXX") || exit 1
 export FOLDER_OF_RUN
 touch "$FOLDER_OF_RUN"/{results,progress}

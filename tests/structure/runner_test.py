@@ -142,6 +142,7 @@ class Runner(unittest.TestCase):
         code, said = self.run_with([f"a web quick waits - {PASSES} && {SKIPS}"], "--built", "made")
         self.assertEqual(code, 77)
         self.assertIn("skipped A.C: it needs a moon", said)
+        self.assertRegex(said, r": a \.+ Has skips")
 
     def test_a_skip_fails_in_ci(self):
         self.assertEqual(self.run_with([f"a web quick waits - {PASSES} && {SKIPS}"], ci="true")[0], 1)
@@ -202,9 +203,11 @@ class Runner(unittest.TestCase):
         self.assertEqual(self.run_with(rows, "--failed"), (0, "nothing to repeat: no suite has failed\n"))
 
     def test_passes_without_history_and_says_what_it_left_out(self):
-        code, said = self.run_with([f"a web quick waits - {PASSES}", "b web quick alone old:last false"], ci="true")
-        self.assertEqual(code, 0, said)
-        self.assertRegex(said, "left out, .*history.*: b\n")
+        rows = [f"a web quick waits - {PASSES}", "b web quick alone old:last false"]
+        for arguments in [], ["--list"]:
+            code, said = self.run_with(rows, *arguments, ci="true")
+            self.assertEqual(code, 0, said)
+            self.assertRegex(said, "left out, .*history.*: b\n")
 
     def test_ctrl_c_ends_the_suites(self):
         began = self.tree / "began"  # written by the last process itself: one that starts after the signal misses it
