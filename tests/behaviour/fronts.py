@@ -9,7 +9,7 @@ import grpc
 
 import http_front
 import network
-from harness import PATIENCE_SECONDS, TOP
+from harness import PATIENCE_SECONDS, TOP, free_address
 from stage import Stage
 
 sys.path.insert(0, str(TOP / "client/python"))
@@ -31,7 +31,8 @@ class Front(grpc.GenericRpcHandler):  # type: ignore[misc]
         self.awake.set()
         self._channel = stage.enter_context(grpc.insecure_channel(stage.shared_node.address))
         server = grpc.server(concurrent.futures.ThreadPoolExecutor(32), [self])
-        self.address = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
+        self.address = free_address()
+        server.add_insecure_port(self.address)
         server.start()
         http_front.serve(stage, self)
         stage.callback(lambda: server.stop(0).wait())
