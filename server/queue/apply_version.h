@@ -35,7 +35,8 @@ namespace fila::queue {
 //    and schedules follow it; inner sets keep their parent; switching ordered groups off frees all groups; a new ttl
 //    or retention can reach existing tasks; one command can add tasks to several queues; queues can keep their ended
 //    tasks; attempts have stack traces; a sweep searches fewer places at a time.
-inline constexpr uint32_t kApplyVersion = 7;
+// 8: a nack can ask for the queue's backoff, and a timeout gets it; a last attempt is not prefetched.
+inline constexpr uint32_t kApplyVersion = 8;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
 inline constexpr uint32_t kApplyVersionOfReusedLanes = 4;
@@ -87,6 +88,8 @@ inline constexpr uint32_t kApplyVersionOfHistory = kHistory.apply_version;
 inline constexpr uint32_t kApplyVersionOfRevocations = kRevocations.apply_version;
 inline constexpr uint32_t kApplyVersionOfStackTraces = 7;
 inline constexpr uint32_t kApplyVersionOfShortSweeps = 7;
+inline constexpr uint32_t kApplyVersionOfBackoffs = 8;
+inline constexpr uint32_t kApplyVersionOfPrefetches = 8;
 static_assert(kGroupSettings.apply_version == kApplyVersionOfGroupGates);
 static_assert(kRedrivenMembers.apply_version == kApplyVersionOfComposedSets);
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.

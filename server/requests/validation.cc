@@ -125,6 +125,9 @@ Refusal FillUpdate(const v1::NackRequest& request, const ApiSettings& settings, 
   if (request.snooze() && (request.not_begun() || request.reject())) {
     return BadField("snooze", "SNOOZE_WITH_REJECT_OR_NOT_BEGUN", "can't be used with reject or not_begun");
   }
+  if (request.backoff() && (request.not_begun() || request.reject() || request.snooze())) {
+    return BadField("backoff", "BACKOFF_WITHOUT_RETRY", "can't be used with not_begun, reject or snooze");
+  }
   if (request.not_begun()) return FillRelease(request, settings, bad, made);
   if (Refusal refusal = CopyLeaseUpdate(request, settings, bad, made->mutable_nack())) return refusal;
   const std::optional<int64_t> delay_us = ToDelay(request.delay());
@@ -133,6 +136,7 @@ Refusal FillUpdate(const v1::NackRequest& request, const ApiSettings& settings, 
     return BadField("reject", "REJECT_WITH_DELAY_OR_NOT_BEGUN", "can't be used with delay");
   }
   made->mutable_nack()->set_delay_us(*delay_us);
+  made->mutable_nack()->set_backoff(request.backoff());
   made->mutable_nack()->set_reject(request.reject());
   made->mutable_nack()->set_reason(std::string(CutText(request.reason(), kReasonBytesMax)));
   // Not refused during an upgrade, like a progress.
@@ -174,6 +178,9 @@ Refusal PlanDequeue(const v1::DequeueRequest& request, const ApiSettings& settin
   if (request.max_tasks() > kDequeueTasksMax) {
     return BadField("max_tasks", "MAX_TASKS_OUT_OF_RANGE", "must be 1-1,000; 0 means 1");
   }
+  if (request.prefetch() > std::max<uint32_t>(1, request.max_tasks())) {
+    return BadField("prefetch", "PREFETCH_OUT_OF_RANGE", "is a part of max_tasks, so it can't be greater");
+  }
   const std::optional<absl::Duration> wait = ToDuration(request.wait());
   if (!wait || *wait < absl::ZeroDuration() || *wait > kWaitMax) {
     return BadField("wait", "WAIT_OUT_OF_RANGE", "must be from 0 to 60s");
@@ -184,6 +191,7 @@ Refusal PlanDequeue(const v1::DequeueRequest& request, const ApiSettings& settin
   plan->wait = *wait;
   plan->lease.set_queue(QueueOrDefault(request.queue()));
   plan->lease.set_max_tasks(std::max<uint32_t>(1, request.max_tasks()));
+  plan->lease.set_prefetch(request.prefetch());
   plan->lease.set_max_bytes(LeaseBytesMax(plan->lease.max_tasks()));
   plan->lease.set_worker_id(request.worker_id());
   plan->lease.set_request_id(request.request_id());

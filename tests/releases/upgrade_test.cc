@@ -240,7 +240,7 @@ void ExpectVersionsThroughARelay(const Build& release) {
 
 void ExpectDataRefused(MixedCluster* cluster, const Build& release) {
   cluster->Replace(1, release);
-  EXPECT_TRUE(WaitUntil(kPatience, [&] { return absl::StrContains(cluster->log(1), "has format 8"); }));
+  EXPECT_TRUE(WaitUntil(kPatience, [&] { return absl::StrContains(cluster->log(1), "has format 9"); }));
   cluster->Kill(1);
   cluster->set_program(1, ThisBuild().filad);
   cluster->Start(1);
@@ -742,7 +742,7 @@ TEST(From0eaba79, ItsImageFromBeforeTheGrowthErasesNothing) {
 }
 
 // CI runs this suite, so only one node goes back.
-TEST(From40540e68, NoCallFailsOnTheWayUpOrBackAfterTheLastNode) {
+TEST(From40540e68, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
   const Build previous = Release("RELEASE_40540e68");
   ASSERT_NE(previous.version, ThisBuild().version);
   MixedCluster cluster(previous);
@@ -750,10 +750,12 @@ TEST(From40540e68, NoCallFailsOnTheWayUpOrBackAfterTheLastNode) {
   Loads loads(cluster);
   loads.AddWorkflows("40540e68");
   ASSERT_TRUE(loads.WaitForProgress());
-  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 2, 3}));
+  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 3}));
   ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, previous, {1}));
+  ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {2, 1}));
   loads.Finish();
   cluster.ExpectSameStates();
+  ExpectDataRefused(&cluster, previous);
 }
 
 // Node 3 accepts the features of 0eaba79, and every one that 40540e68 added for clients.

@@ -90,6 +90,7 @@ std::string SerializedUpdate(const Call& call, const Wish& wish) {
       command.mutable_nack()->set_delay_us(wish.delay);
       command.mutable_nack()->set_reject(call.marker % kNacksPerReject == 0);
       command.mutable_nack()->set_stack_trace(std::string(call.marker % 8, '.'));
+      command.mutable_nack()->set_backoff(!wish.snooze && call.marker % 5 == 1);
       command.mutable_nack()->set_snooze(wish.snooze);
       command.mutable_nack()->set_whole_group(wish.whole_group);
       break;
@@ -174,6 +175,7 @@ void Clients::Submit(const Call& call, const Wish& wish) {
                                      .lamport = 0};
       dequeue.lease.set_queue(call.queue);
       dequeue.lease.set_max_tasks(wish.max_tasks);
+      if (call.marker % 4 == 0) dequeue.lease.set_prefetch(wish.max_tasks - static_cast<uint32_t>(call.marker / 4 % 2));
       dequeue.lease.set_lease_duration_us(wish.lease);
       dequeue.lease.set_worker_id(call.worker_id);
       dequeue.lease.set_request_id(call.request_id);

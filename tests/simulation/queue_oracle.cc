@@ -447,6 +447,8 @@ void QueueOracle::OnLease(const storage::v1::LeaseCommand& command, const storag
     return;
   }
   put_off_.erase(MarkerIn(command));
+  const size_t slots =
+      command.max_tasks() - (apply_version_ >= queue::kApplyVersionOfPrefetches ? command.prefetch() : 0);
   bool outran = false;  // a task that the dequeue may have chosen too
   for (const storage::v1::LeasedTaskOutcome& leased : outcome.tasks()) {
     const auto known = tasks_.find(KeyOf(command.queue(), leased.task_id()));
@@ -459,9 +461,12 @@ void QueueOracle::OnLease(const storage::v1::LeaseCommand& command, const storag
     leased_bytes_ += leased.payload().size();
     if (outcome.delivery() == 0) fresh.push_back(&tasks_.at(KeyOf(command.queue(), leased.task_id())));
   }
+  for (size_t i = slots; i < fresh.size(); ++i) {
+    Require(!IsLast(*fresh[i], fresh[i]->attempt), "no last attempt is prefetched", "one is task ", i, " of a dequeue");
+  }
   if (std::ranges::any_of(fresh, &Task::suspect)) outran |= OutrunUndelivered(command.queue());
   CheckOrder(command.queue(), fresh, outran);
-  if (outcome.delivery() == 0 && fresh.size() < command.max_tasks() && !outran) CheckNothingHeldUp(command);
+  if (outcome.delivery() == 0 && fresh.size() < slots && !outran) CheckNothingHeldUp(command);
 }
 
 void QueueOracle::OnLeased(const storage::v1::LeaseCommand& command, const storage::v1::LeasedTaskOutcome& leased,
@@ -598,7 +603,9 @@ void QueueOracle::OnNack(const storage::v1::NackCommand& command, const storage:
       continue;
     }
     task.suspect = false;
-    EndAttempt(&task, now_.cluster_time_us + command.delay_us(), command.reject() || IsLast(task, task.attempt));
+    const bool backs_off = command.backoff() && apply_version_ >= queue::kApplyVersionOfBackoffs;
+    EndAttempt(&task, now_.cluster_time_us + (backs_off ? BackoffOf(task) : command.delay_us()),
+               command.reject() || IsLast(task, task.attempt));
   }
 }
 

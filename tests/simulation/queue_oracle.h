@@ -361,6 +361,7 @@ class QueueOracle {
   bool IsRepeat(KeptOutcomes* kept, const std::string& request_id, const std::string& outcome) const;
   void SetState(Task* task, Task::State state);
   // queue_oracle_attempt.cc
+  static int64_t BackoffOf(const Task& task);
   bool IsLast(const Task& task, uint32_t attempt) const;
   // Ends an attempt without an ack.
   void EndAttempt(Task* task, int64_t ready_from_us, bool dies);

@@ -11,6 +11,10 @@ bool QueueOracle::IsLast(const Task& task, uint32_t attempt) const {
   return limit != 0 && attempt - task.attempts_forgiven >= limit;
 }
 
+int64_t QueueOracle::BackoffOf(const Task& task) {
+  return queue::VariedDelay(queue::Backoff(0, 0, task.attempt - task.attempts_forgiven), task.token);
+}
+
 void QueueOracle::EndAttempt(Task* task, int64_t ready_from_us, bool dies) {
   SetState(task, dies ? Task::State::kDead : Task::State::kReady);
   task->ready_from_us = ready_from_us;
@@ -28,8 +32,7 @@ void QueueOracle::EndInSilence(Task* task) {
   task->suspect = !task->timed_out || IsLast(*task, task->attempt + 1);
   int64_t ready_from_us = 0;
   if (task->timed_out && apply_version_ >= queue::kApplyVersionOfTimeoutDelays) {
-    const int64_t delay_us = queue::DelayAfterTimeout(task->attempt - task->attempts_forgiven);
-    ready_from_us = now_.cluster_time_us + queue::VariedDelay(delay_us, task->token);
+    ready_from_us = now_.cluster_time_us + BackoffOf(*task);
   }
   EndAttempt(task, ready_from_us, IsLast(*task, task->attempt) && !may_be_innocent);
 }

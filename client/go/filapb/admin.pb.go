@@ -377,15 +377,16 @@ func (AttemptEnd) EnumDescriptor() ([]byte, []int) {
 type QueueSettings struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// How long a lease lasts if the worker asks for no duration: 1s to 12 hours. 0: the lease_default of the worker's
-	// node. `fila work` and the libraries' workers ask for their own.
+	// node.
 	LeaseDuration *durationpb.Duration `protobuf:"bytes,1,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	// The attempts after which a task becomes a dead letter: 1-1,000. 0: never. The default is the node's max_attempts.
 	MaxAttempts *uint32 `protobuf:"varint,2,opt,name=max_attempts,json=maxAttempts,proto3,oneof" json:"max_attempts,omitempty"`
-	// How long a task waits after it failed or its lease expired: 0 to 366 days. The cluster adds up to a quarter, so
-	// that tasks don't return together. If a worker asks for a longer delay, it gets exactly that. It can't ask for a
-	// shorter one. After a time limit, the task waits at least 0.1 s, doubling with each attempt up to 7 minutes.
+	// How long a task waits after its first failure: 0 to 366 days. The cluster adds up to a quarter, so that tasks don't
+	// return together. If a worker asks for a longer delay, it gets exactly that. It can't ask for a shorter one.
+	// 0: after a time limit or a nack with `backoff`, the task waits 0.1 s, doubling with each failure up to
+	// retry_delay_max, or else 7 minutes. After an expired lease or another nack, the queue adds no delay.
 	RetryDelay *durationpb.Duration `protobuf:"bytes,3,opt,name=retry_delay,json=retryDelay,proto3" json:"retry_delay,omitempty"`
-	// retry_delay doubles with each attempt, up to this: 0 to 366 days. 0: it stays the same.
+	// The delay doubles with each failure, up to this: 0 to 366 days. 0: a retry_delay stays the same.
 	RetryDelayMax *durationpb.Duration `protobuf:"bytes,9,opt,name=retry_delay_max,json=retryDelayMax,proto3" json:"retry_delay_max,omitempty"`
 	// How long the ids of finished tasks are remembered: 1s to 7 days. 0 or absent: the node's dedup_window.
 	DedupWindow *durationpb.Duration `protobuf:"bytes,4,opt,name=dedup_window,json=dedupWindow,proto3" json:"dedup_window,omitempty"`

@@ -105,7 +105,7 @@ type QueueServiceClient interface {
 	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
 	// AdminService.GetTaskStatus also looks into the queue's history.
 	WaitTask(ctx context.Context, in *WaitTaskRequest, opts ...grpc.CallOption) (*WaitTaskResponse, error)
-	// Returns tasks to the queue, now or after `delay`. Returns one status per lease, in order. If this was the last
+	// Returns tasks to the queue, now or after a delay. Returns one status per lease, in order. If this was the last
 	// attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,
 	// but not delivered until AdminService.RedriveTasks returns it to the queue. The same happens when the lease of the
 	// last attempt expires, unless another task may have killed its worker (docs/QUEUES.md).
@@ -311,7 +311,7 @@ type QueueServiceServer interface {
 	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
 	// AdminService.GetTaskStatus also looks into the queue's history.
 	WaitTask(context.Context, *WaitTaskRequest) (*WaitTaskResponse, error)
-	// Returns tasks to the queue, now or after `delay`. Returns one status per lease, in order. If this was the last
+	// Returns tasks to the queue, now or after a delay. Returns one status per lease, in order. If this was the last
 	// attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,
 	// but not delivered until AdminService.RedriveTasks returns it to the queue. The same happens when the lease of the
 	// last attempt expires, unless another task may have killed its worker (docs/QUEUES.md).

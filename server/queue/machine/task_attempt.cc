@@ -36,11 +36,13 @@ void TaskMachine::EndAttempt(CachedQueue* queue, std::string_view task_id, TaskR
   if (dies) return MarkDead(queue, task_id, row);
   row->suspicion = SuspicionAfter(*queue, how.end, *row);
   const uint32_t attempts = row->attempt - row->attempts_forgiven;
-  int64_t delay_us = DoubledDelay(queue->settings.retry_delay_us(), queue->settings.retry_delay_max_us(), attempts);
-  if (how.end == AttemptEnd::kTimedOut && apply_version_ >= kApplyVersionOfTimeoutDelays) {
-    delay_us = std::max(delay_us, DelayAfterTimeout(attempts));
-  }
-  if (how.delay_us >= delay_us) {
+  const int64_t first_us = queue->settings.retry_delay_us();
+  const int64_t most_us = queue->settings.retry_delay_max_us();
+  const bool timed_out = how.end == AttemptEnd::kTimedOut && apply_version_ >= kApplyVersionOfTimeoutDelays;
+  int64_t delay_us = std::max(DoubledDelay(first_us, most_us, attempts), timed_out ? Backoff(0, 0, attempts) : 0);
+  if ((how.backoff || timed_out) && apply_version_ >= kApplyVersionOfBackoffs) {
+    delay_us = VariedDelay(Backoff(first_us, most_us, attempts), row->token);
+  } else if (how.delay_us >= delay_us) {
     delay_us = how.delay_us;
   } else if (apply_version_ >= kApplyVersionOfVariedDelays) {
     delay_us = VariedDelay(delay_us, row->token);

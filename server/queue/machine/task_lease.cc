@@ -43,6 +43,24 @@ void ReadContents(const Table& table, uint32_t queue, std::vector<Candidate>* ca
   });
 }
 
+// How many of the candidates a dequeue gets. It ends where they are too large, or where a last attempt would have to wait
+// in the worker.
+template <typename Candidate>
+size_t TasksThatFit(const CachedQueue& queue, const storage::v1::LeaseCommand& command, uint32_t apply_version,
+                    const std::vector<Candidate>& candidates) {
+  const uint64_t bytes_max =
+      command.max_bytes() == 0 ? kLeaseBytesMax : std::min<uint64_t>(command.max_bytes(), kLeaseBytesMax);
+  const uint32_t prefetch = apply_version >= kApplyVersionOfPrefetches ? command.prefetch() : 0;
+  uint64_t bytes = 0;
+  for (size_t taken = 0; taken < candidates.size(); ++taken) {
+    const TaskRow row = DecodeTask(candidates[taken].task_bytes);
+    bytes += row.content_bytes;
+    const bool waits = taken + prefetch >= command.max_tasks();
+    if ((taken > 0 && bytes > bytes_max) || (waits && IsLastAttempt(queue, row, row.attempt + 1))) return taken;
+  }
+  return candidates.size();
+}
+
 uint64_t ProbableBytes(const QueueRow& queue, uint64_t tasks) {
   return queue.tasks() == 0 ? 0 : queue.bytes / queue.tasks() * std::min(tasks, queue.tasks());
 }
@@ -68,15 +86,11 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
     outcome->set_queue(command.queue());
   }
   if (ready.empty()) return;  // the groups that have ready tasks are busy, or this worker is
-  const uint64_t bytes_max =
-      command.max_bytes() == 0 ? kLeaseBytesMax : std::min<uint64_t>(command.max_bytes(), kLeaseBytesMax);
-  uint64_t bytes = 0;
-  size_t taken = 0;
-  for (; taken < ready.size(); ++taken) {
-    bytes += DecodeTask(ready[taken].task_bytes).content_bytes;
-    if (taken > 0 && bytes > bytes_max) break;
+  ready.resize(TasksThatFit(*queue, command, apply_version_, ready));
+  if (ready.empty()) {
+    outcome->set_passed_over(true);
+    return NoteReady(*queue);
   }
-  ready.resize(taken);
   DropOutrun(queue, &ready);
   if (results_ == Results::kWanted) ReadContents(ledger_.uncounted(), queue->row.number, &ready);
 
@@ -93,7 +107,7 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
     LeaseTask(queue, candidate, &row, command);
     leased_bytes_ += row.content_bytes;
     leases.push_back({candidate.task_id, row.token});
-    if (results_ == Results::kWanted) Answer(*queue, candidate.task_id, row, candidate.content, outcome);
+    if (results_ == Results::kWanted) Answer(*queue, candidate.task_id, row, candidate.content, command, outcome);
   }
   if (results_ == Results::kWanted) outcome->set_queue(command.queue());
   SpendCredit(queue, leases.size());
@@ -143,7 +157,7 @@ bool TaskMachine::RepeatLease(const CachedQueue& queue, const storage::v1::Lease
     TaskRow row;
     const bool live = FindTaskIn(ledger_.uncounted(), queue, lease.task_id, &row) && row.state == TaskState::kLeased &&
                       row.token == lease.token;
-    if (live) Answer(queue, lease.task_id, row, {}, outcome);
+    if (live) Answer(queue, lease.task_id, row, {}, command, outcome);
   }
   const bool swept = queue.row.oldest >= queue.row.removed_below;  // otherwise removed leases may still count
   FILA_INVARIANT(!swept || static_cast<uint64_t>(outcome->tasks_size()) == state->live,
@@ -294,13 +308,16 @@ void TaskMachine::SetDeadline(const CachedQueue& queue, int64_t duration_us, Tas
 }
 
 void TaskMachine::Answer(const CachedQueue& queue, std::string_view task_id, const TaskRow& row,
-                         std::string_view content, storage::v1::LeaseOutcome* outcome) {
+                         std::string_view content, const storage::v1::LeaseCommand& command,
+                         storage::v1::LeaseOutcome* outcome) {
   std::string stored;
   if (content.empty()) content = FindContent(ledger_.uncounted(), queue.row.number, row, &key_, &stored);
   FILA_INVARIANT(!content.empty(), "a task has no content");
   storage::v1::LeasedTaskOutcome* task = outcome->add_tasks();
   task->set_task_id(task_id.data(), task_id.size());
   task->set_attempt(row.attempt);
+  task->set_last_attempt(IsLastAttempt(queue, row, row.attempt));
+  task->set_lease_duration_us(LeaseDuration(queue, command));
   task->set_snoozes(row.snoozes);
   const bool has_lane = row.lane != 0 && ledger_.uncounted().Get(NumberKey(RowKind::kLane, row.lane, &key_), &value_);
   const LaneRow lane = has_lane ? DecodeLane(value_) : LaneRow();

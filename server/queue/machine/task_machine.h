@@ -229,7 +229,7 @@ class TaskMachine final : private TaskMoves {
   // Sets a lease's deadline to `duration_us` from now, or to the end of its time limit.
   void SetDeadline(const CachedQueue& queue, int64_t duration_us, TaskRow* row) const;
   void Answer(const CachedQueue& queue, std::string_view task_id, const TaskRow& row, std::string_view content,
-              storage::v1::LeaseOutcome* outcome);
+              const storage::v1::LeaseCommand& command, storage::v1::LeaseOutcome* outcome);
 
   // task_suspect.cc
 
@@ -371,6 +371,7 @@ class TaskMachine final : private TaskMoves {
     int64_t delay_us = 0;  // that the worker asked for
     bool reject = false;   // don't try again
     std::string_view stack_trace = {};
+    bool backoff = false;
   };
   // A lease ended with a nack, expired or timed out. The task returns to the queue, or is dead if it was rejected or
   // that was its last attempt.

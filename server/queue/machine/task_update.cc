@@ -65,7 +65,8 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
                         .reason = command.nack().reason(),
                         .delay_us = command.nack().delay_us(),
                         .reject = command.nack().reject(),
-                        .stack_trace = command.nack().stack_trace()});
+                        .stack_trace = command.nack().stack_trace(),
+                        .backoff = command.nack().backoff()});
           },
           outcome);
     case Command::kRelease:

@@ -43,7 +43,7 @@ const SETTINGS = [
   {
     key: "retry_delay",
     name: "Retry delay",
-    zero: "none, or what workers ask for",
+    zero: "0.1 s, doubling",
     flag: "--retry-delay",
     ...time,
     show: (value) => `at least ${time.show(value)}; workers can ask for more`,
@@ -51,7 +51,7 @@ const SETTINGS = [
   {
     key: "retry_delay_max",
     name: "Retry delay doubles up to",
-    zero: "it stays the same",
+    zero: "7 min, unless a retry delay is set",
     flag: "--retry-delay-max",
     ...time
   },

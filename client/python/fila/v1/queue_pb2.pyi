@@ -141,9 +141,10 @@ class ConsumeStart(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., worker_id: _Optional[str] = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., return_unbegun: bool = ..., worker_info: _Optional[_Union[WorkerInfo, _Mapping]] = ...) -> None: ...
 
 class DequeueRequest(_message.Message):
-    __slots__ = ["lease_duration", "max_tasks", "queue", "request_id", "wait", "worker_id", "worker_info"]
+    __slots__ = ["lease_duration", "max_tasks", "prefetch", "queue", "request_id", "wait", "worker_id", "worker_info"]
     LEASE_DURATION_FIELD_NUMBER: _ClassVar[int]
     MAX_TASKS_FIELD_NUMBER: _ClassVar[int]
+    PREFETCH_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     WAIT_FIELD_NUMBER: _ClassVar[int]
@@ -151,12 +152,13 @@ class DequeueRequest(_message.Message):
     WORKER_INFO_FIELD_NUMBER: _ClassVar[int]
     lease_duration: _duration_pb2.Duration
     max_tasks: int
+    prefetch: int
     queue: str
     request_id: str
     wait: _duration_pb2.Duration
     worker_id: str
     worker_info: WorkerInfo
-    def __init__(self, queue: _Optional[str] = ..., max_tasks: _Optional[int] = ..., wait: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., request_id: _Optional[str] = ..., worker_info: _Optional[_Union[WorkerInfo, _Mapping]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., max_tasks: _Optional[int] = ..., wait: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., request_id: _Optional[str] = ..., worker_info: _Optional[_Union[WorkerInfo, _Mapping]] = ..., prefetch: _Optional[int] = ...) -> None: ...
 
 class DequeueResponse(_message.Message):
     __slots__ = ["tasks"]
@@ -281,7 +283,7 @@ class LeaseRef(_message.Message):
     def __init__(self, task_id: _Optional[str] = ..., lease_token: _Optional[int] = ..., result: _Optional[bytes] = ..., result_problem: _Optional[str] = ..., progress: _Optional[_Union[Progress, _Mapping]] = ...) -> None: ...
 
 class LeasedTask(_message.Message):
-    __slots__ = ["attempt", "deferred", "enqueue_time", "group", "headers", "lease_deadline", "lease_token", "no_reserve", "payload", "priority", "queue", "set", "snoozes", "task_id", "time_limit", "traceparent", "tracestate"]
+    __slots__ = ["attempt", "deferred", "enqueue_time", "group", "headers", "last_attempt", "lease_deadline", "lease_duration", "lease_token", "no_reserve", "payload", "priority", "queue", "set", "snoozes", "task_id", "time_limit", "traceparent", "tracestate"]
     class HeadersEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -294,7 +296,9 @@ class LeasedTask(_message.Message):
     ENQUEUE_TIME_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     HEADERS_FIELD_NUMBER: _ClassVar[int]
+    LAST_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     LEASE_DEADLINE_FIELD_NUMBER: _ClassVar[int]
+    LEASE_DURATION_FIELD_NUMBER: _ClassVar[int]
     LEASE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     NO_RESERVE_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_FIELD_NUMBER: _ClassVar[int]
@@ -311,7 +315,9 @@ class LeasedTask(_message.Message):
     enqueue_time: _timestamp_pb2.Timestamp
     group: str
     headers: _containers.ScalarMap[str, str]
+    last_attempt: bool
     lease_deadline: _timestamp_pb2.Timestamp
+    lease_duration: _duration_pb2.Duration
     lease_token: int
     no_reserve: bool
     payload: bytes
@@ -323,10 +329,11 @@ class LeasedTask(_message.Message):
     time_limit: _duration_pb2.Duration
     traceparent: str
     tracestate: str
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., deferred: bool = ..., snoozes: _Optional[int] = ..., group: _Optional[str] = ..., priority: _Optional[int] = ..., no_reserve: bool = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., payload: _Optional[bytes] = ..., headers: _Optional[_Mapping[str, str]] = ..., attempt: _Optional[int] = ..., lease_token: _Optional[int] = ..., lease_deadline: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., traceparent: _Optional[str] = ..., tracestate: _Optional[str] = ..., deferred: bool = ..., snoozes: _Optional[int] = ..., group: _Optional[str] = ..., priority: _Optional[int] = ..., no_reserve: bool = ..., last_attempt: bool = ..., lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class NackRequest(_message.Message):
-    __slots__ = ["delay", "leases", "not_begun", "queue", "reason", "reject", "snooze", "stack_trace", "whole_group"]
+    __slots__ = ["backoff", "delay", "leases", "not_begun", "queue", "reason", "reject", "snooze", "stack_trace", "whole_group"]
+    BACKOFF_FIELD_NUMBER: _ClassVar[int]
     DELAY_FIELD_NUMBER: _ClassVar[int]
     LEASES_FIELD_NUMBER: _ClassVar[int]
     NOT_BEGUN_FIELD_NUMBER: _ClassVar[int]
@@ -336,6 +343,7 @@ class NackRequest(_message.Message):
     SNOOZE_FIELD_NUMBER: _ClassVar[int]
     STACK_TRACE_FIELD_NUMBER: _ClassVar[int]
     WHOLE_GROUP_FIELD_NUMBER: _ClassVar[int]
+    backoff: bool
     delay: _duration_pb2.Duration
     leases: _containers.RepeatedCompositeFieldContainer[LeaseRef]
     not_begun: bool
@@ -345,7 +353,7 @@ class NackRequest(_message.Message):
     snooze: bool
     stack_trace: str
     whole_group: bool
-    def __init__(self, queue: _Optional[str] = ..., leases: _Optional[_Iterable[_Union[LeaseRef, _Mapping]]] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., reason: _Optional[str] = ..., not_begun: bool = ..., reject: bool = ..., snooze: bool = ..., whole_group: bool = ..., stack_trace: _Optional[str] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., leases: _Optional[_Iterable[_Union[LeaseRef, _Mapping]]] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., reason: _Optional[str] = ..., not_begun: bool = ..., reject: bool = ..., snooze: bool = ..., whole_group: bool = ..., stack_trace: _Optional[str] = ..., backoff: bool = ...) -> None: ...
 
 class NackResponse(_message.Message):
     __slots__ = ["results"]
