@@ -1,0 +1,67 @@
+"""What a worker prefetches, and how it settles a task. Pure. Times are in seconds.
+
+The workers in all languages are tested against the same tables, in tests/support/policy.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import Optional, Tuple
+
+from fila.errors import Error
+from fila.v1 import queue_pb2
+
+DEQUEUE_TASKS = 1000
+URGENT_SECONDS = 0.05
+SHORT_WORK_SECONDS = 0.02
+SHORTEST_LEASE, USUAL_LEASE = 1.0, 30.0
+REPEAT, RETURN, RETRY, REJECT = "repeat", "return", "retry", "reject"
+
+
+def is_urgent(task: queue_pb2.LeasedTask) -> bool:
+    """Whether waiting in a worker would cost it something: its place in a rate, its time limit or its last attempt."""
+    return task.no_reserve or task.last_attempt or task.HasField("time_limit")
+
+
+def wait_seconds(urgent: bool, prefetch: int) -> float:
+    """How long a task can wait for a slot. After that, all prefetched tasks go back. `prefetch` is the user's setting."""
+    return URGENT_SECONDS if urgent else 10.0 if prefetch else 0.5
+
+
+def reserve_for(work_seconds: float, slots: int, task_seconds: Optional[float]) -> int:
+    """How many tasks the handlers finish in that time."""
+    return 0 if task_seconds is None else slots * int(work_seconds / max(task_seconds, 1e-6))
+
+
+def tasks_wanted(slots: int, in_hand: int, reserve: int) -> Tuple[int, int]:
+    """A dequeue's max_tasks and prefetch, for a worker that would like `reserve` more tasks than it has slots."""
+    room, free = min(slots + reserve - in_hand, DEQUEUE_TASKS), max(slots - in_hand, 0)
+    # While all slots are busy, a dequeue for only a few tasks is not worth it.
+    if room <= 0 or (not free and room < min(reserve // 2, DEQUEUE_TASKS)):
+        return 0, 0
+    return room, max(room - free, 0)
+
+
+def lease_times(own: Optional[float], task: queue_pb2.LeasedTask) -> Tuple[float, float]:
+    """How long the task's lease lasts, and when to extend it first. `own` is the user's setting.
+
+    A node older than 0.5.0 does not say how long the queue's lease is. It may be the shortest, so it is soon replaced.
+    """
+    known = own or task.lease_duration.ToMicroseconds() / 1e6
+    return known or USUAL_LEASE, (known or SHORTEST_LEASE) / 3
+
+
+def after_refusal(error: Error, stopping: bool) -> str:
+    """What becomes of a task that is done, if the call that adds its follow-up tasks fails."""
+    if error.maybe_done:
+        return REPEAT
+    if error.code in ("INVALID_ARGUMENT", "ALREADY_EXISTS", "PERMISSION_DENIED") or error.reason == "SET_NOT_OPEN":
+        return REJECT
+    if not error.temporary:
+        return RETRY
+    return RETURN if stopping and error.code == "RESOURCE_EXHAUSTED" else REPEAT
+
+
+def stop_patience(grace_left: float) -> float:
+    """How long a stopping worker tries to deliver its acks after its last handler."""
+    return 60.0 if grace_left == math.inf else max(grace_left, 3.0)
