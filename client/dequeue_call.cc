@@ -71,6 +71,7 @@ class DequeueCall : public std::enable_shared_from_this<DequeueCall> {
   // The call may have leased tasks. Repeat it to find out. If it leased none, the repeated call may lease one.
   void AskAgain(const absl::Status& failure) {
     request_.clear_wait();
+    request_.clear_prefetch();
     request_.set_max_tasks(1);
     Dequeue::Run(core_, {.timeout = GiveBackTimeout(core_)}, StartDequeue, request_,
                  [self = shared_from_this(), failure](absl::StatusOr<v1::DequeueResponse> response, CallNotes) {

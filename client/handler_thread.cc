@@ -38,15 +38,12 @@ std::string TakeException(std::exception_ptr* error) {
 }
 
 // Call this in a catch block. The stack is gone by then, so the nested exceptions stand in for its trace.
-HandlerThread::Outcome Thrown(const v1::LeasedTask& task) {
+HandlerThread::Outcome Thrown() {
   std::exception_ptr error = std::current_exception();
   std::string trace = error == nullptr ? TypeOfException() : TakeException(&error);
   std::string reason = "the handler threw " + trace;
   while (error != nullptr) trace += "\ncaused by " + TakeException(&error);
-  return {.verdict = {.kind = Verdict::Kind::kNack,
-                      .reason = std::move(reason),
-                      .delay = RetryDelay(task.attempt()),
-                      .stack_trace = std::move(trace)},
+  return {.verdict = {.kind = Verdict::Kind::kNack, .reason = std::move(reason), .stack_trace = std::move(trace)},
           .threw = true};
 }
 
@@ -67,7 +64,7 @@ std::optional<HandlerThread::Outcome> HandlerThread::Run(const std::stop_token& 
   try {
     outcome.verdict = (*handler_)(task_, stop);
   } catch (...) {
-    outcome = Thrown(task_);
+    outcome = Thrown();
   }
   if (state_.exchange(State::kIdle) == State::kAbandoned) return std::nullopt;
   return outcome;

@@ -9,8 +9,9 @@ namespace fila::client {
 namespace {
 
 constexpr int kExtensionsOfCallMax = 1000;  // queue.proto
-// A time limit counts from the lease, so a prefetched task loses time while it waits: a tenth at most, and this much.
-constexpr absl::Duration kWaitWithLimitMax = absl::Seconds(1);
+// A node older than 0.5.0 does not say how long the queue's lease is. It may be the shortest, so it is soon replaced.
+constexpr absl::Duration kShortestLease = absl::Seconds(1);
+constexpr absl::Duration kUsualLease = absl::Seconds(30);
 // The cluster's clock for a time limit starts earlier than ours, by the time that the task took to arrive.
 constexpr absl::Duration kLimitHeadStart = absl::Milliseconds(250);
 // Reports of progress bring an extension forward, but only to this long after the last one with reports.
@@ -23,12 +24,8 @@ SteadyTime ReportDue(SteadyTime pause_ends, SteadyTime limit_at, SteadyTime exte
   return extended < last_chance ? std::min(last_chance, pause_ends) : pause_ends;
 }
 
-LeaseKeeper::LeaseKeeper(Client& client, const WorkerOptions& options, std::function<void()> on_overdue)
-    : client_(client),
-      options_(options),
-      on_overdue_(std::move(on_overdue)),
-      extender_([this] { Extend(); }),
-      watcher_([this] { WatchDeadlines(); }) {}
+LeaseKeeper::LeaseKeeper(Client& client, const WorkerOptions& options)
+    : client_(client), options_(options), extender_([this] { Extend(); }), watcher_([this] { WatchDeadlines(); }) {}
 
 LeaseKeeper::~LeaseKeeper() {
   {
@@ -41,10 +38,9 @@ LeaseKeeper::~LeaseKeeper() {
 }
 
 // If no node answers, the lease has expired by then, and another worker may have the task. The extra third allows for
-// an extension whose answer is on its way. A duration of 0 leaves the choice to the cluster, so it is unknown here.
-SteadyTime LeaseKeeper::LostAt(SteadyTime confirmed) const {
-  if (options_.lease_duration <= absl::ZeroDuration()) return SteadyTime::max();
-  return Later(confirmed, options_.lease_duration * 4 / 3);
+// an extension whose answer is on its way.
+SteadyTime LeaseKeeper::LostAt(SteadyTime confirmed, absl::Duration duration) {
+  return Later(confirmed, duration * 4 / 3);
 }
 
 void LeaseKeeper::CheckAt(SteadyTime when) {
@@ -60,13 +56,20 @@ void LeaseKeeper::Lose(Lease& lease, SteadyTime now) {
 
 void LeaseKeeper::Add(const v1::LeasedTask& task) {
   const SteadyTime now = std::chrono::steady_clock::now();
-  Lease lease{.extended = now, .lost_at = LostAt(now)};
+  const absl::Duration known =
+      options_.lease_duration > absl::ZeroDuration() ? options_.lease_duration : FromProto(task.lease_duration());
+  const Lock lock(mutex_);
+  duration_ = known > absl::ZeroDuration() ? known : kUsualLease;
+  Lease lease{
+      .extended = now, .due = Later(now, std::max(known, kShortestLease) / 3), .lost_at = LostAt(now, duration_)};
   if (const absl::Duration limit = FromProto(task.time_limit()); limit > absl::ZeroDuration()) {
     lease.limit_at = Later(now, limit);
-    lease.begin_by = Later(now, std::min(limit / 10, kWaitWithLimitMax));
   }
-  const Lock lock(mutex_);
-  CheckAt(std::min(lease.lost_at, lease.begin_by));
+  CheckAt(std::min(lease.lost_at, lease.limit_at));
+  if (lease.due < next_extension_) {
+    next_extension_ = lease.due;
+    changed_.notify_all();
+  }
   auto earlier = leases_.insert_or_assign(KeyOf(task), std::move(lease)).first;
   while (earlier != leases_.begin() && (--earlier)->first.first == task.task_id()) Lose(earlier->second, now);
 }
@@ -74,7 +77,9 @@ void LeaseKeeper::Add(const v1::LeasedTask& task) {
 bool LeaseKeeper::Overdue(const v1::LeasedTask& task) {
   const Lock lock(mutex_);
   const auto lease = leases_.find(KeyOf(task));
-  return lease != leases_.end() && lease->second.overdue;
+  if (lease == leases_.end()) return false;
+  return lease->second.over != Interruption::kNone ||
+         std::chrono::steady_clock::now() >= std::min(lease->second.limit_at, lease->second.lost_at);
 }
 
 std::stop_token LeaseKeeper::Begin(const v1::LeasedTask& task) {
@@ -82,7 +87,6 @@ std::stop_token LeaseKeeper::Begin(const v1::LeasedTask& task) {
   const auto found = leases_.find(KeyOf(task));
   if (found == leases_.end()) return {};
   Lease& lease = found->second;
-  lease.begun = true;
   lease.stop = std::stop_source();
   if (lease.over != Interruption::kNone) {
     lease.stop.request_stop();
@@ -143,17 +147,19 @@ size_t LeaseKeeper::size() {
   return leases_.size();
 }
 
+absl::Duration LeaseKeeper::duration() {
+  const Lock lock(mutex_);
+  return duration_;
+}
+
 void LeaseKeeper::Extend() {
-  const auto period = absl::ToChronoNanoseconds(std::max(options_.lease_duration, absl::Seconds(1)) / 3);
-  SteadyTime next = std::chrono::steady_clock::now() + period;
   Lock lock(mutex_);
   while (!stopping_) {
     const SteadyTime now = std::chrono::steady_clock::now();
-    if (const SteadyTime due = std::min(next, reports_due_); now < due) {
-      changed_.wait_until(lock, due);
+    if (const SteadyTime due = std::min(next_extension_, reports_due_); now < due) {
+      changed_.wait_until(lock, std::min(due, Later(now, kUsualLease)));
       continue;
     }
-    next = now + period;
     if (std::exchange(reports_due_, SteadyTime::max()) != SteadyTime::max()) next_report_ = now + kReportPause;
     for (const v1::ExtendLeaseRequest& request : LeasesToExtend()) {
       lock.unlock();
@@ -164,21 +170,26 @@ void LeaseKeeper::Extend() {
   }
 }
 
-// Returns requests for the leases that have a new report or were not extended recently, and marks them as extended now.
+// Returns requests for the leases that have a new report or are due soon, and marks them as extended now.
 // A lease that is lost only by our clock may have survived, so it is tried for as long as its handler runs.
 std::vector<v1::ExtendLeaseRequest> LeaseKeeper::LeasesToExtend() {
   const SteadyTime now = std::chrono::steady_clock::now();
-  const auto recent = absl::ToChronoNanoseconds(options_.lease_duration / 6);
+  const absl::Duration period = std::max(duration_, kShortestLease) / 3;
+  next_extension_ = SteadyTime::max();
   std::vector<v1::ExtendLeaseRequest> requests;
   for (auto& [key, lease] : leases_) {
-    if ((now - lease.extended < recent && !lease.reported) || lease.stop.stop_requested()) continue;
+    if (lease.stop.stop_requested()) continue;
+    const bool extends = lease.reported || lease.due <= Later(now, period / 2);
+    if (extends) lease.due = Later(now, period);
+    next_extension_ = std::min(next_extension_, lease.due);
+    if (!extends) continue;
     lease.extended = now;
     lease.reported = false;
     if (requests.empty() || requests.back().leases_size() == kExtensionsOfCallMax) {
       requests.emplace_back().set_queue(options_.queue);
       requests.back().set_worker_id(options_.worker_id);
       *requests.back().mutable_worker_info() = OwnWorkerInfo();
-      *requests.back().mutable_lease_duration() = ToProto(options_.lease_duration);
+      *requests.back().mutable_lease_duration() = ToProto(duration_);
     }
     v1::LeaseRef* ref = requests.back().add_leases();
     ref->set_task_id(key.first);
@@ -196,7 +207,7 @@ void LeaseKeeper::OnExtended(const v1::ExtendLeaseRequest& request, const v1::Ex
     if (!lease->second.reported) lease->second.unconfirmed = false;
     const v1::AckStatus status = response.results(i).status();
     if (status == v1::ACK_STATUS_STALE_LEASE || status == v1::ACK_STATUS_NOT_FOUND) Lose(lease->second, now);
-    lease->second.lost_at = std::min(LostAt(now), lease->second.given_up_at);
+    lease->second.lost_at = std::min(LostAt(now, FromProto(request.lease_duration())), lease->second.given_up_at);
     CheckAt(lease->second.lost_at);
   }
 }
@@ -217,7 +228,6 @@ void LeaseKeeper::WatchDeadlines() {
 void LeaseKeeper::Check(Lock& lock) {
   const SteadyTime now = std::chrono::steady_clock::now();
   std::vector<std::stop_source> to_stop;
-  bool any_overdue = false;
   next_check_ = SteadyTime::max();
   for (auto& [key, lease] : leases_) {
     if (lease.over != Interruption::kNone) continue;
@@ -229,14 +239,9 @@ void LeaseKeeper::Check(Lock& lock) {
     } else {
       next_check_ = std::min({next_check_, lease.limit_at, lease.lost_at});
     }
-    if (lease.begun || lease.overdue) continue;
-    lease.overdue = lease.over != Interruption::kNone || now >= lease.begin_by;
-    any_overdue = any_overdue || lease.overdue;
-    if (!lease.overdue) next_check_ = std::min(next_check_, lease.begin_by);
   }
   lock.unlock();  // the handlers' callbacks run here
   for (std::stop_source& stop : to_stop) stop.request_stop();
-  if (any_overdue) on_overdue_();
   lock.lock();
 }
 

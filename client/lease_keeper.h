@@ -4,7 +4,6 @@
 
 #include <condition_variable>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -27,15 +26,14 @@ SteadyTime ReportDue(SteadyTime pause_ends, SteadyTime limit_at, SteadyTime exte
 // Thread-safe. A task goes through Add, Begin, End and Remove; it can skip Begin and End.
 class LeaseKeeper {
  public:
-  // `on_overdue` runs on a thread of the keeper when Overdue has become true for a task.
-  LeaseKeeper(Client& client, const WorkerOptions& options, std::function<void()> on_overdue);
+  LeaseKeeper(Client& client, const WorkerOptions& options);
   ~LeaseKeeper();
   LeaseKeeper(const LeaseKeeper&) = delete;
   LeaseKeeper& operator=(const LeaseKeeper&) = delete;
 
   // For a task that has just arrived. Its earlier leases are then lost.
   void Add(const v1::LeasedTask& task);
-  // Whether a task that has not begun must go back: its lease is lost, or waiting uses up too much of its time limit.
+  // Whether a task that has not begun must go back, because its attempt is over.
   bool Overdue(const v1::LeasedTask& task);
   // Returns a token that asks to stop when the attempt is over.
   std::stop_token Begin(const v1::LeasedTask& task);
@@ -51,18 +49,18 @@ class LeaseKeeper {
   Interruption End(const v1::LeasedTask& task);
   void Remove(const v1::LeasedTask& task);
   size_t size();
+  // How long an extension lasts.
+  absl::Duration duration();
 
  private:
   using Lock = std::unique_lock<std::mutex>;
   using Key = std::pair<std::string, uint64_t>;  // task id and token
   struct Lease {
     SteadyTime extended;  // when the last extension was sent
+    SteadyTime due;       // for the next one
     SteadyTime lost_at;   // unless an extension is confirmed before
     SteadyTime limit_at = SteadyTime::max();
-    SteadyTime begin_by = SteadyTime::max();
     SteadyTime given_up_at = SteadyTime::max();  // when a node said that it is lost, or its token asked to stop
-    bool begun = false;
-    bool overdue = false;
     Interruption over = Interruption::kNone;
     std::stop_source stop{std::nostopstate};    // has a state from Begin to End
     std::optional<v1::Progress> progress = {};  // the last report
@@ -71,7 +69,7 @@ class LeaseKeeper {
   };
 
   static Key KeyOf(const v1::LeasedTask& task) { return {task.task_id(), task.lease_token()}; }
-  SteadyTime LostAt(SteadyTime confirmed) const;
+  static SteadyTime LostAt(SteadyTime confirmed, absl::Duration duration);
   void CheckAt(SteadyTime when);
   void Lose(Lease& lease, SteadyTime now);
   void Extend();
@@ -82,10 +80,11 @@ class LeaseKeeper {
 
   Client& client_;
   const WorkerOptions& options_;
-  const std::function<void()> on_overdue_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::map<Key, Lease> leases_;
+  absl::Duration duration_;  // the worker's own, or that of the last delivery
+  SteadyTime next_extension_ = SteadyTime::max();
   SteadyTime next_check_ = SteadyTime::max();
   SteadyTime next_report_ = {};                 // the end of the pause after the last reports
   SteadyTime reports_due_ = SteadyTime::max();  // when to send the new ones

@@ -6,10 +6,11 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/failure.h"
 #include "client/patience.h"
+#include "client/work/pending_calls.h"
+#include "client/work/policy.h"
 #include "common/cut_text.h"
 #include "common/names.h"
 #include "common/proto_time.h"
@@ -20,9 +21,8 @@ namespace {
 
 constexpr size_t kReasonBytesMax = 1024;                         // queue.proto
 constexpr absl::Duration kNackDelayMax = absl::Hours(366 * 24);  // queue.proto
-constexpr uint32_t kAttemptsWithoutPause = 5;                    // with kAutomaticDelay
 constexpr size_t kRequestBytesMax = size_t{8} << 20;             // the highest max_request_bytes
-// A worker that was stopped waits no longer than this for follow-up tasks to be taken, after they were sent.
+// A worker that was stopped waits no longer than this for room in the queue of a follow-up task.
 constexpr absl::Duration kCompleteTimeout = absl::Seconds(5);
 // If they are refused for a reason that can pass, such as a paused queue, their task waits at least this long.
 constexpr absl::Duration kRefusedDelay = absl::Seconds(10);
@@ -49,13 +49,6 @@ std::string WhyUnsendable(const v1::CompleteAndEnqueueRequest& request) {
     }
   }
   return "";
-}
-
-// Whether follow-up tasks that got this error would get it every time. gRPC itself refuses a message that is too large.
-bool IsHopeless(const absl::Status& failure) {
-  return absl::IsInvalidArgument(failure) || absl::IsAlreadyExists(failure) || absl::IsPermissionDenied(failure) ||
-         IsSetNotOpen(failure) ||
-         (absl::IsResourceExhausted(failure) && absl::StrContains(failure.message(), "message larger than max"));
 }
 
 }  // namespace
@@ -85,13 +78,13 @@ std::string Sendable(std::string_view text, size_t bytes_max) {
   return sendable;
 }
 
-Settler::Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leases, Worker::Settled settled)
-    : client_(client), options_(options), leases_(leases), settled_(std::move(settled)) {}
+Settler::Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leases, PendingCalls& pending,
+                 Worker::Settled settled)
+    : client_(client), options_(options), leases_(leases), pending_(pending), settled_(std::move(settled)) {}
 
 void Settler::Settle(v1::LeasedTask task, Verdict verdict) {
-  if (verdict.delay == kAutomaticDelay) {
-    const bool pause = verdict.kind == Verdict::Kind::kNack && task.attempt() > kAttemptsWithoutPause;
-    verdict.delay = pause ? RetryDelay(task.attempt()) : absl::ZeroDuration();
+  if (verdict.delay == kAutomaticDelay && (verdict.kind != Verdict::Kind::kNack || verdict.reject)) {
+    verdict.delay = absl::ZeroDuration();
   }
   if (verdict.kind == Verdict::Kind::kLeave) return settled_(task, verdict, Settlement{});
   if (verdict.kind == Verdict::Kind::kAck) return Ack(std::move(task), std::move(verdict));
@@ -103,6 +96,8 @@ void Settler::Nack(v1::LeasedTask task, Verdict verdict) {
   v1::NackRequest request;
   request.set_queue(options_.queue);
   v1::LeaseRef& lease = *request.add_leases() = LeaseOf(task);
+  request.set_backoff(verdict.delay == kAutomaticDelay);
+  if (request.backoff()) verdict.delay = RetryDelay(task.attempt());  // for older nodes
   const absl::Duration delay = std::clamp(verdict.delay, absl::ZeroDuration(), kNackDelayMax);
   if (verdict.kind == Verdict::Kind::kNotBegun) {
     request.set_not_begun(true);
@@ -168,19 +163,19 @@ void Settler::Log(const v1::LeasedTask& task, const std::string& text) const {
 }
 
 void Settler::SendAck(v1::LeaseRef lease, v1::LeasedTask task, Verdict verdict, SteadyTime until) {
-  client_.AckAsync(options_.queue, lease,
-                   [this, lease, task = std::move(task), verdict = std::move(verdict),
+  auto on_answer = [this, lease, task = std::move(task), verdict = std::move(verdict),
                     until](absl::StatusOr<v1::AckStatus> status) mutable {
-                     if (GoesOn(status.status(), until)) {
-                       return SendAck(std::move(lease), std::move(task), std::move(verdict), until);
-                     }
-                     settled_(task, verdict, {.status = std::move(status)});
-                   });
+    if (GoesOn(status.status(), until)) {
+      return SendAck(std::move(lease), std::move(task), std::move(verdict), until);
+    }
+    settled_(task, verdict, {.status = std::move(status)});
+  };
+  client_.AckAsync(options_.queue, std::move(lease), pending_.Add<v1::AckStatus>(std::move(on_answer)));
 }
 
 void Settler::SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verdict verdict, SteadyTime until) {
-  client_.NackAsync(request, [this, request, task = std::move(task), verdict = std::move(verdict),
-                              until](absl::StatusOr<v1::NackResponse> response) mutable {
+  auto on_answer = [this, request, task = std::move(task), verdict = std::move(verdict),
+                    until](absl::StatusOr<v1::NackResponse> response) mutable {
     if (GoesOn(response.status(), until)) return SendNack(request, std::move(task), std::move(verdict), until);
     if (request.snooze() && IsUpgradeNeeded(response.status())) {
       return NackInsteadOfSnooze(std::move(task), std::move(verdict));
@@ -192,14 +187,15 @@ void Settler::SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verd
       settlement = {.status = response->results(0).status(), .dead = response->results(0).dead()};
     }
     settled_(task, verdict, settlement);
-  });
+  };
+  client_.NackAsync(request, pending_.Add<v1::NackResponse>(std::move(on_answer)));
 }
 
 // Whether to send an ack or nack again. While no majority answers, the lease may last longer than the call, but no
 // longer than `until`. A server that has no room for calls gets no more of them.
 bool Settler::GoesOn(const absl::Status& failure, SteadyTime until) const {
-  return IsTemporary(failure) && !absl::IsResourceExhausted(failure) && std::chrono::steady_clock::now() < until &&
-         !stopped_;
+  return IsTemporary(failure) && !absl::IsResourceExhausted(failure) &&
+         (stopped_ ? !pending_.given_up() : std::chrono::steady_clock::now() < until);
 }
 
 // If a follow-up task is refused for the moment, for example because its queue is full, the work waits here with its
@@ -210,21 +206,19 @@ void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask tas
                     verdict](absl::StatusOr<v1::CompleteAndEnqueueResponse> response) mutable {
     if (response.ok()) return settled_(task, verdict, {.status = response->status()});
     const absl::Status& failure = response.status();
-    if (IsHopeless(failure) && !OutcomeUnknown(failure)) {
-      return RejectForFollowUp(std::move(task), std::string(failure.message()));
-    }
-    // A refusal hides its reason if it follows an attempt without an answer. A new call gets the reason.
-    const bool hidden = OutcomeUnknown(failure) && (absl::IsFailedPrecondition(failure) || IsHopeless(failure));
-    if ((IsTemporary(failure) || hidden) && !stopped_) return Complete(std::move(request), std::move(task), verdict);
-    if (OutcomeUnknown(failure)) return settled_(task, verdict, {.status = failure});
-    const auto kind = IsTemporary(failure) ? Verdict::Kind::kNotBegun : Verdict::Kind::kNack;
+    if (pending_.given_up()) return settled_(task, verdict, {.status = failure});
+    const AfterRefusal next = DecideRefusal(failure, stopped_);
+    if (next == AfterRefusal::kRepeat) return Complete(std::move(request), std::move(task), verdict);
+    if (next == AfterRefusal::kReject) return RejectForFollowUp(std::move(task), std::string(failure.message()));
+    const auto kind = next == AfterRefusal::kReturn ? Verdict::Kind::kNotBegun : Verdict::Kind::kNack;
     const absl::Duration delay = std::max(WithJitter(kRefusedDelay), RetryDelay(task.attempt()));
     std::string reason(failure.message());
     if (reason.empty())
       reason = absl::StrCat("a follow-up task was refused: ", absl::StatusCodeToString(failure.code()));
     Settle(std::move(task), {.kind = kind, .reason = std::move(reason), .delay = delay});
   };
-  client_.CompleteAndEnqueueAsync(std::move(request), std::move(on_answer), timeout);
+  client_.CompleteAndEnqueueAsync(std::move(request),
+                                  pending_.Add<v1::CompleteAndEnqueueResponse>(std::move(on_answer)), timeout);
 }
 
 }  // namespace fila::client

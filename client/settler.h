@@ -26,11 +26,12 @@ std::string Sendable(std::string_view text, size_t bytes_max);
 class Settler {
  public:
   // `settled` is called once per task, usually on a thread of the client.
-  Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leases, Worker::Settled settled);
+  Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leases, PendingCalls& pending,
+          Worker::Settled settled);
 
   // Returns at once. A nack gets a reason if it has none, and the task's last progress.
   void Settle(v1::LeasedTask task, Verdict verdict);
-  // From now on, a call that has failed is not made again.
+  // From now on, calls are repeated until `pending` gives up, but none waits for room in a queue.
   void Stop() { stopped_ = true; }
   // Writes a line about a task to the worker's log.
   void Log(const v1::LeasedTask& task, const std::string& text) const;
@@ -45,11 +46,12 @@ class Settler {
   void Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict);
   bool GoesOn(const absl::Status& failure, SteadyTime until) const;
   // When a lease that was extended just now ends.
-  SteadyTime LeaseEnd() const { return Later(std::chrono::steady_clock::now(), options_.lease_duration); }
+  SteadyTime LeaseEnd() const { return Later(std::chrono::steady_clock::now(), leases_.duration()); }
 
   Client& client_;
   const WorkerOptions& options_;
   LeaseKeeper& leases_;
+  PendingCalls& pending_;
   const Worker::Settled settled_;
   std::atomic<bool> stopped_{false};
 };

@@ -15,8 +15,9 @@ void ShortReserve::Took(uint64_t tasks, uint64_t marked) {
   tasks_left_ = marked > 0 ? quiet_tasks_ : tasks_left_ - std::min(tasks_left_, tasks);
 }
 
-void ShortReserve::Expect(uint64_t tasks, Clock::time_point now) {
-  batches_.push_back({.end = begun_ + tasks, .deadline = now + kWaitMax});
+void ShortReserve::Expect(uint64_t tasks, Clock::time_point now, Clock::duration wait) {
+  while (!batches_.empty() && batches_.back().deadline > now + wait) batches_.pop_back();
+  batches_.push_back({.end = begun_ + tasks, .deadline = now + wait});
 }
 
 void ShortReserve::Began() {

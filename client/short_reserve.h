@@ -1,9 +1,8 @@
-// Keeps a worker's reserve short while its queue has tasks with LeasedTask.no_reserve. A rate counts deliveries, so it
-// holds for the starts of handlers only if each start follows its delivery closely.
+// Limits how long a worker's prefetched tasks wait, and keeps them few while urgent ones come (work/policy.h).
 //
-// The rule: if a dequeue brings such a task, all its tasks begin within kWaitMax, or the whole reserve goes back. To
-// make that rare, the worker then holds only what its handlers finish in kWork. So it also asks often enough to use up
-// a rate. Tasks never overtake each other. client/python/fila/_short_reserve.py has the same rule.
+// The rule: the tasks of a dequeue begin by its deadline, or the whole reserve goes back, so tasks never overtake each
+// other. With an urgent task, that is within kWaitMax. To make returns rare, the worker then holds only what its
+// handlers finish in kWork. So it also asks often enough to use up a rate.
 #ifndef FILA_CLIENT_SHORT_RESERVE_H_
 #define FILA_CLIENT_SHORT_RESERVE_H_
 
@@ -34,14 +33,14 @@ class ShortReserve {
   // When the reserve must go back; max: never.
   Clock::time_point deadline() const { return batches_.empty() ? Clock::time_point::max() : batches_.front().deadline; }
 
-  // A dequeue has brought `tasks`, of which `marked` have no_reserve.
+  // A dequeue has brought `tasks`, of which `marked` are urgent.
   void Took(uint64_t tasks, uint64_t marked);
-  // After a dequeue with marked tasks: the next `tasks` must begin within kWaitMax.
-  void Expect(uint64_t tasks, Clock::time_point now);
+  // The next `tasks` must begin within `wait`.
+  void Expect(uint64_t tasks, Clock::time_point now, Clock::duration wait = kWaitMax);
   void Began();
   // A task has left its place after this time.
   void Handled(Clock::duration time);
-  // The reserve has gone back. There is no new one until a handler has ended.
+  // The reserve has gone back. There is no new short one until a handler has ended.
   void Returned();
 
  private:
@@ -55,7 +54,7 @@ class ShortReserve {
   uint64_t tasks_left_ = 0;
   uint64_t begun_ = 0;
   std::optional<Clock::duration> task_time_;  // a moving average
-  std::deque<Batch> batches_;                 // those of the last kWaitMax at most
+  std::deque<Batch> batches_;                 // their deadlines rise
 };
 
 }  // namespace fila::client

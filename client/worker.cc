@@ -10,6 +10,8 @@
 #include "client/lease_keeper.h"
 #include "client/settler.h"
 #include "client/short_reserve.h"
+#include "client/work/pending_calls.h"
+#include "client/work/policy.h"
 #include "client/worker_info.h"
 #include "common/proto_time.h"
 
@@ -18,12 +20,10 @@ namespace {
 
 using std::chrono::steady_clock;
 
-constexpr uint64_t kTasksOfPollMax = 1000;                   // queue.proto
-constexpr int kLeasesOfCallMax = 1000;                       // queue.proto
-constexpr size_t kNoteBytesMax = 256;                        // queue.proto
-constexpr int kUnsettledMax = 5000;                          // unfinished acks at which handlers start to wait
-constexpr absl::Duration kPollWaitMax = absl::Seconds(30);   // longer waits take several polls
-constexpr absl::Duration kPrefetchPause = absl::Minutes(1);  // after prefetched tasks had to be returned
+constexpr int kLeasesOfCallMax = 1000;                      // queue.proto
+constexpr size_t kNoteBytesMax = 256;                       // queue.proto
+constexpr int kUnsettledMax = 5000;                         // unfinished acks at which handlers start to wait
+constexpr absl::Duration kPollWaitMax = absl::Seconds(30);  // longer waits take several polls
 
 // Adds a name such as "host7-4242". The cluster keeps tasks that may kill a worker apart by these names, and takes all
 // workers without one for the same.
@@ -56,8 +56,10 @@ Worker::Worker(Client& client, WorkerOptions options, Handler handler, Stoppable
       settled_(std::move(settled)),
       short_reserve_(std::make_unique<ShortReserve>(static_cast<uint64_t>(options_.parallelism))),
       idle_since_(steady_clock::now()),
-      leases_(std::make_unique<LeaseKeeper>(client_, options_, [this] { ReturnOverdueTasks(); })) {
-  settler_ = std::make_unique<Settler>(client_, options_, *leases_, std::bind_front(&Worker::OnSettled, this));
+      pending_(std::make_shared<PendingCalls>()),
+      leases_(std::make_unique<LeaseKeeper>(client_, options_)) {
+  settler_ =
+      std::make_unique<Settler>(client_, options_, *leases_, *pending_, std::bind_front(&Worker::OnSettled, this));
   const auto shared = std::make_shared<const StoppableHandler>(EitherHandler(std::move(handler), std::move(stoppable)));
   Lock lock(mutex_);
   if (TakesNothing(options_)) {
@@ -67,7 +69,10 @@ Worker::Worker(Client& client, WorkerOptions options, Handler handler, Stoppable
     const std::shared_ptr<HandlerThread> one = threads_.emplace_back(std::make_shared<HandlerThread>(shared));
     one->thread = std::thread([this, one] { HandleTasks(*one); });
   }
-  watchdog_ = std::thread([this] { WatchHandlers(); });
+  watchdog_ = std::thread([this] {
+    WatchHandlers();
+    WatchSettlements();
+  });
   Poll(lock);
 }
 
@@ -144,29 +149,23 @@ void Worker::NotifyIfEnded() {
   watchdog_wake_.notify_all();
 }
 
-// How many tasks the next dequeue should ask for. 0: don't start one.
-uint32_t Worker::TasksWanted() const {
+std::optional<v1::DequeueRequest> Worker::NextPoll() const {
   const size_t polls_max = flowing_ ? static_cast<size_t>(options_.dequeues) : 1;
-  if (stopping_ || group_snoozes_ > 0 || polls_.size() >= polls_max) return 0;
-  if (paused_ && (!takes_one_ || !polls_.empty())) return 0;
-  if (returning_ > 0 && short_reserve_->active()) return 0;  // later tasks would overtake those
-  const TimePoint now = steady_clock::now();
-  if (now >= short_reserve_->deadline()) return 0;
-  const uint64_t handlers = static_cast<uint64_t>(options_.parallelism);
-  const uint64_t prefetch = now < prefetch_from_ ? 0 : short_reserve_->Limit(static_cast<uint64_t>(options_.prefetch));
-  const uint64_t in_hand = ready_.size() + static_cast<uint64_t>(running_) + asked_;
-  if (in_hand >= handlers + prefetch) return 0;
-  uint64_t want = std::min(handlers + prefetch - in_hand, kTasksOfPollMax);
-  // While all handlers are busy, a dequeue for only a few tasks is not worth it.
-  if (in_hand >= handlers && want < std::min(prefetch / 2, kTasksOfPollMax)) return 0;
-  if (options_.tasks_max > 0) want = std::min(want, options_.tasks_max - taken_ - asked_);
-  return static_cast<uint32_t>(paused_ ? std::min<uint64_t>(want, 1) : want);
-}
-
-v1::DequeueRequest Worker::MakePoll(uint32_t tasks) const {
+  if (stopping_ || group_snoozes_ > 0 || polls_.size() >= polls_max) return std::nullopt;
+  if (paused_ && (!takes_one_ || !polls_.empty())) return std::nullopt;
+  // Later tasks would overtake those that go back.
+  if (returning_ > 0 || steady_clock::now() >= short_reserve_->deadline()) return std::nullopt;
+  const Wanted wanted =
+      TasksWanted(static_cast<uint64_t>(options_.parallelism), ready_.size() + static_cast<uint64_t>(running_) + asked_,
+                  short_reserve_->Limit(static_cast<uint64_t>(options_.prefetch)));
+  const uint64_t slots = wanted.max_tasks - wanted.prefetch;
+  uint64_t tasks = paused_ ? std::min<uint64_t>(wanted.max_tasks, 1) : wanted.max_tasks;
+  if (options_.tasks_max > 0) tasks = std::min(tasks, options_.tasks_max - taken_ - asked_);
+  if (tasks == 0 || (awaits_slot_ && slots == 0)) return std::nullopt;
   v1::DequeueRequest request;
   request.set_queue(options_.queue);
-  request.set_max_tasks(tasks);
+  request.set_max_tasks(static_cast<uint32_t>(tasks));
+  request.set_prefetch(static_cast<uint32_t>(tasks - std::min(tasks, slots)));
   request.set_worker_id(options_.worker_id);
   *request.mutable_worker_info() = OwnWorkerInfo();
   *request.mutable_lease_duration() = ToProto(options_.lease_duration);
@@ -180,15 +179,17 @@ v1::DequeueRequest Worker::MakePoll(uint32_t tasks) const {
 }
 
 void Worker::Poll(Lock& lock) {
-  while (const uint32_t want = TasksWanted()) {
-    v1::DequeueRequest request = MakePoll(want);
+  while (std::optional<v1::DequeueRequest> request = NextPoll()) {
+    const uint32_t want = request->max_tasks();
+    const uint32_t prefetch = request->prefetch();
     const uint64_t poll = ++last_poll_;
     polls_[poll] = nullptr;
     asked_ += want;
     lock.unlock();
     CancelCall cancel = client_.DequeueAsync(
-        std::move(request),
-        [this, poll, want](absl::StatusOr<v1::DequeueResponse> response) { OnTasks(poll, want, std::move(response)); });
+        *std::move(request), [this, poll, want, prefetch](absl::StatusOr<v1::DequeueResponse> response) {
+          OnTasks(poll, want, prefetch, std::move(response));
+        });
     lock.lock();
     const auto begun = polls_.find(poll);
     if (begun == polls_.end()) continue;  // the answer has already come
@@ -197,15 +198,16 @@ void Worker::Poll(Lock& lock) {
   }
 }
 
-void Worker::OnTasks(uint64_t poll, uint32_t asked, absl::StatusOr<v1::DequeueResponse> response) {
+void Worker::OnTasks(uint64_t poll, uint32_t asked, uint32_t prefetch, absl::StatusOr<v1::DequeueResponse> response) {
   Lock lock(mutex_);
   ++unsettled_;  // until this function returns: the worker must not end while the lock is released below
   polls_.erase(poll);
   asked_ -= asked;
   const int tasks = response.ok() ? response->tasks_size() : 0;
   flowing_ = static_cast<uint32_t>(tasks) == asked;
+  awaits_slot_ = tasks == 0 || poll <= last_outdated_poll_ || response->tasks(tasks - 1).last_attempt();
   if (tasks == 0) {
-    OnNoTasks(poll, response);
+    OnNoTasks(poll, asked - prefetch, response);
   } else {
     Keep(poll, *response, lock);
   }
@@ -216,7 +218,8 @@ void Worker::OnTasks(uint64_t poll, uint32_t asked, absl::StatusOr<v1::DequeueRe
 // Passes the tasks to the handlers, or returns them.
 void Worker::Keep(uint64_t poll, v1::DequeueResponse& response, Lock& lock) {
   const auto tasks = static_cast<uint64_t>(response.tasks_size());
-  const auto marked = static_cast<uint64_t>(std::ranges::count_if(response.tasks(), &v1::LeasedTask::no_reserve));
+  const auto marked = static_cast<uint64_t>(std::ranges::count_if(response.tasks(), IsUrgent));
+  const auto wait = absl::ToChronoNanoseconds(WaitMax(*std::ranges::min_element(response.tasks(), {}, WaitMax)));
   idle_since_ = steady_clock::now();
   taken_ += tasks;
   short_reserve_->Took(tasks, marked);
@@ -228,21 +231,21 @@ void Worker::Keep(uint64_t poll, v1::DequeueResponse& response, Lock& lock) {
     ready_changed_.notify_one();
   }
   // Tasks that have a place get no deadline, however long their threads take to wake up.
-  if (marked > 0 && std::ssize(ready_) > (MayBegin() ? options_.parallelism - running_ : 0)) {
-    if (short_reserve_->deadline() == TimePoint::max()) watchdog_wake_.notify_all();
-    short_reserve_->Expect(ready_.size(), idle_since_);
+  if (std::ssize(ready_) > (MayBegin() ? options_.parallelism - running_ : 0)) {
+    if (marked > 0 && idle_since_ + wait < short_reserve_->deadline()) watchdog_wake_.notify_all();
+    short_reserve_->Expect(ready_.size(), idle_since_, wait);
   }
   ReturnTasks(unwanted, lock);
 }
 
-void Worker::OnNoTasks(uint64_t poll, const absl::StatusOr<v1::DequeueResponse>& response) {
+void Worker::OnNoTasks(uint64_t poll, uint32_t slots, const absl::StatusOr<v1::DequeueResponse>& response) {
   if (stopping_) return;
   if (!response.ok()) {
     if (GivesUp(response.status())) Fail(response.status());
     return;
   }
-  // The queue does not count as empty if the reserve has gone back to it meanwhile, or still may.
-  if (poll <= last_outdated_poll_ || short_reserve_->deadline() != TimePoint::max()) return;
+  // The queue does not count as empty if the reserve has gone back to it meanwhile, or if a task waits there for a slot.
+  if (poll <= last_outdated_poll_ || slots == 0) return;
   const absl::Duration idle = absl::FromChrono(steady_clock::now() - idle_since_);
   const bool over = idle >= options_.wait - absl::Milliseconds(1);
   if (options_.when_empty == WorkerOptions::WhenEmpty::kEnd && over && (!paused_ || takes_one_)) stopping_ = true;
@@ -262,6 +265,10 @@ void Worker::HandleTasks(HandlerThread& self) {
     const TimePoint began = steady_clock::now();
     if (began >= short_reserve_->deadline()) {  // the watchdog can be late
       ReturnLateReserve(lock);
+      continue;
+    }
+    if (leases_->Overdue(ready_.front())) {
+      ReturnOverdueTasks(lock);
       continue;
     }
     short_reserve_->Began();
@@ -313,6 +320,10 @@ void Worker::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const
   }
   leases_->Remove(task);
   Lock lock(mutex_);
+  if (dropping_ && verdict.kind == Verdict::Kind::kAck && !settlement.ok()) {
+    failure_.Update(
+        absl::UnavailableError("the worker stopped before all its acks were confirmed, so tasks may run again"));
+  }
   if (verdict.whole_group) {
     --group_snoozes_;
     const auto held = std::stable_partition(ready_.begin(), ready_.end(), [&task](const v1::LeasedTask& other) {
@@ -327,25 +338,18 @@ void Worker::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const
   LeaveUnsettled();
 }
 
-void Worker::ReturnOverdueTasks() {
-  Lock lock(mutex_);
+void Worker::ReturnOverdueTasks(Lock& lock) {
   const auto first = std::stable_partition(ready_.begin(), ready_.end(),
                                            [this](const v1::LeasedTask& task) { return !leases_->Overdue(task); });
-  if (first == ready_.end()) return;
   std::deque<v1::LeasedTask> overdue(std::make_move_iterator(first), std::make_move_iterator(ready_.end()));
   ready_.erase(first, ready_.end());
-  if (std::any_of(overdue.begin(), overdue.end(), [](const v1::LeasedTask& task) { return task.has_time_limit(); })) {
-    prefetch_from_ = Later(steady_clock::now(), kPrefetchPause);
-  }
-  ++unsettled_;  // the worker must not end while the lock is released below
   ReturnTasks(overdue, lock);
-  Poll(lock);
-  LeaveUnsettled();
 }
 
 void Worker::ReturnLateReserve(Lock& lock) {
   short_reserve_->Returned();
   if (!ready_.empty()) last_outdated_poll_ = last_poll_;
+  awaits_slot_ = true;
   ReturnReadyTasks(lock);
   Poll(lock);
 }
@@ -373,13 +377,13 @@ void Worker::ReturnTasks(const std::deque<v1::LeasedTask>& tasks, Lock& lock) {
 
 // Retries while no majority answers. Otherwise, nobody would get these tasks before their leases expire.
 void Worker::ReturnLeases(const v1::NackRequest& request) {
-  client_.NackAsync(request, [this, request](const absl::StatusOr<v1::NackResponse>& response) {
+  auto on_answer = [this, request](const absl::StatusOr<v1::NackResponse>& response) {
     Lock lock(mutex_);
     if (response.ok()) {
       returned_ += static_cast<uint64_t>(
           std::count_if(response->results().begin(), response->results().end(),
                         [](const v1::NackResult& result) { return result.status() == v1::ACK_STATUS_OK; }));
-    } else if (!hurried_ && IsTemporary(response.status())) {
+    } else if (!hurried_ && !pending_->given_up() && IsTemporary(response.status())) {
       lock.unlock();
       return ReturnLeases(request);
     } else {
@@ -388,7 +392,8 @@ void Worker::ReturnLeases(const v1::NackRequest& request) {
     --returning_;
     Poll(lock);
     LeaveUnsettled();
-  });
+  };
+  client_.NackAsync(request, pending_->Add<v1::NackResponse>(std::move(on_answer)));
 }
 
 }  // namespace fila::client

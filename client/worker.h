@@ -26,6 +26,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <thread>
@@ -40,14 +41,15 @@ namespace fila::client {
 
 class HandlerThread;
 class LeaseKeeper;
+class PendingCalls;
 class Settler;
 class ShortReserve;
 
-// The pause after a failed attempt; the first attempt is 1. It starts at 100 ms and doubles up to 7 minutes, so that 20
-// attempts span about an hour. Up to a quarter is added at random, so that tasks don't all return together.
+// The backoff of a queue without retry settings; the first attempt is 1. It starts at 100 ms and doubles up to 7
+// minutes, so that 20 attempts span about an hour. Up to a quarter is added at random, so that tasks return apart.
 absl::Duration RetryDelay(uint32_t attempt);
 
-// As Verdict::delay: no pause after the first five attempts, and RetryDelay after later ones.
+// As Verdict::delay: the queue's backoff. Until all nodes have 0.5.0, that is RetryDelay, which `settled` always sees.
 inline constexpr absl::Duration kAutomaticDelay = absl::Nanoseconds(-1);
 
 // The handler's decision about a task.
@@ -120,15 +122,14 @@ struct WorkerOptions {
   std::string worker_id = {};  // empty: the host and the process id
   int parallelism = 1;         // handlers that run at the same time
   // Tasks to lease in advance, beyond those that handlers can start at once. Other workers can't get them, so this only
-  // pays off if a handler takes no longer than a dequeue. A task with a time limit is returned if it has to wait for a
-  // tenth of it, or for a second; the worker then leases nothing in advance for a minute.
-  // A task with no_reserve waits for 50 ms at most. While such tasks come, the worker leases only 20 ms of work in
-  // advance.
+  // pays off if a handler takes no longer than a dequeue. They go back if they have to wait for 10 s. A task with
+  // no_reserve or a time limit waits for 50 ms at most. While such tasks come, the worker leases only 20 ms of work in
+  // advance. A last attempt is never prefetched.
   int prefetch = 0;
   int dequeues = 1;  // dequeues at the same time while the queue is full; with more than 1, tasks can come out of order
-  absl::Duration lease_duration = absl::Seconds(30);
-  absl::Duration wait = absl::Seconds(20);  // how long to wait for a task
-  uint64_t tasks_max = 0;                   // end after this many tasks; 0: no limit
+  absl::Duration lease_duration = absl::ZeroDuration();  // 0: the queue's, which is 30 s by default
+  absl::Duration wait = absl::Seconds(20);               // how long to wait for a task
+  uint64_t tasks_max = 0;                                // end after this many tasks; 0: no limit
   WhenEmpty when_empty = WhenEmpty::kWaitOn;
   // Gets a line for people when a handler throws, or a result, a follow-up task or a snooze is refused. Must not block.
   // Null: they go to stderr.
@@ -146,7 +147,7 @@ struct WorkerOptions {
 class Worker {
  public:
   // Runs on the worker's threads, up to `parallelism` at the same time. It may take long and block. If it throws,
-  // the task is retried after RetryDelay, with the exception as the reason.
+  // the task is retried after the queue's backoff, with the exception as the reason.
   using Handler = std::function<Verdict(const v1::LeasedTask&)>;
   using StoppableHandler = std::function<Verdict(const v1::LeasedTask&, std::stop_token)>;
   // Called after each task with the node's answer to its ack or nack (OK for kLeave). One call at a time; must not
@@ -185,15 +186,16 @@ class Worker {
   void TakeOne();
 
   // Stops taking tasks. Running handlers finish, within WorkerOptions::grace. Leased tasks that no handler has started
-  // are returned, and their attempts don't count. The worker keeps trying to return them for as long as no node
-  // answers. Stop itself returns at once; handlers and `settled` can call it too.
+  // are returned, and their attempts don't count. While no node answers, the worker keeps trying to deliver acks and
+  // return tasks until the grace period ends, or for a minute if there is none. Stop itself returns at once; handlers
+  // and `settled` can call it too.
   void Stop();
   // Stops trying to return tasks that could not be returned so far. After Stop, also ends the grace period, if
   // there is one.
   void Hurry();
 
   // Waits until the worker has ended and every task is settled. Returns OK, or the error that ended the worker. With
-  // kWaitOn, that is always an error that retrying can't fix.
+  // kWaitOn, that is an error that retrying can't fix, or UNAVAILABLE if it stopped without delivering an ack.
   absl::Status Wait();
 
   // Tasks for which a handler was started.
@@ -218,15 +220,14 @@ class Worker {
   void HandleTasks(HandlerThread& self);
   void EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption interruption, Lock& lock);
   void Poll(Lock& lock);
-  uint32_t TasksWanted() const;
-  v1::DequeueRequest MakePoll(uint32_t tasks) const;
-  void OnTasks(uint64_t poll, uint32_t asked, absl::StatusOr<v1::DequeueResponse> response);
+  std::optional<v1::DequeueRequest> NextPoll() const;
+  void OnTasks(uint64_t poll, uint32_t asked, uint32_t prefetch, absl::StatusOr<v1::DequeueResponse> response);
   void Keep(uint64_t poll, v1::DequeueResponse& response, Lock& lock);
-  void OnNoTasks(uint64_t poll, const absl::StatusOr<v1::DequeueResponse>& response);
+  void OnNoTasks(uint64_t poll, uint32_t slots, const absl::StatusOr<v1::DequeueResponse>& response);
   bool GivesUp(const absl::Status& failure) const;
   void OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const Settlement& settlement);
   bool MayBegin() const;
-  void ReturnOverdueTasks();
+  void ReturnOverdueTasks(Lock& lock);
   void ReturnLateReserve(Lock& lock);
   void ReturnReadyTasks(Lock& lock);
   void ReturnTasks(const std::deque<v1::LeasedTask>& tasks, Lock& lock);
@@ -241,6 +242,7 @@ class Worker {
   void StartGrace(absl::Duration grace);
   void Drop(Lock& lock);
   void WatchHandlers();
+  void WatchSettlements();
   TimePoint StuckAt() const;
   void EndAsStuck(Lock& lock);
   void EndGrace(Lock& lock);
@@ -269,9 +271,10 @@ class Worker {
   // Dequeues up to this one began before the reserve went back, so their tasks would overtake it.
   uint64_t last_outdated_poll_ = 0;
   const std::unique_ptr<ShortReserve> short_reserve_;
-  uint64_t asked_ = 0;    // the most tasks that the dequeues in polls_ can return
-  bool flowing_ = false;  // the last dequeue returned as many tasks as it asked for
-  uint64_t taken_ = 0;    // tasks that count against tasks_max
+  uint64_t asked_ = 0;        // the most tasks that the dequeues in polls_ can return
+  bool flowing_ = false;      // the last dequeue returned as many tasks as it asked for
+  bool awaits_slot_ = false;  // prefetching is of no use until a slot is free
+  uint64_t taken_ = 0;        // tasks that count against tasks_max
   uint64_t handled_ = 0;
   uint64_t returned_ = 0;
   uint64_t left_leased_ = 0;
@@ -280,10 +283,10 @@ class Worker {
   int returning_ = 0;  // unfinished nacks of tasks that have not begun
   TimePoint grace_ends_ = TimePoint::max();
   TimePoint idle_since_;
-  TimePoint prefetch_from_;   // leases nothing in advance until then
   std::mutex settled_mutex_;  // allows one call of `settled_` at a time
   std::vector<std::shared_ptr<HandlerThread>> threads_;
   std::thread watchdog_;
+  const std::shared_ptr<PendingCalls> pending_;
   std::unique_ptr<Settler> settler_;
   std::unique_ptr<LeaseKeeper> leases_;  // last, because its threads use the other members
 };

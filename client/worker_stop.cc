@@ -3,10 +3,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/failure.h"
 #include "client/handler_thread.h"
 #include "client/lease_keeper.h"
 #include "client/settler.h"
 #include "client/short_reserve.h"
+#include "client/work/pending_calls.h"
+#include "client/work/policy.h"
 #include "client/worker.h"
 
 namespace fila::client {
@@ -32,6 +35,7 @@ void Worker::Stop() {
 void Worker::Hurry() {
   const Lock lock(mutex_);
   hurried_ = true;
+  watchdog_wake_.notify_all();
   if (grace_ends_ != TimePoint::max()) StartGrace(absl::ZeroDuration());
 }
 
@@ -66,7 +70,7 @@ void Worker::Drop(Lock& lock) {
 
 void Worker::WatchHandlers() {
   Lock lock(mutex_);
-  while (!Ended()) {
+  while (!Ended() && !(dropping_ && running_ == 0)) {
     const TimePoint now = std::chrono::steady_clock::now();
     if (now >= grace_ends_) return EndGrace(lock);
     if (now >= short_reserve_->deadline()) {
@@ -77,6 +81,26 @@ void Worker::WatchHandlers() {
     if (now >= stuck_at) return EndAsStuck(lock);
     watchdog_wake_.wait_until(lock,
                               std::min({grace_ends_, stuck_at, short_reserve_->deadline(), Later(now, kWatchPeriod)}));
+  }
+}
+
+// After the last handler.
+void Worker::WatchSettlements() {
+  Lock lock(mutex_);
+  const TimePoint began = std::chrono::steady_clock::now();
+  while (!Ended()) {
+    const absl::Duration grace_left =
+        grace_ends_ == TimePoint::max() ? absl::InfiniteDuration() : absl::FromChrono(grace_ends_ - began);
+    const TimePoint until = Later(began, StopPatience(hurried_ ? absl::ZeroDuration() : grace_left));
+    if (std::chrono::steady_clock::now() < until) {
+      watchdog_wake_.wait_until(lock, until);
+      continue;
+    }
+    lock.unlock();
+    pending_->GiveUp(
+        WithOutcome(absl::UnavailableError("no node answered before the worker stopped"), /*maybe_done=*/true));
+    lock.lock();
+    ended_.wait_for(lock, absl::ToChronoNanoseconds(kWatchPeriod), [this] { return Ended(); });
   }
 }
 

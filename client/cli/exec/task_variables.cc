@@ -58,7 +58,7 @@ v1::Progress ParseProgress(std::string_view line) {
   return progress;
 }
 
-client::Verdict ParseSnooze(const std::string& text, const v1::LeasedTask& task) {
+client::Verdict ParseSnooze(const std::string& text) {
   const std::pair<std::string, std::string> parts =
       absl::StrSplit(LastLines(text, text.size()), absl::MaxSplits(": ", 1));
   absl::string_view time = absl::StripAsciiWhitespace(parts.first);
@@ -68,8 +68,7 @@ client::Verdict ParseSnooze(const std::string& text, const v1::LeasedTask& task)
   if (!delay.ok()) {
     return {.kind = client::Verdict::Kind::kNack,
             .reason = absl::StrCat("FILA_SNOOZE takes \"[group] DURATION[: REASON]\", but ", fila::Quoted(time), " ",
-                                   delay.status().message()),
-            .delay = client::RetryDelay(task.attempt())};
+                                   delay.status().message())};
   }
   return {.kind = client::Verdict::Kind::kSnooze, .reason = parts.second, .delay = *delay, .whole_group = whole_group};
 }

@@ -20,7 +20,7 @@ v1::Progress ParseProgress(std::string_view line);
 
 // Reads "60s: a reason" or "group 60s: a reason". The reason is optional, and a plain number means seconds. Any other
 // text fails the attempt.
-client::Verdict ParseSnooze(const std::string& text, const v1::LeasedTask& task);
+client::Verdict ParseSnooze(const std::string& text);
 
 }  // namespace fila::cli
 

@@ -102,10 +102,14 @@ std::string RateText(const v1::Rate& rate) {
 }
 
 std::string SettingsTable(const v1::QueueSettings& settings) {
-  std::string retry = Shown(settings.retry_delay(), "at once");
-  if (FromProto(settings.retry_delay_max()) > FromProto(settings.retry_delay())) {
-    absl::StrAppend(&retry, ", doubling up to ", Shown(settings.retry_delay_max(), ""));
+  absl::Duration first = FromProto(settings.retry_delay());
+  absl::Duration longest = FromProto(settings.retry_delay_max());
+  if (first == absl::ZeroDuration()) {
+    if (longest == absl::ZeroDuration()) longest = absl::Minutes(7);
+    first = std::min(absl::Milliseconds(100), longest);
   }
+  const std::string retry =
+      Shown(ToProto(first), "") + (longest > first ? ", doubling up to " + Shown(ToProto(longest), "") : "");
   std::string leased = Limit(settings.max_leased());
   if (const uint32_t most = settings.max_leased_per_group(); most > 0) {
     leased = absl::StrCat(settings.max_leased() == 0 ? "" : leased + ", and ", most, " per group");

@@ -77,7 +77,8 @@ void DeclareQueueSettings(Command command, QueueChangeSettings& to) {
   command.Number("--max-attempts", to.max_attempts, "attempts before a task is a dead letter; 0: no limit", 0, 1000);
   command.Duration("--time-limit", to.time_limit, "an attempt that takes longer fails; 0: no limit", zero,
                    kScheduleMax);
-  command.Duration("--retry-delay", to.retry_delay, "let failed tasks wait at least this long", zero, kScheduleMax);
+  command.Duration("--retry-delay", to.retry_delay, "the delay after a task's first failure; 0: 100ms, doubling", zero,
+                   kScheduleMax);
   command.Duration("--retry-delay-max", to.retry_delay_max, "double the delay with each attempt, up to this", zero,
                    kScheduleMax);
   command.Duration("--ttl", to.ttl, "don't deliver tasks later than this after they were added; 0: no limit", zero,
@@ -146,7 +147,6 @@ int RunQueueCreate(const Common& common, const QueueChangeSettings& settings, Co
       common, console, "queue create", created, [](const auto& done) { return SettingsTable(done.settings()); });
   if (!created.ok()) return exit_code;
   NoteRoundedRates(console, settings.queue, request.settings(), created->settings());
-  NoteLease(console, request.settings());
   return exit_code;
 }
 
@@ -163,7 +163,6 @@ int RunQueueUpdate(const Common& common, const QueueChangeSettings& settings, Co
       common, console, "queue update", updated, [](const auto& done) { return SettingsTable(done.settings()); });
   if (!updated.ok()) return exit_code;
   NoteRoundedRates(console, settings.queue, request.settings(), updated->settings());
-  NoteLease(console, request.settings());
   notes.Write(console);
   if (!settings.existing || updated->applied_to_existing()) return exit_code;
   return Fail(console, "queue update",

@@ -61,8 +61,8 @@ void NoteSize(Console& console, const v1::QueueSettings& asked, const v1::GetQue
 }
 
 absl::Duration LongestRetryDelay(const v1::QueueSettings& settings) {
-  const absl::Duration first = FromProto(settings.retry_delay());
-  return first == absl::ZeroDuration() ? first : std::max(first, FromProto(settings.retry_delay_max()));
+  const absl::Duration longest = std::max(FromProto(settings.retry_delay()), FromProto(settings.retry_delay_max()));
+  return longest == absl::ZeroDuration() ? absl::Minutes(7) : longest;
 }
 
 // For delays and attempts that have begun, and for tasks that have ended.
@@ -121,12 +121,6 @@ void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rat
        absl::StrFormat("%.2g%% %s", std::abs(percent), percent > 0 ? "more" : "less"), " than ", wanted,
        "; for the exact rate, run this once all nodes have version 0.4.0: ", options.command, " ", options.rate, " ",
        ShellWord(wanted), asked.burst() == 0 ? "" : absl::StrCat(" ", options.burst, " ", asked.burst()));
-}
-
-void NoteLease(Console& console, const v1::QueueSettings& asked) {
-  if (FromProto(asked.lease_duration()) == absl::ZeroDuration()) return;
-  Note(console, "--lease does not affect fila work and the workers of Fila's libraries, which ask for their own lease ",
-       "and extend it; to limit how long an attempt can take, use --time-limit");
 }
 
 void NoteEarlyExpiry(Console& console, const TaskFields& task, std::optional<absl::Time> due) {

@@ -19,9 +19,6 @@ struct RateOptions {
 // Writes a note to stderr if the nodes have rounded the rate.
 void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& applied);
 
-// Writes a note to stderr if `asked` has a lease, which most workers don't use.
-void NoteLease(Console& console, const v1::QueueSettings& asked);
-
 // Writes a note to stderr if the task's ttl ends before its delay, or before `due`.
 void NoteEarlyExpiry(Console& console, const TaskFields& task, std::optional<absl::Time> due = std::nullopt);
 

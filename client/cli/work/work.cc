@@ -35,7 +35,7 @@ struct WorkSettings {
   uint64_t count = 1;  // 0: no limit
   absl::Duration wait = absl::Seconds(5);
   client::WorkerOptions::WhenEmpty when_empty = client::WorkerOptions::WhenEmpty::kEnd;
-  absl::Duration lease = absl::Seconds(30);
+  absl::Duration lease = -absl::InfiniteDuration();  // negative: the queue's
   absl::Duration grace = -absl::InfiniteDuration();  // negative: none
   absl::Duration stuck_after = client::WorkerOptions().stuck_after;
   int parallel = 1;
@@ -195,8 +195,7 @@ class TaskHandler {
     if (!ended.ok()) Count(Fail(console_, "work", ended));
     if (worker.left_leased() > 0) {
       console_.err << "fila: work: " << worker.left_leased()
-                   << " tasks could not be returned; other workers get them when their leases expire, within "
-                   << absl::FormatDuration(settings_.lease) << std::endl;
+                   << " tasks could not be returned; other workers get them when their leases expire" << std::endl;
       Count(kExitFailed);
     }
     if (unusable_) {
@@ -251,11 +250,10 @@ class TaskHandler {
       return BecomeUnusable(absl::StrCat("the command can't be run (", problem, ")"));
     }
     command_ran_ = true;
-    if (!end.snooze.empty()) return ParseSnooze(end.snooze, task);
+    if (!end.snooze.empty()) return ParseSnooze(end.snooze);
     if (problem.empty()) return Succeed(task, std::move(end.output));
     return {.kind = Verdict::Kind::kNack,
             .reason = absl::StrCat("the command ", problem),
-            .delay = client::RetryDelay(task.attempt()),
             .reject = end.rejects,
             .stack_trace = std::move(end.errors)};
   }
@@ -372,7 +370,7 @@ class TaskHandler {
 client::WorkerOptions WorkerOptionsOf(const WorkSettings& settings, TaskHandler& handler) {
   client::WorkerOptions options{.queue = settings.queue,
                                 .worker_id = settings.worker_id,
-                                .lease_duration = settings.lease,
+                                .lease_duration = std::max(settings.lease, absl::ZeroDuration()),
                                 .wait = settings.wait,
                                 .tasks_max = settings.count,
                                 .when_empty = settings.when_empty,
@@ -457,8 +455,8 @@ void DeclareWork(Command fila) {
   const Option wait =
       work.Duration("--wait", to.wait, "stop after this long without a task; exit code 3 if none came at all",
                     absl::ZeroDuration(), absl::Hours(24));
-  work.Duration("--lease", to.lease, "if this worker dies, others get its tasks after this time", absl::Seconds(1),
-                absl::Hours(12));
+  work.Duration("--lease", to.lease, "if this worker dies, others get its tasks after this time [the queue's lease]",
+                absl::Seconds(1), absl::Hours(12));
   work.Number("--parallel", to.parallel, "tasks to handle at a time; with more than 1, their order can change [1]", 1,
               1000);
   work.Number("--prefetch", to.prefetch,
