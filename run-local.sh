@@ -297,14 +297,24 @@ start_nodes() {
   for id in "${down[@]}"; do ((id <= nodes_before)) || start_node "$id"; done
 }
 
-# Ends with the node's own last words and exit code if one that was just started is gone.
+# For wait_for_leader. Ends with the node's own last words and exit code if one that was just started is gone.
 check_started() {
-  local entry id code
-  for entry in "${started[@]}"; do
+  local index entry id code
+  for index in "${!started[@]}"; do
+    entry=${started[index]}
     id=${entry%%:*}
     kill -0 "${entry#*:}" 2>/dev/null && continue
     wait "${entry#*:}"
     code=$?
+    # The default ports are among those that Linux gives to outgoing connections, and keeps for a minute after them.
+    if [[ $(tail -n 1 "$data_dir/$id.log") == *'no program listens'* ]] && ((port_waits++ < 70 * nodes)); then
+      ((port_waits > 1)) || echo "waiting for an outgoing connection to free a port of node $id" >&2
+      sleep 1
+      unset 'started[index]'
+      start_node "$id"
+      deadline=$((SECONDS + leader_seconds_max))
+      continue
+    fi
     echo "node $id ended: $(tail -n 1 "$data_dir/$id.log")" >&2
     stop_nodes "${started[@]%%:*}" >/dev/null
     exit "$code"
@@ -328,7 +338,7 @@ all_listen() {
 }
 
 wait_for_leader() {
-  local deadline=$((SECONDS + leader_seconds_max))
+  local deadline=$((SECONDS + leader_seconds_max)) port_waits=0
   until all_listen && find_leader; do
     check_started
     if ((SECONDS > deadline)); then
