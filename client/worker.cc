@@ -244,7 +244,7 @@ void Worker::OnNoTasks(uint64_t poll, uint32_t slots, const absl::StatusOr<v1::D
     if (GivesUp(response.status())) Fail(response.status());
     return;
   }
-  // The queue does not count as empty if the reserve has gone back to it meanwhile, or if a task waits there for a slot.
+  // The queue does not count as empty if the reserve has gone back meanwhile, or a task may wait there for a slot.
   if (poll <= last_outdated_poll_ || slots == 0) return;
   const absl::Duration idle = absl::FromChrono(steady_clock::now() - idle_since_);
   const bool over = idle >= options_.wait - absl::Milliseconds(1);

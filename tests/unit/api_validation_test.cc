@@ -569,6 +569,7 @@ TEST(ApiValidation, ASnoozeExcludesTheOtherKindsOfNack) {
   const auto plan = [](const std::string& how) { return PlanText<v1::NackRequest>("leases { task_id: 'a' } " + how); };
   EXPECT_EQ(plan("snooze: true reject: true").reason, "SNOOZE_WITH_REJECT_OR_NOT_BEGUN");
   EXPECT_EQ(plan("snooze: true not_begun: true").reason, "SNOOZE_WITH_REJECT_OR_NOT_BEGUN");
+  EXPECT_EQ(plan("snooze: true backoff: true").reason, "BACKOFF_WITHOUT_RETRY");
   EXPECT_EQ(plan("whole_group: true not_begun: true").reason, "WHOLE_GROUP_WITHOUT_SNOOZE");
   EXPECT_EQ(plan("snooze: true delay { seconds: -1 }").reason, "DELAY_OUT_OF_RANGE");
   const storage::v1::NackCommand nack = plan("snooze: true whole_group: true delay { seconds: 2 }").command.nack();

@@ -137,7 +137,7 @@ TEST_F(WorkerEnd, EveryFailureHasAReasonAndTheLastProgress) {
                                    "text: the handler threw char const*: words", "number: the handler threw int",
                                    "silent: the handler failed and gave no reason", "bytes: a?", "forever: later"));
   EXPECT_EQ(cluster_.nack_notes, std::vector<std::string>(6, "last"));
-  EXPECT_EQ(std::ranges::count(cluster_.nack_delays_ms, 0), 2) << "an exception pauses the task";
+  EXPECT_EQ(std::ranges::count(cluster_.nack_delays_ms, 0), 0) << "every failure pauses the task";
 }
 
 TEST(ReportDue, EndsThePauseOnceBeforeATimeLimit) {

@@ -113,7 +113,7 @@ TEST_F(WorkerTest, AFollowUpThatIsNotTextRejectsItsTask) {
   EXPECT_THAT(cluster_.nacked, ::testing::ElementsAre(::testing::HasSubstr("must be UTF-8")));
 }
 
-TEST_F(WorkerTest, ANackWithoutADelayPausesFromTheSixthAttemptOn) {
+TEST_F(WorkerTest, ANackWithoutADelayAlsoPausesAtAnOlderNode) {
   Put(3);
   cluster_.to_lease[0].set_attempt(5);
   cluster_.to_lease[1].set_attempt(6);
@@ -127,7 +127,8 @@ TEST_F(WorkerTest, ANackWithoutADelayPausesFromTheSixthAttemptOn) {
   EXPECT_TRUE(worker.Wait().ok());
   const auto look = cluster_.Look();
   EXPECT_THAT(cluster_.nack_delays_ms,
-              ::testing::UnorderedElementsAre(0, 0, ::testing::AllOf(::testing::Ge(3200), ::testing::Le(4000))));
+              ::testing::UnorderedElementsAre(0, ::testing::AllOf(::testing::Ge(1600), ::testing::Le(2000)),
+                                              ::testing::AllOf(::testing::Ge(3200), ::testing::Le(4000))));
 }
 
 TEST_F(WorkerTest, AcksAgainWhileNoNodeAnswers) {

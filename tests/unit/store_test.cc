@@ -240,7 +240,7 @@ TEST_F(StoreTest, ReadingAMissingStoreCreatesNothing) {
 }
 
 TEST_F(StoreTest, AnotherFormatIsRefused) {
-  for (const char version : {4, 9}) {
+  for (const char version : {4, 10}) {
     SetFormat(version);
     const absl::Status status = Open().status();
     EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);

@@ -29,7 +29,7 @@ void AppendString(std::string& json, std::string_view prefix, std::string_view t
 
 std::string TaskJson(const v1::LeasedTask& task) {
   using google::protobuf::util::TimeUtil;
-  constexpr size_t kUsualFieldsBytes = 384;
+  constexpr size_t kUsualFieldsBytes = 432;
   std::string json;
   json.reserve(task.payload().size() + kUsualFieldsBytes);
   AppendString(json, R"({"queue":)", task.queue());
@@ -54,7 +54,10 @@ std::string TaskJson(const v1::LeasedTask& task) {
   absl::StrAppend(&json, R"(,"deferred":)", task.deferred() ? "true" : "false", R"(,"snoozes":)", task.snoozes());
   AppendString(json, R"(,"group":)", task.group());
   if (task.has_priority()) absl::StrAppend(&json, R"(,"priority":)", task.priority());
-  absl::StrAppend(&json, R"(,"no_reserve":)", task.no_reserve() ? "true" : "false", "}");
+  absl::StrAppend(&json, R"(,"no_reserve":)", task.no_reserve() ? "true" : "false");
+  absl::StrAppend(&json, R"(,"last_attempt":)", task.last_attempt() ? "true" : "false");
+  if (task.has_lease_duration()) AppendString(json, R"(,"lease_duration":)", TimeUtil::ToString(task.lease_duration()));
+  json += '}';
   return json;
 }
 

@@ -43,8 +43,8 @@ void ReadContents(const Table& table, uint32_t queue, std::vector<Candidate>* ca
   });
 }
 
-// How many of the candidates a dequeue gets. It ends where they are too large, or where a last attempt would have to wait
-// in the worker.
+// How many of the candidates a dequeue gets. It ends where they are too large, or where a last attempt would have to
+// wait in the worker.
 template <typename Candidate>
 size_t TasksThatFit(const CachedQueue& queue, const storage::v1::LeaseCommand& command, uint32_t apply_version,
                     const std::vector<Candidate>& candidates) {

@@ -19,7 +19,7 @@ inline int64_t DoubledDelay(int64_t first_us, int64_t most_us, uint32_t attempts
   return delay_us;
 }
 
-// For a queue with this retry_delay and retry_delay_max, which can be 0. Without either, 20 attempts span about an hour.
+// From a queue's retry_delay and retry_delay_max, which can be 0. Without either, 20 attempts span about an hour.
 inline int64_t Backoff(int64_t first_us, int64_t most_us, uint32_t attempts) {
   constexpr int64_t kFirstUs = 100'000;
   constexpr int64_t kMostUs = 420'000'000;

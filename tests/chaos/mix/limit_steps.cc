@@ -130,6 +130,7 @@ void ValuesOutOfRange(Story& s) {
   Invalid(s, "OpenSet", "name: " + Filler(81));
   Invalid(s, "OpenSet", StrCat("name: '$q' abandon_after", kOverAYear));
   Invalid(s, "Dequeue", "max_tasks: 1001");
+  Invalid(s, "Dequeue", "max_tasks: 2 prefetch: 3");
   Invalid(s, "Dequeue", "wait { seconds: 61 }");
   Invalid(s, "Dequeue", "lease_duration { nanos: 999000000 }");
   Invalid(s, "ListTasks", "page_size: 1001");

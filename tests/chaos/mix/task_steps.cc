@@ -72,7 +72,7 @@ void Repeats(Story& s) {
   s.Refused("TASK_NOT_FOUND", "GetTask", "task_id: 'b'");
   const std::string made = s.Call("Enqueue", "task { priority: 1 }").Text("receipt.task_id");
   const std::string ask =
-      "max_tasks: 5 wait { seconds: 1 } worker_id: 'w' request_id: 'r' lease_duration { seconds: 900 }";
+      "max_tasks: 5 prefetch: 4 wait { seconds: 1 } worker_id: 'w' request_id: 'r' lease_duration { seconds: 900 }";
   const Reply leased = s.Call("Dequeue", ask).Is("tasks.task_id", "a " + made);
   s.Call("Dequeue", ask).Is("tasks.lease_token", leased.Text("tasks.lease_token"));
   s.Call("Ack", leased.Leases()).Settled("results.status", 2);
@@ -117,6 +117,21 @@ void TheLifeOfALease(Story& s) {
                                     {{"{", "{ result: 'at last' result_problem: 'cut'"}}))
       .Settled("results.status", 1);
   s.Call("GetTask", "task_id: 'a'").Is("task.state result result_problem", "TASK_STATE_ACKED at last cut");
+}
+
+void Backoffs(Story& s) {
+  s.Call("CreateQueue", "settings { max_attempts: 3 retry_delay_max { nanos: 1000000 } }");
+  s.Call("EnqueueBatch", Tasks(1));
+  const std::string backoff = "backoff: true delay { seconds: 3600 }";
+  s.Call("Nack", Take(s).Leases() + backoff).Settled("results.status", 1);
+  s.Await("GetQueueStats", "", "ready", "1");
+  Story::Stream stream(&s, "Consume");
+  stream.Write(StrCat("start { queue: '$q' } nack {", Take(s).Leases(), backoff, "}"));
+  stream.Read("nack").Settled("nack.results.status", 1);
+  stream.Close();
+  s.Await("GetQueueStats", "", "ready", "1");
+  s.Call("Dequeue", "prefetch: 1").Counts("tasks", 0);
+  Take(s).Is("tasks.last_attempt", "true");
 }
 
 void AConsumer(Story& s) {
@@ -267,11 +282,19 @@ void AddToArchive(Story& s) {
 }  // namespace
 
 std::vector<Step> TaskSteps() {
-  return {
-      {"EveryWayToAdd", EveryWayToAdd},     {"SeveralQueues", SeveralQueues},     {"Repeats", Repeats},
-      {"TheDefaultQueue", TheDefaultQueue}, {"TheLifeOfALease", TheLifeOfALease}, {"AConsumer", AConsumer},
-      {"GroupsTakeTurns", GroupsTakeTurns}, {"RandomWork", RandomWork},           {"AddToArchive", AddToArchive},
-      {"AWorkerDies", AWorkerDies},         {"ProgressReports", ProgressReports}, {"TemporaryQueues", TemporaryQueues}};
+  return {{"EveryWayToAdd", EveryWayToAdd},
+          {"SeveralQueues", SeveralQueues},
+          {"Repeats", Repeats},
+          {"TheDefaultQueue", TheDefaultQueue},
+          {"TheLifeOfALease", TheLifeOfALease},
+          {"AConsumer", AConsumer},
+          {"GroupsTakeTurns", GroupsTakeTurns},
+          {"RandomWork", RandomWork},
+          {"AddToArchive", AddToArchive},
+          {"AWorkerDies", AWorkerDies},
+          {"ProgressReports", ProgressReports},
+          {"TemporaryQueues", TemporaryQueues},
+          {"Backoffs", Backoffs}};
 }
 
 }  // namespace fila::chaos
