@@ -8,12 +8,13 @@ from __future__ import annotations
 import asyncio
 import inspect
 import logging
+import math
 import queue
 import threading
 import time
 from typing import Any, Callable, Optional, Set, Tuple
 
-from fila._short_reserve import Starts
+from fila._policy import URGENT_SECONDS
 from fila._threads import new_queue
 from fila._worker import Worker
 from fila.errors import WorkerStuck
@@ -27,6 +28,24 @@ UNBEGUN = object()  # instead of a result: it was too late to call the handler
 log = logging.getLogger("fila")
 Outcome = Tuple[object, Optional[BaseException]]  # what a handler returned, or raised
 _abandoned: "Set[asyncio.Task[Outcome]]" = set()
+
+
+class Starts:
+    """Coroutines that are scheduled together start in turn. If one blocks the event loop, the rest are late.
+
+    The first is never late, so that a worker goes on even if something else keeps blocking its loop.
+    """
+
+    def __init__(self) -> None:
+        self._last = math.inf
+
+    def is_late(self) -> bool:
+        """Each one asks this before it calls its handler."""
+        now = time.monotonic()
+        if now - self._last > URGENT_SECONDS:
+            return True
+        self._last = now
+        return False
 
 
 class Attempt:

@@ -24,7 +24,7 @@ def is_urgent(task: queue_pb2.LeasedTask) -> bool:
 
 
 def wait_seconds(urgent: bool, prefetch: int) -> float:
-    """How long a task can wait for a slot. After that, all prefetched tasks go back. `prefetch` is the user's setting."""
+    """How long a task can wait for a slot. After that, the reserve goes back. `prefetch` is the user's setting."""
     return URGENT_SECONDS if urgent else 10.0 if prefetch else 0.5
 
 

@@ -1,50 +1,95 @@
-"""How many tasks a worker takes beyond those that it can begin at once, and how long it keeps them."""
+"""The tasks that a worker has prefetched: how many it wants, and when they must go back. It has no clock of its own.
+
+The rule: the tasks of a dequeue begin by its deadline, or the whole reserve goes back, so tasks never overtake each
+other. Urgent tasks (_policy.py) have a close deadline. To make returns rare, the reserve is short while they come. So
+the worker also asks often enough to use up a rate. client/short_reserve.h has the same rule.
+"""
 
 from __future__ import annotations
 
 import math
-import time
-from typing import Optional
+from collections import deque
+from typing import Callable, Deque, List, Optional, Sequence, Tuple
 
+from fila import _policy
 from fila._worker import Worker
 from fila.tasks import Task
 
 TASKS_MOST = 500
 WORK_SECONDS = 0.05  # an automatic reserve lasts about this long
 FAST_SECONDS = 0.005  # handlers that take longer get none
-KEEP_SECONDS = 0.5  # after this, its tasks go back to the queue
-CAUTION_SECONDS = 60.0  # without `prefetch`, after tasks with a time limit had to go back
+# The reserve is short until this many other tasks have come in a row. The number doubles each time that it was too
+# small. Otherwise, a task that comes rarely could meet a long reserve every time, and never begin.
+FIRST_QUIET_TASKS = 1000
 
 
 class Reserve:
-    """`prefetch`, or else a reserve that grows only while handlers are fast and the queue has a backlog."""
+    """Has the size `prefetch`, or else grows only while handlers are fast and the queue has a backlog."""
 
     def __init__(self, worker: Worker) -> None:
         self._worker = worker
-        self._seconds: Optional[float] = None  # per task, lately
+        self._tasks: Deque[Tuple[Task, float]] = deque()  # with their deadlines, which rise
+        self._handler_seconds: Optional[float] = None  # moving averages
+        self._slot_seconds: Optional[float] = None
         self._backlog = 0  # a guess from the last dequeue
-        self._cautious_until = -math.inf
+        self._quiet_tasks = FIRST_QUIET_TASKS // 2  # doubles before its first use
+        self._short_for = 0  # tasks
+        self._awaits_slot = False  # prefetching is of no use until a slot is free
+
+    def __len__(self) -> int:
+        return len(self._tasks)
 
     @property
-    def size(self) -> int:
-        if self._worker.prefetch and time.monotonic() >= self._cautious_until:
-            return self._worker.prefetch
-        if self._seconds is None or self._seconds > FAST_SECONDS:
-            return 0
-        most = TASKS_MOST if self._worker.automatic_reserve else self._worker.prefetch
-        return min(most, self._backlog, int(self._worker.concurrency * WORK_SECONDS / max(self._seconds, 1e-6)))
+    def is_short(self) -> bool:
+        return self._short_for > 0
 
-    def handled(self, seconds: float) -> None:
-        self._seconds = seconds if self._seconds is None else self._seconds + (seconds - self._seconds) / 16
+    @property
+    def deadline(self) -> float:
+        return self._tasks[0][1] if self._tasks else math.inf
 
-    def took(self, wanted: int, got: int) -> None:
-        self._backlog = max(self._backlog, 4 * got) if got == wanted else 0
+    def wanted(self, running: int) -> Tuple[int, int]:
+        """The next dequeue's max_tasks and prefetch."""
+        slots, size, in_hand = self._worker.concurrency, self._worker.prefetch, running + len(self._tasks)
+        if self._awaits_slot and in_hand >= slots:
+            return 0, 0
+        if not size and self._worker.automatic_reserve and (self._handler_seconds or 0) <= FAST_SECONDS:
+            size = min(TASKS_MOST, self._backlog, _policy.reserve_for(WORK_SECONDS, slots, self._handler_seconds))
+        if self._short_for:
+            size = min(size, _policy.reserve_for(_policy.SHORT_WORK_SECONDS, slots, self._slot_seconds))
+        return _policy.tasks_wanted(slots, in_hand, size)
 
-    def keep_seconds(self, task: Task) -> float:
-        """How long the task may wait for a handler. A time limit runs from the lease, not from when it begins."""
-        seconds = KEEP_SECONDS if self._worker.automatic_reserve else math.inf
-        return min(seconds, task.time_limit / 10, 1.0) if task.time_limit else seconds
+    def add(self, tasks: Sequence[Task], wanted: int, urgent: bool, now: float) -> float:
+        """The answer to a dequeue for so many tasks. Returns their deadline."""
+        self._backlog = max(self._backlog, 4 * wanted) if len(tasks) == wanted else 4 * len(tasks)
+        self._awaits_slot = not tasks or tasks[-1].last_attempt
+        if urgent and not self._short_for:
+            self._quiet_tasks *= 2
+        self._short_for = self._quiet_tasks if urgent else max(self._short_for - len(tasks), 0)
+        deadline = now + _policy.wait_seconds(urgent, self._worker.prefetch)
+        if self._tasks and self._tasks[-1][1] > deadline:
+            self._tasks = deque((task, min(own, deadline)) for task, own in self._tasks)
+        self._tasks.extend((task, deadline) for task in tasks)
+        return deadline
 
-    def was_too_large(self) -> None:
-        self._seconds, self._backlog = None, 0
-        self._cautious_until = time.monotonic() + CAUTION_SECONDS
+    def next(self) -> Task:
+        return self._tasks.popleft()[0]
+
+    def handled(self, handler_seconds: float, slot_seconds: float) -> None:
+        """A task holds its slot for longer than its handler runs, because the worker's own work shares the GIL."""
+        self._handler_seconds = _average(self._handler_seconds, handler_seconds)
+        self._slot_seconds = _average(self._slot_seconds, slot_seconds)
+
+    def remove(self, unwanted: Callable[[Task], bool]) -> List[Task]:
+        removed = [task for task, _ in self._tasks if unwanted(task)]
+        self._tasks = deque(each for each in self._tasks if not unwanted(each[0]))
+        return removed
+
+    def clear(self) -> List[Task]:
+        """For a reserve that goes back. It also forgets how fast the handlers were."""
+        self._handler_seconds = self._slot_seconds = None
+        self._backlog, self._awaits_slot = 0, True
+        return self.remove(lambda _: True)
+
+
+def _average(so_far: Optional[float], seconds: float) -> float:
+    return seconds if so_far is None else so_far + (seconds - so_far) / 16

@@ -38,7 +38,7 @@ log = logging.getLogger("fila")
 class Watchdog:
     """For one run of workers. Make it and call it on their event loop, where it also calls `give_up`."""
 
-    def __init__(self, handlers: Sequence[Handlers], lease: float, seconds: Optional[float],
+    def __init__(self, handlers: Sequence[Handlers], lease: Callable[[], float], seconds: Optional[float],
                  give_up: Callable[[WorkerStuck], None]) -> None:
         self._handlers = handlers
         self._seconds = math.inf if seconds is None else seconds
@@ -49,7 +49,11 @@ class Watchdog:
         self._asked = False  # the loop has yet to answer
         self._ended = threading.Event()
         self._ends_process = False
-        self.gil_seconds = lease + self._seconds
+        self._lease = lease
+
+    @property
+    def gil_seconds(self) -> float:
+        return self._lease() + self._seconds
 
     def start(self) -> None:
         threading.Thread(target=self._watch, name="fila-watchdog", daemon=True).start()

@@ -16,6 +16,7 @@ from typing import Any, Callable, List, Optional, Union
 
 from fila import _arguments
 from fila._encoding import encode
+from fila._policy import USUAL_LEASE
 from fila._reasons import KEPT_BYTES, cut, text_of, with_traceback
 from fila._stack_traces import stack_trace_of
 from fila.tasks import Done, Later, Reject, Retry, Seconds, Task, duration, new_task
@@ -24,11 +25,14 @@ from fila.v1 import queue_pb2
 RESULT_BYTES = 64 << 10
 FOLLOW_UPS_MOST = 1000
 RETRY_FIRST, RETRY_MOST = 0.1, 420.0  # 20 attempts span about an hour
-DEQUEUE_TASKS = 1000
 FOLLOW_UPS_REFUSED = "its follow-up tasks can't be added: "
 
 Handler = Callable[[Task], object]
 Settlement = Union[queue_pb2.AckRequest, queue_pb2.NackRequest, queue_pb2.CompleteAndEnqueueRequest]
+
+
+class QueuesLease(float):
+    """As Worker.lease: the queue decides. It is a number because programs read that field."""
 
 
 @dataclass(frozen=True)
@@ -39,7 +43,7 @@ class Worker:
     queue: str  # the queue whose tasks it handles
     concurrency: int = 1  # how many tasks it handles at a time
     prefetch: int = 0  # how many more it holds in reserve
-    lease: float = 30.0  # if it dies, others get its tasks after so many seconds
+    lease: float = QueuesLease(USUAL_LEASE)  # seconds until others get its tasks if it dies; unless set, the queue decides
     automatic_reserve: bool = False  # it sizes the reserve by the speed of its handlers, instead of by `prefetch`
 
     def __post_init__(self) -> None:
@@ -62,21 +66,22 @@ class Worker:
 
 
 def worker(queue: str, *, concurrency: int = 1, prefetch: Optional[int] = None,
-           lease: Seconds = 30.0) -> Callable[[Callable[..., object]], Worker]:
+           lease: Optional[Seconds] = None) -> Callable[[Callable[..., object]], Worker]:
     """Makes a function the handler of a queue's tasks.
 
     Its return value is the task's result: bytes, str, or anything JSON, up to 64 KiB. An exception means that the task is
-    tried again, after 0.1 s to 7 minutes; Retry chooses another delay, Later snoozes it, and Reject gives up. Tasks can
+    tried again, after the queue's backoff; Retry chooses another delay, Later snoozes it, and Reject gives up. Tasks can
     come twice.
 
     concurrency: how many tasks it handles at a time
     prefetch: how many more to hold in reserve, where other workers can't get them; by default, none unless tasks take
-        less than 5 ms. While tasks come that a rate limits or that have a key, it holds 20 ms of work at most
-    lease: if this worker dies, others get its tasks after so many seconds
+        less than 5 ms. While tasks come that have a rate, a key or a time limit, it holds 20 ms of work at most
+    lease: if this worker dies, others get its tasks after so many seconds; by default, after the queue's lease
     """
     if callable(queue):
         raise TypeError('queue is missing: write @fila.worker("QUEUE")')
-    queue, seconds = _arguments.queue_name(queue), _arguments.seconds("lease", lease)
+    queue = _arguments.queue_name(queue)
+    seconds = Worker.lease if lease is None else _arguments.seconds("lease", lease)
     concurrency, reserve = _arguments.whole("concurrency", concurrency), _arguments.whole("prefetch", prefetch or 0)
     if concurrency < 1 or reserve < 0 or not 1 <= seconds <= 12 * 3600:
         raise ValueError("concurrency is at least 1, prefetch at least 0, and lease 1 s to 12 hours")
@@ -105,19 +110,11 @@ def worker_of(decorated: Any) -> Worker:
     return found
 
 
-def tasks_wanted(worker: Worker, in_hand: int, reserve: int) -> int:
-    """How many tasks the next dequeue asks for. 0: none now."""
-    room = min(worker.concurrency + reserve - in_hand, DEQUEUE_TASKS)
-    # While all handlers are busy, a dequeue for only a few tasks is not worth it.
-    few = in_hand >= worker.concurrency and room < min(reserve // 2, DEQUEUE_TASKS)
-    return 0 if few else max(room, 0)
-
-
 _chance = random.SystemRandom()  # programs seed the usual generator, and then all their workers would agree
 
 
 def retry_delay(attempt: int) -> float:
-    """Doubles with each attempt. Up to a quarter more keeps tasks that fail together from returning together."""
+    """The backoff of a queue without retry settings, for nodes older than 0.5.0."""
     return min(RETRY_FIRST * 2.0 ** min(max(attempt, 1) - 1, 20), RETRY_MOST) * _chance.uniform(1.0, 1.25)
 
 
@@ -126,6 +123,7 @@ def task_of(task: queue_pb2.LeasedTask, leased_until: float) -> Task:
                   leased_until, set=task.set, traceparent=task.traceparent, tracestate=task.tracestate,
                   deferred=task.deferred, snoozes=task.snoozes, group=task.group, priority=task.priority,
                   enqueued_at=datetime.fromtimestamp(task.enqueue_time.ToMicroseconds() / 1e6, timezone.utc))
+    leased.last_attempt = task.last_attempt
     if task.HasField("time_limit"):
         leased.time_limit = limit = task.time_limit.ToMicroseconds() / 1e6
         leased.time_limit_at = time.monotonic() + limit  # so the cluster ends the attempt first
@@ -205,19 +203,19 @@ def after_failure(task: Task, error: BaseException) -> Settlement:
     if isinstance(error, Reject):
         return _rejected(task, _reason(error), stack_trace_of(error))
     if isinstance(error, Later):
-        request = returned(task, text_of(error), _chosen_delay(task, error))
-        request.snooze, request.whole_group = True, bool(error.whole_group)
+        request = returned(task, text_of(error), _chosen_delay(error))
+        request.snooze, request.whole_group, request.backoff = True, bool(error.whole_group), False
         return request
     if isinstance(error, Retry):
-        return returned(task, _reason(error), _chosen_delay(task, error), stack_trace_of(error))
-    return returned(task, with_traceback(error), retry_delay(task.attempt), stack_trace_of(error))
+        return returned(task, _reason(error), _chosen_delay(error), stack_trace_of(error))
+    return returned(task, with_traceback(error), None, stack_trace_of(error))
 
 
-def _chosen_delay(task: Task, error: Union[Later, Retry]) -> float:
+def _chosen_delay(error: Union[Later, Retry]) -> Optional[float]:
     try:
         seconds = _arguments.seconds("delay", getattr(error, "delay", None))
     except (TypeError, ValueError):  # there is none, or a subclass has set something else
-        return retry_delay(task.attempt)
+        return None
     return min(max(seconds, 0.0), _arguments.SECONDS_MAX)  # a time that has passed means "at once"
 
 
@@ -226,10 +224,11 @@ def _reason(error: BaseException) -> str:
     return text_of(error) if text_of(error).strip() else with_traceback(error)
 
 
-def returned(task: Task, reason: str, delay: Seconds = 0.0, stack_trace: str = "") -> queue_pb2.NackRequest:
-    """The request that gives a task back to be tried again. Counts as an attempt."""
+def returned(task: Task, reason: str, delay: Optional[Seconds] = 0.0, stack_trace: str = "") -> queue_pb2.NackRequest:
+    """The request that gives a task back to be tried again. Counts as an attempt. With None, the queue's backoff applies."""
     return queue_pb2.NackRequest(queue=task.queue, leases=[lease_with_progress(task)], reason=cut(reason),
-                                 delay=duration(delay), stack_trace=stack_trace)
+                                 delay=duration(retry_delay(task.attempt) if delay is None else delay),
+                                 backoff=delay is None, stack_trace=stack_trace)
 
 
 def _rejected(task: Task, reason: str, stack_trace: str = "") -> queue_pb2.NackRequest:

@@ -169,7 +169,7 @@ class Client:
             stuck: Optional[Seconds] = STUCK_SECONDS) -> None:
         """Runs workers until SIGTERM, Ctrl-C or stop(). Then handlers that have begun finish, and all other tasks go back to
         their queues. After `grace` seconds or a second signal, it returns unfinished tasks too, and leaves their handlers
-        behind. Raises an Error if the cluster refuses the worker.
+        behind. Raises an Error if the cluster refuses the worker, and Unavailable if it stops without delivering its acks.
 
         A worker that can't work ends the process. It raises WorkerStuck when hung handlers hold all its places. If a handler
         still blocks the event loop or holds the GIL `stuck` seconds after its lease has ended, the process exits at once.

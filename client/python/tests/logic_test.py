@@ -23,7 +23,7 @@ sys.path.append(f"{sys.path[0]}/../../../tests")
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
 import fila
-from fila import _calls, _process, _roster, _route, _run, _settings, _signals, _steps, _worker as workers, errors, tasks
+from fila import _calls, _process, _roster, _route, _run, _settings, _settler, _signals, _steps, _worker as workers, errors, tasks
 from fila.rpc import error_details_pb2, status_pb2
 from fila.v1 import cluster_pb2, queue_pb2, schedule_pb2
 from harness import main
@@ -481,12 +481,6 @@ class Workers(unittest.TestCase):
         with self.assertRaises(ValueError):
             fila.worker("mail", concurrency=0)
 
-    def test_ask_for_as_many_tasks_as_they_can_begin(self):
-        for concurrency, prefetch, in_hand, expected in ((8, 0, 0, 8), (8, 0, 7, 1), (8, 0, 8, 0), (1, 0, 0, 1), (1, 1, 1, 1),
-                                                         (8, 100, 20, 88), (8, 100, 80, 0), (8, 9000, 0, 1000)):
-            worker = fila.Worker(print, "mail", concurrency, prefetch)
-            self.assertEqual(workers.tasks_wanted(worker, in_hand, prefetch), expected, (concurrency, prefetch, in_hand))
-
     def test_acknowledge_with_the_result(self):
         request = workers.after_success(self.task, {"sent": True})
         self.assertEqual((request.leases[0].task_id, request.leases[0].lease_token, request.leases[0].result),
@@ -534,12 +528,13 @@ class Workers(unittest.TestCase):
     def test_keep_a_reserve_only_while_handlers_are_fast_and_tasks_plenty(self):
         def size(seconds, got, **options):
             reserve = _run.Reserve(fila.worker("mail", concurrency=8, **options)(print))
-            reserve.handled(seconds)
-            reserve.took(200, got)
-            return reserve.size
+            reserve.handled(seconds, seconds)
+            reserve.add([self.task] * got, 200, False, 0.0)
+            reserve.remove(lambda _: True)
+            return reserve.wanted(0)[1]
 
-        self.assertEqual([size(0.0, 200), size(0.004, 200), size(0.01, 200), size(0.0, 199), size(0.0, 200, prefetch=0),
-                          size(9.0, 1, prefetch=7)], [500, 100, 0, 0, 0, 7])
+        self.assertEqual([size(0.0, 200), size(0.004, 200), size(0.01, 200), size(0.0, 0), size(0.0, 200, prefetch=0),
+                          size(0.0, 1), size(9.0, 1, prefetch=7)], [500, 96, 0, 0, 0, 4, 7])
 
     def test_add_the_next_tasks_with_the_ack(self):
         request = workers.after_success(self.task, fila.Done("ok", then=[("next", fila.NewTask("y", priority=3))]))
@@ -602,7 +597,7 @@ class Runs(unittest.IsolatedAsyncioTestCase):
                 await call
             return queue_pb2.AckResponse(results=[queue_pb2.AckResult(status=queue_pb2.ACK_STATUS_OK)] * len(request.leases))
 
-        acks = _run._Acks("mail", settle)
+        acks = _settler._Acks("mail", settle)
         first = []
         for task in "ab":
             first.append(asyncio.ensure_future(acks.add(queue_pb2.LeaseRef(task_id=task))))

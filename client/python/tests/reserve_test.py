@@ -16,49 +16,48 @@ from harness.cluster import Cluster
 import fila.aio
 from fila._celery import leases, link
 from fila._celery.window import RESERVE_LEAST, Window
-from fila._short_reserve import FIRST_QUIET_TASKS, WAIT_SECONDS, WORK_SECONDS, ShortReserve
+from fila._policy import SHORT_WORK_SECONDS, URGENT_SECONDS
+from fila._reserve import FIRST_QUIET_TASKS, Reserve
 from fila.v1 import admin_pb2, queue_pb2
 
 
 class Rule(unittest.TestCase):
-    def test_limits_nothing_until_a_marked_task_comes(self) -> None:
-        reserve = ShortReserve(8)
-        reserve.handled(1.0)
-        reserve.took(100, 0)
-        self.assertEqual(reserve.limit(500), 500)
-        reserve.took(100, 1)
-        self.assertEqual(reserve.limit(500), 0)
+    def setUp(self) -> None:
+        self.reserve = Reserve(fila.Worker(print, "mail", concurrency=8, prefetch=500))
+
+    def size_after(self, count: int, urgent: bool, last_attempt: bool = False) -> int:
+        """With all slots busy, once these tasks have begun."""
+        self.reserve.add([mock.Mock(last_attempt=last_attempt)] * count, count, urgent, 0.0)
+        self.reserve.remove(lambda _: True)
+        return self.reserve.wanted(8)[1]
+
+    def test_limits_nothing_until_an_urgent_task_comes(self) -> None:
+        self.reserve.handled(1.0, 1.0)
+        self.assertEqual([self.size_after(100, urgent) for urgent in (False, True)], [500, 0])
 
     def test_holds_what_the_handlers_finish_soon(self) -> None:
-        reserve = ShortReserve(8)
-        reserve.took(1, 1)
-        self.assertEqual(reserve.limit(500), 0)
-        reserve.handled(WORK_SECONDS / 8)
-        self.assertEqual((reserve.limit(500), reserve.limit(7)), (64, 7))
-        reserve.returned()
-        self.assertEqual(reserve.limit(500), 0)
+        self.assertEqual(self.size_after(1, True), 0)
+        self.reserve.handled(0.0, SHORT_WORK_SECONDS / 8)
+        self.assertEqual(self.size_after(1, True), 64)
+        self.reserve.clear()
+        self.assertEqual(self.size_after(1, True), 0)
 
-    def test_has_the_deadline_of_the_oldest_batch_that_waits(self) -> None:
-        reserve = ShortReserve(1)
-        reserve.expect(2, 10.0)
-        reserve.began()
-        reserve.expect(2, 10.01)
-        for deadline in (10.0 + WAIT_SECONDS, 10.01 + WAIT_SECONDS, math.inf):
-            self.assertEqual(reserve.deadline, deadline)
-            reserve.began()
-        reserve.expect(1, 11.0)
-        reserve.returned()
-        self.assertEqual(reserve.deadline, math.inf)
+    def test_waits_for_a_slot_after_a_last_attempt_or_an_empty_answer(self) -> None:
+        self.assertEqual((self.size_after(1, False, last_attempt=True), self.size_after(0, False)), (0, 0))
+        self.assertEqual(self.reserve.wanted(7), (501, 500))
+
+    def test_has_the_first_deadline_of_the_tasks_that_wait(self) -> None:
+        for urgent, now in (False, 9.0), (True, 10.0), (True, 10.01), (False, 11.0):
+            self.reserve.add([mock.Mock()], 1, urgent, now)
+        for deadline in 10.0 + URGENT_SECONDS, 10.0 + URGENT_SECONDS, 10.01 + URGENT_SECONDS, 21.0:
+            self.assertEqual(self.reserve.deadline, deadline)
+            self.reserve.next()
+        self.assertEqual(self.reserve.deadline, math.inf)
 
     def test_lasts_twice_as_long_each_time_that_it_ended_too_early(self) -> None:
-        reserve = ShortReserve(1)
         for times in (1, 2, 4):
-            reserve.took(1, 1)
-            reserve.took(1, 1)
-            reserve.took(times * FIRST_QUIET_TASKS - 1, 0)
-            self.assertEqual(reserve.limit(500), 0)
-            reserve.took(5, 0)
-            self.assertEqual(reserve.limit(500), 500)
+            batches = (1, True), (1, True), (times * FIRST_QUIET_TASKS - 1, False), (5, False)
+            self.assertEqual([self.size_after(*batch) for batch in batches], [0, 0, 0, 500])
 
 
 class Workers(unittest.IsolatedAsyncioTestCase):
@@ -91,7 +90,7 @@ class Workers(unittest.IsolatedAsyncioTestCase):
         async def handle(task: fila.Task) -> None:
             begun.append((task.text, task.attempt))
             if task.text == "block":
-                until = time.monotonic() + WAIT_SECONDS
+                until = time.monotonic() + URGENT_SECONDS
                 cluster.client.enqueue("pages", "new", replace_key="page")
                 cluster.client.call(queue_pb2.DequeueRequest(queue="pages"))  # as another worker would
                 wait_until("the others are late", lambda: time.monotonic() > until)

@@ -110,7 +110,8 @@ class Backend(backends.BaseTaskBackend):  # type: ignore[misc, name-defined]
                     return _results.result_of(task, found, str(result_id), record)
         raise exceptions.TaskResultDoesNotExist(result_id)
 
-    def workers(self, queues: Sequence[str] = (), *, concurrency: int = 1, lease: Seconds = 30.0) -> List[Worker]:
+    def workers(self, queues: Sequence[str] = (), *, concurrency: int = 1,
+                lease: Optional[Seconds] = None) -> List[Worker]:
         """What `manage.py fila_worker` passes to Client.run: one worker for each of these queues, or else for each
         in QUEUES. If that is empty too, they are the queues of the declared tasks."""
         autodiscover_modules("tasks")

@@ -23,8 +23,8 @@ class Command(BaseCommand):  # type: ignore[misc]
         parser.add_argument("--backend", default="default", metavar="ALIAS", help="which one in TASKS")
         parser.add_argument("--concurrency", type=int, default=4, metavar="N",
                             help="tasks at a time for each queue; each can have a database connection (default: 4)")
-        parser.add_argument("--lease", type=float, default=30.0, metavar="SECONDS",
-                            help="if this worker dies, others get its tasks after this time (default: 30)")
+        parser.add_argument("--lease", type=float, metavar="SECONDS",
+                            help="if this worker dies, others get its tasks after this time (default: the queue's)")
         parser.add_argument("--grace", type=float, metavar="SECONDS",
                             help="after a signal, return unfinished tasks after this time (default: wait for them)")
         parser.add_argument("--handler", action="append", default=[], metavar="PATH",

@@ -1,0 +1,60 @@
+#!/usr/bin/python3
+"""Python's worker against the tables that all languages share."""
+
+import sys
+import unittest
+
+sys.path.extend([f"{sys.path[0]}/..", f"{sys.path[0]}/../../../tests"])
+
+from harness import TOP, main
+
+from fila import _credence, _policy, _worker, errors
+from fila.rpc import error_details_pb2, status_pb2
+from fila.v1 import cluster_pb2, queue_pb2
+
+
+def rows(table, kind=str):
+    lines = (TOP / f"tests/support/policy/{table}.txt").read_text().splitlines()
+    return [[*map(kind, line.split())] for line in lines if not line.startswith("#")]
+
+
+def answer_of(text):
+    cluster, node, leader, voters, index, aside = text.split("/")
+    return cluster_pb2.GetClusterStatusResponse(
+        cluster_id=cluster, node_id=int(node), leader_id=int(leader), configuration_index=int(index),
+        members=[{"node_id": int(each)} for each in voters], set_aside=aside == "1")
+
+
+class Policy(unittest.TestCase):
+    def test_of_prefetching(self):
+        for field, prefetch, wait in rows("waits"):
+            task = queue_pb2.LeasedTask(**{"-": {}, "time_limit": {field: {"seconds": 60}}}.get(field, {field: True}))
+            self.assertEqual(_policy.wait_seconds(_policy.is_urgent(task), int(prefetch)), int(wait) / 1000, field)
+        for slots, microseconds, tasks in rows("short_reserves", int):
+            self.assertEqual(_policy.reserve_for(_policy.SHORT_WORK_SECONDS, slots, microseconds / 1e6), tasks)
+        for row in rows("dequeues", int):
+            self.assertEqual([*_policy.tasks_wanted(*row[:3])], row[3:], row)
+
+    def test_of_settlement(self):
+        for code, reason, *steps in rows("refusals"):
+            status = status_pb2.Status(code=int(code))
+            if reason != "-":
+                status.details.add().Pack(error_details_pb2.ErrorInfo(domain="fila", reason=reason))
+            if reason == "QUEUE_FULL":
+                status.details.add().Pack(error_details_pb2.RetryInfo())
+            error = errors.failure_of(status).error
+            self.assertEqual([_policy.after_refusal(error, stopping) for stopping in (False, True)], steps, reason)
+        for grace_left, seconds in rows("stops", float):
+            self.assertEqual(_policy.stop_patience(grace_left), seconds)
+        for attempt, least in rows("retries", int):
+            self.assertTrue(least <= 1000 * _worker.retry_delay(attempt) <= least * 1.25, attempt)
+
+    def test_of_choosing_a_node(self):
+        for row in rows("nodes"):
+            one, other = answer_of(row[0]), answer_of(row[2])
+            self.assertEqual((_credence.outranks(one, other), _credence.outranks(other, one)),
+                             (row[1] == ">", False), row)
+
+
+if __name__ == "__main__":
+    main()
