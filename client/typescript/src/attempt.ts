@@ -6,6 +6,7 @@ import type {Logger} from "./calls.js";
 import {Reject, Retry, Snooze, Task} from "./delivery.js";
 import {Content, contentField, contentIn, countOf, decode, durationOf, encode, Format, forPeople} from "./encoding.js";
 import {Leased, Nack, NEXT_REFUSED, Outcome, Report} from "./keeper_messages.js";
+import {retryDelay} from "./policy.js";
 import {checkedTask, messageOf, NewTask} from "./tasks.js";
 import {after, now, Timer} from "./timers.js";
 
@@ -15,14 +16,11 @@ const DELAY_MOST = 366 * 24 * 3600 * 1000;
 const REASON_MOST = 1000, NOTE_MOST = 256, STACK_MOST = 16_000;  // characters; the node cuts further
 const REPORT_INTERVAL = 100;
 
-/** Doubles from 0.1 s to 7 minutes. Up to a quarter more keeps tasks that fail together from returning together. */
-export const defaultBackoff = (attempt: number): number => Math.min(100 * 2 ** (attempt - 1), 420_000) * (1 + Math.random() / 4);
-
 export interface Surroundings {
   queue: string;
   format: Format;
   logger: Logger;
-  backoff(attempt: number, error: unknown): number;
+  backoff?(attempt: number, error: unknown): number;
   report(token: string, progress: Report): void;
 }
 
@@ -32,6 +30,7 @@ export class Attempt implements Task {
   readonly payload: Content;
   readonly headers: Record<string, string>;
   readonly attempt: number;
+  readonly lastAttempt: boolean;
   readonly snoozes: number;
   readonly priority: number;
   readonly group: string;
@@ -53,7 +52,7 @@ export class Attempt implements Task {
     [this.#leased, this.#around] = [leased, around];
     this.queue = around.queue;
     this.payload = contentIn(leased.payload_text, leased.payload);
-    ({task_id: this.id, headers: this.headers, attempt: this.attempt} = leased);
+    ({task_id: this.id, headers: this.headers, attempt: this.attempt, last_attempt: this.lastAttempt = false} = leased);
     ({snoozes: this.snoozes = 0, priority: this.priority = 0, group: this.group = "", set: this.set = ""} = leased);
     ({traceparent: this.traceparent = "", tracestate: this.tracestate = ""} = leased);
   }
@@ -129,11 +128,14 @@ export class Attempt implements Task {
   failed(error: unknown): Outcome {
     const chosen = error instanceof Snooze || error instanceof Retry || error instanceof Reject;
     const reason = forPeople(chosen && error.message ? error.message : summaryOf(error), REASON_MOST);
-    if (error instanceof Snooze) return this.returned({reason, delay: this.delayOf(() => error.delay), snooze: true, whole_group: error.wholeGroup});
+    if (error instanceof Snooze) {
+      const {delay} = this.delayOf(() => error.delay, this.attempt + this.snoozes);
+      return this.returned({reason, delay, snooze: true, whole_group: error.wholeGroup});
+    }
     const trace = stackOf(error), stack_trace = forPeople(trace, STACK_MOST), {logger, backoff} = this.#around;
-    if (error instanceof Retry) return this.returned({reason, stack_trace, delay: this.delayOf(() => error.delay)});
+    if (error instanceof Retry) return this.returned({reason, stack_trace, ...this.delayOf(() => error.delay)});
     logger.warn(chosen ? `fila: task ${this.id} was rejected: ${reason}` : `fila: task ${this.id} failed at attempt ${this.attempt}: ${trace}`);
-    return this.returned(chosen ? {reason, stack_trace, reject: true} : {reason, stack_trace, delay: this.delayOf(() => backoff(this.attempt, error))});
+    return this.returned(chosen ? {reason, stack_trace, reject: true} : {reason, stack_trace, ...this.delayOf(() => backoff?.(this.attempt, error))});
   }
 
   returned(nack: Nack): Outcome {
@@ -155,16 +157,16 @@ export class Attempt implements Task {
     return {result_problem: problem};
   }
 
-  /** A delay that the program has got wrong, such as NaN from a missing header, must not make the task spin. */
-  private delayOf(choose: () => number): string {
-    let delay = NaN;
+  /** The queue's backoff applies if the program names no delay, or a wrong one, such as NaN from a missing header. */
+  private delayOf(choose: () => unknown, tries = this.attempt): Pick<Nack, "delay" | "backoff"> {
+    let delay: unknown;
     try {
       delay = choose();
     } catch (error) {
       this.#around.logger.warn(`fila: the worker's backoff has failed: ${summaryOf(error)}`);
     }
-    const isValid = typeof delay === "number" && !Number.isNaN(delay);
-    return durationOf("delay", isValid ? Math.max(0, Math.min(delay, DELAY_MOST)) : defaultBackoff(this.attempt + this.snoozes));
+    if (typeof delay === "number" && !Number.isNaN(delay)) return {delay: durationOf("delay", Math.max(0, Math.min(delay, DELAY_MOST)))};
+    return {delay: durationOf("delay", retryDelay(tries)), backoff: true};
   }
 }
 

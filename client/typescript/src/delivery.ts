@@ -17,6 +17,8 @@ export interface Task<Data = unknown> {
   readonly headers: Readonly<Record<string, string>>;
   /** 1 for the first delivery, and one more for each later one. A snoozed one does not count. */
   readonly attempt: number;
+  /** If this attempt fails, the task becomes a dead letter. Never true with nodes older than 0.5.0. */
+  readonly lastAttempt?: boolean;
   /** How often it was snoozed. */
   readonly snoozes: number;
   /** Identifies this lease. Each later lease of the task has a greater one. */
@@ -41,7 +43,7 @@ export interface Task<Data = unknown> {
 
 export type Handler<Data, Result> = (task: Task<Data>) => Result | Promise<Result>;
 
-/** Thrown by a handler to try the task again after so many milliseconds, instead of after the worker's backoff. */
+/** Thrown by a handler to try the task again after so many milliseconds, instead of after the backoff. */
 export class Retry extends Error {
   override name = "Retry";
 

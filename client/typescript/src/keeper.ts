@@ -5,18 +5,21 @@ import {hostname} from "node:os";
 
 import {Calls} from "./calls.js";
 import {Cluster} from "./cluster.js";
-import {durationOf, forPeople} from "./encoding.js";
+import {durationOf, forPeople, millisecondsIn} from "./encoding.js";
 import {FilaError} from "./errors.js";
 import {newId} from "./ids.js";
-import {KeeperSettings, Leased, Outcome, Report, ToKeeper, ToWorker} from "./keeper_messages.js";
+import {Batch, claim, isClaimed, KeeperSettings, Leased, Outcome, Report, sharedCells, sharedNow, Take, ToKeeper, ToWorker} from "./keeper_messages.js";
 import {NodeTransport} from "./node_transport.js";
-import {CALL_LEASES, Lease, referenceTo, Settler} from "./settler.js";
+import {isUrgent, waitMost} from "./policy.js";
+import {CALL_LEASES, Lease, referenceTo, Settler, withoutUnknownField} from "./settler.js";
 import {now, sleep} from "./timers.js";
 import {LIBRARY} from "./transport.js";
 
 const WAIT = 10_000;  // at an empty queue
 const TICK = 100;
 const REPORT_INTERVAL = 1000;
+// A node older than 0.5.0 does not say how long the queue's lease is. It may be the shortest, so it is soon replaced.
+const SHORTEST_LEASE = 1000, USUAL_LEASE = 30_000;
 
 export class Keeper {
   private readonly calls: Calls;
@@ -28,6 +31,7 @@ export class Keeper {
   private readonly stopping = new AbortController();
   private readonly identity: object;
   private readonly timer = setInterval(() => this.tick(), TICK);
+  private lease = USUAL_LEASE;  // the worker's own, or that of the last delivery
   private isExtending = false;
   private reportedAt = -Infinity;
 
@@ -41,16 +45,16 @@ export class Keeper {
     this.settler = new Settler(this.calls, settings.queue, this.leases, this.stopping.signal);
     this.identity = {
       worker_id: `${forPeople(host, 30)}-${process.pid}`, worker_info: {host, library: LIBRARY},
-      lease_duration: durationOf("lease", settings.lease),
+      lease_duration: durationOf("lease", settings.lease ?? 0),
     };
   }
 
   hear(message: ToKeeper): void {
-    if (message.kind === "take") void this.take(message.count);
+    if (message.kind === "take") void this.take(message);
     else if (message.kind === "settle") this.settle(message.outcomes);
     else if (message.kind === "progress") this.noteProgress(message.token, message.progress);
     else if (message.kind === "stop") this.stopping.abort();
-    else void this.close();
+    else void this.close(message.patience);
   }
 
   /** Those that arrive together share a call. */
@@ -67,23 +71,25 @@ export class Keeper {
     if (lease) this.reports.add(Object.assign(lease, {progress}));
   }
 
-  private async close(): Promise<void> {
+  private async close(patience: number): Promise<void> {
     this.settler.add(this.outcomes.splice(0));
-    await this.settler.finish();
+    const unconfirmed = await this.settler.finish(patience);
+    const message = `it stopped before the acks of ${unconfirmed} task(s) were confirmed, so they may run again`;
+    if (unconfirmed) this.tell({kind: "failed", message, code: "UNAVAILABLE", facts: {maybeDone: true, temporary: true}});
     clearInterval(this.timer);
     this.calls.cluster.close();
     this.tell({kind: "closed"});
   }
 
-  private async take(count: number): Promise<void> {
+  private async take({count, prefetch, answered}: Take): Promise<void> {
     const signal = this.stopping.signal;
-    let tasks: Leased[] = [];
+    let batch = this.hold([], now());
     this.settler.add(this.outcomes.splice(0));
     await this.settler.room();
-    while (tasks.length === 0 && !signal.aborted) {
-      const request = {...this.identity, max_tasks: count, request_id: newId()};
+    if (!signal.aborted) {
+      const request = {...this.identity, max_tasks: count, prefetch: prefetch || undefined, request_id: newId()};
       try {
-        tasks = await this.dequeue(request);
+        batch = await this.dequeue(request, answered ? 0 : WAIT);
       } catch (error) {
         if (!signal.aborted) {
           const {message, code, reason, metadata} = error as FilaError;
@@ -92,24 +98,28 @@ export class Keeper {
         } else if (this.calls.cluster.isReachable) {
           // The dequeue may have leased tasks. Repeating it shows which; if it leased none, this may lease some.
           const answer = await this.calls.call<{tasks: Leased[]}>("POST", this.path("dequeue"), request, {timeout: 2000}).catch(() => undefined);
-          tasks = this.hold(answer?.tasks ?? [], now());
+          batch = this.hold(answer?.tasks ?? [], now());
         }
       }
     }
-    this.tell({kind: "tasks", tasks, at: Date.now()});
+    this.tell({kind: "tasks", ...batch});
+    if (!answered) return;
+    Atomics.store(answered, 0, 1);
+    Atomics.notify(answered, 0);
   }
 
   /** Repeats the request for as long as no node answers, because that returns the tasks of a lost answer. */
-  private async dequeue(request: object): Promise<Leased[]> {
+  private async dequeue(request: object, wait: number): Promise<Batch> {
     const signal = this.stopping.signal, began = now();
     let isDoubtful = false;
     for (;;) {
       try {
         const {tasks} = await this.calls.call<{tasks: Leased[]}>("POST", this.path("dequeue?payloads=text"),
-          {...request, wait: durationOf("wait", WAIT)}, {wait: WAIT, signal, onDoubt: () => isDoubtful = true});
+          {...request, wait: durationOf("wait", wait)}, {wait, signal, onDoubt: () => isDoubtful = true});
         // Those of a lost answer may have little time left, so the next tick extends them.
         return this.hold(tasks, isDoubtful ? began : now());
       } catch (error) {
+        if (withoutUnknownField(request, error as FilaError)) continue;
         if (signal.aborted || !(error as FilaError).temporary) throw error;
         this.calls.logger.warn(`fila: no tasks from queue ${this.settings.queue}: ${(error as Error).message}`);
         await sleep(TICK, signal);
@@ -117,18 +127,27 @@ export class Keeper {
     }
   }
 
-  private hold(tasks: Leased[], renewedAt: number): Leased[] {
-    const until = now() + this.settings.lease;
-    for (const {task_id: id, lease_token: token} of tasks) this.leases.set(token, {id, token, renewedAt, until, isSettling: false});
-    return tasks;
+  private hold(tasks: Leased[], leasedAt: number): Batch {
+    const known = this.settings.lease ?? millisecondsIn(tasks[0]?.lease_duration), claims = sharedCells(tasks.length);
+    if (tasks.length) this.lease = known || USUAL_LEASE;
+    const due = leasedAt + (known || SHORTEST_LEASE) / 3, until = now() + this.lease;
+    const beginBy = now() + waitMost(tasks.some(isUrgent), this.settings.prefetch);
+    tasks.forEach(({task_id: id, lease_token: token}, index) => this.leases.set(token, {id, token, claims, index, beginBy, due, until, isSettling: false}));
+    return {tasks, claims, at: sharedNow()};
+  }
+
+  /** Returns those that have not begun. A worker whose event loop is blocked can't do that. */
+  private takeBack(leases: Lease[]): void {
+    this.settler.add(leases.filter(claim).map(({token}) => ({kind: "unbegun", token})));
   }
 
   private tick(): void {
     const time = now(), all = [...this.leases.values()];
+    if (all.some((lease) => lease.beginBy <= time && !isClaimed(lease))) this.takeBack(all);
     this.lose(all.filter((lease) => lease.until <= time));
     this.checkWorker(time);
     if (this.isExtending) return;
-    const due = new Set(all.filter((lease) => lease.until > time && time - lease.renewedAt >= this.settings.lease / 3));
+    const due = new Set(all.filter((lease) => lease.until > time && lease.due <= time));
     if (this.reports.size && time - this.reportedAt >= REPORT_INTERVAL) {
       this.reportedAt = time;
       for (const lease of this.reports) if (this.leases.has(lease.token)) due.add(lease);
@@ -141,22 +160,24 @@ export class Keeper {
   }
 
   private async extend(leases: Lease[]): Promise<void> {
-    const began = now();
+    const began = now(), time = this.lease;
     try {
       const {results} = await this.calls.call<{results: {status: string}[]}>("POST", this.path("extend"),
-        {...this.identity, leases: leases.map((lease) => referenceTo(lease, lease.progress))}, {timeout: Math.min(this.settings.lease / 3, WAIT)});
-      for (const lease of leases) Object.assign(lease, {renewedAt: began, until: began + this.settings.lease});
+        {...this.identity, lease_duration: durationOf("lease", time), leases: leases.map((lease) => referenceTo(lease, lease.progress))},
+        {timeout: Math.min(time / 3, WAIT)});
+      for (const lease of leases) Object.assign(lease, {due: began + time / 3, until: began + time});
       this.lose(leases.filter((_, at) => results[at].status !== "ACK_STATUS_OK"));
     } catch (error) {
       if (leases.some((lease) => this.leases.has(lease.token))) {
         this.calls.logger.warn(`fila: ${leases.length} leases were not extended: ${(error as Error).message}`);
       }
-      await sleep(Math.min(this.settings.lease / 10, REPORT_INTERVAL));
+      await sleep(Math.min(this.lease / 10, REPORT_INTERVAL));
     }
   }
 
   /** One that is being settled may have ended by that. */
   private lose(leases: Lease[]): void {
+    this.takeBack(leases);
     const tokens = leases.filter((lease) => this.leases.delete(lease.token) && !lease.isSettling).map((lease) => lease.token);
     for (const token of tokens) this.unheard.set(token, now());
     if (tokens.length) this.tell({kind: "lost", tokens});

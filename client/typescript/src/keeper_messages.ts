@@ -12,7 +12,8 @@ export interface Connection {
 
 export interface KeeperSettings extends Connection {
   queue: string;
-  lease: number;
+  lease?: number;
+  prefetch?: number;
   timeout: number;
   stuck: number;
 }
@@ -34,7 +35,28 @@ export interface Leased {
   group?: string;
   priority?: number;
   no_reserve?: boolean;
+  last_attempt?: boolean;
+  lease_duration?: string;
 }
+
+/** The tasks of one dequeue. */
+export interface Batch {
+  tasks: Leased[];
+  claims: Int32Array;  // one cell for each, in shared memory
+  at: number;  // when they came, by sharedNow()
+}
+
+export interface Ticket {
+  claims: Int32Array;
+  index: number;
+}
+
+export const sharedCells = (count: number): Int32Array => new Int32Array(new SharedArrayBuffer(count * Int32Array.BYTES_PER_ELEMENT));
+/** True only once, in either thread. So the keeper can return a task while the worker is blocked, and it will not begin. */
+export const claim = ({claims, index}: Ticket): boolean => Atomics.exchange(claims, index, 1) === 0;
+export const isClaimed = ({claims, index}: Ticket): boolean => Atomics.load(claims, index) !== 0;
+/** Milliseconds, by a clock that all threads share. */
+export const sharedNow = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 export interface Report {
   done: string;
@@ -45,6 +67,7 @@ export interface Report {
 export interface Nack {
   reason: string;
   delay?: string;
+  backoff?: boolean;
   reject?: boolean;
   snooze?: boolean;
   whole_group?: boolean;
@@ -57,15 +80,19 @@ export type Outcome = {token: string; progress?: Report} & (
   {kind: "failed"; nack: Nack; unbegun: string[]} |
   {kind: "unbegun" | "drop"});
 
+/** With `answered`, the worker's thread waits until that cell is set. So the dequeue does not wait for tasks. */
+export type Take = {kind: "take"; count: number; prefetch: number; answered?: Int32Array};
+
 export type ToKeeper =
-  {kind: "take"; count: number} |
+  Take |
   {kind: "settle"; outcomes: Outcome[]} |
   {kind: "progress"; token: string; progress: Report} |
-  {kind: "stop" | "close"};
+  {kind: "stop"} |
+  {kind: "close"; patience: number};
 
 export type ToWorker =
-  {kind: "tasks"; tasks: Leased[]; at: number} |  // answers each take, also after a stop; `at` is its Date.now()
-  {kind: "lost"; tokens: string[]} |  // each is answered with a drop
+  {kind: "tasks"} & Batch |  // answers each take, also after a stop
+  {kind: "lost"; tokens: string[]} |  // of tasks that have begun; each is answered with a drop
   {kind: "log"; level: "warn" | "error"; text: string} |
   {kind: "failed"; message: string; code: Code; facts: Partial<FilaError>} |
   {kind: "closed"};

@@ -15,6 +15,8 @@ export const indexOf = (status: NodeStatus): bigint => BigInt(status.configurati
 
 export const knowsLeaderOfSeveral = (status: NodeStatus): boolean => status.leader_id !== 0 && status.members.length > 1;
 
+const isVoter = (id: number, known: NodeStatus): boolean => known.members.some((voter) => voter.node_id === id);
+
 /** Whether `lone`, which belongs to another cluster, may be a reinstalled voter of `known`. */
 export function mayBeReinstalled(lone: NodeStatus, known: NodeStatus, hasSeveralAddresses: boolean): boolean {
   if (lone.members.length !== 1) return false;
@@ -28,7 +30,7 @@ export function compare(one: NodeStatus, other: NodeStatus): number {
   const prefer = (test: (status: NodeStatus, rival: NodeStatus) => boolean) => Number(test(one, other)) - Number(test(other, one));
   if (one.cluster_id === other.cluster_id) return prefer((status) => !status.set_aside) || Number(indexOf(one) - indexOf(other));
   return prefer((status) => !status.set_aside) || prefer((status) => status.cluster_id !== "") ||
-    prefer((status, rival) => status.members.length > 1 && mayBeReinstalled(rival, status, true)) ||
+    prefer((status, rival) => isVoter(status.node_id, status) && mayBeReinstalled(rival, status, true)) ||
     prefer(knowsLeaderOfSeveral) || prefer((status) => status.leader_id !== 0);
 }
 
@@ -36,6 +38,6 @@ export function compare(one: NodeStatus, other: NodeStatus): number {
 export function worthOf(status: NodeStatus, known: NodeStatus): number {
   const leadsAloneByMistake = status.members.length === 1 && status.leader_id === status.node_id && indexOf(status) < indexOf(known);
   if (status.cluster_id !== known.cluster_id || status.set_aside || leadsAloneByMistake) return 0;
-  const votes = known.members.some((voter) => voter.node_id === status.node_id);
+  const votes = isVoter(status.node_id, known);
   return 1 + Number(status.leader_id === status.node_id) + 2 * Number(votes) + 4 * Number(status.leader_id !== 0);
 }

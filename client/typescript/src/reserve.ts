@@ -1,18 +1,20 @@
-// The tasks that a worker has leased in advance. Taking tasks costs a write to the replicated log, so quick handlers
+// The tasks that a worker has leased and not begun. Taking tasks costs a write to the replicated log, so quick handlers
 // would mostly wait without them.
+//
+// The rule: the tasks of a dequeue begin by its deadline, or the whole reserve goes back, so tasks never overtake each
+// other. Urgent tasks (policy.ts) have a close deadline. To make returns rare, the reserve is short while they come.
+// client/short_reserve.h has the same rule.
 
-import {millisecondsIn} from "./encoding.js";
-import type {Leased} from "./keeper_messages.js";
-import {ShortReserve} from "./short_reserve.js";
-import {now} from "./timers.js";
+import {Batch, claim, Leased, Ticket} from "./keeper_messages.js";
+import {isUrgent, reserveFor, SHORT_WORK, tasksWanted, waitMost, Wanted} from "./policy.js";
 
-const PACE = 100;  // an automatic reserve has as many tasks as the handlers finish in this time
+const WORK = 100;  // an automatic reserve lasts about this long
 const AUTOMATIC_LEAST = 10, AUTOMATIC_MOST = 1000;
-const KEEP_MOST = 500, KEEP_MARKED = 50;  // then a task goes back, so that another worker can have it
-const TIME_LIMIT_SHARE = 0.01;
-const PAUSE = 10_000;  // without a reserve, after one of full size has gone back
+// It is short until this many other tasks have come in a row. The number doubles each time that it was too small.
+// Otherwise, a task that comes rarely could meet a long reserve every time, and never begin.
+const FIRST_QUIET_TASKS = 1000;
 
-export interface Waiting {
+export interface Waiting extends Ticket {
   leased: Leased;
   since: number;
   until: number;
@@ -20,74 +22,66 @@ export interface Waiting {
 
 export class Reserve {
   private waiting: Waiting[] = [];
-  private counts = {since: 0, current: 0, previous: 0};  // of finished tasks, in two periods of PACE
-  private pausedUntil = 0;
-  private readonly short: ShortReserve;
+  private perTask?: number;  // a moving average of the time from one start to the next in a slot
+  private backlog = 0;  // a guess from the last dequeue
+  private quietTasks = FIRST_QUIET_TASKS / 2;  // doubles before its first use
+  private shortFor = 0;  // tasks
+  private awaitsSlot = false;  // prefetching is of no use until a slot is free
 
   /** Without `prefetch`, it follows the speed of the handlers. */
-  constructor(private readonly prefetch: number | undefined, places: number) {
-    this.short = new ShortReserve(places);
-  }
+  constructor(private readonly prefetch: number | undefined, private readonly slots: number) {}
 
   get length(): number {
     return this.waiting.length;
   }
 
-  /** How many tasks it should have. */
-  get size(): number {
-    if (now() < this.pausedUntil) return 0;
-    const {current, previous} = this.pace(), pace = Math.max(current, previous);
-    return Math.min(this.prefetch ?? (pace < AUTOMATIC_LEAST ? 0 : Math.min(pace, AUTOMATIC_MOST)), this.short.limit);
-  }
-
-  get isShort(): boolean {
-    return this.short.isActive;
-  }
-
-  /** When the first task must go back. */
+  /** When it must go back. */
   get deadline(): number {
     return this.waiting.reduce((first, each) => Math.min(first, each.until), Infinity);
   }
 
-  /** The tasks of one dequeue, which have already waited for so long. If one has no_reserve, all must begin soon. */
-  add(tasks: Leased[], waited: number): void {
-    const since = now(), marked = tasks.filter((leased) => leased.no_reserve).length;
-    const keep = marked ? KEEP_MARKED - waited : this.prefetch === undefined ? KEEP_MOST : Infinity;
-    this.short.took(tasks.length, marked);
-    for (const leased of tasks) {
-      const ofLimit = leased.time_limit ? millisecondsIn(leased.time_limit) * TIME_LIMIT_SHARE : Infinity;
-      this.waiting.push({leased, since, until: since + Math.min(keep, Math.max(ofLimit, KEEP_MARKED))});
-    }
+  wanted(running: number): Wanted {
+    const {slots, perTask} = this, inHand = running + this.length, pace = reserveFor(WORK, slots, perTask);
+    let size = this.prefetch ?? (pace < AUTOMATIC_LEAST ? 0 : Math.min(pace, this.backlog, AUTOMATIC_MOST));
+    // The tasks for the other slots count too, because handlers share a thread.
+    if (this.shortFor) size = Math.min(size, Math.max(reserveFor(SHORT_WORK, slots, perTask) - (slots - 1), 0));
+    return tasksWanted(slots, inHand, this.awaitsSlot && inHand >= slots ? 0 : size);
   }
 
+  /** The answer to a dequeue for `wanted` tasks, which the keeper got at `since`. */
+  add({tasks, claims}: Batch, wanted: number, since: number): void {
+    const urgent = tasks.some(isUrgent), until = since + waitMost(urgent, this.prefetch);
+    this.backlog = Math.max(tasks.length === wanted ? this.backlog : 0, 4 * tasks.length);
+    this.awaitsSlot = !tasks.length || Boolean(tasks[tasks.length - 1].last_attempt);
+    if (urgent && !this.shortFor) this.quietTasks *= 2;
+    this.shortFor = urgent ? this.quietTasks : Math.max(this.shortFor - tasks.length, 0);
+    tasks.forEach((leased, index) => this.waiting.push({leased, claims, index, since, until}));
+  }
+
+  /** If the keeper has taken that task back, the rest must follow. */
   next(): Waiting | undefined {
-    return this.waiting.shift();
+    const [first] = this.waiting;
+    if (first && claim(first)) return this.waiting.shift();
+    if (first) first.until = -Infinity;
+    return undefined;
   }
 
-  /** One of so many running handlers has ended after this time. */
+  /** One of so many running handlers has ended after this time. Quick ones that run alone may have had the thread to themselves. */
   finished(time: number, running: number): void {
-    this.pace().current++;
-    this.short.handled(time, running);
+    const perTask = time > SHORT_WORK ? time : time * this.slots / running;
+    this.perTask = this.perTask === undefined ? perTask : this.perTask + (perTask - this.perTask) / 16;
   }
 
-  /** Takes these tasks out, and returns their lease tokens. */
+  /** Takes these tasks out, and returns the lease tokens of those that the keeper has not taken back. */
   remove(isUnwanted: (leased: Leased) => boolean): string[] {
-    const tokens = this.waiting.filter((each) => isUnwanted(each.leased)).map((each) => each.leased.lease_token);
+    const tokens = this.waiting.filter((each) => isUnwanted(each.leased) && claim(each)).map((each) => each.leased.lease_token);
     this.waiting = this.waiting.filter((each) => !isUnwanted(each.leased));
     return tokens;
   }
 
-  /** All go back if one is late, so that they keep their order. */
-  removeIfLate(): string[] {
-    if (now() < this.deadline) return [];
-    if (this.isShort) this.short.returned();
-    else this.pausedUntil = now() + PAUSE;
+  /** For a reserve that goes back. It also forgets how fast the handlers were. */
+  clear(): string[] {
+    [this.perTask, this.backlog, this.awaitsSlot] = [undefined, 0, true];
     return this.remove(() => true);
-  }
-
-  private pace(): Reserve["counts"] {
-    const age = now() - this.counts.since;
-    if (age >= PACE) this.counts = {since: now(), current: 0, previous: age < 2 * PACE ? this.counts.current : 0};
-    return this.counts;
   }
 }

@@ -1,9 +1,13 @@
 // Tells the cluster how attempts have ended. It repeats each call for as long as no node answers.
 
+import {setMaxListeners} from "node:events";
+
 import {Calls} from "./calls.js";
 import {durationOf, forPeople} from "./encoding.js";
 import {FilaError, hasReason} from "./errors.js";
-import {Nack, NEXT_REFUSED, Outcome, Report} from "./keeper_messages.js";
+import {Nack, NEXT_REFUSED, Outcome, Report, Ticket} from "./keeper_messages.js";
+import {afterRefusal} from "./policy.js";
+import {after} from "./timers.js";
 
 export const CALL_LEASES = 1000;
 const ACK_CALLS = 2;  // at the same time; more would only be smaller
@@ -12,12 +16,13 @@ const OTHER_CALLS = 16;  // each takes a connection
 const UNSETTLED_MOST = 5000;
 const CALL_TIMEOUT = 5000;
 const REFUSED_DELAY = 10_000;
-const NEVER_ADDED = ["INVALID_ARGUMENT", "ALREADY_EXISTS", "PERMISSION_DENIED"];
+const NEWER_FIELDS = ["stack_trace", "backoff", "prefetch"];
 
-export interface Lease {
+export interface Lease extends Ticket {
   id: string;
   token: string;
-  renewedAt: number;
+  beginBy: number;
+  due: number;  // for its next extension
   until: number;
   isSettling: boolean;
   progress?: Report;
@@ -34,6 +39,12 @@ export function referenceTo(lease: Lease, progress?: Report): object {
   return {task_id: lease.id, lease_token: lease.token, progress};
 }
 
+/** Older nodes refuse fields that they don't know. Takes such a field out of the request, and returns whether there was one. */
+export function withoutUnknownField(request: object, error: FilaError): boolean {
+  const field = NEWER_FIELDS.find((name) => error.code === "INVALID_ARGUMENT" && Reflect.get(request, name) && error.message.includes(name));
+  return field !== undefined && Reflect.deleteProperty(request, field);
+}
+
 export class Settler {
   private readonly acks: {lease: Lease; result: Record<string, string>}[] = [];
   private readonly others: (() => Promise<void>)[] = [];
@@ -41,16 +52,20 @@ export class Settler {
   private otherCalls = 0;
   private returns = 0;  // of groups or unbegun tasks, which later tasks must not overtake
   private waiters: (() => void)[] = [];
-  private isClosing = false;
-  private hasGivenUp = false;
+  private readonly unconfirmed = new Set<Lease>();  // done, and not answered yet
+  private readonly givenUp = new AbortController();
 
   constructor(private readonly calls: Calls, private readonly queue: string, private readonly leases: Map<string, Lease>,
-              private readonly stopping: AbortSignal) {}
+              private readonly stopping: AbortSignal) {
+    stopping.addEventListener("abort", () => this.changed());
+    setMaxListeners(2 * (ACK_CALLS + OTHER_CALLS), this.givenUp.signal);
+  }
 
   add(outcomes: Outcome[]): void {
     const unbegun: Lease[] = [];
     for (const outcome of outcomes) {
       const [lease] = this.claim([outcome.token]);
+      if (lease && outcome.kind === "done") this.unconfirmed.add(lease);
       if (outcome.kind === "failed") this.addFailure(lease, outcome);
       else if (!lease) continue;
       else if (outcome.kind === "unbegun") unbegun.push(lease);
@@ -68,10 +83,15 @@ export class Settler {
     while (!this.stopping.aborted && (this.returns || this.acks.length + this.others.length >= UNSETTLED_MOST)) await this.change();
   }
 
-  /** Until all is settled, or no node has answered for a while. */
-  async finish(): Promise<void> {
-    this.isClosing = true;
+  /** Until all is settled, but no longer than `patience`. Returns how many acks no node has confirmed. */
+  async finish(patience: number): Promise<number> {
+    const timer = after(patience, () => {
+      this.calls.logger.error(`fila: no node has answered, so tasks of queue ${this.queue} may stay leased`);
+      this.givenUp.abort();
+    });
     while (this.ackCalls || this.otherCalls) await this.change();
+    clearTimeout(timer);
+    return this.unconfirmed.size;
   }
 
   private claim(tokens: string[]): Lease[] {
@@ -137,38 +157,36 @@ export class Settler {
   /** While the next tasks are refused, for example because their queue is full, this one waits with its lease. */
   private async complete(lease: Lease, {result, next, progress}: Done): Promise<void> {
     const request = {lease: {...referenceTo(lease), ...result}, follow_ups: next};
-    while (this.leases.has(lease.token) && !this.hasGivenUp) {
+    for (;;) {
       try {
         return this.ended([lease], [await this.call<Result>("complete", request)]);
       } catch (caught) {
+        if (this.givenUp.signal.aborted) return;
         const error = caught as FilaError, reason = forPeople(NEXT_REFUSED + error.message, 1000);
-        const isHopeless = !error.maybeDone && (NEVER_ADDED.includes(error.code) || hasReason(error, "SET_NOT_OPEN"));
-        this.calls.logger[isHopeless ? "error" : "warn"](`fila: task ${lease.id} was handled, but ${reason}`);
-        if (isHopeless) return this.nack(lease, {reason, reject: true}, progress);
-        if (!error.temporary) return this.nack(lease, {reason, delay: durationOf("delay", REFUSED_DELAY)}, progress);
-        if (this.stopping.aborted && !error.maybeDone) return this.giveBack([lease]);
-        if (this.isClosing) this.hasGivenUp = true;
+        const step = afterRefusal(error, this.stopping.aborted);
+        this.calls.logger[step === "reject" ? "error" : "warn"](`fila: task ${lease.id} was handled, but ${reason}`);
+        if (step === "reject") return this.nack(lease, {reason, reject: true}, progress);
+        if (step === "retry") return this.nack(lease, {reason, delay: durationOf("delay", REFUSED_DELAY)}, progress);
+        if (step === "return") return this.giveBack([lease]);
+        if (error.code === "RESOURCE_EXHAUSTED" && !this.leases.has(lease.token)) return this.ended([lease], []);
       }
     }
-    this.ended([lease], []);
   }
 
   /** Returns no results if it has failed for good. */
   private async update(verb: string, leases: Lease[], request: Partial<Nack> & {leases: object[]; not_begun?: boolean}): Promise<Result[]> {
     let results: Result[] = [];
-    while (!this.hasGivenUp) {
+    for (;;) {
       try {
         ({results} = await this.call<{results: Result[]}>(verb, request));
         break;
       } catch (error) {
+        if (this.givenUp.signal.aborted) return [];
         const {message, temporary} = error as FilaError;
-        // Older nodes know neither of these.
-        if (request.stack_trace && message.includes("stack_trace")) request.stack_trace = undefined;
-        else if (request.snooze && hasReason(error, "UPGRADE_NEEDED")) request.snooze = request.whole_group = undefined;
-        else if (temporary && !this.isClosing) continue;
+        if (temporary || withoutUnknownField(request, error as FilaError)) continue;
+        if (request.snooze && hasReason(error, "UPGRADE_NEEDED")) request.snooze = request.whole_group = undefined;
         else {
           this.calls.logger.error(`fila: ${leases.length} tasks of queue ${this.queue} stay leased: ${message}`);
-          this.hasGivenUp = temporary;
           break;
         }
       }
@@ -180,12 +198,13 @@ export class Settler {
   private ended(leases: Lease[], results: Result[]): void {
     leases.forEach((lease, at) => {
       this.leases.delete(lease.token);
+      this.unconfirmed.delete(lease);
       if (!results[at] || ["ACK_STATUS_OK", "ACK_STATUS_ALREADY_DONE"].includes(results[at].status)) return;
       this.calls.logger.warn(`fila: the lease of task ${lease.id} had ended; unless it was cancelled, another worker may get it`);
     });
   }
 
   private call<Response>(verb: string, request: object): Promise<Response> {
-    return this.calls.call("POST", `queues/${this.queue}/tasks:${verb}`, request, {timeout: CALL_TIMEOUT});
+    return this.calls.call("POST", `queues/${this.queue}/tasks:${verb}`, request, {timeout: CALL_TIMEOUT, signal: this.givenUp.signal});
   }
 }

@@ -1,19 +1,19 @@
 // Runs a queue's handlers on the event loop. Its keeper makes the calls (keeper_messages.ts).
 
-import {Attempt, defaultBackoff, Surroundings} from "./attempt.js";
+import {Attempt, Surroundings} from "./attempt.js";
 import {closed} from "./cluster.js";
 import type {Handler} from "./delivery.js";
 import {Format, millisecondsIn} from "./encoding.js";
 import {FilaError} from "./errors.js";
 import type {Client} from "./index.js";
 import {startKeeper} from "./keeper_link.js";
-import {Leased, Outcome, ToKeeper, ToWorker} from "./keeper_messages.js";
+import {Batch, Outcome, sharedCells, sharedNow, ToKeeper, ToWorker} from "./keeper_messages.js";
+import {stopPatience, Wanted} from "./policy.js";
 import {checkOptions} from "./producer.js";
 import {Reserve, Waiting} from "./reserve.js";
 import {around, aroundEnqueue} from "./tasks.js";
 import {after, now, Timer} from "./timers.js";
 
-const DEQUEUE_TASKS = 1000;
 const SLICE = 5;  // after beginning handlers for so long, it lets timers, signals and messages in
 const BLOCKING = 100;  // a handler that takes so long to its first await blocks the event loop
 const LAST_CHANCE = 1000;  // for handlers to end after the grace period
@@ -24,9 +24,9 @@ export interface WorkerOptions {
   concurrency?: number;
   /** How many more it holds in reserve. Default: what its handlers finish in 100 ms, if that is 10 to 1,000. */
   prefetch?: number;
-  /** If the process dies, others get its tasks after this time: 1 s to 12 hours. Default: 30,000. */
+  /** If the process dies, others get its tasks after this time: 1 s to 12 hours. Default: the queue's lease. */
   lease?: number;
-  /** The delay after a handler has thrown. Default: doubles from 100 ms to 7 minutes, plus up to a quarter. */
+  /** The delay after a handler has thrown. Default: the queue's backoff. */
   backoff?: (attempt: number, error: unknown) => number;
   /** How long stop() lets handlers go on, before it aborts their signals and returns their tasks. Default: no limit. */
   grace?: number;
@@ -51,7 +51,10 @@ interface Running {
 }
 
 export class Worker {
-  /** Resolves when it has stopped. Rejects if the cluster refuses it, or with WorkerStuck; unless you catch that, Node ends. */
+  /**
+   * Resolves when it has stopped. Rejects if the cluster refuses it, if it stops without delivering its acks, or with WorkerStuck.
+   * Unless you catch that, Node ends.
+   */
   readonly done: Promise<void>;
   private readonly concurrency: number;
   private readonly stuck: number;
@@ -63,7 +66,10 @@ export class Worker {
   private readonly onAbort = () => this.beginToStop();
   private phase: "working" | "stopping" | "closing" = "working";
   /** The dequeue that is under way. The tasks of an outdated one would overtake a reserve that has gone back. */
-  private taking?: "forPlaces" | "forReserve" | "outdated";
+  private taking?: Wanted & {isOutdated?: boolean; isAwaited: boolean};
+  /** A task came for a free slot, and none has begun since. */
+  private owesStart = false;
+  private graceEnds = Infinity;
   private isScheduled = false;
   private hasBlocked = false;  // then it takes one task at a time, because the time limits of others would run
   private error?: Error;
@@ -74,8 +80,8 @@ export class Worker {
               private readonly handler: Handler<unknown, unknown>, private readonly options: WorkerOptions) {
     check(handler, options);
     if (client.isClosed) throw closed();
-    const {concurrency = 1, lease = 30_000, stuck = 30_000, backoff = defaultBackoff, signal} = options;
-    [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(options.prefetch, concurrency)];
+    const {concurrency = 1, lease, prefetch, stuck = 30_000, backoff, signal} = options;
+    [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
     const {logger, timeout} = client.calls;
     this.surroundings = {queue: name, format, logger, backoff, report: (token, progress) => this.send({kind: "progress", token, progress})};
     this.done = new Promise((resolve, reject) => this.end = () => {
@@ -84,7 +90,7 @@ export class Worker {
       for (const timer of [...Object.values(this.timers), ...[...this.running.values()].map((each) => each.timer)]) clearTimeout(timer);
       return this.error ? reject(this.error) : resolve();
     });
-    this.send = startKeeper({...client.connection, queue: name, lease, timeout, stuck}, (message) => this.hear(message), (error) => {
+    this.send = startKeeper({...client.connection, queue: name, lease, prefetch, timeout, stuck}, (message) => this.hear(message), (error) => {
       [this.error, this.phase] = [error, "closing"];
       for (const each of this.running.values()) each.attempt.abort(error);
       this.end();
@@ -108,6 +114,7 @@ export class Worker {
     this.phase = "stopping";
     this.send({kind: "stop"});
     const grace = this.options.grace ?? Infinity;
+    this.graceEnds = now() + grace;
     if (grace < Infinity) this.timers.grace = after(grace, () => this.hurry());
     this.schedule();
   }
@@ -131,20 +138,20 @@ export class Worker {
     if (message.kind === "log") return this.surroundings.logger[message.level](message.text);
     if (message.kind === "closed") return this.end();
     if (message.kind === "failed") this.beginToStop(new FilaError(message.message, message.code, message.facts));
-    if (message.kind === "tasks") this.receive(message.tasks, message.at);
+    if (message.kind === "tasks") this.receive(message);
     if (message.kind === "lost") {
-      const tokens = new Set(message.tokens);
-      this.reserve.remove((leased) => tokens.has(leased.lease_token));
-      for (const token of tokens) this.interrupt(token, "its lease has ended; unless it was cancelled, another worker may get it");
+      for (const token of message.tokens) this.interrupt(token, "its lease has ended; unless it was cancelled, another worker may get it");
     }
     this.schedule();
   }
 
-  /** Tasks also wait while the event loop is blocked. That counts only with a reserve, so that a busy program still gets some. */
-  private receive(tasks: Leased[], at: number): void {
-    if (this.taking === "outdated") this.giveBack(tasks.map((leased) => leased.lease_token));
-    else this.reserve.add(tasks, this.taking === "forReserve" ? Math.max(Date.now() - at, 0) : 0);
+  private receive(batch: Batch): void {
+    const {count = 0, prefetch = 0, isOutdated = false, isAwaited = false} = this.taking ?? {};
     this.taking = undefined;
+    this.reserve.add(batch, count, now() - Math.max(sharedNow() - batch.at, 0));
+    if (isOutdated) return this.giveBack(this.reserve.clear());
+    if (count > prefetch) this.owesStart = batch.tasks.length > 0;
+    if (isAwaited && now() < this.reserve.deadline) void this.beginSome();
   }
 
   private giveBack(tokens: string[]): void {
@@ -163,18 +170,25 @@ export class Worker {
 
   /** It talks to the keeper before it begins handlers, because one may block. */
   private step(): void {
-    const returned = this.phase === "working" ? this.reserve.removeIfLate() : this.reserve.remove(() => true);
-    this.giveBack(returned);
-    if (returned.length && this.taking && this.reserve.isShort) this.taking = "outdated";
-    if (this.phase === "stopping") return this.closeIfIdle();
-    const size = this.reserve.size, inHand = this.running.size + this.reserve.length;
-    const room = Math.min(this.concurrency + size - inHand, this.hasBlocked ? Number(!this.reserve.length) : DEQUEUE_TASKS);
-    // While all places are taken, a dequeue for a few tasks is not worth it.
-    if (!this.taking && room > 0 && (inHand < this.concurrency || room >= Math.min(size / 2, DEQUEUE_TASKS))) {
-      this.taking = size ? "forReserve" : "forPlaces";
-      this.send({kind: "take", count: room});
+    if (this.phase === "stopping" || now() >= this.reserve.deadline) {
+      this.giveBack(this.reserve.clear());
+      if (this.taking) this.taking.isOutdated = true;
     }
-    void this.beginSome();
+    if (this.phase === "stopping") return this.closeIfIdle();
+    if (this.reserve.length) void this.beginSome();
+    if (!this.taking) this.take();
+  }
+
+  /**
+   * If the event loop was too busy to begin the last tasks in time, it would be too late for the next ones as well. So
+   * the worker then holds the loop for one dequeue, and begins its tasks in the same turn.
+   */
+  private take(): void {
+    const isIdle = !this.reserve.length && this.running.size < this.concurrency, isAwaited = isIdle && this.owesStart;
+    const wanted = this.hasBlocked ? {count: Number(isIdle), prefetch: 0} : this.reserve.wanted(this.running.size);
+    if (!wanted.count) return;
+    this.taking = {...wanted, isAwaited};
+    this.send({kind: "take", ...wanted, answered: isAwaited ? sharedCells(1) : undefined});
   }
 
   /** A handler that does not wait for anything is settled before the next begins, because that one may block. */
@@ -199,7 +213,7 @@ export class Worker {
   }
 
   private watchReserve(): void {
-    this.timers.reserve = after(Math.min(this.reserve.deadline - now(), 50), () => {
+    this.timers.reserve = after(Math.min(Math.max(this.reserve.deadline - now(), 0), 50), () => {
       this.timers.reserve = undefined;
       this.schedule();
     });
@@ -208,13 +222,14 @@ export class Worker {
   private closeIfIdle(): void {
     if (this.taking || [...this.running.values()].some((each) => each.state !== "stuck")) return;
     this.phase = "closing";
-    this.send({kind: "close"});
+    this.send({kind: "close", patience: stopPatience(this.graceEnds - now())});
   }
 
   private begin({leased, since}: Waiting): void {
     const attempt = new Attempt(leased, this.surroundings), token = leased.lease_token;
     const running: Running = {attempt, token, began: now(), state: "running"};
     this.running.set(token, running);
+    this.owesStart = false;
     const limit = leased.time_limit && millisecondsIn(leased.time_limit);
     if (limit && limit < 2 ** 31) running.timer = after(since + limit - now(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
     this.handle(attempt).then(
@@ -270,7 +285,7 @@ export class Worker {
 
 function check(handler: unknown, options: WorkerOptions): void {
   checkOptions("a worker", options, ["concurrency", "prefetch", "lease", "backoff", "grace", "stuck", "signal"]);
-  const {concurrency = 1, prefetch = 0, lease = 1000, grace = 0, stuck = 1, backoff = defaultBackoff} = options;
+  const {concurrency = 1, prefetch = 0, lease = 1000, grace = 0, stuck = 1, backoff} = options;
   const isIn = (value: unknown, least: number, most = Infinity) => typeof value === "number" && value >= least && value <= most;
   const rules: [boolean, string][] = [
     [typeof handler === "function" && !/Generator/.test(handler.constructor.name), "the handler must be a function, and no generator"],
@@ -278,7 +293,7 @@ function check(handler: unknown, options: WorkerOptions): void {
     [Number.isInteger(prefetch) && prefetch >= 0, "prefetch must be a whole number, at least 0"],
     [isIn(lease, 1000, 12 * 3600 * 1000), "lease must be from 1,000 to 43,200,000 milliseconds"],
     [isIn(grace, 0) && isIn(stuck, 1), "grace and stuck must be numbers of milliseconds, and stuck above 0"],
-    [typeof backoff === "function", "backoff must be a function from the attempt to milliseconds"],
+    [backoff === undefined || typeof backoff === "function", "backoff must be a function from the attempt to milliseconds"],
   ];
   for (const [holds, rule] of rules) if (!holds) throw new TypeError(rule);
 }

@@ -6,7 +6,7 @@ import {execFileSync} from "node:child_process";
 import {once} from "node:events";
 import {createServer} from "node:http";
 import {setTimeout as sleep} from "node:timers/promises";
-import {Worker as Thread} from "node:worker_threads";
+import {MessagePort} from "node:worker_threads";
 
 import {BatchError, Client, FilaError, NotDone, Reject, Retry, Snooze, TaskFailed} from "fila";
 import {Client as FetchClient} from "fila/fetch";
@@ -151,14 +151,14 @@ export async function aHandlerThatBlocksTheLoopHoldsUpNoAck() {
 }
 
 export async function aWorkerWhoseHandlersBlockLeasesNoTaskToWait() {
-  const receipts = await queue.enqueueMany([0, 1, 2, 3, 4], {timeLimit: 3600000});
+  const receipts = await queue.enqueueMany([0, 1, 2, 3, 4], {timeLimit: 3600000}), takes = watchTakes();
   queue.work((task) => {
-    const waiting = receipts.slice(task.data + 1).map((each) => lookAndBlock(each.id).state);
+    // The first dequeue has brought all five, so the keeper must return four.
+    while (task.data === 0 && lookAndBlock(receipts[4].id).state !== "TASK_STATE_READY");
     lookAndBlock(task.id);
-    lookAndBlock(task.id);
-    return waiting.filter((state) => state === "TASK_STATE_LEASED").length;
   }, {concurrency: 5});
-  assert.deepEqual(await Promise.all(receipts.map((each) => queue.wait(each))), [4, 0, 0, 0, 0]);
+  await Promise.all(receipts.map((each) => queue.wait(each)));
+  assert.deepEqual([takes[0], Math.max(...takes.slice(1))], [5, 1]);
   await client.close();
 }
 
@@ -176,15 +176,39 @@ export async function aHandlerThatBlocksTheLoopKeepsItsLease() {
   await client.close();
 }
 
-/** The worker's time passes only with `clock.now`, and its keeper's as usual. `takes` has the size of each dequeue. */
-function watchWorker() {
-  const clock = {now: 0}, takes = [], {postMessage} = Thread.prototype;
-  performance.now = Date.now = () => clock.now;
-  Thread.prototype.postMessage = function (message) {
+/** Collects the size of each dequeue. */
+function watchTakes() {
+  const takes = [], {postMessage} = MessagePort.prototype;
+  MessagePort.prototype.postMessage = function (message, ...more) {
     if (message.kind === "take") takes.push(message.count);
-    postMessage.call(this, message);
+    postMessage.call(this, message, ...more);
   };
-  return {clock, takes};
+  return takes;
+}
+
+/** The worker's time passes only with `clock.now`, and its keeper's as usual. */
+function watchWorker() {
+  const clock = {now: 0};
+  performance.now = () => clock.now;
+  process.hrtime.bigint = () => 0n;
+  return {clock, takes: watchTakes()};
+}
+
+export async function aBusyLoopStarvesNoWorker() {
+  const receipts = await queue.enqueueMany([1, 2, 3], {timeLimit: 3600000}), attempts = [];
+  queue.work((task) => void attempts.push(task.attempt));
+  for (; attempts.length < receipts.length; await new Promise(setImmediate)) lookAndBlock(receipts[0].id);
+  await client.close();
+  assert.deepEqual(attempts, [1, 1, 1]);
+}
+
+export async function slowCallsDoNotShrinkTheReserve() {
+  const receipts = await queue.enqueueMany(Array(300).keys()), {clock, takes} = watchWorker();
+  performance.now = () => clock.now + 15 * takes.length;
+  queue.work(() => void (clock.now += 0.1));
+  await queue.wait(receipts.pop());
+  await client.close();
+  assert.ok(takes.length < 30, `${takes}`);
 }
 
 export async function tasksWithARateShareDequeuesFor20MillisecondsOfWork() {
@@ -232,13 +256,11 @@ export async function aBlockedLoopLetsNoTaskWithAKeyFollowANewerOne() {
   queue.work((task) => {
     if (!task.data) return;
     post("", {task_id: "older", payload_text: "false", replace_key: "key"});
-    const deadlines = new Set();  // a second one shows that the keeper has the task
-    while (deadlines.size < 2) {
-      const found = lookAndBlock("older");
-      if (found.state === "TASK_STATE_LEASED") deadlines.add(found.due_time);
-    }
+    let found;  // until the keeper has taken it, and returned it
+    do found = lookAndBlock("older");
+    while (found.state !== "TASK_STATE_READY");
     post("", {replace_key: "key"});
-    post(":dequeue", {lease_duration: "3600s"});
+    post(":dequeue", {max_tasks: 2, lease_duration: "3600s"});
   }, {prefetch: 1, lease: 9000});
   await until(async () => ["done", "cancelled"].includes((await queue.status("older"))?.state));
   assert.equal((await queue.status("older")).state, "cancelled");

@@ -44,7 +44,8 @@ def node(*arguments, cluster=NODE):
 
 
 class Checks(unittest.TestCase):
-    pass
+    def test_the_policy_follows_the_shared_tables(self):
+        node(HERE / "policy.mjs", TOP / "tests/support/policy", FOLDER / "node_modules/fila")
 
 
 for check in re.findall(r"export async function (\w+)", (HERE / "checks.mjs").read_text()):

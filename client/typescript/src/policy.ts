@@ -1,0 +1,46 @@
+// What a worker prefetches, and how it settles a task. Pure. Times are in milliseconds. The workers in all languages are
+// tested against the same tables, in tests/support/policy.
+
+import type {FilaError} from "./errors.js";
+import type {Leased} from "./keeper_messages.js";
+
+const DEQUEUE_TASKS = 1000;
+const NEVER_ADDED = ["INVALID_ARGUMENT", "ALREADY_EXISTS", "PERMISSION_DENIED"];
+export const SHORT_WORK = 20;
+
+/** A dequeue's max_tasks and prefetch. */
+export interface Wanted {
+  count: number;
+  prefetch: number;
+}
+
+/** Whether waiting in a worker would cost it something: its place in a rate, its time limit or its last attempt. */
+export const isUrgent = (leased: Leased): boolean => Boolean(leased.no_reserve || leased.time_limit || leased.last_attempt);
+
+/** How long a task can wait to begin. After that, all waiting tasks go back. `prefetch` is the user's setting. */
+export const waitMost = (urgent: boolean, prefetch?: number): number => urgent ? 50 : prefetch ? 10_000 : 500;
+
+/** How many tasks the handlers finish in the time `work`. */
+export const reserveFor = (work: number, slots: number, perTask = Infinity): number => slots * Math.floor(work / Math.max(perTask, 0.001));
+
+/** For a worker that would like `reserve` more tasks than it has slots. */
+export function tasksWanted(slots: number, inHand: number, reserve: number): Wanted {
+  const room = Math.min(slots + reserve - inHand, DEQUEUE_TASKS), free = Math.max(slots - inHand, 0);
+  // While all slots are busy, a dequeue for only a few tasks is not worth it.
+  const count = room <= 0 || (!free && room < Math.min(Math.floor(reserve / 2), DEQUEUE_TASKS)) ? 0 : room;
+  return {count, prefetch: Math.max(count - free, 0)};
+}
+
+/** The backoff of a queue without retry settings, for nodes older than 0.5.0. */
+export const retryDelay = (attempt: number): number => Math.min(100 * 2 ** (attempt - 1), 420_000) * (1 + Math.random() / 4);
+
+/** What becomes of a task that is done, if the call that adds its follow-up tasks fails. */
+export function afterRefusal(error: FilaError, isStopping: boolean): "repeat" | "return" | "retry" | "reject" {
+  if (error.maybeDone) return "repeat";
+  if (NEVER_ADDED.includes(error.code) || error.reason === "SET_NOT_OPEN") return "reject";
+  if (!error.temporary) return "retry";
+  return isStopping && error.code === "RESOURCE_EXHAUSTED" ? "return" : "repeat";
+}
+
+/** How long a stopping worker tries to deliver its acks after its last handler. */
+export const stopPatience = (graceLeft: number): number => graceLeft === Infinity ? 60_000 : Math.max(graceLeft, 3000);

@@ -1,0 +1,42 @@
+// usage: policy.mjs TABLES PACKAGE    checks the built package against the tables that all languages share
+/* eslint-env node, es2017 */
+
+import assert from "node:assert/strict";
+import {readFileSync} from "node:fs";
+import {createRequire} from "node:module";
+
+const [tables, built] = process.argv.slice(2);
+const [policy, {errorOf}, {compare}] = ["policy", "errors", "ranking"].map((name) => createRequire(`${built}/`)(`./dist/node/${name}.js`));
+
+function rows(table, kind = String) {
+  const lines = readFileSync(`${tables}/${table}.txt`, "utf8").trim().split("\n");
+  return lines.filter((line) => !line.startsWith("#")).map((line) => line.split(/ +/).map(kind));
+}
+
+function answerOf(text) {
+  const [cluster_id, node, leader, voters, configuration_index, aside] = text.split("/");
+  const members = [...voters].map((voter) => ({node_id: Number(voter)}));
+  return {cluster_id, node_id: Number(node), leader_id: Number(leader), members, configuration_index, set_aside: aside === "1"};
+}
+
+for (const [field, prefetch, wait] of rows("waits")) {
+  assert.equal(policy.waitMost(policy.isUrgent({[field]: field === "time_limit" ? "60s" : true}), Number(prefetch)), Number(wait), field);
+}
+for (const [slots, time, tasks] of rows("short_reserves", Number)) assert.equal(policy.reserveFor(policy.SHORT_WORK, slots, time / 1000), tasks);
+for (const [slots, inHand, reserve, count, prefetch] of rows("dequeues", Number)) {
+  assert.deepEqual(policy.tasksWanted(slots, inHand, reserve), {count, prefetch});
+}
+for (const [code, reason, ...steps] of rows("refusals")) {
+  const details = reason === "-" ? [] : [{domain: "fila", reason}, reason === "QUEUE_FULL" ? {retry_delay: "1s"} : {}];
+  const error = errorOf({code: Number(code), message: "", details});
+  assert.deepEqual([false, true].map((isStopping) => policy.afterRefusal(error, isStopping)), steps, `${code} ${reason}`);
+}
+for (const [graceLeft, seconds] of rows("stops", Number)) assert.equal(policy.stopPatience(1000 * graceLeft), 1000 * seconds);
+for (const [attempt, least] of rows("retries", Number)) {
+  const delay = policy.retryDelay(attempt);
+  assert.ok(least <= delay && delay <= least * 1.25, `${delay} ms after attempt ${attempt}`);
+}
+for (const row of rows("nodes")) {
+  const one = answerOf(row[0]), other = answerOf(row[2]);
+  assert.deepEqual([compare(one, other) > 0, compare(other, one) > 0], [row[1] === ">", false], row.join(" "));
+}
