@@ -11,6 +11,7 @@ const resultOfBatchMax = 1024
 
 // acker acknowledges tasks. Those that are done while a call is on its way share the next one.
 type acker struct {
+	ctx     context.Context // ends its calls
 	api     filapb.QueueServiceClient
 	queue   string
 	waiting chan ack
@@ -26,8 +27,8 @@ type ackOutcome struct {
 	err    error
 }
 
-func newAcker(api filapb.QueueServiceClient, queue string) *acker {
-	a := &acker{api, queue, make(chan ack)}
+func newAcker(ctx context.Context, api filapb.QueueServiceClient, queue string) *acker {
+	a := &acker{ctx, api, queue, make(chan ack)}
 	go func() {
 		for first := range a.waiting {
 			a.send(a.batch(first))
@@ -70,7 +71,7 @@ func (a *acker) send(batch []ack) {
 	for _, one := range batch {
 		request.Leases = append(request.Leases, one.lease)
 	}
-	response, err := a.api.Ack(context.Background(), request, settling)
+	response, err := a.api.Ack(a.ctx, request, settling)
 	for i, one := range batch {
 		outcome := ackOutcome{err: err}
 		if err == nil {

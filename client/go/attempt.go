@@ -27,7 +27,7 @@ type outcome struct {
 }
 
 // handle runs the handler for a task, keeps its lease meanwhile, and settles the task. The task holds a place.
-func (r *run) handle(leased *filapb.LeasedTask, expiry time.Time) {
+func (r *run) handle(leased *filapb.LeasedTask, term leaseTerm) {
 	task := attempt{leased, newReports()}
 	ctx, end := context.WithCancelCause(r.graceOver) // lasts as long as the lease
 	defer end(nil)
@@ -37,13 +37,14 @@ func (r *run) handle(leased *filapb.LeasedTask, expiry time.Time) {
 		defer cancel()
 	}
 	go func() {
-		if r.keepLease(ctx, task, expiry) != nil {
+		if r.keepLease(ctx, task, term) != nil {
 			end(ErrLeaseLost)
 		}
 	}()
 	ended := make(chan outcome, 1)
 	go r.call(ctx, task, ended)
 	got := r.await(ctx, task, ended)
+	r.places.add(usage{running: -1})
 	r.unsettled <- struct{}{}
 	defer func() { <-r.unsettled }()
 	if got.failure.GetWholeGroup() {
@@ -84,7 +85,7 @@ func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 		Queue: task.Queue, ID: task.TaskId, Payload: task.Payload, Headers: task.Headers, Attempt: int(task.Attempt),
 		EnqueuedAt: task.EnqueueTime.AsTime(), Set: task.Set, reports: task.reports,
 		Traceparent: task.Traceparent, Tracestate: task.Tracestate, Deferred: task.Deferred, Snoozes: int(task.Snoozes),
-		Group: task.Group, Priority: int(task.GetPriority()),
+		Group: task.Group, Priority: int(task.GetPriority()), LastAttempt: task.LastAttempt,
 	}
 	result, followUps, err := r.runHandler(ctx, d)
 	if err == nil {
@@ -126,9 +127,9 @@ func (r *run) await(ctx context.Context, task attempt, ended <-chan outcome) out
 
 // keepLease extends a lease whenever a third of it is over, and earlier to report progress. It returns nil when ctx ends,
 // and an error when the lease is lost.
-func (r *run) keepLease(ctx context.Context, task attempt, expiry time.Time) error {
-	request := r.extension(leaseOf(task.LeasedTask))
-	next := expiry.Add(-r.Lease * 2 / 3)
+func (r *run) keepLease(ctx context.Context, task attempt, term leaseTerm) error {
+	request := r.extension(term.length, leaseOf(task.LeasedTask))
+	next, expiry := term.due, term.expiry
 	fresh, nextReport := task.reports.fresh, reportTime(ctx, firstReportAfter)
 	for {
 		select {
@@ -153,12 +154,12 @@ func (r *run) keepLease(ctx context.Context, task attempt, expiry time.Time) err
 		cancel()
 		switch {
 		case err != nil:
-			next = time.Now().Add(min(r.Lease/10, time.Until(expiry)))
+			next = time.Now().Add(min(term.length/10, time.Until(expiry)))
 		case response.Results[0].Status != filapb.AckStatus_ACK_STATUS_OK:
 			return ErrLeaseLost
 		default:
-			expiry = began.Add(r.Lease)
-			next = began.Add(r.Lease / 3)
+			expiry = began.Add(term.length)
+			next = began.Add(term.length / 3)
 		}
 	}
 }

@@ -250,10 +250,11 @@ func (n *node) lease(request *filapb.DequeueRequest) []*filapb.LeasedTask {
 		}
 		n.tokens++
 		task.attempt++
-		task.token, task.expires = n.tokens, time.Now().Add(request.LeaseDuration.AsDuration())
+		lease := cmp.Or(request.LeaseDuration.AsDuration(), 30*time.Second)
+		task.token, task.expires = n.tokens, time.Now().Add(lease)
 		leased = append(leased, &filapb.LeasedTask{Queue: task.queue, TaskId: task.new.TaskId, Payload: task.new.Payload,
 			Headers: task.new.Headers, Attempt: task.attempt, LeaseToken: task.token, EnqueueTime: timestamppb.Now(),
-			TimeLimit: task.new.TimeLimit, Traceparent: task.new.Traceparent, Tracestate: task.new.Tracestate})
+			TimeLimit: task.new.TimeLimit, Traceparent: task.new.Traceparent, Tracestate: task.new.Tracestate, LeaseDuration: durationpb.New(lease)})
 	}
 	if len(leased) > 0 {
 		n.polls[request.RequestId] = leased

@@ -12,9 +12,9 @@ import (
 // or loses its lease, the task is delivered again. A result over 64 KiB is dropped: the task is done all the same, and
 // Wait returns ErrResultIncomplete.
 //
-// If it returns an error or panics, the task is delivered again after a delay: 0.1 s after the first attempt, and twice as
-// long after each further one, up to 7 minutes. Each delay is up to a quarter longer, at random. RetryAfter sets an exact
-// one. After the last attempt that the queue allows, 20 by default, the task becomes a dead letter. Reject makes it one at
+// If it returns an error or panics, the task is delivered again after the queue's backoff. By default, that is 0.1 s after
+// the first attempt, and twice as long after each further one, up to 7 minutes. RetryAfter sets another
+// delay. After the last attempt that the queue allows, 20 by default, the task becomes a dead letter. Reject makes it one at
 // once. Snooze returns it without using an attempt. A failed attempt keeps up to 4 KiB of a panic's stack, or of what %+v
 // prints for the error.
 //
@@ -102,6 +102,8 @@ type Delivery struct {
 	Group string
 	// Priority is the priority that the task was added with. It is 0 from a node older than 0.4.0.
 	Priority int
+	// If this attempt fails, the task becomes a dead letter. Never true with nodes older than 0.5.0.
+	LastAttempt bool
 
 	followUps []Enqueue
 	reports   *reports

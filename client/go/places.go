@@ -5,11 +5,12 @@ import (
 	"sync"
 )
 
-// usage counts what a worker has in hand. Invariant: tasks >= held >= stuck.
+// usage counts what a worker has in hand. Invariant: tasks >= held >= running >= stuck.
 type usage struct {
-	tasks int // begun, and not yet settled
-	held  int // places, one per running handler
-	stuck int // handlers that have run for StuckAfter since their contexts ended
+	tasks   int // not yet settled or returned
+	held    int // places, one per running handler
+	running int // handlers that the worker waits for
+	stuck   int // handlers that have run for StuckAfter since their contexts ended
 }
 
 // places tracks the usage of a worker. Any goroutine can change it, and one at a time can wait for it.
@@ -23,7 +24,7 @@ func newPlaces() *places { return &places{changed: make(chan struct{}, 1)} }
 
 func (p *places) add(change usage) {
 	p.mutex.Lock()
-	p.now = usage{p.now.tasks + change.tasks, p.now.held + change.held, p.now.stuck + change.stuck}
+	p.now = usage{p.now.tasks + change.tasks, p.now.held + change.held, p.now.running + change.running, p.now.stuck + change.stuck}
 	p.mutex.Unlock()
 	select {
 	case p.changed <- struct{}{}:

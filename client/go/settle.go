@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	settleTimeout   = 10 * time.Second     // for one call that settles a task; also how long a stopped worker tries it
+	settleTimeout   = 10 * time.Second     // for one call that settles a task
 	reasonBytesMax  = 1024                 // queue.proto
 	resultBytesMax  = 64 << 10             // queue.proto
 	requestBytesMax = 8 << 20              // no node accepts more, whatever its settings
@@ -39,6 +39,7 @@ func nackFor(task attempt, err error) *filapb.NackRequest {
 	request := &filapb.NackRequest{Reason: reasonOf(err), StackTrace: errorTrace(err), Reject: errors.As(err, new(*rejection))}
 	if !request.Reject {
 		request.Delay = durationpb.New(retryDelay(err, int(task.Attempt)))
+		request.Backoff = !errors.As(err, new(*retryError)) // then the delay is only for nodes older than 0.5.0
 	}
 	return request
 }
@@ -53,29 +54,19 @@ func (r *run) succeed(ctx context.Context, task attempt, result []byte, followUp
 		r.logger.Warn("fila: a task is done, but its result is dropped", "task", task.TaskId, "reason", lease.ResultProblem)
 	}
 	err := r.finish(ctx, task, lease, followUps)
-	switch {
+	switch next := afterRefusal(err, true); {
 	case err == nil:
-	case outcomeUnknown(err):
+	case next == repeatCall || r.givenUp.Err() != nil:
+		r.unconfirmed.Add(1)
 		r.logger.Warn("fila: a task is done, but may be delivered again", "task", task.TaskId, "error", err)
-	case temporary(err): // for example, the queue of the next task is full, and the worker was stopped
+	case next == returnTask: // the queue of the next task is full, and the worker was stopped
 		r.logger.Warn("fila: a task has to be done again", "task", task.TaskId, "error", err)
 		r.nack(ctx, task, &filapb.NackRequest{NotBegun: true})
-	case len(followUps) > 0 && isHopeless(err):
+	case len(followUps) > 0 && next == rejectTask:
 		r.nack(ctx, task, nackFor(task, Reject(fmt.Errorf("a follow-up task can't be added: %s", status.Convert(err).Message()))))
 	default:
 		r.nack(ctx, task, nackFor(task, RetryAfter(max(retryDelay(err, int(task.Attempt)), lengthen(refusedDelayMin)), err)))
 	}
-}
-
-// isHopeless reports whether follow-up tasks would be refused after every attempt.
-func isHopeless(err error) bool {
-	switch answer := status.Convert(err); answer.Code() {
-	case codes.InvalidArgument, codes.AlreadyExists, codes.PermissionDenied:
-		return true
-	case codes.ResourceExhausted: // from gRPC, which also says this when it is short of memory
-		return strings.Contains(answer.Message(), "larger than max")
-	}
-	return errors.Is(err, ErrSetNotOpen)
 }
 
 // finish acknowledges a task that is done, and adds the tasks that follow it.
@@ -91,7 +82,7 @@ func (r *run) finish(ctx context.Context, task attempt, lease *filapb.LeaseRef, 
 			return response.GetStatus(), err
 		}
 	}
-	outcome, err := settle(ctx, r.stop, call)
+	outcome, err := settle(ctx, r, call)
 	if err == nil {
 		r.checkLease(task, outcome)
 	}
@@ -102,7 +93,7 @@ func (r *run) finish(ctx context.Context, task attempt, lease *filapb.LeaseRef, 
 func (r *run) nack(ctx context.Context, task attempt, request *filapb.NackRequest) {
 	request.Queue, request.Leases = r.Queue, []*filapb.LeaseRef{leaseOf(task.LeasedTask)}
 	request.Leases[0].Progress = task.reports.last.Load()
-	response, err := settle(ctx, r.stop, func(ctx context.Context) (*filapb.NackResponse, error) {
+	response, err := settle(ctx, r, func(ctx context.Context) (*filapb.NackResponse, error) {
 		return r.api.Nack(ctx, request, settling)
 	})
 	logger := r.logger.With("task", task.TaskId, "attempt", task.Attempt, "reason", request.Reason)
@@ -118,17 +109,20 @@ func (r *run) nack(ctx context.Context, task attempt, request *filapb.NackReques
 		r.checkLease(task, response.Results[0].Status)
 		if request.Snooze {
 			logger.Debug("fila: a task was snoozed", "delay", request.Delay.AsDuration())
+		} else if request.Backoff {
+			logger.Warn("fila: a task failed")
 		} else if !request.NotBegun {
 			logger.Warn("fila: a task failed", "delay", request.Delay.AsDuration())
 		}
 	}
 }
 
-// settle repeats a call that settles a task, until its outcome is known, the lease is lost, or the worker is stopped.
-func settle[Response any](lease, stop context.Context, call func(context.Context) (Response, error)) (Response, error) {
+// settle repeats a call that settles a task, until a node answers or the stopped worker gives up. It waits for room in a
+// queue only while the worker runs and has the lease.
+func settle[Response any](lease context.Context, r *run, call func(context.Context) (Response, error)) (Response, error) {
 	for {
-		response, err := call(context.WithoutCancel(lease))
-		if !temporary(err) || lease.Err() != nil || stop.Err() != nil {
+		response, err := call(r.givenUp)
+		if err == nil || r.givenUp.Err() != nil || afterRefusal(err, lease.Err() != nil || r.stop.Err() != nil) != repeatCall {
 			return response, err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"fila.example/fila/filapb"
@@ -27,7 +28,7 @@ type Worker struct {
 	Handler Handler
 	// How many handlers can run at the same time. Default: 1.
 	Concurrency int
-	// How soon another worker gets a task if this one dies. Default: 30 s.
+	// How soon another worker gets a task if this one dies. Default: the queue's lease.
 	Lease time.Duration
 	// Shown to people. Default: the name of the host and the process id.
 	Name string
@@ -43,17 +44,26 @@ type Worker struct {
 // their goroutines, so exit, and let a supervisor restart the program.
 var ErrStuck = errors.New("fila: the worker is stuck")
 
+// ErrUnconfirmed is from a Run that was stopped while no node answered. Tasks that are done may run again.
+var ErrUnconfirmed = errors.New("fila: the worker stopped before all its acks were confirmed")
+
 // Run handles tasks until ctx ends. Then it takes no more tasks, returns those that it has not begun, waits for the running
 // handlers, and returns nil. Grace and StuckAfter limit that wait. While no node can be reached, it waits. It stops by
 // itself, and returns an error, only if it can't work: with ErrStuck, or because a call fails for a reason that does not
 // pass, such as a missing permission.
+//
+// A stopped worker tries to deliver its acks until Grace is over, or for a minute if it has none. If that fails, it returns
+// ErrUnconfirmed.
 func (w *Worker) Run(ctx context.Context) error {
 	if w.Handler == nil { // or else each task would fail until it is a dead letter
 		return errors.New("fila: the worker has no Handler")
 	}
 	r := newRun(*w)
+	var stop, abandon, giveUp context.CancelFunc
+	r.givenUp, giveUp = context.WithCancel(context.WithoutCancel(ctx))
+	defer giveUp()
+	r.acker = newAcker(r.givenUp, r.api, r.Queue)
 	defer r.acker.close()
-	var stop, abandon context.CancelFunc
 	var endGrace context.CancelCauseFunc
 	r.stop, stop = context.WithCancel(ctx)
 	r.graceOver, endGrace = context.WithCancelCause(context.WithoutCancel(ctx))
@@ -70,29 +80,39 @@ func (w *Worker) Run(ctx context.Context) error {
 	}
 	err := r.takeTasks()
 	stop()
-	r.places.await(context.Background(), func(now usage) bool { return now.tasks == now.stuck })
+	stopped := time.Now()
+	r.places.await(context.Background(), func(now usage) bool { return now.running == now.stuck })
 	abandon()
+	graceLeft := noLimit
+	if r.Grace != 0 {
+		graceLeft = max(r.Grace, 0) - time.Since(stopped)
+	}
+	defer time.AfterFunc(stopPatience(graceLeft), giveUp).Stop()
 	r.places.await(context.Background(), func(now usage) bool { return now.tasks == 0 })
+	if count := r.unconfirmed.Load(); err == nil && count > 0 {
+		return fmt.Errorf("%w: %d task(s) may run again", ErrUnconfirmed, count)
+	}
 	return err
 }
 
-// run is a running Worker. Its settings have no defaults left.
+// run is a running Worker. Only Lease can still be unset.
 type run struct {
 	Worker
-	stop      context.Context // ends when the worker takes no more tasks
-	graceOver context.Context // ends when the handlers have to stop; the parent of their contexts
-	abandoned context.Context // ends when the worker no longer waits for handlers that were told to stop
-	api       filapb.QueueServiceClient
-	info      *filapb.WorkerInfo
-	logger    *slog.Logger
-	acker     *acker
-	places    *places
-	unsettled chan struct{} // one element per task whose handler has ended
+	stop        context.Context // ends when the worker takes no more tasks
+	graceOver   context.Context // ends when the handlers have to stop; the parent of their contexts
+	abandoned   context.Context // ends when the worker no longer waits for handlers that were told to stop
+	givenUp     context.Context // ends when the worker no longer waits for nodes
+	unconfirmed atomic.Int64    // acks that it has given up
+	api         filapb.QueueServiceClient
+	info        *filapb.WorkerInfo
+	logger      *slog.Logger
+	acker       *acker
+	places      *places
+	unsettled   chan struct{} // one element per task whose handler has ended
 }
 
 func newRun(w Worker) *run {
 	w.Concurrency = max(w.Concurrency, 1)
-	w.Lease = cmp.Or(w.Lease, 30*time.Second)
 	w.StuckAfter = cmp.Or(w.StuckAfter, 30*time.Second)
 	info := newWorkerInfo()
 	if w.Name == "" {
@@ -100,7 +120,7 @@ func newRun(w Worker) *run {
 	}
 	return &run{
 		Worker: w, api: w.Client.api, info: info, logger: w.Client.conn.logger.With("queue", cmp.Or(w.Queue, "default")),
-		acker: newAcker(w.Client.api, w.Queue), places: newPlaces(), unsettled: make(chan struct{}, unsettledMax),
+		places: newPlaces(), unsettled: make(chan struct{}, unsettledMax),
 	}
 }
 
@@ -124,26 +144,26 @@ func (r *run) takeTasks() error {
 		if now.stuck == r.Concurrency {
 			return fmt.Errorf("%w: all %d handlers still run, %v after their contexts ended", ErrStuck, now.stuck, r.StuckAfter)
 		}
-		leased, expiry, err := r.dequeue(min(r.Concurrency-now.held, tasksOfCallMax))
+		leased, term, err := r.dequeue(min(r.Concurrency-now.held, tasksOfCallMax))
 		if err != nil && r.stop.Err() == nil {
 			return err
 		}
-		r.places.add(usage{tasks: len(leased), held: len(leased)})
+		r.places.add(usage{tasks: len(leased), held: len(leased), running: len(leased)})
 		for _, task := range leased {
 			go func() {
 				defer r.places.add(usage{tasks: -1})
-				r.handle(task, expiry)
+				r.handle(task, term)
 			}()
 		}
 	}
 }
 
-// dequeue waits for tasks, and returns them with the earliest time at which their leases can expire. If it fails or the
+// dequeue waits for tasks, and returns them with the term of their leases. If it fails or the
 // worker is stopped, it returns no tasks, and leaves none leased.
-func (r *run) dequeue(tasksMax int) ([]*filapb.LeasedTask, time.Time, error) {
+func (r *run) dequeue(tasksMax int) ([]*filapb.LeasedTask, leaseTerm, error) {
 	request := &filapb.DequeueRequest{
 		Queue: r.Queue, MaxTasks: uint32(tasksMax), WorkerId: r.Name, LeaseDuration: durationpb.New(r.Lease),
-		Wait: durationpb.New(min(dequeueWaitMax, r.Lease/3)), WorkerInfo: r.info,
+		Wait: durationpb.New(min(dequeueWaitMax, cmp.Or(r.Lease, usualLease)/3)), WorkerInfo: r.info,
 	}
 	for r.stop.Err() == nil {
 		request.RequestId = rand.Text() // a repeat with the same id returns the same leases
@@ -156,37 +176,50 @@ func (r *run) dequeue(tasksMax int) ([]*filapb.LeasedTask, time.Time, error) {
 		}
 		if err != nil {
 			if unanswered {
-				r.giveBackUnanswered(request)
+				r.inBackground(func() { r.giveBackUnanswered(request) })
 			}
-			return nil, time.Time{}, err
+			return nil, leaseTerm{}, err
 		}
 		tasks := response.Tasks
+		if len(tasks) == 0 {
+			continue
+		}
+		term := termOf(r.Lease, tasks[0], began)
 		// After many attempts or a long download, the leases may be about to expire.
-		if len(tasks) > 0 && time.Since(began) > r.Lease*2/3 {
-			began = time.Now()
-			tasks = r.renew(tasks)
+		if time.Since(began) > term.length*2/3 {
+			term = termOf(term.length, tasks[0], time.Now())
+			tasks = r.renew(tasks, term.length)
 		}
 		if r.stop.Err() != nil {
-			r.giveBack(tasks)
+			r.inBackground(func() { r.giveBack(tasks) })
 		} else if len(tasks) > 0 {
-			return tasks, began.Add(r.Lease), nil
+			return tasks, term, nil
 		}
 	}
-	return nil, time.Time{}, nil
+	return nil, leaseTerm{}, nil
+}
+
+// inBackground lets a stopping worker return tasks while it waits for its handlers.
+func (r *run) inBackground(giveBack func()) {
+	r.places.add(usage{tasks: 1})
+	go func() {
+		defer r.places.add(usage{tasks: -1})
+		giveBack()
+	}()
 }
 
 // extension names the worker, so that it stays in the list of workers while it is too busy to ask for tasks.
-func (r *run) extension(leases ...*filapb.LeaseRef) *filapb.ExtendLeaseRequest {
+func (r *run) extension(lease time.Duration, leases ...*filapb.LeaseRef) *filapb.ExtendLeaseRequest {
 	return &filapb.ExtendLeaseRequest{
-		Queue: r.Queue, Leases: leases, LeaseDuration: durationpb.New(r.Lease), WorkerId: r.Name, WorkerInfo: r.info,
+		Queue: r.Queue, Leases: leases, LeaseDuration: durationpb.New(lease), WorkerId: r.Name, WorkerInfo: r.info,
 	}
 }
 
 // renew extends the leases of tasks that have arrived late, and returns those that the worker still has.
-func (r *run) renew(tasks []*filapb.LeasedTask) (live []*filapb.LeasedTask) {
-	ctx, cancel := context.WithTimeout(r.stop, r.Lease*2/3)
+func (r *run) renew(tasks []*filapb.LeasedTask, lease time.Duration) (live []*filapb.LeasedTask) {
+	ctx, cancel := context.WithTimeout(r.stop, lease*2/3)
 	defer cancel()
-	response, err := r.api.ExtendLease(ctx, r.extension(leasesOf(tasks)...))
+	response, err := r.api.ExtendLease(ctx, r.extension(lease, leasesOf(tasks)...))
 	if err != nil {
 		r.giveBack(tasks)
 	}
@@ -196,7 +229,7 @@ func (r *run) renew(tasks []*filapb.LeasedTask) (live []*filapb.LeasedTask) {
 		}
 	}
 	if len(live) < len(tasks) && r.stop.Err() == nil {
-		r.logger.Warn("fila: tasks arrived too late for their lease, and are delivered again", "lease", r.Lease, "tasks", len(tasks)-len(live))
+		r.logger.Warn("fila: tasks arrived too late for their lease, and are delivered again", "lease", lease, "tasks", len(tasks)-len(live))
 	}
 	return live
 }
@@ -204,7 +237,7 @@ func (r *run) renew(tasks []*filapb.LeasedTask) (live []*filapb.LeasedTask) {
 // giveBackUnanswered returns the tasks of a Dequeue whose answer was lost. A repeat finds them. It asks for no more than
 // one task, because if nothing was leased before, it may lease one now.
 func (r *run) giveBackUnanswered(request *filapb.DequeueRequest) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.stop), settleTimeout)
+	ctx, cancel := context.WithTimeout(r.givenUp, settleTimeout)
 	defer cancel()
 	request.Wait, request.MaxTasks = nil, 1
 	response, err := r.api.Dequeue(ctx, request)
@@ -221,7 +254,7 @@ func (r *run) giveBack(tasks []*filapb.LeasedTask) {
 		return
 	}
 	request := &filapb.NackRequest{Queue: r.Queue, Leases: leasesOf(tasks), NotBegun: true}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.stop), settleTimeout)
+	ctx, cancel := context.WithTimeout(r.givenUp, settleTimeout)
 	defer cancel()
 	if _, err := r.api.Nack(ctx, request); err != nil {
 		r.logger.Warn("fila: tasks stay leased until their leases expire", "tasks", len(tasks), "error", err)
