@@ -18,13 +18,14 @@ sys.path.append(f"{sys.path[0]}/..")
 
 import clients
 import scenarios
-from harness import PROGRAMS, Failed, Skipped, run
+from harness import PROGRAMS, TOP, Failed, Skipped, output_of, run
 from stage import Stage
 
 for module in sorted(pathlib.Path(__file__).parent.glob("*.py")):
     if module.stem != "behaviour_test":
         importlib.import_module(module.stem)
 
+BUILD_RELEASE = TOP / "tests/releases/build-release.sh"
 PREPARING = {client: threading.Lock() for client in clients.ALL}
 
 
@@ -34,10 +35,11 @@ def prepared(client, programs, folder):
 
 
 def play(scenario, client, options, shared):
-    stage = Stage(shared.programs, shared.folder.parent / f"{client}-{scenario.name.lower()}", shared.shared_node)
+    stage = Stage(shared.programs, shared.folder.parent / f"{client}-{scenario.name.lower()}", shared.shared_node,
+                  options.seed)
     try:
         with PREPARING[client]:
-            new_client = prepared(client, shared.programs, shared.folder)
+            new_client = prepared(client, options.programs.absolute(), shared.folder)
         with stage:
             scenario.function(stage, new_client(stage))
     except Skipped:
@@ -60,11 +62,14 @@ def main():
     parser.add_argument("patterns", nargs="*", help="run only these, such as 'go.*' or '*Frozen*'")
     parser.add_argument("--programs", type=pathlib.Path, default=PROGRAMS,
                         help="the folder with filad, fila and behaviour_driver")
+    parser.add_argument("--release", help="take the nodes from this release, such as last")
+    parser.add_argument("--seed", type=int, default=1, help="for the scenarios that make up a story (default 1)")
     parser.add_argument("--jobs", type=int, default=12, help="how many run at a time (default 12)")
     parser.add_argument("--timed", action="store_true", help="run one at a time, and fail if a time misses its target")
     options = parser.parse_args()
+    nodes = options.release and output_of(BUILD_RELEASE, options.release, seconds=3600).strip()
     folder = pathlib.Path(tempfile.mkdtemp(prefix="fila-behaviour-"))
-    with Stage(options.programs.absolute(), folder / "shared") as shared:
+    with Stage(pathlib.Path(nodes or options.programs).absolute(), folder / "shared") as shared:
         shared.shared_node = shared.node()
         tests = {f"Behaviour/{client}.{scenario.name}": functools.partial(play, scenario, client, options, shared)
                  for scenario in scenarios.ALL for client in scenario.clients}

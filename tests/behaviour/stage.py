@@ -70,13 +70,18 @@ class Node:
     def kill(self, number=signal.SIGKILL):
         self.cluster.kill(self.number, number)
 
+    def restart(self):
+        """After a kill, and without flags."""
+        self.cluster.start(self.number)
+        self.cluster.wait_ready(self.number)
+
 
 class Stage(contextlib.ExitStack):
     """Ends everything that it has started."""
 
-    def __init__(self, programs, folder, shared_node=None):
+    def __init__(self, programs, folder, shared_node=None, seed=1):
         super().__init__()
-        self.programs, self.folder = programs, folder
+        self.programs, self.folder, self.seed = programs, folder, seed
         self.shared_node = shared_node  # for scenarios that do nothing to their node
         self.queue = folder.name  # no other scenario uses this name
         self.figures = []

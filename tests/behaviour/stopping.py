@@ -42,6 +42,45 @@ def after_its_grace_period_a_worker_returns_its_tasks(stage, client):
         assert "the worker was stopped" in attempt["reason"] and attempt.get("progress") == LAST_WORDS, attempt
 
 
+def stop_in_an_outage(stage, client, grace):
+    queue = Queue(stage.node(), stage.queue)
+    queue.add(begun="sleep 4")
+    worker = client.worker(queue.node.address, queue.name, lease=3600, grace=grace)
+    wait_until("the handler begins", lambda: worker.attempts("begun"))
+    queue.node.kill()
+    worker.terminate()
+    return queue, worker
+
+
+@scenario()
+def a_stopped_worker_delivers_its_ack_after_an_outage(stage, client):
+    queue, worker = stop_in_an_outage(stage, client, grace="")
+    time.sleep(16)  # the outage, which outlasts a call of most workers
+    queue.node.restart()
+    assert (worker.process.finish(), queue.state("begun")) == (0, "ACKED")
+
+
+@scenario()
+def a_stopped_worker_reports_an_ack_that_it_could_not_deliver(stage, client):
+    _, worker = stop_in_an_outage(stage, client, grace=8)
+    began = time.monotonic()
+    assert worker.process.finish() != 0 and "may run again" in worker.process.log()
+    stage.figure("the worker ends", time.monotonic() - began, 9)
+
+
+@scenario()
+def a_stop_uses_no_attempt_while_the_next_queue_is_full(stage, client):
+    queue = Queue(stage.shared_node, stage.queue)
+    following = Queue(stage.shared_node, f"{stage.queue}-next", max_tasks=1)
+    following.add(other="echo")
+    queue.add(first="then 1 10")
+    worker = client.worker(queue.node.address, queue.name, next_queue=following.name)
+    wait_until("the handler begins", lambda: worker.attempts("first"))
+    worker.terminate()
+    worker.process.finish()
+    assert queue.state("first") == "READY" and not queue.get("first")["task"].get("attempt")
+
+
 @scenario(without=KILLS_COMMANDS)
 def a_worker_ends_when_stuck_handlers_hold_all_its_places(stage, client):
     """Python first replaces 200 of these handlers."""

@@ -28,12 +28,12 @@ def a_worker_without_options_has_the_documented_defaults(stage, client):
 
 @scenario(without={"go": "it has no prefetch"})
 def prefetching_uses_up_no_time_limit(stage, client):
-    queue = Queue(stage.shared_node, stage.queue, max_attempts=1, time_limit="9s")
+    queue = Queue(stage.shared_node, stage.queue, time_limit="9s")
     tasks = [f"task{number}" for number in range(4)]
     queue.add(**dict.fromkeys(tasks, "sleep 3"))
     client.worker(queue.node.address, queue.name, prefetch=3)
     for task in tasks:
-        queue.wait_for(task, "ACKED")
+        assert queue.wait_for(task, "ACKED")["task"]["attempt"] == 1
 
 
 @scenario(running=({"concurrency": 8},), prefetched=({"prefetch": 7},))
@@ -194,7 +194,7 @@ def check_first_pauses(stage, client, payload):
     assert len(waits) == 5 and all(wait >= 0.1 * 2 ** number - PRECISION for number, wait in enumerate(waits)), waits
 
 
-@scenario(without={"cpp": "as kAutomaticDelay promises, its first five nacks have no pause"})
+@scenario()
 def the_first_pauses_double(stage, client):
     check_first_pauses(stage, client, "fail")
 
@@ -202,6 +202,33 @@ def the_first_pauses_double(stage, client):
 @scenario()
 def the_first_pauses_double_after_crashes(stage, client):
     check_first_pauses(stage, client, "crash")
+
+
+@scenario()
+def the_queue_caps_the_pauses(stage, client):
+    queue = Queue(stage.shared_node, stage.queue, retry_delay_max="100s")
+    queue.add(failing="fail")
+    for _ in range(15):
+        queue.call("/tasks:nack", {"leases": queue.lease_all()})
+    client.worker(queue.node.address, queue.name)
+    assert 100 - PRECISION <= pause_of(queue, "failing") <= 125 + PRECISION
+
+
+@scenario()
+def a_worker_gets_the_lease_of_its_queue(stage, client):
+    queue = Queue(stage.shared_node, stage.queue, lease_duration="3600s")
+    queue.add(first="hang 1")
+    client.worker(queue.node.address, queue.name)
+    task = queue.wait_for("first", "LEASED")["task"]
+    assert seconds_between(task["enqueue_time"], task["due_time"]) >= 3600, task
+
+
+@scenario()
+def a_handler_outlasts_the_lease_of_its_queue(stage, client):
+    queue = Queue(stage.shared_node, stage.queue, lease_duration="4s", max_attempts=1)
+    queue.add(slow="sleep 9")
+    client.worker(queue.node.address, queue.name)
+    queue.wait_for("slow", "ACKED")
 
 
 @scenario()
