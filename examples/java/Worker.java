@@ -5,6 +5,7 @@ import fila.v1.Queue.ConsumeResponse;
 import fila.v1.Queue.ConsumeStart;
 import fila.v1.Queue.LeaseRef;
 import fila.v1.Queue.LeasedTask;
+import fila.v1.Queue.NackRequest;
 import fila.v1.QueueServiceGrpc;
 import io.grpc.stub.StreamObserver;
 import java.util.concurrent.BlockingQueue;
@@ -22,6 +23,20 @@ public final class Worker {
     connection.retrying(() -> consume(connection));
   }
 
+  // Acks and nacks are calls of their own, so that they are repeated even if the stream has broken.
+  static void attempt(Connection connection, LeasedTask task) throws Exception {
+    var lease = LeaseRef.newBuilder().setTaskId(task.getTaskId()).setLeaseToken(task.getLeaseToken());
+    try {
+      handle(task);
+    } catch (RuntimeException error) {
+      var nack = NackRequest.newBuilder().setQueue(task.getQueue()).addLeases(lease).setReason(error.toString()).setBackoff(true).build();
+      connection.retrying(() -> QueueServiceGrpc.newBlockingStub(connection.channel).nack(nack));
+      return;
+    }
+    var ack = AckRequest.newBuilder().setQueue(task.getQueue()).addLeases(lease).build();
+    connection.retrying(() -> QueueServiceGrpc.newBlockingStub(connection.channel).ack(ack));
+  }
+
   // Handles the tasks of one stream. If the stream fails, throws an ExecutionException with its error.
   static Void consume(Connection connection) throws Exception {
     BlockingQueue<CompletableFuture<ConsumeResponse>> responses = new LinkedBlockingQueue<>();
@@ -35,11 +50,7 @@ public final class Worker {
     try {
       for (ConsumeResponse response; (response = responses.take().get()) != null; ) {
         for (LeasedTask task : response.getTasksList()) {
-          handle(task);
-          // A call of its own, so that the ack is repeated even if the stream has broken.
-          var lease = LeaseRef.newBuilder().setTaskId(task.getTaskId()).setLeaseToken(task.getLeaseToken());
-          var ack = AckRequest.newBuilder().setQueue(task.getQueue()).addLeases(lease).build();
-          connection.retrying(() -> QueueServiceGrpc.newBlockingStub(connection.channel).ack(ack));
+          attempt(connection, task);
           requests.onNext(ConsumeRequest.newBuilder().setCredit(1).build());
         }
       }

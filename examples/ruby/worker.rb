@@ -8,15 +8,22 @@ def handle(task)
   puts "#{task.task_id} #{task.attempt} #{task.payload}"
 end
 
+# Acks and nacks are calls of their own, so that they are repeated even if the stream has broken.
+def attempt(task)
+  lease = {queue: task.queue, leases: [{task_id: task.task_id, lease_token: task.lease_token}]}
+  handle(task)
+rescue StandardError => error
+  retrying { FILA.nack(Fila::V1::NackRequest.new(**lease, reason: error.inspect, backoff: true)) }
+else
+  retrying { FILA.ack(Fila::V1::AckRequest.new(**lease)) }
+end
+
 retrying do
   requests = Thread::Queue.new
   requests << Fila::V1::ConsumeRequest.new(start: {queue: "examples", worker_id: "ruby-#{Process.pid}"}, credit: 1)
   FILA.consume(Enumerator.new { |stream| while (request = requests.pop) do stream << request end }).each do |response|
     response.tasks.each do |task|
-      handle(task)
-      # A call of its own, so that the ack is repeated even if the stream has broken.
-      ack = Fila::V1::AckRequest.new(queue: task.queue, leases: [{task_id: task.task_id, lease_token: task.lease_token}])
-      retrying { FILA.ack(ack) }
+      attempt(task)
       requests << Fila::V1::ConsumeRequest.new(credit: 1)
     end
   end
