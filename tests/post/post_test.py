@@ -222,6 +222,13 @@ class Answers(Case):
         self.assertEqual(self.counts(), (0, len(steps)), self.output())
         self.assertEqual(elsewhere.requests, [])
 
+    def test_the_queue_limits_the_pause_before_a_retry(self) -> None:
+        cluster.fila("queue", "create", self.queue, "--retry-delay-max", "10ms")
+        self.add()
+        endpoint = self.serve(*[answer(500)] * 10, closing(b""), answer())  # by default, these pauses reach 100 s
+        self.ends(self.start(endpoint.url, "--wait", "10s", count=12), 1)
+        self.assertEqual(self.counts(), (0, 0))
+
     def test_then_adds_the_answer_as_a_task(self) -> None:
         self.add(group="ana", priority=7)
         url = self.serve(answer(200, b"n" * 100_000)).url

@@ -119,7 +119,7 @@ client::Verdict TaskPoster::Post(const v1::LeasedTask& task, const std::stop_tok
                                " and hung up before it had the whole payload. If it needs large payloads, it must "
                                "read them before it answers. This is said only once"));
   }
-  client::Verdict verdict = Judge(task, request, std::move(answer));
+  client::Verdict verdict = Judge(request, std::move(answer));
   // One customer at their limit says nothing about the others.
   if (verdict.whole_group && status == 429 && !task.group().empty()) ticket.name = "\ngroup " + task.group();
   const Reply reply = either.stop_requested() ? Reply::kNothing : ReplyOf(status, verdict.kind);
@@ -144,14 +144,13 @@ HttpRequest TaskPoster::RequestFor(const v1::LeasedTask& task) const {
           .on_long_answer = warn};
 }
 
-client::Verdict TaskPoster::Judge(const v1::LeasedTask& task, const HttpRequest& request, HttpAnswer answer) const {
+client::Verdict TaskPoster::Judge(const HttpRequest& request, HttpAnswer answer) const {
   using Kind = client::Verdict::Kind;
   if (!answer.sent) return {.kind = Kind::kNotBegun, .reason = answer.problem};
   const bool success = answer.status / 100 == 2;
   if (success && answer.problem.empty()) return {.result = std::move(answer.body)};
-  const absl::Duration backoff = client::RetryDelay(task.attempt());
   if (!answer.problem.empty() && (success || answer.status == 0)) {
-    return {.kind = Kind::kNack, .reason = "the endpoint gave no complete answer: " + answer.problem, .delay = backoff};
+    return {.kind = Kind::kNack, .reason = "the endpoint gave no complete answer: " + answer.problem};
   }
   const std::string detail = answer.status / 100 == 3 ? "redirects are not followed" : Excerpt(answer.body);
   const std::string reason =
@@ -168,7 +167,6 @@ client::Verdict TaskPoster::Judge(const v1::LeasedTask& task, const HttpRequest&
   }
   return {.kind = Kind::kNack,
           .reason = reason,
-          .delay = backoff,
           .reject = answer.status == 422,
           .stack_trace = AsStackTrace(absl::StrReplaceAll(answer.body, hidden_))};
 }

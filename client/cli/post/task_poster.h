@@ -43,7 +43,7 @@ class TaskPoster {
 
  private:
   HttpRequest RequestFor(const v1::LeasedTask& task) const;
-  client::Verdict Judge(const v1::LeasedTask& task, const HttpRequest& request, HttpAnswer answer) const;
+  client::Verdict Judge(const HttpRequest& request, HttpAnswer answer) const;
   std::string Excerpt(const std::string& body) const;
 
   const Options options_;
