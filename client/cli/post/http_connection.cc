@@ -17,6 +17,7 @@ namespace {
 
 using std::chrono::steady_clock;
 
+constexpr auto kMultiQuickExit = static_cast<CURLMoption>(21);  // older headers lack CURLMOPT_QUICK_EXIT
 constexpr int kCurlPollMillis = 1000;
 constexpr absl::Duration kLongAnswerFirst = absl::Seconds(10);
 constexpr int kLongAnswerGrowth = 6;
@@ -69,7 +70,10 @@ HttpConnection::HttpConnection(const HttpOptions& options)
   }
   Set(CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
   Set(CURLOPT_NOSIGNAL, 1L);
-  Set(CURLOPT_QUICK_EXIT, 1L);  // a stop does not wait for the name server
+  // Neither a stop nor a timeout waits for the name server. Before 8.20, libcurl needs only the first of these, and
+  // refuses the second.
+  Set(CURLOPT_QUICK_EXIT, 1L);
+  FILA_LOADED(curl_multi_setopt)(multi_, kMultiQuickExit, 1L);
   // A request has no time limit of its own. With these, a host that vanishes is noticed after 100 s.
   Set(CURLOPT_TCP_KEEPALIVE, 1L);
   Set(CURLOPT_TCP_KEEPIDLE, 10L);
