@@ -40,6 +40,13 @@ class Connections(Case):
         self.assertIn("no complete answer: the connection was closed", self.work(endpoint.url, count=3, code=1))
         self.assertEqual(endpoint.values("fila-attempt"), ["1", "1", "2"])
 
+    def test_a_long_error_page_is_not_taken_for_a_break(self) -> None:
+        endpoint, connections = self.serve(answer(500, bytes(100_000))), []
+        endpoint.verify_request = lambda *connection: not connections.append(connection)
+        self.fill(2, attempts=1)
+        self.work(endpoint.url, count=2, code=1)
+        self.assertEqual(len(connections), 2)  # a break is followed by a connection without a request
+
     def test_an_idle_connection_that_the_server_closed_costs_nothing(self) -> None:
         endpoint = self.serve(closing(answer()))
         worker = self.start(endpoint.url, "--wait", "60s", count=2)

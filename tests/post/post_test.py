@@ -23,6 +23,15 @@ TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 LAST_SUCCESS = answer(202, b"", "Connection: close")
 
 
+def by_node(content: bytes) -> bytes:
+    script = "process.stdout.write(zlib.brotliCompressSync(fs.readFileSync(0)))"
+    return subprocess.check_output([need("node"), "-e", script], input=content)
+
+
+def stored_by_zstd(content: bytes) -> bytes:
+    return b"\x28\xb5\x2f\xfd\x00\x58" + (len(content) << 3 | 1).to_bytes(3, "little") + content
+
+
 class Signatures(Case):
     def test_the_standard_library_accepts_only_the_right_secret(self) -> None:
         right, other = new_secret(), new_secret()
@@ -175,13 +184,6 @@ class Answers(Case):
         self.assertEqual(output.count("only the first 64 KiB"), 1)
 
     def test_the_result_is_the_content_in_any_encoding(self) -> None:
-        def by_node(content: bytes) -> bytes:
-            script = "process.stdout.write(zlib.brotliCompressSync(fs.readFileSync(0)))"
-            return subprocess.check_output([need("node"), "-e", script], input=content)
-
-        def stored_by_zstd(content: bytes) -> bytes:
-            return b"\x28\xb5\x2f\xfd\x00\x58" + (len(content) << 3 | 1).to_bytes(3, "little") + content
-
         long, flushing = random.Random(1).randbytes(100_000), zlib.compressobj()
         dots = b"".join(flushing.compress(b".") + flushing.flush(zlib.Z_SYNC_FLUSH) for _ in range(70_000))
         cases = [("gzip", gzip.compress(b"a"), b"a"), ("X-GZIP", gzip.compress(b"b") + gzip.compress(b"c"), b"bc"),
@@ -191,7 +193,7 @@ class Answers(Case):
                  ("UTF-8", b"a mistake", b"a mistake"), ("gzip", b"not so", b"not so"), ("identity", b"j", b"j"),
                  ("gzip", gzip.compress(long), long[:65536]), ("br", by_node(long), long[:65536]),
                  ("zstd", stored_by_zstd(long), long[:65536]), ("gzip", gzip.compress(bytes(10**7)), bytes(65536)),
-                 ("deflate", dots + flushing.flush(), b"." * 65536)]
+                 ("deflate", dots + flushing.flush(), b"." * 65536), ("gzip", gzip.compress(b"k") + b"\r\n", b"k")]
         tasks = [self.add() for _ in cases]
         endpoint = self.serve(*(answer(200, body, f"Content-Encoding: {coding}") for coding, body, _ in cases),
                               answer(500, gzip.compress(b"readable"), "Content-Encoding: gzip"))
@@ -199,6 +201,23 @@ class Answers(Case):
         self.assertEqual([self.result(task) for task in tasks], [content for *_, content in cases])
         self.add()
         self.assertIn("answered 500: readable", self.work(endpoint.url, code=1))
+
+    def test_compressed_content_that_is_damaged_or_cut_anywhere_is_a_failure(self) -> None:
+        def flipped(body: bytes, at: int) -> bytes:
+            return body[:at] + bytes([body[at] ^ 0xff]) + body[at:][1:]
+
+        long = random.Random(1).randbytes(1_200_000)
+        whole = [("gzip", gzip.compress(b"a")), ("gzip", gzip.compress(long)), ("deflate", zlib.compress(long)),
+                 ("deflate", zlib.compress(b"b", wbits=-15)), ("br", by_node(long[:70_000])),
+                 ("zstd", stored_by_zstd(long[:70_000]))]
+        cases = [(coding, broken) for coding, body in whole for broken in (body[:-1], flipped(body, 0))]
+        cases += [(coding, flipped(body, -5)) for coding, body in whole[:3]]  # only the checksum shows this
+        cases += [("deflate, gzip", gzip.compress(flipped(zlib.compress(b"c"), -1)))]
+        steps = [answer(200, body, f"Content-Encoding: {coding}") for coding, body in cases]
+        endpoint = self.serve(*(each for step in steps for each in (step, answer())))
+        self.fill(2 * len(steps), attempts=1)
+        output = self.work(endpoint.url, count=2 * len(steps), code=1)
+        self.assertEqual(output.count("no complete answer: its compressed content"), len(steps), output)
 
     def test_an_answer_without_end_gets_a_warning_until_the_time_limit_ends_it(self) -> None:
         task = self.add(time_limit="13s")

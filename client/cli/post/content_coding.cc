@@ -5,97 +5,164 @@
 #include <zstd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
-#include <utility>
-#include <vector>
+#include <span>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "client/cli/post/libcurl.h"
+#include "common/cut_text.h"
+#include "common/names.h"
 
 namespace fila::cli {
+
+class ContentDecoder::Coding {
+ public:
+  enum class State { kNew, kEnded, kUnfinished, kInvalid };
+
+  virtual ~Coding() = default;
+  // Removes what it has read from `from`, and what it has filled from `to`. After kEnded, another stream begins.
+  virtual State Step(absl::string_view& from, std::span<uint8_t>& to) = 0;
+
+  State state = State::kNew;
+};
+
 namespace {
 
-// Each decoder gets `content` at its greatest size, and shortens it to what it has written.
-enum class Decoding { kEnded, kUnfinished, kInvalid };
+// A few bytes can stand for terabytes, and each layer takes memory.
+constexpr size_t kDecodedBytesMax = size_t{256} << 20;
+constexpr size_t kCodingsMax = 5;
+constexpr size_t kDecodingStepBytes = 16 << 10;
 
-constexpr int kGzipOrZlibWindow = MAX_WBITS + 32;
-constexpr int kBareDeflateWindow = -MAX_WBITS;  // some servers mean this by "deflate"
+const uint8_t* CodingBytes(absl::string_view text) { return reinterpret_cast<const uint8_t*>(text.data()); }
 
-uint8_t* CodingBytes(std::string& text) { return reinterpret_cast<uint8_t*>(text.data()); }
+// Scripts often print a line break after their compressed output.
+bool IsPadding(unsigned char byte) { return byte == 0 || absl::ascii_isspace(byte); }
 
-Decoding Inflate(int window, std::string& body, std::string& content) {
-  z_stream stream{.next_in = CodingBytes(body),
-                  .avail_in = static_cast<uInt>(body.size()),
-                  .next_out = CodingBytes(content),
-                  .avail_out = static_cast<uInt>(content.size())};
-  if (FILA_LOADED(inflateInit2_) == nullptr ||
-      FILA_LOADED(inflateInit2_)(&stream, window, ZLIB_VERSION, sizeof(stream)) != Z_OK) {
-    return Decoding::kInvalid;
+class ZlibCoding : public ContentDecoder::Coding {
+ public:
+  explicit ZlibCoding(absl::string_view name) : can_be_bare_(name == "deflate") {
+    FILA_LOADED(inflateInit_)(&stream_, ZLIB_VERSION, sizeof(stream_));
   }
-  int code = FILA_LOADED(inflate)(&stream, Z_SYNC_FLUSH);
-  // A gzip file can be several files in a row.
-  while (code == Z_STREAM_END && stream.avail_in > 0 && *stream.next_in == 0x1f) {
-    FILA_LOADED(inflateReset)(&stream);
-    code = FILA_LOADED(inflate)(&stream, Z_SYNC_FLUSH);
+  ~ZlibCoding() override { FILA_LOADED(inflateEnd)(&stream_); }
+
+  State Step(absl::string_view& from, std::span<uint8_t>& to) override {
+    if (state != State::kUnfinished) {
+      const bool bare = can_be_bare_ && from[0] != kGzipStart && (from[0] & 0xf) != Z_DEFLATED;
+      FILA_LOADED(inflateReset2)(&stream_, bare ? -MAX_WBITS : kGzipOrZlibWindow);
+    }
+    stream_.next_in = const_cast<uint8_t*>(CodingBytes(from));
+    stream_.avail_in = static_cast<uInt>(from.size());
+    stream_.next_out = to.data();
+    stream_.avail_out = static_cast<uInt>(to.size());
+    const int code = FILA_LOADED(inflate)(&stream_, Z_SYNC_FLUSH);
+    from.remove_prefix(from.size() - stream_.avail_in);
+    to = to.last(stream_.avail_out);
+    if (code == Z_STREAM_END) return State::kEnded;
+    return code == Z_OK || code == Z_BUF_ERROR ? State::kUnfinished : State::kInvalid;
   }
-  FILA_LOADED(inflateEnd)(&stream);
-  content.resize(content.size() - stream.avail_out);
-  if (code == Z_STREAM_END) return Decoding::kEnded;
-  return code == Z_OK || code == Z_BUF_ERROR ? Decoding::kUnfinished : Decoding::kInvalid;
-}
 
-Decoding DecodeBrotli(std::string& body, std::string& content) {
-  if (FILA_LOADED(BrotliDecoderCreateInstance) == nullptr) return Decoding::kInvalid;
-  BrotliDecoderState* const state = FILA_LOADED(BrotliDecoderCreateInstance)(nullptr, nullptr, nullptr);
-  const uint8_t* from = CodingBytes(body);
-  uint8_t* to = CodingBytes(content);
-  size_t unread = body.size();
-  size_t room = content.size();
-  const auto code = FILA_LOADED(BrotliDecoderDecompressStream)(state, &unread, &from, &room, &to, nullptr);
-  FILA_LOADED(BrotliDecoderDestroyInstance)(state);
-  content.resize(content.size() - room);
-  if (code == BROTLI_DECODER_RESULT_SUCCESS) return Decoding::kEnded;
-  return code == BROTLI_DECODER_RESULT_ERROR ? Decoding::kInvalid : Decoding::kUnfinished;
-}
+ private:
+  static constexpr char kGzipStart = 0x1f;
+  static constexpr int kGzipOrZlibWindow = MAX_WBITS + 32;
 
-Decoding DecodeZstd(const std::string& body, std::string& content) {
-  if (FILA_LOADED(ZSTD_createDStream) == nullptr) return Decoding::kInvalid;
-  ZSTD_DStream* const stream = FILA_LOADED(ZSTD_createDStream)();
-  ZSTD_inBuffer from{.src = body.data(), .size = body.size()};
-  ZSTD_outBuffer to{.dst = content.data(), .size = content.size()};
-  size_t code = 0;  // 0: a frame has ended
-  while (code == 0 && from.pos < from.size) code = FILA_LOADED(ZSTD_decompressStream)(stream, &to, &from);
-  FILA_LOADED(ZSTD_freeDStream)(stream);
-  content.resize(to.pos);
-  if (code == 0) return Decoding::kEnded;
-  return FILA_LOADED(ZSTD_isError)(code) != 0 ? Decoding::kInvalid : Decoding::kUnfinished;
-}
+  const bool can_be_bare_;  // some servers leave out zlib's header and checksum
+  z_stream stream_{};
+};
 
-Decoding UndoCoding(const std::string& coding, std::string& body, size_t bytes_max, std::string& content) {
-  content.resize(bytes_max);
-  if (coding == "br") return DecodeBrotli(body, content);
-  if (coding == "zstd") return DecodeZstd(body, content);
-  if (coding != "gzip" && coding != "x-gzip" && coding != "deflate") return Decoding::kInvalid;
-  const Decoding wrapped = Inflate(kGzipOrZlibWindow, body, content);
-  if (wrapped != Decoding::kInvalid || coding != "deflate") return wrapped;
-  content.resize(bytes_max);
-  return Inflate(kBareDeflateWindow, body, content);
+class BrotliCoding : public ContentDecoder::Coding {
+ public:
+  ~BrotliCoding() override { FILA_LOADED(BrotliDecoderDestroyInstance)(stream_); }
+
+  State Step(absl::string_view& from, std::span<uint8_t>& to) override {
+    if (state == State::kEnded) return State::kInvalid;  // it allows only one stream
+    const uint8_t* in = CodingBytes(from);
+    uint8_t* out = to.data();
+    size_t unread = from.size();
+    size_t room = to.size();
+    const auto code = FILA_LOADED(BrotliDecoderDecompressStream)(stream_, &unread, &in, &room, &out, nullptr);
+    if (code == BROTLI_DECODER_RESULT_ERROR) return State::kInvalid;
+    from.remove_prefix(from.size() - unread);
+    to = to.last(room);
+    return code == BROTLI_DECODER_RESULT_SUCCESS ? State::kEnded : State::kUnfinished;
+  }
+
+ private:
+  BrotliDecoderState* const stream_ = FILA_LOADED(BrotliDecoderCreateInstance)(nullptr, nullptr, nullptr);
+};
+
+class ZstdCoding : public ContentDecoder::Coding {
+ public:
+  ~ZstdCoding() override { FILA_LOADED(ZSTD_freeDStream)(stream_); }
+
+  State Step(absl::string_view& from, std::span<uint8_t>& to) override {
+    ZSTD_inBuffer in{.src = from.data(), .size = from.size()};
+    ZSTD_outBuffer out{.dst = to.data(), .size = to.size()};
+    const size_t code = FILA_LOADED(ZSTD_decompressStream)(stream_, &out, &in);
+    from.remove_prefix(in.pos);
+    to = to.subspan(out.pos);
+    if (code == 0) return State::kEnded;
+    return FILA_LOADED(ZSTD_isError)(code) != 0 ? State::kInvalid : State::kUnfinished;
+  }
+
+ private:
+  ZSTD_DStream* const stream_ = FILA_LOADED(ZSTD_createDStream)();
+};
+
+// Null if it is unknown, or libcurl came without its library.
+std::unique_ptr<ContentDecoder::Coding> CodingNamed(const std::string& name) {
+  if (name == "br" && FILA_LOADED(BrotliDecoderCreateInstance) != nullptr) return std::make_unique<BrotliCoding>();
+  if (name == "zstd" && FILA_LOADED(ZSTD_createDStream) != nullptr) return std::make_unique<ZstdCoding>();
+  const bool zlib = name == "gzip" || name == "x-gzip" || name == "deflate";
+  return zlib && FILA_LOADED(inflate) != nullptr ? std::make_unique<ZlibCoding>(name) : nullptr;
 }
 
 }  // namespace
 
-std::optional<std::string> DecodedContent(absl::string_view codings, std::string body, size_t bytes_max) {
+ContentDecoder::ContentDecoder(absl::string_view codings, size_t bytes_max) : bytes_max_(bytes_max) {
   std::vector<absl::string_view> names = absl::StrSplit(codings, absl::ByAnyChar(", \t"), absl::SkipEmpty());
-  for (; !names.empty() && !body.empty(); names.pop_back()) {
-    const size_t wanted = names.size() == 1 ? bytes_max : EncodedBytesMax(bytes_max);
-    std::string content;
-    const Decoding decoding = UndoCoding(absl::AsciiStrToLower(names.back()), body, wanted, content);
-    if (decoding == Decoding::kUnfinished && content.size() < bytes_max) return std::nullopt;
-    if (decoding != Decoding::kInvalid) body = std::move(content);
+  for (; !names.empty() && codings_.size() < kCodingsMax; names.pop_back()) {
+    if (auto coding = CodingNamed(absl::AsciiStrToLower(names.back()))) codings_.push_back(std::move(coding));
   }
-  body.resize(std::min(body.size(), bytes_max));
-  return body;
+}
+
+ContentDecoder::~ContentDecoder() = default;
+
+void ContentDecoder::Add(absl::string_view bytes) {
+  if (!codings_.empty()) body_.append(bytes.data(), std::min(bytes.size(), bytes_max_ - body_.size()));
+  Decode(0, bytes);
+}
+
+void ContentDecoder::Decode(size_t layer, absl::string_view bytes) {
+  if (layer == codings_.size()) {
+    content_.append(bytes.data(), std::min(bytes.size(), bytes_max_ - content_.size()));
+    return;
+  }
+  Coding& coding = *codings_[layer];
+  std::array<uint8_t, kDecodingStepBytes> buffer;
+  for (bool more = !bytes.empty(); more && !damaged_ && decoded_bytes_ < kDecodedBytesMax;) {
+    if (coding.state == Coding::State::kEnded && std::ranges::all_of(bytes, IsPadding)) return;
+    std::span<uint8_t> room = buffer;
+    coding.state = coding.Step(bytes, room);
+    const size_t size = buffer.size() - room.size();
+    Decode(layer + 1, {reinterpret_cast<const char*>(buffer.data()), size});
+    decoded_bytes_ += size;
+    damaged_ |= coding.state == Coding::State::kInvalid;
+    more = !bytes.empty() || room.empty();
+  }
+}
+
+bool ContentDecoder::IsPlainText() const {
+  const auto is_binary = [](unsigned char byte) { return absl::ascii_iscntrl(byte) && !absl::ascii_isspace(byte); };
+  return damaged_ && std::ranges::none_of(body_, is_binary) && IsUtf8(CutText(body_, bytes_max_ - 1));
+}
+
+std::string ContentDecoder::Problem() const {
+  if (damaged_) return IsPlainText() ? "" : "its compressed content is damaged";
+  if (body_.empty() || decoded_bytes_ >= kDecodedBytesMax) return "";
+  const auto ended = [](const auto& coding) { return coding->state == Coding::State::kEnded; };
+  return std::ranges::all_of(codings_, ended) ? "" : "its compressed content breaks off";
 }
 
 }  // namespace fila::cli

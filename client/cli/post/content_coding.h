@@ -4,20 +4,42 @@
 #define FILA_CLIENT_CLI_POST_CONTENT_CODING_H_
 
 #include <cstddef>
-#include <optional>
+#include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/strings/string_view.h"
 
 namespace fila::cli {
 
-// How much of an encoded body to keep for `bytes_max` of content. It can be longer than its content if the server
-// flushes after every byte.
-constexpr size_t EncodedBytesMax(size_t bytes_max) { return 16 * bytes_max; }
+// Keeps the start of the content, and checks the rest as it arrives. Not thread-safe.
+class ContentDecoder {
+ public:
+  class Coding;
 
-// The first `bytes_max` of the content. `codings` is the header's value, and can name gzip, deflate, br and zstd. A
-// body that is not in one of those stays as it is. Returns nothing if the compressed data breaks off.
-std::optional<std::string> DecodedContent(absl::string_view codings, std::string body, size_t bytes_max);
+  // `codings` is the header's value. Names other than gzip, deflate, br and zstd are ignored.
+  ContentDecoder(absl::string_view codings, size_t bytes_max);
+  ~ContentDecoder();
+
+  void Add(absl::string_view bytes);
+  // Whether more of the body would only be checked.
+  bool full() const { return (damaged_ ? body_ : content_).size() == bytes_max_; }
+
+  // Call these at the end of the body. Plain text that only claims to be compressed is its own content.
+  std::string Problem() const;  // empty if it is intact
+  const std::string& Content() const { return IsPlainText() ? body_ : content_; }
+
+ private:
+  void Decode(size_t layer, absl::string_view bytes);
+  bool IsPlainText() const;
+
+  const size_t bytes_max_;
+  std::vector<std::unique_ptr<Coding>> codings_;  // the outermost first
+  std::string body_;                              // its start, as it came
+  std::string content_;
+  size_t decoded_bytes_ = 0;
+  bool damaged_ = false;
+};
 
 }  // namespace fila::cli
 

@@ -9,7 +9,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "client/cli/post/content_coding.h"
 #include "common/invariant.h"
 
 namespace fila::cli {
@@ -141,18 +140,17 @@ size_t HttpConnection::OnHeadLine(char* bytes, size_t, size_t size, void* self) 
   if (status / 100 == 1) return size;  // the final answer follows
   exchange.status = status;
   exchange.head_time = steady_clock::now();
-  exchange.codings = connection.Field("Content-Encoding");
-  const size_t content_max = connection.options_.body_bytes_max;
-  exchange.body_bytes_max = exchange.codings.empty() ? content_max : EncodedBytesMax(content_max);
+  exchange.content =
+      std::make_unique<ContentDecoder>(connection.Field("Content-Encoding"), connection.options_.body_bytes_max);
   return size;
 }
 
 // Hanging up would end the handler, so only a failure's answer is cut off.
 size_t HttpConnection::OnBody(char* bytes, size_t, size_t size, void* self) {
   Exchange& exchange = static_cast<HttpConnection*>(self)->exchange_;
-  const size_t kept = std::min(size, exchange.body_bytes_max - exchange.body.size());
-  exchange.body.append(bytes, kept);
-  return exchange.status / 100 == 2 ? size : kept;
+  if (exchange.status == 0) return 0;
+  exchange.content->Add({bytes, size});
+  return exchange.status / 100 != 2 && exchange.content->full() ? 0 : size;
 }
 
 // Leaves the transfer in `multi_`.
@@ -186,10 +184,12 @@ HttpAnswer HttpConnection::Post(const HttpRequest& request, const std::stop_toke
   // In one piece, because libcurl stops sending when a server has answered and wants to close.
   Set(CURLOPT_UPLOAD_BUFFERSIZE, static_cast<long>(request.body.size()) + CURL_MAX_HTTP_HEADER);
   CURLcode code = Run(request, stop);
-  if (code == CURLE_OK && exchange_.status == 0) code = CURLE_GOT_NOTHING;  // libcurl takes half a head for an answer
+  if (code == CURLE_OK && exchange_.status == 0) code = CURLE_GOT_NOTHING;    // libcurl takes half a head for an answer
+  if (code == CURLE_WRITE_ERROR && exchange_.status >= 300) code = CURLE_OK;  // OnBody had enough
   HttpAnswer answer{.sent = exchange_.sends > 0, .status = exchange_.status};
   if (code != CURLE_OK) answer.problem = exchange_.sends > 1 ? kConnectionClosed : Describe(code);
   if (answer.status / 100 == 2) {
+    if (answer.problem.empty()) answer.problem = exchange_.content->Problem();
     answer.cut_request = std::cmp_less(Info<curl_off_t>(CURLINFO_SIZE_UPLOAD_T), request.body.size());
     const bool marked = Info<long>(CURLINFO_HTTP_VERSION) >= CURL_HTTP_VERSION_2_0 || answer.status == 204 ||
                         !Field("Content-Length").empty() || !Field("Transfer-Encoding").empty();
@@ -202,11 +202,9 @@ HttpAnswer HttpConnection::Post(const HttpRequest& request, const std::stop_toke
     answer.retry_after = first("Retry-After");
     answer.date = first("Date");
   }
-  std::optional<std::string> content =
-      DecodedContent(exchange_.codings, std::move(exchange_.body), options_.body_bytes_max);
-  if (!content && answer.problem.empty()) answer.problem = "its compressed content breaks off";
-  answer.body = std::move(content).value_or("");
+  if (answer.status != 0) answer.body = exchange_.content->Content();
   FILA_LOADED(curl_multi_remove_handle)(multi_, easy_);
+  exchange_ = {};
   return answer;
 }
 

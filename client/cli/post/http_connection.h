@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "absl/time/time.h"
+#include "client/cli/post/content_coding.h"
 #include "client/cli/post/http_text.h"
 #include "client/cli/post/http_tls.h"
 #include "client/cli/post/http_url.h"
@@ -88,9 +89,7 @@ class HttpConnection {
     int sends = 0;
     unsigned status = 0;  // set once the final answer's head is complete
     TimePoint head_time;
-    std::string codings;
-    std::string body;  // as it came
-    size_t body_bytes_max = 0;
+    std::unique_ptr<ContentDecoder> content;  // set with `status`
   };
 
   template <typename Value>
