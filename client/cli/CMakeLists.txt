@@ -10,8 +10,8 @@ fila_layer(NAME fila_cli
     cluster/snapshot_sources.cc cluster/stop_verdict.cc
     exec/command_guard.cc exec/error_text.cc exec/shell.cc exec/task_variables.cc
     post/content_coding.cc post/endpoint_health.cc post/http_client.cc post/http_connection.cc post/http_text.cc
-    post/http_tls.cc post/http_url.cc post/libcurl.cc post/outage.cc post/post_settings.cc post/task_poster.cc
-    post/webhook.cc
+    post/http_tls.cc post/http_url.cc post/libcurl.cc post/outage.cc post/post_settings.cc post/send_buffer.cc
+    post/task_poster.cc post/webhook.cc
     queues/caller_trace.cc queues/dlq.cc queues/enqueue.cc queues/group.cc queues/line_reader.cc queues/queue.cc
     queues/queue_change.cc queues/schedule.cc queues/set.cc queues/setting_notes.cc queues/task.cc queues/tasks.cc
     queues/worker.cc queues/task_choice.cc

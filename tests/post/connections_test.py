@@ -3,6 +3,7 @@
 
 import contextlib
 import pathlib
+import random
 import resource
 import select
 import socket
@@ -14,7 +15,7 @@ import threading
 sys.path.append(f"{sys.path[0]}/..")
 
 from case import Case, cluster, setUpModule  # noqa: E402, F401
-from endpoints import Endpoint, answer, closing, program  # noqa: E402
+from endpoints import Endpoint, Step, answer, closing, program  # noqa: E402
 from harness import FILA, PATIENCE_SECONDS, main, need, output_of, wait_until  # noqa: E402
 from harness.tls import Authority, put  # noqa: E402
 
@@ -194,6 +195,73 @@ class Tls(TlsCase):
         self.start(url, "--post-ca", self.ca, count=0)
         self.assertEqual([self.result(self.add(body)) for body in (b"a", b"reset", b"close", b"b")],
                          [b"1", b"2", b"2", b"1"], self.output())
+
+
+class EarlyAnswers(TlsCase):
+    PAYLOAD = random.Random(1).randbytes(1 << 20)
+    SUCCESSES = (answer(202), answer(202, b"", "Connection: close"), answer(200, b"ok", "Connection: close"),
+                 b"HTTP/1.0 204 No Content\r\n\r\n",
+                 b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n")
+
+    def post(self, *steps: Step, tls: ssl.SSLContext | None = None) -> Endpoint:
+        """Posts a large task for each step, and checks that all are done."""
+        endpoint = self.serve(*steps, early=True, tls=tls)
+        # With loopback's large segments, the kernel would take the whole request at once.
+        endpoint.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1000)
+        for _ in steps:
+            self.add(self.PAYLOAD, time_limit="10s")
+        self.work(endpoint.url, count=len(steps), SSL_CERT_FILE=self.ca)
+        self.assertEqual(self.counts(), (0, 0))
+        return endpoint
+
+    def test_an_endpoint_that_reads_afterwards_gets_the_whole_payload(self) -> None:
+        for tls in None, self.context:
+            requests = self.post(*self.SUCCESSES, tls=tls).requests
+            wait_until("all are read", lambda: len(requests) == len(self.SUCCESSES))
+            self.assertEqual([len(request.body) for request in requests if request.body != self.PAYLOAD], [])
+            self.assertEqual(self.output(), "")
+
+    def test_an_endpoint_that_hangs_up_instead_gets_one_warning(self) -> None:
+        def hanging_up(last: bytes) -> Step:
+            def step(to: socket.socket) -> None:
+                closing(last)(to)
+                raise ConnectionAbortedError  # so that nothing is read
+            return step
+
+        for tls in None, self.context:
+            self.post(*map(hanging_up, (*self.SUCCESSES, b"HTTP/1.0 200 OK\r\n\r\nok")), tls=tls)
+            said, = self.output().splitlines()
+            self.assertIn("counts as done, but the endpoint answered 202 and hung up before", said)
+
+    def test_an_endpoint_that_neither_reads_nor_hangs_up_keeps_working(self) -> None:
+        ended = threading.Event()
+        self.addCleanup(ended.set)
+        self.post(lambda to: (to.sendall(answer(202)), ended.wait()), answer())
+
+    def test_http2_can_read_afterwards_or_not_at_all(self) -> None:
+        script = """
+            const [cert, key] = process.argv.slice(1, 3).map(path => fs.readFileSync(path));
+            const server = http2.createSecureServer({cert, key}).on("stream", (stream, headers) => {
+              const [reads, status, length] = headers["fila-task-id"].split("-");
+              let size = 0;
+              if (reads === "reads") stream.on("data", part => size += part.length)
+                .on("close", () => fs.appendFileSync(process.argv[3], `${size}\\n`));
+              if (reads === "holds") stream.pause();
+              stream.on("error", () => {}).respond({":status": status, "content-length": length});
+              if (status === "200") stream.write("ok");
+              stream.end();
+            });
+            server.listen(0, "127.0.0.1", () => console.log(`https://127.0.0.1:${server.address().port}/`));"""
+        sizes, answers = pathlib.Path(self.file("sizes", "")), ("200", "200-2", "202-0", "204")
+        url = self.enterContext(program("", need("node"), "-e", script, *self.authority.issue(), sizes))
+        for reads in "reads", "ignores":
+            for kind in answers:
+                self.add(self.PAYLOAD, task_id=f"{reads}-{kind}", time_limit="10s")
+            self.work(url, "--post-ca", self.ca, count=len(answers))
+        self.add(self.PAYLOAD, task_id="holds-204", time_limit="7s")
+        self.assertIn("answered 204 and stopped reading", self.work(url, "--post-ca", self.ca))
+        wait_until("all are read", lambda: len(sizes.read_text().split()) == len(answers))
+        self.assertEqual(sizes.read_text().split(), [str(len(self.PAYLOAD))] * len(answers))
 
 
 class Proxies(TlsCase):

@@ -6,7 +6,6 @@ import gzip
 import json
 import random
 import signal
-import socket
 import subprocess
 import sys
 import threading
@@ -20,7 +19,6 @@ from endpoints import SILENCE, Endpoint, Step, answer, build_receiver, closing, 
 from harness import TOP, main, need, wait_until  # noqa: E402
 
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
-LAST_SUCCESS = answer(202, b"", "Connection: close")
 
 
 def by_node(content: bytes) -> bytes:
@@ -263,24 +261,10 @@ class Answers(Case):
         self.assertEqual(len(wait_until("it is read", lambda: endpoint.requests)[0].body), 1 << 20)
         self.add(bytes(1 << 20))
         self.assertIn("was rejected", self.work(endpoint.url, code=1))
-        # Once the body has begun to arrive. An answer to the head alone can stop libcurl before that.
-        closes = self.serve(lambda peer: (peer.recv(1, socket.MSG_PEEK), peer.sendall(LAST_SUCCESS)), early=True)
+        closes = self.serve(answer(202, b"", "Connection: close"), early=True)
         self.add(bytes(200_000))
         self.work(closes.url)
         self.assertEqual(len(wait_until("it is read", lambda: closes.requests)[0].body), 200_000)
-
-    def test_a_success_that_cuts_the_request_short_is_told_once(self) -> None:
-        ended = threading.Event()
-        self.addCleanup(ended.set)
-        endpoint = self.serve(lambda peer: (peer.sendall(LAST_SUCCESS), ended.wait()), early=True)
-        # With loopback's large segments, the kernel would take the whole request at once.
-        endpoint.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1000)
-        self.add(bytes(1000))
-        self.assertEqual(self.work(endpoint.url), "")
-        tasks = [self.add(bytes(1 << 20)) for _ in range(2)]
-        said, = self.work(endpoint.url, count=2).splitlines()
-        self.assertIn(f"{tasks[0]} counts as done, but the endpoint answered 202 and hung up before", said)
-        self.assertEqual(self.counts(), (0, 0))
 
 
 class Snoozes(Case):

@@ -54,7 +54,7 @@ HttpAnswer HttpClient::Post(const HttpRequest& request, const std::stop_token& s
       answer.problem = "it went away during an answer of unknown length: " + why;
       broke_ = true;
     }
-  } else if (now < held.opened + kConnectionAgeMax && !AsksToClose(request.fields)) {
+  } else if (now < held.opened + kConnectionAgeMax && !AsksToClose(request.fields) && answer.declined.empty()) {
     held.used = true;
     held.idle_until = now + kIdleTimeMax;
     const std::lock_guard lock(mutex_);

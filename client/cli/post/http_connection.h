@@ -11,6 +11,7 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "client/cli/post/content_coding.h"
@@ -18,12 +19,15 @@
 #include "client/cli/post/http_tls.h"
 #include "client/cli/post/http_url.h"
 #include "client/cli/post/libcurl.h"
+#include "client/cli/post/send_buffer.h"
 #include "client/security.h"
 
 namespace fila::cli {
 
 // For finding the address, connecting and the TLS handshake together.
 inline constexpr absl::Duration kHttpConnectTimeMax = absl::Seconds(10);
+// A server that has answered 2xx, and then reads nothing for this long, does not want the rest of the request.
+inline constexpr absl::Duration kHttpReadPauseMax = absl::Seconds(30);
 
 struct HttpOptions {
   HttpUrl url;
@@ -37,15 +41,16 @@ struct HttpRequest {
   HttpFields fields;  // all must pass IsFieldValue, apart from UTF-8
   std::string_view body;
   absl::Duration connect_time_max = kHttpConnectTimeMax;
+  absl::Duration read_pause_max = kHttpReadPauseMax;
   // Called now and then while a 2xx answer goes on, with the time since it began.
   std::function<void(absl::Duration)> on_long_answer;
 };
 
 struct HttpAnswer {
-  bool sent = false;         // false: the server can't have seen the request
-  std::string problem;       // why the answer is missing or incomplete
-  unsigned status = 0;       // 0: none came
-  bool cut_request = false;  // it ended the connection while a part of the request's body was still unsent
+  bool sent = false;     // false: the server can't have seen the request
+  std::string problem;   // why the answer is missing or incomplete
+  unsigned status = 0;   // 0: none came
+  std::string declined;  // how the server declined the rest of the request after a 2xx, such as "hung up"
   std::string retry_after;
   std::string date;
   std::string body;  // decoded
@@ -56,8 +61,8 @@ struct HttpAnswer {
 // Not thread-safe. Connects when it needs to. Needs LoadLibcurl.
 class HttpConnection {
  public:
-  // The most that one has open: its socket, and pairs for being woken and for looking up a name.
-  static constexpr int kFilesMax = 5;
+  // The most that one has open: its socket, a pair for being woken, and three to look up a name or make a SendBuffer.
+  static constexpr int kFilesMax = 6;
 
   // `options` must outlive it.
   explicit HttpConnection(const HttpOptions& options);
@@ -69,7 +74,8 @@ class HttpConnection {
   void InsistOnHttp1();
   bool MayNeedHttp2() const { return only_http1_ && refusal_ == TlsRefusal::kOurProtocols; }
 
-  // Waits for the end of the answer, however long it takes, or for `stop`. After a problem, destroy the connection.
+  // Waits for the end of the answer, however long it takes, or for `stop`. After a 2xx, also sends the rest of the
+  // request. After a problem, or if that was declined, destroy the connection.
   HttpAnswer Post(const HttpRequest& request, const std::stop_token& stop);
   // Connects, sends nothing, and sees whether the server keeps the connection for `linger`. Returns the problem, or
   // nothing. Afterwards, destroy the connection.
@@ -85,7 +91,13 @@ class HttpConnection {
 
   // What the callbacks have seen of one request.
   struct Exchange {
+    size_t request_bytes = 0;  // of its body
+    bool needs_buffer = false;
+    bool early_http2 = false;  // the answer began while flow control held a part of that back
     bool handshake_began = false;
+    curl_off_t sent_bytes = 0;  // these three only with early_http2
+    TimePoint sent_time;
+    bool stalled = false;
     int sends = 0;
     unsigned status = 0;  // set once the final answer's head is complete
     TimePoint head_time;
@@ -99,8 +111,15 @@ class HttpConnection {
   std::string Field(const char* name) const;
   void SetUpTls();
   CURLcode Run(const HttpRequest& request, const std::stop_token& stop);
+  bool HasSentAll() const;
+  std::optional<curl_off_t> AnswerBytesLeft() const;
+  void WatchEarlyHttp2(absl::Duration read_pause_max);
+  CURLcode EndOfEarlyHttp2(CURLcode code) const;
+  void FinishSuccess(const HttpRequest& request, const std::stop_token& stop, HttpAnswer& answer);
   std::string Describe(CURLcode code) const;
 
+  static int OnOpened(void* self, curl_socket_t socket, curlsocktype);
+  static int OnClose(void* self, curl_socket_t socket);
   static CURLcode OnHandshake(CURL*, void* ssl_context, void* self);
   static int OnConnected(void* self, char*, char*, int, int);
   static size_t OnHeadLine(char* bytes, size_t, size_t size, void* self);
@@ -109,7 +128,9 @@ class HttpConnection {
   const HttpOptions& options_;
   CURLM* const multi_;  // holds the socket between requests, and lets `stop` wake the thread
   CURL* const easy_;
-  curl_socket_t socket_ = CURL_SOCKET_BAD;
+  curl_socket_t socket_ = CURL_SOCKET_BAD;   // libcurl names it only after a transfer
+  std::vector<curl_socket_t> open_sockets_;  // once it has connected, it uses the last
+  std::unique_ptr<SendBuffer> buffer_;       // from the socket's first large request on
   std::array<char, CURL_ERROR_SIZE> error_{};
   Exchange exchange_;
   TlsRefusal refusal_ = TlsRefusal::kNone;

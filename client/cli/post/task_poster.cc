@@ -114,9 +114,10 @@ client::Verdict TaskPoster::Post(const v1::LeasedTask& task, const std::stop_tok
   const HttpRequest request = RequestFor(task);
   HttpAnswer answer = http_.Post(request, either.get_token());
   const unsigned status = answer.status;
-  if (answer.cut_request && answer.problem.empty() && !told_of_cut_.exchange(true)) {
-    options_.show(absl::StrCat("task ", task.task_id(), " counts as done, but the endpoint answered ", status,
-                               " and hung up before it had the whole payload. If it needs large payloads, it must "
+  if (!answer.declined.empty() && answer.problem.empty() && !told_of_cut_.exchange(true)) {
+    options_.show(absl::StrCat("task ", task.task_id(), " counts as done, but the endpoint answered ", status, " and ",
+                               answer.declined,
+                               " before it had the whole payload. If it needs large payloads, it must "
                                "read them before it answers. This is said only once"));
   }
   client::Verdict verdict = Judge(request, std::move(answer));
@@ -141,6 +142,7 @@ HttpRequest TaskPoster::RequestFor(const v1::LeasedTask& task) const {
   return {.fields = WebhookFields(task, options_.settings.webhook, absl::Now()),
           .body = task.payload(),
           .connect_time_max = std::min(kHttpConnectTimeMax, limit / 2),
+          .read_pause_max = std::min(kHttpReadPauseMax, limit / 2),
           .on_long_answer = warn};
 }
 
