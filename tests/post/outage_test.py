@@ -78,6 +78,16 @@ class Outages(Case):
         self.assertEqual(overlaps[8:12], [False] * 4)
         self.assertIn(SLOW, self.output())
 
+    def test_a_snoozed_task_is_not_passed_over_for_new_ones(self) -> None:
+        def second_time(to: socket.socket) -> None:
+            *earlier, task = endpoint.values("fila-task-id")
+            to.sendall(answer() if task in earlier else answer(429, b"", "Retry-After: 1"))
+
+        endpoint = self.serve(second_time)
+        self.fill(15, attempts=1)
+        self.assertIn(SLOW, self.work(endpoint.url, count=30))
+        self.assertEqual(collections.Counter(endpoint.values("fila-snoozes")), {"0": 15, "1": 15})
+
     def test_one_customer_at_the_limit_slows_nobody(self) -> None:
         together = threading.Barrier(4, timeout=PATIENCE_SECONDS)
         endpoint = self.serve(lambda to: (together.wait(), to.sendall(answer(429, b"", "Retry-After: 3600"))))

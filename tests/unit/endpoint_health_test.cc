@@ -19,6 +19,7 @@ class EndpointHealthTest : public ::testing::Test {
 
   struct Task {
     int attempts = 0;
+    std::vector<absl::Duration> sent_at;
     absl::Duration done_at = absl::InfiniteDuration();
   };
 
@@ -39,7 +40,8 @@ class EndpointHealthTest : public ::testing::Test {
       while (!delayed_.empty() && delayed_.begin()->first <= now_)
         ready_.insert(delayed_.extract(delayed_.begin()).mapped());
       if (!health_.slow()) pause_ = absl::Milliseconds(100);
-      if (health_.slow() && now_ >= next_turn_) health_.OpenTurn();
+      if (!health_.turn_open()) planned_ = std::min(next_turn_, health_.NextDue());
+      if (health_.slow() && now_ >= planned_) health_.OpenTurn(planned_);
       std::vector<int> open;
       std::vector<EndpointHealth::Ticket> tickets;
       while (!ready_.empty() && open.size() < parallel && (!health_.slow() || health_.turn_open())) {
@@ -59,14 +61,19 @@ class EndpointHealthTest : public ::testing::Test {
   void Settle(int id, const EndpointHealth::Ticket& ticket, Reply reply) {
     Task& task = tasks_[id];
     ++requests_;
-    const std::optional<absl::Duration> excuse = health_.End(ticket, reply, now_);
-    if (ticket.probe)
+    task.sent_at.push_back(now_);
+    const auto asked = reply == Reply::kBusy ? retry_after_ : std::nullopt;
+    const std::optional<absl::Duration> excuse = health_.End(ticket, reply, asked, now_);
+    if (!ticket.probe) {
+      next_turn_ = now_ + pause_;
+    } else if (planned_ == next_turn_) {
       pause_ = ticket.known && !excuse ? absl::Milliseconds(100) : std::min(pause_ * 1.5, absl::Seconds(5));
-    next_turn_ = now_ + pause_;
+      next_turn_ = now_ + pause_;
+    }
     if (reply == Reply::kThrough) {
       task.done_at = now_;
-    } else if (excuse) {
-      delayed_.emplace(now_ + *excuse, id);
+    } else if (asked || excuse) {
+      delayed_.emplace(now_ + (asked ? *asked : *excuse), id);
     } else if (++task.attempts < attempts_max_) {
       delayed_.emplace(now_ + absl::Milliseconds((50 + random_() % 13) << task.attempts), id);
     } else {
@@ -79,6 +86,11 @@ class EndpointHealthTest : public ::testing::Test {
   }
   static Endpoint CrashedByFirst(int tasks, Reply reply) {
     return [=](const std::vector<int>&, int task) { return task < tasks ? reply : Reply::kThrough; };
+  }
+  Endpoint RefusesEachTask(size_t times, Reply reply) {
+    return [=, this](const std::vector<int>&, int task) {
+      return tasks_[task].sent_at.size() < times ? reply : Reply::kThrough;
+    };
   }
   size_t left() const { return ready_.size() + delayed_.size(); }
 
@@ -93,6 +105,8 @@ class EndpointHealthTest : public ::testing::Test {
   absl::Duration now_;
   absl::Duration pause_;
   absl::Duration next_turn_;
+  absl::Duration planned_;
+  std::optional<absl::Duration> retry_after_;  // of each 429
 };
 
 TEST_F(EndpointHealthTest, AnOutageOfANightBehindAProxyLeavesNoDeadLetter) {
@@ -177,6 +191,38 @@ TEST_F(EndpointHealthTest, ALimitOfOneRequestASecondUsesHardlyAnyAttempts) {
     return Reply::kThrough;
   });
   EXPECT_EQ(dead_.size() + left(), 0U);
+}
+
+TEST_F(EndpointHealthTest, ASnoozedTaskComesBackWhenItIsDueAlthoughNewTasksWait) {
+  retry_after_ = absl::Seconds(20);
+  Fill(100, 1);
+  Run(absl::Minutes(5), 4, RefusesEachTask(2, Reply::kBusy));
+  for (const Task& task : tasks_) {
+    ASSERT_EQ(task.sent_at.size(), 3U);
+    ASSERT_LT(task.done_at - task.sent_at[0], absl::Seconds(43));
+  }
+}
+
+TEST_F(EndpointHealthTest, NewTasksDoNotGetAllTheProbes) {
+  for (const Reply reply : {Reply::kBusy, Reply::kAbsent}) {
+    Fill(100, 3);
+    Run(absl::Minutes(2), 1, RefusesEachTask(1, reply));
+    EXPECT_EQ(dead_.size() + left(), 0U);
+  }
+}
+
+TEST_F(EndpointHealthTest, TasksThatAreAlwaysSnoozedDoNotGetAllTheProbes) {
+  retry_after_ = absl::Seconds(1);
+  Fill(40, 1);
+  Run(absl::Minutes(5), 1, CrashedByFirst(30, Reply::kBusy));
+  EXPECT_EQ(left(), 30U);
+}
+
+TEST_F(EndpointHealthTest, AnEndpointThatSnoozesEverythingGetsFewRequests) {
+  retry_after_ = absl::Seconds(1);
+  Fill(10'000, 1);
+  Run(absl::Hours(1), 8, Always(Reply::kBusy));
+  EXPECT_LT(requests_, 2000);
 }
 
 }  // namespace

@@ -15,9 +15,15 @@ constexpr int kWaitsBeforeBlame = 3;  // about 10 s, so that a short outage cost
 constexpr int kPutOffsMax = 10;       // about two minutes: a suspect that hangs must not hold up the others for ever
 constexpr int kThroughsAfterLimit = 100;
 constexpr size_t kRecordsMax = 100'000;
+// These two bound the requests to an endpoint that answers "Retry-After: 1" all night.
+constexpr int kPunctualSnoozesMax = 10;   // of one task
+constexpr int kDueTurnsMax = 1000;        // in one row
+constexpr int kNewProbesAfterAbsent = 7;  // many, because that task may crash the server again
 
 // Since anything failed. A server that another task has crashed is back by then.
 constexpr absl::Duration kRestBeforeBlame = absl::Seconds(4);
+constexpr absl::Duration kSnoozeLag = absl::Milliseconds(100);  // a snooze begins only when the cluster has it
+constexpr absl::Duration kOverdueMax = absl::Seconds(10);       // then another worker has probably got the task
 constexpr absl::Duration kPutOffFirst = absl::Milliseconds(100);
 constexpr absl::Duration kWaitFirst = absl::Milliseconds(1500);
 constexpr absl::Duration kWaitCapLeast = absl::Seconds(5);
@@ -35,13 +41,28 @@ absl::Duration SpreadWait(absl::Duration first, absl::Duration most, const std::
 
 bool EndpointHealth::slow() const { return failed_ >= kFailedToSlow; }
 
-void EndpointHealth::OpenTurn() {
-  if (!std::exchange(turn_open_, true)) ++turn_;
+absl::Duration EndpointHealth::NextDue() const {
+  return due_.empty() || due_turns_ >= kDueTurnsMax ? absl::InfiniteDuration() : *due_.begin() + kSnoozeLag;
+}
+
+void EndpointHealth::ExpectBack(absl::Duration due) {
+  due_.insert(due);
+  if (due_.size() > kRecordsMax) due_.erase(std::prev(due_.end()));
+}
+
+void EndpointHealth::OpenTurn(absl::Duration planned) {
+  if (std::exchange(turn_open_, true)) return;
+  ++turn_;
+  if (NextDue() > planned) return;
+  due_.erase(due_.begin());
+  ++due_turns_;
 }
 
 EndpointHealth::Ticket EndpointHealth::Begin(std::string task_id, absl::Duration now) {
   Ticket ticket{.name = std::move(task_id), .after_failure = slow()};
-  if (const auto found = records_.find(ticket.name); found != records_.end()) {
+  due_.erase(due_.begin(), due_.lower_bound(now - kOverdueMax));
+  const auto found = records_.find(ticket.name);
+  if (found != records_.end()) {
     Record& record = found->second;
     ticket.suspect = record.breaks >= kBreaksOfSuspect;
     ticket.known = record.rows >= kBreaksOfSuspect;
@@ -52,6 +73,11 @@ EndpointHealth::Ticket EndpointHealth::Begin(std::string task_id, absl::Duration
   }
   if (ticket.suspect) ++suspects_open_;
   ticket.probe = std::exchange(turn_open_, false);
+  if (ticket.probe) {
+    new_probes_ = found != records_.end() && found->second.row == row_ ? 0 : new_probes_ + 1;
+  } else if (NextDue() <= now + kSnoozeLag) {
+    due_.erase(due_.begin());  // it needed no turn
+  }
   return ticket;
 }
 
@@ -62,24 +88,34 @@ std::optional<absl::Duration> EndpointHealth::PutOff(const Ticket& ticket, Recor
     return SpreadWait(kPutOffFirst, kWaitCapMost, ticket.name, record.put_offs++);
   }
   if (record.row != row_ || record.blamed) return std::nullopt;
-  if (record.waits >= kWaitsBeforeBlame && (failed_ <= kFewFailed || ticket.known)) {
+  if (record.asks == 0 && record.waits >= kWaitsBeforeBlame && (failed_ <= kFewFailed || ticket.known)) {
     const absl::Duration rest_left = last_failure_ + kRestBeforeBlame - now;
     record.blamed = rest_left <= absl::ZeroDuration();
     if (record.blamed) return std::nullopt;
     return rest_left + SpreadWait(kWaitCapPerTask * all_failed_, kWaitCapMost, ticket.name, 0);
   }
   // The probe should be a task that has not failed yet. If one comes twice in a turn, there is no other.
-  if (turn_open_ && std::exchange(record.turn, turn_) != turn_) return NextWait(ticket.name, record);
-  return std::nullopt;
+  if (!turn_open_ || MayProbeAgain(record) || std::exchange(record.turn, turn_) == turn_) return std::nullopt;
+  return NextWait(ticket.name, record);
 }
 
-std::optional<absl::Duration> EndpointHealth::End(const Ticket& ticket, Reply reply, absl::Duration now) {
+// An endpoint can refuse all new tasks, or all that it has refused before. So neither kind gets all the turns.
+bool EndpointHealth::MayProbeAgain(const Record& record) const {
+  if (record.asks > 0 && record.asks <= kPunctualSnoozesMax && due_turns_ < kDueTurnsMax) return true;
+  if (record.reply == Reply::kBroken) return false;  // that would use up its attempts
+  return new_probes_ >= (record.reply == Reply::kBusy ? 1 : kNewProbesAfterAbsent);
+}
+
+std::optional<absl::Duration> EndpointHealth::End(const Ticket& ticket, Reply reply,
+                                                  std::optional<absl::Duration> asked, absl::Duration now) {
   if (ticket.suspect) --suspects_open_;
   if (reply == Reply::kThrough) {
+    if (asked) ExpectBack(now + *asked);
     records_.erase(ticket.name);
     ++row_;
     failed_ = 0;
     all_failed_ = 0;
+    due_turns_ = 0;
     limited_ = std::max(limited_ - 1, 0);
     turn_open_ = false;
   }
@@ -89,13 +125,16 @@ std::optional<absl::Duration> EndpointHealth::End(const Ticket& ticket, Reply re
   Record& record = records_[ticket.name];
   const bool first_in_row = record.row != row_;
   if (first_in_row) {
-    record = {.row = row_, .breaks = record.breaks, .rows = record.rows};
+    record = {.row = row_, .breaks = record.breaks, .rows = record.rows, .asks = record.asks};
     ++all_failed_;
     if (!ticket.suspect) ++failed_;
   }
+  record.reply = reply;
+  record.asks = asked ? record.asks + 1 : 0;
+  if (asked && record.asks <= kPunctualSnoozesMax) ExpectBack(now + *asked);
   if (reply == Reply::kBusy && slow()) limited_ = kThroughsAfterLimit;
   const bool doubtful = reply == Reply::kBusy ? limited_ > 0 : reply == Reply::kAbsent && ticket.after_failure;
-  const bool excused = doubtful && !record.blamed;
+  const bool excused = doubtful && !record.blamed && !asked;
   if (reply != Reply::kBusy) {
     if (first_in_row) ++record.rows;
     if (first_in_row || !excused) ++record.breaks;

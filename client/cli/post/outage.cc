@@ -1,5 +1,6 @@
 #include "client/cli/post/outage.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -35,16 +36,17 @@ EndpointHealth::Ticket Outage::Begin(const std::string& task_id, client::Worker&
 }
 
 std::optional<absl::Duration> Outage::End(const EndpointHealth::Ticket& ticket, Reply reply,
-                                          const std::string& problem) {
+                                          const client::Verdict& verdict) {
   const Lock lock(mutex_);
   const bool was_slow = health_.slow();
-  const std::optional<absl::Duration> excuse = health_.End(ticket, reply, SteadyNow());
+  const auto asked = verdict.kind == client::Verdict::Kind::kSnooze ? std::optional(verdict.delay) : std::nullopt;
+  const std::optional<absl::Duration> excuse = health_.End(ticket, reply, asked, SteadyNow());
   if (health_.slow() != was_slow) ShowPace(reply);
-  if (reply == Reply::kUnreachable && !std::exchange(unreachable_, true)) ShowProblem(problem);
+  if (reply == Reply::kUnreachable && !std::exchange(unreachable_, true)) ShowProblem(verdict.reason);
   PauseOrResume();
+  if (held()) changed_.notify_one();
   if (!ticket.probe) return excuse;
   --probes_open_;
-  changed_.notify_one();
   if (reply != Reply::kBroken && reply != Reply::kAbsent) return excuse;
   if (ticket.known && !excuse) {
     backoff_.Reset();  // the task is to blame, so the next one may well get through
@@ -61,12 +63,17 @@ bool Outage::Close() {
   return unreachable_ || gave_up_;
 }
 
+absl::Duration Outage::NextTry() const { return unreachable_ ? pause_ends_ : std::min(pause_ends_, health_.NextDue()); }
+
 void Outage::Watch(const std::stop_token& stop) {
   Lock lock(mutex_);
   while (changed_.wait(lock, stop, [this] { return held(); }) && !stop.stop_requested()) {
-    if (changed_.wait_for(lock, stop, absl::ToChronoNanoseconds(backoff_.Next()), [this] { return !held(); })) continue;
+    const absl::Duration next = NextTry();
+    const auto outdated = [this, next] { return !held() || NextTry() != next; };
+    if (changed_.wait_for(lock, stop, absl::ToChronoNanoseconds(next - SteadyNow()), outdated)) continue;
     if (unreachable_) Reconnect(lock, stop);
-    if (!unreachable_ && health_.slow()) SendProbe(lock, stop);
+    if (!unreachable_ && health_.slow()) SendProbe(next, lock, stop);
+    if (next == pause_ends_) pause_ends_ = SteadyNow() + backoff_.Next();
   }
 }
 
@@ -85,9 +92,9 @@ void Outage::Reconnect(Lock& lock, const std::stop_token& stop) {
   PauseOrResume();
 }
 
-void Outage::SendProbe(Lock& lock, const std::stop_token& stop) {
+void Outage::SendProbe(absl::Duration planned, Lock& lock, const std::stop_token& stop) {
   const auto a_while = absl::ToChronoNanoseconds(kProbePauseMax);
-  health_.OpenTurn();
+  health_.OpenTurn(planned);
   // Asks again, because a task can be cancelled on its way to the handler.
   while (health_.turn_open() && !stop.stop_requested()) {
     worker_->TakeOne();
@@ -101,6 +108,7 @@ void Outage::PauseOrResume() {
   if (std::exchange(paused_, held()) == held()) return;
   began_ = SteadyNow();
   backoff_.Reset();
+  pause_ends_ = began_ + backoff_.Next();
   if (paused_) {
     worker_->Pause();
   } else {

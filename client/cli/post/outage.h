@@ -30,9 +30,9 @@ class Outage {
 
   explicit Outage(Options options);
 
-  // As in EndpointHealth. `problem` says why a request failed.
+  // As in EndpointHealth. `verdict` is what the answer alone calls for.
   EndpointHealth::Ticket Begin(const std::string& task_id, client::Worker& worker);
-  std::optional<absl::Duration> End(const EndpointHealth::Ticket& ticket, Reply reply, const std::string& problem);
+  std::optional<absl::Duration> End(const EndpointHealth::Ticket& ticket, Reply reply, const client::Verdict& verdict);
   // Stops probing, and returns whether the endpoint was still down. Call this once, before the worker is destroyed.
   bool Close();
 
@@ -40,9 +40,10 @@ class Outage {
   using Lock = std::unique_lock<std::mutex>;
 
   bool held() const { return unreachable_ || health_.slow(); }
+  absl::Duration NextTry() const;
   void Watch(const std::stop_token& stop);
   void Reconnect(Lock& lock, const std::stop_token& stop);
-  void SendProbe(Lock& lock, const std::stop_token& stop);
+  void SendProbe(absl::Duration planned, Lock& lock, const std::stop_token& stop);
   void PauseOrResume();
   void CheckPatience();
   void ShowPace(Reply reply);
@@ -59,6 +60,7 @@ class Outage {
   int probes_open_ = 0;
   absl::Duration began_;
   client::Backoff backoff_;
+  absl::Duration pause_ends_;
   std::string shown_;
   bool slow_shown_ = false;
   absl::Duration limit_shown_ = -absl::InfiniteDuration();  // when

@@ -124,7 +124,7 @@ client::Verdict TaskPoster::Post(const v1::LeasedTask& task, const std::stop_tok
   // One customer at their limit says nothing about the others.
   if (verdict.whole_group && status == 429 && !task.group().empty()) ticket.name = "\ngroup " + task.group();
   const Reply reply = either.stop_requested() ? Reply::kNothing : ReplyOf(status, verdict.kind);
-  const std::optional<absl::Duration> excuse = outage_.End(ticket, reply, verdict.reason);
+  const std::optional<absl::Duration> excuse = outage_.End(ticket, reply, verdict);
   if (verdict.kind == Kind::kNotBegun) return {.kind = Kind::kNotBegun};
   if (excuse && verdict.kind == Kind::kNack) return {.kind = Kind::kSnooze, .reason = verdict.reason, .delay = *excuse};
   return verdict;
