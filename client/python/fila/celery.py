@@ -22,7 +22,7 @@ except ModuleNotFoundError as missing:
     raise ModuleNotFoundError(f"fila.celery needs Celery 5.2 or later: {missing}", name=missing.name) from None
 
 from fila import _process, _roster
-from fila._celery import broadcast_channel, broadcast_lines, broker, calls, channel, health, routes
+from fila._celery import broadcast_channel, broadcast_lines, broker, calls, channel, health, routes, tickets
 from fila._celery.broadcast_jobs import shared_client
 
 __all__ = ["Transport"]
@@ -70,6 +70,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
                 for source, receive in _sources(each).items():
                     if source is each.link:
                         source.look()
+                        each.report_slots()
                     selector.register(source, selectors.EVENT_READ, (source, receive))
             ready = [key.data for key, _ in selector.select(seconds)]
         return any([source.fileno() >= 0 and receive() for source, receive in ready])  # a callback may have closed one
@@ -102,9 +103,11 @@ def _sources(consuming: broadcast_channel.Channel) -> dict[Any, Callable[[], boo
 
 def _prepare_worker(sender: Any, **_: Any) -> None:
     """The process that forks the pool makes calls too: for --purge, and for the error handlers of lost tasks."""
-    from fila._celery import gate, steps  # late, because producers don't need the worker's modules
+    from fila._celery import gate, slots, steps  # late, because producers don't need the worker's modules
     health.is_worker, broadcast_lines.worker_process = True, os.getpid()
-    sender.app.steps["consumer"].update((steps.Mingle, steps.UnbufferedEvents, steps.HiddenToken, gate.Gate))
+    sender.app.steps["consumer"].update((steps.Mingle, steps.UnbufferedEvents, steps.HiddenToken,
+                                         gate.Gate, slots.Slots))
+    tickets.attach(tickets.file_of(os.getpid()))
     if issubclass(concurrency.get_implementation(sender.pool_cls), concurrency.get_implementation("prefork")):
         _process.expect_forks()
         _roster.expect_children()

@@ -74,6 +74,14 @@ def gated(self, key):
     note(f"{key} ended")
 
 
+@app.task(name="gated_early", bind=True)
+def gated_early(self, key):
+    """As gated, but it is acked as it begins."""
+    note(key, redelivered=self.request.delivery_info["redelivered"])
+    while not (FOLDER / key).exists():
+        time.sleep(0.02)
+
+
 @app.task(name="retry_later", bind=True)
 def retry_later(self, key):
     """Retries tomorrow, once the test lets it end."""

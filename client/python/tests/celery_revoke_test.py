@@ -171,7 +171,8 @@ class Prefetched(Case):
         other.wait(PATIENCE_SECONDS)
         for process in frozen:
             os.kill(process, signal.SIGCONT)
-        shop.wait_for("wanted", 2)
+        shop.send("record", "last")
+        shop.wait_for("last")
         self.assertEqual(shop.notes("unwanted"), [])
 
 
@@ -205,8 +206,8 @@ class Outages(Case):
     def test_make_the_prefork_pool_wait(self):
         self.check("prefork")
 
-    def test_make_the_threads_pool_wait(self):
-        self.check("threads")
+    def test_make_the_solo_pool_wait(self):
+        self.check("solo")
 
     def test_do_not_count_against_a_time_limit_in_the_gevent_pool(self):
         cluster = self.enterContext(guarded())
@@ -222,9 +223,7 @@ class Outages(Case):
             shop.let_end(key)
             with self.assertRaises(OperationalError):
                 hasty.app.control.revoke("some id")
-        shop.until("it says why it waits", lambda: "tasks wait until the cluster says" in shop.log())
-        cluster.start_all()
-        shop.wait_for("limited")
+        shop.wait_for("limited")  # the pool has it, so it runs without an answer
         shop.await_state(limited, "FAILURE")
         self.assertIn("Hard time limit (1s) exceeded", shop.log())
 

@@ -57,10 +57,10 @@ class Case(unittest.TestCase):
         self.assertIn("hangs, so it is replaced", shop.log())
         self.assertFalse(os.path.exists(f"/proc/{hung}"))
 
-    def check_hung_worker(self, pool, code):
+    def check_hung_worker(self, pool, code, task="gated"):
         shop = self.shop("&stuck=2")
         create(shop.queue, time_limit={"seconds": 1})
-        shop.send("gated", "never")
+        shop.send(task, "never")
         worker = shop.worker(f"--pool={pool}", "--concurrency=1", "--prefetch-multiplier=1")
         self.assertEqual(worker.wait(PATIENCE_SECONDS), code, shop.log())
         self.assertIn("because it is stuck", shop.log())
@@ -138,6 +138,9 @@ class Slow(Case):
 
     def test_a_worker_with_hung_threads_ends(self):
         self.check_hung_worker("threads", 1)
+
+    def test_a_worker_whose_hung_tasks_are_acked_ends(self):
+        self.check_hung_worker("prefork", 1, "gated_early")
 
     def test_a_worker_that_hangs_as_a_whole_is_killed(self):
         self.check_hung_worker("solo", -signal.SIGKILL)

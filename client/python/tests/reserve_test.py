@@ -110,14 +110,15 @@ class Keepers(unittest.IsolatedAsyncioTestCase):
         window.set_limit(2)
         for number in range(RESERVE_LEAST):
             quick = leases.Lease("mail", f"quick-{number}", 1, 1, 0.0)
-            window.add([(quick, b"")])
+            window.add("mail", [(quick, b"")])
             window.settle(quick.tag, link.ACK, "")
-        self.assertEqual(await window.room(), 2 + RESERVE_LEAST)
-        marked = [leases.Lease("mail", f"marked-{number}", 1, 1, 0.0, no_reserve=True) for number in range(4)]
-        window.add([(lease, b"") for lease in marked])
+        self.assertEqual(await window.room("mail"), 2 + RESERVE_LEAST)
+        marked = [leases.Lease("mail", str(number), 1, 1, 0.0, no_reserve=True, urgent=True) for number in range(4)]
+        window.add("mail", [(lease, b"") for lease in marked])
+        await asyncio.to_thread(wait_until, "those without room go back", lambda: marked[-1].verdict)
         self.assertEqual([lease.verdict for lease in marked], ["", "", link.UNBEGUN, link.UNBEGUN])
         window.settle(marked[0].tag, link.ACK, "")
-        self.assertEqual(await window.room(), 1)
+        self.assertEqual(await window.room("mail"), 1)
 
     def test_ask_for_no_refund_after_a_requeue(self) -> None:
         lease = leases.Lease("mail", "again", 1, 2, 0.0, no_reserve=True)

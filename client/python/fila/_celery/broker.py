@@ -16,7 +16,7 @@ from fila._watchdog import STUCK_SECONDS
 
 SCHEME = "fila://"
 PORT = 50051
-LEASE_SECONDS, LEASE_SECONDS_MAX = 30.0, 12 * 3600.0
+LEASE_SECONDS_MAX = 12 * 3600.0
 TIMEOUT_SECONDS = 10.0  # Celery repeats a failed publish three times on top of this
 NEAR_SECONDS = 0.25  # for a first round of connections, so that one dead host does not hold up the others
 PROBE_SECONDS_LEAST = 0.01
@@ -46,7 +46,7 @@ class Broker:
     """Can be pickled."""
 
     settings: _settings.Settings
-    lease: float
+    lease: float  # 0: the queue's
     stuck: float = STUCK_SECONDS  # see health.py; 0: never
     of_worker: bool = False  # the process is a Celery worker, which its keeper may end
     prefix: str = ""  # of all names
@@ -69,7 +69,8 @@ class Broker:
             settings = _TokenSettings(**vars(settings), token=token)
             settings.metadata()
         stuck = 0.0 if options.get("stuck") in (0, "0") else _seconds(options, "stuck", STUCK_SECONDS)
-        return Broker(settings, _seconds(options, "lease", LEASE_SECONDS), stuck, prefix=_prefix(options),
+        lease = _seconds(options, "lease", 0.0) if "lease" in options else 0.0
+        return Broker(settings, lease, stuck, prefix=_prefix(options),
                       count_requeues=_switch(options, "count_requeues"))
 
     def name(self, kombu_name: str) -> str:

@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import math
 import selectors
+import threading
 import time
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple
 
 from amqp.protocol import queue_declare_ok_t
-from celery import signals
 from celery.exceptions import WorkerShutdown, WorkerTerminate
 from kombu import exceptions
 from kombu.transport import virtual
 
-from fila import errors
+from fila import _policy, errors
 from fila._celery import calls, health, leftovers, link, notices, replies, revoke_keys, routes
 from fila._celery.broker import queue_name
 from fila._celery.health import WatchedLink
@@ -23,6 +24,7 @@ from fila._celery.link import log
 from fila._celery.message import TASK_ID, Raw, from_payload, to_request
 from fila._celery.revoke_keys import Standing
 from fila._celery.routes import Arguments, Binding
+from fila._celery.tickets import Ticket
 from fila._ids import new_id
 from fila._stack_traces import stack_trace_of
 from fila._watchdog import exit_soon
@@ -41,17 +43,23 @@ class _Consumer(NamedTuple):
 
 
 @dataclasses.dataclass
-class _Delivery:
+class Delivery:
     """A message that the program has got, and has not settled."""
 
     attempt: int
     no_reserve: bool
     standing: Optional[Standing] = None
-    request: Any = None  # Celery's, if the program is a worker
+    urgent: bool = False
+    ticket: Optional[Ticket] = None  # if the program is a worker
+    is_gated: bool = False  # Celery has made a request of it, so the gate decides when it begins
 
     def may_have_begun(self) -> bool:
-        """A process of the pool begins a task before the worker hears of it, so being given to the pool counts."""
-        return not self.request or bool(self.request.time_start or getattr(self.request, "_apply_result", True))
+        return not self.ticket or self.ticket.is_used()
+
+
+def delivery_of(request: Any) -> Optional[Delivery]:
+    """None unless Celery's request comes from a queue of Fila."""
+    return getattr(getattr(request, "message", None), "fila_delivery", None)
 
 
 class Channel(virtual.Channel):  # type: ignore[misc]
@@ -61,8 +69,13 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         super().__init__(connection, **options)
         self.link: Optional[WatchedLink] = None  # from the first consumer on
         self.routes = routes.of(connection.client)
+        self.free_slots: Optional[Callable[[], int]] = None  # if it brings a worker's tasks
+        self._tasks_read = 0
+        self._is_reading = False  # a task may be neither on its way nor in a slot, so the credit is unknown
+        self._credit = math.inf  # as the keeper knows it; see link.py
+        self._reporting = threading.RLock()
         self._by_tag: Dict[str, _Consumer] = {}
-        self._unsettled: Dict[str, _Delivery] = {}  # by tag, oldest first
+        self._unsettled: Dict[str, Delivery] = {}  # by tag, oldest first
         self._recalled: List[str] = []  # queues whose tasks the keeper has taken back, until it confirms that
         self._prefetch = 0
         self._transient: Set[str] = set()  # names of queues
@@ -199,7 +212,9 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         notices.warn_of_unused("consumer argument", options.get("arguments") or (), f"queue {queue}")
         self._by_tag[consumer_tag] = _Consumer(self.name(queue), no_ack, callback)
         unprefixed = queue_name(queue) if lasts and self.connection.broker.prefix else ""
-        self._keeper().send(link.CONSUME, self.name(queue), unprefixed)
+        keeper = self._keeper()
+        self.report_slots()
+        keeper.send(link.CONSUME, self.name(queue), unprefixed)
 
     def basic_cancel(self, consumer_tag: str) -> None:
         """The program's next call must find the messages that it has not read. A worker's loop must not wait."""
@@ -219,14 +234,15 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         lease = duration(self.connection.broker.lease)
         request = queue_pb2.DequeueRequest(queue=self.name(queue), lease_duration=lease)
         while True:
+            began = revoke_keys.now()
             with self._errors(f"take a message from queue {queue}"):
                 tasks = self.connection.fila.call(request).tasks
             if not tasks:
                 return None
             task = tasks[0]
-            self._keeper().send(link.HOLD, task.queue, task.task_id, task.lease_token, task.attempt, task.no_reserve)
+            self._keeper().send(link.HOLD, Lease.of(task, self.connection.broker, began))
             tag = link.tag_of(task.queue, task.task_id, task.lease_token)
-            delivery = _Delivery(task.attempt, task.no_reserve)
+            delivery = Delivery(task.attempt, task.no_reserve)
             message = self._message(task.queue, task.task_id, tag, delivery, task.payload, no_ack=no_ack)
             if message:
                 return message
@@ -246,11 +262,11 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         if delivery and not self._serves_worker():
             self._requeue_now(delivery_tag, delivery)
 
-    def _requeue_now(self, tag: str, delivery: _Delivery) -> None:
+    def _requeue_now(self, tag: str, delivery: Delivery) -> None:
         """The program's next call must find the message. The keeper does the same, and insists if this fails."""
         queue, _, rest = tag.partition("/")
         task_id, _, token = rest.rpartition("/")
-        lease = Lease(queue, task_id, int(token), delivery.attempt, time.monotonic(), no_reserve=delivery.no_reserve)
+        lease = Lease(queue, task_id, int(token), delivery.attempt, math.inf, no_reserve=delivery.no_reserve)
         lease.decide(link.REQUEUE, REQUEUED, self.connection.broker)
         with self._errors(f"requeue a message in queue {queue}"):
             self.connection.fila.call(settlement([lease]))
@@ -271,9 +287,15 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             kind, *task = self.link.receive()
         except (EOFError, OSError):
             raise exceptions.ConnectionError("the process that keeps the leases of this worker has ended") from None
-        if kind == link.TASK and self._deliver(*task):
-            return True
-        if kind == link.CANCEL:
+        if kind == link.TASK:
+            self._is_reading = True
+            try:
+                if self._deliver(*task):
+                    return True
+            finally:
+                self._tasks_read += 1
+                self._is_reading = False
+        elif kind == link.CANCEL:
             self._recalled.remove(*task)
         elif kind == health.STUCK:
             health.report_failure(*task)
@@ -291,6 +313,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
                 if delivery.may_have_begun():
                     self._settle(tag, link.REQUEUE, "its consumer has stopped")
             self.connection.unwatch(self.link)
+            self.link.ack_seconds = _ack_seconds() if self.free_slots else 0.0
             self.link.close()
         self.link = None
         self._unsettled.clear()
@@ -304,8 +327,24 @@ class Channel(virtual.Channel):  # type: ignore[misc]
 
     def standings(self) -> List[Standing]:
         """Of the tasks that have not begun, oldest first. Any thread can call it."""
-        return [each.standing for each in list(self._unsettled.values())
-                if each.standing and not (each.request and each.request.time_start)]
+        return [each.standing for each in list(self._unsettled.values()) if each.standing and not each.may_have_begun()]
+
+    def give_back(self, tag: str, snooze_seconds: float) -> None:
+        """For a task that has not begun. Any thread can call it."""
+        if self.holds(tag):
+            with contextlib.suppress(exceptions.ConnectionError):
+                self._settle(tag, link.SNOOZE if snooze_seconds else link.UNBEGUN, delay=snooze_seconds)
+
+    def report_slots(self) -> None:
+        """Sends nothing if the pool is full, and the keeper knows that. Any thread can call it."""
+        with self._reporting:
+            keeper, credit = self.link, self._count_credit()
+            if keeper and credit != self._credit and (credit < self._credit or credit > self._tasks_read):
+                self._credit = credit
+                keeper.send(link.SLOTS, credit)
+
+    def _count_credit(self) -> float:
+        return self._tasks_read + self.free_slots() if self.free_slots and not self._is_reading else self._credit
 
     def _errors(self, what: str) -> "contextlib.AbstractContextManager[None]":
         if not self.connection:
@@ -333,25 +372,29 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def _consumer_of(self, queue: str) -> Optional[_Consumer]:
         return next((consumer for consumer in self._by_tag.values() if consumer.queue == queue), None)
 
-    def _settle(self, tag: str, verdict: str, reason: str = "", stack_trace: str = "") -> None:
-        if not self.link:
+    def _settle(self, tag: str, verdict: str, reason: str = "", stack_trace: str = "", delay: float = 0.0) -> None:
+        if not (keeper := self.link):
             raise exceptions.ConnectionError("the channel is closed, so the task is delivered again")
         self._unsettled.pop(tag, None)
-        self.link.send(link.SETTLE, tag, verdict, reason, stack_trace)
+        with self._reporting:
+            self._credit = self._count_credit()
+            keeper.send(link.SETTLE, tag, verdict, reason, stack_trace, delay, self._credit)
 
-    def _deliver(self, queue: str, task_id: str, tag: str, attempt: int, no_reserve: bool, payload: bytes,
-                 standing: Optional[Standing]) -> bool:
+    def _deliver(self, queue: str, task_id: str, tag: str, attempt: int, no_reserve: bool, urgent: bool,
+                 ticket: Optional[Tuple[int, int]], payload: bytes, standing: Optional[Standing]) -> bool:
         """Whether a consumer has got it."""
         consumer = self._consumer_of(queue)
         if not consumer or queue in self._recalled:
             return False
-        delivery = _Delivery(attempt, no_reserve, standing)
+        delivery = Delivery(attempt, no_reserve, standing, urgent, Ticket(*ticket) if ticket else None)
         message = self._message(queue, task_id, tag, delivery, payload, no_ack=consumer.no_ack)
         try:
             if message and standing and health.is_worker and not consumer.no_ack:
                 _note_standing(message, standing)
             if message:
                 consumer.callback(message)
+            if delivery.ticket and not delivery.is_gated:
+                delivery.ticket.use()
         except Exception as error:
             # Celery trusts the shape of a message. One without an id would end this worker, and then every other one.
             if not self._serves_worker() or isinstance(error, (MemoryError, *self.connection.connection_errors)):
@@ -360,7 +403,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             self._settle(tag, link.REJECT, f"Celery failed to read it: {type(error).__name__}", stack_trace_of(error))
         return message is not None
 
-    def _message(self, queue: str, task_id: str, tag: str, delivery: _Delivery, payload: bytes, *, no_ack: bool) -> Any:
+    def _message(self, queue: str, task_id: str, tag: str, delivery: Delivery, payload: bytes, *, no_ack: bool) -> Any:
         """None for a task that something else has put into the queue."""
         try:
             message = self.Message(from_payload(payload, tag, delivery.attempt), channel=self)
@@ -370,23 +413,20 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         if no_ack:
             self._settle(tag, link.ACK)
         else:
-            self._unsettled[tag] = delivery
+            self._unsettled[tag] = message.fila_delivery = delivery
         return message
 
 
 def _note_standing(message: Any, standing: Standing) -> None:
-    """For the gate. If the task is revoked already, Celery discards it now, instead of waiting for its ETA."""
+    """If the task is revoked already, Celery discards it now, instead of waiting for its ETA."""
     from celery.worker import state  # late, because producers don't need the worker's modules
-    message.fila_standing = standing
     standing.inherit(message.properties)
     if standing.is_revoked():
         state.revoked.add(revoke_keys.celery_id_of(message.headers, message.properties))
 
 
-def _note_request(request: Any, **_: Any) -> None:
-    delivery = getattr(request.message.channel, "_unsettled", {}).get(request.message.delivery_tag)
-    if delivery:
-        delivery.request = request
-
-
-signals.task_received.connect(_note_request)
+def _ack_seconds() -> float:
+    """A warm shutdown has no time limit, and a cold one has no time."""
+    from celery.worker import state
+    is_warm = state.should_terminate is None or state.should_terminate is False  # 0 is an exit code
+    return _policy.stop_patience(math.inf if is_warm else 0.0)

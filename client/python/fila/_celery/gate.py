@@ -1,7 +1,8 @@
-"""A worker begins a task only if the cluster has just said that it is not revoked.
+"""A worker begins a task only if it still has the lease, and the cluster has just said that it is not revoked.
 
 The keeper asks for each task that it takes. If the task then waits in the worker, the gate asks again, because the
-worker can miss Celery's broadcast, or be too busy to read it. Without an answer, the task goes on waiting.
+worker can miss Celery's broadcast, or be too busy to read it. Without an answer, the task goes on waiting. But one
+that is urgent or already in the pool runs, because losing a task is worse than running a revoked one.
 """
 
 from __future__ import annotations
@@ -10,9 +11,10 @@ import contextlib
 import enum
 import functools
 import itertools
+import math
 import threading
 import time
-from typing import Any, Callable, Optional
+from typing import Any, Callable
 
 from celery import bootsteps, signals, states
 from celery.exceptions import TaskRevokedError
@@ -20,18 +22,21 @@ from celery.worker import state
 from celery.worker.request import Request
 
 from fila import errors
+from fila._celery import slots
+from fila._celery.channel import Channel, delivery_of
 from fila._celery.link import log
-from fila._celery.revoke_keys import SINCE, Standing, ask, key_of
-from fila._celery.turns import RETRY_SECONDS, REVOKED, Turn, run_in_child
+from fila._celery.revoke_keys import CHECK_SECONDS, FRESH_SECONDS, SINCE, Standing, ask, key_of
+from fila._celery.turns import ENDED, REVOKED, ChildTurn, Turn
 
 CHECK_TASKS = 200
-PATIENCE_SECONDS_FIRST, PATIENCE_SECONDS_MOST = 1.0, 4.0  # for one check, which can block the worker's loop
+RETRY_SECONDS = 0.5
+PATIENCE_SECONDS_MOST = 4.0  # for one check, which can block the worker's loop
 _POOLS_WITH_A_LINE = {"thread", "gevent", "eventlet"}  # tasks wait inside them, and run in the worker's own process
 
 
 class _Verdict(enum.Enum):
     BEGIN = enum.auto()
-    SKIP = enum.auto()  # it is revoked, or has gone back to its queue
+    SKIP = enum.auto()  # it is revoked, or its lease has ended
     WAIT = enum.auto()
 
 
@@ -42,92 +47,118 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
         super().__init__(consumer, **options)
         self._consumer = consumer
         self._asking = threading.Lock()
-        self._patience = PATIENCE_SECONDS_FIRST
-        self._ask_at = 0.0  # not before this, by time.monotonic()
+        self._patience = CHECK_SECONDS
+        self._failed_at = -math.inf  # of the last check without an answer, by time.monotonic()
+        self._skipped = 0  # tasks whose places Celery has yet to get back
         pool = consumer.pool
         if pool is not None:
             self._pool = pool
             self._kinds = {kind.__module__.replace("celery.concurrency.", "") for kind in type(pool).__mro__}
+            # With a memory limit, any process may be about to end. Its tasks could be taken back again and again.
+            self._child_begins = "prefork" in self._kinds and not pool.options.get("max_memory_per_child")
             self._apply, pool.apply_async = pool.apply_async, self._apply_async
 
     def _apply_async(self, target: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
+        if "prefork" not in self._kinds and isinstance(tasks := self._task_channel(), Channel):
+            tasks.report_slots()  # a task from a timer or a broadcast takes a slot too
         request = getattr(options.get("accept_callback"), "__self__", None)
-        if not isinstance(request, Request) or not (standing := _standing_of(request)):
+        delivery = delivery_of(request)
+        if not isinstance(request, Request) or not delivery or not delivery.ticket:
             return self._apply(target, *arguments, **options)
+        channel = request.message.channel
         if self._kinds & _POOLS_WITH_A_LINE:
-            turn = Turn(lambda: self._await_verdict(request), target, options["accept_callback"], options["callback"])
+            turn = Turn(lambda: self._verdict(request, in_pool=True) is _Verdict.BEGIN, target,
+                        options["accept_callback"], options["callback"], channel.report_slots)
             options.update(accept_callback=turn.accept, callback=turn.report)
             if "gevent" in self._kinds:
                 turn.take_over_time_limit(options["timeout"] or self._pool.timeout, options["timeout_callback"])
                 options["timeout"] = 0
             return self._apply(turn.run, *arguments, **options)
-        verdict = self._verdict(request)
+        verdict = self._verdict(request, in_pool=False)
         if verdict is _Verdict.BEGIN:
-            if "prefork" in self._kinds:
-                broker, on_result = request.message.channel.connection.broker, options["callback"]
-                target = functools.partial(run_in_child, broker, standing, target)
-                options["callback"] = lambda result: _discard(request) if result == REVOKED else on_result(result)
-            return self._apply(target, *arguments, **options)
+            if "prefork" not in self._kinds:
+                return self._apply(target, *arguments, **options)
+            options["callback"] = functools.partial(self._on_result_of_child, request, options["callback"])
+            return self._apply(ChildTurn(channel.connection.broker, delivery.ticket, delivery.standing, target),
+                               *arguments, **options)
         if verdict is _Verdict.SKIP:
-            raise TaskRevokedError(request.id)  # Celery then gives its place to the next task
-        self._consumer.timer.call_after(RETRY_SECONDS, self._try_again, (request,))
+            self._free_place()
+        else:
+            self._consumer.timer.call_after(RETRY_SECONDS, self._try_again, (request,))
         return None
 
+    def _free_place(self) -> None:
+        """Celery then offers the next task, which may be skipped too. A long run of those must not recurse."""
+        if semaphore := self._consumer.controller.semaphore:
+            self._skipped += 1
+            if self._skipped == 1:
+                try:
+                    while self._skipped:
+                        semaphore.release()
+                        self._skipped -= 1
+                finally:
+                    self._skipped = 0
+
+    def _task_channel(self) -> object:
+        return self._consumer.task_consumer and self._consumer.task_consumer.channel
+
+    def _on_result_of_child(self, request: Any, on_result: Callable[[Any], object], result: Any) -> None:
+        slots.count_result(self._pool, request.worker_pid)
+        if result == REVOKED:
+            _discard(request)
+        elif result == ENDED:
+            slots.give_back(request)
+        else:
+            on_result(result)
+
     def _try_again(self, request: Any) -> None:
-        if self._is_running():
+        if self._consumer.controller.blueprint.state == bootsteps.RUN:
             self._consumer.controller._process_task(request)
 
-    def _await_verdict(self, request: Any) -> bool:
-        while (verdict := self._verdict(request)) is _Verdict.WAIT and self._is_running():
-            time.sleep(RETRY_SECONDS)
-        return verdict is _Verdict.BEGIN
-
-    def _is_running(self) -> bool:
-        return bool(self._consumer.controller.blueprint.state == bootsteps.RUN)
-
-    def _verdict(self, request: Any) -> _Verdict:
-        standing, channel, tag = _standing_of(request), request.message.channel, request.message.delivery_tag
-        assert standing
-        is_known = standing.is_fresh() or self._ask(channel, tag, standing)
-        if not channel.holds(tag):
-            state.task_ready(request)
+    def _verdict(self, request: Any, *, in_pool: bool) -> _Verdict:
+        delivery, channel, tag = delivery_of(request), request.message.channel, request.message.delivery_tag
+        assert delivery and delivery.ticket
+        ticket, standing, can_wait = delivery.ticket, delivery.standing, not in_pool and not delivery.urgent
+        if standing and not standing.is_fresh() and (ticket.is_valid() if can_wait else ticket.use()):
+            if not self._ask(channel, tag, standing, can_wait=can_wait) and can_wait and channel.holds(tag):
+                return _Verdict.WAIT
+        if not channel.holds(tag) or not (ticket.is_valid() if self._child_begins else ticket.use()):
+            slots.give_back(request)
             return _Verdict.SKIP
-        if standing.is_revoked():
+        if standing and standing.is_revoked():
             _discard(request)
             return _Verdict.SKIP
-        return _Verdict.BEGIN if is_known else _Verdict.WAIT
+        return _Verdict.BEGIN
 
-    def _ask(self, channel: Any, tag: str, standing: Standing) -> bool:
+    def _ask(self, channel: Any, tag: str, standing: Standing, *, can_wait: bool) -> bool:
         """Whether the cluster has answered. It also asks for the tasks that come next."""
         with self._asking:
             if standing.is_fresh():
                 return True
             connection = channel.connection
-            if time.monotonic() < self._ask_at or not connection or not channel.holds(tag):
+            patience, pause = (self._patience, self._patience / 2) if can_wait else (CHECK_SECONDS, FRESH_SECONDS)
+            if time.monotonic() < self._failed_at + pause or not connection or not channel.holds(tag):
                 return False
             others = (each for each in channel.standings() if each.queue == standing.queue and each is not standing)
             try:
-                ask(connection.broker, [standing, *itertools.islice(others, CHECK_TASKS)], self._patience)
+                ask(connection.broker, [standing, *itertools.islice(others, CHECK_TASKS)], patience)
             except errors.Error as error:
                 self._note_failure(error)
                 return False
-            self._patience = PATIENCE_SECONDS_FIRST
+            self._patience = CHECK_SECONDS
             return True
 
     def _note_failure(self, error: errors.Error) -> None:
-        if self._patience == PATIENCE_SECONDS_FIRST:
-            log.warning("this worker's tasks wait until the cluster says whether they are revoked: %s", error)
+        if self._patience == CHECK_SECONDS:
+            log.warning("this worker's tasks wait until the cluster says whether they are revoked, but those that "
+                        "its pool already has run: %s", error)
         self._patience = min(2 * self._patience, PATIENCE_SECONDS_MOST)
-        self._ask_at = time.monotonic() + self._patience / 2
+        self._failed_at = time.monotonic()
 
 
 def _discard(request: Any) -> None:
     state.revoked.add(request.id)
     request.revoked()  # stores the state, sends the event, and acks
-
-
-def _standing_of(request: Any) -> Optional[Standing]:
-    return getattr(request.message, "fila_standing", None)
 
 
 def _keep_revoked(sender: Any, request: Any, **_: Any) -> None:

@@ -15,16 +15,15 @@ import os
 import pickle
 import socket
 import time
-from typing import Any, Dict, List, Optional, Sequence, Set, Tuple
+from typing import Any, Dict, List, Optional, Set, Tuple
 
 from fila import _roster, _settings, aio
-from fila._celery import leftovers, link
+from fila._celery import leftovers, link, overdue
 from fila._celery.broker import Broker
 from fila._celery.health import BEAT
 from fila._celery.leases import ABANDON, Lease, Leases
 from fila._celery.link import log
-from fila._celery.overdue import Overdue
-from fila._celery.revoke_keys import Check, Standing
+from fila._celery.revoke_keys import CHECK_SECONDS, Check, now
 from fila._celery.window import Window
 from fila._ids import new_id
 from fila._worker_info import worker_info
@@ -51,7 +50,6 @@ class Keeper:
         self._client = aio.Client._of(broker.settings)
         self._leases = Leases(self._client, broker, name, self._info)
         self._window = Window(self._leases, self._write)
-        self._overdue = Overdue(broker.stuck, self._window.is_full, self._write)
         self._fetchers: Dict[str, "asyncio.Task[None]"] = {}  # by queue
         self._cancelled: Set["asyncio.Task[None]"] = set()  # fetchers that still look for tasks to give back
         self._jobs: Set["asyncio.Task[None]"] = set()
@@ -66,23 +64,37 @@ class Keeper:
         self._start(self._keep_beating())
         self._start(self._report_voters())
         if self._broker.stuck and self._broker.of_worker:
-            self._start(self._overdue.watch())
+            self._start(overdue.watch(self._broker.stuck, self._window.is_overdue, self._write))
         try:
-            while self._obey(*await _receive(reader)):
+            while (message := await _receive(reader))[0] != link.CLOSE:
+                self._obey(*message)
                 self._note_activity()
-            verdict = link.UNBEGUN
+            await self._stop(link.UNBEGUN, *message[1:])
         except (EOFError, OSError):
             # A nack would use up the attempts of all tasks beside the one that kills the worker. After expired leases,
             # the cluster keeps them apart.
-            verdict = ABANDON if self._broker.count_requeues else link.REQUEUE
+            await self._stop(ABANDON if self._broker.count_requeues else link.REQUEUE)
+
+    async def _stop(self, verdict: str, ack_seconds: float = 0.0) -> None:
+        until = time.monotonic() + ack_seconds
+        self._window.shed(lambda _: True)
         for queue in list(self._fetchers):
             self._cancel(queue)
-        for tag in list(self._window.delivered):
-            self._window.settle(tag, verdict, "its Celery worker has died")
-        try:
-            await asyncio.wait_for(self._all_returned(), self._broker.settings.timeout)
-        except asyncio.TimeoutError:
-            log.warning("no node answers, so %d tasks return only when their leases end", len(self._leases.held))
+        for tag, lease in list(self._window.delivered.items()):
+            # A message can also kill the worker that only reads it, so ABANDON spares none.
+            is_spared = verdict == link.REQUEUE and lease.ticket and not lease.ticket.is_used()
+            self._window.settle(tag, link.UNBEGUN if is_spared else verdict, "its Celery worker has died")
+        returning = self._start(self._all_returned())
+        await asyncio.wait([returning], timeout=self._broker.settings.timeout)
+        if self._acks_left():
+            await asyncio.wait([returning], timeout=until - time.monotonic())
+        if acks := self._acks_left():
+            log.error("could not deliver the acks of %d tasks, because no node answers; they may run again", acks)
+        if others := len(self._leases.held) - acks:
+            log.warning("no node answers, so %d tasks return only when their leases end", others)
+
+    def _acks_left(self) -> int:
+        return sum(lease.verdict == link.ACK for lease in self._leases.held)
 
     async def _flush(self, request_id: str) -> None:
         with contextlib.suppress(asyncio.TimeoutError):  # the verdicts are still repeated
@@ -94,10 +106,11 @@ class Keeper:
             await asyncio.wait(self._cancelled)
         await self._leases.all_settled()
 
-    def _obey(self, kind: int, *arguments: Any) -> bool:
-        """False after CLOSE."""
+    def _obey(self, kind: int, *arguments: Any) -> None:
         if kind == link.SETTLE:
             self._window.settle(*arguments)
+        elif kind == link.SLOTS:
+            self._window.set_credit(*arguments)
         elif kind == link.PREFETCH:
             self._window.set_limit(*arguments)
         elif kind == link.CONSUME and arguments[0] not in self._fetchers:
@@ -112,9 +125,8 @@ class Keeper:
         elif kind == link.VOTERS:
             _roster.share(*arguments)
         elif kind == link.HOLD:
-            lease = self._hold(*arguments)
+            lease = self._leases.hold(*arguments)
             self._window.delivered[lease.tag] = lease
-        return kind != link.CLOSE
 
     def _start(self, work: Any) -> "asyncio.Task[None]":
         job = asyncio.create_task(work)
@@ -167,10 +179,11 @@ class Keeper:
                 await asyncio.sleep(REFUSED_SECONDS)
 
     async def _fetch_in_turn(self, queue: str) -> int:
+        """A queue keeps its turn while it waits for a free slot. Otherwise, the others would never leave it one."""
         self._in_line += 1
         try:
             async with self._turn:
-                room = await self._window.room()
+                room = await self._window.room(queue)
                 return await self._fetch(queue, math.ceil(room / self._in_line), 0.0)
         finally:
             self._in_line -= 1
@@ -179,33 +192,34 @@ class Keeper:
         """How many tasks it got. It repeats the same request, which returns the tasks of a lost answer."""
         request = queue_pb2.DequeueRequest(queue=queue, max_tasks=count, wait=duration(wait), worker_id=self._name,
                                            lease_duration=duration(self._broker.lease), request_id=new_id(),
-                                           worker_info=self._info)
-        began = time.monotonic()
+                                           worker_info=self._info, prefetch=self._window.prefetch(count))
+        began = now()
         try:
-            response = await self._insist(request)
-            standings = await self._check(response.tasks)
+            tasks = (await self._insist(request)).tasks
         except asyncio.CancelledError:
             await self._give_back_unseen(request)
             raise
-        if response.tasks:
-            self._overdue.took(response.tasks[-1])
-            self._window.add([
-                (self._hold(queue, task.task_id, task.lease_token, task.attempt, task.no_reserve, began, standing),
-                 task.payload) for task, standing in zip(response.tasks, standings)])
+        leases = [self._leases.hold(Lease.of(task, self._broker, began)) for task in tasks]
+        try:
+            await self._check(leases)
+        except asyncio.CancelledError:
+            self._window.give_back(leases)
+            raise
+        # A node ends the wait early if a last attempt is next, and would be prefetched.
+        needs_slot = tasks[-1].last_attempt if tasks else request.prefetch > 0 and now() < began + wait / 2
+        self._window.add(queue, [(lease, task.payload) for lease, task in zip(leases, tasks)], needs_slot=needs_slot)
+        if tasks:
             self._note_activity()
-        return len(response.tasks)
+        return len(tasks)
 
-    async def _check(self, tasks: Sequence[queue_pb2.LeasedTask]) -> List[Optional[Standing]]:
+    async def _check(self, leases: List[Lease]) -> None:
         """Which are revoked. If the cluster does not say that in time, the worker's gate asks again."""
-        standings = [Standing.of(task) for task in tasks]
-        if any(standings):
-            check = Check(self._broker, list(filter(None, standings)))
+        if standings := [lease.standing for lease in leases if lease.standing]:
+            check, client = Check(self._broker, standings), self._client
             try:
-                check.answered(await self._client._carry_out(self._client._calls.call(
-                    check.request, timeout=min(self._broker.lease / 4, self._broker.settings.timeout))))
+                check.answered(await client._carry_out(client._calls.call(check.request, timeout=CHECK_SECONDS)))
             except Error as error:
                 check.failed(error)
-        return standings
 
     async def _insist(self, request: queue_pb2.DequeueRequest) -> Any:
         while True:
@@ -221,15 +235,8 @@ class Keeper:
         """A cancelled dequeue may have leased tasks. Repeating it shows which."""
         request.ClearField("wait")
         with contextlib.suppress(Error):
-            for task in (await self._client.call(request)).tasks:
-                lease = self._hold(request.queue, task.task_id, task.lease_token, task.attempt)
-                self._leases.settle(lease, link.UNBEGUN)
-
-    def _hold(self, queue: str, task_id: str, token: int, attempt: int, no_reserve: bool = False,
-              since: float = -math.inf, standing: Optional[Standing] = None) -> Lease:
-        lease = Lease(queue, task_id, token, attempt, since, no_reserve=no_reserve, standing=standing)
-        self._leases.held.add(lease)
-        return lease
+            tasks = (await self._client.call(request)).tasks
+            self._window.give_back(self._leases.hold(Lease.of(task, self._broker, now())) for task in tasks)
 
     def _write(self, data: bytes) -> None:
         if not self._writer.is_closing():

@@ -5,20 +5,19 @@ from __future__ import annotations
 import asyncio
 import collections
 import dataclasses
-import time
+import math
 from typing import Any, DefaultDict, Iterable, Iterator, List, Optional, Set, Tuple
 
-from fila import aio
+from fila import _policy, aio
 from fila._celery.broker import Broker
-from fila._celery.link import ACK, REJECT, REQUEUE, UNBEGUN, log, tag_of
-from fila._celery.revoke_keys import Standing
+from fila._celery.link import ACK, REJECT, REQUEUE, SNOOZE, UNBEGUN, log, tag_of
+from fila._celery.revoke_keys import Standing, now
+from fila._celery.tickets import Ticket
 from fila.errors import Error
 from fila.tasks import duration
 from fila.v1 import queue_pb2
 
 ABANDON = "abandon"  # a verdict: let the lease expire at once
-SNOOZE = "snooze"  # a verdict: ready again at once, without an attempt
-ABANDONED_SECONDS = 1.0  # the shortest lease
 CALL_LEASES = 1000
 GATHER_SECONDS = 0.01  # between two rounds of acks, so that a busy worker makes few calls
 RETRY_SECONDS = 0.5
@@ -31,13 +30,25 @@ class Lease:
     task_id: str
     token: int
     attempt: int
-    renewed_at: float  # at the earliest, by time.monotonic()
+    extend_at: float  # by now()
+    seconds: float = _policy.USUAL_LEASE
+    time_limit: float = math.inf
+    urgent: bool = False
     verdict: str = ""
     reason: str = ""
     lost: bool = False
     no_reserve: bool = False
     stack_trace: str = ""
     standing: Optional[Standing] = None
+    ticket: Optional[Ticket] = None  # once a Celery worker has the task
+    delay: float = 0.0  # of a snooze
+
+    @staticmethod
+    def of(task: queue_pb2.LeasedTask, broker: Broker, asked_at: float) -> Lease:
+        seconds, first = _policy.lease_times(broker.lease, task)
+        limit = task.time_limit.ToMicroseconds() / 1e6 if task.HasField("time_limit") else math.inf
+        return Lease(task.queue, task.task_id, task.lease_token, task.attempt, asked_at + first, seconds, limit,
+                     _policy.is_urgent(task), no_reserve=task.no_reserve, standing=Standing.of(task))
 
     @property
     def tag(self) -> str:
@@ -61,16 +72,23 @@ class Leases:
         self._broker = broker
         self._name = name
         self._info = info
-        self._seconds = broker.lease
+        self._extend_at = math.inf  # no lease is due before this
+        self._look = asyncio.Event()
         self._decided: "asyncio.Queue[Lease]" = asyncio.Queue()
         self._fetchers: DefaultDict[str, Set["asyncio.Task[None]"]] = collections.defaultdict(set)  # cancelled
 
     async def run(self) -> None:
         await asyncio.gather(self._keep_extending(), self._keep_settling())
 
-    def settle(self, lease: Lease, verdict: str, reason: str = "", stack_trace: str = "") -> None:
+    def hold(self, lease: Lease) -> Lease:
+        self.held.add(lease)
+        if lease.extend_at < self._extend_at:
+            self._look.set()
+        return lease
+
+    def settle(self, lease: Lease, verdict: str, reason: str = "", stack_trace: str = "", delay: float = 0.0) -> None:
         lease.decide(verdict, reason, self._broker)
-        lease.stack_trace = stack_trace
+        lease.stack_trace, lease.delay = stack_trace, delay
         self._decided.put_nowait(lease)
 
     def return_after(self, queue: str, fetcher: "asyncio.Task[None]") -> None:
@@ -90,11 +108,14 @@ class Leases:
         leases = [await self._decided.get()]
         leases += [self._decided.get_nowait() for _ in range(self._decided.qsize())]
         await asyncio.gather(*map(self._settle, _batches(leases)))
-        for lease in leases:
+
+    async def _settle(self, batch: List[Lease]) -> None:
+        await self._send_verdict(batch)
+        for lease in batch:
             self.held.discard(lease)
             self._decided.task_done()
 
-    async def _settle(self, batch: List[Lease]) -> None:
+    async def _send_verdict(self, batch: List[Lease]) -> None:
         if batch[0].verdict != ACK and self._fetchers.get(batch[0].queue):
             await asyncio.wait(self._fetchers[batch[0].queue])
         while True:
@@ -115,27 +136,37 @@ class Leases:
 
     async def _keep_extending(self) -> None:
         while True:
-            await asyncio.sleep(self._seconds / 6)
-            due = time.monotonic() - self._seconds / 6
-            kept = (lease for lease in self.held if not lease.lost and lease.verdict != ABANDON)
-            await asyncio.gather(*map(self._extend, _batches(lease for lease in kept if lease.renewed_at < due)))
+            self._look.clear()
+            self._extend_at = min((lease.extend_at for lease in self._kept()), default=now() + _policy.USUAL_LEASE)
+            timer = asyncio.get_running_loop().call_later(self._extend_at - now(), self._look.set)
+            await self._look.wait()
+            timer.cancel()
+            if (moment := now()) >= self._extend_at:  # those that are due soon share the call
+                due = (lease for lease in self._kept() if lease.extend_at < moment + lease.seconds / 6)
+                await asyncio.gather(*map(self._extend, _batches(due)))
+
+    def _kept(self) -> Iterator[Lease]:
+        return (lease for lease in self.held if not lease.lost and lease.verdict != ABANDON)
 
     async def _extend(self, batch: List[Lease]) -> None:
-        began = time.monotonic()
+        began, seconds = now(), batch[0].seconds
+        for lease in batch:  # in case the call fails
+            lease.extend_at = began + min(seconds / 6, RETRY_SECONDS)
         try:
             response = await self._client.call(queue_pb2.ExtendLeaseRequest(
-                queue=batch[0].queue, leases=_references(batch), lease_duration=duration(self._seconds),
+                queue=batch[0].queue, leases=_references(batch), lease_duration=duration(seconds),
                 worker_id=self._name, worker_info=self._info))
         except Error as error:
             return log.warning("%d leases of queue %s were not extended: %s", len(batch), batch[0].queue, error)
         for lease, result in zip(batch, response.results):
-            if result.status == queue_pb2.ACK_STATUS_OK:
-                lease.renewed_at = began
-            elif not lease.verdict:  # otherwise its own verdict may have ended it
+            lease.extend_at = began + seconds / 3
+            if result.status != queue_pb2.ACK_STATUS_OK and not lease.verdict:  # or its own verdict may have ended it
                 _lose(lease)
 
 
 def _lose(lease: Lease) -> None:
+    if lease.ticket:
+        lease.ticket.cancel()
     if not lease.lost:
         log.warning("the lease of task %s in queue %s has ended; unless it was cancelled, the task is delivered again",
                     lease.task_id, lease.queue)
@@ -146,7 +177,7 @@ def _batches(leases: Iterable[Lease]) -> Iterator[List[Lease]]:
     """Leases that can share a call."""
     groups: DefaultDict[Tuple[object, ...], List[Lease]] = collections.defaultdict(list)
     for lease in leases:
-        groups[lease.queue, lease.verdict, lease.reason, lease.stack_trace].append(lease)
+        groups[lease.queue, lease.seconds, lease.verdict, lease.reason, lease.stack_trace, lease.delay].append(lease)
     for group in groups.values():
         yield from (group[first:first + CALL_LEASES] for first in range(0, len(group), CALL_LEASES))
 
@@ -161,9 +192,10 @@ def settlement(batch: List[Lease]) -> Any:
         return queue_pb2.AckRequest(queue=first.queue, leases=leases)
     if first.verdict == ABANDON:
         return queue_pb2.ExtendLeaseRequest(queue=first.queue, leases=leases,
-                                            lease_duration=duration(ABANDONED_SECONDS))
+                                            lease_duration=duration(_policy.SHORTEST_LEASE))
     if first.verdict in (REJECT, REQUEUE, SNOOZE):
         return queue_pb2.NackRequest(queue=first.queue, leases=leases, reason=first.reason,
                                      reject=first.verdict == REJECT, snooze=first.verdict == SNOOZE,
-                                     stack_trace=first.stack_trace)
+                                     stack_trace=first.stack_trace,
+                                     delay=duration(first.delay) if first.delay else None)
     return queue_pb2.NackRequest(queue=first.queue, leases=leases, not_begun=True)

@@ -3,11 +3,12 @@
 Each frame is a length and a pickled tuple. The worker's first one is (broker, the files it has read, its name). Then:
 
     to the keeper    (CONSUME, queue, its name without the prefix)  (CANCEL, queue, tags seen)  (PREFETCH, count)
-                     (HOLD, queue, task id, lease token, attempt, no_reserve)
-                     (SETTLE, tag, verdict, reason, stack trace)
-                     (CLOSE,)  (FLUSH, id)  (WAKE, how often)  (VOTERS, servers, roster)
-    to the worker    (TASK, queue, task id, tag, attempt, no_reserve, payload, standing)  (CANCEL, queue)
-                     (LOG, level, text)  (WAKE,)  (FLUSH, id)  (VOTERS, servers, roster)
+                     (HOLD, lease)  (SLOTS, credit)  (SETTLE, tag, verdict, reason, stack trace, delay, credit)
+                     (CLOSE, seconds for acks)  (FLUSH, id)  (WAKE, how often)  (VOTERS, servers, roster)
+    to the worker    (TASK, queue, task id, tag, attempt, no_reserve, urgent, ticket, payload, standing)
+                     (CANCEL, queue)  (LOG, level, text)  (WAKE,)  (FLUSH, id)  (VOTERS, servers, roster)
+
+A worker's credit is its free slots plus all TASK frames that it has read, so it also holds for tasks on their way.
 """
 
 from __future__ import annotations
@@ -28,8 +29,8 @@ from fila._celery.broker import Broker
 from fila._child import EXIT_SECONDS
 from fila._ids import new_id
 
-CONSUME, CANCEL, PREFETCH, HOLD, SETTLE, CLOSE, TASK, LOG, WAKE, FLUSH, VOTERS = range(11)
-ACK, REJECT, REQUEUE, UNBEGUN = "ack", "reject", "requeue", "unbegun"  # verdicts
+CONSUME, CANCEL, PREFETCH, HOLD, SETTLE, CLOSE, TASK, LOG, WAKE, FLUSH, VOTERS, SLOTS = range(12)
+ACK, REJECT, REQUEUE, UNBEGUN, SNOOZE = "ack", "reject", "requeue", "unbegun", "snooze"  # verdicts
 LENGTH_BYTES = 4
 
 log = logging.getLogger("fila.celery")
@@ -51,6 +52,7 @@ class Link:
 
     def __init__(self, broker: Broker) -> None:
         self.inherited = False  # this is a forked child, and the keeper belongs to its parent
+        self.ack_seconds = 0.0  # how long close() tries to deliver acks, if that exceeds the broker's timeout
         self._in_frame = False  # Celery 5.2 stops a worker with an exception from a signal handler, at any point
         self._close_seconds = broker.settings.timeout + EXIT_SECONDS  # the keeper first settles its last tasks
         self._sending = threading.RLock()  # Celery's signal handlers send too
@@ -100,9 +102,9 @@ class Link:
         """Waits until the keeper has sent the last acks, and has given back all other tasks."""
         if self.inherited:
             return
-        self.send(CLOSE)
+        self.send(CLOSE, self.ack_seconds)
         with self._socket, contextlib.suppress(EOFError, OSError):
-            self._socket.settimeout(self._close_seconds)
+            self._socket.settimeout(max(self._close_seconds, self.ack_seconds + EXIT_SECONDS))
             while not self._in_frame:
                 self.receive()
             while self._socket.recv(1 << 16):

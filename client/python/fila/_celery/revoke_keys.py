@@ -19,6 +19,7 @@ from fila.v1 import queue_pb2
 HEADER = "fila-revoke-key"
 SINCE = "fila_since"  # a property of messages: Standing.since, which a task's retries and successors inherit
 FRESH_SECONDS = 0.5  # a worker trusts a check for this long, so revoke() waits that long if a worker has the task
+CHECK_SECONDS = 1.0  # that a task in a pool waits for the answer, before it runs without one
 REUSE_SECONDS = 3 * 3600.0  # after a revoke, its id is free for new work, as in Celery
 _PLAIN_KEY = re.compile(r"[ -~]{1,128}")
 

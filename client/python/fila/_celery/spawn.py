@@ -13,6 +13,7 @@ import socket
 import threading
 from typing import Dict, Optional, Tuple
 
+from fila._celery import tickets
 from fila._child import Child, check_platform
 
 HAND_OVER_SECONDS = 5.0
@@ -29,7 +30,8 @@ class _Process:
         self.door, their_door = _socket.socketpair()  # not gevent's kind, which belongs to one thread
         self.door.settimeout(HAND_OVER_SECONDS)
         try:
-            _send_socket(self.socket, their_door)
+            _send(self.socket, their_door.fileno())
+            _send(self.socket, tickets.file_of(os.getpid()))
             self.child = Child("fila._celery.keeper_main", theirs.fileno())
         finally:
             theirs.close()
@@ -59,7 +61,7 @@ def keeper(*, shared: bool) -> Tuple[socket.socket, Child]:
 def hand_over(job: _socket.socket) -> None:
     """Gives the shared process a copy of this socket. Raises OSError."""
     with _lock():
-        _send_socket(_live().door, job)
+        _send(_live().door, job.fileno())
 
 
 def receive_socket(source: socket.socket) -> Optional[socket.socket]:
@@ -72,8 +74,8 @@ def receive_socket(source: socket.socket) -> Optional[socket.socket]:
     return received
 
 
-def _send_socket(to: _socket.socket, sent: _socket.socket) -> None:
-    to.sendmsg([b"s"], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [sent.fileno()]))])
+def _send(to: _socket.socket, descriptor: int) -> None:
+    to.sendmsg([b"s"], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [descriptor]))])
 
 
 def _lock() -> threading.RLock:

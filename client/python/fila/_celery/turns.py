@@ -2,36 +2,56 @@
 
 from __future__ import annotations
 
+import contextlib
+import functools
+import pickle
 import sys
-import time
-from typing import Any, Callable, Optional
+from typing import Any, Callable, Optional, Tuple
 
 from fila import errors
+from fila._celery.broadcast_lines import in_worker
 from fila._celery.broker import Broker
-from fila._celery.revoke_keys import Standing, ask
+from fila._celery.revoke_keys import CHECK_SECONDS, Standing, ask
+from fila._celery.tickets import Ticket
 
-RETRY_SECONDS = 0.5
-REVOKED = "revoked"  # instead of a task's outcome, which is a tuple
+REVOKED, ENDED = "revoked", "ended"  # instead of a task's outcome, which is a tuple
+_pickled = functools.lru_cache(maxsize=1)(pickle.dumps)  # every task carries the broker, but few need it
 
 
-def run_in_child(broker: Broker, standing: Standing, target: Callable[..., Any], *arguments: Any) -> Any:
-    """For the prefork pool. Its tasks wait for a process that is starting, or if it takes more than it can run."""
-    is_known = standing.is_fresh()
-    while not is_known:
-        try:
-            ask(broker, [standing], broker.settings.timeout)
-            is_known = True
-        except errors.Error:
-            time.sleep(RETRY_SECONDS)
-    return REVOKED if standing.is_revoked() else target(*arguments)
+class ChildTurn:
+    """For the prefork pool. Its tasks wait for a process that is starting, or if it takes more than it can run.
+
+    It stands for the task's function, and makes the check while the process unpickles it. Only after that does the
+    process accept the task, which starts Celery's time limit and sends an early ack.
+    """
+
+    def __init__(self, broker: Broker, ticket: Ticket, standing: Optional[Standing],
+                 target: Callable[..., Any]) -> None:
+        self._arguments = _pickled(broker), tuple(ticket), standing, target
+
+    def __reduce__(self) -> Tuple[Any, ...]:
+        return _function_in_child, self._arguments
+
+
+def _function_in_child(broker: bytes, ticket: Tuple[int, int], standing: Optional[Standing],
+                       target: Callable[..., Any]) -> Callable[..., Any]:
+    if in_worker() or not Ticket(*ticket).use():  # a pool that is terminated reads its own pipes
+        return lambda *_: ENDED
+    if standing and not standing.is_fresh():
+        with contextlib.suppress(errors.Error):
+            ask(pickle.loads(broker), [standing], CHECK_SECONDS)
+    if standing and standing.is_revoked():
+        return lambda *_: REVOKED
+    return target
 
 
 class Turn:
     """The three calls that a pool makes for a task, in the task's thread. They do nothing unless `may_begin` agrees."""
 
     def __init__(self, may_begin: Callable[[], bool], target: Callable[..., Any], on_accept: Callable[..., Any],
-                 on_result: Callable[..., Any]) -> None:
+                 on_result: Callable[..., Any], on_end: Callable[[], None]) -> None:
         self._may_begin, self._target, self._on_accept, self._on_result = may_begin, target, on_accept, on_result
+        self._on_end = on_end  # also for a task that has not run
         self._runs = False
         self._time_limit: Optional[float] = None
 
@@ -58,3 +78,4 @@ class Turn:
     def report(self, result: Any) -> None:
         if self._runs:
             self._on_result(result)
+        self._on_end()
