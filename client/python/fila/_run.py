@@ -177,6 +177,7 @@ class _Shift:
         self._changed = asyncio.Event()
         self._stopping = False
         self._hurried = False
+        self._awake_at = 0.0  # the tick before the last, because the last one may have ended a blockage
         self._grace_ends = math.inf
         self._held: Dict[Task, float] = {}  # with when to extend their leases
         self._settler = Settler(carry_out, calls, worker.queue, self._held)
@@ -242,7 +243,7 @@ class _Shift:
 
     async def _take(self, wanted: int, prefetch: int) -> None:
         """Leases tasks, and begins them."""
-        self._take_outdated = False
+        self._take_outdated, asked_at = False, time.monotonic()
         request = queue_pb2.DequeueRequest(
             queue=self._worker.queue, max_tasks=wanted, prefetch=prefetch, wait=duration(_calls.WAIT_SECONDS),
             lease_duration=duration(self._own_lease or 0), worker_id=self._name, worker_info=self._info, request_id=new_id())
@@ -262,7 +263,9 @@ class _Shift:
             log.warning("no tasks from queue %s: %s", self._worker.queue, error)
             return self._start_return(self._give_back_unseen(request))
         tasks = self._hold(response.tasks, since)
-        if time.monotonic() - since > self.lease / 3:
+        # Behind a blocked event loop, the answer may have waited until its leases were over.
+        lasts = min([self.lease, *(task.time_limit for task in tasks if task.time_limit)])
+        if time.monotonic() > min(since + self.lease / 3, max(asked_at, self._awake_at) + lasts):
             await self._extend(tasks)
         now = time.monotonic()
         self._return_late_reserve(now)
@@ -412,7 +415,7 @@ class _Shift:
             while True:
                 before = time.monotonic()
                 await asyncio.sleep(TICK_SECONDS)
-                now, lease = time.monotonic(), self.lease
+                self._awake_at, now, lease = before, time.monotonic(), self.lease
                 if now - before > lease * 2 / 3 and any(before < task.leased_until <= now for task in self._held):
                     log.error("the worker of queue %s stood still for %.1f s, so its leases of %g s have expired, and their "
                               "tasks will run again. Either C code held the GIL, or an `async def` blocked the event loop. "

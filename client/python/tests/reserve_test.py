@@ -102,6 +102,21 @@ class Workers(unittest.IsolatedAsyncioTestCase):
             await run
         self.assertEqual(begun, [("block", 1), ("last", 1)])
 
+    async def test_skip_a_task_that_timed_out_while_the_event_loop_was_blocked(self) -> None:
+        cluster = self.enterContext(Cluster(ids=(1,)))
+        attempts = []
+        handle = fila.worker("mail", lease=3600)(lambda task: attempts.append(task.attempt))
+        async with fila.aio.Client(cluster.servers) as client:
+            run = asyncio.create_task(client.run(handle, signals=False, stuck=None))
+            await client.wait(await client.enqueue("mail", "first"), PATIENCE_SECONDS)
+            late = cluster.client.enqueue("mail", "late", time_limit=3)
+            look = admin_pb2.GetTaskRequest(queue="mail", task_id=late.task_id)
+            wait_until("it times out", lambda: cluster.client.call(look).attempts)
+            await client.wait(late, PATIENCE_SECONDS)
+            client.stop()
+            await run
+        self.assertEqual(attempts, [1, 2])
+
 
 class Keepers(unittest.IsolatedAsyncioTestCase):
     async def test_take_nothing_beyond_the_prefetch_limit_after_a_marked_task(self) -> None:
