@@ -8,6 +8,7 @@ import signal
 import threading
 import time
 
+import billiard
 from celery import Celery
 from celery.exceptions import Reject
 from kombu import Exchange, Queue
@@ -18,6 +19,9 @@ FOLDER = pathlib.Path(os.environ["TEST_FOLDER"])
 app = Celery("shop")
 app.conf.update(json.loads(os.environ["TEST_SETTINGS"]))
 app.conf.task_queues = [Queue(app.conf.task_default_queue), Queue("videos", Exchange("media", "topic"), "video.*")]
+if app.conf.get("test_spawns"):
+    os.environ["FORKED_BY_MULTIPROCESSING"] = "1"
+    billiard.set_start_method("spawn", force=True)
 # Without a second thread, Celery 5.2 answers SIGTERM with an exception, which can land in the middle of a task.
 threading.Thread(target=threading.Event().wait, daemon=True).start()
 

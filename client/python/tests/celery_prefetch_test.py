@@ -98,6 +98,13 @@ class Case(unittest.TestCase):
 
 
 class Quick(Case):
+    def test_a_pool_can_spawn_its_processes(self) -> None:
+        stage = self.stage(test_spawns=True)
+        stage.send("record", "spawned")
+        stage.start()
+        stage.drain()
+        self.assertEqual(len(stage.wait_for("spawned")), 1)
+
     def test_a_busy_worker_holds_no_urgent_task_and_skips_a_cancelled_one(self) -> None:
         self.check_busy_worker()
 

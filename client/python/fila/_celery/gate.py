@@ -16,6 +16,7 @@ import threading
 import time
 from typing import Any, Callable
 
+import billiard
 from celery import bootsteps, signals, states
 from celery.exceptions import TaskRevokedError
 from celery.worker import state
@@ -54,8 +55,9 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
         if pool is not None:
             self._pool = pool
             self._kinds = {kind.__module__.replace("celery.concurrency.", "") for kind in type(pool).__mro__}
+            self._forks = "prefork" in self._kinds and billiard.get_start_method() == "fork"  # so it shares the tickets
             # With a memory limit, any process may be about to end. Its tasks could be taken back again and again.
-            self._child_begins = "prefork" in self._kinds and not pool.options.get("max_memory_per_child")
+            self._child_begins = self._forks and not pool.options.get("max_memory_per_child")
             self._apply, pool.apply_async = pool.apply_async, self._apply_async
 
     def _apply_async(self, target: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
@@ -79,7 +81,8 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
             if "prefork" not in self._kinds:
                 return self._apply(target, *arguments, **options)
             options["callback"] = functools.partial(self._on_result_of_child, request, options["callback"])
-            return self._apply(ChildTurn(channel.connection.broker, delivery.ticket, delivery.standing, target),
+            ticket = delivery.ticket if self._forks else None
+            return self._apply(ChildTurn(channel.connection.broker, ticket, delivery.standing, target),
                                *arguments, **options)
         if verdict is _Verdict.SKIP:
             self._free_place()

@@ -25,17 +25,17 @@ class ChildTurn:
     process accept the task, which starts Celery's time limit and sends an early ack.
     """
 
-    def __init__(self, broker: Broker, ticket: Ticket, standing: Optional[Standing],
+    def __init__(self, broker: Broker, ticket: Optional[Ticket], standing: Optional[Standing],
                  target: Callable[..., Any]) -> None:
-        self._arguments = _pickled(broker), tuple(ticket), standing, target
+        self._arguments = _pickled(broker), ticket and tuple(ticket), standing, target
 
     def __reduce__(self) -> Tuple[Any, ...]:
         return _function_in_child, self._arguments
 
 
-def _function_in_child(broker: bytes, ticket: Tuple[int, int], standing: Optional[Standing],
+def _function_in_child(broker: bytes, ticket: Optional[Tuple[int, int]], standing: Optional[Standing],
                        target: Callable[..., Any]) -> Callable[..., Any]:
-    if in_worker() or not Ticket(*ticket).use():  # a pool that is terminated reads its own pipes
+    if in_worker() or (ticket and not Ticket(*ticket).use()):  # a pool that is terminated reads its own pipes
         return lambda *_: ENDED
     if standing and not standing.is_fresh():
         with contextlib.suppress(errors.Error):
