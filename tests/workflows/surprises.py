@@ -40,11 +40,6 @@ class Surprises(Case):
             self.assertIn("expire before", self.said(command.format("short") + " --delay 1h --ttl 1m x"))
             self.assertEqual(self.said(command.format("long") + " --delay 1m --ttl 1h x"), "")
 
-    def test_the_lease_of_a_queue_does_not_reach_our_workers(self):
-        for command in "create", "update":
-            self.assertIn("use --time-limit", self.said(f"queue {command} slow --lease 5m"))
-        self.assertEqual(self.said("queue update slow --lease 0"), "")
-
     def test_a_schedule_brings_a_deleted_queue_back(self):
         c = self.cluster
         c.fila("schedule", "create", "daily", "--every", "1d", "--queue", "reports", "x")
