@@ -54,8 +54,10 @@ func (r *run) succeed(ctx context.Context, task attempt, result []byte, followUp
 		r.logger.Warn("fila: a task is done, but its result is dropped", "task", task.TaskId, "reason", lease.ResultProblem)
 	}
 	err := r.finish(ctx, task, lease, followUps)
+	if err == nil {
+		return
+	}
 	switch next := afterRefusal(err, true); {
-	case err == nil:
 	case next == repeatCall || r.givenUp.Err() != nil:
 		r.unconfirmed.Add(1)
 		r.logger.Warn("fila: a task is done, but may be delivered again", "task", task.TaskId, "error", err)

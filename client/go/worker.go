@@ -100,7 +100,7 @@ type run struct {
 	Worker
 	stop        context.Context // ends when the worker takes no more tasks
 	graceOver   context.Context // ends when the handlers have to stop; the parent of their contexts
-	abandoned   context.Context // ends when the worker no longer waits for handlers that were told to stop
+	abandoned   context.Context // ends when the worker stops waiting for cancelled handlers
 	givenUp     context.Context // ends when the worker no longer waits for nodes
 	unconfirmed atomic.Int64    // acks that it has given up
 	api         filapb.QueueServiceClient

@@ -5,6 +5,7 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/table.h"
+#include "client/cli/queues/setting_notes.h"
 #include "client/cli/queues/task.h"
 #include "common/proto_time.h"
 #include "common/rate_text.h"
@@ -103,11 +104,8 @@ std::string RateText(const v1::Rate& rate) {
 
 std::string SettingsTable(const v1::QueueSettings& settings) {
   absl::Duration first = FromProto(settings.retry_delay());
-  absl::Duration longest = FromProto(settings.retry_delay_max());
-  if (first == absl::ZeroDuration()) {
-    if (longest == absl::ZeroDuration()) longest = absl::Minutes(7);
-    first = std::min(absl::Milliseconds(100), longest);
-  }
+  const absl::Duration longest = LongestRetryDelay(settings);
+  if (first == absl::ZeroDuration()) first = std::min(absl::Milliseconds(100), longest);
   const std::string retry =
       Shown(ToProto(first), "") + (longest > first ? ", doubling up to " + Shown(ToProto(longest), "") : "");
   std::string leased = Limit(settings.max_leased());

@@ -60,11 +60,6 @@ void NoteSize(Console& console, const v1::QueueSettings& asked, const v1::GetQue
   note("--max-bytes", asked.max_bytes(), stats.bytes(), "byte");
 }
 
-absl::Duration LongestRetryDelay(const v1::QueueSettings& settings) {
-  const absl::Duration longest = std::max(FromProto(settings.retry_delay()), FromProto(settings.retry_delay_max()));
-  return longest == absl::ZeroDuration() ? absl::Minutes(7) : longest;
-}
-
 // For delays and attempts that have begun, and for tasks that have ended.
 void NotePast(Console& console, const v1::QueueSettings& before, const v1::GetQueueStatsResponse& stats) {
   const v1::QueueSettings& now = stats.settings();
@@ -121,6 +116,11 @@ void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rat
        absl::StrFormat("%.2g%% %s", std::abs(percent), percent > 0 ? "more" : "less"), " than ", wanted,
        "; for the exact rate, run this once all nodes have version 0.4.0: ", options.command, " ", options.rate, " ",
        ShellWord(wanted), asked.burst() == 0 ? "" : absl::StrCat(" ", options.burst, " ", asked.burst()));
+}
+
+absl::Duration LongestRetryDelay(const v1::QueueSettings& settings) {
+  const absl::Duration longest = std::max(FromProto(settings.retry_delay()), FromProto(settings.retry_delay_max()));
+  return longest == absl::ZeroDuration() ? absl::Minutes(7) : longest;
 }
 
 void NoteEarlyExpiry(Console& console, const TaskFields& task, std::optional<absl::Time> due) {

@@ -19,6 +19,9 @@ struct RateOptions {
 // Writes a note to stderr if the nodes have rounded the rate.
 void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& applied);
 
+// The longest pause of the queue's backoff, without its jitter.
+absl::Duration LongestRetryDelay(const v1::QueueSettings& settings);
+
 // Writes a note to stderr if the task's ttl ends before its delay, or before `due`.
 void NoteEarlyExpiry(Console& console, const TaskFields& task, std::optional<absl::Time> due = std::nullopt);
 
