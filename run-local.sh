@@ -420,7 +420,7 @@ run_sandbox() {
   ((port >= 1024 && port <= 65535)) || port=0
   for python in python3 /usr/bin/python3; do
     "$python" -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null &&
-      exec "$python" -BEs "$top/scripts/sandbox" "$filad" "$fila" "$nodes" "$port" "${node_flags[@]}"
+      exec "$python" -BEs "$top/client/sandbox" "$filad" "$fila" "$nodes" "$port" "${node_flags[@]}"
   done
   wrong "the sandbox needs Python 3.11 or later; on Debian, install the package python3"
 }

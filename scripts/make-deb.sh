@@ -72,7 +72,7 @@ stage() {
   # In their folders, so that the links between them work, and so do the commands in them.
   install -D -m 644 -t "$tree/docs" README.md docker/alerts.yml
   tar -c --exclude=__pycache__ docs docker examples protos/fila/v1 protos/third_party docker-compose*.yml run-local.sh \
-    scripts/{link.py,make-certificates.sh,packages.sh,sandbox} | tar -x -C "$tree/docs"
+    scripts/{link.py,make-certificates.sh,packages.sh} client/sandbox | tar -x -C "$tree/docs"
   cat >"$tree/debian/changelog" <<CHANGELOG
 fila ($version) unstable; urgency=medium
 

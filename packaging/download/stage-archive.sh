@@ -51,5 +51,5 @@ tar -C /usr/share -c --exclude=zoneinfo/{localtime,posix,right} zoneinfo | tar -
 cp client/python/{pyproject.toml,README.md,LICENSE} "$root/python"  # so that pip can install the folder, as in a clone
 cp run-local.sh LICENSE "$root"
 # So that the manual's commands work at the top of the archive, as they do at the top of a clone.
-ln -s share/doc/fila/{docker,examples,scripts} "$root"
+ln -s share/doc/fila/{client,docker,examples,scripts} "$root"
 packaging/download/collect-licenses.sh "$root/licenses" "${bundled[@]}" /usr/share/zoneinfo/tzdata.zi

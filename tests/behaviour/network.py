@@ -6,7 +6,7 @@ import time
 from harness import TOP
 from harness.ports import http_port_beside
 
-sys.path.append(str(TOP / "scripts"))
+sys.path.append(str(TOP / "client"))
 
 from sandbox.proxy import Proxy, endpoint
 

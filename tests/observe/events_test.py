@@ -11,7 +11,7 @@ import sys
 import time
 import unittest
 
-sys.path += [f"{sys.path[0]}/..", f"{sys.path[0]}/../../scripts"]
+sys.path += [f"{sys.path[0]}/..", f"{sys.path[0]}/../../client"]
 
 from harness import FILA, PATIENCE_SECONDS, main, wait_until
 from harness.cluster import Cluster, caller

@@ -14,7 +14,7 @@ import sys
 import tempfile
 import unittest
 
-sys.path += [f"{sys.path[0]}/..", f"{sys.path[0]}/../../scripts/sandbox"]
+sys.path += [f"{sys.path[0]}/..", f"{sys.path[0]}/../../client/sandbox"]
 
 from harness import FILA, PATIENCE_SECONDS, PROGRAMS, TOP, free_ports, http, main, output_of, wait_until
 from harness.sandbox import PAGE_BELOW_BASE, Sandbox
@@ -220,7 +220,7 @@ class Life(unittest.TestCase):
 
     def test_it_needs_neither_root_nor_a_folder_of_its_own(self):
         top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="with space ")))
-        shutil.copytree(TOP / "scripts/sandbox", top / "scripts/sandbox")
+        shutil.copytree(TOP / "client/sandbox", top / "client/sandbox")
         shutil.copy(TOP / "run-local.sh", top)
         (top / "bin").mkdir()
         for program in "fila", "filad":

@@ -3,7 +3,7 @@
 import re
 
 # The homes, the tests of the runners, and programs that must work without them.
-EXEMPT = re.compile(r"tests/harness/|tests/support/(results|suites)\.sh|client/python/fila/|examples/|scripts/sandbox/"
+EXEMPT = re.compile(r"tests/harness/|tests/support/(results|suites)\.sh|client/python/fila/|examples/|client/sandbox/"
                     r"|tests/structure/(sharing|structure_test|runner_test)\.py|tests/releases/programs/\w+/")
 COPIES = {
     r"def _?wait_until\(": "use harness.wait_until",

@@ -1,6 +1,6 @@
 """A throwaway cluster that people can break from a web page. Start it with `./run-local.sh --sandbox`.
 
-usage: python3 scripts/sandbox FILAD FILA NODES PORT [NODE FLAG...]
+usage: python3 client/sandbox FILAD FILA NODES PORT [NODE FLAG...]
 
 The faults come from outside the nodes: signals to the processes that this program has started, and proxies between
 them. It needs only Python's own library. With port 0, the page gets a free one.
