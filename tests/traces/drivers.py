@@ -47,7 +47,7 @@ class Span:
 @functools.cache
 def find_opentelemetry():
     try:
-        folder = output_of(TOP / "scripts/fetch-python-packages.sh", "opentelemetry", seconds=FETCH_SECONDS)
+        folder = output_of(TOP / "scripts/fetch-packages.sh", "opentelemetry", seconds=FETCH_SECONDS)
         sys.path.insert(0, folder.strip())
     except AssertionError as error:
         raise Skipped(f"OpenTelemetry for Python can't be had: {error}") from None

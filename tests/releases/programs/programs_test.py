@@ -51,7 +51,7 @@ def python_path(program, tree):
     folders = [str(tree / "client/python")]
     if program.match("django_*.py"):
         try:
-            folders.append(output_of(TOP / "scripts/fetch-python-packages.sh", "django", seconds=SECONDS_MAX).strip())
+            folders.append(output_of(TOP / "scripts/fetch-packages.sh", "django", seconds=SECONDS_MAX).strip())
         except AssertionError as error:
             raise Skipped(f"can't fetch Django: {error}") from None
     return ":".join(folders)
