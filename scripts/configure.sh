@@ -20,6 +20,32 @@ fila_configure() {
   return 1
 }
 
+# Prints each bound on this process's memory, in bytes: what the machine has available, and the limits of its control groups.
+fila_memory_bounds() {
+  local controllers group file
+  awk '$1 == "MemAvailable:" { printf "%.0f\n", $2 * 1024 }' /proc/meminfo
+  while IFS=: read -r _ controllers group; do
+    case $controllers in '') file=memory.max ;; memory) file=memory.limit_in_bytes ;; *) continue ;; esac
+    # The groups above count too. In a container, its own group is mounted as the top one.
+    group+=/
+    while [[ $group == */* ]]; do
+      group=${group%/*}
+      grep -sxE '[0-9]+' "/sys/fs/cgroup/$controllers$group/$file" || true
+    done
+  done </proc/self/cgroup
+}
+
+# Prints how many compilers to run at once: one per processor, as far as the memory goes. Docker Desktop and WSL get all of a
+# machine's processors, but only a part of its memory.
+fila_jobs() {
+  local compiler_bytes=$((1536 << 20)) jobs bytes
+  jobs=$(nproc)
+  for bytes in $(fila_memory_bounds 2>/dev/null); do
+    ((jobs <= bytes / compiler_bytes)) || jobs=$((bytes / compiler_bytes))
+  done
+  echo $((jobs > 1 ? jobs : 1))
+}
+
 # fila_build_for_tests PRESET TARGET…: configures if need be; without targets builds everything.
 fila_build_for_tests() {
   local preset=$1 options=(FILA_TESTS:BOOL=ON) option
@@ -29,17 +55,17 @@ fila_build_for_tests() {
     fila_configured "$preset" && grep -qsxF "$option" "build/$preset/CMakeCache.txt" && continue
     fila_configure "$preset" "${options[@]/#/-D}" || return
   done
-  ninja -C "build/$preset" -j "$(nproc)" "$@"
+  ninja -C "build/$preset" -j "$(fila_jobs)" "$@"
 }
 
 # Builds filad and fila; installs and configures what is missing.
 fila_build_programs() {
-  local processor_minutes=12 processors
+  local processor_minutes=12 jobs
   fila_install "${fila_build_packages[@]}" || return
+  jobs=$(fila_jobs)
   if ! fila_configured release; then
-    processors=$(nproc)
-    echo "compiling filad and fila; the first time takes about $(((processor_minutes + processors - 1) / processors)) min"
+    echo "compiling filad and fila; the first time takes about $(((processor_minutes + jobs - 1) / jobs)) min"
     fila_configure release -DFILA_TESTS=OFF >/dev/null || return
   fi
-  ninja -C build/release -j "$(nproc)" filad fila
+  ninja -C build/release -j "$jobs" filad fila
 }

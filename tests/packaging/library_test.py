@@ -47,7 +47,8 @@ def configure(folder, get_fila, *options):
 
 
 def build_and_run(folder):
-    output_of("cmake", "--build", folder / "build", "--parallel", os.cpu_count(), seconds=None)
+    jobs = output_of("bash", "-c", "source scripts/configure.sh && fila_jobs", cwd=TOP).strip()
+    output_of("cmake", "--build", folder / "build", "--parallel", jobs, seconds=None)
     with Cluster((1,)) as cluster:
         producer = folder / "build/producer", cluster.address(1)
         hello, empty = (output_of(*producer, text).strip() for text in ("hello", ""))

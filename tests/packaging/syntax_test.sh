@@ -18,7 +18,7 @@ TheProgramsCompileWithoutAWarning() {
   grep -F '/protoc ' <<<"$commands" | in_build 1 || return
   ours=$(grep -F ' -c ' <<<"$commands" | grep -vF protos/CMakeFiles/) || return
   echo "checking $(wc -l <<<"$ours") groups of files"
-  in_build "$(nproc)" <<<"${ours// -c / -fsyntax-only -c }"
+  in_build "$(with_scripts fila_jobs)" <<<"${ours// -c / -fsyntax-only -c }"
 }
 
 begin_suite Syntax trixie

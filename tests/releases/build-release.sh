@@ -7,6 +7,8 @@
 # Builds are kept in ~/.cache/fila/releases/NAME. If FILA_RELEASES names another folder with that layout, it is used instead.
 set -euo pipefail
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.."
+# shellcheck source=scripts/configure.sh
+source scripts/configure.sh
 # shellcheck source=scripts/tools.sh
 source scripts/tools.sh
 
@@ -48,7 +50,7 @@ build() {
     # A release may need other packages than this build, so its own script installs them.
     bash -c 'source scripts/packages.sh && fila_install "${fila_build_packages[@]}"'
     cmake --preset release "${options[@]}"
-    ninja -j "$(nproc)" -C build/release filad fila
+    ninja -j "$(fila_jobs)" -C build/release filad fila
   ) </dev/null >&2
 }
 
