@@ -6,7 +6,6 @@ usage: library_test.py BUILD_DIRECTORY [--compile]
 Without --compile, the project that uses add_subdirectory is only configured, because it compiles the library again.
 """
 
-import os
 import pathlib
 import re
 import shutil
