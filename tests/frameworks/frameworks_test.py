@@ -5,8 +5,6 @@ usage: frameworks_test.py django|backport|guides [TEST…]
 """
 
 import contextlib
-import fcntl
-import hashlib
 import os
 import pathlib
 import re
@@ -17,34 +15,21 @@ import tempfile
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import FILAD, TOP, Skipped, need_image, output_of, run
+from harness import FILAD, TOP, Skipped, output_of, run
+from harness.images import image_from
 
 HERE = pathlib.Path(__file__).resolve().parent
-IMAGE = f"fila-frameworks-test:{hashlib.sha256((HERE / 'Dockerfile').read_bytes()).hexdigest()[:12]}"
-BUILD_SECONDS = 1800
 SUITES = {"django": ("django_test.py", "django"), "backport": ("django_test.py", "backport"),
           "guides": ("guides_test.py", "django")}
 
 
-def succeeds(*command):
-    return shutil.which(command[0]) and subprocess.run(command, capture_output=True, check=False).returncode == 0
-
-
-def has_image():
-    return succeeds("docker", "image", "inspect", IMAGE)
-
-
 def make_image():
-    need_image("trixie")
-    with (HERE / "Dockerfile").open() as file:
-        fcntl.flock(file, fcntl.LOCK_EX)  # the suites share it
-        try:
-            if not has_image():
-                output_of("docker", "build", "--force-rm", "--tag", IMAGE, "-", stdin=file, seconds=BUILD_SECONDS)
-        except AssertionError as failure:
-            if "code: 77" in str(failure):  # see the Dockerfile
-                raise Skipped("apt's mirror lacks Debian unstable or experimental") from failure
-            raise
+    try:
+        return image_from("fila-frameworks-test", "trixie", (HERE / "Dockerfile").read_text())
+    except AssertionError as failure:
+        if "code: 77" in str(failure):  # see the Dockerfile
+            raise Skipped("apt's mirror lacks Debian unstable or experimental") from failure
+        raise
 
 
 def pack_node(folder):
@@ -58,23 +43,24 @@ def pack_node(folder):
     (folder / "filad").chmod(0o755)
 
 
-def run_inside(suite, tests):
+def run_inside(image, suite, tests):
     program, django = SUITES[suite]
     name = f"fila-frameworks-{os.getpid()}"
     with tempfile.TemporaryDirectory(prefix="fila-frameworks-") as folder, contextlib.ExitStack() as stack:
         os.mkdir(f"{folder}/lib")
         pack_node(pathlib.Path(folder))
-        stack.callback(succeeds, "docker", "rm", "--force", "--volumes", name)
+        stack.callback(output_of, "docker", "rm", "--force", "--volumes", name, check=False)
         return subprocess.run(
             ["docker", "run", "--init", "--network=none", f"--name={name}", f"--volume={TOP}:/src:ro",
              f"--volume={folder}:/node:ro", "--volume=/tmp", "--env=FILAD=/node/filad",
              f"--env=PYTHONPATH=/opt/{django}:/src/client/python", "--env=PYTHONPYCACHEPREFIX=/tmp/bytecode",
-             IMAGE, "python3", f"/src/tests/frameworks/{program}", *tests],
+             image, "python3", f"/src/tests/frameworks/{program}", *tests],
             check=False).returncode
 
 
 if __name__ == "__main__":
     if len(sys.argv) < 2 or sys.argv[1] not in SUITES:
         sys.exit(__doc__)
-    code = run({"Frameworks.HaveAnImage": make_image}, patterns=())
-    sys.exit(code or (run_inside(sys.argv[1], sys.argv[2:]) if has_image() else 0))
+    images = []
+    code = run({"Frameworks.HaveAnImage": lambda: images.append(make_image())}, patterns=())
+    sys.exit(code or (run_inside(images[0], sys.argv[1], sys.argv[2:]) if images else 0))

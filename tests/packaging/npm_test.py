@@ -13,8 +13,9 @@ import unittest
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import TOP, main, need_image, output_of
+from harness import TOP, main, output_of
 from harness.cluster import Cluster
+from harness.images import image_from
 
 BUILD_SECONDS = 1800
 PACKAGES = "nodejs npm node-typescript"
@@ -45,13 +46,9 @@ SCRIPT = """
 
 class Installation:
     def image(self):
-        need_image(self.release)
-        name = f"fila-npm-test:{self.release}"
-        if not output_of("docker", "images", "--quiet", name):
-            recipe = (f"FROM debian:{self.release}-slim\nRUN apt-get -qq update && DEBIAN_FRONTEND=noninteractive "
-                      f"apt-get -qq install --no-install-recommends {PACKAGES} >/dev/null")
-            output_of("docker", "build", "--force-rm", "--tag", name, "-", input=recipe, seconds=BUILD_SECONDS)
-        return name
+        return image_from("fila-npm-test", self.release,
+                          f"FROM debian:{self.release}-slim\nRUN apt-get -qq update && DEBIAN_FRONTEND=noninteractive "
+                          f"apt-get -qq install --no-install-recommends {PACKAGES} >/dev/null")
 
     def test_works_with_import_and_with_require(self):
         image, name = self.image(), f"fila-npm-{self.release}-{os.getpid()}"
