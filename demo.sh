@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
 # Shows Fila in ten steps on real processes, and checks at each what must be seen: a presentation that is also the
-# end-to-end test. `./demo.sh --help` has the options; docs/DEMO.md has the same steps by hand.
+# end-to-end test. `./demo.sh --help` has the options; docs/DEMO.md has the same steps in Docker.
 set -u
+top=$(dirname "$(realpath "${BASH_SOURCE[0]}" 2>/dev/null || echo "$0")")
+# shellcheck source=scripts/packages.sh
+source "$top/scripts/packages.sh"
 # Signals that were ignored when a shell began, as in the background of a script, can't be heard by it or by what it
 # starts; Ctrl-C is part of the show.
 [[ ${FILA_DEMO_SIGNALS-} == heard ]] ||
   FILA_DEMO_SIGNALS=heard exec env --default-signal=INT,TERM,HUP "$BASH" "${BASH_SOURCE[0]}" "$@"
 unset FILA_DEMO_SIGNALS
-top=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 readonly nodes=3 nodes_grown=5 patience_seconds=20 start_seconds_max=60 shown_lines_max=12 tail_lines=8
 readonly titles=("" "Start" "Enqueue" "Consume" "The leader fails" "Persistence" "Redelivery" "Physical time"
   "Routing and mailbox" "Mutual exclusion" "Nodes join and leave")
@@ -616,11 +618,9 @@ clean_up() {
 }
 
 cd "$top" || exit 1
-# shellcheck source=scripts/packages.sh
-source scripts/packages.sh
 # shellcheck source=scripts/configure.sh
 source scripts/configure.sh
-fila_install python3 && fila_build_programs || exit 1
+fila_build_programs && fila_install python3 || exit 1
 
 passed=0 failed=0 step=''
 work=$(mktemp -d "${TMPDIR:-/tmp}/fila-demo-XXXXXX") || exit 1

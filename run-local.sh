@@ -3,7 +3,9 @@
 # The release archive and the Debian package have this script too, beside programs that need no build.
 set -u
 # Real paths all through: /proc names a process's program and a node's data by them.
-top=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
+top=$(dirname "$(realpath "${BASH_SOURCE[0]}" 2>/dev/null || echo "$0")")
+# shellcheck source=scripts/packages.sh
+source "$top/scripts/packages.sh"
 filad=$top/build/release/bin/filad
 fila=$top/build/release/bin/fila
 data_dir=$top/data build=yes
@@ -184,10 +186,10 @@ clean_data() {
 build() {
   if [[ $build == no ]]; then
     [[ -x $filad && -x $fila ]] || wrong "--no-build needs filad and fila in ${filad%/*}; build them first, without it"
+    [[ $("$filad" --version 2>&1) != *GLIBC_*'not found'* ]] ||
+      { fila_advise_docker "These programs need a newer C library than $(fila_system PRETTY_NAME) has" && exit 1; }
     return
   fi
-  # shellcheck source=scripts/packages.sh
-  source "$top/scripts/packages.sh"
   # shellcheck source=scripts/configure.sh
   source "$top/scripts/configure.sh"
   cd "$top" && fila_build_programs || exit 1

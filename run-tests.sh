@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Chooses suites from tests/suites.txt, lets CTest build and run them, and sums up. `./run-tests.sh --help` has the options.
 set -u
-cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")" || exit 1
+cd "$(dirname "$(realpath "${BASH_SOURCE[0]}" 2>/dev/null || echo "$0")")" || exit 1
 
 usage() {
   cat <<'HELP'
@@ -163,6 +163,7 @@ finish() {
 
 choose
 [[ $list == no ]] || { printf '%s\n' "${chosen[@]}"; show_left_out >&2; exit 0; }
+[[ -n $built ]] || fila_check_system || exit 1
 mkdir -p "$pending" && FOLDER_OF_RUN=$(mktemp -d "$logs/run-XXXXXX") || exit 1
 export FOLDER_OF_RUN
 touch "$FOLDER_OF_RUN"/{results,progress}

@@ -3,11 +3,11 @@
 #
 # usage: docker/rolling-restart.sh [--wait 120] [NODE…]     such as node1 node2; without names, all nodes
 #
-# First change the compose file or .env, or build a new image with `docker-compose build`. The script replaces a node once the
+# First change the compose file or .env, or build a new image with `docker compose build`. The script replaces a node once the
 # others can go on without it, and waits until it is back. If either takes longer than --wait seconds, it exits with 1 and leaves
 # the remaining nodes as they are. Fix the cause, and run it again. Compose's variables (COMPOSE_PROJECT_NAME, COMPOSE_FILE, …)
 # work here too.
-set -uo pipefail
+set -o pipefail # not -u: the bash of macOS takes an empty array for unset
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/.." || exit 1
 # shellcheck source=docker/one-by-one.sh
 source docker/one-by-one.sh
@@ -15,7 +15,7 @@ source docker/one-by-one.sh
 wait_seconds=120 nodes=()
 while (($#)); do
   case $1 in
-    -h | --help) sed -n '2,/^set /{s/^# \{0,1\}//p}' docker/rolling-restart.sh; exit 0 ;;
+    -h | --help) sed -n '2,/^set /{s/^# \{0,1\}//p;}' docker/rolling-restart.sh; exit 0 ;;
     --wait) [[ ${2-} =~ ^[1-9][0-9]{0,4}$ ]] || wrong "--wait takes a number of seconds"; wait_seconds=$2; shift ;;
     -*) wrong "there is no option $1" ;;
     *) nodes+=("$1") ;;
@@ -44,7 +44,7 @@ is_back() {
 last_words() { compose logs --no-color --tail 5 "$1"; }
 
 services=$(compose config --services) || exit 1
-mapfile -t all < <(grep -E '^node[0-9]+$' <<<"$services" | sort -V)
+read -rd '' -a all < <(grep -E '^node[0-9]+$' <<<"$services" | sort -V)
 ((${#nodes[@]})) || nodes=("${all[@]}")
 for node in "${nodes[@]}"; do
   [[ " ${all[*]} " == *" $node "* ]] || wrong "there is no node $node; there are: ${all[*]}"

@@ -15,9 +15,7 @@ fila_is_strict() { [[ ${CI:-} == true || "$(fila_system VERSION_CODENAME) $(unam
 # fila_configure PRESET OPTION…: configures build/PRESET from the start.
 fila_configure() {
   ! fila_is_strict || set -- "$1" -DFILA_WERROR=ON "${@:2}"
-  cmake --fresh --preset "$@" && return
-  fila_has_apt || fila_name_libraries
-  return 1
+  cmake --fresh --preset "$@"
 }
 
 # Prints each bound on this process's memory, in bytes: what the machine has available, and the limits of its control groups.
@@ -61,7 +59,7 @@ fila_build_for_tests() {
 # Builds filad and fila; installs and configures what is missing.
 fila_build_programs() {
   local processor_minutes=12 jobs
-  fila_install "${fila_build_packages[@]}" || return
+  fila_check_system && fila_install "${fila_build_packages[@]}" || return
   jobs=$(fila_jobs)
   if ! fila_configured release; then
     echo "compiling filad and fila; the first time takes about $(((processor_minutes + jobs - 1) / jobs)) min"

@@ -35,6 +35,7 @@ command -v openssl >/dev/null || fail "the program openssl is needed (Debian: ap
 readonly command=$1 dir=$2
 readonly days=${FILA_CERTIFICATE_DAYS:-365} ca_days=3650
 [[ $days =~ ^[1-9][0-9]*$ ]] || fail "FILA_CERTIFICATE_DAYS is \"$days\": give a number of days"
+export MSYS2_ARG_CONV_EXCL=/CN=  # or Git Bash would take a subject for a path
 umask 077
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT

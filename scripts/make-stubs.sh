@@ -28,10 +28,11 @@ case $language/$# in
   python/1 | python/2 | go/1 | go/3) ;;
   *) usage >&2; exit 2 ;;
 esac
-directory=${2:+$(realpath -m -- "$2")}
-cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/.."
+top=$(dirname "$(realpath "${BASH_SOURCE[0]}")")/..
 # shellcheck source=scripts/packages.sh
-source scripts/packages.sh
+source "$top/scripts/packages.sh"
+directory=${2:+$(realpath -m -- "$2")}
+cd "$top"
 readonly protos=(fila/v1/queue.proto fila/v1/admin.proto fila/v1/cluster.proto)
 readonly python_protos=("${protos[@]}" fila/v1/{schedule,set,broadcast,worker}.proto)
 readonly imports=(-I protos -I protos/third_party)

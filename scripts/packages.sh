@@ -1,6 +1,23 @@
 # What building and testing need from Debian or Ubuntu, and how to get it. Sourced by run-local.sh and run-tests.sh.
 # An entry is a package, or a dependency as Debian writes it: 'new-name (>= 2) | old-name'.
 
+# fila_advise_docker REASON: for a system on which a script can't work.
+fila_advise_docker() {
+  cat >&2 <<TEXT
+$1. Use Docker, in a clone of Fila (see docker/README.md):
+  docker compose up -d --wait    starts three nodes
+  docker compose up sandbox      starts a cluster that you can break from a web page; docs/DEMO.md has the demonstration
+TEXT
+}
+
+# Scripts source this file before they use anything that only Linux has. Up to here, it must suit the bash 3.2 of macOS.
+case $(uname -s) in
+  Linux) ;;
+  Darwin) fila_advise_docker "${0##*/} needs Linux, and this is macOS"; exit 1 ;;
+  MINGW* | MSYS* | CYGWIN*) fila_advise_docker "${0##*/} needs Linux or WSL, and this is Windows"; exit 1 ;;
+  *) fila_advise_docker "${0##*/} needs Linux, and this is $(uname -s)"; exit 1 ;;
+esac
+
 # To build filad and fila.
 fila_build_packages=(
   cmake ninja-build ccache g++ pkg-config
@@ -104,6 +121,7 @@ fila_install() {
   fila_update_lists
   fila_apt satisfy -y --no-install-recommends --no-remove "${missing[@]}" && return
   echo "missing packages were not installed; as root: apt-get update && apt-get satisfy ${missing[*]@Q}" >&2
+  echo "if you can't, Docker runs Fila without them: docker compose up -d --wait (see docker/README.md)" >&2
   return 1
 }
 
@@ -118,16 +136,27 @@ fila_install_offered() {
   ((${#offered[@]} == 0)) || fila_install "${offered[@]}"
 }
 
-# For a system without apt, after its build failed.
+# Before the first build on a system whose packages won't do, says what does. Fails if it is clear that the build can't work.
+fila_check_system() {
+  [[ ! -e build/release/bin/filad ]] || return 0
+  if ! fila_has_apt; then
+    fila_advise_docker "This system has no apt, so ${0##*/} can't install what Fila needs"
+    fila_name_libraries
+    command -v cmake >/dev/null && command -v ninja >/dev/null
+  elif grep -qsE '_CODENAME="?(bionic|focal|jammy|buster|bullseye)' /etc/os-release; then
+    fila_advise_docker "The libraries of $(fila_system PRETTY_NAME) are too old to build Fila"
+    [[ -z $(fila_missing_packages "${fila_build_packages[@]}") ]]  # newer ones can come from elsewhere
+  fi
+}
+
 fila_name_libraries() {
   cat >&2 <<'TEXT'
-This system has no apt, so nothing was installed for you. Fila needs Linux and:
+Or install these yourself:
   tools      a C++20 compiler (g++ 12 or later), CMake 3.25, Ninja, pkg-config, protoc with gRPC's C++ plugin
   libraries  gRPC, Protocol Buffers, Abseil, glog, RocksDB, CLI11, toml++, nlohmann/json, Boost 1.81 or later, ISA-L,
              jemalloc, prometheus-cpp, OpenSSL, libsystemd, libcurl 7.88 or later, zlib, Brotli and Zstandard, each with its
              headers; the time zone database
   for tests  GoogleTest, Python 3 with grpcio, curl, git, openssl, xz, and Node with TypeScript
 docs/DEVELOPING.md lists the versions that were tried.
-Or run the cluster in Docker, which needs none of them: docker compose up -d (see docker/README.md).
 TEXT
 }

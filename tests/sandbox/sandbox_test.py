@@ -220,8 +220,7 @@ class Life(unittest.TestCase):
 
     def test_it_needs_neither_root_nor_a_folder_of_its_own(self):
         top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="with space ")))
-        shutil.copytree(TOP / "client/sandbox", top / "client/sandbox")
-        shutil.copy(TOP / "run-local.sh", top)
+        output_of("cp", "-r", "--parents", "client/sandbox", "run-local.sh", "scripts/packages.sh", top, cwd=TOP)
         (top / "bin").mkdir()
         for program in "fila", "filad":
             shutil.copy(PROGRAMS / program, top / "bin")

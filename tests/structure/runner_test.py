@@ -49,6 +49,7 @@ class Runner(unittest.TestCase):
         output_of("cp", "-r", "--parents", ".ci", "run-tests.sh", "scripts", "tests/run-step.sh", "tests/suites.cmake",
                   "tests/support", "tests/releases/build-release.sh", "tests/releases/releases.json", tree, cwd=TOP)
         with (tree / "scripts/packages.sh").open("a") as packages:
+            packages.write("fila_check_system() { true; }\n")
             packages.write("fila_has_apt() { false; }\nfila_install() { printf '%s\\n' \"$@\" >>installed; }\n")
         (tree / "compiling").touch()
         (tree / "made/bin").mkdir(parents=True)
