@@ -1,7 +1,7 @@
 # The nodes of docker-compose.yml without a network of their own, on this machine's 127.0.0.1. For legacy JSON clients on this
 # machine that listen for their replies at 127.0.0.1, where only this machine's own network leads. Linux only.
 #
-#   docker-compose -f docker-compose.host-network.yml up
+#   docker compose -f docker-compose.host-network.yml up
 #
 # The data is the same; remove the containers of one file (`down`) before those of the other come up.
 

@@ -1,4 +1,4 @@
-# Three nodes in containers, with `docker-compose up` or `docker compose up`. docker/README.md tells how to run them.
+# Three nodes in containers, with `docker compose up -d --wait`. docker/README.md tells how to run them.
 #
 #   clients on this machine    127.0.0.1:50051-50053 (gRPC), 127.0.0.1:8000-8002 (legacy JSON lines),
 #                              127.0.0.1:8080-8082 (HTTP: the web page, the HTTP API, /metrics)
@@ -10,7 +10,7 @@
 x-network: &network
   # Without TLS: the network is the nodes' own, and the ports are published on this machine's loopback only.
   FILA_ALLOW_INSECURE_BIND: "true"
-  # For the command: `docker-compose exec node1 fila status`.
+  # For the command: `docker compose exec node1 fila status`.
   FILA_SERVERS: node1:50051,node2:50052,node3:50053
 
 x-image: &image
@@ -89,6 +89,22 @@ services:
     entrypoint: [timeout, "120", sh, -c, "until fila health --ready; do sleep 0.2; done"]
     healthcheck: {disable: true}
 
+  # Has no container. `up --wait` takes a service that ends for a failure, unless another one depends on that.
+  after-ready:
+    extends: {file: docker/node.yml, service: program}
+    depends_on: {ready: {condition: service_completed_successfully}}
+    network_mode: none
+    deploy: {replicas: 0}
+
+  # A throwaway cluster that you can break from a web page: `docker compose up sandbox`. See docs/SANDBOX.md.
+  sandbox:
+    extends: {file: docker/node.yml, service: sandbox}
+    profiles: [sandbox]
+    networks: [sandbox]
+    environment: {FILA_SANDBOX_CONTAINER_PORT: "${FILA_SANDBOX_PORT:-8070}"}
+    ports: ["127.0.0.1:${FILA_SANDBOX_PORT:-8070}:${FILA_SANDBOX_PORT:-8070}"]
+    tmpfs: [/tmp]
+
   # Charts and alerts, with `--profile observe`.
   prometheus:
     image: prom/prometheus:v3.5.0
@@ -115,6 +131,7 @@ services:
 
 networks:
   cluster: {}
+  sandbox: {}
 
 volumes:
   node1: {}

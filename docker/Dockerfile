@@ -28,7 +28,7 @@ COPY scripts/packages.sh scripts/
 RUN source scripts/packages.sh && fila_install "${fila_build_packages[@]}"
 COPY CMakeLists.txt CMakePresets.json LICENSE ./
 COPY packaging/hardening.cmake packaging/
-COPY scripts scripts
+COPY scripts/configure.sh scripts/
 COPY protos protos
 COPY common common
 COPY client client
@@ -42,7 +42,7 @@ RUN cmake "-DFILA_VERSION=$FILA_VERSION" build/release >/dev/null && ninja -C bu
  && strip --strip-debug /image/usr/local/bin/* \
  && install -D -m 644 -t /image/usr/local/share/doc/fila LICENSE
 
-FROM runtime
+FROM runtime AS node
 COPY --from=build /image/ /
 USER 10001:10001
 # A library that the list above lacks is noticed here.
@@ -56,3 +56,21 @@ ENV FILA_HOST=:: FILA_PORT=50051 FILA_JSON_PORT=8000 FILA_ADVERTISE=127.0.0.1:50
 HEALTHCHECK --interval=5s --timeout=5s --start-period=60s --retries=3 \
   CMD fila health --live --server "127.0.0.1:$FILA_PORT"
 ENTRYPOINT ["filad"]
+
+# `./run-local.sh --sandbox`, and the link that the demonstration cuts. Both need Python, which a node does not.
+FROM runtime AS sandbox
+RUN apt-get -qq update \
+ && DEBIAN_FRONTEND=noninteractive apt-get -qq -o Dpkg::Use-Pty=0 install -y --no-install-recommends python3 >/dev/null \
+ && rm -rf /var/lib/apt/lists/*
+COPY --from=build /image/ /
+# The same place as in the Debian package, from which run-local.sh finds the programs.
+WORKDIR /usr/local/share/doc/fila
+COPY run-local.sh ./
+COPY scripts/link.py scripts/packages.sh scripts/
+COPY client/sandbox client/sandbox
+RUN chmod -R a+rX .
+USER 10001:10001
+ENTRYPOINT ["bash", "run-local.sh", "--sandbox"]
+
+# What a build without --target makes.
+FROM node

@@ -1,4 +1,4 @@
-# Prometheus for docker-compose.yml's three nodes: `docker-compose --profile observe up -d`.
+# Prometheus for docker-compose.yml's three nodes: `docker compose --profile observe up -d`.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

@@ -4,6 +4,8 @@ usage: python3 client/sandbox FILAD FILA NODES PORT [NODE FLAG...]
 
 The faults come from outside the nodes: signals to the processes that this program has started, and proxies between
 them. It needs only Python's own library. With port 0, the page gets a free one.
+
+docker-compose.yml sets FILA_SANDBOX_CONTAINER_PORT. The page then takes that port instead, on all addresses.
 """
 
 import contextlib
@@ -52,16 +54,18 @@ def leave(*_: object) -> None:
 
 def run(filad: str, fila: str, size: int, port: int, flags: list[str]) -> None:
     with contextlib.ExitStack() as stack:
-        server = stack.enter_context(Server(port))
+        container_port = os.environ.get("FILA_SANDBOX_CONTAINER_PORT")
+        server = stack.enter_context(Server(int(container_port or port), in_container=bool(container_port)))
         children = stack.enter_context(contextlib.closing(Children()))
         server.sandbox = stack.enter_context(contextlib.closing(Sandbox(children, filad, fila, size, flags)))
         cluster = server.sandbox.cluster
         server.files = page_files(wait_for_leader(cluster))
         in_background(server.serve_forever)
-        print(f"{size} nodes listen on {','.join(node.address for node in cluster.nodes.values())}\n"
-              f"Their data and logs are in {children.folder}\n"
+        where, keys = (" in the container", "Ctrl-C") if container_port else ("", "ENTER or Ctrl-C")
+        print(f"{size} nodes listen on {','.join(node.address for node in cluster.nodes.values())}{where}\n"
+              f"Their data and logs are in {children.folder}{where}\n"
               f"Open http://{HOST}:{server.server_address[1]}/\n"
-              "ENTER or Ctrl-C ends the sandbox, and deletes its data", flush=True)
+              f"{keys} ends the sandbox, and deletes its data", flush=True)
         reader = in_background(wait_for_enter)
         while reader.is_alive():
             time.sleep(0.1)  # if another thread takes a signal, Python handles it only when this one wakes

@@ -55,8 +55,10 @@ class Server(socketserver.ThreadingTCPServer):
     sandbox: Sandbox
     files: dict[str, bytes]
 
-    def __init__(self, port: int) -> None:
-        super().__init__((HOST, port), Handler)
+    def __init__(self, port: int, *, in_container: bool) -> None:
+        # Docker forwards a published port to the container's own address, not to its loopback.
+        super().__init__(("0.0.0.0" if in_container else HOST, port), Handler)
+        self.in_container = in_container
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -78,7 +80,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         path = "/index.html" if path == "/" else path
         if path == "/sandbox/state":
             known = re.fullmatch(r"events_known=([0-9]{1,15})", query)
-            return self._answer(200, self.server.sandbox.state(int(known[1]) if known else 0))
+            state = self.server.sandbox.state(int(known[1]) if known else 0)
+            if self.server.in_container:  # the nodes' own pages are not published
+                state["nodes"] = [node | {"url": None} for node in state["nodes"]]
+            return self._answer(200, state)
         if path not in self.server.files:
             return self._answer(404, {"message": "There is no such page."})
         self._send(200, TYPES[pathlib.PurePath(path).suffix], self.server.files[path])

@@ -53,6 +53,9 @@ class Images:
         os.makedirs(target)
         for program in ("filad", "fila"):
             run(["strip", "--strip-debug", "-o", os.path.join(target, program), os.path.join(programs, program)])
+        run(["cp", "-r", "--parents", ".dockerignore", "run-local.sh", "scripts", "client/sandbox", context], cwd=TOP)
+        with open(os.path.join(context, ".dockerignore"), "a", encoding="utf-8") as file:
+            file.write("!image\n")
         with open(dockerfile, "w", encoding="utf-8") as file:
             file.write("".join(stages))
 
@@ -62,7 +65,7 @@ class Images:
             self.write_stand_in(programs, context, dockerfile)
             # This image is kept, because the next run needs the same libraries.
             docker("build", "-q", "--target", "runtime", "-t", "fila-test:runtime", context, seconds=BUILD_SECONDS_MAX)
-            docker("build", "-q", "-t", self.now, context, seconds=BUILD_SECONDS_MAX)
+            docker("build", "-q", "--target", "node", "-t", self.now, context, seconds=BUILD_SECONDS_MAX)
             with open(dockerfile, "w", encoding="utf-8") as file:
                 file.write(f"FROM {self.now}\nLABEL fila.version=next\n")
             docker("build", "-q", "-t", self.next, context, seconds=BUILD_SECONDS_MAX)

@@ -75,8 +75,8 @@ def image_contains_only_what_nodes_need(cluster):
     config = json.loads(docker("image", "inspect", "-f", "{{json .Config}}", cluster.images.now))
     check(config["User"] not in ("", "0", "root"), "the image's user is not root")
     check("fila health --live" in " ".join(config["Healthcheck"]["Test"]), "the health check asks whether the process answers")
-    tools = docker("run", "--rm", "--entrypoint", "sh", cluster.images.now, "-c", "command -v g++ cmake ninja protoc || true")
-    check(tools == "", f"the image contains no build tools: {tools}")
+    tools = docker("run", "--rm", "--entrypoint", "sh", cluster.images.now, "-c", "which g++ cmake ninja protoc python3 || true")
+    check(tools == "", f"the image contains no build tools and no Python: {tools}")
 
 
 def image_posts_tasks(cluster):

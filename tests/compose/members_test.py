@@ -31,10 +31,10 @@ class ComposeMembers(unittest.TestCase):
         shutil.copytree(TOP / "docker", f"{self.folder}/docker")
         for name in FILES:
             shutil.copy(TOP / name, self.folder)
-        self.addCleanup(self.shell, f"COMPOSE_FILE={':'.join(FILES)} docker-compose down -v -t 1")
+        self.addCleanup(self.shell, f"COMPOSE_FILE={':'.join(FILES)} docker compose down -v -t 1")
 
     def shell(self, commands: str) -> None:
-        commands = commands.replace("docker-compose ", f"{' '.join(self.cluster.command)} ")
+        commands = commands.replace("docker compose ", f"{' '.join(self.cluster.command)} ")
         commands = commands.replace(" exec ", " exec -T ").replace("fila_node", f"{self.cluster.name}_node")
         output_of("bash", "-ec", commands, cwd=self.folder, env=self.cluster.environment, input="",
                   seconds=20 * PATIENCE_SECONDS)
@@ -46,7 +46,7 @@ class ComposeMembers(unittest.TestCase):
 
     def test_growing_upgrading_and_shrinking_cost_no_task_and_no_call(self) -> None:
         cluster = self.cluster
-        self.shell("docker-compose up -d --no-build")
+        self.shell("docker compose up -d --no-build")
         cluster.wait_in_step()
         workers = (cluster.server(2), cluster.server(3))
         with Load(cluster.server(1), workers, "mail", PATIENCE_SECONDS, tasks_per_second=10) as load:

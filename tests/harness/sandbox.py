@@ -11,27 +11,11 @@ from .ports import free_ports
 PAGE_BELOW_BASE = 50051 - 8070
 
 
-class Sandbox:
-    """A context manager. The options are Popen's."""
+class SandboxPage:
+    """Makes the calls of the page, to a sandbox that runs."""
 
-    def __init__(self, *arguments, top=TOP, **options):
-        self.port = free_ports(1)
-        command = [top / "run-local.sh", "--sandbox", "--no-build", "--base-port", str(self.port + PAGE_BELOW_BASE)]
-        self.process = subprocess.Popen([*command, *arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                        text=True, **options)
-        said = "".join(self.process.stdout.readline() for _ in range(4))
-        self.url = f"http://127.0.0.1:{self.port}"
-        assert f"Open {self.url}/" in said, said
-        self.servers = re.search(r"listen on (\S+)", said)[1]
-        self.folder = pathlib.Path(re.search(r"are in (.+)", said)[1])
-        self.events = []
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.terminate()
-        self.process.communicate(timeout=PATIENCE_SECONDS)
+    def __init__(self, port):
+        self.port, self.url, self.events = port, f"http://127.0.0.1:{port}", []
 
     def state(self):
         """Also adds the new events to `events`."""
@@ -56,3 +40,24 @@ class Sandbox:
         """Until these nodes, by default all, follow that leader; 0 is none."""
         wait_until(f"node {leader} leads", lambda: all(
             node["leader"] == leader for node in self.state()["nodes"] if not ids or node["id"] in ids))
+
+
+class Sandbox(SandboxPage):
+    """A context manager. The options are Popen's."""
+
+    def __init__(self, *arguments, top=TOP, **options):
+        super().__init__(free_ports(1))
+        command = [top / "run-local.sh", "--sandbox", "--no-build", "--base-port", str(self.port + PAGE_BELOW_BASE)]
+        self.process = subprocess.Popen([*command, *arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                        text=True, **options)
+        said = "".join(self.process.stdout.readline() for _ in range(4))
+        assert f"Open {self.url}/" in said, said
+        self.servers = re.search(r"listen on (\S+)", said)[1]
+        self.folder = pathlib.Path(re.search(r"are in (.+)", said)[1])
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.terminate()
+        self.process.communicate(timeout=PATIENCE_SECONDS)
