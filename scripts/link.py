@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """A link between two nodes on one machine that can be cut.
 
-usage: scripts/link.py PORT HOST:PORT
+usage: scripts/link.py [ADDRESS:]PORT HOST:PORT
 
 Carries every TCP connection that is made to 127.0.0.1:PORT on to HOST:PORT. A node whose --peers name another by PORT
 reaches it through here only. Ctrl-C cuts the link: what is open breaks, and nothing new gets through. Started again, it
 is healed. Ctrl-Z makes it fall silent instead (nothing breaks and nothing arrives), until fg.
+
+With ADDRESS, it listens there instead of on 127.0.0.1.
 """
 
 import asyncio
@@ -26,7 +28,7 @@ async def copy(reader, writer):
         writer.close()
 
 
-async def carry(port, host, host_port):
+async def carry(address, port, host, host_port):
     async def on_connection(reader, writer):
         try:
             far_reader, far_writer = await asyncio.open_connection(host, host_port)
@@ -35,21 +37,22 @@ async def carry(port, host, host_port):
             return
         await asyncio.gather(copy(reader, far_writer), copy(far_reader, writer))
 
-    server = await asyncio.start_server(on_connection, "127.0.0.1", port)
-    print(f"carries 127.0.0.1:{port} to {host}:{host_port}; Ctrl-C cuts it", flush=True)
+    server = await asyncio.start_server(on_connection, address, port)
+    print(f"carries {address}:{port} to {host}:{host_port}; Ctrl-C cuts it", flush=True)
     await server.serve_forever()
 
 
 def main(arguments):
     try:
-        port, target = arguments
+        here, target = arguments
+        address, _, port = here.rpartition(":")
         host, host_port = target.rsplit(":", 1)
         port, host_port = int(port), int(host_port)
     except ValueError:
         print(__doc__, file=sys.stderr)
         return 2
     try:
-        asyncio.run(carry(port, host, host_port))
+        asyncio.run(carry(address or "127.0.0.1", port, host, host_port))
     except KeyboardInterrupt:
         print("cut")
     except OSError as error:
