@@ -95,6 +95,7 @@ services:
     depends_on: {ready: {condition: service_completed_successfully}}
     network_mode: none
     deploy: {replicas: 0}
+    command: [--version]  # podman-compose 1.6 starts one anyway
 
   # A throwaway cluster that you can break from a web page: `docker compose up sandbox`. See docs/SANDBOX.md.
   sandbox:
