@@ -80,8 +80,8 @@ spec:
         prometheus.io/scrape: "true"
         prometheus.io/port: "8080"
     spec:
-      # A node gives calls 5 s after SIGTERM, and then closes its store.
-      terminationGracePeriodSeconds: 15
+      # preStop takes 5 s. After SIGTERM, a node gives calls another 5 s, and then closes its store.
+      terminationGracePeriodSeconds: 20
       automountServiceAccountToken: false
       enableServiceLinks: false
       # Two nodes on one machine would be lost together, and with them the majority.
@@ -135,6 +135,11 @@ spec:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
             failureThreshold: 2
+          # The service still sends calls for a moment after a pod is deleted, but SIGTERM closes the ports at once.
+          # A command, because the action `sleep` needs Kubernetes 1.30.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "5"]}
           resources:
             requests: {cpu: 500m, memory: 512Mi}
             limits: {memory: 3Gi}

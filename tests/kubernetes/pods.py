@@ -8,10 +8,13 @@ import ipaddress
 import json
 import re
 import subprocess
+import time
 import urllib.request
 
 from cluster import check, docker
 from control_plane import NAMESPACE, PATIENCE_SECONDS, ControlPlane
+
+ENDPOINT_SECONDS = 3  # for this long, a service may still send calls to a deleted pod
 
 
 def environment_of(container, ordinal):
@@ -30,8 +33,7 @@ def restrictions_of(pod):
             f"--read-only={rights['readOnlyRootFilesystem']}", "--no-healthcheck",
             "--security-opt", f"no-new-privileges={not rights['allowPrivilegeEscalation']}",
             *(f"--cap-drop={name}" for name in rights["capabilities"]["drop"]),
-            "--memory", container["resources"]["limits"]["memory"].removesuffix("i"),
-            "--stop-timeout", str(pod["terminationGracePeriodSeconds"])]
+            "--memory", container["resources"]["limits"]["memory"].removesuffix("i")]
 
 
 class Pods(ControlPlane):
@@ -90,10 +92,18 @@ class Pods(ControlPlane):
                container["image"], *container.get("args", ()))
 
     def stop(self, pod: str) -> None:
-        ran = self.runs(pod)
-        docker("stop", self.container(pod))
-        check(not ran or self.state(pod)["ExitCode"] == 0, f"{pod} stops within its grace period")
+        if self.runs(pod):
+            self.terminate(pod)
         docker("rm", self.container(pod))
+
+    def terminate(self, pod: str) -> None:
+        """The hook comes before SIGTERM, and uses up a part of the grace period."""
+        spec, began = self.pods[pod]["spec"], time.monotonic()
+        docker("exec", self.container(pod), *spec["containers"][0]["lifecycle"]["preStop"]["exec"]["command"])
+        seconds = int(time.monotonic() - began)
+        check(seconds >= ENDPOINT_SECONDS and self.probe(pod, "livenessProbe"), f"{pod} answers while it gets calls")
+        docker("stop", "-t", str(max(spec["terminationGracePeriodSeconds"] - seconds, 0)), self.container(pod))
+        check(self.state(pod)["ExitCode"] == 0, f"{pod} stops within its grace period")
 
     def state(self, pod):
         return json.loads(docker("inspect", self.container(pod)))[0]["State"]
