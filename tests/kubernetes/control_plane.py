@@ -2,7 +2,7 @@
 
 The controller follows updateStatefulSet in Kubernetes' pkg/controller/statefulset/stateful_set_control.go, without the
 feature gate MaxUnavailableStatefulSet and without minReadySeconds. It takes one step after each command, so the first
-command after a change sees the old state.
+command after a change sees the old state. A deleted pod is missing for one command.
 """
 
 import abc
@@ -47,6 +47,7 @@ class ControlPlane(abc.ABC):
         self.pods: dict[str, Object] = {}  # the template that each was made from
         self.deleted: list[str] = []
         self.deleted_claims: set[str] = set()
+        self.lost_machines: dict[str, str] = {}  # the pod that was on each
 
     @abc.abstractmethod
     def start(self, pod: str) -> None: ...
@@ -141,6 +142,8 @@ class ControlPlane(abc.ABC):
             case ["get", name, "--ignore-not-found", "-o", form]:
                 if (pod := name.removeprefix("pod/")) in self.pods:
                     return fill_in(form.removeprefix("jsonpath="), self.describe(pod))
+            case ["get", name]:
+                return f"{self.existing(name)}\n"
             case ["logs", "--tail", count, pod]:
                 return "".join(self.log(self.existing(pod)).splitlines(keepends=True)[-int(count):])
             case ["delete", "pvc", claim, "--wait=false"]:
@@ -149,7 +152,10 @@ class ControlPlane(abc.ABC):
                 assert not {f"data-{pod}" for pod in self.pods} & set(claims), "kubectl would wait for the pod to end"
                 self.deleted_claims.update(claims)
             case ["delete", "pod", pod] | ["delete", "pod", pod, "--timeout", _]:
+                assert pod not in self.lost_machines.values(), "kubectl would wait until the machine is deleted"
                 self.delete(self.existing(pod))
+            case ["delete", "node", machine]:
+                self.delete(self.lost_machines.pop(machine))
             case ["wait", condition, *names, "--timeout", timeout]:
                 for name in names:
                     self.wait(condition, self.existing(name), timeout)
@@ -168,5 +174,6 @@ class ControlPlane(abc.ABC):
                     done = subprocess.CompletedProcess(words, 0, self.answer(words, text), "")
         except Refused as why:
             done = subprocess.CompletedProcess(words, 1, "", f"error: {why}\n")
-        self.step()
+        if words[:2] != ["delete", "pod"]:
+            self.step()
         return done

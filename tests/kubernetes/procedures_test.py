@@ -49,6 +49,9 @@ class Kubernetes(unittest.TestCase):
                 image = cluster.docker("inspect", "-f", "{{.Config.Image}}", self.pods.container(pod))
                 self.assertEqual(image.strip(), self.images.next)
             producer.wait_for_more()
+            cluster.docker("kill", self.pods.container("fila-2"))
+            self.pods.lost_machines["MACHINE"] = "fila-2"
+            self.guide.follow("A machine is gone", self.images.next)
             self.guide.follow("Replace a lost volume", self.images.next)
             self.assertEqual(self.pods.deleted_claims, set())
             # Now the node with the new volume must be part of the majority.
