@@ -4,7 +4,12 @@
 
 namespace fila {
 
-// For a node that is stopped.
+// For a node that runs, but serves nothing. It is not stopped first, because a pod can only be replaced.
+inline constexpr char kSaveThenRestart[] =
+    "save its tasks with `fila cluster snapshot --local --server ITS_ADDRESS FILE`, then restart it with an empty data "
+    "directory";
+
+// For a node that is stopped: it can't start, or would take more tasks meanwhile.
 inline constexpr char kSaveThenEmpty[] =
     "save its tasks with `fila cluster snapshot --data-dir DIR FILE`, move its data directory away";
 

@@ -62,11 +62,12 @@ http::Response Monitoring::Health() const {
 
 http::Response Monitoring::Readiness() const {
   if (leaving_.load()) return {.status = kUnavailable, .body = "the node is stopping\n"};
+  const v1::GetClusterStatusResponse status = node_.ClusterStatus();
+  if (status.set_aside()) return {.status = kUnavailable, .body = "the node is set aside; see fila status\n"};
   if (node_.leader().id == kNoNode) return {.status = kUnavailable, .body = "the node knows no leader\n"};
   if (const std::string problem = node_.restore_problem(); !problem.empty()) {
     return {.status = kUnavailable, .body = problem + "\n"};
   }
-  const v1::GetClusterStatusResponse status = node_.ClusterStatus();
   for (const v1::Member& member : status.non_voters()) {
     if (member.node_id() != status.node_id()) continue;
     return {.status = kUnavailable,

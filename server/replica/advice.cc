@@ -13,7 +13,7 @@ namespace fila::replica {
 namespace {
 
 std::string SetAsideCondition(const char* why) {
-  return absl::StrCat("set aside: ", why, ". Stop it, ", kSaveThenEmpty, ", and start it again");
+  return absl::StrCat("set aside: ", why, ". To bring it back, ", kSaveThenRestart);
 }
 
 constexpr char kForkedData[] = "its data is from the time when it was the only voter";
@@ -68,8 +68,7 @@ std::string Replica::Impl::ConditionWithoutLink(NodeId id) const {
   if (ClaimsOwnId(peer) && (ServingLeader() == kNoNode || !voters_.HasId(id))) {
     return absl::StrCat("belongs to another cluster, in which id ", ToInt(options_.id), " is that of a voter");
   }
-  return absl::StrCat("belongs to another cluster. To make it join this one, stop it, ", kSaveThenEmpty,
-                      ", and start it again");
+  return absl::StrCat("belongs to another cluster. To make it join this one, ", kSaveThenRestart);
 }
 
 void Replica::Impl::WarnOfOpenNodes(v1::GetClusterStatusResponse* status) const {

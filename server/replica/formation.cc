@@ -16,8 +16,7 @@ std::string Replica::Impl::WhyNoFormation() const {
     if (!options_.awaits_restore || !formed || peer.heartbeat->leader() != 0) continue;
     if (Incarnation{peer.heartbeat->admitted()} == metadata_.incarnation) continue;  // its FORM is on the way
     return absl::StrCat("the restore waits for node ", ToInt(id),
-                        ", which still belongs to the old cluster: ", "stop it, ", kSaveThenEmpty,
-                        ", and start it with --restore");
+                        ", which still belongs to the old cluster: ", kSaveThenRestart, " and --restore");
   }
   for (const auto& [id, peer] : peers_) {
     if (!peer.heartbeat || peer.heartbeat->role() != peer::v1::ROLE_BLANK || peer.heartbeat->listed().empty()) continue;

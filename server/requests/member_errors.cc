@@ -51,8 +51,7 @@ constexpr ChangeAdvice kChangeAdvice[] = {
      "status`, "
      "and call again if you still want the change."},
     {storage::v1::CONFIGURATION_STATUS_SET_ASIDE, "NODE_SET_ASIDE",
-     "The data of node {id} has another history than the cluster's; nothing was done. Stop it, {save}, start it "
-     "again, then retry."},
+     "The data of node {id} has another history than the cluster's; nothing was done. First {save}, and retry."},
     {storage::v1::CONFIGURATION_STATUS_IN_USE, "NODE_ID_IN_USE",
      "Another machine votes as node {id}, and works; nothing was done. Give the new node another id, or first stop the "
      "old one."},
@@ -75,7 +74,7 @@ Error Explain(const ChangeAdvice& advice, const storage::v1::ChangeMember& chang
                                                            {"{them}", one ? "it" : "them"},
                                                            {"{Changing}", change.remove() ? "Removing" : "Adding"},
                                                            {"{version}", version},
-                                                           {"{save}", kSaveThenEmpty}}),
+                                                           {"{save}", kSaveThenRestart}}),
               .metadata = {{"node_id", id}}};
   if (!outcome.nodes().empty()) error.metadata.emplace_back("nodes", absl::StrJoin(outcome.nodes(), ","));
   if (advice.status == storage::v1::CONFIGURATION_STATUS_UPGRADE_NEEDED) {

@@ -6,6 +6,7 @@ There is no scheduler and no network policy, and a service's name also leads to 
 
 import ipaddress
 import json
+import os
 import re
 import subprocess
 import time
@@ -127,8 +128,10 @@ class Pods(ControlPlane):
         return all(self.probe(pod, kind) for kind in ("startupProbe", "livenessProbe", "readinessProbe"))
 
     def execute(self, pod: str, command: list[str]) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(["docker", "exec", self.container(pod), *command], capture_output=True, text=True,
+        """The output can be binary; os.fsencode restores it."""
+        done = subprocess.run(["docker", "exec", self.container(pod), *command], capture_output=True,
                               timeout=PATIENCE_SECONDS, check=False)
+        return subprocess.CompletedProcess(command, done.returncode, os.fsdecode(done.stdout), done.stderr.decode())
 
     def log(self, pod: str) -> str:
         return subprocess.check_output(["docker", "logs", self.container(pod)], stderr=subprocess.STDOUT, text=True)

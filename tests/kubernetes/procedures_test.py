@@ -5,14 +5,16 @@ import json
 import os
 import re
 import sys
+import tempfile
 import unittest
 
 sys.path += [f"{sys.path[0]}/..", f"{sys.path[0]}/../compose"]
 
 import cluster
-from guide import FIVE_NODES, Guide
-from harness import TOP, main
-from harness.manual import Producer
+from guide import FIVE_NODES, GUIDE, Guide, peers_of
+from harness import TOP, main, wait_until
+from harness.cluster import Cluster
+from harness.manual import Producer, block
 from pods import Pods
 
 
@@ -58,6 +60,29 @@ class Kubernetes(unittest.TestCase):
             cluster.docker("kill", self.pods.container("fila-3"))
             producer.wait_for_more()
         self.assert_nothing_failed(producer)
+
+    def set_node_2_aside(self) -> None:
+        """It begins a cluster of its own on a new volume, takes the task "stray", and then gets its peers back."""
+        peers = peers_of(self.pods.set["spec"]["template"])
+        listed, peers["value"] = peers["value"], ""
+        self.guide.shell("kubectl delete pvc data-fila-2 --wait=false; kubectl delete pod fila-2")
+        self.pods.step()
+        self.guide.shell("kubectl exec fila-2 -- fila --timeout 1m enqueue --queue mail --task-id stray x")
+        peers["value"] = listed
+        self.pods.delete("fila-2")
+        self.pods.step()
+        wait_until("it is set aside", lambda: "set aside" in self.pods.execute("fila-2", ["fila", "status"]).stdout)
+
+    def test_a_node_that_is_set_aside_is_saved_and_comes_back(self) -> None:
+        self.guide.follow("Fila in Kubernetes", self.images.now)
+        self.set_node_2_aside()
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.guide.shell(f"cd {folder}\n{block(GUIDE, 'A node is set aside')}")
+        self.guide.follow("Replace a lost volume", self.images.now)
+        self.guide.shell("kubectl exec fila-2 -- fila cluster verify")
+        with Cluster((1,), ("--restore", f"{folder}/stray-tasks")) as separate:
+            separate.wait_ready()
+            self.assertEqual(separate.task_ids("mail"), {"stray"})
 
     def test_growing_upgrading_and_shrinking_cost_no_task_and_no_call(self) -> None:
         self.guide.follow("Fila in Kubernetes", self.images.now)

@@ -20,7 +20,7 @@ test = _socket.socket(_socket.AF_UNIX)
 test.connect(os.path.dirname(__file__) + "/socket")
 test.sendall(json.dumps([sys.argv[1:], sys.stdin.read() if "-" in sys.argv else ""]).encode() + b"\\n")
 code, out, err = json.load(open(test.detach()))
-sys.stdout.write(out)
+sys.stdout.buffer.write(os.fsencode(out))
 sys.stderr.write(err)
 sys.exit(code)
 """

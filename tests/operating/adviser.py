@@ -6,7 +6,7 @@ from collections.abc import Callable
 from harness import wait_until
 from harness.cluster import Cluster
 
-SAVE_THEN_EMPTY = r"[Ss]top it, save its tasks with `(fila [^`]+)`, move its data directory away, and start it"
+SAVE_THEN_EMPTY = r"save its tasks with `(fila [^`]+)`, then restart it with an empty data directory"
 
 
 class Operator:
@@ -16,7 +16,7 @@ class Operator:
         self.cluster, self.saved, self.done = cluster, [], []
         self.backup = str(cluster.folder / "backup")
         self.actions = (own or {}) | {
-            rf"^node (\d): .*{SAVE_THEN_EMPTY} again": self.empty,
+            rf"^node (\d): .*{SAVE_THEN_EMPTY}$": self.empty,
             r"^node (\d): runs, but its `peers` lack node \d.*: complete the list, and restart it": self.restart,
             r"^node \d: wiped: .*until you run `(fila [^`]+)`$": cluster.shell,
             r"save the tasks\swith `(fila [^`]+)`. Then stop all nodes, move their data\sdirectories away, and start "
@@ -54,9 +54,10 @@ class Operator:
         self.cluster.start(int(node))
 
     def empty(self, node: str, save: str) -> None:
-        self.cluster.stop(int(node))
         self.saved.append(self.cluster.folder / f"saved-{len(self.saved)}")
-        self.cluster.shell(save.replace("DIR", node).replace("FILE", str(self.saved[-1])))
+        save = save.replace("ITS_ADDRESS", self.cluster.address(int(node)))
+        self.cluster.shell(save.replace("FILE", str(self.saved[-1])))
+        self.cluster.stop(int(node))
         self.move_away(int(node))
         self.cluster.start(int(node))
 

@@ -85,6 +85,7 @@ class WrongDisk(Mistakes):
         wait_until("it is set aside", lambda: cluster.view(node).get("set_aside"))
         refused = cluster.run("--server", cluster.address(node), "--direct", "--timeout", "1s", "enqueue", "x")
         self.assertEqual((refused.returncode != 0, cluster.is_ready(node)), (True, False))
+        self.assertIn("set aside", cluster.get(node, "/readyz"))
 
     def test_a_reinstalled_node_stays_aside_while_the_others_are_down(self):
         cluster = self.reinstall(1)

@@ -62,7 +62,7 @@ class Servers(Cluster):
                 self.view(node)  # systemctl returns once the node takes calls
             case ["sudo", "rm", "-r", "/var/lib/fila"]:
                 shutil.rmtree(self.folder / str(node))
-            case ["sudo", "fila" | "mv", *_]:
+            case ["sudo", "mv", *_]:
                 self.shell(command.removeprefix("sudo ").replace("/var/lib/fila", str(node)))
             case ["fila", *_]:
                 self.shell(self._on_loopback(command).replace(" ID", f" {node}"))

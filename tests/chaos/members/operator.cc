@@ -53,18 +53,18 @@ testing::RunResult Operator::Run(const Words& words, const std::string& servers)
   return testing::RunProgram(CommandOf(words, servers), testing::kPatience);
 }
 
-void Operator::Insist(const Words& words) {
+void Operator::Insist(const Words& words, const std::string& servers) {
   const std::string text = "fila " + absl::StrJoin(words, " ");
   Say("  " + text);
   const std::string output = NewPath();
   testing::Process interrupted;
-  interrupted.Start(CommandOf(words, ""), output, output);
+  interrupted.Start(CommandOf(words, servers), output, output);
   interrupted.Wait(absl::Milliseconds(random_.Between(0, kInterruptMsMax)));
   interrupted.Kill();
   testing::RunResult result;
-  testing::WaitUntil(testing::kPatience, [&] { return (result = Run(words)).exit_code == 0; });
+  testing::WaitUntil(testing::kPatience, [&] { return (result = Run(words, servers)).exit_code == 0; });
   Require(result.exit_code == 0, absl::StrCat("`", text, "` succeeds, but: ", result.error));
-  result = Run(words);
+  result = Run(words, servers);
   Require(result.exit_code == 0, absl::StrCat("`", text, "` can be repeated, but: ", result.error));
 }
 
@@ -100,10 +100,10 @@ void Operator::FollowAdvice(int id) {
   const std::string node = absl::StrCat(id);
   Await(absl::StrCat("the advice of `fila status` makes node ", id, " a voter"), [&] {
     const std::string status = Run({"status"}).out;
-    if (absl::StrContains(status, "move its data directory away")) {
+    if (absl::StrContains(status, "restart it with an empty data directory")) {
       Say(absl::StrCat("  save and empty node ", id));
+      Insist({"cluster", "snapshot", "--local", NewPath()}, nodes.address(id));
       Require(nodes.Terminate(id) == 0, "a node that is set aside stops with exit code 0");
-      Insist({"cluster", "snapshot", "--data-dir", nodes.data_dir(id), NewPath()});
       std::filesystem::rename(nodes.data_dir(id), NewPath());
       nodes.Start(id);
     } else if (absl::StrContains(status, absl::StrCat("`fila cluster replace-member --node ", id, "`"))) {

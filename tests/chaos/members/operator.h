@@ -39,7 +39,7 @@ class Operator {
   // Runs the command once, by default with the addresses of nodes 1 to 3.
   testing::RunResult Run(const Words& words, const std::string& servers = "") const;
   // Interrupts the command, runs it until it succeeds, and then once more, which must succeed too.
-  void Insist(const Words& words);
+  void Insist(const Words& words, const std::string& servers = "");
 
   // Adds a task with a new process, which has to find the cluster by itself. Its list begins with node `first`.
   void Enqueue(int first = 1);
