@@ -15,14 +15,12 @@ const forever = new AbortController().signal;
 // As a NodeSource.
 const source = {
   feed: (view) => watch((events) => view.add(events, false), forever),
-  // The cards are drawn anew when this changes, so it includes the language of their buttons.
   lanes: () => (sandbox.state?.nodes ?? []).map(({id, state, leader}) => ({
     id,
     up: state === "up",
     leads: leader === id,
     why: state === "up" ? undefined : state,
     note: leader ? "" : "no leader",
-    language: language(),
   })),
   toolsOf: nodeTools,
 };
@@ -41,6 +39,7 @@ document.getElementById("sandbox").append(el("div", {class: "bench"}, view.stage
 function draw() {
   const changeLanguage = () => {
     switchLanguage();
+    view.redraw();
     draw();
   };
   document.documentElement.lang = language();

@@ -2,8 +2,9 @@
 
 import {el} from "../dom.js";
 import {SHOWN_AT_FIRST} from "../protocol.js";
+import {fill} from "../translation.js";
 
-import {fill, say, words} from "./language.js";
+import {say, words} from "./language.js";
 import {act, sandbox, until} from "./sandbox.js";
 import {STEPS} from "./steps.js";
 

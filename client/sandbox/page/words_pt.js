@@ -103,8 +103,8 @@ export const PORTUGUESE = {
       text: "O worker só recebe um lease da tarefa. Ela fica no cluster até ele enviar o ack.",
       moves: [[
         "Enviar uma tarefa e iniciar um worker",
-        "O diagrama segue esta tarefa: “added”, “leased”, “acked”. Cada etapa é uma entrada do log, gravada pela " +
-            "maioria. No placar, “à espera” virou “feitas”."
+        "O diagrama segue esta tarefa: o líder a adicionou, entregou e concluiu. Cada etapa é uma entrada do log, " +
+            "gravada pela maioria. No placar, “à espera” virou “feitas”."
       ]],
     },
     failover: {
@@ -160,11 +160,11 @@ export const PORTUGUESE = {
       moves: [
         [
           "Mostrar as mensagens do relógio",
-          "De cinco idas e voltas, vale a mais curta. Metade dela é o erro máximo: veja “error ms” abaixo."
+          "De cinco idas e voltas, vale a mais curta. Metade dela é o erro máximo: veja “erro (ms)” abaixo."
         ],
         [
           "Deixar lenta a ligação 1–{top}",
-          "A ida e volta agora leva 0,2 s, então “error ms” sobe para cerca de 100. Espere a próxima leitura."
+          "A ida e volta agora leva 0,2 s, então “erro (ms)” sobe para cerca de 100. Espere a próxima leitura."
         ],
       ],
     },
@@ -175,7 +175,7 @@ export const PORTUGUESE = {
         ["Cortar a ligação 1–{top}", "O nó 1 agora alcança o nó {top} por outro nó. O nó {top} continua líder."],
         [
           "Enviar uma tarefa ao nó 1",
-          "Uma seta com “for {top}” ou “for 1” é um salto do desvio. O recibo chega do mesmo jeito."
+          "Uma seta com “para {top}” ou “para 1” é um salto do desvio. O recibo chega do mesmo jeito."
         ],
       ],
     },
@@ -185,7 +185,7 @@ export const PORTUGUESE = {
       moves: [
         [
           "Matar os outros e enviar ao nó 1",
-          "A lista abaixo diz que o nó 1 guarda a chamada (“keeps calls”). O placar mostra uma tarefa sem recibo."
+          "A lista abaixo diz que o nó 1 guarda a chamada. O placar mostra uma tarefa sem recibo."
         ],
         ["Reiniciar os outros", "Há um líder de novo. O nó 1 repassa a chamada, e o recibo chega."],
       ],
@@ -197,7 +197,7 @@ export const PORTUGUESE = {
       moves: [[
         "Trocar o modo e enviar a todos",
         "Todos enviam “request cs”. O nó que está na seção segura o “reply cs” até terminar de " +
-            "escrever. Clique nas setas: os cartões mostram quem tem a seção (“holds”) e quem espera (“waits”)."
+            "escrever. Clique nas setas: os cartões mostram quem tem a seção e quem espera."
       ]],
     },
     loss: {

@@ -4,8 +4,9 @@
 
 import {drawLabels} from "./arrow_labels.js";
 import {relatedTo} from "./causes.js";
-import {labelOf} from "./meanings.js";
+import {didOf, labelOf} from "./meanings.js";
 import {fit, palette} from "./palette.js";
+import {t} from "./translation.js";
 
 const GUTTER = 72;          // for the names of the nodes
 const EDGE = 56;            // across, before the first line
@@ -277,7 +278,8 @@ export class Diagram {
       context.arc(x, y, item.logged ? 5 : 3, 0, 7);
       context.fill();
       if (UNLABELLED.has(item.name) || this.down || x < GUTTER || x > this.length) continue;
-      const wide = context.measureText(item.did).width;
+      const did = didOf(item);
+      const wide = context.measureText(did).width;
       const left = Math.min(x - 4, this.length - wide);
       const line = item.node === ids[0] ? "first" : item.node === ids.at(-1) ? "last" : "inner";
       const side = LABEL_PIXELS[line].find((by) => left >= (free.get(`${item.node} ${by}`) ?? 0));
@@ -285,7 +287,7 @@ export class Diagram {
       context.fillStyle = colors.paper;  // so that arrows don't cross the words
       context.fillRect(left - 2, y + side - 11, wide + 4, 15);
       context.fillStyle = colors[item.algorithm];
-      context.fillText(item.did, left, y + side);
+      context.fillText(did, left, y + side);
       free.set(`${item.node} ${side}`, left + wide + 8);
     }
     context.globalAlpha = 1;
@@ -325,10 +327,10 @@ export class Diagram {
       const down = state === "down" || state === node.why;
       context.fillStyle = down ? colors.bad : colors.ink;
       context.font = `600 13px system-ui, sans-serif`;
-      context.fillText(`Node ${node.id}`, x, y);
+      context.fillText(t("Node {id}", node), x, y);
       context.font = FONT;
       context.fillStyle = down ? colors.bad : colors.soft;
-      context.fillText(state, x, y + 15);
+      context.fillText(t(state), x, y + 15);
     }
     context.textAlign = "left";
   }

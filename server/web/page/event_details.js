@@ -2,9 +2,10 @@
 
 import {el} from "./dom.js";
 import {count, duration} from "./format.js";
-import {ALGORITHMS, ofEvent, ofMessage, ruleName} from "./meanings.js";
+import {ALGORITHMS, didOf, ofEvent, ofMessage, ruleName} from "./meanings.js";
+import {figure, t} from "./translation.js";
 
-const HELP = [
+export const HELP = [
   "It shows what the message or event is for, and the rule behind it. The diagram follows Lamport's clocks: each arrow " +
       "points from an earlier to a later time, and a silence takes no room.",
   "Below each node is the end of its log, at the moment that you have chosen. A dashed entry is only in memory, an " +
@@ -21,34 +22,36 @@ function messageRows(item) {
   const [send, receipt] = item.sent ? [item, item.twin] : [item.twin, item];
   const took = send?.time && receipt?.time && Math.max(0, receipt.time - send.time) / 1000;
   return [
-    ["From", `node ${send?.node ?? receipt.fields.from}`],
-    ["To", `node ${receipt?.node ?? send.fields.to}`],
-    ["Sent at Lamport time", count(send?.lamport ?? receipt.fields.sent_lamport)],
-    ["Received at", receipt ? count(receipt.lamport) : "not seen"],
-    ["Took", took === undefined || took === null ? "–" : duration(took)],
+    ["From", t("node {id}", {id: send?.node ?? receipt.fields.from})],
+    ["To", t("node {id}", {id: receipt?.node ?? send.fields.to})],
+    ["Sent at Lamport time", figure(count(send?.lamport ?? receipt.fields.sent_lamport))],
+    ["Received at", receipt ? figure(count(receipt.lamport)) : t("not seen")],
+    ["Took", took === undefined || took === null ? "–" : figure(duration(took))],
   ];
 }
 
 function rowsOf(item) {
-  const rows = item.message ? messageRows(item) : [["Node", item.node], ["Lamport time", count(item.lamport)]];
+  const rows = item.message ? messageRows(item) : [["Node", item.node], ["Lamport time", figure(count(item.lamport))]];
   const others = Object.entries(item.fields).filter(([key]) => !item.message || !SHOWN_ALREADY.has(key));
   return [...rows, ["Cluster time", clock(item)], ...others.map(([key, value]) => [key.replaceAll("_", " "), value])];
 }
 
 // `item` of the history, or null. `follow` is called with a task that the reader wants to follow.
 export function details(item, follow) {
-  if (!item) return [el("h2", {}, "Click an arrow or a dot"), HELP.map((text) => el("p", {class: "help"}, text))];
+  if (!item)
+    return [el("h2", {}, t("Click an arrow or a dot")), HELP.map((text) => el("p", {class: "help"}, t(text)))];
   const {fields} = item;
   const {algorithm, rule, text} = item.message ? ofMessage(fields) : ofEvent(item.name, fields);
   const title = item.message ? (fields.commit ? "commit" : fields.inner ?? fields.type).replaceAll("_", " ")
-                             : `Node ${item.node} ${item.did}`;
+                             : `${t("Node {id}", {id: item.node})} ${didOf(item)}`;
   return [
     el("h2", {}, el("span", {class: `dot ${algorithm}`}), title),
-    text && el("p", {}, text),
-    fields.task_id && el("p", {}, el("button", {onclick: () => follow(fields)}, "Follow this task")),
-    el("p", {class: "rule"}, ruleName(rule), el("small", {}, ` ${ALGORITHMS[algorithm]}, docs/PROTOCOL.md`)),
-    el("p", {class: "hint"}, "Pale events are independent: they neither led to this, nor were they influenced by it."),
+    text && el("p", {}, t(text)),
+    fields.task_id && el("p", {}, el("button", {onclick: () => follow(fields)}, t("Follow this task"))),
+    el("p", {class: "rule"}, ruleName(rule), el("small", {}, ` ${t(ALGORITHMS[algorithm])}, docs/PROTOCOL.md`)),
+    el("p", {class: "hint"},
+        t("Pale events are independent: they neither led to this, nor were they influenced by it.")),
     el("dl", {class: "settings"},
-        rowsOf(item).map(([name, value]) => el("div", {}, el("dt", {}, name), el("dd", {}, value)))),
+        rowsOf(item).map(([name, value]) => el("div", {}, el("dt", {}, t(name)), el("dd", {}, value)))),
   ];
 }

@@ -34,7 +34,7 @@ function fieldsOf(detail) {
 function itemOf(event) {
   const message = event.name === "message_sent" || event.name === "message_received";
   const fields = fieldsOf(event.detail ?? "");
-  const {algorithm, did} = message ? ofMessage(fields) : ofEvent(event.name, fields);
+  const {algorithm} = message ? ofMessage(fields) : ofEvent(event.name, fields);
   return {
     node: event.node_id,
     lamport: Number(event.lamport ?? 0),
@@ -43,7 +43,6 @@ function itemOf(event) {
     detail: event.detail ?? "",
     fields,
     algorithm,
-    did,
     message,
     logged: Boolean(event.logged),
     telling: Boolean(event.logged) && !TELLS_NOTHING.has(event.name),  // worth some words

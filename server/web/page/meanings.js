@@ -1,5 +1,7 @@
 // What the nodes' messages and events mean, and which algorithm and rule they belong to (docs/PROTOCOL.md).
 
+import {t} from "./translation.js";
+
 export const ALGORITHMS = {
   election: "Election",
   commit: "Two-phase commit",
@@ -13,7 +15,7 @@ export const ALGORITHMS = {
 const ID_CHARACTERS_MAX = 20;
 
 // algorithm, rule, text
-const MESSAGES = {
+export const MESSAGES = {
   heartbeat: [
     "heartbeat", 1,
     "Shows that its sender lives. It echoes the other node's last heartbeat: so the link works both ways."
@@ -70,7 +72,7 @@ const MESSAGES = {
 };
 
 // algorithm, rule, what the node did, text. `{key}` is a detail of the event.
-const EVENTS = {
+export const EVENTS = {
   node_started: ["election", 14, "started", "The process runs. It first reads its log."],
   node_stopped: ["election", 14, "stopped", "The process ended in an orderly way."],
   cluster_formed:
@@ -192,7 +194,7 @@ const RULES = {
   20: "Changing the voters",
 };
 
-export const ruleName = (rule) => `Rule ${rule === 0 ? "0a" : rule}: ${RULES[rule]}`;
+export const ruleName = (rule) => t("Rule {rule}: {name}", {rule: rule === 0 ? "0a" : rule, name: t(RULES[rule])});
 
 // What a message means: { algorithm, rule, text }. A newer node can send some that this page does not know.
 // `inner`: what it carries, if it travels through another node.
@@ -211,13 +213,18 @@ function variantOf(name, {target, via, reason}) {
   return name.startsWith("mailbox_") && target ? `${name}_to` : name;
 }
 
-// The same for an event, and `did` in words.
+// The same for an event, with the pattern `did` for didOf.
 export function ofEvent(name, fields) {
   const known = variantOf(name, fields);
   const [algorithm, rule, did, text] = EVENTS[known] ?? ["election", 14, name.replaceAll("_", " "), ""];
-  const {task_id: id = "a task", from, through} = fields;
+  return {algorithm, rule, text, did};
+}
+
+// What the node did, in words.
+export function didOf({name, fields}) {
+  const {task_id: id = t("a task"), from, through, step} = fields;
   const values = {...fields, task: shortId(id), range: from === through ? from : `${from}–${through}`};
-  return {algorithm, rule, text, did: did.replace(/\{(\w+)\}/g, (_, key) => values[key] ?? "?")};
+  return t(ofEvent(name, fields).did, {...values, step: step && t(step)});
 }
 
 // Generated ids begin with the time, so they differ at the end.
@@ -228,5 +235,5 @@ export function labelOf({type, inner, target, entries, commit, through}) {
   const name =
       commit ? "commit" : (inner ?? type).replace(/_request$/, "?").replace(/^leader_/, "").replaceAll("_", " ");
   const number = name === "forward reply" ? undefined : entries ?? commit ?? through;
-  return [name, number, inner && `for ${target}`].filter(Boolean).join(" ");
+  return [name, number, inner && t("for {target}", {target})].filter(Boolean).join(" ");
 }

@@ -2,6 +2,7 @@
 
 import {el} from "./dom.js";
 import {count} from "./format.js";
+import {figure, t} from "./translation.js";
 
 const ENTRIES_SHOWN = 8;  // a narrow card shows the last of them
 const SECTION = {
@@ -22,23 +23,26 @@ function entries({last, prepared, committed, epochs}, end) {
     if (index > last) return el("li", {class: "missing", "aria-hidden": "true"});
     const state = index > prepared ? "unsaved" : index > committed ? "prepared" : "committed";
     const epoch = epochs.at(index - last - 1);
-    return el("li",
-        {class: state, title: `Entry ${count(index)}${epoch ? ` of epoch ${epoch}` : ""} is ${MEANS[state]}`},
+    const title = t(epoch ? "Entry {index} of epoch {epoch} is {state}" : "Entry {index} is {state}",
+        {index: figure(count(index)), epoch, state: t(MEANS[state])});
+    return el("li", {class: state, title},
         el("b", {}, index < 10_000 ? index : `…${String(index).slice(-3)}`), el("small", {}, epoch));
   });
 }
+
+const indexesOf = ({prepared, committed}) => t("prepared\u00a0{prepared}, committed\u00a0{committed}",
+    {prepared: figure(count(prepared)), committed: figure(count(committed))});
 
 // `nodes`: [{ id, state, log, section, tools }]. `log` and `section` are as in NodeStates.
 export function nodeCards(nodes) {
   const end = Math.max(0, ...nodes.map(({log}) => log?.last ?? 0));
   return nodes.map(
       ({id, state, log, section, tools}) => el("section", {class: `card ${state}`, "data-key": id},
-          el("h2", {}, `Node ${id}`, el("small", {}, state),
+          el("h2", {}, t("Node {id}", {id}), el("small", {}, t(state)),
               SECTION[section] &&
-                  el("span", {class: `section is-${section}`}, SECTION[section].map((words) => el("span", {}, words)))),
-          el("ol", {class: "log", "aria-label": "The end of its log, newest first"}, log && entries(log, end)),
-          el("p", {class: "indexes"},
-              log ? `prepared\u00a0${count(log.prepared)}, committed\u00a0${count(log.committed)}`
-                  : "Its log is not known."),
+                  el("span", {class: `section is-${section}`},
+                      SECTION[section].map((words) => el("span", {}, t(words))))),
+          el("ol", {class: "log", "aria-label": t("The end of its log, newest first")}, log && entries(log, end)),
+          el("p", {class: "indexes"}, log ? indexesOf(log) : t("Its log is not known.")),
           tools));
 }

@@ -5,11 +5,12 @@ import {el, render} from "./dom.js";
 import {clock, details} from "./event_details.js";
 import {listen} from "./gestures.js";
 import {History} from "./history.js";
-import {ALGORITHMS, shortId} from "./meanings.js";
+import {ALGORITHMS, didOf, shortId} from "./meanings.js";
 import {nodeCards} from "./node_cards.js";
 import {NodeSource} from "./node_source.js";
 import {Scrubber} from "./scrubber.js";
 import {isStep, trailOf} from "./task_trail.js";
+import {t} from "./translation.js";
 
 const STORY_MAX = 60;
 const ZOOM_STEP = 1.4;
@@ -18,6 +19,7 @@ const TRAIL_MILLISECONDS = 250;  // between two searches for the task that is fo
 const LANE_PIXELS = 84;          // so that labels fit between the lines
 const NO_ELECTION = "These nodes remember no election.";
 const PAUSED = "The diagram and the logs stand still.";
+const LABEL = "Space-time diagram of the messages between the nodes. The list below tells the same in words.";
 const COLUMNS_BESIDE = 4;  // on each side of an election
 // The others would soon push an election out of sight.
 export const SHOWN_AT_FIRST =
@@ -40,22 +42,30 @@ export class ProtocolView {
   constructor(source, signal) {
     this.source = source;
     this.signal = signal;
-    const label = "Space-time diagram of the messages between the nodes. The list below tells the same in words.";
-    this.canvas = el("canvas", {class: "diagram", tabindex: "0", role: "img", "aria-label": label});
+    this.canvas = el("canvas", {class: "diagram", tabindex: "0", role: "img"});
     this.strip = el("canvas", {class: "strip", "aria-hidden": "true"});
     this.diagram = new Diagram(this.canvas, this.history);
     this.scrubber = new Scrubber(this.strip, this.history);
     this.controls = el("div", {class: "controls"});
-    this.legend = el("div", {class: "legend", role: "group", "aria-label": "Show"});
+    this.legend = el("div", {class: "legend", role: "group"});
     this.cards = el("div", {class: "cards"});
     this.stage = el("div", {class: "stage"}, this.legend, this.canvas, this.strip, this.cards);
     this.aside = el("section", {class: "details", "aria-live": "polite"});
     this.list = el("section", {class: "story"});
     listen(this, signal);
     source.feed(this, signal);
-    this.pause(false);
-    this.#drawStory();
+    this.redraw();
     requestAnimationFrame((now) => this.#frame(now));
+  }
+
+  // Writes all texts again. Call it when the translation has changed.
+  redraw() {
+    this.canvas.setAttribute("aria-label", t(LABEL));
+    this.legend.setAttribute("aria-label", t("Show"));
+    this.#cardsShown = "";
+    this.select(this.diagram.selected);
+    this.#drawControls();
+    this.#drawStory();
   }
 
   // Takes events of one node, as History does.
@@ -188,15 +198,16 @@ export class ProtocolView {
   }
 
   #drawControls() {
-    const button = (text, title, onclick, properties) => el("button", {title, onclick, ...properties}, text);
+    const button = (text, title, onclick, properties) =>
+        el("button", {title: title && t(title), onclick, ...properties}, t(text));
     render(this.controls,
         button(this.paused ? "Go live" : "Pause", "Space", () => this.pause(!this.paused),
             {class: this.paused ? "main" : ""}),
-        button("−", "Key -", () => this.zoom(-1), {"aria-label": "Zoom out"}),
-        button("+", "Key +", () => this.zoom(1), {"aria-label": "Zoom in"}),
+        button("−", "Key -", () => this.zoom(-1), {"aria-label": t("Zoom out")}),
+        button("+", "Key +", () => this.zoom(1), {"aria-label": t("Zoom in")}),
         button("Last election", undefined, () => this.showLastElection()),
         button("Follow a task", "Shows only the messages of the newest task", () => this.follow()),
-        el("small", {}, this.#note || (this.paused && PAUSED)));
+        el("small", {}, t(this.#note) || (this.paused && t(PAUSED))));
     render(this.legend, this.#task ? this.#following() : Object.keys(ALGORITHMS).map((key) => this.#switchOf(key)));
   }
 
@@ -205,18 +216,19 @@ export class ProtocolView {
     const onclick = () =>
         this.choose(isOn ? [...this.#chosen].filter((one) => one !== algorithm) : [...this.#chosen, algorithm]);
     return el("button", {"aria-pressed": String(isOn), onclick}, el("span", {class: `dot ${algorithm}`}),
-        ALGORITHMS[algorithm]);
+        t(ALGORITHMS[algorithm]));
   }
 
   #following() {
     const {queue, task_id: id} = this.#task;
-    const steps = this.history.visible.filter(isStep).map(({fields, did}) => fields.step ?? did.split(" ", 1)[0]);
+    const steps = this.history.visible.filter(isStep).map((item) => didOf(item).split(" ", 1)[0]).join(", ") ||
+        t("waiting for its next step");
     const text = id
-        ? ["Following ", el("b", {}, shortId(id)), ` in ${queue}: ${steps.join(", ") || "waiting for its next step"}`]
-        : "Waiting for a task. With tokens, this needs the permission admin for its queue.";
+        ? [t("Following "), el("b", {}, shortId(id)), t(" in {queue}: {steps}", {queue, steps})]
+        : t("Waiting for a task. With tokens, this needs the permission admin for its queue.");
     return [
       el("p", {class: "following"}, text),
-      el("button", {class: "quiet", onclick: () => this.choose(this.#chosen)}, "Show everything")
+      el("button", {class: "quiet", onclick: () => this.choose(this.#chosen)}, t("Show everything"))
     ];
   }
 
@@ -229,11 +241,11 @@ export class ProtocolView {
       };
       return el("li", {},
           el("button", {onclick}, el("span", {class: `dot ${item.algorithm}`}), el("time", {}, clock(item)),
-              el("span", {}, el("b", {}, `Node ${item.node}`), ` ${item.did}`)));
+              el("span", {}, el("b", {}, t("Node {id}", {id: item.node})), ` ${didOf(item)}`)));
     };
-    render(this.list, el("h2", {}, "What happened"),
+    render(this.list, el("h2", {}, t("What happened")),
         this.#story.length ? el("ol", {}, this.#story.map(line))
-                           : el("p", {class: "empty"}, "Nothing yet. Stop a node to see an election."));
+                           : el("p", {class: "empty"}, t("Nothing yet. Stop a node to see an election.")));
   }
 }
 

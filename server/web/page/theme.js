@@ -1,6 +1,7 @@
 // The light and the dark theme. The page follows the system, unless the reader has chosen the other one.
 
 import {el} from "./dom.js";
+import {t} from "./translation.js";
 
 const THEME = "fila-theme";
 const prefersDark = matchMedia("(prefers-color-scheme: dark)");
@@ -29,6 +30,6 @@ export function watchTheme(onChange) {
   applyTheme();
 }
 
-export const themeButton = (title) =>
-    el("button", {class: "theme", onclick: switchTheme, "aria-label": isDark() ? "Light theme" : "Dark theme", title},
-        isDark() ? "☀" : "☾");
+export const themeButton = (title) => el("button",
+    {class: "theme", onclick: switchTheme, "aria-label": t(isDark() ? "Light theme" : "Dark theme"), title},
+    isDark() ? "☀" : "☾");
