@@ -1,5 +1,6 @@
 """What the page can see of the sandbox, and what it can do to it. Nothing else is possible from outside."""
 
+import re
 import secrets
 import threading
 from typing import Any, Callable, Iterable, TypeVar
@@ -10,6 +11,7 @@ from feed import Feed
 from nodes import HOST, LINK_STATES, MUTEX_MODES, Cluster, Node
 from proxy import in_background
 from tally import Tally
+from timeline import Timeline
 
 T = TypeVar("T")
 Action = dict[str, Any]
@@ -28,12 +30,20 @@ def one_of(action: Action, field: str, allowed: Iterable[T]) -> T:
     raise Wrong(f"{field} must be one of: {listed}")
 
 
+def button_of(action: Action) -> str:
+    button = action.get("button")
+    if not isinstance(button, str) or not re.fullmatch(r"[a-z0-9_.]{1,40}", button):
+        raise Wrong("button must be a name, such as node.kill")
+    return button
+
+
 class Sandbox:
     """Starts the nodes. Thread-safe."""
 
     def __init__(self, children: Children, filad: str, fila: str, size: int, flags: list[str]) -> None:
         self.cluster = Cluster(children, filad, size, flags)
         self._tally, self._feed = Tally(), Feed()
+        self._timeline = Timeline(self._feed.now_ms)
         self._producer = Producer(self.cluster, self._tally)
         self._workers = Workers(children, fila, self.cluster, self._tally)
         self._run = secrets.token_hex(8)  # tells a page that is still open that this is another sandbox
@@ -49,7 +59,7 @@ class Sandbox:
         count, events = self._feed.after(events_known)
         cluster = self.cluster
         tally = self._tally.counts() | ({} if cluster.leader else {"checked": False})
-        return {"run": self._run, "events": events, "events_known": count, "tally": tally,
+        return {"run": self._run, "events": events, "events_known": count, "tally": tally, **self._timeline.state(),
                 "nodes": [describe(node) for node in cluster.nodes.values()],
                 "links": [{"between": between, "state": link.state} for between, link in cluster.links.items()],
                 "mutex_mode": cluster.mutex_mode, "steady": self._producer.steady, "workers": self._workers.count}
@@ -75,15 +85,13 @@ class Sandbox:
         def node() -> Node:
             return cluster.nodes[one_of(action, "node", cluster.nodes)]
 
-        def link() -> Callable[[str], None]:
-            one, other = one_of(action, "between", [list(between) for between in cluster.links])
-            return cluster.links[one, other].set
-
+        pairs = [list(between) for between in cluster.links]
         plans: dict[str, Callable[[], tuple[Any, ...]]] = {
             "kill": lambda: (Node.kill, node()),
             "freeze": lambda: (Node.freeze, node()),
             "start": lambda: (cluster.start, node()),
-            "link": lambda: (link(), one_of(action, "state", LINK_STATES)),
+            "link": lambda: (self._set_links, [tuple(one_of(action, "between", pairs))],
+                             one_of(action, "state", LINK_STATES)),
             "mutex": lambda: (cluster.set_mutex_mode, one_of(action, "mode", MUTEX_MODES)),
             "send": lambda: (self._producer.send, one_of(action, "count", range(1, UNCONFIRMED_MAX + 1)),
                              node() if "node" in action else None),
@@ -94,13 +102,21 @@ class Sandbox:
             "heal": lambda: (self._heal,),
             "reset": lambda: (self._tally.reset,),
             "wipe": lambda: (self._wipe,),
+            "press": lambda: (self._timeline.note_press, button_of(action),
+                              one_of(action, "nodes", [[], *([number] for number in cluster.nodes), *pairs])),
         }
         function, *arguments = plans[one_of(action, "do", plans)]()
         return lambda: function(*arguments)
 
+    def _set_links(self, pairs: list[tuple[int, int]], state: str) -> None:
+        links = self.cluster.links
+        # This comes first, because the nodes react at once.
+        self._timeline.note_cuts([pair for pair in links if (state if pair in pairs else links[pair].state) == "cut"])
+        for pair in pairs:
+            links[pair].set(state)
+
     def _heal(self) -> None:
-        for link in self.cluster.links.values():
-            link.set("works")
+        self._set_links(list(self.cluster.links), "works")
         for node in self.cluster.nodes.values():
             self.cluster.start(node)
 

@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import datetime
 import heapq
 import itertools
 import json
@@ -13,6 +14,7 @@ from nodes import NO_ANSWER, Node
 
 EVENTS_PER_KIND_MAX = 4_000  # so heartbeats displace no election
 RETRY_SECONDS = 0.01  # a node that has just started soon has something to tell
+OFFSETS_MAX = 100
 
 Event = dict[str, Any]
 
@@ -25,6 +27,14 @@ class Feed:
         self._kinds: dict[str, collections.deque[tuple[int, Event]]] = collections.defaultdict(
             lambda: collections.deque(maxlen=EVENTS_PER_KIND_MAX))
         self._count = 0
+        self._offsets: collections.deque[float] = collections.deque(maxlen=OFFSETS_MAX)  # cluster time minus ours
+        self._now = 0.0
+
+    def now_ms(self) -> float:
+        """Cluster time, which can drift from this machine's clock, as the fastest recent event told it. Never falls."""
+        with self._lock:
+            self._now = max(self._now, time.time() + max(self._offsets, default=0))
+            return self._now * 1000
 
     def follow(self, node: Node) -> None:
         """Never returns."""
@@ -42,8 +52,13 @@ class Feed:
             time.sleep(RETRY_SECONDS)
 
     def _add(self, events: list[Event]) -> None:
+        received_ms = self.now_ms()
         with self._lock:
             for event in events:
+                if stamp := event.get("cluster_time"):
+                    self._offsets.append(datetime.datetime.fromisoformat(stamp).timestamp() - time.time())
+                else:
+                    event["received_ms"] = received_ms
                 self._count += 1
                 kind = "heartbeat" if "=heartbeat" in event["detail"] else event["name"]
                 self._kinds[kind].append((self._count, event))

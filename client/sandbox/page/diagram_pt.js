@@ -44,6 +44,8 @@ const TEXTS = {
   "no leader": "sem líder",
   "no vote": "sem voto",
   "for {target}": "para {target}",
+  "link {names} cut": "ligação {names} cortada",
+  "links {names} cut": "ligações {names} cortadas",
   "holds": "detém",
   " the section": " a seção",
   "waits": "espera",

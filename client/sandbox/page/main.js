@@ -6,6 +6,7 @@ import {themeButton, watchTheme} from "../theme.js";
 
 import {nodeTools, panel} from "./controls.js";
 import {language, otherLanguage, say, switchLanguage} from "./language.js";
+import {rowOf} from "./presses.js";
 import {onChange, sandbox, watch} from "./sandbox.js";
 import {tally} from "./tally.js";
 import {Tour} from "./tour.js";
@@ -49,6 +50,8 @@ function draw() {
       themeButton());
   render(document.getElementById("done"), sandbox.problem && say(sandbox.problem));
   if (!sandbox.state) return;
+  view.diagram.cuts = sandbox.state.cuts;
+  view.setPresses(sandbox.state.presses.map(rowOf).reverse());
   render(controls, panel(sandbox.state));
   render(guide, tour.show());
 }

@@ -3,9 +3,12 @@
 import {el} from "../dom.js";
 
 import {language, say} from "./language.js";
+import {press} from "./presses.js";
 import {act} from "./sandbox.js";
 
 const SHOWN = ["confirmed", "done", "waiting", "repeated", "lost"];
+
+const reset = () => act(press("tally.reset"), {do: "reset"});
 
 export function tally(counts) {
   const figure = (key) => el("div", {class: `${key} ${counts[key] ? "some" : ""}`, title: say(`${key}_means`)},
@@ -17,7 +20,7 @@ export function tally(counts) {
   ];
   return [
     el("dl", {class: "tally"}, SHOWN.map(figure)),
-    el("button", {class: "quiet", title: say("reset_means"), onclick: () => act({do: "reset"})}, say("reset")),
+    el("button", {class: "quiet", title: say("reset_means"), onclick: reset}, say("reset")),
     el("p", {class: "tally-notes"}, notes.filter(Boolean).join(" "))
   ];
 }

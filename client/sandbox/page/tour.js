@@ -5,6 +5,7 @@ import {SHOWN_AT_FIRST} from "../protocol.js";
 import {fill} from "../translation.js";
 
 import {say, words} from "./language.js";
+import {press} from "./presses.js";
 import {act, sandbox, until} from "./sandbox.js";
 import {STEPS} from "./steps.js";
 
@@ -115,6 +116,7 @@ export class Tour {
     scene.signal = running.signal;
     this.redraw();
     try {
+      await scene.act(press(`tour.${NAMES[this.#step]}.${index}`));
       if (index === 0) await scene.reset(mode);
       await moves[index](scene);
       this.#seen = index + 1;

@@ -1,6 +1,7 @@
 // The sandbox's texts in English. In the tour, {top} is the highest node, and a move has a label and what to look at.
 
 export const ENGLISH = {
+  tally: "Tally",
   confirmed: "confirmed",
   confirmed_means: "Tasks for which the producer has a receipt",
   done: "done",
@@ -18,6 +19,7 @@ export const ENGLISH = {
   checked: "Checked against the cluster.",
   unchecked: "No leader to check against.",
 
+  node: "Node {nodes}",
   kill: "Kill",
   kill_means: "kill -9: the process ends at once",
   restart: "Restart",
@@ -36,12 +38,16 @@ export const ENGLISH = {
   send_ten_means: "Sends ten tasks at once",
   steady: "Keep sending",
   steady_means: "One task per second",
+  steady_off: "Stop sending",
+  steady_off_means: "Stops sending a task per second",
   workers: "Workers",
   worker: "Start one",
   worker_means: "Starts fila work, which takes 0.2 s for a task",
   dying_worker: "One that dies",
   dying_worker_means: "Starts a worker that is killed after it has taken a task, before its ack",
-  stop_workers: "Stop ({count})",
+  stop_workers: "Stop",
+  stop_workers_means: "Stops all workers",
+  link: "Link {nodes}",
   links: "Links",
   works: "works",
   works_means: "Carries everything at once",
@@ -64,6 +70,7 @@ export const ENGLISH = {
   too_many_waiting: "Too many tasks are waiting. Start a worker first.",
   too_many_workers: "No more workers can start. Stop them first.",
 
+  in_tour: "Tour",
   step: "Tour, step {number} of {count}",
   back: "Back",
   next: "Next",

@@ -1,6 +1,7 @@
 // The texts of words_en.js in Brazilian Portuguese.
 
 export const PORTUGUESE = {
+  tally: "Placar",
   confirmed: "confirmadas",
   confirmed_means: "Tarefas das quais o produtor tem um recibo",
   done: "feitas",
@@ -18,6 +19,7 @@ export const PORTUGUESE = {
   checked: "Conferido com o cluster.",
   unchecked: "Sem líder para conferir.",
 
+  node: "Nó {nodes}",
   kill: "Matar",
   kill_means: "kill -9: o processo termina na hora",
   restart: "Reiniciar",
@@ -36,12 +38,16 @@ export const PORTUGUESE = {
   send_ten_means: "Envia dez tarefas de uma vez",
   steady: "Sem parar",
   steady_means: "Uma tarefa por segundo",
+  steady_off: "Parar o envio",
+  steady_off_means: "Para de enviar uma tarefa por segundo",
   workers: "Workers",
   worker: "Iniciar um",
   worker_means: "Inicia fila work, que leva 0,2 s por tarefa",
   dying_worker: "Um que morre",
   dying_worker_means: "Inicia um worker que é morto depois de pegar uma tarefa, antes do ack",
-  stop_workers: "Parar ({count})",
+  stop_workers: "Parar",
+  stop_workers_means: "Para todos os workers",
+  link: "Ligação {nodes}",
   links: "Ligações",
   works: "boa",
   works_means: "Leva tudo na hora",
@@ -64,6 +70,7 @@ export const PORTUGUESE = {
   too_many_waiting: "Há tarefas demais à espera. Inicie um worker primeiro.",
   too_many_workers: "Não cabem mais workers. Pare-os primeiro.",
 
+  in_tour: "Roteiro",
   step: "Roteiro, passo {number} de {count}",
   back: "Voltar",
   next: "Próximo",

@@ -4,6 +4,7 @@
 
 import {drawLabels} from "./arrow_labels.js";
 import {relatedTo} from "./causes.js";
+import {drawCut} from "./cut_links.js";
 import {didOf, labelOf} from "./meanings.js";
 import {fit, palette} from "./palette.js";
 import {t} from "./translation.js";
@@ -29,6 +30,8 @@ const LABEL_PIXELS = {
   inner: [-8, 17],
   last: [19, 34]
 };
+const CUT_LABEL_PIXELS = LABEL_PIXELS.last[1];  // cut links take this place from the events
+const CUT_PIXELS = 6;                           // between an event and a cut that follows it
 // An arrow next to these says the same.
 const UNLABELLED = new Set(["commit_learned", "request_cs", "reply_cs", "flush_postponed"]);
 const TIME_PIXELS = 130;
@@ -42,6 +45,7 @@ export class Diagram {
   length = 0;         // in pixels along the time, as last drawn
   selected = null;
   hovered = null;
+  cuts = [];  // { time_ms, links }, in order: from each time on, exactly these links were cut
 
   constructor(canvas, history) {
     this.canvas = canvas;
@@ -84,6 +88,7 @@ export class Diagram {
     this.shown = this.history.visible.slice(from, to);
     this.#remember(nodes);
     this.#drawLines(nodes);
+    this.#drawCuts();
     this.#drawTimes();
     this.#relate();
     this.#drawArrows();
@@ -139,12 +144,15 @@ export class Diagram {
     this.#segment(this.down ? [across, start] : [start, across], this.down ? [across, end] : [end, across]);
   }
 
+  // Where a column is along the time, or else the nearest edge of the picture.
+  #inSight(column) {
+    return Math.min(this.length, Math.max(GUTTER, this.length - AHEAD - (this.end - column) * this.zoom));
+  }
+
   // A part of a node's line, between two places in the order of events.
   #part(id, from, to) {
     const place = (at) => (Number.isFinite(at) ? this.history.columnOf(at) : at);
-    const along = (column) =>
-        Math.min(this.length, Math.max(GUTTER, this.length - AHEAD - (this.end - column) * this.zoom));
-    const [start, end] = [along(place(from)), along(place(to))];
+    const [start, end] = [this.#inSight(place(from)), this.#inSight(place(to))];
     if (end <= start) return;
     this.context.beginPath();
     this.#along(start, end, this.lanes.get(id));
@@ -171,6 +179,21 @@ export class Diagram {
       stroke(colors.members, 1.5, [8, 7], () => this.#part(id, from, to));
     }
     context.setLineDash([]);
+  }
+
+  #drawCuts() {
+    // Just after the last event before that time.
+    const alongAt = (time) => {
+      const column = this.shown.findLast((item) => item.when < Math.floor(time))?.column ?? -Infinity;
+      return this.#inSight(column + Math.min(0.5, CUT_PIXELS / this.zoom));
+    };
+    const edges = [...this.cuts.map((cut) => alongAt(cut.time_ms)), this.length];
+    const periods = this.cuts.map(({links}, i) => ({links, start: edges[i], end: edges[i + 1]}))
+                        .filter(({links, start, end}) => links.length && start < end);
+    const {lanes, down} = this;
+    const labelAt = Math.max(...lanes.values()) + CUT_LABEL_PIXELS;
+    for (const period of periods) drawCut(this.context, period, {lanes, down, labelAt, color: this.colors.bad});
+    this.showsCuts = periods.length > 0;
   }
 
   #drawTimes() {
@@ -269,6 +292,7 @@ export class Diagram {
     const {context, colors} = this;
     const free = new Map();
     const ids = [...this.lanes.keys()];
+    if (this.showsCuts) free.set(`${ids.at(-1)} ${CUT_LABEL_PIXELS}`, Infinity);
     for (const item of this.shown) {
       if (item.message) continue;
       const [x, y] = this.#point(item.column, item.node);

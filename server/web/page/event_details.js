@@ -15,7 +15,7 @@ const SHOWN_ALREADY = new Set(["from", "to", "type", "sent_lamport"]);
 const CLOCK = new Intl.DateTimeFormat(
     "en-GB", {hour: "2-digit", minute: "2-digit", second: "2-digit", fractionalSecondDigits: 3});
 
-export const clock = (item) => (item.time ? CLOCK.format(item.time) : "–");
+export const clock = (time) => (time ? CLOCK.format(time) : "–");
 
 // Both ends of a message, as far as they are known.
 function messageRows(item) {
@@ -33,7 +33,7 @@ function messageRows(item) {
 function rowsOf(item) {
   const rows = item.message ? messageRows(item) : [["Node", item.node], ["Lamport time", figure(count(item.lamport))]];
   const others = Object.entries(item.fields).filter(([key]) => !item.message || !SHOWN_ALREADY.has(key));
-  return [...rows, ["Cluster time", clock(item)], ...others.map(([key, value]) => [key.replaceAll("_", " "), value])];
+  return [...rows, ["Cluster time", clock(item.time)], ...others.map(([key, value]) => [key.replaceAll("_", " "), value])];
 }
 
 // `item` of the history, or null. `follow` is called with a task that the reader wants to follow.

@@ -39,6 +39,7 @@ function itemOf(event) {
     node: event.node_id,
     lamport: Number(event.lamport ?? 0),
     time: event.cluster_time ? Date.parse(event.cluster_time) : undefined,
+    received: event.received_ms,  // only from the sandbox, for an event without a time
     name: event.name,
     detail: event.detail ?? "",
     fields,
@@ -92,12 +93,13 @@ export class History {
     }
     let heard = 0;
     let when = this.#newestTime = items.reduce((newest, {time = 0}) => Math.max(newest, time), this.#newestTime);
+    when = items.at(-1)?.received ?? when;
     for (const item of [...items].reverse()) {
       if (item.lamport)
         heard = item.lamport;
       else
         item.heard = heard;
-      item.when = when = item.time ?? when;
+      item.when = when = item.time ?? Math.min(when, item.received ?? when);
     }
     for (const item of items) {
       if (item.logged) this.#node(item.node).logged = item;

@@ -35,6 +35,7 @@ export class ProtocolView {
   history = new History(this.#chosen);
   #story = [];   // the events that tell what happened, newest first
   #task = null;  // the one that is followed: { queue, task_id }, or {} for the next one
+  #presses = [];
   #trailAt = 0;
   #note = "";
   #cardsShown = "";
@@ -71,6 +72,13 @@ export class ProtocolView {
   // Takes events of one node, as History does.
   add(events, first) {
     this.history.add(events, first, performance.now());
+  }
+
+  // Lists buttons that people pressed among the events: [{ when, where, label }], newest first.
+  setPresses(presses) {
+    if (JSON.stringify(presses) === JSON.stringify(this.#presses)) return;
+    this.#presses = presses;
+    this.#drawStory();
   }
 
   // Says something beside the controls.
@@ -240,12 +248,22 @@ export class ProtocolView {
         this.goTo(this.history.columnOf(item.at) + this.diagram.columns / 2);
       };
       return el("li", {},
-          el("button", {onclick}, el("span", {class: `dot ${item.algorithm}`}), el("time", {}, clock(item)),
+          el("button", {onclick}, el("span", {class: `dot ${item.algorithm}`}),
+              el("time", {}, clock(item.received ? item.when : item.time)),
               el("span", {}, el("b", {}, t("Node {id}", {id: item.node})), ` ${didOf(item)}`)));
     };
+    const pressLine = ({when, where, label}) => {
+      const onclick = () =>
+          this.goTo((this.history.visible.findLast((item) => item.when < when)?.column ?? 0) + this.diagram.columns / 2);
+      return el("li", {class: "press"},
+          el("button", {onclick}, el("span", {class: "dot"}), el("time", {}, clock(when)),
+              el("span", {}, el("b", {}, where), " ", el("kbd", {}, label))));
+    };
+    // Within a millisecond, a press is the cause.
+    const rows = [...this.#story, ...this.#presses].sort((a, b) => Math.floor(b.when) - Math.floor(a.when));
     render(this.list, el("h2", {}, t("What happened")),
-        this.#story.length ? el("ol", {}, this.#story.map(line))
-                           : el("p", {class: "empty"}, t("Nothing yet. Stop a node to see an election.")));
+        rows.length ? el("ol", {}, rows.map((row) => (row.label ? pressLine(row) : line(row))))
+                    : el("p", {class: "empty"}, t("Nothing yet. Stop a node to see an election.")));
   }
 }
 
