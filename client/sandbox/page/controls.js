@@ -5,11 +5,13 @@ import {el} from "../dom.js";
 import {say} from "./language.js";
 import {press} from "./presses.js";
 import {act, sandbox} from "./sandbox.js";
+import {askToWipe} from "./wipe.js";
 
 // `name` is as in presses.js. `more` follows the label.
 function button(name, action, properties, more) {
   const key = name.split(".")[1];
-  const onclick = () => act(press(name, action.node ? [action.node] : action.between), action);
+  const run = () => act(press(name, action.node ? [action.node] : action.between), action);
+  const onclick = action.do === "wipe" ? () => askToWipe(run) : run;
   return el("button", {title: say(`${key}_means`), onclick, ...properties}, say(key), more);
 }
 

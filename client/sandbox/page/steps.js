@@ -156,6 +156,7 @@ export const STEPS = {
     }],
   },
   loss: {
+    wipingMove: 1,
     moves: [
       (scene) => scene.send({count: 3}),
       async (scene) => {

@@ -8,6 +8,7 @@ import {say, words} from "./language.js";
 import {press} from "./presses.js";
 import {act, sandbox, until} from "./sandbox.js";
 import {STEPS} from "./steps.js";
+import {askToWipe} from "./wipe.js";
 
 const NAMES = Object.keys(STEPS);
 
@@ -140,7 +141,7 @@ export class Tour {
         el("button", {
           class: i === seen && !this.#running ? "main" : "",
           disabled: i > 0 && (i !== seen || Boolean(this.#running)),
-          onclick: () => this.#run(i),
+          onclick: () => (i === STEPS[NAMES[step]].wipingMove ? askToWipe(() => this.#run(i)) : this.#run(i)),
         },
             filled(label)),
         el("span", {class: "mark"}, i < seen ? say("seen") : i === current && say("watching")),

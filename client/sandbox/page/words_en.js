@@ -65,6 +65,8 @@ export const ENGLISH = {
   heal_means: "Restarts or thaws every node, and repairs every link",
   wipe: "Wipe all disks",
   wipe_means: "Kills all nodes and workers, deletes the nodes' data, and starts the nodes again",
+  wipe_warning: "This deletes the data of every node, so all waiting tasks are lost. It can't be undone.",
+  cancel: "Cancel",
   gone: "The sandbox does not answer. Start it again with ./run-local.sh --sandbox",
   too_many_unconfirmed: "Too many tasks have no receipt yet. Repair the cluster first.",
   too_many_waiting: "Too many tasks are waiting. Start a worker first.",

@@ -21,7 +21,7 @@ function command(text) {
 }
 
 // Opens a dialog, which closes when the reader goes to another view. Returns a signal that aborts when it is closed.
-function openDialog(dialog) {
+export function openDialog(dialog) {
   const closed = new AbortController();
   addEventListener("hashchange", () => dialog.close(), {signal: closed.signal});
   dialog.addEventListener("close", () => {

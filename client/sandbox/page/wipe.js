@@ -1,0 +1,14 @@
+// Asks before the only action that loses tasks.
+
+import {openDialog} from "../dialog.js";
+import {el} from "../dom.js";
+
+import {say} from "./language.js";
+
+// Calls `wipe` if the reader agrees. Enter and Escape cancel.
+export function askToWipe(wipe) {
+  openDialog(el("dialog", {"aria-labelledby": "question"},
+      el("form", {method: "dialog"}, el("h2", {id: "question"}, `${say("wipe")}?`), el("p", {}, say("wipe_warning")),
+          el("footer", {}, el("button", {class: "quiet"}, say("cancel")),
+              el("button", {class: "danger", onclick: wipe}, say("wipe"))))));
+}
