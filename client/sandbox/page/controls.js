@@ -24,7 +24,7 @@ export function nodeTools(id) {
       state === "frozen" ? button("node.thaw", start, {class: "main"})
                          : button("node.freeze", {do: "freeze", node: id}, {disabled: state === "down"}),
       button("node.send_here", {do: "send", count: 1, node: id}, {disabled: state === "down"}),
-      state === "up" &&
+      state === "up" && url &&
           el("a", {href: url, target: "_blank", title: say("page_means"), "aria-label": say("page_means")}, "↗"));
 }
 

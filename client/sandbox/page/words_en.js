@@ -67,7 +67,7 @@ export const ENGLISH = {
   wipe_means: "Kills all nodes and workers, deletes the nodes' data, and starts the nodes again",
   wipe_warning: "This deletes the data of every node, so all waiting tasks are lost. It can't be undone.",
   cancel: "Cancel",
-  gone: "The sandbox does not answer. Start it again with ./run-local.sh --sandbox",
+  gone: "The sandbox does not answer. Start it again in your terminal.",
   too_many_unconfirmed: "Too many tasks have no receipt yet. Repair the cluster first.",
   too_many_waiting: "Too many tasks are waiting. Start a worker first.",
   too_many_workers: "No more workers can start. Stop them first.",

@@ -67,7 +67,7 @@ export const PORTUGUESE = {
   wipe_means: "Mata todos os nós e workers, apaga os dados dos nós e inicia os nós de novo",
   wipe_warning: "Isso apaga os dados de todos os nós, e as tarefas à espera se perdem. Não é possível desfazer.",
   cancel: "Cancelar",
-  gone: "O sandbox não responde. Inicie-o de novo com ./run-local.sh --sandbox",
+  gone: "O sandbox não responde. Inicie-o de novo no terminal.",
   too_many_unconfirmed: "Há tarefas demais sem recibo. Conserte o cluster primeiro.",
   too_many_waiting: "Há tarefas demais à espera. Inicie um worker primeiro.",
   too_many_workers: "Não cabem mais workers. Pare-os primeiro.",
