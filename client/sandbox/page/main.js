@@ -50,6 +50,7 @@ function draw() {
       themeButton());
   render(document.getElementById("done"), sandbox.problem && say(sandbox.problem));
   if (!sandbox.state) return;
+  view.diagram.tidy = sandbox.state.nodes.length > 3;
   view.diagram.cuts = sandbox.state.cuts;
   view.setPresses(sandbox.state.presses.map(rowOf).reverse());
   render(controls, panel(sandbox.state));

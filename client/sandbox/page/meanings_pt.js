@@ -60,7 +60,8 @@ const OF_EVENTS = {
     "A mudança foi efetivada. Muda um votante por vez, então toda maioria antiga tem um nó em comum com toda nova."
   ],
   not_a_voter: ["deixou a liderança", "Ele soube que não vota mais, e só quem vota pode liderar."],
-  leader_disconnected: ["perdeu o líder", "A conexão com o líder caiu. Isso revela um processo morto em milissegundos."],
+  leader_disconnected:
+      ["perdeu o líder", "A conexão com o líder caiu. Isso revela um processo morto em milissegundos."],
   leader_timeout: ["não ouve o líder", "O líder ficou em silêncio além do tempo limite dos heartbeats."],
   leader_lost_quorum: ["desistiu do líder", "O líder avisou que perdeu a maioria."],
   leader_stepped_down: ["deixou a liderança", "Ele não lidera mais. Suas chamadas esperam o próximo líder."],
@@ -88,12 +89,14 @@ const OF_EVENTS = {
   ],
   commit_learned: ["soube do commit", "O líder avisou que estas entradas foram efetivadas, então ele as aplica."],
   task_step: ["{step} {task}", "O líder aplicou a entrada do log que faz isso e responde ao cliente."],
-  tasks_recovered: ["leu o disco", "Ele recuperou as tarefas das entradas que já tinha aplicado. As demais vêm depois."],
+  tasks_recovered:
+      ["leu o disco", "Ele recuperou as tarefas das entradas que já tinha aplicado. As demais vêm depois."],
   task_requeued: ["devolveu {task}", "O lease venceu sem ack, então outro worker recebe a tarefa."],
   task_dead: ["desistiu de {task}", "A tarefa esgotou suas tentativas e virou uma dead letter."],
   request_cs: ["quer escrever", "Ricart e Agrawala: ele pede permissão a todos os nós."],
   reply_cs: ["autoriza o nó {to}", "Ele não quer escrever, ou seu pedido é mais recente."],
-  mutex_deferred: ["faz o nó {from} esperar", "Ele está escrevendo, ou tem o pedido mais antigo. Responde ao terminar."],
+  mutex_deferred:
+      ["faz o nó {from} esperar", "Ele está escrevendo, ou tem o pedido mais antigo. Responde ao terminar."],
   release_cs: ["escreveu", "Ele sai da seção crítica e responde a quem esperava."],
   time_sync: [
     "acertou o relógio", "Cristian: de cinco idas e voltas, vale a mais curta. O próximo líder parte desta estimativa."
@@ -106,13 +109,13 @@ const OF_EVENTS = {
   mailbox_push: ["guarda chamadas até haver líder", "Seus clientes esperam, em vez de receber um erro."],
   mailbox_deliver: ["repassa as chamadas guardadas", "Há um líder de novo, então os clientes recebem a resposta."],
   mailbox_push_to:
-      ["guarda mensagem para o nó {target}", "Esse nó está inacessível, então a mensagem fica guardada até ele voltar."],
+      ["guarda mensagem para o nó {target}", "Esse nó está inacessível. A mensagem fica guardada até ele voltar."],
   mailbox_deliver_to: ["repassa mensagens ao nó {target}", "Ficaram guardadas enquanto esse nó estava inacessível."],
 };
 
 // In meanings.js, the texts come after the algorithm and the rule.
-const pair = (english, portuguese) =>
-    Object.entries(portuguese).flatMap(([name, texts]) => [texts].flat().map((text, i) => [english[name][2 + i], text]));
+const pair = (english, portuguese) => Object.entries(portuguese).flatMap(
+    ([name, texts]) => [texts].flat().map((text, i) => [english[name][2 + i], text]));
 
 // [English, Portuguese] for each text.
 export const MEANINGS = [...pair(MESSAGES, OF_MESSAGES), ...pair(EVENTS, OF_EVENTS)];

@@ -26,7 +26,7 @@ export const PORTUGUESE = {
   restart_means: "Inicia um novo processo com o mesmo disco",
   freeze: "Congelar",
   freeze_means: "kill -STOP: o processo para, e suas conexões continuam abertas",
-  thaw: "Descongelar",
+  thaw: "Retomar",
   thaw_means: "kill -CONT: o processo continua",
   send_here: "Enviar",
   send_here_means: "Envia uma tarefa a este nó",
@@ -131,7 +131,7 @@ export const PORTUGUESE = {
         ["Reiniciá-lo", "O nó {top} se atualiza e pede a liderança. O líder termina suas chamadas e a entrega."],
         [
           "Congelar o líder",
-          "Agora nada cai. Após 0,4 s sem heartbeats, os outros fazem nova eleição. Aperte “Descongelar” no nó " +
+          "Agora nada cai. Após 0,4 s sem heartbeats, os outros fazem nova eleição. Aperte “Retomar” no nó " +
               "{top} para vê-lo descobrir que não lidera mais."
         ],
       ],

@@ -22,7 +22,7 @@ function drawLink(context, point, along, [one, other], cross) {
 }
 
 // `start`, `end`: in pixels along the time. `links`: pairs of ids, the lower one first. `lanes`: id → where its line
-// is. `down`: whether time runs down. `labelAt`: where the words stand, across.
+// is. `down`: whether time runs down. `labelAt`: where the words stand, across. Returns where they end.
 export function drawCut(context, {start, end, links}, {lanes, down, labelAt, color}) {
   const point = (along, across) => (down ? [across, along] : [along, across]);
   const [first, second] = lanes.values();
@@ -44,4 +44,5 @@ export function drawCut(context, {start, end, links}, {lanes, down, labelAt, col
   if (down) context.rotate(Math.PI / 2);
   if (text) context.fillText(text, 0, 0, end - start - 4);
   context.restore();
+  return start + context.measureText(text ?? "").width + APART_PIXELS;
 }

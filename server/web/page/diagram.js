@@ -5,6 +5,7 @@
 import {drawLabels} from "./arrow_labels.js";
 import {relatedTo} from "./causes.js";
 import {drawCut} from "./cut_links.js";
+import {LabelSpace} from "./label_space.js";
 import {didOf, labelOf} from "./meanings.js";
 import {fit, palette} from "./palette.js";
 import {t} from "./translation.js";
@@ -30,7 +31,7 @@ const LABEL_PIXELS = {
   inner: [-8, 17],
   last: [19, 34]
 };
-const CUT_LABEL_PIXELS = LABEL_PIXELS.last[1];  // cut links take this place from the events
+const CUT_LABEL_PIXELS = LABEL_PIXELS.last[1];  // cut links share this place with the events
 const CUT_PIXELS = 6;                           // between an event and a cut that follows it
 // An arrow next to these says the same.
 const UNLABELLED = new Set(["commit_learned", "request_cs", "reply_cs", "flush_postponed"]);
@@ -45,7 +46,8 @@ export class Diagram {
   length = 0;         // in pixels along the time, as last drawn
   selected = null;
   hovered = null;
-  cuts = [];  // { time_ms, links }, in order: from each time on, exactly these links were cut
+  tidy = false;  // whether an arrow's label is left out if it would touch other words
+  cuts = [];     // { time_ms, links }, in order: from each time on, exactly these links were cut
 
   constructor(canvas, history) {
     this.canvas = canvas;
@@ -92,8 +94,11 @@ export class Diagram {
     this.#drawTimes();
     this.#relate();
     this.#drawArrows();
+    // The words of events win: they either take their space first, or cover the labels.
+    this.space = this.tidy ? new LabelSpace() : null;
+    if (this.tidy) this.#drawEvents();
     if (this.zoom >= ZOOM.labels) this.#drawLabels();
-    this.#drawEvents();
+    if (!this.tidy) this.#drawEvents();
     if (this.hovered && this.hovered !== this.selected) this.#drawChosen(this.hovered);
     if (this.selected) this.#drawChosen(this.selected);
     this.#drawNames(nodes);
@@ -192,8 +197,9 @@ export class Diagram {
                         .filter(({links, start, end}) => links.length && start < end);
     const {lanes, down} = this;
     const labelAt = Math.max(...lanes.values()) + CUT_LABEL_PIXELS;
-    for (const period of periods) drawCut(this.context, period, {lanes, down, labelAt, color: this.colors.bad});
-    this.showsCuts = periods.length > 0;
+    this.cutLabelsEnd = 0;
+    for (const period of periods)
+      this.cutLabelsEnd = drawCut(this.context, period, {lanes, down, labelAt, color: this.colors.bad});
   }
 
   #drawTimes() {
@@ -241,7 +247,8 @@ export class Diagram {
       color: this.colors[item.algorithm],
       alpha: this.isRelated(item) ? 1 : UNRELATED_ALPHA * 2,
     }));
-    drawLabels(this.context, arrows, {lanes: [...this.lanes.values()], down: this.down, paper: this.colors.paper});
+    drawLabels(this.context, arrows,
+        {lanes: [...this.lanes.values()], down: this.down, paper: this.colors.paper, space: this.space});
   }
 
   #drawArrows() {
@@ -292,7 +299,7 @@ export class Diagram {
     const {context, colors} = this;
     const free = new Map();
     const ids = [...this.lanes.keys()];
-    if (this.showsCuts) free.set(`${ids.at(-1)} ${CUT_LABEL_PIXELS}`, Infinity);
+    free.set(`${ids.at(-1)} ${CUT_LABEL_PIXELS}`, this.cutLabelsEnd);
     for (const item of this.shown) {
       if (item.message) continue;
       const [x, y] = this.#point(item.column, item.node);
@@ -312,6 +319,7 @@ export class Diagram {
       context.fillRect(left - 2, y + side - 11, wide + 4, 15);
       context.fillStyle = colors[item.algorithm];
       context.fillText(did, left, y + side);
+      this.space?.take({middle: [left + wide / 2, y + side - 4], width: wide});
       free.set(`${item.node} ${side}`, left + wide + 8);
     }
     context.globalAlpha = 1;

@@ -33,7 +33,9 @@ function messageRows(item) {
 function rowsOf(item) {
   const rows = item.message ? messageRows(item) : [["Node", item.node], ["Lamport time", figure(count(item.lamport))]];
   const others = Object.entries(item.fields).filter(([key]) => !item.message || !SHOWN_ALREADY.has(key));
-  return [...rows, ["Cluster time", clock(item.time)], ...others.map(([key, value]) => [key.replaceAll("_", " "), value])];
+  rows.push(["Cluster time", clock(item.time)]);
+  for (const [key, value] of others) rows.push([key.replaceAll("_", " "), key.endsWith("_ms") ? figure(value) : value]);
+  return rows;
 }
 
 // `item` of the history, or null. `follow` is called with a task that the reader wants to follow.

@@ -16,7 +16,6 @@ const STORY_MAX = 60;
 const ZOOM_STEP = 1.4;
 const GLIDE = 0.14;              // the part of the way to the newest event that each frame goes
 const TRAIL_MILLISECONDS = 250;  // between two searches for the task that is followed
-const LANE_PIXELS = 84;          // so that labels fit between the lines
 const NO_ELECTION = "These nodes remember no election.";
 const PAUSED = "The diagram and the logs stand still.";
 const LABEL = "Space-time diagram of the messages between the nodes. The list below tells the same in words.";
@@ -201,7 +200,7 @@ export class ProtocolView {
     const shown = JSON.stringify([nodes, lanes]);
     if (shown === this.#cardsShown) return;
     this.#cardsShown = shown;
-    this.canvas.style.minHeight = `${lanes.length * LANE_PIXELS}px`;
+    this.canvas.style.setProperty("--lanes", lanes.length);
     render(this.cards, nodeCards(nodes.map((node) => ({...node, tools: this.source.toolsOf?.(node.id)}))));
   }
 
@@ -253,8 +252,8 @@ export class ProtocolView {
               el("span", {}, el("b", {}, t("Node {id}", {id: item.node})), ` ${didOf(item)}`)));
     };
     const pressLine = ({when, where, label}) => {
-      const onclick = () =>
-          this.goTo((this.history.visible.findLast((item) => item.when < when)?.column ?? 0) + this.diagram.columns / 2);
+      const column = () => this.history.visible.findLast((item) => item.when < when)?.column ?? 0;
+      const onclick = () => this.goTo(column() + this.diagram.columns / 2);
       return el("li", {class: "press"},
           el("button", {onclick}, el("span", {class: "dot"}), el("time", {}, clock(when)),
               el("span", {}, el("b", {}, where), " ", el("kbd", {}, label))));
