@@ -16,6 +16,7 @@ import unittest
 
 sys.path += [f"{sys.path[0]}/..", f"{sys.path[0]}/../../client/sandbox"]
 
+from feed import Feed
 from harness import FILA, PATIENCE_SECONDS, PROGRAMS, TOP, free_ports, http, main, output_of, wait_until
 from harness.sandbox import PAGE_BELOW_BASE, Sandbox
 from nodes import Node
@@ -145,6 +146,26 @@ class Tally(unittest.TestCase):
         sandbox.wait_for_tally(waiting=900, unconfirmed=0, lost=0, checked=True)
 
 
+class Timeline(unittest.TestCase):
+    def test_keeps_presses_and_each_change_of_the_cut_links(self):
+        sandbox = self.enterContext(Sandbox())
+        sandbox.act("press", button="link.cut", nodes=[1, 2])
+        for between, state in ([1, 2], "cut"), ([1, 2], "cut"), ([2, 3], "slow"), ([1, 3], "cut"), ([1, 2], "slow"):
+            sandbox.act("link", between=between, state=state)
+        sandbox.act("heal")
+        state = sandbox.state()
+        self.assertEqual([(press["button"], press["nodes"]) for press in state["presses"]], [("link.cut", [1, 2])])
+        self.assertEqual([cut["links"] for cut in state["cuts"]], [[[1, 2]], [[1, 2], [1, 3]], [[1, 3]], []])
+        times = [one["time_ms"] for one in state["presses"] + state["cuts"]]
+        self.assertEqual(times, sorted(times))
+
+    def test_an_event_without_a_time_gets_the_clusters_and_not_this_machines(self):
+        feed = Feed()
+        feed._add([{"name": "election_win", "detail": "", "cluster_time": "2100-01-01T00:00:00Z"}])
+        feed._add([{"name": "tasks_recovered", "detail": ""}])
+        self.assertAlmostEqual(feed.after(1)[1][0]["received_ms"] / 1000, 4_102_444_800, delta=PATIENCE_SECONDS)
+
+
 class Guards(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -174,6 +195,8 @@ class Guards(unittest.TestCase):
                             ({"do": "kill", "node": True}, "node must"), ({"do": "kill"}, "node must"),
                             ({"do": ["kill"]}, "do must"), ({"do": "send", "count": 0}, "1 to 100"), ("kill", "a list"),
                             ({"do": "link", "between": [1, 1], "state": "cut"}, "between must"),
+                            ({"do": "press", "button": "x" * 41, "nodes": []}, "button must"),
+                            ({"do": "press", "button": "node.kill", "nodes": [4]}, "nodes must"),
                             ({"do": "mutex", "mode": "--restore=x"}, "mode must")):
             status, text = self.sandbox.post([kill, wrong])
             self.assertEqual(status, 400, wrong)

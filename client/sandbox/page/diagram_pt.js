@@ -164,7 +164,7 @@ const TEXTS = {
   "through": "até",
   "to": "para",
   "ts": "tempo do pedido",
-  "ttl": "saltos restantes",
+  "ttl": "TTL",
   "type": "tipo",
   "version": "versão",
   "via": "via",
