@@ -68,7 +68,7 @@ std::string Replica::Impl::ConditionWithoutLink(NodeId id) const {
   if (ClaimsOwnId(peer) && (ServingLeader() == kNoNode || !voters_.HasId(id))) {
     return absl::StrCat("belongs to another cluster, in which id ", ToInt(options_.id), " is that of a voter");
   }
-  return absl::StrCat("belongs to another cluster. To make it join this one, ", kSaveThenRestart);
+  return absl::StrCat("belongs to another cluster. To make it join this one, stop its clients, ", kSaveThenRestart);
 }
 
 void Replica::Impl::WarnOfOpenNodes(v1::GetClusterStatusResponse* status) const {
