@@ -21,7 +21,7 @@ def fetched(name):
 
 @contextlib.contextmanager
 def project(name, images, version):
-    """Yields a Compose of this major version, and the copy. No image is built yet; they get build/release's programs."""
+    """Yields a Compose of this major version, and the copy. Its images will get build/release's programs."""
     need_engine(whole_image=False)
     cluster = Compose(name, images)
     with tempfile.TemporaryDirectory(prefix="fila clone ") as folder:
