@@ -17,7 +17,8 @@ services:
     # Anybody could publish an image with this name. Compose 1.29 ignores the line, and relies on depends_on instead.
     pull_policy: never
 
-  # Only this service builds the nodes' image: several builds of one tag can fail with "image already exists". Its container ends at once.
+  # Only this service builds the nodes' image: several builds of one tag can fail with "image already exists".
+  # Its container ends at once.
   image:
     <<: *program
     build:

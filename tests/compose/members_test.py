@@ -31,6 +31,7 @@ class ComposeMembers(unittest.TestCase):
         shutil.copytree(TOP / "docker", f"{self.folder}/docker")
         for name in FILES:
             shutil.copy(TOP / name, self.folder)
+        self.shell("printf FILA_SANDBOX_PORT=8071 >.env")  # some editors end the last line without a line break
         self.addCleanup(self.shell, f"COMPOSE_FILE={':'.join(FILES)} docker compose down -v -t 1")
 
     def shell(self, commands: str) -> None:
