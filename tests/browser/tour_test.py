@@ -89,6 +89,12 @@ def the_diagram_has_a_translation_for_each_text(page, _):
     assert not wrong and count > 150, (wrong, count)
 
 
+def only_a_leader_steps_down(page, _):
+    said = page.browser.execute_script("""return import("/meanings.js").then(({didOf}) =>
+        [{reason: "quorum_lost"}, {leader: "3"}].map((fields) => didOf({name: "leader_stepped_down", fields})));""")
+    assert said == ["stepped down", "lost the leader"], said
+
+
 def the_language_switches_while_paused(page, _):
     page.click("Node 3 leads", ".story span")
     page.wait_for("Rule 9: Starting to serve", ".details")
@@ -247,6 +253,7 @@ TESTS = {"InEnglish": (walk, None, "light", "Tour, step {} of {}", "Next"),
          "InPortuguese": (walk, "Português", "dark", "Roteiro, passo {} de {}", "Próximo"),
          "BothLanguagesHaveTheSameTexts": (both_languages_have_the_same_texts,),
          "TheDiagramHasATranslationForEachText": (the_diagram_has_a_translation_for_each_text,),
+         "OnlyALeaderStepsDown": (only_a_leader_steps_down,),
          "TheLanguageSwitchesWhilePaused": (the_language_switches_while_paused,),
          "ACutIsDrawnWhileItLasted": (a_cut_is_drawn_while_it_lasted,),
          "PressesPrecedeTheirEffectsAfterAReload": (presses_precede_their_effects_after_a_reload,),

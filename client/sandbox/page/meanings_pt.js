@@ -64,6 +64,7 @@ const OF_EVENTS = {
       ["perdeu o líder", "A conexão com o líder caiu. Isso revela um processo morto em milissegundos."],
   leader_timeout: ["não ouve o líder", "O líder ficou em silêncio além do tempo limite dos heartbeats."],
   leader_lost_quorum: ["desistiu do líder", "O líder avisou que perdeu a maioria."],
+  leader_left: ["perdeu o líder", "Ele soube que o líder deixou a liderança."],
   leader_stepped_down: ["deixou a liderança", "Ele não lidera mais. Suas chamadas esperam o próximo líder."],
   election_start:
       ["convocou eleição", "Bully: ele consulta os nós de id maior. Se nenhum puder liderar, ele é o candidato."],

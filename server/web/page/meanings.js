@@ -103,6 +103,7 @@ export const EVENTS = {
   ],
   leader_timeout: ["election", 2, "misses the leader", "The leader was silent for longer than the heartbeat timeout."],
   leader_lost_quorum: ["election", 2, "gave up the leader", "The leader said that it has lost its majority."],
+  leader_left: ["election", 8, "lost the leader", "It has heard that the leader stepped down."],
   leader_stepped_down: ["election", 8, "stepped down", "It no longer leads. Its calls wait for the next leader."],
   election_start: [
     "election", 2, "called an election",
@@ -209,6 +210,7 @@ export function ofMessage({type, inner, commit}) {
 // Some events have two meanings.
 function variantOf(name, {target, via, reason}) {
   if (name === "leader_stepped_down" && reason === "not_a_voter") return reason;
+  if (name === "leader_stepped_down" && !reason) return "leader_left";
   if (name === "route" && via === target) return "direct";
   return name.startsWith("mailbox_") && target ? `${name}_to` : name;
 }
