@@ -123,6 +123,7 @@ class Sandbox:
     def _wipe(self) -> None:
         self._workers.kill()  # they would refuse the new cluster
         self.cluster.wipe()
+        self._heal()  # a new cluster forms only when all its nodes reach each other
 
 
 def describe(node: Node) -> dict[str, Any]:

@@ -143,7 +143,6 @@ class Cluster:
             node.kill()
         for node in self.nodes.values():
             shutil.rmtree(node.data, ignore_errors=True)
-            self.start(node)
 
     def watch(self, node: Node) -> None:
         """Keeps the node's `leader` up to date. Never returns."""

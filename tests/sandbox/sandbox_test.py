@@ -117,6 +117,7 @@ class Tally(unittest.TestCase):
         for node in 1, 2, 3:
             sandbox.act("kill", node=node)
         sandbox.wait_for_tally(checked=False, waiting=3, lost=0)
+        sandbox.act("link", between=[1, 3], state="cut")
         sandbox.act("wipe")
         sandbox.wait_for_tally(confirmed=5, done=2, waiting=0, lost=3, checked=True)
         sandbox.act("send", count=1)

@@ -64,7 +64,7 @@ export const ENGLISH = {
   heal: "Repair all",
   heal_means: "Restarts or thaws every node, and repairs every link",
   wipe: "Wipe all disks",
-  wipe_means: "Kills all nodes and workers, deletes the nodes' data, and starts the nodes again",
+  wipe_means: "Kills all nodes and workers, deletes the nodes' data, repairs the links, and starts again",
   wipe_warning: "This deletes the data of every node, so all waiting tasks are lost. It can't be undone.",
   cancel: "Cancel",
   gone: "The sandbox does not answer. Start it again in your terminal.",

@@ -64,7 +64,7 @@ export const PORTUGUESE = {
   heal: "Consertar tudo",
   heal_means: "Reinicia ou descongela todos os nós e conserta todas as ligações",
   wipe: "Apagar todos os discos",
-  wipe_means: "Mata todos os nós e workers, apaga os dados dos nós e inicia os nós de novo",
+  wipe_means: "Mata todos os nós e workers, apaga os dados dos nós, conserta as ligações e recomeça",
   wipe_warning: "Isso apaga os dados de todos os nós, e as tarefas à espera se perdem. Não é possível desfazer.",
   cancel: "Cancelar",
   gone: "O sandbox não responde. Inicie-o de novo no terminal.",
