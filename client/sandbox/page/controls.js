@@ -31,18 +31,17 @@ export function nodeTools(id) {
 // One of several values. `actionOf` makes the action for a value.
 function choice(place, name, values, chosen, actionOf) {
   return el("span", {class: "choice", role: "group", "aria-label": name}, name && el("b", {}, name),
-      values.map((value) =>
-          button(`${place}.${value}`, actionOf(value), {class: value, "aria-pressed": String(value === chosen)})));
+      values.map((value) => button(
+                     `${place}.${value}`, actionOf(value), {class: value, "aria-pressed": String(value === chosen)})));
 }
 
 const row = (key, ...content) => el("div", {class: `row ${key}`}, el("h2", {}, say(key)), el("div", {}, content));
 
 export function panel({links, mutex_mode: mode, steady, workers}) {
-  const linkChoice = ({between, state}) => choice("link", between.join("–"), ["works", "slow", "cut"], state,
-      (wanted) => ({do: "link", between, state: wanted}));
+  const linkChoice = ({between, state}) => choice(
+      "link", between.join("–"), ["works", "slow", "cut"], state, (wanted) => ({do: "link", between, state: wanted}));
   return [
-    row("tasks", button("tasks.send_one", {do: "send", count: 1}),
-        button("tasks.send_ten", {do: "send", count: 10}),
+    row("tasks", button("tasks.send_one", {do: "send", count: 1}), button("tasks.send_ten", {do: "send", count: 10}),
         button(steady ? "tasks.steady_off" : "tasks.steady", {do: "steady", on: !steady}, {class: steady && "main"})),
     row("workers", button("workers.worker", {do: "worker"}), button("workers.dying_worker", {do: "dying_worker"}),
         button("workers.stop_workers", {do: "stop_workers"}, {disabled: !workers}, ` (${workers})`)),

@@ -115,8 +115,8 @@ const OF_EVENTS = {
 };
 
 // In meanings.js, the texts come after the algorithm and the rule.
-const pair = (english, portuguese) => Object.entries(portuguese).flatMap(
-    ([name, texts]) => [texts].flat().map((text, i) => [english[name][2 + i], text]));
+const pair = (english, portuguese) => Object.entries(portuguese).flatMap(([name,
+  texts]) => [texts].flat().map((text, i) => [english[name][2 + i], text]));
 
 // [English, Portuguese] for each text.
 export const MEANINGS = [...pair(MESSAGES, OF_MESSAGES), ...pair(EVENTS, OF_EVENTS)];

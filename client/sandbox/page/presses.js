@@ -12,8 +12,8 @@ export const press = (name, nodes = []) => ({do: "press", button: name, nodes});
 // A row for the protocol view's list.
 export function rowOf({time_ms: when, button, nodes}) {
   const [place, key, move] = button.split(".");
-  const texts = place === "tour" ? [words().in_tour, words().tour[key]?.moves?.[move]?.[0]]
-                                 : [words()[place], words()[key]];
+  const texts =
+      place === "tour" ? [words().in_tour, words().tour[key]?.moves?.[move]?.[0]] : [words()[place], words()[key]];
   const values = {nodes: nodes.join("–"), top: sandbox.state.nodes.length};
   const [where, label] = texts.map((text) => (typeof text === "string" ? fill(text, values) : button));
   return {when, where, label};

@@ -40,8 +40,7 @@ function rowsOf(item) {
 
 // `item` of the history, or null. `follow` is called with a task that the reader wants to follow.
 export function details(item, follow) {
-  if (!item)
-    return [el("h2", {}, t("Click an arrow or a dot")), HELP.map((text) => el("p", {class: "help"}, t(text)))];
+  if (!item) return [el("h2", {}, t("Click an arrow or a dot")), HELP.map((text) => el("p", {class: "help"}, t(text)))];
   const {fields} = item;
   const {algorithm, rule, text} = item.message ? ofMessage(fields) : ofEvent(item.name, fields);
   const title = item.message ? (fields.commit ? "commit" : fields.inner ?? fields.type).replaceAll("_", " ")

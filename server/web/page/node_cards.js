@@ -25,8 +25,8 @@ function entries({last, prepared, committed, epochs}, end) {
     const epoch = epochs.at(index - last - 1);
     const title = t(epoch ? "Entry {index} of epoch {epoch} is {state}" : "Entry {index} is {state}",
         {index: figure(count(index)), epoch, state: t(MEANS[state])});
-    return el("li", {class: state, title},
-        el("b", {}, index < 10_000 ? index : `…${String(index).slice(-3)}`), el("small", {}, epoch));
+    return el("li", {class: state, title}, el("b", {}, index < 10_000 ? index : `…${String(index).slice(-3)}`),
+        el("small", {}, epoch));
   });
 }
 
@@ -43,6 +43,5 @@ export function nodeCards(nodes) {
                   el("span", {class: `section is-${section}`},
                       SECTION[section].map((words) => el("span", {}, t(words))))),
           el("ol", {class: "log", "aria-label": t("The end of its log, newest first")}, log && entries(log, end)),
-          el("p", {class: "indexes"}, log ? indexesOf(log) : t("Its log is not known.")),
-          tools));
+          el("p", {class: "indexes"}, log ? indexesOf(log) : t("Its log is not known.")), tools));
 }

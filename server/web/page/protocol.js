@@ -230,9 +230,8 @@ export class ProtocolView {
     const {queue, task_id: id} = this.#task;
     const steps = this.history.visible.filter(isStep).map((item) => didOf(item).split(" ", 1)[0]).join(", ") ||
         t("waiting for its next step");
-    const text = id
-        ? [t("Following "), el("b", {}, shortId(id)), t(" in {queue}: {steps}", {queue, steps})]
-        : t("Waiting for a task. With tokens, this needs the permission admin for its queue.");
+    const text = id ? [t("Following "), el("b", {}, shortId(id)), t(" in {queue}: {steps}", {queue, steps})]
+                    : t("Waiting for a task. With tokens, this needs the permission admin for its queue.");
     return [
       el("p", {class: "following"}, text),
       el("button", {class: "quiet", onclick: () => this.choose(this.#chosen)}, t("Show everything"))
