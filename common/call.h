@@ -23,7 +23,7 @@ enum class CommandClass : uint8_t {
 // How a call ended.
 enum class CallEnd : uint8_t {
   kDone,        // committed and applied; see the result
-  kNoLeader,    // no leader was found before the deadline; nothing was done
+  kNoLeader,    // no leader was found in time; nothing was done
   kOverloaded,  // too many calls are waiting; nothing was done
   kDiskLow,     // free disk is low on too many nodes; nothing was done
   kStopping,    // the node is stopping; nothing was done
@@ -31,6 +31,8 @@ enum class CallEnd : uint8_t {
   kNotReady,    // the target of a transfer can't lead now, or did not take over in time; the leader stays
   kRestoring,   // the cluster is being restored from a snapshot; nothing was done yet, but a late copy may still be
   kUnknown,     // the deadline passed after the call was sent to the log; it may or may not be done
+  kLeaderLost,  // the same, but the node gave up before the deadline, because it has no leader
+  kSetAside,    // the node is set aside; nothing was done
 };
 
 struct CallOutcome {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "common/bundled_zones.h"
 #include "common/listen.h"
 #include "common/log.h"
@@ -57,15 +58,12 @@ const char* malloc_conf = "background_thread:true,narenas:4,dirty_decay_ms:30000
 namespace fila {
 namespace {
 
-// How long calls can take to finish after SIGTERM, including the transfer of leadership.
+// How long calls can take to finish after SIGTERM, including the transfer of leadership, but not stop_delay.
 constexpr absl::Duration kStopLimit = absl::Seconds(5);
 // How long to wait for another node to take over. If none does, the others elect a leader after this process has ended.
 constexpr absl::Duration kHandOverLimit = absl::Seconds(2);
 // How long stopping the parts can take after that.
 constexpr absl::Duration kTakeDownLimit = absl::Seconds(2);
-// The HTTP server also accepts connections beyond its limit, to reject them with an answer. So it needs two descriptors
-// for each connection that it serves.
-constexpr size_t kDescriptorsPerHttp = 2;
 
 // Reports a failed start in one line. If the user can fix it, the line looks like the one for a wrong flag. Returns the
 // exit code.
@@ -205,11 +203,12 @@ std::optional<std::vector<std::string>> BrowserHosts(const NodeConfig& config) {
 // Takes the port; null if it is turned off.
 absl::StatusOr<std::unique_ptr<http::HttpServer>> ListenForHttp(const NodeConfig& config, size_t descriptors_max) {
   if (config.http_port == 0) return nullptr;
-  return http::HttpServer::Listen({.host = config.host,
-                                   .port = *config.http_port,
-                                   .connections_max = std::max<size_t>(descriptors_max / kDescriptorsPerHttp, 1),
-                                   .tls = SecurityOptions(config).tls,
-                                   .browser_hosts = BrowserHosts(config)});
+  return http::HttpServer::Listen(
+      {.host = config.host,
+       .port = *config.http_port,
+       .connections_max = descriptors_max - std::min(descriptors_max / 2, http::kTurnedAwayMax),
+       .tls = SecurityOptions(config).tls,
+       .browser_hosts = BrowserHosts(config)});
 }
 
 // Raises the limit of open files, as shells usually set only 1,024, and shares it out: connections must not take the
@@ -218,7 +217,7 @@ connections::Wishes ShareOutFiles(const NodeConfig& config) {
   const connections::Wishes wishes = {
       .connections = config.connections_max,
       .json_connections = config.json_port == 0 ? 0 : gateway::kConnectionsMax,
-      .http_descriptors = config.http_port == 0 ? 0 : http::kConnectionsMax * kDescriptorsPerHttp};
+      .http_descriptors = config.http_port == 0 ? 0 : http::kConnectionsMax + http::kTurnedAwayMax};
   rlimit limit;
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return wishes;
   const rlim_t before = limit.rlim_cur;
@@ -392,7 +391,7 @@ absl::Status Process::Start(size_t connections_max) {
   if (opened_.http != nullptr) {
     http::Handlers handlers = monitoring_->handlers();
     rest_ = rest::RestApi::Make(server_->InProcessChannel(), opened_.security->access(),
-                                opened_.http->connections_max() / 4 * 3 + 1, config_.request_timeout);
+                                std::max<size_t>(opened_.http->connections_max() * 9 / 10, 1));
     handlers.merge(rest_->handlers());
     handlers.merge(dashboard_->handlers());
     opened_.http->Start(rest::BehindEntry(std::move(handlers), opened_.security->access()),
@@ -408,12 +407,15 @@ absl::Status Process::Start(size_t connections_max) {
 
 void Process::Stop() {
   monitoring_->Leave();
-  reporter_->Leave();
-  const absl::Time deadline = absl::Now() + kStopLimit;
+  server_->Leave();
+  if (opened_.http != nullptr) opened_.http->Leave();
+  reporter_->Leave(config_.stop_delay + kStopLimit + kTakeDownLimit);
+  const absl::Time deadline = absl::Now() + config_.stop_delay + kStopLimit;
   if (!node_.alone()) {
     const absl::Status handed_over = node_.HandOver(kHandOverLimit);
     if (!handed_over.ok()) LOG(WARNING) << "lead_kept reason=" << Quoted(handed_over.message());
   }
+  absl::SleepFor(config_.stop_delay);
   if (opened_.json != nullptr) opened_.json->Drain();
   server_->EndStreams();
   if (!node_.FinishCalls(deadline - absl::Now()).ok()) {

@@ -23,11 +23,12 @@ ServiceReporter::ServiceReporter(const node::Node* node) : node_(*node) {
   thread_ = std::jthread([this](const std::stop_token& stop) { Report(stop); });
 }
 
-void ServiceReporter::Leave() {
+void ServiceReporter::Leave(absl::Duration limit) {
   if (!thread_.joinable()) return;
   thread_.request_stop();
   thread_.join();
   Notify("STOPPING=1\nSTATUS=stopping: hands over leadership and answers the calls in progress");
+  Notify(absl::StrCat("EXTEND_TIMEOUT_USEC=", absl::ToInt64Microseconds(limit)));
 }
 
 void ServiceReporter::Report(const std::stop_token& stop) {

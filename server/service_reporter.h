@@ -20,8 +20,8 @@ class ServiceReporter {
  public:
   // The node serves from now on. `node` outlives this.
   explicit ServiceReporter(const node::Node* node);
-  // The node stops. Call this once.
-  void Leave();
+  // The node stops, which can take up to `limit`. Call this once.
+  void Leave(absl::Duration limit);
 
  private:
   void Report(const std::stop_token& stop);

@@ -95,6 +95,12 @@ absl::Time HeartbeatMonitor::FailedSince(NodeId id, absl::Time now) const {
   return until - last <= options_.interval * 3 / 2 ? until : last;
 }
 
+bool HeartbeatMonitor::SeemsDown(NodeId id) const {
+  const Peer& peer = peers_.at(id);
+  const absl::Time echoed = peer.link.newest();
+  return echoed == absl::InfinitePast() || (peer.broken_at && *peer.broken_at < echoed + options_.timeout);
+}
+
 absl::Time HeartbeatMonitor::LinkUpUntil(NodeId id) const {
   return std::min(SuspectedFrom(id), peers_.at(id).link.newest() + options_.timeout);
 }

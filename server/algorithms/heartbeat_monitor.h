@@ -81,6 +81,9 @@ class HeartbeatMonitor {
   // When the peer fell silent or its stream broke, as far as this node can tell; `now` if it seems to work.
   absl::Time FailedSince(NodeId peer, absl::Time now) const;
   bool StreamBroken(NodeId peer) const { return peers_.at(peer).broken_at.has_value(); }
+  // The peer's stream broke while the link worked, as when its process ends, or the link has never worked. A peer that
+  // fell silent instead may run behind a cut link.
+  bool SeemsDown(NodeId peer) const;
   bool LinkUp(NodeId peer, absl::Time now) const { return now < LinkUpUntil(peer); }
   // When the link will count as down if no more echoes come.
   absl::Time LinkUpUntil(NodeId peer) const;

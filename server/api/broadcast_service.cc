@@ -23,8 +23,6 @@ constexpr int kKeyPrefixesMax = 16;
 // A listener's call counts time in these ticks.
 constexpr auto kListenerTick = std::chrono::seconds(1);
 constexpr int kSilentTicksMax = 2;
-// Longer than an election, which must not cost the listeners of the other nodes any message.
-constexpr int kLeaderlessTicksMax = 4;
 // The hub can't drop what is being written. So a listener that does not read a large message is cut off.
 constexpr int kLargeWriteTicksMax = 10;
 
@@ -36,7 +34,7 @@ Refusal CheckKey(const std::string& key, std::string field) {
 // A node without a leader is probably cut off from most of those who publish and listen.
 Refusal CheckCanBroadcast(const ApiEnv& env) {
   if (Refusal refusal = Require(kBroadcasts, env.settings)) return refusal;
-  if (env.backend->leader().id == kNoNode) return FromCallEnd(CallEnd::kNoLeader);
+  if (env.backend->leader().id == kNoNode) return FromCallEnd(WhyNoLeader(*env.backend));
   return std::nullopt;
 }
 
@@ -116,8 +114,6 @@ class ListenCall final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
     if (ending_ && writing_) context_->TryCancel();  // a client that doesn't read would keep the stream open forever
     if (ending_) return;
     SetAlarm();
-    leaderless_ticks_ = env_->backend->leader().id == kNoNode ? leaderless_ticks_ + 1 : 0;
-    if (leaderless_ticks_ >= kLeaderlessTicksMax) return End(ToGrpcStatus(FromCallEnd(CallEnd::kNoLeader)));
     ++ticks_since_write_;
     if (writing_ && large_ && ticks_since_write_ >= kLargeWriteTicksMax) return End(grpc::Status::CANCELLED);
     if (!writing_ && ticks_since_write_ >= kSilentTicksMax) Write({});
@@ -137,9 +133,9 @@ class ListenCall final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
     End(grpc::Status::CANCELLED);
   }
 
-  void Drain() override {
+  void Drain(CallEnd why) override {
     const std::lock_guard lock(mutex_);
-    End(ToGrpcStatus(FromCallEnd(CallEnd::kStopping)));
+    End(ToGrpcStatus(FromCallEnd(why)));
   }
 
   void Recheck() override {
@@ -150,6 +146,7 @@ class ListenCall final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
 
   void OnDone() override {
     env_->streams.Remove(this);
+    HangUpIfSentAway(*env_, *context_);
     std::unique_lock lock(mutex_);
     const std::shared_ptr<ListenCall> last = std::move(self_);
     const std::unique_ptr<grpc::Alarm> alarm = std::move(alarm_);
@@ -199,7 +196,6 @@ class ListenCall final : public grpc::ServerWriteReactor<grpc::ByteBuffer>,
   bool writing_ = false;
   bool large_ = false;  // `response_` is one large message
   int ticks_since_write_ = 0;
-  int leaderless_ticks_ = 0;
 };
 
 }  // namespace

@@ -47,6 +47,17 @@ void StampMetadata(grpc::CallbackServerContext* context, Backend* backend, uint6
   }
 }
 
+void HangUpIfSentAway(const ApiEnv& env, const grpc::ServerContextBase& context) {
+  if (env.backend->sends_away()) env.hang_up(PeerOf(context));
+}
+
+grpc::Status Fail(const ApiEnv& env, const grpc::ServerContextBase& context, CallEnd end) {
+  HangUpIfSentAway(env, context);
+  return ToGrpcStatus(FromCallEnd(end));
+}
+
+CallEnd WhyNoLeader(const Backend& backend) { return backend.sends_away().value_or(CallEnd::kNoLeader); }
+
 grpc::ServerUnaryReactor* FinishAtOnce(grpc::CallbackServerContext* context, Backend* backend, uint64_t observed,
                                        const grpc::Status& status) {
   StampMetadata(context, backend, observed, 0);
@@ -56,7 +67,11 @@ grpc::ServerUnaryReactor* FinishAtOnce(grpc::CallbackServerContext* context, Bac
 }
 
 grpc::ServerUnaryReactor* Refuse(const Arrival& arrival, const Error& error) {
-  return FinishAtOnce(arrival.context, arrival.env->backend, arrival.lamport, ToGrpcStatus(error));
+  const ApiEnv& env = *arrival.env;
+  if (error.code == grpc::StatusCode::UNAVAILABLE) HangUpIfSentAway(env, *arrival.context);
+  const bool set_aside = error.reason == "NO_LEADER" && env.backend->sends_away() == CallEnd::kSetAside;
+  return FinishAtOnce(arrival.context, env.backend, arrival.lamport,
+                      ToGrpcStatus(set_aside ? FromCallEnd(CallEnd::kSetAside) : error));
 }
 
 Error EnqueueError(ApiEnv* env, CallEnd end) {
@@ -76,6 +91,7 @@ void CommandCall::Submit(CommandClass command_class, std::string command, const 
 OutcomeSink::After CommandCall::OnOutcome(uint64_t /*slot*/, CallOutcome&& outcome) {
   StampMetadata(context_, env_->backend, observed_, outcome.lamport);
   if (outcome.end != CallEnd::kDone) {
+    HangUpIfSentAway(*env_, *context_);
     Finish(ToGrpcStatus(EnqueueError(env_, outcome.end)));
   } else {
     env_->retries.OnFinished(absl::Now());

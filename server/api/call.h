@@ -2,7 +2,9 @@
 #ifndef FILA_SERVER_API_CALL_H_
 #define FILA_SERVER_API_CALL_H_
 
+#include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -42,8 +44,12 @@ struct ApiEnv {
   LargeEnqueues large_enqueues{};
   std::shared_ptr<BroadcastHub> broadcasts = nullptr;
   BroadcastRelay relay = nullptr;
-  std::shared_ptr<WorkerRegistry> workers = nullptr;  // those that call this node
-  std::shared_ptr<WorkerCensus> census = nullptr;     // those of the cluster
+  std::shared_ptr<WorkerRegistry> workers = nullptr;               // those that call this node
+  std::shared_ptr<WorkerCensus> census = nullptr;                  // those of the cluster
+  std::function<void(const std::string& peer)> hang_up = nullptr;  // closes the connection with this PeerOf
+  // WaitTask calls read on a thread of their own, so that thousands of them hold up no other read.
+  connections::Quota looks{"fila:waits"};
+  std::atomic<size_t> task_waits{0};
 };
 
 // The metadata, deadline and caller of a new call.
@@ -69,6 +75,14 @@ WaitTimes PlanWaitTimes(const Arrival& arrival, absl::Duration asked);
 // Adds fila-lamport (above `observed`), fila-leader, fila-epoch and fila-cluster to the initial metadata. Call this
 // before it is sent. `lamport` is the time that the node returned for the call, or 0.
 void StampMetadata(grpc::CallbackServerContext* context, Backend* backend, uint64_t observed, uint64_t lamport);
+
+// Call this when a call that needs a leader has failed. While the node sends its callers away, it closes the call's
+// connection, because only a new connection can lead to another node. The HTTP port closes its own.
+void HangUpIfSentAway(const ApiEnv& env, const grpc::ServerContextBase& context);
+// Does that, and returns the status for `end`, which is not kDone.
+grpc::Status Fail(const ApiEnv& env, const grpc::ServerContextBase& context, CallEnd end);
+// For a node without a leader: kSetAside or kNoLeader.
+CallEnd WhyNoLeader(const Backend& backend);
 
 // Finishes a call without asking the node. `observed` is the caller's Lamport time.
 grpc::ServerUnaryReactor* FinishAtOnce(grpc::CallbackServerContext* context, Backend* backend, uint64_t observed,

@@ -115,7 +115,7 @@ class TransferCall final : public grpc::ServerUnaryReactor, public OutcomeSink {
   After OnOutcome(uint64_t /*slot*/, CallOutcome&& outcome) override {
     StampMetadata(context_, env_->backend, observed_, outcome.lamport);
     if (outcome.end != CallEnd::kDone) {
-      Finish(ToGrpcStatus(FromCallEnd(outcome.end)));
+      Finish(Fail(*env_, *context_, outcome.end));
     } else {
       response_->set_leader_id(ToInt(env_->backend->leader().id));
       Finish(grpc::Status::OK);
@@ -138,19 +138,22 @@ class VerifyCall final : public grpc::ServerUnaryReactor {
                                          v1::VerifyReplicasResponse* response) {
     StampMetadata(arrival.context, arrival.env->backend, arrival.lamport, 0);
     auto* call = new VerifyCall;
-    std::thread([call, backend = arrival.env->backend, repair = request.repair(), limit = arrival.remaining, response] {
-      absl::StatusOr<v1::VerifyReplicasResponse> verified = backend->VerifyReplicas(repair, limit);
+    std::thread([call, arrival, repair = request.repair(), response] {
+      absl::StatusOr<v1::VerifyReplicasResponse> verified =
+          arrival.env->backend->VerifyReplicas(repair, arrival.remaining);
       if (verified.ok()) *response = *std::move(verified);
-      call->Finish(StatusOf(verified.status()));
+      call->Finish(StatusOf(arrival, verified.status()));
     }).detach();
     return call;
   }
 
  private:
-  static grpc::Status StatusOf(const absl::Status& status) {
+  static grpc::Status StatusOf(const Arrival& arrival, const absl::Status& status) {
     if (status.ok()) return grpc::Status::OK;
     if (absl::IsFailedPrecondition(status)) return ToGrpcStatus(FromCallEnd(CallEnd::kRestoring));
-    if (!absl::IsResourceExhausted(status)) return ToGrpcStatus(FromCallEnd(CallEnd::kNoLeader));
+    if (!absl::IsResourceExhausted(status)) {
+      return Fail(*arrival.env, *arrival.context, WhyNoLeader(*arrival.env->backend));
+    }
     return ToGrpcStatus(Overloaded("This node is already comparing the task states; nothing was done. Retry later."));
   }
 

@@ -262,9 +262,7 @@ void ConsumeCall::ReturnUnbegun() {
     for (int i = 0; i < kLeasesPerRequestMax && next < unbegun_.size(); ++i) {
       *command.mutable_release()->add_leases() = std::move(unbegun_[next++]);
     }
-    // If this fails, the leases expire by themselves.
-    node_->SubmitCommand(CommandClass::kFollowUp, command.SerializeAsString(), gate_.settings().request_timeout, 0,
-                         [](CallOutcome&&) {});
+    node_->Release(command.SerializeAsString(), gate_.settings().request_timeout);
   }
   unbegun_.resize(std::min(kept, unbegun_.size()));
 }
@@ -353,10 +351,10 @@ void ConsumeCall::OnCancel() {
   Advance();
 }
 
-void ConsumeCall::Drain() {
+void ConsumeCall::Drain(CallEnd why) {
   {
     std::lock_guard lock(mutex_);
-    End(ToGrpcStatus(FromCallEnd(CallEnd::kStopping)));
+    End(ToGrpcStatus(FromCallEnd(why)));
   }
   Advance();
 }
@@ -377,6 +375,7 @@ void ConsumeCall::Recheck() {
 
 void ConsumeCall::OnDone() {
   gate_.streams().Remove(this);
+  gate_.HangUpIfSentAway();
   const std::shared_ptr<ConsumeCall> keep = std::move(until_done_);
   std::lock_guard lock(mutex_);
   // After any other end, the worker is expected to open a new stream.

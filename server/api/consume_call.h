@@ -70,7 +70,7 @@ class ConsumeCall final : public grpc::ServerBidiReactor<v1::ConsumeRequest, v1:
   void OnWriteDone(bool ok) override;
   void OnCancel() override;
   void OnDone() override;
-  void Drain() override;
+  void Drain(CallEnd why) override;
   void Recheck() override;
 
   StreamGate gate_;  // Admit and Renew need mutex_

@@ -58,7 +58,7 @@ OutcomeSink::After DequeueCall::OnOutcome(uint64_t /*slot*/, CallOutcome&& outco
   visit_.Answer(outcome.result.lease());
   StampMetadata(context_, env_->backend, observed_, outcome.lamport);
   if (outcome.end != CallEnd::kDone) {
-    Finish(ToGrpcStatus(FromCallEnd(outcome.end)));
+    Finish(Fail(*env_, *context_, outcome.end));
   } else if (!outcome.result.has_lease()) {
     Finish(ToGrpcStatus(Unreadable()));
   } else {
@@ -90,9 +90,7 @@ void DequeueCall::ReleaseUndelivered() {
 }
 
 void DequeueCall::Release(const storage::v1::LeaseOutcome& leases) {
-  // If this fails, the leases expire by themselves.
-  env_->backend->SubmitCommand(CommandClass::kFollowUp, ReleaseOf(queue_, leases).SerializeAsString(),
-                               env_->settings.request_timeout, 0, [](CallOutcome&&) {});
+  env_->backend->Release(ReleaseOf(queue_, leases).SerializeAsString(), env_->settings.request_timeout);
 }
 
 }  // namespace fila::api

@@ -33,7 +33,7 @@ class DequeueCall final : public grpc::ServerUnaryReactor,
   After OnOutcome(uint64_t slot, CallOutcome&& outcome) override;
   void OnCancel() override;
   void OnDone() override;
-  void Drain() override {}  // the node ends waiting dequeues
+  void Drain(CallEnd) override {}  // the node ends waiting dequeues
   void Recheck() override;
   // Finishes the call with `status`, unless it has already finished.
   void GiveUp(const grpc::Status& status);

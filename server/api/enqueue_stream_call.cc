@@ -365,11 +365,11 @@ void EnqueueStreamCall::OnCancel() {
   Advance();
 }
 
-void EnqueueStreamCall::Drain() {
+void EnqueueStreamCall::Drain(CallEnd why) {
   {
     std::lock_guard lock(mutex_);
     draining_ = true;
-    if (!std::exchange(read_ended_, true)) end_ = ToGrpcStatus(FromCallEnd(CallEnd::kStopping));
+    if (!std::exchange(read_ended_, true)) end_ = ToGrpcStatus(FromCallEnd(why));
   }
   Advance();
 }
@@ -391,6 +391,7 @@ void EnqueueStreamCall::Recheck() {
 
 void EnqueueStreamCall::OnDone() {
   gate_.streams().Remove(this);
+  gate_.HangUpIfSentAway();
   Unref();
 }
 

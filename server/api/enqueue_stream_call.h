@@ -89,7 +89,7 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   void OnWriteDone(bool ok) override;
   void OnCancel() override;
   void OnDone() override;
-  void Drain() override;
+  void Drain(CallEnd why) override;
   void Recheck() override;
   void Unref();
 

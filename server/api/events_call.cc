@@ -108,9 +108,9 @@ void EventsCall::OnCancel() {
   Advance();
 }
 
-void EventsCall::Drain() {
+void EventsCall::Drain(CallEnd why) {
   std::lock_guard lock(mutex_);
-  if (!end_) end_ = ToGrpcStatus(FromCallEnd(CallEnd::kStopping));
+  if (!end_) end_ = ToGrpcStatus(FromCallEnd(why));
   // A client that doesn't read must not stop the node from shutting down.
   if (writing_) context_->TryCancel();
   Advance();

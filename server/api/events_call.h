@@ -34,7 +34,8 @@ class EventsCall final : public grpc::ServerWriteReactor<v1::WatchEventsResponse
   void OnWriteDone(bool ok) override;
   void OnCancel() override;
   void OnDone() override;
-  void Drain() override;
+  void Drain(CallEnd why) override;
+  bool NeedsLeader() const override { return false; }
   void Recheck() override;
 
   ApiEnv* const env_;

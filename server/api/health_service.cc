@@ -111,7 +111,7 @@ HealthService::Subject HealthService::SubjectOf(std::string_view service) {
 HealthService::ServingStatus HealthService::StatusOf(Subject subject) const {
   if (subject == Subject::kUnknown) return Response::SERVICE_UNKNOWN;
   const bool serves = subject == Subject::kLeader ? env_->backend->leader().is_self : env_->backend->ready();
-  return serves && !stopping_ ? Response::SERVING : Response::NOT_SERVING;
+  return serves && !leaving_ ? Response::SERVING : Response::NOT_SERVING;
 }
 
 grpc::ServerUnaryReactor* HealthService::Check(grpc::CallbackServerContext* context, const Request* request,
@@ -181,7 +181,13 @@ void HealthService::Recheck() {
   }
 }
 
+void HealthService::Leave() {
+  leaving_ = true;
+  NotifyWatchers();
+}
+
 void HealthService::Shutdown() {
+  leaving_ = true;
   stopping_ = true;
   std::lock_guard lock(mutex_);
   for (Watcher* watcher : watchers_) {

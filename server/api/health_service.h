@@ -31,6 +31,8 @@ class HealthService final : public grpc::health::v1::Health::CallbackService {
   void Refresh();
   // Ends watches on connections whose certificate is no longer valid.
   void Recheck();
+  // From now on, nothing is SERVING.
+  void Leave();
   // Sends NOT_SERVING to all watchers and ends their calls. The same happens to later ones.
   void Shutdown();
 
@@ -48,6 +50,7 @@ class HealthService final : public grpc::health::v1::Health::CallbackService {
   ApiEnv* const env_;
   std::atomic<bool> serving_{false};
   std::atomic<bool> leading_{false};
+  std::atomic<bool> leaving_{false};
   std::atomic<bool> stopping_{false};
 
   std::mutex mutex_;

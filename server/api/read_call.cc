@@ -37,7 +37,7 @@ ReadCall* ReadCall::Begin(const Arrival& arrival, v1::ReadConsistency consistenc
 
 OutcomeSink::After ReadCall::OnOutcome(uint64_t slot, CallOutcome&& outcome) {
   if (outcome.end != CallEnd::kDone) {
-    End(ToGrpcStatus(FromCallEnd(partly_done_ ? CallEnd::kUnknown : outcome.end)), outcome.lamport);
+    End(Fail(*env_, *context_, partly_done_ ? CallEnd::kUnknown : outcome.end), outcome.lamport);
   } else if (slot == kReading) {
     PostRead(outcome.lamport);
   } else {

@@ -69,7 +69,8 @@ class GrpcApiServer final : public ApiServer {
              .broadcasts = options.broadcasts,
              .relay = options.relay,
              .workers = options.workers,
-             .census = options.census},
+             .census = options.census,
+             .hang_up = [this](const std::string& peer) { HangUp(peer); }},
         queue_(&env_, kQueueService),
         admin_(&env_, kAdminService),
         schedules_(&env_, kScheduleService),
@@ -120,7 +121,15 @@ class GrpcApiServer final : public ApiServer {
 
   size_t open_streams() override { return env_.streams.size(); }
 
-  void OnLeadershipChanged() override { health_.Refresh(); }
+  void OnLeadershipChanged() override {
+    health_.Refresh();
+    if (!env_.backend->sends_away()) return;
+    env_.replier.Post([this] {
+      if (const std::optional<CallEnd> why = env_.backend->sends_away()) env_.streams.SendAway(*why);
+    });
+  }
+
+  void Leave() override { health_.Leave(); }
 
   void Recheck() override {
     if (env_.access == nullptr) return;
@@ -143,12 +152,17 @@ class GrpcApiServer final : public ApiServer {
       peer_server_.reset();
     }
     env_.reads.Stop();
+    env_.looks.Stop();
     env_.replier.Stop();
   }
 
  private:
   using HandOver = grpc::experimental::ExternalConnectionAcceptor;
   static constexpr auto kFromDescriptor = grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD;
+
+  void HangUp(const std::string& peer) {
+    if (const std::optional<connections::Endpoint> from = connections::Endpoint::Parse(peer)) acceptor_->HangUp(*from);
+  }
 
   void RegisterPublicServices(grpc::ServerBuilder* builder) {
     for (grpc::Service* service :

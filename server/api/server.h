@@ -65,9 +65,11 @@ class ApiServer {
   virtual connections::ConnectionsReading connections() const = 0;
   // Number of open streams of tasks, events or broadcasts.
   virtual size_t open_streams() = 0;
-  // Call this whenever the backend's ready() or leader() may have changed. It notifies clients that watch the node's
-  // health. Cheap if nothing changed; never blocks.
+  // Call this whenever the backend's ready(), leader() or sends_away() may have changed, and every second. It notifies
+  // clients that watch the node's health, and ends streams that the node can't serve. Never blocks.
   virtual void OnLeadershipChanged() = 0;
+  // From now on, the health service says NOT_SERVING. Calls are still served.
+  virtual void Leave() = 0;
   // Ends the streams and waiting dequeues of callers who have lost their access.
   virtual void Recheck() = 0;
   // Ends the streams, also new ones, once they have answered what they have read. Part of stopping, while the backend

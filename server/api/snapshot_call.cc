@@ -49,7 +49,7 @@ void SnapshotCall::Begin(const Arrival& arrival) {
 
 OutcomeSink::After SnapshotCall::OnOutcome(uint64_t, CallOutcome&& outcome) {
   if (outcome.end != CallEnd::kDone) {
-    Finish(ToGrpcStatus(FromCallEnd(outcome.end)));
+    Finish(Fail(*env_, *context_, outcome.end));
   } else {
     StartThread();
   }
@@ -101,7 +101,7 @@ void SnapshotCall::OnCancel() {
   broken_ = true;
 }
 
-void SnapshotCall::Drain() {
+void SnapshotCall::Drain(CallEnd /*why*/) {
   const std::lock_guard lock(mutex_);
   broken_ = true;
   context_->TryCancel();

@@ -35,7 +35,8 @@ class SnapshotCall final : public grpc::ServerWriteReactor<v1::CreateSnapshotRes
   void OnWriteDone(bool ok) override;
   void OnCancel() override;
   void OnDone() override;
-  void Drain() override;
+  void Drain(CallEnd why) override;
+  bool NeedsLeader() const override { return false; }
   void Recheck() override;
 
   ApiEnv* const env_;

@@ -37,6 +37,7 @@ class StreamGate {
   LargeEnqueues& large_enqueues() const { return arrival_.env->large_enqueues; }
   WorkerRegistry* workers() const { return arrival_.env->workers.get(); }
   Error EnqueueError(CallEnd end) const { return api::EnqueueError(arrival_.env, end); }
+  void HangUpIfSentAway() const { api::HangUpIfSentAway(*arrival_.env, *arrival_.context); }
 
  private:
   Arrival arrival_;

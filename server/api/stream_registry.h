@@ -1,4 +1,5 @@
-// Tracks long-running calls, so that the server can end them cleanly when it stops or when their callers lose access.
+// Tracks long-running calls, so that the server can end them cleanly when it stops or can't serve, or when
+// their callers lose access.
 #ifndef FILA_SERVER_API_STREAM_REGISTRY_H_
 #define FILA_SERVER_API_STREAM_REGISTRY_H_
 
@@ -6,12 +7,16 @@
 #include <mutex>
 #include <unordered_set>
 
+#include "common/call.h"
+
 namespace fila::api {
 
 class Drainable {
  public:
-  // Reads no more, answers everything that was read, then ends.
-  virtual void Drain() = 0;
+  // Reads no more, answers everything that was read, then ends with this error. Can be repeated.
+  virtual void Drain(CallEnd why) = 0;
+  // If not, it goes on while the node sends its callers away.
+  virtual bool NeedsLeader() const { return true; }
   // Ends the call if its caller has lost access. Called regularly.
   virtual void Recheck() = 0;
 
@@ -26,7 +31,7 @@ class StreamRegistry {
   void Add(Drainable* stream) {
     std::lock_guard lock(mutex_);
     streams_.insert(stream);
-    if (draining_) stream->Drain();
+    if (draining_) stream->Drain(CallEnd::kStopping);
   }
   // The registry does not use the stream after this.
   void Remove(Drainable* stream) {
@@ -44,7 +49,13 @@ class StreamRegistry {
   void DrainAll() {
     std::lock_guard lock(mutex_);
     draining_ = true;
-    for (Drainable* stream : streams_) stream->Drain();
+    for (Drainable* stream : streams_) stream->Drain(CallEnd::kStopping);
+  }
+  void SendAway(CallEnd why) {
+    std::lock_guard lock(mutex_);
+    for (Drainable* stream : streams_) {
+      if (stream->NeedsLeader()) stream->Drain(why);
+    }
   }
 
  private:

@@ -15,6 +15,10 @@ namespace {
 
 constexpr absl::Duration kPauseMin = absl::Milliseconds(10);
 constexpr absl::Duration kPauseMax = absl::Milliseconds(250);
+// With many calls, the pauses grow beyond that, so that all together take no more looks.
+constexpr int kLooksPerSecond = 4'000;
+// With less time left, the leader's answer might come too late for the caller.
+constexpr absl::Duration kTimeToAsk = absl::Milliseconds(500);
 
 std::string WhyDead(const storage::v1::TaskDetails& task) {
   const auto why = [&](int from_end) {
@@ -34,10 +38,13 @@ grpc::ServerUnaryReactor* WaitCall::Start(const Arrival& arrival, const v1::Wait
   auto* call = new WaitCall(env, arrival.context, request, response);
   call->permit_ = arrival.permit;
   call->observed_ = arrival.lamport;
-  call->until_ = call->began_ + PlanWaitTimes(arrival, wait).wait;
+  const WaitTimes times = PlanWaitTimes(arrival, wait);
+  call->until_ = call->began_ + times.wait;
+  call->deadline_ = call->began_ + times.remaining;
+  call->too_many_ = ++env->task_waits > env->settings.task_waits_max;
+  if (call->too_many_) --env->task_waits;
   env->streams.Add(call);
-  env->backend->SubmitRead(arrival.remaining, arrival.lamport,
-                           [env, call](CallOutcome&& outcome) { env->replier.Push(call, 0, std::move(outcome)); });
+  call->AskLeader(arrival.remaining);
   return call;
 }
 
@@ -50,34 +57,56 @@ WaitCall::WaitCall(ApiEnv* env, grpc::CallbackServerContext* context, const v1::
       task_id_(request.task_id()),
       began_(absl::Now()) {}
 
+void WaitCall::AskLeader(absl::Duration limit) {
+  asked_at_end_ = absl::Now() >= until_;
+  env_->backend->SubmitRead(limit, observed_,
+                            [this](CallOutcome&& outcome) { env_->replier.Push(this, 0, std::move(outcome)); });
+}
+
 OutcomeSink::After WaitCall::OnOutcome(uint64_t /*slot*/, CallOutcome&& outcome) {
   lamport_ = outcome.lamport;
   if (outcome.end == CallEnd::kDone) {
     Look();
+  } else if (outcome.end == CallEnd::kStopping && looked_) {
+    EndUnasked(outcome.end);
   } else {
-    End(ToGrpcStatus(FromCallEnd(outcome.end)));
+    End(Fail(*env_, *context_, outcome.end));
   }
   return After::kNothing;
 }
 
 void WaitCall::Look() {
-  if (!env_->reads.Post([this] { LookNow(); })) LookLater();  // too many others are looking
+  env_->looks.Post([this] { LookNow(); });
 }
 
 void WaitCall::LookNow() {
+  looked_ = true;
   if (context_->IsCancelled()) return End(grpc::Status::CANCELLED);
   if (const Refusal refusal = permit_.Renew(env_->access, queue_)) return End(ToGrpcStatus(*refusal));
   const grpc::Status status = ReadOrFail([this] { return Read(); });
-  const bool ended = !status.ok() || response_->end() != v1::TASK_END_UNSPECIFIED;
-  if (ended || absl::Now() >= until_ || draining_) return End(status);
-  LookLater();
+  if (!status.ok() || response_->end() != v1::TASK_END_UNSPECIFIED || asked_at_end_) return End(status);
+  if (too_many_)
+    return End(ToGrpcStatus(TooManyWaiting(env_->settings.task_waits_max, "calls that wait for a task's end")));
+  if (stopping_) return EndUnasked(CallEnd::kStopping);
+  if (const std::optional<CallEnd> why = env_->backend->sends_away()) return End(Fail(*env_, *context_, *why));
+  const absl::Time now = absl::Now();
+  if (now < until_) return LookLater();
+  deadline_ - now < kTimeToAsk ? EndUnasked(WhyNoLeader(*env_->backend)) : AskLeader(deadline_ - now);
 }
 
 void WaitCall::LookLater() {
   const absl::Time now = absl::Now();
-  const absl::Duration pause = std::clamp((now - began_) / 8, kPauseMin, kPauseMax);
+  const absl::Duration longest = std::max(kPauseMax, absl::Seconds(env_->task_waits.load()) / kLooksPerSecond);
+  const std::lock_guard lock(mutex_);
+  const absl::Duration pause = stopping_ ? kPauseMin : std::clamp((now - began_) / 8, kPauseMin, longest);
   alarm_ = std::make_unique<grpc::Alarm>();
   alarm_->Set(absl::ToChronoTime(std::max(now + kPauseMin, std::min(now + pause, until_))), [this](bool) { Look(); });
+}
+
+void WaitCall::Drain(CallEnd why) {
+  const std::lock_guard lock(mutex_);
+  if (why == CallEnd::kStopping) stopping_ = true;
+  if (alarm_ != nullptr) alarm_->Cancel();  // it rings now
 }
 
 grpc::Status WaitCall::Read() {
@@ -115,6 +144,10 @@ grpc::Status WaitCall::Read() {
   return grpc::Status::OK;
 }
 
+void WaitCall::EndUnasked(CallEnd otherwise) {
+  End(env_->backend->leader().id != kNoNode ? grpc::Status::OK : Fail(*env_, *context_, otherwise));
+}
+
 void WaitCall::End(const grpc::Status& status) {
   StampMetadata(context_, env_->backend, observed_, lamport_);
   Finish(status);
@@ -122,6 +155,7 @@ void WaitCall::End(const grpc::Status& status) {
 
 void WaitCall::OnDone() {
   env_->streams.Remove(this);
+  if (!too_many_) --env_->task_waits;
   delete this;
 }
 

@@ -15,11 +15,13 @@
 #include <cerrno>
 #include <cstring>
 #include <ctime>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
 #include <utility>
 
+#include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "common/log.h"
 #include "common/names.h"
@@ -30,14 +32,16 @@
 namespace fila::connections {
 namespace {
 
-// The numbers in epoll's events: 0 is the stop signal, the next ones are listening sockets, the rest are connections.
-constexpr uint64_t kStopNumber = 0;
+// The numbers in epoll's events: 0 is a call from another thread, the next ones are listening sockets, the rest are connections.
+constexpr uint64_t kWakeNumber = 0;
 constexpr ConnectionId kFirstConnection = 1'000;
 constexpr int kEventsMax = 256;
 // Connections to accept before other events get their turn.
 constexpr int kAcceptsInARow = 64;
 // Time until the next attempt when accepting fails for a lasting reason.
 constexpr absl::Duration kAcceptPause = absl::Milliseconds(100);
+// Lets the other calls on a connection get their errors before it is closed.
+constexpr absl::Duration kHangUpDelay = absl::Milliseconds(100);
 
 absl::Duration ThreadTime() {
   timespec used{};
@@ -86,9 +90,9 @@ class EpollAcceptor final : public Acceptor {
 
   absl::Status Open() {
     epoll_ = Descriptor(epoll_create1(EPOLL_CLOEXEC));
-    stop_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+    wake_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
     spare_ = OpenSpare();
-    bool watched = epoll_.valid() && stop_.valid() && Watch(stop_.get(), EPOLLIN, kStopNumber);
+    bool watched = epoll_.valid() && wake_.valid() && Watch(wake_.get(), EPOLLIN | EPOLLET, kWakeNumber);
     for (ListeningSocket& socket : options_.sockets) {
       listeners_.emplace_back(socket.Release());
       const int fd = listeners_.back().get();
@@ -112,14 +116,19 @@ class EpollAcceptor final : public Acceptor {
     return reading;
   }
 
+  void HangUp(const Endpoint& from) override {
+    const std::lock_guard lock(mutex_);
+    if (to_hang_up_.insert(from).second) eventfd_write(wake_.get(), 1);
+  }
+
   void Stop() override {
     if (!thread_.joinable()) return;
     // These first: a hand-over may end only when the acceptor's thread cuts its connection.
     to_clients_.Stop();
     if (to_peers_.has_value()) to_peers_->Stop();
     if (to_marked_.has_value()) to_marked_->Stop();
-    const uint64_t one = 1;
-    [[maybe_unused]] const ssize_t written = write(stop_.get(), &one, sizeof(one));
+    stopping_ = true;
+    eventfd_write(wake_.get(), 1);
     thread_.join();
     listeners_.clear();
     connections_.clear();
@@ -138,22 +147,21 @@ class EpollAcceptor final : public Acceptor {
     for (;;) {
       const int count = epoll_wait(epoll_.get(), events.data(), kEventsMax, WaitMs());
       now_ = MonotonicNow();
-      for (int i = 0; i < count; ++i) {
-        if (events[i].data.u64 == kStopNumber) return;
-        OnEvent(events[i]);
-      }
+      if (stopping_) return;
+      for (int i = 0; i < count; ++i) OnEvent(events[i]);
       if (now_ >= accept_again_at_) {
         accept_again_at_ = absl::InfiniteFuture();
         ListenFor(EPOLLIN);
       }
       for (const ConnectionId id : ledger_.Overdue(now_)) Refuse(id, Refusal::kSilent);
       CutStreamAbusers();
+      HangUpWhenDue();
       Publish();
     }
   }
 
   int WaitMs() const {
-    absl::Time until = std::min(ledger_.next_overdue(), accept_again_at_);
+    absl::Time until = std::min({ledger_.next_overdue(), accept_again_at_, hang_up_at_});
     if (watch_.has_value() && ledger_.clients() > 0) until = std::min(until, watch_->next_sweep());
     if (until == absl::InfiniteFuture()) return -1;
     // Round up. Rounding down would end the wait just too early, and many waits of 0 ms would follow.
@@ -162,6 +170,7 @@ class EpollAcceptor final : public Acceptor {
 
   void OnEvent(const epoll_event& event) {
     const uint64_t number = event.data.u64;
+    if (number == kWakeNumber) return;
     if (number < kFirstConnection) return Accept(listeners_[number - 1].get());
     const auto found = connections_.find(number);
     if (found == connections_.end()) return;  // closed by an event before this one
@@ -264,6 +273,20 @@ class EpollAcceptor final : public Acceptor {
     return true;
   }
 
+  // In rounds, because each takes a look at all connections.
+  void HangUpWhenDue() {
+    if (!hanging_up_.empty() && now_ < hang_up_at_) return;
+    for (const ConnectionId id : std::exchange(hanging_up_, {})) Close(id);
+    hang_up_at_ = absl::InfiniteFuture();
+    const std::lock_guard lock(mutex_);
+    if (to_hang_up_.empty()) return;
+    for (const auto& [id, connection] : connections_) {
+      if (to_hang_up_.contains(connection.from)) hanging_up_.push_back(id);
+    }
+    to_hang_up_.clear();
+    hang_up_at_ = now_ + kHangUpDelay;
+  }
+
   void CutStreamAbusers() {
     if (!watch_.has_value() || now_ < watch_->next_sweep()) return;
     const absl::Duration used_before = ThreadTime();
@@ -328,14 +351,19 @@ class EpollAcceptor final : public Acceptor {
   std::optional<HandOverThread> to_peers_;  // of their own, so that they never wait behind a client
   std::optional<HandOverThread> to_marked_;
   Descriptor epoll_;
-  Descriptor stop_;
+  Descriptor wake_;
   Descriptor spare_;
   std::vector<Descriptor> listeners_;
   std::thread thread_;
+  std::atomic<bool> stopping_{false};
+  std::mutex mutex_;
+  absl::flat_hash_set<Endpoint> to_hang_up_;  // guarded by mutex_
 
   // Only the acceptor's thread uses these.
   absl::Time now_ = MonotonicNow();
   absl::Time accept_again_at_ = absl::InfiniteFuture();
+  absl::Time hang_up_at_ = absl::InfiniteFuture();
+  std::vector<ConnectionId> hanging_up_;  // at that time
   ConnectionLedger ledger_;
   std::optional<StreamWatch> watch_;
   ConnectionId next_id_ = kFirstConnection;

@@ -50,6 +50,10 @@ class Acceptor {
 
   virtual ConnectionsReading Read() const = 0;
 
+  // Closes the connection from there in a moment, when the answers on their way have been sent. gRPC has no call for
+  // that. Ignores an unknown one.
+  virtual void HangUp(const Endpoint& from) = 0;
+
   // Stops accepting, and closes silent connections. The ones handed over continue without being watched. After this
   // returns, nothing is handed over. Can be repeated.
   virtual void Stop() = 0;

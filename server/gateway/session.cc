@@ -235,8 +235,8 @@ void Session::Ask(NodeCall call) {
   if (call_.type != RequestType::kEnqueue) NoteWorker();
   switch (call_.type) {
     case RequestType::kEnqueue:
-      ticket_ = env_->backend->SubmitCommand(CommandClass::kNewWork, std::move(command), call_.limit, observed_,
-                                             PostOutcome());
+      ticket_ = env_->backend->SubmitToStay(CommandClass::kNewWork, std::move(command), call_.limit, observed_,
+                                            PostOutcome());
       return;
     case RequestType::kDequeue:
       dequeue_ = std::make_shared<TextDequeue>(
@@ -248,9 +248,10 @@ void Session::Ask(NodeCall call) {
           });
       return dequeue_->Start();
     case RequestType::kTaskAck:
-      ticket_ = env_->backend->SubmitCommand(CommandClass::kFollowUp, std::move(command), call_.limit, observed_,
-                                             PostOutcome());
-      return;
+      ticket_ = env_->backend->SubmitToStay(CommandClass::kFollowUp, std::move(command), call_.limit, observed_,
+                                            PostOutcome());
+      // The ack goes on waiting, but its worker must learn from the next line that this node has no leader.
+      return Within(kEnqueueLimit, [this] { NextLine(); });
   }
 }
 
@@ -265,9 +266,10 @@ void Session::NoteWorker() {
 
 // The node can keep this callback longer than the gateway lives, so it must not own the session.
 api::Done Session::PostOutcome() {
-  return [io = env_->io, weak = weak_from_this()](CallOutcome&& outcome) {
-    asio::post(*io, [weak, outcome = std::move(outcome)]() mutable {
-      if (const std::shared_ptr<Session> self = weak.lock(); self != nullptr) self->OnOutcome(std::move(outcome));
+  return [io = env_->io, weak = weak_from_this(), step = step_](CallOutcome&& outcome) {
+    asio::post(*io, [weak, step, outcome = std::move(outcome)]() mutable {
+      const std::shared_ptr<Session> self = weak.lock();
+      if (self != nullptr && self->step_ == step) self->OnOutcome(std::move(outcome));
     });
   };
 }
@@ -291,11 +293,8 @@ void Session::OnOutcome(CallOutcome&& outcome) {
   NextLine();
 }
 
-// If this fails, the lease expires by itself.
 void Session::UndoLease() {
-  if (undo_.empty()) return;
-  env_->backend->SubmitCommand(CommandClass::kFollowUp, std::exchange(undo_, {}), env_->settings.request_timeout, 0,
-                               [](CallOutcome&&) {});
+  if (!undo_.empty()) env_->backend->Release(std::exchange(undo_, {}), env_->settings.request_timeout);
 }
 
 // Replies

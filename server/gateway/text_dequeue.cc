@@ -122,12 +122,9 @@ void TextDequeue::Finish(CallOutcome&& outcome, connections::Share share) {
   std::exchange(done_, nullptr)(std::move(outcome), std::move(share));
 }
 
-// If a release fails, the lease expires by itself.
 void TextDequeue::ReleaseHeld() {
-  for (std::string& release : std::exchange(releases_, {})) {
-    env_.backend->SubmitCommand(CommandClass::kFollowUp, std::move(release), env_.release_limit, 0,
-                                [](CallOutcome&&) {});
-  }
+  for (std::string& release : std::exchange(releases_, {}))
+    env_.backend->Release(std::move(release), env_.release_limit);
 }
 
 }  // namespace fila::gateway

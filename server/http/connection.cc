@@ -178,7 +178,8 @@ void Connection::OnHead(const Error& error) {
   if (refusal) return Refuse(*std::move(refusal));
   if (parser_->is_done()) return Handle();
   const size_t bytes = parser_->content_length().value_or(0);
-  if (bytes > kShortBodyBytesMax) return Reserve(bytes, &Connection::BeginBody);
+  room_bytes_ = kUncountedBodyBytes;
+  if (bytes > room_bytes_) return Reserve(bytes, &Connection::BeginBody);
   Within(kBodyLimit, [this] { Refuse(408, kBodyLate); });
   BeginBody();
 }
@@ -217,7 +218,12 @@ std::optional<Response> Connection::RefusePage() {
       .body = "requests from pages of other sites are not accepted; a proxy must pass on Host with its port\n"};
 }
 
+connections::Quota& Connection::QuotaFor(size_t bytes) const {
+  return bytes > kShortBodyBytesMax ? env_->bodies : env_->short_bodies;
+}
+
 void Connection::Reserve(size_t bytes, void (Connection::*then)()) {
+  room_bytes_ = bytes;
   const auto go_on = [then](Connection& self, connections::Share room) {
     if (room == nullptr) return self.Refuse(503, "too many large requests; try again later");
     self.room_ = std::move(room);
@@ -225,14 +231,14 @@ void Connection::Reserve(size_t bytes, void (Connection::*then)()) {
     self.Within(kBodyLimit, [&self] { self.Refuse(408, kBodyLate); });
     (self.*then)();
   };
-  if (connections::Share room = env_->bodies.TryTake(bytes)) return go_on(*this, std::move(room));
+  if (connections::Share room = QuotaFor(bytes).TryTake(bytes)) return go_on(*this, std::move(room));
   ++timers_;  // the quota keeps the time
   const auto post = [io = &env_->io, weak = weak_from_this(), go_on](connections::Share room) {
     asio::post(*io, [weak, go_on, room = std::move(room)]() mutable {
       if (const auto self = weak.lock(); self != nullptr && !self->closed_) go_on(*self, std::move(room));
     });
   };
-  if (!env_->bodies.Await(bytes, post, env_->room_limit)) go_on(*this, nullptr);
+  if (!QuotaFor(bytes).Await(bytes, post, env_->room_limit)) go_on(*this, nullptr);
 }
 
 void Connection::ReadBody() {
@@ -252,12 +258,12 @@ void Connection::OnBody(const Error& error) {
   if (error) return Refuse(400, "the body is shorter than Content-Length says");
   const size_t bytes = parser_->get().body().size();
   if (parser_->is_done()) {
-    if (parser_->chunked() && room_ != nullptr) room_ = env_->bodies.Take(bytes);
+    if (parser_->chunked() && room_ != nullptr) room_ = QuotaFor(bytes).Take(bytes);
     return Handle();
   }
   // Chunks don't say how many follow. Bodies that wait for more room while they hold some could block each other.
-  if (room_ == nullptr && bytes > kShortBodyBytesMax) return Reserve(kBodyBytesMax, &Connection::ReadBody);
-  ReadBody();
+  if (bytes <= room_bytes_) return ReadBody();
+  Reserve(bytes > kShortBodyBytesMax ? kBodyBytesMax : kShortBodyBytesMax, &Connection::ReadBody);
 }
 
 std::string Connection::Certificate() {
@@ -289,6 +295,7 @@ void Connection::Handle() {
   request_.address = address_;
   request_.certificate = Certificate();
   request_.body = std::move(message.body());
+  if (read_.capacity() > rest_.size()) read_.shrink_to_fit();  // the next request may be far away
   if (read_.size() == 0) Watch();
   asio::thread_pool& pool = request_.body.size() > kBodyLimits.small_bytes ? *env_->large_worker : *env_->workers;
   asio::post(pool, [env = env_, request = std::move(request_),
@@ -360,7 +367,9 @@ void Connection::Send(Response response) {
     response_.set(HeadField::access_control_allow_credentials, "true");
     response_.set(HeadField::vary, "Origin");
   }
-  keep_alive_ = keep_alive_ && !in_parts_;
+  // A client that this node can't serve needs a new connection: behind a TCP balancer, only that reaches another node.
+  const bool try_another = env_->leaving || response.status == 503 || response.status == 504;
+  keep_alive_ = keep_alive_ && !in_parts_ && !try_another;
   response_.keep_alive(keep_alive_);
   if (!in_parts_) response_.prepare_payload();
   if (is_head_) response_.body().clear();

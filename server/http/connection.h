@@ -44,6 +44,8 @@ struct ConnectionEnv {
   absl::Duration room_limit;
   std::optional<std::vector<std::string>> browser_hosts;  // see HttpOptions
   connections::Quota bodies{"http_bodies", kBodyLimits};
+  connections::Quota short_bodies{"http_short", kShortBodyLimits};
+  bool leaving = false;                     // see HttpServer::Leave
   std::function<void(Connection*)> closed;  // called once per connection
 };
 
@@ -83,6 +85,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::optional<Response> RefusePage();
   // Goes on with `then` when there is room for a body of this size. Refuses the request if none comes in time.
   void Reserve(size_t bytes, void (Connection::*then)());
+  connections::Quota& QuotaFor(size_t bytes) const;
   void BeginBody();
   void ReadBody();
   void OnBody(const Error& error);
@@ -138,7 +141,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   beast::flat_buffer read_;  // what was received and not parsed yet
   std::optional<Parser> parser_;
   Request request_;          // as its head says: fields after the last chunk don't count
-  connections::Share room_;  // for its body, unless that is short
+  connections::Share room_;  // for its body
+  size_t room_bytes_ = 0;    // how large that can be without more room
   beast::http::response<beast::http::string_body> response_;
   connections::Share share_;  // of its body, while that is sent
   std::optional<beast::http::response_serializer<beast::http::string_body>> writer_;

@@ -3,6 +3,7 @@
 #include <netinet/in.h>
 #include <pthread.h>
 
+#include <algorithm>
 #include <boost/asio.hpp>
 #include <map>
 #include <thread>
@@ -63,6 +64,10 @@ class AsioHttpServer final : public HttpServer {
     LOG(INFO) << "http_listening port=" << port_;
   }
 
+  void Leave() override {
+    asio::post(env_.io, [this] { env_.leaving = true; });
+  }
+
   void Shutdown() override {
     if (!thread_.joinable()) return;
     asio::post(env_.io, [this] {
@@ -81,6 +86,7 @@ class AsioHttpServer final : public HttpServer {
     });
     thread_.join();
     env_.bodies.Stop();
+    env_.short_bodies.Stop();
     env_.workers->join();
     env_.large_worker->join();
     // Handlers that ended last still learn that their clients are gone.
@@ -112,10 +118,9 @@ class AsioHttpServer final : public HttpServer {
     });
   }
 
-  // Beyond connections_max, as many again get an error response. Further ones are closed at once.
   void Admit(tcp::socket socket) {
     if (connections_.size() >= options_.connections_max) CloseOldestWaiting();
-    if (connections_.size() >= 2 * options_.connections_max) return;
+    if (connections_.size() >= options_.connections_max + std::min(options_.connections_max, kTurnedAwayMax)) return;
     // Or the last piece of an answer would wait until the client has acknowledged the others.
     SocketError ignored;
     socket.set_option(tcp::no_delay(true), ignored);

@@ -21,7 +21,9 @@
 namespace fila::http {
 
 // A further connection gets the place of one that waits for a request. If there is none, it gets an error.
-inline constexpr size_t kConnectionsMax = 1'024;
+inline constexpr size_t kConnectionsMax = 10'000;
+// At most so many more are accepted to get that error. Further ones are closed at once.
+inline constexpr size_t kTurnedAwayMax = 64;
 // Handlers that can run at the same time. One more thread runs those with a large body.
 inline constexpr size_t kHandlerThreads = 4;
 // Request line and headers together.
@@ -36,8 +38,11 @@ inline constexpr connections::QuotaLimits kBodyLimits{
     .bytes = size_t{32} << 20, .small_bytes = size_t{384} << 10, .extra_bytes = size_t{8} << 20};
 // To wait for that room.
 inline constexpr absl::Duration kRoomLimit = absl::Seconds(30);
-// Shorter ones are always read, so that large ones keep nobody from acknowledging a task.
+// Shorter ones have room of their own, so that large ones keep nobody from acknowledging a task.
 inline constexpr size_t kShortBodyBytesMax = size_t{64} << 10;
+inline constexpr connections::QuotaLimits kShortBodyLimits{.bytes = size_t{64} << 20};
+// Bodies up to this size are always read: a connection costs more by itself.
+inline constexpr size_t kUncountedBodyBytes = size_t{4} << 10;
 // From the start of the connection, or the first byte of a later request, to the empty line after the headers.
 inline constexpr absl::Duration kRequestLimit = absl::Seconds(5);
 // To receive the body.
@@ -82,6 +87,9 @@ class HttpServer {
   // Starts serving. Call it once. Everything that the handlers and `trusts` use must live until Shutdown returns. Pages
   // of other sites can only send requests if `trusts` says so.
   virtual void Start(Handlers handlers, Trusts trusts = nullptr) = 0;
+
+  // From now on, each response closes its connection, so that clients move to other nodes before this one stops.
+  virtual void Leave() = 0;
 
   // Accepts no more requests, completes the responses within kFinishLimit, and closes all connections. Returns when no
   // handler is running. Can be repeated. Replies must not outlive the server.

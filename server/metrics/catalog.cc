@@ -62,11 +62,11 @@ Samples Roles(const Measured& node) {
 Samples Rejections(const Measured& node) {
   std::map<std::string, uint64_t> counts(node.reading.rejections.begin(), node.reading.rejections.end());
   for (const char* reason :
-       {"BATCH_ABORTED",      "COMMAND_UNREADABLE", "DEADLINE_TOO_SHORT", "DISK_LOW",         "JSON_LINE_REFUSED",
-        "NODE_NOT_REACHABLE", "NODE_NOT_READY",     "NODE_STOPPING",      "NO_LEADER",        "OUTCOME_UNKNOWN",
-        "OVERLOADED",         "PAYLOAD_TOO_LARGE",  "PERMISSION_DENIED",  "QUEUE_FULL",       "QUEUE_NOT_FOUND",
-        "QUEUE_PAUSED",       "READ_FAILED",        "RESTORING",          "TASK_ID_CONFLICT", "TASK_NOT_FOUND",
-        "UNAUTHENTICATED",    "UPGRADE_NEEDED",     "WATCHER_TOO_SLOW"}) {
+       {"BATCH_ABORTED",      "COMMAND_UNREADABLE", "DEADLINE_TOO_SHORT", "DISK_LOW",        "JSON_LINE_REFUSED",
+        "NODE_NOT_REACHABLE", "NODE_NOT_READY",     "NODE_STOPPING",      "NO_LEADER",       "OUTCOME_UNKNOWN",
+        "OVERLOADED",         "PAYLOAD_TOO_LARGE",  "PERMISSION_DENIED",  "QUEUE_FULL",      "QUEUE_NOT_FOUND",
+        "QUEUE_PAUSED",       "READ_FAILED",        "RESTORING",          "SET_ASIDE",       "TASK_ID_CONFLICT",
+        "TASK_NOT_FOUND",     "UNAUTHENTICATED",    "UPGRADE_NEEDED",     "WATCHER_TOO_SLOW"}) {
     counts.try_emplace(reason, 0);
   }
   return SamplesOf(std::vector<std::pair<std::string, uint64_t>>(counts.begin(), counts.end()));

@@ -179,24 +179,34 @@ Ticket Node::SubmitOwn(CommandClass command_class, std::string command, absl::Du
                                 .command_class = command_class,
                                 .command = std::move(command),
                                 .deadline = MonotonicNow() + remaining,
-                                .lamport = published_.lamport()},
+                                .lamport = published_.lamport(),
+                                .stays = true},
          std::move(done));
   return ticket;
 }
 
 Ticket Node::SubmitCommand(CommandClass command_class, std::string command, absl::Duration remaining, uint64_t lamport,
                            api::Done done) {
-  if (RefusedForRestore(&done)) return ++last_ticket_;
-  const Lane lane = command_class == CommandClass::kFollowUp ? Lane::kUpdates : Lane::kCalls;
-  const uint64_t bytes = kCallBytes + command.size();
+  return SubmitForClient({.command_class = command_class, .command = std::move(command), .lamport = lamport}, remaining,
+                         std::move(done));
+}
+
+Ticket Node::SubmitToStay(CommandClass command_class, std::string command, absl::Duration remaining, uint64_t lamport,
+                          api::Done done) {
+  return SubmitForClient(
+      {.command_class = command_class, .command = std::move(command), .lamport = lamport, .stays = true}, remaining,
+      std::move(done));
+}
+
+Ticket Node::SubmitForClient(replica::SubmitCommand call, absl::Duration remaining, api::Done done) {
   const Ticket ticket = ++last_ticket_;
-  Submit(lane, bytes,
-         replica::SubmitCommand{.ticket = ticket,
-                                .command_class = command_class,
-                                .command = std::move(command),
-                                .deadline = MonotonicNow() + remaining,
-                                .lamport = std::max(lamport, published_.lamport())},
-         std::move(done));
+  if (RefusedForRestore(&done)) return ticket;
+  const Lane lane = call.command_class == CommandClass::kFollowUp ? Lane::kUpdates : Lane::kCalls;
+  const uint64_t bytes = kCallBytes + call.command.size();
+  call.ticket = ticket;
+  call.deadline = MonotonicNow() + remaining;
+  call.lamport = std::max(call.lamport, published_.lamport());
+  Submit(lane, bytes, std::move(call), std::move(done));
   return ticket;
 }
 

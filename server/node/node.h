@@ -59,7 +59,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   ~Node() override;
 
   // Starts the loop and the journal. `mesh` must live until Stop returns. `on_change` is called in a round of the loop
-  // when leader() has changed, and every second, because ready() may have changed; it must not block.
+  // when leader() or sends_away() has changed, and every second, because ready() may have changed; it must not block.
   void Start(transport::Mesh* mesh, std::function<void()> on_change);
   // Brings a snapshot into the cluster. Until that is done, or the cluster turns out to have other data, this node
   // takes no commands from clients. Call this before Start.
@@ -98,6 +98,8 @@ class Node final : public api::Backend, public transport::PeerEvents {
   // api::Backend
   Ticket SubmitCommand(CommandClass command_class, std::string command, absl::Duration remaining, uint64_t lamport,
                        api::Done done) override;
+  Ticket SubmitToStay(CommandClass command_class, std::string command, absl::Duration remaining, uint64_t lamport,
+                      api::Done done) override;
   Ticket SubmitDequeue(storage::v1::LeaseCommand lease, absl::Duration wait, absl::Duration remaining, uint64_t lamport,
                        api::Done done) override;
   Ticket SubmitRead(absl::Duration remaining, uint64_t lamport, api::Done done) override;
@@ -107,6 +109,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   uint64_t Lamport(uint64_t observed) override;
   api::LeaderHint leader() const override;
   bool ready() const override;
+  std::optional<CallEnd> sends_away() const override { return published_.sends_away(); }
   bool half_restored() const override { return store_->restore_state() == queue::RestoreState::kIncomplete; }
   v1::GetClusterStatusResponse ClusterStatus() const override;
   std::optional<LogIndex> SeenConfiguration() const override { return loop_.SeenConfiguration(); }
@@ -159,6 +162,8 @@ class Node final : public api::Backend, public transport::PeerEvents {
   // This node's estimate of the current cluster time, but at least `at_least_us`, the time of the last entry.
   int64_t ClusterTimeUs(int64_t at_least_us) const;
   Ticket SubmitOwn(CommandClass command_class, std::string command, absl::Duration remaining, api::Done done);
+  // Fills in the ticket and the deadline.
+  Ticket SubmitForClient(replica::SubmitCommand call, absl::Duration remaining, api::Done done);
   void Submit(Lane lane, uint64_t bytes, replica::Event event, api::Done done);
   // Whether the call must wait until a snapshot is restored. If so, refuses it.
   bool RefusedForRestore(api::Done* done);

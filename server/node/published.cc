@@ -11,13 +11,14 @@ bool Published::Update(const replica::View& view) {
   oldest_member_.store(view.oldest);
   reported_version_.store(view.reported_version);
   sole_voter_.store(view.member && view.voters.members.size() == 1);
+  const bool changed = sends_away_.exchange(view.sends_away) != view.sends_away;
   std::lock_guard lock(mutex_);
   if (leader_.cluster_id != view.cluster_id) leader_.cluster_id = view.cluster_id;
   leader_.epoch = view.accepted;
   clock_ = view.clock;
   voters_ = view.voters;
   if (leader_.id == view.leader && leader_.is_self == view.serving && leader_.address == view.leader_address) {
-    return false;
+    return changed;
   }
   leader_.id = view.leader;
   leader_.is_self = view.serving;

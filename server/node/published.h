@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -18,10 +19,11 @@ namespace fila::node {
 // Thread-safe.
 class Published {
  public:
-  // Only in a loop's round. Returns whether the leader, its address, or whether this node serves has changed.
+  // Only in a loop's round. Returns whether the leader, its address, whether this node serves, or sends_away() has changed.
   bool Update(const replica::View& view);
 
   api::LeaderHint leader() const;
+  std::optional<CallEnd> sends_away() const { return sends_away_.load(); }
   std::string cluster_id() const;
   // Sorted. Empty while this node is blank.
   std::vector<NodeId> voters() const;
@@ -68,6 +70,7 @@ class Published {
   std::atomic<uint32_t> reported_version_{0};
   std::atomic<uint32_t> kept_version_{0};
   std::atomic<bool> sole_voter_{false};
+  std::atomic<std::optional<CallEnd>> sends_away_{std::nullopt};
 };
 
 }  // namespace fila::node

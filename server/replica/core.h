@@ -230,6 +230,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   // heartbeats.cc
   bool QuorumConnected() const;
   size_t SectionQuorum() const override;
+  bool QuorumSeemsDown() const override;
   bool Returning() const;
   void SendHeartbeats(bool answer_now);
   void SendHeartbeat(NodeId to, bool answer_now);

@@ -62,6 +62,7 @@ struct SubmitCommand {
   std::string command;  // a serialised fila.storage.v1.Command
   absl::Time deadline;  // monotonic
   uint64_t lamport = 0;
+  bool stays = false;  // it waits for a leader until its deadline, even if callers are sent away (rule 19)
 };
 
 // A client's dequeue. It is answered with leases as soon as tasks are ready, or with none at `wait_until`.

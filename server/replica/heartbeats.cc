@@ -31,6 +31,13 @@ size_t Replica::Impl::SectionQuorum() const {
   return maybe_unlisted || !ListsAllVoters() ? 1 : Quorum();
 }
 
+bool Replica::Impl::QuorumSeemsDown() const {
+  const auto may_run = [this](const Member& voter) {
+    return !monitor().Knows(voter.id) || !monitor().SeemsDown(voter.id);
+  };
+  return static_cast<size_t>(std::ranges::count_if(voters_.committed().members, may_run)) < voters_.quorum();
+}
+
 bool Replica::Impl::Returning() const {
   if (!LeaderAlive() || Leading()) return false;
   const auto& heartbeat = peers_.at(leader()->epoch.node).heartbeat;

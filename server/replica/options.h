@@ -80,6 +80,8 @@ struct Options {
   // It also steps down if it applies nothing for this long, for example because its disk is full: it could not answer
   // anybody.
   absl::Duration apply_patience = absl::Seconds(4);
+  // A node without a leader sends its callers away after this time, or later if its elections take long (rule 19).
+  absl::Duration leader_patience = absl::Seconds(4);
   // Under load, work that no caller waits for is done at most this often, and so in larger batches: PREPAREs to the
   // followers that the quorum doesn't need (rule 10), and applying on a follower (rule 11). It also limits how long
   // the leader holds enqueues for a fuller batch (calls/gathering.h). Zero turns all three off.

@@ -8,6 +8,7 @@
 #define FILA_SERVER_REPLICA_REPLICA_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -62,10 +63,11 @@ struct View {
   ClusterClock clock;  // on the leader, cluster time itself; elsewhere, an estimate
   std::string cluster_id;
   OldestMember oldest;
-  uint32_t reported_version = 0;  // the lowest apply version of all members; the oldest if one is not known
-  bool caught_up = false;         // has applied what the leader had committed a moment ago
-  ClockPair remembered_clocks;    // as in the metadata
-  Configuration voters;           // the newest configuration known to be committed; no members while blank
+  uint32_t reported_version = 0;      // the lowest apply version of all members; the oldest if one is not known
+  bool caught_up = false;             // has applied what the leader had committed a moment ago
+  ClockPair remembered_clocks;        // as in the metadata
+  Configuration voters;               // the newest configuration known to be committed; no members while blank
+  std::optional<CallEnd> sends_away;  // why it sends its callers away, if it does (rule 19)
 };
 
 class Replica {

@@ -94,7 +94,8 @@ Standing Replica::Impl::standing() const {
           .admits = Admitting(),
           .commit = commit_,
           .applied = applied_.index,
-          .committed_at = committed_at_};
+          .committed_at = committed_at_,
+          .set_aside = IsSetAside()};
 }
 
 v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const {

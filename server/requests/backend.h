@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -111,6 +112,15 @@ class Backend {
   // time until the caller's deadline. The outcome arrives before that.
   virtual Ticket SubmitCommand(CommandClass command_class, std::string command, absl::Duration remaining,
                                uint64_t lamport, Done done) = 0;
+  // The same for a command that nobody would repeat elsewhere. It waits for a leader even while sends_away().
+  virtual Ticket SubmitToStay(CommandClass command_class, std::string command, absl::Duration remaining,
+                              uint64_t lamport, Done done) {
+    return SubmitCommand(command_class, std::move(command), remaining, lamport, std::move(done));
+  }
+  // Submits a command that returns leases. If it fails, they expire by themselves.
+  void Release(std::string command, absl::Duration remaining) {
+    SubmitToStay(CommandClass::kFollowUp, std::move(command), remaining, 0, [](CallOutcome&&) {});
+  }
   // Leases tasks. Waits up to `wait` for the first one.
   virtual Ticket SubmitDequeue(storage::v1::LeaseCommand lease, absl::Duration wait, absl::Duration remaining,
                                uint64_t lamport, Done done) = 0;
@@ -131,6 +141,8 @@ class Backend {
   virtual LeaderHint leader() const = 0;
   // True if this node can serve clients: it leads or knows the leader, and no restore is unfinished or was refused.
   virtual bool ready() const = 0;
+  // kNoLeader or kSetAside while callers should go to another node (rule 19). Cheap.
+  virtual std::optional<CallEnd> sends_away() const { return std::nullopt; }
   // Whether the local state has only a part of a snapshot.
   virtual bool half_restored() const { return false; }
   virtual v1::GetClusterStatusResponse ClusterStatus() const = 0;

@@ -48,8 +48,8 @@ Error FromCallEnd(CallEnd end) {
           .code = StatusCode::UNAVAILABLE,
           .reason = "NO_LEADER",
           .message =
-              "No leader was found before the deadline; nothing was done. A majority of the nodes must be running and "
-              "connected: see `fila status`, then retry.",
+              "No leader was found in time; nothing was done. This node must be connected to a majority of the nodes: "
+              "retry with another node, or see `fila status`.",
           .retry_after = absl::Milliseconds(200)};
     case CallEnd::kOverloaded:
       return Overloaded("The cluster is overloaded; nothing was done. Retry a little later.");
@@ -89,10 +89,33 @@ Error FromCallEnd(CallEnd end) {
               .message =
                   "No majority confirmed the call in time, so it may or may not have taken effect. Repeat it "
                   "with the same task_id, request_id or lease_token."};
+    case CallEnd::kLeaderLost:
+      // Like a broken connection. To clients, UNAVAILABLE with an ErrorInfo means that nothing was done.
+      return {.code = StatusCode::UNAVAILABLE,
+              .reason = FromCallEnd(CallEnd::kUnknown).reason,
+              .message =
+                  "This node has lost its leader, so the call may or may not have taken effect. Repeat it with the "
+                  "same task_id, request_id or lease_token.",
+              .with_info = false};
+    case CallEnd::kSetAside:
+      return {.code = StatusCode::UNAVAILABLE,
+              .reason = "SET_ASIDE",
+              .message =
+                  "This node is set aside, because its data has another history than its cluster's; nothing was done. "
+                  "Retry with another node. `fila status` says how to repair this one.",
+              .retry_after = absl::Milliseconds(200)};
     case CallEnd::kDone:
       break;
   }
   FILA_INVARIANT(false, "a successful call has no error");
+}
+
+Error TooManyWaiting(size_t limit, std::string_view what) {
+  Error error = Overloaded("");
+  error.message = absl::StrCat("This call can't wait, because the node has reached its limit of ", limit, " ",
+                               std::string(what), ". Retry a little later, or with another node.");
+  error.retry_after = absl::Seconds(1);
+  return error;
 }
 
 Error TaskIdConflict(std::string_view task_id) {
@@ -360,6 +383,7 @@ google::rpc::Status ToRpcStatus(const Error& error) {
   google::rpc::Status status;
   status.set_code(static_cast<int32_t>(error.code));
   status.set_message(Cut(error.message, kErrorMessageBytesMax));
+  if (!error.with_info) return status;
   google::rpc::ErrorInfo info;
   info.set_domain(std::string(kErrorDomain));
   info.set_reason(std::string(error.reason));

@@ -38,6 +38,7 @@ struct Error {
   std::string message;      // a sentence that says what to do
   std::vector<std::pair<std::string_view, std::string>> metadata = {};
   absl::Duration retry_after = absl::ZeroDuration();  // above 0: the client can retry after this time
+  bool with_info = true;                              // false: only the metrics get the reason
 };
 
 // Why a request is refused; empty if it is not.
@@ -51,6 +52,9 @@ Error InField(const std::string& outer, Error error);
 
 // For a call that did not end with kDone.
 Error FromCallEnd(CallEnd end);
+
+// For a call that would have to wait, while `limit` others do. `what` names those.
+Error TooManyWaiting(size_t limit, std::string_view what);
 
 // A task with this id exists, but has another payload or other headers. `task_id` can be empty if the response already
 // has it.

@@ -74,6 +74,8 @@ inline constexpr int kMessageBytesMax = (16 << 20) + (64 << 10);
 inline constexpr size_t kHealthWatchersMax = 10'000;
 inline constexpr size_t kEventsPerResponse = 256;
 inline constexpr size_t kBlockingReadsMax = 1'000;
+// WaitTask calls that wait at the same time. That leaves streams of one address, and HTTP connections, for workers.
+inline constexpr size_t kTaskWaitsMax = 7'000;
 
 // What a node's flags set for the calls that it receives.
 struct ApiSettings {
@@ -90,6 +92,7 @@ struct ApiSettings {
   std::function<bool()> ready = [] { return true; };                     // if not, agreed_version may be too low
   // Why this node's settings rule out a peer on this host; empty if they don't.
   std::function<std::string(const std::string&)> why_no_peer = [](const std::string&) { return ""; };
+  size_t task_waits_max = kTaskWaitsMax;  // lower in tests
 };
 
 }  // namespace fila::api

@@ -1,11 +1,9 @@
 #include "server/rest/call.h"
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "common/cut_text.h"
 #include "fila/v1/cluster.pb.h"
 #include "fila/v1/queue.pb.h"
@@ -13,7 +11,7 @@
 #include "grpcpp/impl/codegen/proto_utils.h"
 #include "server/connections/answer_budget.h"
 #include "server/requests/authorization.h"
-#include "server/requests/limits.h"
+#include "server/requests/errors.h"
 #include "server/requests/methods.h"
 #include "server/requests/worker_registry.h"
 
@@ -41,15 +39,31 @@ bool AskForFirstResponse(google::protobuf::Message* request) {
   return true;
 }
 
+// Null if the request does not ask to wait.
+google::protobuf::Duration* WaitOf(google::protobuf::Message* request) {
+  const auto of = [](auto* typed) {
+    return typed != nullptr && (typed->wait().seconds() > 0 || typed->wait().nanos() > 0) ? typed->mutable_wait()
+                                                                                          : nullptr;
+  };
+  google::protobuf::Duration* const wait = of(dynamic_cast<v1::DequeueRequest*>(request));
+  return wait != nullptr ? wait : of(dynamic_cast<v1::WaitTaskRequest*>(request));
+}
+
+bool HasNothing(const google::protobuf::Message& response) {
+  if (const auto* const dequeue = dynamic_cast<const v1::DequeueResponse*>(&response)) return dequeue->tasks().empty();
+  return dynamic_cast<const v1::WaitTaskResponse&>(response).end() == v1::TASK_END_UNSPECIFIED;
+}
+
 }  // namespace
 
 void Call::Start(MessagePtr request, PayloadForm form) {
+  request_ = std::move(request);
+  too_many_ = !AllowWait();
+  if (too_many_ && method_.server_streaming()) return RefuseWait();
   env_.begun();
   self_ = shared_from_this();
-  request_ = std::move(request);
   form_ = form;
   drops_first_ = AskForFirstResponse(request_.get());
-  AllowWait();
   // A client that leaves gives up what it waits for. What it wants to change is completed.
   const std::function<void()> give_up = [call = weak_from_this()] {
     if (const std::shared_ptr<Call> open = call.lock()) open->GiveUp();
@@ -68,14 +82,18 @@ void Call::Start(MessagePtr request, PayloadForm form) {
   stream_->StartCall(this);
 }
 
-void Call::AllowWait() {
-  int64_t seconds = 0;
-  if (const auto* dequeue = dynamic_cast<const v1::DequeueRequest*>(request_.get()))
-    seconds = dequeue->wait().seconds();
-  if (const auto* wait = dynamic_cast<const v1::WaitTaskRequest*>(request_.get())) seconds = wait->wait().seconds();
-  const absl::Duration needed = std::min(absl::Seconds(seconds), api::kWaitMax) + api::kAfterWait;
-  if (Waits(method_) && !method_.server_streaming() && needed > env_.request_timeout)
-    context_.set_deadline(absl::ToChronoTime(absl::Now() + needed));
+bool Call::AllowWait() {
+  google::protobuf::Duration* const wait = WaitOf(request_.get());
+  if (wait == nullptr && !method_.server_streaming()) return true;
+  waits_ = ++env_.waiting <= env_.waiting_max;
+  if (waits_) return true;
+  --env_.waiting;
+  if (wait != nullptr) wait->Clear();
+  return false;
+}
+
+void Call::RefuseWait() {
+  reply_->Send(ErrorResponse(api::ToRpcStatus(api::TooManyWaiting(env_.waiting_max, "waiting HTTP requests"))));
 }
 
 void Call::Proceed(bool ok) {
@@ -96,10 +114,10 @@ void Call::Proceed(bool ok) {
 
 void Call::End() {
   CallEnv& env = env_;
-  const bool waited = Waits(method_);
+  if (waits_) --env.waiting;
   OnFinished();
   self_.reset();
-  env.ended(waited);
+  env.ended();
 }
 
 // A closed connection does not say that it has sent a response. So this reads on, and finds the call cancelled.
@@ -163,6 +181,7 @@ void Call::OnFinished() {
   if (response_ == nullptr) {  // a stream without messages
     return reply_->Send({.content_type = "text/event-stream", .body = "", .headers = {{"Cache-Control", "no-store"}}});
   }
+  if (too_many_ && HasNothing(*response_)) return RefuseWait();
   if (Waits(method_)) reply_->WaitFor(GiveBack());
   reply_->Send(Stamped({.content_type = "application/json",
                         .body = ToJson(*response_, form_) + "\n",

@@ -7,7 +7,6 @@
 #include <memory>
 #include <string>
 
-#include "absl/time/time.h"
 #include "grpcpp/client_context.h"
 #include "grpcpp/generic/generic_stub.h"
 #include "server/connections/quota.h"
@@ -20,9 +19,10 @@ namespace fila::rest {
 struct CallEnv {
   grpc::GenericStub stub;
   grpc::CompletionQueue queue;
-  absl::Duration request_timeout;          // what the services allow a call without a deadline
-  std::function<void()> begun;             // called first for each call...
-  std::function<void(bool waited)> ended;  // ...and last; see Waits
+  size_t waiting_max;           // see RestApi::Make
+  std::function<void()> begun;  // called first for each call...
+  std::function<void()> ended;  // ...and last
+  std::atomic<size_t> waiting{0};
   // Responses that count in the budget for answers become JSON here. So no call waits behind a much larger one, and
   // the threads of `queue` are free to count a response as soon as the service lets go of it.
   connections::Quota medium_answers{"http_medium"};
@@ -55,8 +55,9 @@ class Call : public std::enable_shared_from_this<Call> {
  private:
   enum class Step { kStart, kWrite, kRead, kFinish };
 
-  // Extends the call's time if it asks to wait longer than that.
-  void AllowWait();
+  // Counts the call if it asks to wait. If too many do, takes the wait out of the request, and returns false.
+  bool AllowWait();
+  void RefuseWait();
   // The client has left.
   void GiveUp();
   // Reads on, unless that has happened since the last response.
@@ -86,6 +87,8 @@ class Call : public std::enable_shared_from_this<Call> {
   MessagePtr response_;
   grpc::Status status_;
   PayloadForm form_ = PayloadForm::kBase64;
+  bool waits_ = false;        // it counts in CallEnv::waiting
+  bool too_many_ = false;     // it may not wait
   bool drops_first_ = false;  // the first response only shows that the stream is open
   bool begun_ = false;        // a part of the answer was sent
   std::atomic<bool> given_up_{false};

@@ -30,15 +30,13 @@ constexpr int kThreads = 2;
 
 class GrpcRestApi final : public RestApi {
  public:
-  GrpcRestApi(const std::shared_ptr<grpc::Channel>& channel, const security::Access* access, size_t waiting_max,
-              absl::Duration request_timeout)
+  GrpcRestApi(const std::shared_ptr<grpc::Channel>& channel, const security::Access* access, size_t waiting_max)
       : access_(access),
-        waiting_max_(waiting_max),
         env_{.stub = grpc::GenericStub(channel),
              .queue = {},
-             .request_timeout = request_timeout,
+             .waiting_max = waiting_max,
              .begun = [this] { OnBegun(); },
-             .ended = [this](bool waited) { OnEnded(waited); }} {
+             .ended = [this] { OnEnded(); }} {
     for (int i = 0; i < kThreads; ++i) {
       threads_.emplace_back([this] {
         pthread_setname_np(pthread_self(), "http_api");
@@ -78,8 +76,6 @@ class GrpcRestApi final : public RestApi {
       return reply->Send(Invalid(grpc::StatusCode::INVALID_ARGUMENT, "The header Fila-Cluster is not a cluster's id."));
     }
     const google::protobuf::MethodDescriptor& method = MethodOf(*match.route);
-    if (Waits(method) && !BeginToWait())
-      return reply->Send(ErrorResponse(api::ToRpcStatus(api::Overloaded("Too many HTTP requests are waiting."))));
     Credentials credentials;
     if (access_ != nullptr) credentials = {std::move(from.authorization), std::move(from.certificate)};
     credentials.address = std::move(from.address);
@@ -117,39 +113,29 @@ class GrpcRestApi final : public RestApi {
     return response;
   }
 
-  bool BeginToWait() {
-    const std::lock_guard lock(mutex_);
-    if (waiting_ == waiting_max_) return false;
-    ++waiting_;
-    return true;
-  }
-
   void OnBegun() {
     const std::lock_guard lock(mutex_);
     ++calls_;
   }
 
-  void OnEnded(bool waited) {
+  void OnEnded() {
     const std::lock_guard lock(mutex_);
-    if (waited) --waiting_;
     if (--calls_ == 0) all_ended_.notify_all();
   }
 
   const security::Access* const access_;
-  const size_t waiting_max_;
   CallEnv env_;
   std::vector<std::thread> threads_;
   std::mutex mutex_;
   std::condition_variable all_ended_;
-  size_t calls_ = 0;    // guarded by mutex_, as the next
-  size_t waiting_ = 0;  // of these calls
+  size_t calls_ = 0;  // guarded by mutex_
 };
 
 }  // namespace
 
 std::unique_ptr<RestApi> RestApi::Make(std::shared_ptr<grpc::Channel> channel, const security::Access* access,
-                                       size_t waiting_max, absl::Duration request_timeout) {
-  return std::make_unique<GrpcRestApi>(channel, access, waiting_max, request_timeout);
+                                       size_t waiting_max) {
+  return std::make_unique<GrpcRestApi>(channel, access, waiting_max);
 }
 
 }  // namespace fila::rest

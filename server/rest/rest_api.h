@@ -6,9 +6,7 @@
 #include <cstddef>
 #include <memory>
 
-#include "absl/time/time.h"
 #include "server/http/message.h"
-#include "server/requests/limits.h"
 #include "server/security/access.h"
 
 namespace grpc {
@@ -22,9 +20,9 @@ class RestApi {
  public:
   // `channel` leads to the services of server/api in this process. `access` null: everybody has all permissions.
   // `waiting_max` calls can wait for tasks or events at the same time, so that they leave connections for others.
+  // Further ones get what is ready, or else an error.
   static std::unique_ptr<RestApi> Make(std::shared_ptr<grpc::Channel> channel, const security::Access* access,
-                                       size_t waiting_max,
-                                       absl::Duration request_timeout = api::ApiSettings().request_timeout);
+                                       size_t waiting_max);
 
   // Cancels all calls and waits for them. No handler can be running.
   virtual ~RestApi() = default;

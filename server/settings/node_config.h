@@ -64,6 +64,7 @@ struct NodeConfig {
   absl::Duration dedup_window = absl::Minutes(10);
   uint32_t max_attempts = 20;
   absl::Duration request_timeout = absl::Seconds(30);
+  absl::Duration stop_delay = absl::ZeroDuration();
   uint64_t min_free_disk = uint64_t{512} << 20;
   uint64_t max_payload_bytes = uint64_t{1} << 20;
   uint64_t max_request_bytes = uint64_t{4} << 20;

@@ -121,6 +121,7 @@ Ending EndingOf(CallEnd end) {
       return Ending::kDone;
     case CallEnd::kRestoring:
     case CallEnd::kUnknown:
+    case CallEnd::kLeaderLost:
       return Ending::kUnknown;
     default:
       return Ending::kNothingDone;

@@ -23,6 +23,7 @@ void SetTimeouts(Profile* profile, Random* random) {
   profile->options.reconnect_grace = absl::Milliseconds(random->Between(2, 30));
   profile->options.disk_patience = 2 * profile->options.heartbeat_timeout;
   profile->options.apply_patience = 5 * profile->options.heartbeat_timeout;
+  profile->options.leader_patience = absl::ZeroDuration();
   profile->options.time_sync_interval = absl::Milliseconds(random->Between(20, 500));
   if (random->Chance(0.3)) profile->options.max_election_lag = random->Below(20);
   if (random->Chance(0.4)) profile->options.mutex_mode = replica::MutexMode::kClassic;

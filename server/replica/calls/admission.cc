@@ -20,7 +20,7 @@ ClientCalls::ClientCalls(StepContext* step, Protocol* protocol)
 
 void ClientCalls::On(SubmitCommand& event) {
   step_.lamport.Observe(event.lamport);
-  Call call{.id = event.ticket, .command_class = event.command_class};
+  Call call{.id = event.ticket, .command_class = event.command_class, .stays = event.stays};
   call.command = std::move(event.command);
   call.deadline = event.deadline;
   Add(std::move(call));
@@ -70,7 +70,10 @@ bool ClientCalls::TakesOn(const Call& call) const {
 
 void ClientCalls::Add(Call call) {
   call.large = IsLarge(call);
-  if (TakesOn(call)) {
+  if (sends_away_ == CallEnd::kSetAside && call.origin == kNoNode) {
+    step_.Reply(call.id, Ended(CallEnd::kSetAside));
+  } else if (TakesOn(call)) {
+    if (sends_away_ && protocol_.QuorumSeemsDown()) call.stays = true;  // no other node would serve its caller
     call.arrived_at = now_.monotonic;
     calls_.Add(std::move(call));
   } else if (call.origin != kNoNode) {
@@ -138,6 +141,7 @@ void ClientCalls::Route() {
   CheckReadRound();
   FinishReads();
   Expire();
+  SendCallersAway();
   ForwardUnanswered();
   RouteWaiting();
   CheckReadRound();  // a cluster of one already has its quorum
@@ -152,14 +156,20 @@ void ClientCalls::Propose() {
   FormBatches();
 }
 
+NodeId ClientCalls::UsableLeader() const {
+  const Standing standing = protocol_.standing();
+  if (!standing.leader || !standing.leader->serving) return kNoNode;
+  const NodeId leader = standing.leader->epoch.node;
+  return (leader == options_.id ? standing.serves() : protocol_.Reachable(leader)) ? leader : kNoNode;
+}
+
 // Waiting calls go into this node's log if it leads, or to the leader. They keep waiting if there is none, or if it is
 // handing over.
 void ClientCalls::RouteWaiting() {
   const Standing standing = protocol_.standing();
-  const NodeId leader = standing.leader && standing.leader->serving ? standing.leader->epoch.node : kNoNode;
-  const bool there = leader != kNoNode && (leader == options_.id ? standing.serves() : protocol_.Reachable(leader));
-  NoteWaiting(there ? leader : kNoNode);
-  if (!there || (standing.serves() && !standing.admits)) return;
+  const NodeId leader = UsableLeader();
+  NoteWaiting(leader);
+  if (leader == kNoNode || (standing.serves() && !standing.admits)) return;
   for (const CallNumber number : std::vector<CallNumber>(calls_.waiting().begin(), calls_.waiting().end())) {
     Call& call = *calls_.Find(number);
     if (standing.serves()) {
@@ -279,15 +289,15 @@ void ClientCalls::Expire() {
       EndParking(*call);
       continue;
     }
-    if (call->deadline > now_.monotonic) continue;
-    const bool under_way = call->state == Call::State::kProposed || call->state == Call::State::kForwarded;
-    if (call->dequeue() && under_way && !call->cancelled) {
-      // If it still gets leases, they must be released. So it stays for a while, but is answered now.
-      AnswerAndReleaseTheRest(*call, Ended(CallEnd::kUnknown));
-    } else {
-      Answer(*call, Ended(WhyNotDone(*call)));
-    }
+    if (call->deadline <= now_.monotonic) GiveUp(*call, WhyNotDone(*call));
   }
+}
+
+void ClientCalls::GiveUp(Call& call, CallEnd end) {
+  const bool under_way = call.state == Call::State::kProposed || call.state == Call::State::kForwarded;
+  // If it still gets leases, they must be released. So it stays for a while, but is answered now.
+  if (call.dequeue() && under_way && !call.cancelled) return AnswerAndReleaseTheRest(call, Ended(end));
+  Answer(call, Ended(end));
 }
 
 // If there are as many dequeues in progress as ready tasks, these will take them all. If there are fewer, it is not
@@ -422,6 +432,7 @@ absl::Time ClientCalls::NextWake() const {
 
 void ClientCalls::Describe(View* view) const {
   view->calls_waiting = calls_.waiting().size();
+  view->sends_away = sends_away_;
   view->in_section = section_.held();
   view->section_wanted = section_.phase() == RicartAgrawala::Phase::kWanted;
   view->section_epoch = section_epoch_;

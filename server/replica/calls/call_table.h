@@ -97,6 +97,7 @@ struct Call {
   bool cancelled = false;      // nobody waits for the answer; leases that it still gets are released
   bool withdrawn = false;      // cancelled by its forwarder, which waits to hear that it has ended
   bool large = false;          // an enqueue that smaller calls can pass
+  bool stays = false;          // waits for a leader until its deadline
   uint64_t bytes = 0;          // counts towards kCallBytesMax
   uint64_t work = 0;           // for an enqueue: its share of CallTable::enqueue_work
 

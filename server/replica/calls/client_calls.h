@@ -2,6 +2,7 @@
 // nodes forward to it. Pure.
 //
 //   admission.cc      arrival, the way to the leader or into its log, deadlines, answers
+//   sending_away.cc   rule 19: how long calls wait for a leader
 //   forwarding.cc     between nodes
 //   write_section.cc  rule 13: whose batch comes next
 //   batches.cc        calls become entries, and results become answers
@@ -130,6 +131,8 @@ class ClientCalls {
   // admission.cc
   bool TakesOn(const Call& call) const;
   void Add(Call call);
+  // The leader that serves and can be reached; kNoNode if there is none.
+  NodeId UsableLeader() const;
   void RouteWaiting();
   void NoteWaiting(NodeId leader);
   void BringToLeader(Call& call);
@@ -142,12 +145,17 @@ class ClientCalls {
   bool TransferDone(TransferCall* transfer) const;
   void Cancel(Call& call);
   void Expire();
+  void GiveUp(Call& call, CallEnd end);
   void EndParking(Call& call);
   void EndOverdueParking();
   CallEnd WhyNotDone(const Call& call) const;
   void NoteEnqueue(const Call& call, CallEnd end);
   void Answer(Call& call, CallOutcome outcome);
   void AnswerAndReleaseTheRest(Call& call, CallOutcome outcome);
+
+  // sending_away.cc
+  absl::Duration LeaderPatience() const;
+  void SendCallersAway();
 
   // forwarding.cc
   void Forward(Call& call);
@@ -219,6 +227,11 @@ class ClientCalls {
   AimdLimit enqueue_limit_;  // for CallTable::enqueue_work
   // Calls of other nodes that were refused for good, newest last. Their clients know that nothing was done.
   std::deque<std::pair<NodeId, uint64_t>> refused_;
+
+  // Without a leader.
+  std::optional<absl::Time> leaderless_since_;
+  std::optional<CallEnd> sends_away_;  // kNoLeader or kSetAside
+  absl::Time send_away_at_;            // when to look for calls that have waited long enough
 
   // Forwarding.
   const uint64_t call_base_;  // added to call numbers on the wire, so that answers for an earlier process match none

@@ -149,7 +149,7 @@ void ClientCalls::Release(const storage::v1::LeaseOutcome& leases) {
     lease.set_task_id(task.task_id());
     lease.set_token(task.token());
   }
-  Call call{.id = (uint64_t{1} << 63) | ++last_release_, .request = WriteCall{.own = true}};
+  Call call{.id = (uint64_t{1} << 63) | ++last_release_, .request = WriteCall{.own = true}, .stays = true};
   call.command = command.SerializeAsString();
   call.deadline = now_.monotonic + kReleaseFor;
   calls_.Add(std::move(call));

@@ -30,6 +30,7 @@ struct Standing {
   LogIndex commit = 0;
   LogIndex applied = 0;
   absl::Time committed_at;  // when this node last committed an entry as the leader
+  bool set_aside = false;
 
   bool serves() const { return leads && leader->serving; }
   // Follows a leader that serves.
@@ -61,6 +62,8 @@ class Protocol {
   // Whether the peer counts in quorums, with its current disk.
   virtual bool Counts(NodeId peer) const = 0;
   virtual bool SelfIsMember() const = 0;
+  // Whether so many voters seem to be down that the rest can't have a leader.
+  virtual bool QuorumSeemsDown() const = 0;
   // How many permissions the write section needs at least, including this node's own.
   virtual size_t SectionQuorum() const = 0;
   // On how many disks a committed entry is, at least.
