@@ -98,7 +98,8 @@ class Keepers(Case):
         def until(what, condition):
             return asyncio.to_thread(wait_until, what, condition)
 
-        def leases():
+        async def leases():
+            """On the keeper's thread: CPython fails to build a tuple while another thread holds all objects."""
             return sum(type(each) is Lease for each in gc.get_objects())
 
         async def work(reader, writer, queue):
@@ -108,12 +109,13 @@ class Keepers(Case):
             while len(tasks) < len(verdicts):
                 kind, *task = await keeper._receive(reader)
                 tasks += [task] * (kind == link.TASK)
-            self.assertGreaterEqual(leases(), len(verdicts))
+            self.assertGreaterEqual(await leases(), len(verdicts))
             if queue == "timeouts":
                 await until("they time out", lambda: CLUSTER.call("queues/timeouts")["leased"] == "0")
             for _, _, tag, *_, verdict, _ in tasks:
                 writer.write(link.frame(link.SETTLE, tag, verdict.decode(), "a reason"))
-            await until("no lease is left", lambda: not leases())
+            loop = asyncio.get_running_loop()
+            await until("no lease is left", lambda: not asyncio.run_coroutine_threadsafe(leases(), loop).result())
 
         async def both():
             ours, theirs = [await asyncio.open_unix_connection(sock=end) for end in socket.socketpair()]
