@@ -84,24 +84,25 @@ class PendingReply final : public Reply {
 };
 
 Connection::Connection(ConnectionEnv* env, asio::ip::tcp::socket socket, std::shared_ptr<asio::ssl::context> tls)
-    : env_(env), tls_(std::move(tls)), address_(AddressOf(socket)), timer_(env->io), read_(kUnparsedBytesMax) {
-  if (tls_ == nullptr) {
-    socket_.emplace(std::move(socket));
-  } else {
-    tls_stream_.emplace(std::move(socket), *tls_);
-  }
+    : env_(env),
+      tls_(std::move(tls)),
+      address_(AddressOf(socket)),
+      socket_(std::move(socket)),
+      timer_(env->io),
+      read_(kUnparsedBytesMax) {
+  if (tls_ != nullptr) tls_stream_.emplace(&socket_, tls_->native_handle());
 }
 
 template <typename Use>
 void Connection::WithStream(const Use& use) {
-  tls_stream_ ? use(*tls_stream_) : use(*socket_);
+  tls_stream_ ? use(*tls_stream_) : use(socket_);
 }
 
 void Connection::Start() {
   if (!tls_stream_) return ReadHead();
   Within(env_->request_limit, [this] { Close(); });
-  tls_stream_->async_handshake(asio::ssl::stream_base::server, [self = shared_from_this()](const Error& error) {
-    if (const long verdict = SSL_get_verify_result(self->tls_stream_->native_handle()); error && verdict != X509_V_OK) {
+  tls_stream_->Handshake([self = shared_from_this()](const Error& error, size_t) {
+    if (const long verdict = SSL_get_verify_result(self->tls_stream_->tls()); error && verdict != X509_V_OK) {
       security::LogRefusedLogin("http", self->address_, X509_verify_cert_error_string(verdict));
     }
     error ? self->Close() : self->ReadHead();
@@ -202,7 +203,7 @@ std::optional<Response> Connection::RefusePage() {
   const std::string host = HostOf(head);
   origin_.clear();
   if (env_->browser_hosts && IsFromBrowser(head) && !IsOwnHost(host, *env_->browser_hosts) &&
-      !(tls_stream_ && CertificateHas(tls_stream_->native_handle(), HostName(host)))) {
+      !(tls_stream_ && CertificateHas(tls_stream_->tls(), HostName(host)))) {
     return Response{.status = 403,
                     .body = absl::StrCat("this node has no tokens, so browsers can't use it under the name ",
                                          Quoted(HostName(host)), "; if that name is yours, add it to the setting ",
@@ -268,7 +269,7 @@ void Connection::OnBody(const Error& error) {
 
 std::string Connection::Certificate() {
   if (!tls_stream_) return "";
-  SSL* const tls = tls_stream_->native_handle();
+  SSL* const tls = tls_stream_->tls();
   X509* const own = SSL_get1_peer_certificate(tls);
   if (own == nullptr) return "";
   BIO* const memory = BIO_new(BIO_s_mem());
@@ -451,21 +452,19 @@ void Connection::EndSending() {
   Within(kLingerLimit, [this] { Close(); });
   if (reading_) {
     ending_ = true;
-    socket().cancel(ignored);
+    socket_.cancel(ignored);
     return;
   }
-  if (tls_stream_) {
-    // Sends close_notify, which says that the response is complete. The client may or may not answer it.
-    tls_stream_->async_shutdown([self = shared_from_this()](const Error&) { self->Close(); });
-    return;
-  }
-  socket().shutdown(asio::ip::tcp::socket::shutdown_send, ignored);
-  Linger();
+  const auto linger = [self = shared_from_this()](Error error, size_t) {
+    self->socket_.shutdown(asio::ip::tcp::socket::shutdown_send, error);
+    self->Linger();
+  };
+  tls_stream_ ? tls_stream_->EndSending(linger) : linger({}, 0);
 }
 
 void Connection::Linger() {
   if (closed_) return;
-  socket().async_read_some(asio::buffer(rest_), [self = shared_from_this()](const Error& error, size_t) {
+  socket_.async_read_some(asio::buffer(rest_), [self = shared_from_this()](const Error& error, size_t) {
     error ? self->Close() : self->Linger();
   });
 }
@@ -473,7 +472,7 @@ void Connection::Linger() {
 void Connection::Close() {
   if (std::exchange(closed_, true)) return;
   Error ignored;
-  socket().close(ignored);
+  socket_.close(ignored);
   timer_.cancel();
   share_.reset();
   room_.reset();

@@ -25,6 +25,7 @@
 #include "server/connections/answer_budget.h"
 #include "server/http/http_server.h"
 #include "server/http/message.h"
+#include "server/http/tls_stream.h"
 
 namespace fila::http {
 
@@ -110,14 +111,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void EndSending();
   void Linger();
 
-  asio::ip::tcp::socket& socket() { return tls_stream_ ? tls_stream_->next_layer() : *socket_; }
-
   ConnectionEnv* const env_;
   const std::shared_ptr<asio::ssl::context> tls_;
   const std::string address_;  // of the client
-  // Exactly one of these is set.
-  std::optional<asio::ip::tcp::socket> socket_;
-  std::optional<asio::ssl::stream<asio::ip::tcp::socket>> tls_stream_;
+  asio::ip::tcp::socket socket_;
+  std::optional<TlsStream> tls_stream_;
   asio::steady_timer timer_;
   uint64_t timers_ = 0;  // number of the newest timer; older ones are ignored if they still fire
 

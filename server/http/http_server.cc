@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <boost/asio.hpp>
+#include <csignal>
 #include <map>
 #include <thread>
 #include <utility>
@@ -51,6 +52,7 @@ class AsioHttpServer final : public HttpServer {
   size_t connections_max() const override { return options_.connections_max; }
 
   void Start(Handlers handlers, Trusts trusts) override {
+    std::signal(SIGPIPE, SIG_IGN);  // for TlsStream
     env_.handlers = std::move(handlers);
     env_.trusts = std::move(trusts);
     env_.workers = std::make_unique<asio::thread_pool>(kHandlerThreads);
