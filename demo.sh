@@ -414,7 +414,7 @@ syncs_twice() {
 step_8() {
   need_cluster
   explain "The mailbox. The leader and one more are killed, so that nobody can lead. A request to the node that is left" \
-    "(--direct: to no other) is not refused: it waits there, and is delivered to the next leader (server/replica/mail.cc)."
+    "(--direct: to no other) is not refused: it waits there, and is delivered to the next leader (server/replica/calls)."
   run "kill -9 \$(cat $data/3.pid) \$(cat $data/2.pid)"
   must_log 1 'leader_(disconnected|timeout) leader=3'
   in_background "fila --direct --server $(server 1) enqueue --id 9000 --payload 'to whoever leads next'" "$work/waits"

@@ -31,5 +31,6 @@ measure on_cluster $here/group_rate.py --concurrency 1 --beside nothing ungroupe
 measure $here/typescript.py
 measure $here/post_compare.py
 measure $here/memory.py
+measure $here/waiting.py
 measure build/release/bin/integration_tests '--gtest_filter=FailoverTiming.*'
 exit "$failed"

@@ -399,7 +399,8 @@ class Stage {
   }
 
   void ExpectEnding(const Words& words, const fila::sim::Call& call) {
-    static const std::map<std::string, Ending> kEndings = {{"done", Ending::kDone}, {"refused", Ending::kNothingDone}};
+    static const std::map<std::string, Ending> kEndings = {
+        {"done", Ending::kDone}, {"refused", Ending::kNothingDone}, {"unknown", Ending::kUnknown}};
     Require(call.ending == kEndings.at(words[2]), "it ended otherwise");
     if (call.kind != CallKind::kEnqueue || call.ending != Ending::kDone) return;
     const auto& outcome = call.result.enqueue();

@@ -67,7 +67,7 @@
 //   cancel a                       the client of call `a` goes away
 //
 // What is waited for; `within 200` at the end sets for how long:
-//   a is done                      the call ends so; or: is refused
+//   a is done                      the call ends so; or: is refused, is unknown
 //   a is done first                it put the task in
 //   a is done again                another call had put it in: a duplicate with the first receipt
 //   b got t1 attempt 2 · b got nothing

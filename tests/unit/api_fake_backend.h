@@ -38,6 +38,7 @@ class FakeBackend : public Backend {
   // Optional. Runs before a command is recorded, on the caller's thread. Set it before the first call.
   std::function<void(const storage::v1::Command&)> before_command;
   std::atomic<bool> restoring = false;
+  std::atomic<std::optional<CallEnd>> sending_away{std::nullopt};
 
   Ticket SubmitCommand(CommandClass command_class, std::string command, absl::Duration remaining, uint64_t lamport,
                        Done done) override {
@@ -110,6 +111,7 @@ class FakeBackend : public Backend {
     return leader_;
   }
   bool half_restored() const override { return restoring; }
+  std::optional<CallEnd> sends_away() const override { return sending_away.load(); }
   bool ready() const override {
     std::lock_guard lock(mutex_);
     return ready_;

@@ -317,6 +317,18 @@ TEST_F(GatewayTest, ATaskAckEndsTheLeaseOfItsSourceAndIsNotAnswered) {
   EXPECT_EQ(CodeOf(ErrorOf(&client)), "INVALID_ARGUMENT");
 }
 
+TEST_F(GatewayTest, ATaskAckThatWaitsForALeaderLetsTheNextLinePass) {
+  Start();
+  LineSocket client = Connect();
+  client.SendLine(RequestLine("task_ack", {{"task_id", "a"}}));
+  client.SendLine(Enqueue());
+  ASSERT_TRUE(backend_.WaitForAsked(2));
+  ASSERT_TRUE(backend_.cancelled().empty());
+  backend_.Answer(0, {});
+  backend_.Answer(1, api::Ended(CallEnd::kNoLeader));
+  EXPECT_EQ(CodeOf(ErrorOf(&client)), "UNAVAILABLE");
+}
+
 TEST_F(GatewayTest, AFailedCallIsReportedOnItsOwnConnection) {
   Start();
   LineListener listener;

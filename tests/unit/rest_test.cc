@@ -222,10 +222,31 @@ TEST_F(RestTest, ThoseWhoWaitForTasksLeaveRoomForOthers) {
     ASSERT_TRUE(waiting.back().Send(dequeue));
   }
   ASSERT_TRUE(backend_.WaitForAsked(3));
-  const HttpResult refused = testing::Exchange(http_->port(), dequeue);
+  const auto one_more = [&](CallOutcome outcome) {
+    const size_t call = backend_.submitted();
+    LineSocket client = LineSocket::ConnectTo(http_->port());
+    if (!client.Send(dequeue) || !backend_.WaitForAsked(call + 1)) return HttpResult();
+    EXPECT_EQ(backend_.asked(call).wait, absl::ZeroDuration());
+    outcome.result.mutable_lease();
+    backend_.Answer(call, std::move(outcome));
+    return testing::ReadResponse(&client);
+  };
+  EXPECT_THAT(one_more(api::LeasedOne("ready", 9)).body, HasSubstr(R"("task_id":"ready")"));
+  EXPECT_EQ(Ask("GET", "/v1/cluster/events").status, 429);
+  const HttpResult refused = one_more({});
   EXPECT_EQ(refused.status, 429);
   EXPECT_THAT(refused.body, HasSubstr("OVERLOADED"));
   EXPECT_EQ(Ask("GET", "/v1/cluster").status, 200);
+}
+
+TEST_F(RestTest, ANodeThatCanNotServeOrIsLeavingKeepsNoConnection) {
+  backend_.answer_at_once = [](const storage::v1::Command&) { return api::Ended(CallEnd::kNoLeader); };
+  EXPECT_THAT(Ask("POST", "/v1/queues/mail/tasks", "{}").head, HasSubstr("Connection: close"));
+  EXPECT_THAT(Ask("GET", "/v1/cluster").head, Not(HasSubstr("Connection: close")));
+  http_->Leave();
+  const HttpResult last = Ask("GET", "/v1/cluster");
+  EXPECT_EQ(last.status, 200);
+  EXPECT_THAT(last.head, HasSubstr("Connection: close"));
 }
 
 TEST_F(RestTest, TheTasksOfALostAnswerReturnToTheQueue) {

@@ -56,7 +56,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // Adds tasks and delivers them. Any node accepts any call. A follower forwards it to the leader; if there is none, it
-// waits for one until the call's deadline (30 s if the caller sets none).
+// waits 4 s for one, or, while a majority is down, until the call's deadline (30 s if the caller sets none).
 type QueueServiceClient interface {
 	// Adds a task to a queue, and creates the queue if necessary. Returns once a majority of the nodes has the task on
 	// disk. A repeat with the same task_id returns the same receipt with duplicate = true, until the task has finished
@@ -262,7 +262,7 @@ func (c *queueServiceClient) CheckRevoked(ctx context.Context, in *CheckRevokedR
 // for forward compatibility.
 //
 // Adds tasks and delivers them. Any node accepts any call. A follower forwards it to the leader; if there is none, it
-// waits for one until the call's deadline (30 s if the caller sets none).
+// waits 4 s for one, or, while a majority is down, until the call's deadline (30 s if the caller sets none).
 type QueueServiceServer interface {
 	// Adds a task to a queue, and creates the queue if necessary. Returns once a majority of the nodes has the task on
 	// disk. A repeat with the same task_id returns the same receipt with duplicate = true, until the task has finished

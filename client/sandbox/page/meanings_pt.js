@@ -108,6 +108,7 @@ const OF_EVENTS = {
   ],
   direct: ["alcança o nó {target} diretamente", "A ligação direta voltou a funcionar."],
   mailbox_push: ["guarda chamadas até haver líder", "Seus clientes esperam, em vez de receber um erro."],
+  callers_sent_away: ["dispensa seus clientes", "Não consegue atendê-los, então eles devem tentar outro nó."],
   mailbox_deliver: ["repassa as chamadas guardadas", "Há um líder de novo, então os clientes recebem a resposta."],
   mailbox_push_to:
       ["guarda mensagem para o nó {target}", "Esse nó está inacessível. A mensagem fica guardada até ele voltar."],

@@ -73,7 +73,7 @@ void ClientCalls::Add(Call call) {
   if (sends_away_ == CallEnd::kSetAside && call.origin == kNoNode) {
     step_.Reply(call.id, Ended(CallEnd::kSetAside));
   } else if (TakesOn(call)) {
-    if (sends_away_ && protocol_.QuorumSeemsDown()) call.stays = true;  // no other node would serve its caller
+    if (leaderless_since_ && protocol_.QuorumSeemsDown()) call.stays = true;  // no other node would serve its caller
     call.arrived_at = now_.monotonic;
     calls_.Add(std::move(call));
   } else if (call.origin != kNoNode) {

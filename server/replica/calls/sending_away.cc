@@ -12,7 +12,7 @@ absl::Duration ClientCalls::LeaderPatience() const {
   return std::max(options_.leader_patience, 4 * (options_.heartbeat_timeout + options_.election_timeout));
 }
 
-// First all calls end. A later one gets the same time to find a leader: one may be about to win, and a caller whose
+// First all calls end that don't stay. A later one gets the same time to find a leader: one may be about to win, and a caller whose
 // balancer brings it back here should not spin.
 void ClientCalls::SendCallersAway() {
   if (UsableLeader() != kNoNode) {

@@ -161,6 +161,7 @@ export const EVENTS = {
   ],
   direct: ["routing", 19, "reaches node {target} directly", "The direct link works again."],
   mailbox_push: ["routing", 19, "keeps calls until there is a leader", "Its clients wait instead of getting an error."],
+  callers_sent_away: ["routing", 19, "sends its callers away", "It can't serve them, so they should try another node."],
   mailbox_deliver:
       ["routing", 19, "passes on the calls it kept", "There is a leader again, so their clients get answers."],
   mailbox_push_to: [

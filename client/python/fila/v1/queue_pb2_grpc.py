@@ -7,7 +7,7 @@ from fila.v1 import queue_pb2 as fila_dot_v1_dot_queue__pb2
 
 class QueueServiceStub(object):
     """Adds tasks and delivers them. Any node accepts any call. A follower forwards it to the leader; if there is none, it
-    waits for one until the call's deadline (30 s if the caller sets none).
+    waits 4 s for one, or, while a majority is down, until the call's deadline (30 s if the caller sets none).
     """
 
     def __init__(self, channel):
@@ -80,7 +80,7 @@ class QueueServiceStub(object):
 
 class QueueServiceServicer(object):
     """Adds tasks and delivers them. Any node accepts any call. A follower forwards it to the leader; if there is none, it
-    waits for one until the call's deadline (30 s if the caller sets none).
+    waits 4 s for one, or, while a majority is down, until the call's deadline (30 s if the caller sets none).
     """
 
     def Enqueue(self, request, context):
@@ -278,7 +278,7 @@ def add_QueueServiceServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class QueueService(object):
     """Adds tasks and delivers them. Any node accepts any call. A follower forwards it to the leader; if there is none, it
-    waits for one until the call's deadline (30 s if the caller sets none).
+    waits 4 s for one, or, while a majority is down, until the call's deadline (30 s if the caller sets none).
     """
 
     @staticmethod
