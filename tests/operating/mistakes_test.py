@@ -86,6 +86,9 @@ class WrongDisk(Mistakes):
         refused = cluster.run("--server", cluster.address(node), "--direct", "--timeout", "1s", "enqueue", "x")
         self.assertEqual((refused.returncode != 0, cluster.is_ready(node)), (True, False))
         self.assertIn("set aside", cluster.get(node, "/readyz"))
+        for verb, body in ("", {}), (":dequeue", {"wait": "60s"}), (":wait", {"task_id": "a", "wait": "60s"}):
+            with self.assertRaisesRegex(Refused, "SET_ASIDE"):
+                cluster.call(f"queues/default/tasks{verb}", body, node=node, repeat=())
 
     def test_a_reinstalled_node_stays_aside_while_the_others_are_down(self):
         cluster = self.reinstall(1)

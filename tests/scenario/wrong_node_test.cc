@@ -74,16 +74,6 @@ TEST(WrongNode, AReinstalledNodeIsSetAsideUntilItsDiskIsEmptied) {
   )" + kRepair);
 }
 
-TEST(WrongNode, ANodeThatIsSetAsideRefusesAtOnce) {
-  EXPECT_EQ(Play(std::string(kReinstalled) + R"(
-    start 1
-    aside 1
-    enqueue y t9 at 1
-    y is refused within 10
-  )"),
-            "");
-}
-
 TEST(WrongNode, AReinstalledNodeStaysSetAsideWhileTheOthersAreDown) {
   HoldsWithout(PlantedBug::kOtherClusterIgnored, std::string(kReinstalled) + R"(
     start 1

@@ -131,6 +131,7 @@ void MakeCalm(Profile* profile) {
   profile->name = "calm";
   profile->permanent_links = PermanentLinks::kAll;
   profile->no_call_may_fail = true;
+  profile->options.leader_patience = replica::Options().leader_patience;  // a removed node has no leader
   profile->network = {};
   profile->disk = {};
   profile->clock_drift = 0;
