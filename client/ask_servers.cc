@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <deque>
 #include <optional>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 
@@ -13,16 +14,26 @@
 #include "client/core.h"
 #include "client/credence.h"
 #include "client/unary_call.h"
+#include "common/ids.h"
 
 namespace fila::client {
 namespace {
 
 constexpr absl::Duration kNextServerAfter = absl::Seconds(2);
-constexpr absl::Duration kNextServerToCompareAfter = absl::Milliseconds(250);
 constexpr absl::Duration kComparisonLasts = absl::Seconds(1);
 constexpr absl::Duration kPauseForRenewal = absl::Milliseconds(50);
 
-// Asks nodes in turn, each once. A slow one can still answer while the next ones are asked.
+// Orders equally credible answers by how much their nodes can see. The lowest id breaks a tie.
+auto InsightOf(const v1::GetClusterStatusResponse& answer) {
+  const bool led = answer.leader_id() != 0;
+  const Epoch epoch = led ? ParseEpoch(answer.epoch()).value_or(Epoch{}) : Epoch{};
+  const auto reached = led ? 0 : std::ranges::count_if(answer.members(), &v1::Member::reachable);
+  const bool votes = std::ranges::count(answer.members(), answer.node_id(), &v1::Member::node_id) > 0;
+  return std::tuple(led, epoch, votes, reached, -int64_t{answer.node_id()});
+}
+
+// Asks each node once: the given servers all together if their answers are compared, otherwise in turn. A slow one can
+// still answer while the next ones are asked. The order of the given servers makes no difference.
 template <typename Request, typename Response>
 class Poll {
  public:
@@ -34,6 +45,7 @@ class Poll {
   // Asks the configured servers, beginning with `first` if it is one, and then the other voters.
   absl::StatusOr<Answer> Run(const std::string& first) {
     std::vector<Node::Ptr> nodes = core_.cluster.Configured();
+    std::ranges::sort(nodes, {}, &Node::address);
     std::stable_partition(nodes.begin(), nodes.end(), [&](const Node::Ptr& node) { return node->address() == first; });
     const size_t given = nodes.size();
     for (Node::Ptr& node : core_.cluster.Learned()) nodes.push_back(std::move(node));
@@ -41,20 +53,20 @@ class Poll {
     std::unique_lock lock(mutex_);
     for (const Node::Ptr& node : nodes) {
       const bool learned = tries_.size() >= given;
-      if (decided_ || (learned && first_answer_at_.has_value())) break;
+      if (Decided() || (learned && first_answer_at_.has_value())) break;
       Try& next = tries_.emplace_back();
       next.node = node;
       lock.unlock();
       if (learned) node->NameCluster(&next.context);
       Begin(next);
       lock.lock();
-      if (first_answer_at_.has_value()) continue;  // all others are needed for the comparison
-      const absl::Duration pause = compares_ ? kNextServerToCompareAfter : kNextServerAfter;
-      changed_.wait_for(lock, absl::ToChronoMilliseconds(pause), [&] { return next.status || first_answer_at_; });
+      if (compares_ && tries_.size() < given) continue;
+      changed_.wait_for(lock, absl::ToChronoMilliseconds(kNextServerAfter),
+                        [&] { return (compares_ ? AllEnded() : next.status.has_value()) || first_answer_at_; });
     }
     changed_.wait(lock, [this] { return AllEnded() || first_answer_at_; });
     if (first_answer_at_.has_value()) {
-      changed_.wait_until(lock, Later(*first_answer_at_, kComparisonWait), [this] { return AllEnded() || decided_; });
+      changed_.wait_until(lock, Later(*first_answer_at_, kComparisonWait), [this] { return AllEnded() || Decided(); });
     }
     lock.unlock();
     for (Try& one : tries_) one.context.TryCancel();
@@ -62,9 +74,10 @@ class Poll {
     changed_.wait(lock, [this] { return AllEnded(); });
     ReconsiderFailures();
     if (Try* best = Best(); best != nullptr) return Answer(best->node->address(), std::move(best->response));
-    const Try& last = tries_[given - 1];
-    return absl::Status(static_cast<absl::StatusCode>(last.status->error_code()),
-                        WhyUnreached(last.node->address(), last.status->error_message()));
+    // A node that refuses this client explains more than one that is down.
+    const Try& shown = *std::ranges::min_element(tries_.begin(), tries_.begin() + static_cast<ptrdiff_t>(given), {},
+                                                 [](const Try& one) { return NobodyAnswers(ErrorOf(one)); });
+    return ErrorOf(shown);
   }
 
   // Whether a node may answer next time, because the certificate or token is being replaced.
@@ -88,14 +101,34 @@ class Poll {
     start_(next.node->Add(&next.context), &next.context, &request_, &next.response, [this, &next](grpc::Status status) {
       next.node->Remove(&next.context);
       const std::lock_guard lock(mutex_);
-      if (status.ok()) {
-        if (!first_answer_at_.has_value()) first_answer_at_ = std::chrono::steady_clock::now();
-        decided_ = decided_ || !compares_;
-        if constexpr (kIsStatus) decided_ = decided_ || IsConclusive(next.response);
-      }
+      if (status.ok() && !first_answer_at_.has_value()) first_answer_at_ = std::chrono::steady_clock::now();
       next.status = std::move(status);
       changed_.notify_all();
     });
+  }
+
+  static bool Answered(const Try& one) { return one.status.has_value() && one.status->ok(); }
+
+  static absl::Status ErrorOf(const Try& one) {
+    return {static_cast<absl::StatusCode>(one.status->error_code()),
+            WhyUnreached(one.node->address(), one.status->error_message())};
+  }
+
+  // Whether no further answer is needed. A comparison needs a conclusive one, and those of all voters that it reaches.
+  bool Decided() const {
+    if constexpr (kIsStatus) {
+      const auto awaited = [this](const v1::Member& voter) {
+        const auto is_from_it = [&](const Try& one) {
+          return Answered(one) && one.response.node_id() == voter.node_id();
+        };
+        return voter.reachable() && std::ranges::none_of(tries_, is_from_it);
+      };
+      const auto decides = [&](const Try& one) {
+        return Answered(one) && IsConclusive(one.response) && std::ranges::none_of(one.response.members(), awaited);
+      };
+      if (compares_) return std::ranges::any_of(tries_, decides);
+    }
+    return first_answer_at_.has_value();
   }
 
   bool AllEnded() const {
@@ -113,18 +146,20 @@ class Poll {
 
   // Null if no node has answered.
   Try* Best() {
-    Try* first = nullptr;
+    Try* best = nullptr;
     for (Try& one : tries_) {
-      if (!one.status->ok()) continue;
-      if (first == nullptr) first = &one;
+      if (!Answered(one)) continue;
+      if (best == nullptr) best = &one;
       if constexpr (kIsStatus) {
-        const auto outranks = [&](const Try& other) {
-          return other.status->ok() && Outranks(other.response, one.response);
-        };
-        if (std::none_of(tries_.begin(), tries_.end(), outranks)) return &one;
+        if (RankOf(one) > RankOf(*best)) best = &one;
       }
     }
-    return first;
+    return best;
+  }
+
+  auto RankOf(const Try& one) const {
+    const auto outranks = [&](const Try& other) { return Answered(other) && Outranks(other.response, one.response); };
+    return std::pair(std::ranges::none_of(tries_, outranks), InsightOf(one.response));
   }
 
   Core& core_;
@@ -137,7 +172,6 @@ class Poll {
   std::condition_variable changed_;
   std::deque<Try> tries_;
   std::optional<SteadyTime> first_answer_at_;
-  bool decided_ = false;
 };
 
 template <typename Response, typename Request>

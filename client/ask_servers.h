@@ -14,7 +14,7 @@ struct ServerStatus {
   v1::GetClusterStatusResponse status;
 };
 
-// The first answer that no other one outranks (credence.h). Blocks.
+// Of the answers that no other one outranks (credence.h), the best informed one. Blocks.
 absl::StatusOr<ServerStatus> AskMostCredible(Core& core);
 absl::StatusOr<ServerStatus> AskMostCredible(Options options);
 

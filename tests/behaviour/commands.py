@@ -1,8 +1,11 @@
 """Scenarios for the commands of `fila`."""
 
+import itertools
 import re
+import threading
 
 import clients
+from fronts import servers, three
 from queues import Queue
 from scenarios import scenario
 from stage import free_address, wait_until
@@ -30,6 +33,21 @@ def bench_and_events_stay_with_their_cluster(stage, _):
     # With several servers, it goes by the advertised addresses.
     events = start(stage, f"{own.address},{free_address()}", "cluster", "events")
     assert events.finish() == 1 and not events.output() and "belongs to another cluster" in events.log()
+
+
+@scenario(without=NO_COMMANDS, heavy=True)
+def the_order_of_the_addresses_changes_no_report(stage, _):
+    """Node 1 is cut off, and answers first."""
+    cut_off, follower, leader, voters = three(stage)
+    cut_off.says("real", voters, 0)
+    for front in follower, leader:
+        front.says("real", voters, 3)
+    for order in itertools.permutations([cut_off, follower, leader]):
+        follower.awake = leader.awake = cut_off.has_answered = threading.Event()
+        assert re.match(r"leader node 3 .*as node 2 sees it", run(stage, servers(order), "status").output())
+    dead = [free_address(), free_address()]
+    failures = [start(stage, ",".join(order), "status") for order in (dead, dead[::-1])]
+    assert len({(process.finish(), process.log()) for process in failures}) == 1
 
 
 @scenario(without=NO_COMMANDS)

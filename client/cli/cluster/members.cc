@@ -20,7 +20,6 @@
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/cluster/nodes.h"
 #include "client/cli/cluster/removal_plan.h"
-#include "client/credence.h"
 #include "client/failure.h"
 #include "client/loop.h"
 #include "common/host_port.h"
@@ -182,15 +181,10 @@ std::optional<v1::GetClusterStatusResponse> OwnViewOf(const Common& common, cons
   return *std::move(own);
 }
 
-// The leader's view, if possible. The first node that answers may be cut off, and may be the very one to remove.
+// The leader's view, if possible.
 absl::StatusOr<v1::GetClusterStatusResponse> BestView(const Common& common, client::Client& client) {
   auto view = client.GetClusterStatus();
   if (!view.ok()) return view;
-  for (const std::string& server : common.servers) {
-    if (view->leader_id() != 0) break;
-    auto other = StatusAt(common, server);
-    if (other.ok() && other->leader_id() != 0 && !client::Overrules(*view, *other)) view = std::move(other);
-  }
   return OwnViewOf(common, *view, view->leader_id()).value_or(*view);
 }
 

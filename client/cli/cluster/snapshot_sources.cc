@@ -68,7 +68,8 @@ absl::StatusOr<std::vector<std::string>> LocalSources(const Common& common) {
   // A wiped node can be in the newest epoch, and have only the beginning of the log.
   std::ranges::stable_sort(nodes, std::greater(), [committed](const ServerStatus& node) {
     const Epoch epoch = ParseEpoch(node.status.epoch()).value_or(Epoch{});
-    return std::tuple(std::min(LastIndexOf(node), committed), epoch.round, LastIndexOf(node));
+    return std::tuple(std::min(LastIndexOf(node), committed), epoch.round, LastIndexOf(node),
+                      -int64_t{node.status.node_id()});
   });
   std::vector<std::string> addresses;
   for (const ServerStatus& node : nodes) addresses.push_back(node.address);
