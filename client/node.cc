@@ -17,10 +17,11 @@ constexpr int kReconnectFirstMs = 100;  // the minimum that gRPC allows
 constexpr int kReconnectMostMs = 500;
 constexpr int kLookUpPauseMs = 1000;  // gRPC's default is 30 s
 constexpr int kReceivedBytesMax = 16 << 20;
-// A node allows 512 streams on a connection, and by default 8,192 from one address.
+// A node allows 512 streams on a connection, and by default 8,192 from one address. It refuses waits beyond 7,000, so
+// these connections always have a stream left for a dequeue.
 constexpr size_t kMainPollsMax = 64;
 constexpr size_t kPollsMax = 500;  // on each other connection
-constexpr size_t kConnectionsMax = 9;
+constexpr size_t kConnectionsMax = 16;
 
 TlsContents TlsOf(const std::shared_ptr<const Security>& security) {
   return security == nullptr ? TlsContents() : security->Reread().tls;

@@ -138,7 +138,8 @@ def a_name_gets_a_new_address(stage, client, leave):
 
 @scenario(without={"fila": "it waits for one task per process"})
 def thousands_of_waits_hold_up_nothing(stage, client):
-    node, waits = stage.node(), 2000
+    # More threads of Python starve the machine when they wake together.
+    node, waits = stage.node(), 2000 if stage.queue.startswith("python-") else 5000
     idle, busy = Queue(node, f"{stage.queue}-idle"), Queue(node, stage.queue)
     for first in range(0, waits, 1000):
         idle.add(**{str(number): "" for number in range(first, first + 1000)})
@@ -147,6 +148,7 @@ def thousands_of_waits_hold_up_nothing(stage, client):
     for number, payload in enumerate(["sleep 8", "echo"]):
         crowd.process.send([payload])
         task = wait_until("a receipt", lambda: crowd.process.lines()[number:])[0].split()[0]
+        wait_until("the worker has the task", lambda: crowd.attempts(task), FALLBACK_SECONDS)
         busy.wait_for(task, "ACKED")
         assert crowd.attempts(task) == [1]
     idle.call(":purge", {})
