@@ -117,6 +117,17 @@ func TestACallWithoutTimeForARepeatFailsAtOnce(t *testing.T) {
 	}
 }
 
+func TestTheLastMomentsOfAWaitDoNotHideItsReason(t *testing.T) {
+	node := startNode(t)
+	node.on(func(string, any) error { return refusal(codes.Unavailable, fila.ErrSetAside, time.Second) }, nil)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second+40*time.Millisecond)
+	defer cancel()
+	_, err := dial(t, fila.Config{}, node).Wait(ctx, "mail", "a")
+	if !errors.Is(err, fila.ErrSetAside) || !errors.Is(err, context.DeadlineExceeded) || node.count("WaitTask") != 1 {
+		t.Errorf("got %v after %d calls", err, node.count("WaitTask"))
+	}
+}
+
 func TestWithoutAnyNodeNothingIsDone(t *testing.T) {
 	client := dial(t, fila.Config{Servers: []string{"127.0.0.1:1"}, Timeout: 300 * time.Millisecond})
 	_, err := client.Enqueue(t.Context(), "mail", fila.Task{})

@@ -21,6 +21,7 @@ const (
 	// A node that has not answered after this time, plus the time to send the request and the time that it allows the
 	// node to wait, is taken to hang. The next attempt can reach another one.
 	attemptTimeout = 10 * time.Second
+	attemptTimeMin = 50 * time.Millisecond // an attempt with less would only make the outcome unknown
 	pauseMin       = 10 * time.Millisecond // between attempts; grows by half each time
 	pauseMax       = 500 * time.Millisecond
 	retryAfterMax  = time.Second // no longer pauses, even if a node asks for them: the cause may end earlier
@@ -218,9 +219,9 @@ func missingIDs(request proto.Message) []*string {
 // jitter returns between half of the pause and all of it.
 func jitter(pause time.Duration) time.Duration { return pause/2 + random.N(pause/2) }
 
-// sleep returns early with an error if ctx ends, and at once if it would end before the pause.
+// sleep returns early with an error if ctx ends, and at once if the pause would leave no time for an attempt.
 func sleep(ctx context.Context, pause time.Duration) error {
-	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < pause {
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < pause+attemptTimeMin {
 		return context.DeadlineExceeded
 	}
 	select {

@@ -24,6 +24,7 @@ const (
 	ErrQueueNotFound    Reason = "QUEUE_NOT_FOUND"
 	ErrQueuePaused      Reason = "QUEUE_PAUSED"
 	ErrScheduleNotFound Reason = "SCHEDULE_NOT_FOUND"
+	ErrSetAside         Reason = "SET_ASIDE"   // the node serves nothing, because its data does not belong to its cluster
 	ErrSetDiffers       Reason = "SET_DIFFERS" // another set has this name
 	ErrSetNotFound      Reason = "SET_NOT_FOUND"
 	ErrSetNotOpen       Reason = "SET_NOT_OPEN"     // a task names a set that does not exist or has finished

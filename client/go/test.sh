@@ -53,6 +53,7 @@ readonly short_deadlines=(
   ACallWithoutTimeForARepeatFailsAtOnce WithoutAnyNodeNothingIsDone AClosedConnectionPointsToTLS
   ALostAnswerMakesTheOutcomeUnknown ALeaseLastsAsLongAsItsHandler AHandlerLearnsThatItsLeaseIsLost
   AWorkerUsesNoMoreOfItsGracePeriodThanItNeeds TasksThatArriveLateInTheirLeaseAreStillDone
+  TheLastMomentsOfAWaitDoNotHideItsReason
 )
 
 # go_test FLAG…: leaves vet to the lint part. With other flags, it would analyse all dependencies again.

@@ -45,10 +45,15 @@ var ErrResultIncomplete = errors.New("the task is done, but its result is missin
 func (c *Client) Wait(ctx context.Context, queue, taskID string) ([]byte, error) {
 	for {
 		response, err := c.waitOnce(ctx, queue, taskID)
-		if err != nil {
-			if temporary(err) && ctx.Err() == nil {
+		var failure *Error
+		if errors.As(err, &failure) && failure.retry {
+			if sleep(ctx, retryAfterMax) == nil {
 				continue
 			}
+			<-ctx.Done() // at most that pause away
+			failure.gaveUp = ctx.Err()
+		}
+		if err != nil {
 			return nil, err
 		}
 		switch response.End {
