@@ -115,6 +115,8 @@ class Calls:
                     warned = True
                 yield Pause(seconds)
                 pause = min(pause * 1.5, PAUSE_MOST)
+                if wait:  # only the rest. Even a node with too many waits answers a call that has none left
+                    request.wait.CopyFrom(duration(max(0.0, began + wait - time.monotonic())))
 
     def enqueue(self, queue: str, task: NewTask) -> Steps[Receipt]:
         if isinstance(task.payload, NewTask) and task == NewTask(task.payload):
@@ -184,5 +186,6 @@ class Calls:
         error.maybe_done = maybe_done
         if failure.retry:
             where = "" if self._route.node else f" (asked {', '.join(self._route.nodes)})"
-            error.args = (f"gave up after {seconds:.1f} s: {error}{where}",)
+            doubt = "the call may have taken effect; its last try failed: " if maybe_done else ""
+            error.args = (f"gave up after {seconds:.1f} s: {doubt}{error}{where}",)
         return error

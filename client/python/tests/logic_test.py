@@ -311,6 +311,7 @@ class Calls(unittest.TestCase):
         with self.assertLogs("fila", "WARNING"), self.assertRaises(fila.Unavailable) as raised:
             self.enqueue()
         self.assertTrue(raised.exception.maybe_done)
+        self.assertRegex(str(raised.exception), "may have taken effect.* NO_LEADER")
         self.cluster.answers = [status("UNAVAILABLE"), status("INVALID_ARGUMENT", "X")]
         with self.assertRaises(fila.Invalid) as raised:
             self.enqueue()
@@ -399,6 +400,13 @@ class Results(unittest.TestCase):
         cluster.answers = [queue_pb2.WaitTaskResponse(), queue_pb2.WaitTaskResponse(end=queue_pb2.TASK_END_DONE)]
         cluster.carry_out(calls.wait(fila.Receipt("mail", "7"), 60))
         self.assertEqual([request.HasField("wait") for _, request in cluster.asked], [False, False])
+
+    def test_are_awaited_only_for_the_rest_of_the_time_after_a_refusal(self):
+        cluster = Cluster()
+        cluster.answers = [status("RESOURCE_EXHAUSTED", "OVERLOADED", 1.0)] * 2 + [queue_pb2.WaitTaskResponse()]
+        with self.assertRaises(fila.NotDone):
+            cluster.carry_out(_calls.Calls(NODES, timeout=30.0).wait(fila.Receipt("mail", "7"), 1.5))
+        self.assertEqual([round(request.wait.ToMilliseconds(), -2) for _, request in cluster.asked], [1500, 500, 0])
 
     def test_of_failed_tasks_are_exceptions(self):
         for response, words_ in (({"end": queue_pb2.TASK_END_DEAD, "reason": "down"}, "down"),

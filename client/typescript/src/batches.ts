@@ -64,7 +64,8 @@ export class Batches {
       if (!failure?.temporary) continue;
       // Otherwise an outage would cost each batch behind this one a timeout of its own.
       const waitedTooLong = line.findIndex((each) => now() - each.since < this.calls.timeout);
-      const unsent = new FilaError(failure.message, failure.code, {...failure, maybeDone: false});
+      const unsent = new FilaError(`not sent, after an earlier batch had failed: ${failure.message}`, failure.code,
+        {...failure, maybeDone: false});
       for (const each of line.splice(0, waitedTooLong < 0 ? line.length : waitedTooLong)) each.reject(unsent);
     }
     this.lines.delete(queue);

@@ -1,6 +1,7 @@
 // Repeats a call until its outcome is known. That is safe, because each repeat has the same ids.
 
 import {Cluster, Node} from "./cluster.js";
+import {durationOf} from "./encoding.js";
 import {bodyOf, FilaError, invalid, unavailable} from "./errors.js";
 import {hasEarlyExpiry} from "./expiry.js";
 import {after, jitter, now, sleep} from "./timers.js";
@@ -40,7 +41,7 @@ export class Calls {
 
   /** `path` follows /v1/. Throws a FilaError. */
   async call<Response>(method: string, path: string, request?: object, options: CallOptions = {}): Promise<Response> {
-    const body = request && JSON.stringify(request);
+    let body = request && JSON.stringify(request);
     if (body && body.length > BODY_MOST) throw invalid(`the request is too large: it has over ${BODY_MOST >> 20} MiB`);
     if (!this.warnedOfExpiry && hasEarlyExpiry(request)) {
       this.warnedOfExpiry = true;
@@ -83,6 +84,10 @@ export class Calls {
           if (!error.temporary || now() + delay > until) throw final(error, maybeDone, now() - began);
           if (now() > began + wait + WARN_AFTER) this.warn(error);
           await sleep(delay, signal);
+          // Only the rest. Even a node with too many waits answers a call that has none left.
+          if (wait && request && "wait" in request) {
+            body = JSON.stringify({...request, wait: durationOf("wait", Math.max(0, began + wait - now()))});
+          }
         }
       }
     } finally {
@@ -129,7 +134,8 @@ export class Calls {
 /** The error for the caller, who needs to know about all tries. */
 export function final(error: FilaError, maybeDone: boolean, milliseconds: number): FilaError {
   const provesNothingDone = ["INVALID_ARGUMENT", "ALREADY_EXISTS", "UNIMPLEMENTED"].includes(error.code);
-  const message = error.temporary ? `gave up after ${(milliseconds / 1000).toFixed(1)} s: ${error.message}` : error.message;
+  const doubt = maybeDone ? "the call may have taken effect; its last try failed: " : "";
+  const message = error.temporary ? `gave up after ${(milliseconds / 1000).toFixed(1)} s: ${doubt}${error.message}` : error.message;
   return new FilaError(message, error.code, {...error, message, maybeDone: maybeDone && !provesNothingDone});
 }
 

@@ -81,7 +81,7 @@ export class Cluster {
       const refusal = isRefused && this.given.find((node) => node.error && !node.error.temporary)?.error;
       if (refusal) throw refusal;
       if (this.isClosed) throw closed();
-      if (now() >= until) throw unavailable(this.whyNone());
+      if (now() >= until) throw this.whyNone();
       await sleep(pause, signal);
       this.decide();
     }
@@ -240,11 +240,13 @@ export class Cluster {
     this.probeAll();
   }
 
-  private whyNone(): string {
+  private whyNone(): FilaError {
     const reasons = this.given.map((node) => node.error?.message ?? (!node.status ? `${node.url} does not answer`
       : `${node.url} ${node.status.set_aside ? "is set aside" : "belongs to another cluster"}`));
-    const hint = this.known ? "" : ". This library needs the nodes' HTTP ports, by default 8080 to 8082";
-    return `no node can be used: ${reasons.join("; ")}${hint}`;
+    const isSetAside = this.given.some((node) => node.status?.set_aside);
+    const hint = this.known || isSetAside ? "" : ". This library needs the nodes' HTTP ports, by default 8080 to 8082";
+    return new FilaError(`no node can be used: ${reasons.join("; ")}${hint}`, "UNAVAILABLE",
+      {temporary: true, reason: isSetAside ? "SET_ASIDE" : ""});
   }
 }
 

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import {execFileSync} from "node:child_process";
 import {once} from "node:events";
 import {createServer} from "node:http";
+import {json} from "node:stream/consumers";
 import {setTimeout as sleep} from "node:timers/promises";
 import {MessagePort} from "node:worker_threads";
 
@@ -304,6 +305,36 @@ export async function settingsAndSchedulesReadAsTheyWereWritten() {
   assert.equal((await queue.status(await schedules.run(name))).state, "ready");
   await schedules.delete(name);
   await assert.rejects(schedules.delete(name), {code: "NOT_FOUND"});
+}
+
+/** Runs `use` with a queue at a stand-in, whose `answer` maps a request to an HTTP status and a body. */
+async function withStandIn(status, answer, use) {
+  const server = createServer(async (request, response) => {
+    const [code, body] = request.method === "GET"
+      ? [200, {cluster_id: "a", node_id: 1, leader_id: 1, members: [{node_id: 1}], ...status}] : answer(await json(request));
+    response.writeHead(code).end(JSON.stringify(body));
+  }).listen(0, "127.0.0.1").unref();
+  await once(server, "listening");
+  const own = new Client({servers: `127.0.0.1:${server.address().port}`, timeout: 900, logger: quiet});
+  await use(own.queue(name)).finally(() => own.close());
+}
+
+const refusal = (code, reason, retry_delay) => ({code, message: "nothing was done", details: [{domain: "fila", reason, retry_delay}]});
+
+export async function aWaitOutlastsANodeWithTooManyWaits() {
+  const answer = ({wait}) => parseFloat(wait) ? [429, refusal(8, "OVERLOADED", "0.01s")] : [200, {end: "TASK_END_UNSPECIFIED"}];
+  await withStandIn({}, answer, (own) => assert.rejects(own.wait("a", {timeout: 50}), NotDone));
+}
+
+export async function anErrorTellsOfAnEarlierTryThatMayHaveWorked() {
+  const answers = [{code: 14, message: "lost its leader", details: []}];
+  await withStandIn({}, () => [503, answers.pop() ?? refusal(14, "NO_LEADER", "1s")], (own) =>
+    assert.rejects(own.enqueue(1), {maybeDone: true, message: /may have taken effect/}));
+}
+
+export async function aNodeThatIsSetAsideIsTheReason() {
+  await withStandIn({set_aside: true}, assert.fail, (own) =>
+    assert.rejects(own.enqueue(1), {reason: "SET_ASIDE", maybeDone: false, message: /is set aside$/}));
 }
 
 export async function aServerThatIsNoNodeGivesAClearError() {
