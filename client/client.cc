@@ -158,7 +158,8 @@ absl::StatusOr<v1::WaitTaskResponse> Client::WaitTask(v1::WaitTaskRequest reques
   UnaryCall<v1::WaitTaskRequest, v1::WaitTaskResponse>::Run(
       *core_, {.timeout = core_->options.timeout + wait, .effect = Effect::kRead, .load = Load::kPoll}, StartWaitTask,
       std::move(request),
-      [&result](absl::StatusOr<v1::WaitTaskResponse> response, CallNotes) { result.Set(std::move(response)); });
+      [&result](absl::StatusOr<v1::WaitTaskResponse> response, CallNotes) { result.Set(std::move(response)); },
+      ShortenWait(wait));
   return result.Wait();
 }
 

@@ -16,13 +16,6 @@ namespace {
 // to end.
 absl::Duration GiveBackTimeout(const Core& core) { return absl::Seconds(2) + 2 * core.cluster.round_trip(); }
 
-// Makes a retry wait only for the remaining time. Leaves an invalid wait as it is, so that the node can reject it.
-void ShortenWait(absl::Time until, v1::DequeueRequest& request) {
-  const absl::Duration left = std::max(until - absl::Now(), absl::ZeroDuration());
-  if (left >= FromProto(request.wait())) return;
-  *request.mutable_wait() = ToProto(left);
-}
-
 }  // namespace
 
 // Owned by its callbacks until the last one has run.
@@ -40,7 +33,7 @@ class DequeueCall : public std::enable_shared_from_this<DequeueCall> {
         [self = shared_from_this()](absl::StatusOr<v1::DequeueResponse> response, CallNotes) {
           self->OnAnswer(std::move(response));
         },
-        [until = absl::Now() + wait](v1::DequeueRequest& again) { ShortenWait(until, again); });
+        ShortenWait(wait));
     std::lock_guard lock(mutex_);
     if (cancelled_) first->Cancel();
     first_ = std::move(first);

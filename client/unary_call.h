@@ -4,6 +4,7 @@
 
 #include <grpcpp/client_context.h>
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -11,9 +12,11 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "absl/time/clock.h"
 #include "client/backoff.h"
 #include "client/core.h"
 #include "client/failure.h"
+#include "common/proto_time.h"
 
 namespace fila::client {
 
@@ -35,6 +38,14 @@ struct CallNotes {
   uint64_t lamport = 0;             // when the last answer arrived; 0: there was none
   bool earlier_maybe_done = false;  // for an answered call: an earlier attempt may have taken effect too
 };
+
+// Adjusts a request so that a retry waits only for the rest of `wait`. Leaves an invalid wait for the node to reject.
+inline auto ShortenWait(absl::Duration wait) {
+  return [until = absl::Now() + wait](auto& request) {
+    const absl::Duration left = std::max(until - absl::Now(), absl::ZeroDuration());
+    if (left < FromProto(request.wait())) *request.mutable_wait() = ToProto(left);
+  };
+}
 
 // Owns itself from Run until `done` has returned.
 template <typename Request, typename Response>
@@ -148,7 +159,9 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
     const absl::Duration pause = std::max(failure.retry_after, backoff_.Next());
     const bool time_left = Later(std::chrono::steady_clock::now(), pause + kAttemptTimeMin) < deadline_;
     if (!failure.retry || !time_left || core_.stopping || cancelled()) {
-      if (Unknown() && !failure.maybe_done) failure.status = EarlierTryUnanswered(failure.status);
+      if (Unknown() && !failure.maybe_done) {
+        failure.status = EarlierTryUnanswered(failure.status, core_.cluster.problem());
+      }
       return Finish(std::move(failure.status), lamport);
     }
     core_.loop.After(pause, [self = this->shared_from_this()] { self->Next(); });

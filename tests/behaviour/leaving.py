@@ -3,10 +3,15 @@
 import itertools
 import signal
 
+import grpc
+
 from connecting import Busy
+from fronts import Front
 from queues import Queue
 from scenarios import scenario
 from stage import free_address, wait_until
+
+from fila.v1 import queue_pb2
 
 
 class Linked:
@@ -65,3 +70,18 @@ def a_former_leader_is_left_if_it_is(stage, client, fault):
     nodes.queue.wait_for("slow", "ACKED")
     fault(nodes, 2)
     note_times(stage, busy, 5)
+
+
+@scenario(without={"go": "its waits never give up", "typescript": "fronts script only gRPC; checks.mjs has this"})
+def a_refused_wait_asks_only_for_the_rest_of_its_time(stage, client):
+    """So it outlasts a node with too many waits, which answers a call that has no time left to wait."""
+    def answer(request, call):
+        waits.append(queue_pb2.WaitTaskRequest.FromString(request).wait.ToMilliseconds())
+        if len(waits) == 1:
+            call.abort(grpc.StatusCode.ABORTED, "not now")
+        return queue_pb2.WaitTaskResponse(end=queue_pb2.TASK_END_DONE, result=b"done").SerializeToString()
+
+    front, waits = Front(stage, 1), []
+    front.says("real", {1: front.address}, 1).answers["WaitTask"] = answer
+    assert client.wait(front.address, stage.queue, "a", "echo")[0].strip() == "done"
+    assert waits[1] < waits[0], waits
