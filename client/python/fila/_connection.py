@@ -140,7 +140,8 @@ class Connection:
             self._failed = True
             return no_answer(f"gRPC could not start a call to {self._node}")
         failure = _settings.failure_of(error.code(), error.details(), error.trailing_metadata())
-        if failure.broken or (failure.silent and self.answers == answers_before > 0):
+        is_sent_away = failure.error.reason in ("NO_LEADER", "SET_ASIDE")  # gRPC would not notice the node hang up
+        if failure.broken or is_sent_away or (failure.silent and self.answers == answers_before > 0):
             self._failed = True  # the next call gets a new connection, with an address and certificates that may be new
         elif failure.error.reason:
             self.answers += 1

@@ -24,6 +24,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
 import fila
 from fila import _calls, _process, _roster, _route, _run, _settings, _settler, _signals, _steps, _worker as workers, errors, tasks
+from fila._connection import Connection
 from fila.rpc import error_details_pb2, status_pb2
 from fila.v1 import cluster_pb2, queue_pb2, schedule_pb2
 from harness import main
@@ -316,6 +317,15 @@ class Calls(unittest.TestCase):
         with self.assertRaises(fila.Invalid) as raised:
             self.enqueue()
         self.assertFalse(raised.exception.maybe_done)
+
+    def test_do_not_use_a_connection_that_its_node_is_about_to_close(self):
+        for reason, usable in ("NO_LEADER", False), ("SET_ASIDE", False), ("RESTORING", True):
+            failure = errors.failure_of(status("UNAVAILABLE", reason))
+            with mock.patch("grpc.secure_channel") as dial, mock.patch("fila._settings.failure_of", lambda *_: failure):
+                del dial.return_value._channel  # gRPC notices nothing
+                connection = Connection(mock.Mock(), "a:1", 10)
+                connection._failure(mock.Mock(), 0, ())
+                self.assertEqual(connection.usable, usable, reason)
 
 
 class Batches(unittest.TestCase):

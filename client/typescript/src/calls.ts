@@ -9,6 +9,7 @@ import {Transport} from "./transport.js";
 import {Turns} from "./turns.js";
 
 const TRY_TIMEOUT = 5000;  // doubles after each
+const LEADERLESS_HOLD = 4000;  // for which a node without a leader keeps a call
 const PAUSE_FIRST = 10, PAUSE_MOST = 500, RETRY_AFTER_MOST = 1000;
 const SLOWEST_BYTES_PER_MILLISECOND = 8;
 const BODY_MOST = 12 << 20;  // of the HTTP port, which would close the connection instead of answering
@@ -81,9 +82,12 @@ export class Calls {
           if (!(error instanceof FilaError)) throw error;
           if (now() - triedAt >= patience + extra) patience *= 2;
           const delay = Math.max(jitter(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
-          if (!error.temporary || now() + delay > until) throw final(error, maybeDone, now() - began);
-          if (now() > began + wait + WARN_AFTER) this.warn(error);
-          await sleep(delay, signal);
+          // HTTP tells the node no deadline, so a try that it still holds then would end in doubt.
+          do {
+            if (!error.temporary || now() + delay > until) throw final(error, maybeDone, now() - began);
+            if (now() > began + wait + WARN_AFTER) this.warn(error);
+            await sleep(delay, signal);
+          } while (error.reason === "NO_LEADER" && this.cluster.isLeaderless && now() + LEADERLESS_HOLD > until);
           // Only the rest. Even a node with too many waits answers a call that has none left.
           if (wait && request && "wait" in request) {
             body = JSON.stringify({...request, wait: durationOf("wait", Math.max(0, began + wait - now()))});
@@ -98,7 +102,8 @@ export class Calls {
   private async attempt(node: Node, method: string, path: string, body: string | undefined, limit: number,
                         onDoubt: () => void, signal?: AbortSignal): Promise<unknown> {
     const exchange = this.transport.send({url: node.url, method, path, body, cluster: this.cluster.id, lane: "call"});
-    const abort = () => exchange.abort(unavailable(`${node.url} does not answer in time`, true));
+    const why = () => node.status?.leader_id === 0 ? "has no leader" : "does not answer in time";
+    const abort = () => exchange.abort(unavailable(`${node.url} ${why()}`, true));
     // After a blocked event loop, timers come before the answers that have arrived meanwhile.
     let timer = after(limit, () => timer = after(PAUSE_FIRST, abort));
     let isAnswered = false;

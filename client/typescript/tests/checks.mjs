@@ -315,7 +315,7 @@ async function withStandIn(status, answer, use) {
     response.writeHead(code).end(JSON.stringify(body));
   }).listen(0, "127.0.0.1").unref();
   await once(server, "listening");
-  const own = new Client({servers: `127.0.0.1:${server.address().port}`, timeout: 900, logger: quiet});
+  const own = new Client({servers: `127.0.0.1:${server.address().port}`, timeout: 2000, logger: quiet});
   await use(own.queue(name)).finally(() => own.close());
 }
 
@@ -330,6 +330,13 @@ export async function anErrorTellsOfAnEarlierTryThatMayHaveWorked() {
   const answers = [{code: 14, message: "lost its leader", details: []}];
   await withStandIn({}, () => [503, answers.pop() ?? refusal(14, "NO_LEADER", "1s")], (own) =>
     assert.rejects(own.enqueue(1), {maybeDone: true, message: /may have taken effect/}));
+}
+
+export async function noTryBeginsThatANodeWithoutALeaderWouldHoldForTooLong() {
+  let tries = 0;
+  await withStandIn({leader_id: 0}, () => ++tries && [503, refusal(14, "NO_LEADER", "0.01s")], (own) =>
+    assert.rejects(own.enqueue(1), {reason: "NO_LEADER", maybeDone: false}));
+  assert.equal(tries, 1);
 }
 
 export async function aNodeThatIsSetAsideIsTheReason() {

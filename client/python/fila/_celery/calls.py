@@ -81,7 +81,8 @@ def _await_leader(client: Client, until: float) -> Steps[None]:
     while not status.leader_id:
         calls._route.failed(calls._route.node)  # it may be cut off from a majority that has a leader
         if time.monotonic() + 2 * LOOK_SECONDS >= until:
-            raise errors.Unavailable("the cluster has no leader; a majority of its nodes must be up")
+            raise errors.Unavailable(f"node {status.node_id} is set aside; see `fila status`" if status.set_aside
+                                     else "the cluster has no leader; a majority of its nodes must be up")
         yield Pause(LOOK_SECONDS)
         with contextlib.suppress(errors.Unavailable):
             status = yield from calls.call(request, timeout=until - time.monotonic())
