@@ -222,7 +222,7 @@ class Client {
   // Compares the task states of all nodes. This reads all data, so set a long Options::timeout.
   absl::StatusOr<v1::VerifyReplicasResponse> VerifyReplicas(v1::VerifyReplicasRequest request);
 
-  // These ask Options::servers in turn, each for up to 12 s, and use the most credible one. It answers with what it
+  // These ask all Options::servers, for up to 12 s, and use the most credible one. It answers with what it
   // knows itself, so they work without a leader. Voters that other calls have found are asked last.
   absl::StatusOr<v1::GetClusterStatusResponse> GetClusterStatus();
   absl::StatusOr<v1::ListQueuesResponse> ListLocalQueues(v1::ListQueuesRequest request);
