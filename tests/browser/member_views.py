@@ -24,6 +24,25 @@ VERDICT = """
       done([verdict, ...verdict.more].map(({title, text}) => `${title}. ${text}`).join(" "));
     });"""
 
+# Reports a blocked node. The third fetch of the icon fails, and no pause takes time.
+UNSTEADY = """
+    const [realFetch, realTimeout] = [fetch, setTimeout];
+    window.before = true;
+    sessionStorage.fetches = 0;
+    window.setTimeout = (work, pause) => realTimeout(work, pause === 500 ? 0 : pause);
+    window.fetch = (url, options) =>
+        url === "icon.svg" && ++sessionStorage.fetches === 3 ? Promise.reject(new Error()) : realFetch(url, options);
+    dispatchEvent(Object.assign(new Event("securitypolicyviolation"),
+                                {effectiveDirective: "connect-src", blockedURI: location.href}));"""
+
+
+def the_page_reloads_only_on_a_steady_network(page, _):
+    page.open()
+    page.wait_for("Nodes", "h2")
+    page.browser.execute_script(UNSTEADY)
+    wait_until("it reloads", lambda: page.browser.execute_script("return !window.before"))
+    assert page.browser.execute_script("return sessionStorage.fetches") == "9"
+
 
 def a_joining_node_shows_itself(page, _):
     with Cluster((1,)) as cluster:
@@ -73,4 +92,5 @@ def unfit_voters_are_not_relied_on(page, _):
     assert verdict(aside, down, set_aside=True, leader_id=0) == "Node 1 is set aside. Save its tasks."
 
 
-TESTS = (a_joining_node_shows_itself, the_past_keeps_who_had_no_vote, unfit_voters_are_not_relied_on)
+TESTS = (a_joining_node_shows_itself, the_past_keeps_who_had_no_vote, unfit_voters_are_not_relied_on,
+         the_page_reloads_only_on_a_steady_network)

@@ -16,6 +16,8 @@ import {switchTheme, themeButton, watchTheme} from "./theme.js";
 import {oneWorker, workerTable} from "./workers.js";
 
 const RELOADED_FOR = "fila-reloaded-for";
+const STEADY_FETCHES = 6;
+const STEADY_PAUSE_MILLISECONDS = 500;
 const LINKS = [
   ["#/", "Overview", "1"], ["#/queues", "Queues", "2"], ["#/protocol", "Protocol", "3"], ["#/sets", "Sets", "4"],
   ["#/schedules", "Schedules", "5"], ["#/workers", "Workers", "6"]
@@ -145,6 +147,18 @@ function onKey(event) {
   }
 }
 
+let reloading;
+
+// Chromium drops its requests when the machine's network changes, as it does for a while after a container starts. A
+// page that is loading then stays blank.
+async function untilSteady() {
+  for (let inARow = 0; inARow < STEADY_FETCHES;) {
+    await new Promise((done) => setTimeout(done, STEADY_PAUSE_MILLISECONDS));
+    const fetched = await fetch("icon.svg", {cache: "no-store"}).then(({ok}) => ok, () => false);
+    inARow = fetched ? inARow + 1 : 0;
+  }
+}
+
 // This page may call the nodes that were known when it was loaded. For a new one, it has to be loaded again: once, in
 // case the node's own settings forbid it.
 function onBlocked(event) {
@@ -152,7 +166,7 @@ function onBlocked(event) {
   const {origin} = new URL(event.blockedURI);
   if (sessionStorage.getItem(RELOADED_FOR) === origin) return;
   sessionStorage.setItem(RELOADED_FOR, origin);
-  location.reload();
+  reloading ??= untilSteady().then(() => location.reload());
 }
 
 const forever = new AbortController().signal;
