@@ -32,7 +32,7 @@
 namespace fila::connections {
 namespace {
 
-// The numbers in epoll's events: 0 is a call from another thread, the next ones are listening sockets, the rest are connections.
+// The numbers in epoll's events: 0 wakes the thread, the next ones are listening sockets, the rest are connections.
 constexpr uint64_t kWakeNumber = 0;
 constexpr ConnectionId kFirstConnection = 1'000;
 constexpr int kEventsMax = 256;
@@ -40,8 +40,9 @@ constexpr int kEventsMax = 256;
 constexpr int kAcceptsInARow = 64;
 // Time until the next attempt when accepting fails for a lasting reason.
 constexpr absl::Duration kAcceptPause = absl::Milliseconds(100);
-// Lets the other calls on a connection get their errors before it is closed.
-constexpr absl::Duration kHangUpDelay = absl::Milliseconds(100);
+// Lets the other calls on a connection get their errors before it is closed. It can take twice as long, which must
+// still be before the retry that those errors advise.
+constexpr absl::Duration kHangUpDelay = absl::Milliseconds(75);
 
 absl::Duration ThreadTime() {
   timespec used{};

@@ -1,5 +1,5 @@
-// TLS on an accepted socket, as a stream for Asio and Beast. OpenSSL reads and writes the socket itself, so a connection
-// that waits holds no buffers. Asio's own TLS stream keeps 70 KB of them, which is too much for thousands of long polls.
+// TLS on an accepted socket, as a stream for Asio and Beast. OpenSSL reads and writes the socket itself, so a waiting
+// connection needs little memory. Asio's own TLS stream adds four buffers of 17 KB to each of thousands of long polls.
 #ifndef FILA_SERVER_HTTP_TLS_STREAM_H_
 #define FILA_SERVER_HTTP_TLS_STREAM_H_
 

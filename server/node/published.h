@@ -19,7 +19,8 @@ namespace fila::node {
 // Thread-safe.
 class Published {
  public:
-  // Only in a loop's round. Returns whether the leader, its address, whether this node serves, or sends_away() has changed.
+  // Only in a loop's round. Returns whether the leader, its address, whether this node serves, or sends_away()
+  // has changed.
   bool Update(const replica::View& view);
 
   api::LeaderHint leader() const;

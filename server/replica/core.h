@@ -228,7 +228,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void NoteAddresses(const peer::v1::Heartbeat& heartbeat);
 
   // heartbeats.cc
-  bool QuorumConnected() const;
+  bool QuorumConnected() const override;
   size_t SectionQuorum() const override;
   bool QuorumSeemsDown() const override;
   bool Returning() const;

@@ -38,19 +38,24 @@ TEST(SendingAway, SoDoesALeaderThatIsCutOff) {
             "");
 }
 
-TEST(SendingAway, ALaterCallWaitsAsLongAndIsServedIfALeaderComes) {
+TEST(SendingAway, ALaterCallIsRefusedAtOnceUnlessALeaderMayBeAboutToWin) {
   EXPECT_EQ(PlayThree(R"(
     run 200
     cut 1 2
     cut 1 3
     run 5000
     enqueue a t1 at 1 within 30000
-    run 3500
-    a is open
-    enqueue b t2 at 1 within 30000
-    a is refused within 1000
+    a is refused within 10
+    kill 3
+    stall 2 6000           # the election can't end
     heal
-    b is done
+    run 500
+    enqueue b t2 at 1 within 30000
+    run 3500
+    b is open
+    enqueue c t3 at 1 within 30000
+    b is refused within 1000
+    c is done
   )"),
             "");
 }

@@ -9,7 +9,6 @@ import {Transport} from "./transport.js";
 import {Turns} from "./turns.js";
 
 const TRY_TIMEOUT = 5000;  // doubles after each
-const LEADERLESS_HOLD = 4000;  // for which a node without a leader keeps a call
 const PAUSE_FIRST = 10, PAUSE_MOST = 500, RETRY_AFTER_MOST = 1000;
 const SLOWEST_BYTES_PER_MILLISECOND = 8;
 const BODY_MOST = 12 << 20;  // of the HTTP port, which would close the connection instead of answering
@@ -82,12 +81,9 @@ export class Calls {
           if (!(error instanceof FilaError)) throw error;
           if (now() - triedAt >= patience + extra) patience *= 2;
           const delay = Math.max(jitter(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
-          // HTTP tells the node no deadline, so a try that it still holds then would end in doubt.
-          do {
-            if (!error.temporary || now() + delay > until) throw final(error, maybeDone, now() - began);
-            if (now() > began + wait + WARN_AFTER) this.warn(error);
-            await sleep(delay, signal);
-          } while (error.reason === "NO_LEADER" && this.cluster.isLeaderless && now() + LEADERLESS_HOLD > until);
+          if (!error.temporary || now() + delay > until) throw final(error, maybeDone, now() - began);
+          if (now() > began + wait + WARN_AFTER) this.warn(error);
+          await sleep(delay, signal);
           // Only the rest. Even a node with too many waits answers a call that has none left.
           if (wait && request && "wait" in request) {
             body = JSON.stringify({...request, wait: durationOf("wait", Math.max(0, began + wait - now()))});

@@ -66,10 +66,6 @@ export class Cluster {
     return this.current !== undefined;
   }
 
-  get isLeaderless(): boolean {
-    return this.current?.status?.leader_id === 0;
-  }
-
   /** Call this when a call begins, and the returned function when it has ended. */
   watch(): () => void {
     this.open++;

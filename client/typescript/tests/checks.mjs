@@ -332,13 +332,6 @@ export async function anErrorTellsOfAnEarlierTryThatMayHaveWorked() {
     assert.rejects(own.enqueue(1), {maybeDone: true, message: /may have taken effect/}));
 }
 
-export async function noTryBeginsThatANodeWithoutALeaderWouldHoldForTooLong() {
-  let tries = 0;
-  await withStandIn({leader_id: 0}, () => ++tries && [503, refusal(14, "NO_LEADER", "0.01s")], (own) =>
-    assert.rejects(own.enqueue(1), {reason: "NO_LEADER", maybeDone: false}));
-  assert.equal(tries, 1);
-}
-
 export async function aNodeThatIsSetAsideIsTheReason() {
   await withStandIn({set_aside: true}, assert.fail, (own) =>
     assert.rejects(own.enqueue(1), {reason: "SET_ASIDE", maybeDone: false, message: /is set aside$/}));

@@ -70,10 +70,10 @@ bool ClientCalls::TakesOn(const Call& call) const {
 
 void ClientCalls::Add(Call call) {
   call.large = IsLarge(call);
-  if (sends_away_ == CallEnd::kSetAside && call.origin == kNoNode) {
-    step_.Reply(call.id, Ended(CallEnd::kSetAside));
+  if (leaderless_since_ && protocol_.QuorumSeemsDown()) call.stays = true;  // no other node would serve its caller
+  if (SendsAwayAtOnce(call)) {
+    step_.Reply(call.id, Ended(*sends_away_));
   } else if (TakesOn(call)) {
-    if (leaderless_since_ && protocol_.QuorumSeemsDown()) call.stays = true;  // no other node would serve its caller
     call.arrived_at = now_.monotonic;
     calls_.Add(std::move(call));
   } else if (call.origin != kNoNode) {

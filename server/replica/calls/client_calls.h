@@ -155,6 +155,7 @@ class ClientCalls {
 
   // sending_away.cc
   absl::Duration LeaderPatience() const;
+  bool SendsAwayAtOnce(const Call& call) const;
   void SendCallersAway();
 
   // forwarding.cc

@@ -62,6 +62,7 @@ class Protocol {
   // Whether the peer counts in quorums, with its current disk.
   virtual bool Counts(NodeId peer) const = 0;
   virtual bool SelfIsMember() const = 0;
+  virtual bool QuorumConnected() const = 0;
   // Whether so many voters seem to be down that the rest can't have a leader.
   virtual bool QuorumSeemsDown() const = 0;
   // How many permissions the write section needs at least, including this node's own.

@@ -12,8 +12,12 @@ absl::Duration ClientCalls::LeaderPatience() const {
   return std::max(options_.leader_patience, 4 * (options_.heartbeat_timeout + options_.election_timeout));
 }
 
-// First all calls end that don't stay. A later one gets the same time to find a leader: one may be about to win, and a caller whose
-// balancer brings it back here should not spin.
+// With links to a quorum, a leader may be about to win, so a new call gets its own time to wait.
+bool ClientCalls::SendsAwayAtOnce(const Call& call) const {
+  if (!sends_away_ || call.origin != kNoNode) return false;
+  return sends_away_ == CallEnd::kSetAside || !(call.stays || protocol_.QuorumConnected());
+}
+
 void ClientCalls::SendCallersAway() {
   if (UsableLeader() != kNoNode) {
     leaderless_since_.reset();
