@@ -52,6 +52,14 @@ fila_unpack() {
   rm -rf "$work"
 }
 
+# The names of its libraries differ from one release of Debian to the next.
+fila_unpack_haproxy() {
+  local libraries
+  fila_unpack haproxy usr/sbin/haproxy || return
+  mapfile -t libraries < <(LC_ALL=C apt-cache depends haproxy | sed -n 's/^ *Depends: \(lib.*\)/\1/p')
+  ((${#libraries[@]} == 0)) || fila_install "${libraries[@]}" || echo "not installed: the libraries of haproxy"
+}
+
 # Takes these programs out of their packages, because installing those would start servers, mostly on every address.
 fila_unpack_servers() {
   fila_has_apt || return 0
@@ -59,6 +67,7 @@ fila_unpack_servers() {
   for program in prometheus promtool nginx; do  # on Debian 12, the first package has promtool too
     command -v "$program" || fila_unpack "$program" "usr/*bin/${program:0:4}*" || return
   done
+  haproxy -v 2>/dev/null || fila_unpack_haproxy || return
   # Installing this module would install nginx.
   [[ -e $fila_tool_directory/ngx_stream_module.so ]] ||
     fila_unpack libnginx-mod-stream 'usr/lib/nginx/modules/*.so' || return
