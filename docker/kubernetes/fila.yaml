@@ -80,7 +80,7 @@ spec:
         prometheus.io/scrape: "true"
         prometheus.io/port: "8080"
     spec:
-      # preStop takes 5 s. After SIGTERM, a node gives calls another 5 s, and then closes its store.
+      # After FILA_STOP_DELAY, a node gives calls another 5 s, and then closes its store.
       terminationGracePeriodSeconds: 20
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -119,6 +119,8 @@ spec:
             - {name: FILA_HTTP_PORT, value: "8080"}
             - {name: FILA_JSON_PORT, value: "0"}
             - {name: FILA_ALLOW_INSECURE_BIND, value: "true"}
+            # The service still sends calls for a moment after a pod is deleted, and it moves no open connection.
+            - {name: FILA_STOP_DELAY, value: 5s}
             # For the command: kubectl exec fila-1 -- fila status. The service has no pods while none is ready.
             - {name: FILA_SERVERS, value: "127.0.0.1:50051"}
           # HTTP, because kubelet's gRPC probes can't use TLS. With TLS, add `scheme: HTTPS` to all three.
@@ -131,15 +133,11 @@ spec:
           livenessProbe:
             httpGet: {path: /healthz, port: http}
             timeoutSeconds: 5
+          # Outlasts an election, but drops a node without a leader before it sends its callers away, after 4 s.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
-            periodSeconds: 2
-            failureThreshold: 2
-          # The service still sends calls for a moment after a pod is deleted, but SIGTERM closes the ports at once.
-          # A command, because the action `sleep` needs Kubernetes 1.30.
-          lifecycle:
-            preStop:
-              exec: {command: [sleep, "5"]}
+            periodSeconds: 1
+            failureThreshold: 3
           resources:
             requests: {cpu: 500m, memory: 512Mi}
             limits: {memory: 3Gi}

@@ -200,6 +200,11 @@ func filadTakesTheSettingsOfEachPod() error {
 				return fmt.Errorf("pod %d: %s is %s, not %s", id, name, settings[name], value)
 			}
 		}
+		delay, err := time.ParseDuration(strings.Trim(settings["stop_delay"], `"`))
+		grace := time.Duration(*found.set.Spec.Template.Spec.TerminationGracePeriodSeconds) * time.Second
+		if err != nil || delay == 0 || delay+10*time.Second > grace {
+			return fmt.Errorf("pod %d: stop_delay %q does not suit a grace period of %v", id, settings["stop_delay"], grace)
+		}
 		if peers := strings.Count(settings["peers"], ".svc:50051:"); peers != int(replicas)-1 {
 			return fmt.Errorf("pod %d: %d other nodes in peers, not %d", id, peers, replicas-1)
 		}

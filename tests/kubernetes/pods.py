@@ -14,6 +14,7 @@ import urllib.request
 
 from cluster import check, docker
 from control_plane import NAMESPACE, PATIENCE_SECONDS, ControlPlane
+from harness import wait_until
 
 ENDPOINT_SECONDS = 3  # for this long, a service may still send calls to a deleted pod
 
@@ -98,13 +99,13 @@ class Pods(ControlPlane):
         docker("rm", self.container(pod))
 
     def terminate(self, pod: str) -> None:
-        """The hook comes before SIGTERM, and uses up a part of the grace period."""
-        spec, began = self.pods[pod]["spec"], time.monotonic()
-        docker("exec", self.container(pod), *spec["containers"][0]["lifecycle"]["preStop"]["exec"]["command"])
-        seconds = int(time.monotonic() - began)
-        check(seconds >= ENDPOINT_SECONDS and self.probe(pod, "livenessProbe"), f"{pod} answers while it gets calls")
-        docker("stop", "-t", str(max(spec["terminationGracePeriodSeconds"] - seconds, 0)), self.container(pod))
-        check(self.state(pod)["ExitCode"] == 0, f"{pod} stops within its grace period")
+        grace, began = self.pods[pod]["spec"]["terminationGracePeriodSeconds"], time.monotonic()
+        docker("kill", "--signal", "TERM", self.container(pod))
+        wait_until(f"{pod} closes its ports", lambda: not self.probe(pod, "livenessProbe"), grace)
+        seconds = time.monotonic() - began
+        check(seconds >= ENDPOINT_SECONDS, f"{pod} answers while it gets calls")
+        wait_until(f"{pod} stops within its grace period", lambda: not self.runs(pod), grace - seconds)
+        check(self.state(pod)["ExitCode"] == 0, f"{pod} stops cleanly")
 
     def state(self, pod):
         return json.loads(docker("inspect", self.container(pod)))[0]["State"]
