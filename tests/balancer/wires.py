@@ -22,6 +22,8 @@ class CallFailed(Exception):
 
 
 class Stub:
+    """Has no service config. Its calls wait for a connection, as the manual asks."""
+
     def __init__(self, front):
         # Without the first option, all stubs of this process would share one connection.
         options = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)]
@@ -33,7 +35,7 @@ class Stub:
 
     def _call(self, method, **fields):
         try:
-            return getattr(self._stub, method)(getattr(queue_pb2, f"{method}Request")(**fields))
+            return getattr(self._stub, method)(getattr(queue_pb2, f"{method}Request")(**fields), wait_for_ready=True)
         except grpc.RpcError as error:
             raise CallFailed(error.code().name) from None
 
@@ -53,7 +55,7 @@ class Stream(Stub):
         requests = queue.SimpleQueue()
         requests.put(queue_pb2.ConsumeRequest(start={"queue": name}, credit=1))
         try:
-            for response in self._stub.Consume(iter(requests.get, None)):
+            for response in self._stub.Consume(iter(requests.get, None), wait_for_ready=True):
                 for task in response.tasks:
                     lease = {"task_id": task.task_id, "lease_token": task.lease_token}
                     requests.put(queue_pb2.ConsumeRequest(ack={"leases": [lease]}, credit=1))
