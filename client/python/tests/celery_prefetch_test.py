@@ -14,6 +14,7 @@ import signal
 import sys
 import unittest
 from typing import Any
+from unittest import mock
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
 
@@ -23,6 +24,7 @@ from harness.cluster import Cluster
 from celery_stage import Shop
 
 import fila
+from fila._celery import spawn
 from fila.v1 import admin_pb2
 
 SEED = int(os.environ.get("FILA_SEED", 1))
@@ -120,6 +122,17 @@ class Quick(Case):
             messages = [connection.default_channel.basic_get("plain") for _ in range(2)]
             self.assertEqual({each.headers["task"]: each.delivery_info["redelivered"] for each in messages},
                              {"gated": True, "record": False})
+
+    def test_no_lease_runs_while_the_keeper_starts(self) -> None:
+        def start_keeper(**options: Any) -> Any:
+            leased.append(stage.stats().leased)
+            return start(**options)
+
+        stage, start, leased = self.stage(), spawn.keeper, []
+        stage.send("record", "waiting")
+        with mock.patch.object(spawn, "keeper", start_keeper), stage.app.connection_for_read() as connection:
+            self.assertIsNotNone(connection.default_channel.basic_get("plain"))
+        self.assertEqual(leased, [0])
 
 
 class Waits(Case):

@@ -233,6 +233,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Any:
         lease = duration(self.connection.broker.lease)
         request = queue_pb2.DequeueRequest(queue=self.name(queue), lease_duration=lease)
+        keeper = self._keeper()  # first, because its start can outlast a short lease
         while True:
             began = revoke_keys.now()
             with self._errors(f"take a message from queue {queue}"):
@@ -240,7 +241,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             if not tasks:
                 return None
             task = tasks[0]
-            self._keeper().send(link.HOLD, Lease.of(task, self.connection.broker, began))
+            keeper.send(link.HOLD, Lease.of(task, self.connection.broker, began))
             tag = link.tag_of(task.queue, task.task_id, task.lease_token)
             delivery = Delivery(task.attempt, task.no_reserve)
             message = self._message(task.queue, task.task_id, tag, delivery, task.payload, no_ack=no_ack)
