@@ -74,6 +74,10 @@ enum class PlantedBug : uint8_t {
   kOtherClusterIgnored,        // a node goes on serving although the voters of another cluster claim its id
   kLateChangeCounts,           // a late copy of a member change takes effect again
   kRestoreJoinsAnyCluster,     // a blank node that waits to restore a backup joins a cluster without a leader
+  kLineageIgnored,             // a node works with a peer although their logs have parted
+  kOneWitnessSuffices,         // a node of a serving majority gives up its vote on any peer's word
+  kNoWitnessSuffices,          // a node that has once served believes no peer that knows more about its disk
+  kNomineeIgnoresCommits,      // a nominee chooses a log that lacks what a voter reports as committed
 };
 
 // True if `planted` is this bug. Always false in builds without planted bugs.

@@ -63,11 +63,12 @@ struct Metadata {
   Configuration voters = {};
   bool resized = false;  // the disk may hold a configuration with other ids, which releases before 0.3.0 would misread
   bool removed = false;  // this disk was a voter, and was removed
-  // Rule 21. A majority of another cluster's voters has claimed this node's id.
+  // Rule 21. A majority of another history's voters has claimed this node's id.
   bool displaced = false;
   // Rule 21. This disk is an older copy of a sole voter, and no leader's log has matched its own since.
   bool may_have_forked = false;
   std::vector<KnownAddress> addresses = {};  // sorted by id
+  std::string lineage = {};                  // of the committed log, encoded (lineage.h)
 
   bool WasOldCopy() const { return first_incarnation != Incarnation{0}; }
   // The one in the journal's checksums, which never changes.

@@ -84,6 +84,7 @@ storage::v1::NodeMetadata ToMessage(const Metadata& metadata, const JournalBase&
   message.set_removed(metadata.removed);
   message.set_displaced(metadata.displaced);
   message.set_may_have_forked(metadata.may_have_forked);
+  message.set_lineage(metadata.lineage);
   for (const KnownAddress& known : metadata.addresses) {
     storage::v1::KnownAddress* stored = message.add_addresses();
     stored->set_node_id(ToInt(known.id));
@@ -115,6 +116,7 @@ Metadata FromMessage(const storage::v1::NodeMetadata& message) {
   metadata.removed = message.removed();
   metadata.displaced = message.displaced();
   metadata.may_have_forked = message.may_have_forked();
+  metadata.lineage = message.lineage();
   for (const storage::v1::KnownAddress& known : message.addresses()) {
     metadata.addresses.push_back({NodeId{known.node_id()}, known.address(), known.version(), known.setting()});
   }
