@@ -1,17 +1,18 @@
-// Every message that advises emptying a data directory first says how to save its tasks.
+// Every message that advises emptying a data directory says how to save its tasks, and how to put them back.
 #ifndef FILA_COMMON_SAVE_FIRST_H_
 #define FILA_COMMON_SAVE_FIRST_H_
 
 namespace fila {
 
-// For a node that runs, but serves nothing. It is not stopped first, because a pod can only be replaced.
-inline constexpr char kSaveThenRestart[] =
-    "save its tasks with `fila cluster snapshot --local --server ITS_ADDRESS FILE`, then restart it with an empty data "
-    "directory";
+// No node knows which of two histories is the right one, so none advises to give one up.
+inline constexpr char kCompareSides[] = "Compare the sides with `fila status`, and choose one";
 
 // For a node that is stopped: it can't start, or would take more tasks meanwhile.
 inline constexpr char kSaveThenEmpty[] =
     "save its tasks with `fila cluster snapshot --data-dir DIR FILE`, move its data directory away";
+
+inline constexpr char kPutBack[] =
+    "Put back the tasks that are missing with `fila task import` (\"Put saved tasks back\" in the manual)";
 
 }  // namespace fila
 

@@ -73,7 +73,7 @@ int StartFailed(const absl::Status& status) {
         absl::StrCat(status.message(),
                      ". This disk has lost data, and nothing on it was changed. To copy everything from the "
                      "other nodes, ",
-                     kSaveThenEmpty, ", start it again, then run `fila cluster replace-member`"));
+                     kSaveThenEmpty, ", start it again, then run `fila cluster replace-member`. ", kPutBack));
   }
   const bool fault =
       absl::IsInternal(status) || absl::IsUnknown(status) || absl::IsResourceExhausted(status) || MayWorkLater(status);

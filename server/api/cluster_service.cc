@@ -28,6 +28,7 @@ grpc::ServerUnaryReactor* ReplaceMember(const Arrival& arrival, const v1::Replac
   if (request.node_id() == 0) return Refuse(arrival, BadField("node_id", "NODE_ID_MISSING", "1 or more"));
   storage::v1::ReplaceMember command;
   command.set_node_id(request.node_id());
+  command.set_recover(request.recover());
   NoteSeenIndex(arrival, request, &command);
   const auto answer = [&request, response](const storage::v1::CommandResult& result) {
     switch (result.configuration().status()) {

@@ -84,7 +84,6 @@ storage::v1::NodeMetadata ToMessage(const Metadata& metadata, const JournalBase&
   message.set_removed(metadata.removed);
   message.set_displaced(metadata.displaced);
   message.set_may_have_forked(metadata.may_have_forked);
-  message.set_lineage(metadata.lineage);
   for (const KnownAddress& known : metadata.addresses) {
     storage::v1::KnownAddress* stored = message.add_addresses();
     stored->set_node_id(ToInt(known.id));
@@ -92,6 +91,8 @@ storage::v1::NodeMetadata ToMessage(const Metadata& metadata, const JournalBase&
     stored->set_version(known.version);
     stored->set_setting(known.setting);
   }
+  message.set_lineage(metadata.lineage);
+  if (message.ByteSizeLong() > kCopyBytes - kMessageAt) message.clear_lineage();  // a node can do without it
   return message;
 }
 

@@ -198,10 +198,10 @@ absl::Status CheckMembers(const Metadata& metadata, const std::vector<NodeId>& c
   if (metadata.cluster_id.empty()) return absl::OkStatus();  // blank: not a member yet
   const std::vector<NodeId> voters = IdsOf(StoredVoters(metadata));
   if (!HasNoPeers(metadata, configured) || voters == configured) return absl::OkStatus();
-  const std::string advice =
-      metadata.removed
-          ? absl::StrCat("It was removed: to use it as a new cluster, ", kSaveThenEmpty, ", and start it again")
-          : "List them in --peers. To shrink a cluster, run `fila cluster remove-member` first";
+  const std::string advice = metadata.removed
+                                 ? absl::StrCat("It was removed: to use it as a new cluster, ", kSaveThenEmpty,
+                                                ", and start it again. ", kPutBack)
+                                 : "List them in --peers. To shrink a cluster, run `fila cluster remove-member` first";
   return absl::FailedPreconditionError(absl::StrCat("this node belongs to a cluster of members ", JoinIds(voters),
                                                     ", but --peers names no other node. ", advice));
 }

@@ -12,32 +12,24 @@
 namespace fila::replica {
 namespace {
 
-std::string SetAsideCondition(const char* why) {
-  return absl::StrCat("set aside: ", why, ". To bring it back, ", kSaveThenRestart);
-}
+std::string WithChoice(const char* condition) { return absl::StrCat(condition, ". ", kCompareSides); }
 
-constexpr char kForkedData[] = "its data is from the time when it was the only voter";
+constexpr char kForkedData[] = "set aside: its data is from the time when it was the only voter";
+constexpr char kOtherHistory[] = "set aside: its data has another history than that of the majority";
+constexpr char kCannotCatchUp[] = "can't catch up: its data has another history";
 
 }  // namespace
 
 // Only a majority of the other voters can let a new disk vote.
 std::string Replica::Impl::WipedCondition(NodeId id, bool old_copy) const {
-  const auto may_be_intact = [this](Member voter) {
-    if (voter.id == options_.id) return voter == Self();
-    if (peers_.contains(voter.id) && IsOfOtherCluster(peers_.at(voter.id))) return false;
-    return !peers_.contains(voter.id) || !Reachable(voter.id) || !peers_.at(voter.id).heartbeat ||
-           links_.disk(voter.id) == voter.incarnation;
-  };
-  const auto intact = static_cast<size_t>(std::ranges::count_if(voters_.committed().members, may_be_intact));
   const std::string wiped = absl::StrCat("wiped: ", old_copy ? "came back with an older copy of its data, and " : "");
-  if (!leader() && intact < voters_.quorum()) return wiped + "can't vote, and too few voters are left to let it";
+  if (TooFewVotersLeft()) return wiped + "can't vote, and too few voters are left to let it";
   return absl::StrCat(wiped, "can't vote until you run `fila cluster replace-member --node ", ToInt(id), "`",
                       leader() ? "" : ", which needs a majority");
 }
 
 std::string Replica::Impl::OwnCondition() const {
-  if (metadata_.displaced) return SetAsideCondition("its data belongs to another cluster than that of its `peers`");
-  if (IsSetAside()) return SetAsideCondition(kForkedData);
+  if (IsSetAside()) return WithChoice(metadata_.displaced ? kOtherHistory : kForkedData);
   if (state_damaged_) return kStoreDamagedCondition;
   if (!faulty_.empty()) return absl::StrCat(faulty_.size(), " damaged log entries");
   if (disk_low_) return "disk low";
@@ -46,7 +38,8 @@ std::string Replica::Impl::OwnCondition() const {
 
 std::string Replica::Impl::ConditionOf(NodeId id) const {
   const peer::v1::Heartbeat& heartbeat = *peers_.at(id).heartbeat;
-  if (heartbeat.set_aside()) return SetAsideCondition(kForkedData);
+  if (heartbeat.set_aside()) return WithChoice(kOtherHistory);
+  if (HasOtherHistory(id)) return WithChoice(kCannotCatchUp);
   // Any other blank node joins at once.
   if (Formed() && !leader() && heartbeat.role() == peer::v1::ROLE_BLANK) return "waits to restore its backup";
   if (heartbeat.state_damaged()) return kStoreDamagedCondition;
@@ -54,10 +47,16 @@ std::string Replica::Impl::ConditionOf(NodeId id) const {
   return voters_.HasId(id) && !IsMember(id, links_.disk(id)) ? WipedCondition(id, heartbeat.old_copy()) : "";
 }
 
-// This node can be the wrong one, and must then not advise emptying the others.
 std::string Replica::Impl::ConditionWithoutLink(NodeId id) const {
   const Peer& peer = peers_.at(id);
-  if (!peer.answer || Reachable(id)) return "";
+  if (peer.rival && IsRival(id)) return WithChoice(peer.rival->heartbeat.set_aside() ? kOtherHistory : kCannotCatchUp);
+  if (Reachable(id)) return "";
+  if (!peer.answer) {
+    if (!setting_.contains(id) || setting_.at(id).empty() || listed_.at(id) == setting_.at(id)) return "";
+    return absl::StrCat(
+        "does not answer at ", listed_.at(id), ", where it was moved to. If it is back at the address in ",
+        "`peers`, run `fila cluster replace-member --node ", ToInt(id), " --address ", setting_.at(id), "`");
+  }
   if (!peer.answer->refusal.empty()) return !Formed() || SelfIsMember() ? peer.answer->refusal : "";
   if (!Formed() && !peer.answer->cluster_id.empty() && std::ranges::count(peer.answer->voters, options_.id) > 0) {
     return absl::StrCat("does not connect to node ", ToInt(options_.id),
@@ -65,10 +64,8 @@ std::string Replica::Impl::ConditionWithoutLink(NodeId id) const {
                         " --address ", options_.advertised_address, "`");
   }
   if (!IsOfOtherCluster(peer)) return "";
-  if (ClaimsOwnId(peer) && (ServingLeader() == kNoNode || !voters_.HasId(id))) {
-    return absl::StrCat("belongs to another cluster, in which id ", ToInt(options_.id), " is that of a voter");
-  }
-  return absl::StrCat("belongs to another cluster. To make it join this one, stop its clients, ", kSaveThenRestart);
+  if (voters_.HasId(id) || ClaimOnOwnId(id)) return WithChoice("belongs to another cluster");
+  return "belongs to another cluster. Unless it is to join this one, drop it from `peers`";
 }
 
 void Replica::Impl::WarnOfOpenNodes(v1::GetClusterStatusResponse* status) const {
@@ -93,6 +90,11 @@ void Replica::Impl::AddWarnings(v1::GetClusterStatusResponse* status) const {
     return;
   }
   WarnOfOpenNodes(status);
+  if (status->recovery_source_id() != 0) {
+    status->add_warnings(absl::StrCat("too few nodes can vote, but node ", status->recovery_source_id(),
+                                      " has all that the others have. If a node has the wrong disk, put its own back. ",
+                                      "Otherwise, run `fila cluster recover` to go on with that data"));
+  }
   if (voters_.size() % 2 == 0) {
     status->add_warnings(absl::StrCat("the number of voters is even: ", voters_.size(), " voters are no safer than ",
                                       voters_.size() - 1, ". Add or remove one"));

@@ -47,6 +47,7 @@ void Replica::Impl::RunCandidacy() {
     // A replaced disk was put back.
     return Yield("disk_replaced");  // its next epoch would interrupt the election of the others
   }
+  if (!candidacy()->best && AwaitsLongerLog(candidacy()->promises.Best(options_.id))) return;
   if (const NodeId best = candidacy()->promises.Best(options_.id); !candidacy()->best && LacksCommitted(best)) {
     Trace(absl::StrCat("promise_refused from=", ToInt(best), " reason=\"another history\""));
     if (best == options_.id) return Yield("other_voters");

@@ -2,7 +2,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "common/voters_proto.h"
 #include "server/replica/core.h"
+#include "server/replica/wire.h"
 
 namespace fila::replica {
 
@@ -13,6 +15,10 @@ bool Replica::Impl::IsMember(NodeId id, Incarnation incarnation) const {
 
 bool Replica::Impl::CountsAs(Member member) const {
   return step_.Planted(PlantedBug::kIdsWithoutDisks) ? voters_.HasId(member.id) : voters_.Counts(member);
+}
+
+Configuration Replica::Impl::VotersIn(const peer::v1::Heartbeat& heartbeat) const {
+  return heartbeat.has_voters() ? ReadVoters(heartbeat.voters()) : FormationOf(metadata_);
 }
 
 bool Replica::Impl::MayPromise() const {

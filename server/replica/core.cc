@@ -32,7 +32,7 @@ Replica::Impl::Impl(Options options, Recovered recovered)
   }
   SawEpoch(metadata_.promised);
   disk_ = DiskTracker(StateOnceSynced());
-  disk_at_start_ = OwnDisk();
+  disk_vouched_ = OwnDisk();
   for (NodeId id : options_.OtherMembers()) peers_[id];
   setting_ = options_.addresses;
   for (NodeId id : options_.OtherMembers()) setting_.try_emplace(id);
@@ -53,6 +53,9 @@ Effects Replica::Impl::Step(const Now& now, Event event) {
   if (std::holds_alternative<Stop>(event)) Remember();
   std::visit(
       [this](auto& e) {
+        if constexpr (requires { RecoverFor(e); }) {
+          if (!RecoverFor(e)) return;
+        }
         if constexpr (requires { calls_.On(e); }) {
           calls_.On(e);
         } else {
@@ -86,6 +89,7 @@ void Replica::Impl::Start() {
 void Replica::Impl::On(Drained&) {
   if (!started_) Start();
   UseIncarnationWhenSynced();
+  JudgeRivalsAgain();  // before a promise is sent
   NoteConfiguration();
   ReportSynced();
   KeepInTouch();
@@ -165,12 +169,15 @@ void Replica::Impl::OnNewDisk(NodeId id) {
   peer.known_commit = 0;
   peer.last_led = {};  // an old copy that ran alone may have led epochs that the cluster has yet to reach
   peer.joining_traced = false;
+  peer.other_history = false;
 }
 
 void Replica::Impl::Receive(NodeId from, peer::v1::Envelope& envelope, Came came) {
   using Body = peer::v1::Envelope;
   if (!Formed() && envelope.body_case() != Body::kHeartbeat && envelope.body_case() != Body::kForm) return;
   if (IgnoresAsOutdated(from, envelope)) return;
+  if (envelope.has_heartbeat()) Judge(from, envelope.heartbeat());
+  if (peers_.at(from).rival) return;
   NoteClaimIn(from, envelope, came);
   if (!TrustsOwnDisk(from, envelope)) return;
   if (envelope.body_case() != Body::kHeartbeat) NotePath(from, came);
@@ -231,6 +238,8 @@ void Replica::Impl::Receive(NodeId from, peer::v1::Envelope& envelope, Came came
       return links_.OnMailboxDeliver(*envelope.mutable_mailbox_deliver());
     case Body::kStateOffer:
       return OnStateOffer(from, envelope.state_offer());
+    case Body::kRecover:
+      return OnRecover(envelope.recover());
     case Body::kRoute:  // Links has unwrapped it, and routes are never nested
     case Body::kHello:
     case Body::BODY_NOT_SET:

@@ -6,8 +6,10 @@
 //   configuration.cc  rules 14, 20: learns who votes, and commits a change
 //   membership.cc     rules 14, 20: proposes to add, remove or replace a voter
 //   old_copy.cc       rule 14: notices that a disk is an older copy of itself
+//   rivals.cc         rule 21: notices that a peer has another history
 //   set_aside.cc      rule 21: keeps a node with another history out of the cluster
 //   introductions.cc  rule 22: learns the addresses of new nodes
+//   recovery.cc       rule 23: lets all disks vote again when too few voters are left
 //   heartbeats.cc     rule 1: heartbeats, links, quorum connectivity
 //   election.cc       rules 2-3: suspicion, Bully, prevote
 //   candidate.cc      rules 4-7: collects promises for an epoch, and adopts a log
@@ -132,7 +134,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   LogIndex IntactThrough(LogIndex last_index) const;
   // Promises the epoch. Others hear of it once it is synced.
   void RaisePromise(Epoch epoch);
-  // Writes the clocks and the claims of the peers to the metadata, for the next process.
+  // Writes the clocks, the lineage and the claims of the peers to the metadata, for the next process.
   void Remember();
   void RememberWhenDue();
 
@@ -156,6 +158,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   bool MayPromise() const;
   bool MayStand(NodeId peer) const { return voters_.HasId(peer) || step_.Planted(PlantedBug::kNonVoterGetsPromises); }
   bool CountsAs(Member member) const;
+  Configuration VotersIn(const peer::v1::Heartbeat& heartbeat) const;
   bool Counts(NodeId peer) const override { return CountsAs({peer, links_.disk(peer)}); }
   // Learns the voters from this node's log.
   void NoteConfiguration();
@@ -193,26 +196,57 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void NoteClaimIn(NodeId from, const peer::v1::Envelope& envelope, Came came);
   void AddClaims(NodeId to, peer::v1::Heartbeat* heartbeat) const;
   DiskClaim OwnDisk() const;
-  // Checks the claims in a heartbeat. Returns false if the message must be dropped.
-  bool TrustsOwnDisk(NodeId from, const peer::v1::Envelope& envelope);
-  void CheckClaims(NodeId from, const peer::v1::Heartbeat& heartbeat);
+  // Whether this node is a part of a majority that serves.
+  bool InService() const;
+  // Returns false if the message must be dropped.
+  bool TrustsOwnDisk(NodeId from, const peer::v1::Envelope& envelope) const;
+  // A claim in the heartbeat that this node's disk falls short of.
+  std::optional<DiskClaim> UnmetClaim(const peer::v1::Heartbeat& heartbeat) const;
+  bool Believes(const peer::v1::Heartbeat& witness, const DiskClaim& claim) const;
+  void AdmitOldCopy(NodeId witness, const DiskClaim& claim);
   void RenewIncarnation();
   void UseIncarnationWhenSynced();
+
+  // rivals.cc
+  Lineage OwnLineage() const;
+  bool LogsHaveParted(const Peer& peer, const peer::v1::Heartbeat& heartbeat) const;
+  // Decides whether the sender is a rival, or shows that this node's disk is an older copy.
+  void Judge(NodeId from, const peer::v1::Heartbeat& heartbeat);
+  void JudgeRivalsAgain();
+  // Whether the peer is a rival, and is still heard.
+  bool IsRival(NodeId id) const;
+  // The same, or it is of another cluster, or has failed to catch up with this leader for its hashes.
+  bool HasOtherHistory(NodeId id) const;
+
+  // recovery.cc
+  struct RecoveryPlan {
+    storage::v1::ConfigurationOutcome verdict;  // why there is no source
+    NodeId source = kNoNode;                    // has the newest log
+  };
+  // Whether the voters that have their disks could not make a majority, even if all were up.
+  bool TooFewVotersLeft() const;
+  RecoveryPlan PlanRecovery() const;
+  // Begins a recovery if the call asks for one. Returns false if it has refused the call.
+  bool RecoverFor(SubmitCommand& call);
+  void OnRecover(const peer::v1::Recover& recover);
 
   // set_aside.cc
   bool IsSetAside() const;
   void On(PeerAnswered& event);
   bool IsOfOtherCluster(const Peer& peer) const;
-  // Whether the peer belongs to another cluster, in which this node's id is that of a voter.
-  bool ClaimsOwnId(const Peer& peer) const;
+  // The peer's cluster and voters, if it has another history in which this node should take part.
+  std::optional<PeerAnswered> ClaimOnOwnId(NodeId id) const;
   bool MajorityClaimsOwnId() const;
   void CheckDisplaced();
   void CheckForked();
   bool HasForgottenVoters(const peer::v1::Heartbeat& heartbeat) const;
+  void AdmitForgottenVoters(NodeId witness, const peer::v1::Heartbeat& heartbeat);
   // Whether the message must be dropped, because its sender takes itself for the sole voter, which it no longer is.
   bool IgnoresAsOutdated(NodeId from, const peer::v1::Envelope& envelope);
   // Whether the log that node `id` has promised this nominee is known to lack a committed entry.
   bool LacksCommitted(NodeId id) const;
+  // Whether a voter that has not promised yet reports more committed entries than that log has.
+  bool AwaitsLongerLog(NodeId id) const;
   // No leader may replace the log up to here. A sole voter has committed all of its own.
   LogIndex KeptThrough() const { return metadata_.may_have_forked ? log_.last_index() : commit_; }
 
@@ -481,8 +515,9 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   absl::Time appended_at_ = absl::InfinitePast();
   absl::Time remembered_at_;
   uint64_t remembered_position_ = 0;
-  bool claims_changed_ = false;  // since they were remembered
-  DiskClaim disk_at_start_;
+  Epoch remembered_reign_;                       // the newest in the lineage that this process has written down
+  bool claims_changed_ = false;                  // since they were remembered
+  DiskClaim disk_vouched_;                       // the disk when this node was last in service, or else at its start
   std::optional<uint64_t> renewed_at_position_;  // the disk has a new incarnation once this is synced
 
   // Applying.

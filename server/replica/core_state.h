@@ -37,8 +37,16 @@ struct PeerProcess {
   uint32_t cuts = 0;
 };
 
+// A peer of this cluster with another history (rule 21).
+struct Rival {
+  peer::v1::Heartbeat heartbeat;  // the newest
+  bool refused = false;           // this node has found that out itself
+};
+
 struct Peer {
   std::optional<peer::v1::Heartbeat> heartbeat;  // the newest
+  std::optional<Lineage> lineage;                // from its last heartbeat
+  std::optional<Rival> rival;                    // then `heartbeat` is empty
   uint32_t apply_version = queue::kApplyVersionOldest;
   std::string version;  // of its build; empty until it was heard
   uint32_t feature_level = 0;
@@ -57,7 +65,7 @@ struct Peer {
   LogIndex sent_commit = 0;
   PrepareTimer timer;
   absl::Time handover_failed_at = absl::InfinitePast();
-  bool other_history = false;      // it has a log with another history (traced once)
+  bool other_history = false;      // a hash that it has named differs from this log's
   std::optional<uint64_t> read;    // the ReadLog that its SYNC waits for
   LogIndex unreadable = 0;         // the last entry it asked for that is damaged here
   LogIndex known_commit = 0;       // the last commit index that its current disk reported

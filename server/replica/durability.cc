@@ -49,6 +49,10 @@ void Replica::Impl::RaisePromise(Epoch epoch) {
 void Replica::Impl::Remember() {
   if (!Formed() || (!clock_.known() && !claims_changed_)) return;
   if (clock_.known()) metadata_.clock = ReadClocks();
+  Lineage committed = OwnLineage();
+  committed.CutAfter(committed.commit);
+  metadata_.lineage = EncodeLineage(committed);
+  if (!committed.reigns.empty()) remembered_reign_ = committed.reigns.back().epoch;
   WriteToJournal(WriteMetadata{metadata_});
   remembered_at_ = now_.monotonic;
   remembered_position_ = disk_.last_position();
@@ -60,7 +64,10 @@ void Replica::Impl::RememberWhenDue() {
   if (disk_.synced_position() < remembered_position_) return;
   const bool quiet = now_.monotonic >= appended_at_ + options_.heartbeat_interval;
   const absl::Duration interval = options_.remember_interval / (claims_changed_ && quiet ? 10 : 1);
-  if (now_.monotonic >= remembered_at_ + interval || ClockMoved()) Remember();
+  // Once the task state is flushed, the next process can't find out where this reign began.
+  const std::vector<Reign>& reigns = log_.lineage().reigns;
+  const bool new_reign = !reigns.empty() && reigns.back().first <= commit_ && reigns.back().epoch != remembered_reign_;
+  if (now_.monotonic >= remembered_at_ + interval || ClockMoved() || new_reign) Remember();
 }
 
 void Replica::Impl::ReportSynced() {

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/save_first.h"
 #include "common/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/wire.h"
@@ -15,8 +14,10 @@ std::string Replica::Impl::WhyNoFormation() const {
     const bool formed = Reachable(id) && peer.heartbeat && peer.heartbeat->role() != peer::v1::ROLE_BLANK;
     if (!options_.awaits_restore || !formed || peer.heartbeat->leader() != 0) continue;
     if (Incarnation{peer.heartbeat->admitted()} == metadata_.incarnation) continue;  // its FORM is on the way
-    return absl::StrCat("the restore waits for node ", ToInt(id),
-                        ", which still belongs to the old cluster: ", kSaveThenRestart, " and --restore");
+    return absl::StrCat(
+        "the restore waits for node ", ToInt(id),
+        ", which has the data of a cluster without a leader. If that cluster is to go on, start its other nodes, and "
+        "this one joins it. To replace it with the backup, follow \"The majority is lost\" in the manual");
   }
   for (const auto& [id, peer] : peers_) {
     if (!peer.heartbeat || peer.heartbeat->role() != peer::v1::ROLE_BLANK || peer.heartbeat->listed().empty()) continue;

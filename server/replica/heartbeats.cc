@@ -100,6 +100,8 @@ void Replica::Impl::SendHeartbeat(NodeId to, bool answer_now) {
   heartbeat.set_applied(applied_.index);
   AddMembership(to, &heartbeat);
   AddClaims(to, &heartbeat);
+  heartbeat.set_lineage(EncodeLineage(OwnLineage()));
+  if (peer.rival && peer.rival->refused) heartbeat.set_refused_life(peer.rival->heartbeat.life());
   links_.SendHeartbeat(to, beat.sequence, std::move(envelope));
 }
 

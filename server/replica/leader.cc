@@ -31,6 +31,7 @@ void Replica::Impl::NotePrepared(NodeId from, LogIndex last_index, uint64_t last
                        " epoch=", ToString(leader()->epoch), " reason=\"another history\""));
     return;
   }
+  peer.other_history = false;
   leadership()->commit.OnPrepared({from, links_.disk(from)}, last_index);
   peer.timer.OnPrepared(last_index, now_.monotonic);
   const LogIndex next = last_index + 1;

@@ -29,6 +29,25 @@ Log::Log(uint64_t formation_hash, Configuration applied, const RecoveredLog& rec
   }
   FILA_INVARIANT(last_index() == recovered.last_index, "recovered entries must reach the end of the log");
   first_body_ = last_index() + 1;
+  RecoverLineage(recovered.metadata.lineage);
+}
+
+void Log::RecoverLineage(const std::string& stored) {
+  const Lineage before = DecodeLineage(stored).value_or(Lineage{});
+  lineage_ = before;
+  lineage_.CutAfter(first_ - 1);
+  for (const Slot& slot : slots_) ExtendLineage(slot);
+  // Entries that were written down as committed can be torn off by now, or so damaged that rule 6 cuts them.
+  const bool kept =
+      Has(before.commit) && !before.reigns.empty() && At(before.commit).header.epoch == before.reigns.back().epoch;
+  if (kept && std::ranges::none_of(slots_, &Slot::faulty)) lineage_.commit = before.commit;
+}
+
+void Log::ExtendLineage(const Slot& slot) {
+  const EntryHeader& header = slot.header;
+  lineage_.Extend(header.epoch, header.index,
+                  header.kind == EntryKind::kBarrier ? static_cast<uint32_t>(slot.hash) : 0);
+  if (header.kind == EntryKind::kBatch) lineage_.last_write_us = header.cluster_time_us;
 }
 
 std::optional<uint64_t> Log::HashAt(LogIndex index) const {
@@ -44,6 +63,7 @@ void Log::Append(Entry entry) {
   configurations_.OnAppend(entry);
   if (entry.body != nullptr) body_bytes_ += entry.body->size();
   slots_.push_back({entry.header, hash, std::move(entry.body), false});
+  ExtendLineage(slots_.back());
 }
 
 void Log::TruncateTo(LogIndex base) {
@@ -54,9 +74,13 @@ void Log::TruncateTo(LogIndex base) {
   }
   first_body_ = std::min(first_body_, last_index() + 1);
   configurations_.OnTruncate(base);
+  lineage_.CutAfter(last_index());
 }
 
 void Log::BeginAfter(Base base) {
+  lineage_ = std::move(base.lineage);
+  lineage_.CutAfter(std::min(lineage_.commit, base.index));
+  lineage_.Extend(base.epoch, base.index, /*mark=*/0);
   slots_.clear();
   first_ = first_body_ = base.index + 1;
   base_hash_ = base.hash;

@@ -13,6 +13,7 @@
 
 #include "common/configuration.h"
 #include "common/ids.h"
+#include "common/lineage.h"
 #include "common/log_entry.h"
 #include "common/record.h"
 #include "server/replica/configurations.h"
@@ -49,6 +50,8 @@ class Log {
   bool HasBody(LogIndex index) const { return Has(index) && At(index).body != nullptr; }
   const Slot& At(LogIndex index) const { return slots_[index - first_]; }
   const Configurations& configurations() const { return configurations_; }
+  // Without `accepted`. Its commit index is the one that the previous process wrote down.
+  const Lineage& lineage() const { return lineage_; }
   // Empty if the index is past the end, or no longer in memory.
   std::optional<uint64_t> HashAt(LogIndex index) const;
 
@@ -59,9 +62,11 @@ class Log {
   // Where a copied task state ends. The log continues from there.
   struct Base {
     LogIndex index = 0;
+    Epoch epoch = {};
     uint64_t hash = 0;
     int64_t cluster_time_us = 0;
     Configuration configuration;  // the newest up to this index
+    Lineage lineage = {};         // of a log with the same history
   };
   // Forgets all entries. The next one follows `base`.
   void BeginAfter(Base base);
@@ -77,6 +82,8 @@ class Log {
 
  private:
   Slot& Mutable(LogIndex index) { return slots_[index - first_]; }
+  void RecoverLineage(const std::string& stored);
+  void ExtendLineage(const Slot& slot);
 
   LogIndex first_ = 1;                // of slots_
   uint64_t base_hash_;                // at the entry before first_
@@ -85,6 +92,7 @@ class Log {
   LogIndex first_body_ = 1;  // no entry below has its body in memory
   uint64_t body_bytes_ = 0;
   Configurations configurations_;
+  Lineage lineage_;
 };
 
 }  // namespace fila::replica

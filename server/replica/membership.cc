@@ -30,12 +30,12 @@ std::variant<NotYet, CallOutcome, LogPosition> Replica::Impl::ReplaceMember(cons
   if (!read || peer == peers_.end()) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NO_SUCH_NODE);
   if (!MayProposeConfig()) return NotYet{};
   if (!voters_.HasId(id)) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NOT_MEMBER);
+  if (HasOtherHistory(id)) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_SET_ASIDE);
   if (!links_.monitor().LinkUp(id, now_.monotonic) || !peer->second.heartbeat) {
     // It has just been emptied. After refusals, the next attempt to open a stream can take some seconds.
     const std::optional<PeerAnswered>& answer = peer->second.answer;
     if (answer && answer->refusal.empty() && answer->cluster_id.empty()) return NotYet{};
-    return OutcomeOf(IsOfOtherCluster(peer->second) ? storage::v1::CONFIGURATION_STATUS_SET_ASIDE
-                                                    : storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE);
+    return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE);
   }
   if (IsMember(id, links_.disk(id))) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER);
   if (replace.has_seen_index() && ChangedSince(id, replace.seen_index())) {
@@ -115,14 +115,14 @@ NodeFacts Replica::Impl::FactsOf(NodeId id, const storage::v1::ChangeMember& cha
   }
   if (id == options_.id || !facts.listed) return facts;
   const Peer& peer = peers_.at(id);
-  facts.set_aside = IsOfOtherCluster(peer);
+  facts.set_aside = HasOtherHistory(id);
   if (!peer.version.empty()) facts.upgraded = peer.apply_version >= queue::kApplyVersionOfMemberChanges;
   if (!peer.heartbeat || !Reachable(id) || !links_.monitor().LinkUp(id, now_.monotonic)) return facts;
   const peer::v1::Heartbeat& heartbeat = *peer.heartbeat;
   const Limits& limits = options_.limits;
   const LogIndex prepared = PreparedBy(id);
   facts.linked = true;
-  facts.set_aside = heartbeat.set_aside();
+  facts.set_aside = facts.set_aside || heartbeat.set_aside();
   facts.counts = Counts(id);
   facts.keeps_up = prepared >= leadership()->barrier && prepared + limits.returning_lag >= commit_ &&
                    !heartbeat.leaving() && !heartbeat.state_damaged();

@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/disk_claim_proto.h"
-#include "common/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/disk_claims.h"
 #include "server/replica/wire.h"
@@ -76,8 +75,11 @@ DiskClaim Replica::Impl::OwnDisk() const {
           .last_index = disk_.state().last_index};
 }
 
-bool Replica::Impl::TrustsOwnDisk(NodeId from, const peer::v1::Envelope& envelope) {
-  if (envelope.has_heartbeat() && !renewed_at_position_) CheckClaims(from, envelope.heartbeat());
+bool Replica::Impl::InService() const {
+  return ServingLeader() != kNoNode && disk_.state().accepted == leader()->epoch;
+}
+
+bool Replica::Impl::TrustsOwnDisk(NodeId from, const peer::v1::Envelope& envelope) const {
   if (renewed_at_position_) return false;
   // With these, the disk would count. So first hear whether their sender knows more about it.
   const bool counts = envelope.has_prevote() || envelope.has_promise_request() || envelope.has_promise() ||
@@ -85,26 +87,30 @@ bool Replica::Impl::TrustsOwnDisk(NodeId from, const peer::v1::Envelope& envelop
   return !counts || peers_.at(from).claims_checked;
 }
 
-void Replica::Impl::CheckClaims(NodeId from, const peer::v1::Heartbeat& heartbeat) {
-  peers_.at(from).claims_checked = true;
-  if (step_.Planted(PlantedBug::kOldCopyCounts)) return;
-  if (HasForgottenVoters(heartbeat)) {
-    Trace(absl::StrCat("old_copy witness=", ToInt(from), " configuration=", voters_.committed().index,
-                       " had_configuration=", heartbeat.voters().index(), " counted=false"));
-    RenewIncarnation();
-    return LearnVoters(ReadVoters(heartbeat.voters()));
-  }
+std::optional<DiskClaim> Replica::Impl::UnmetClaim(const peer::v1::Heartbeat& heartbeat) const {
+  if (step_.Planted(PlantedBug::kOldCopyCounts)) return std::nullopt;
   for (const storage::v1::DiskClaim& message : heartbeat.claims()) {
     const DiskClaim claim = ReadClaim(message);
-    if (claim.member.incarnation != metadata_.incarnation) continue;
+    if (claim.member != Self()) continue;
     // A snapshot of a virtual machine can take this process back, too.
-    const DiskClaim disk = claim.life == options_.seed ? OwnDisk() : disk_at_start_;
-    if (!FallsShortOf(disk, claim)) continue;
-    Trace(absl::StrCat("old_copy witness=", ToInt(from), " promised=", ToString(disk.promised),
-                       " had_promised=", ToString(claim.promised), " last_index=", disk.last_index,
-                       " had_last_index=", claim.last_index, " counted=false"));
-    return RenewIncarnation();
+    if (FallsShortOf(claim.life == options_.seed ? OwnDisk() : disk_vouched_, claim)) return claim;
   }
+  return std::nullopt;
+}
+
+// A claim by another process may be about a copy of this disk that ran elsewhere. Then its witness is outside the
+// majority that serves.
+bool Replica::Impl::Believes(const peer::v1::Heartbeat& witness, const DiskClaim& claim) const {
+  if (claim.life == options_.seed || step_.Planted(PlantedBug::kOneWitnessSuffices)) return true;
+  if (step_.Planted(PlantedBug::kNoWitnessSuffices) && clock_.known()) return false;
+  return InService() ? witness.leader() != 0 : !witness.set_aside();
+}
+
+void Replica::Impl::AdmitOldCopy(NodeId witness, const DiskClaim& claim) {
+  Trace(absl::StrCat("old_copy witness=", ToInt(witness), " promised=", ToString(disk_vouched_.promised),
+                     " had_promised=", ToString(claim.promised), " last_index=", disk_vouched_.last_index,
+                     " had_last_index=", claim.last_index, " counted=false"));
+  RenewIncarnation();
 }
 
 void Replica::Impl::RenewIncarnation() {

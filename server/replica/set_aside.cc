@@ -13,7 +13,7 @@ namespace fila::replica {
 // An old copy that is still the only voter has no other history to differ from.
 bool Replica::Impl::IsSetAside() const { return metadata_.displaced || (metadata_.may_have_forked && !SoleVoter()); }
 
-// --- Another cluster.
+// --- Another cluster, or rivals.
 
 void Replica::Impl::On(PeerAnswered& event) {
   const auto peer = peers_.find(event.peer);
@@ -25,38 +25,48 @@ bool Replica::Impl::IsOfOtherCluster(const Peer& peer) const {
   return Formed() && peer.answer && !peer.answer->cluster_id.empty() && peer.answer->cluster_id != metadata_.cluster_id;
 }
 
-bool Replica::Impl::ClaimsOwnId(const Peer& peer) const {
-  return IsOfOtherCluster(peer) && std::ranges::count(peer.answer->voters, options_.id) > 0;
+// Only voters have a say about this node, unless it may have founded its cluster by mistake, after a reinstall.
+std::optional<PeerAnswered> Replica::Impl::ClaimOnOwnId(NodeId id) const {
+  const bool maybe_reinstalled = SoleVoter() && voters_.committed().index == 0 && !options_.restored;
+  if (!peers_.contains(id) || !(voters_.HasId(id) || maybe_reinstalled)) return std::nullopt;
+  const Peer& peer = peers_.at(id);
+  if (peer.rival && IsRival(id)) {
+    return PeerAnswered{.peer = id, .cluster_id = metadata_.cluster_id, .voters = IdsOf(voters_.committed().members)};
+  }
+  return IsOfOtherCluster(peer) && std::ranges::count(peer.answer->voters, options_.id) > 0 ? peer.answer
+                                                                                            : std::nullopt;
 }
 
 bool Replica::Impl::MajorityClaimsOwnId() const {
   return std::ranges::any_of(peers_, [this](const auto& one) {
-    if (!ClaimsOwnId(one.second)) return false;
-    const PeerAnswered& cluster = *one.second.answer;
+    const std::optional<PeerAnswered> claim = ClaimOnOwnId(one.first);
+    if (!claim) return false;
     const auto agrees = [&](NodeId voter) {
-      const auto peer = peers_.find(voter);
-      return peer != peers_.end() && ClaimsOwnId(peer->second) && peer->second.answer->cluster_id == cluster.cluster_id;
+      const std::optional<PeerAnswered> other = ClaimOnOwnId(voter);
+      return other && other->cluster_id == claim->cluster_id;
     };
-    return std::cmp_greater_equal(std::ranges::count_if(cluster.voters, agrees), Majority(cluster.voters.size()));
+    return std::cmp_greater_equal(std::ranges::count_if(claim->voters, agrees), Majority(claim->voters.size()));
   });
 }
 
 // Silence changes nothing. Otherwise this node would serve again whenever the others restart.
 void Replica::Impl::CheckDisplaced() {
   if (!Formed() || step_.Planted(PlantedBug::kOtherClusterIgnored)) return;
-  if (!metadata_.displaced && !MajorityClaimsOwnId()) return;
+  const bool claimed = MajorityClaimsOwnId();
+  if (!metadata_.displaced && !claimed) return;
   bool supported = false;
   bool disputed = false;
   for (const auto& [id, peer] : peers_) {
-    const bool heard = peer.heartbeat && Reachable(id);
-    supported = supported || (heard && peer.heartbeat->role() != peer::v1::ROLE_BLANK);
-    disputed = disputed || ClaimsOwnId(peer) || !(heard || peer.answer);
+    // Only an echo shows that the peer has judged this process.
+    const bool heard = peer.heartbeat && Reachable(id) && peer.heartbeat->echo_life() == options_.seed;
+    supported = supported || (heard && peer.heartbeat->role() != peer::v1::ROLE_BLANK && !peer.heartbeat->set_aside());
+    disputed = disputed || ClaimOnOwnId(id) || !(heard || peer.answer);
   }
-  const bool displaced = disputed && !supported;
+  const bool displaced = claimed ? !(supported && QuorumConnected()) : disputed && !supported;
   if (std::exchange(metadata_.displaced, displaced) == displaced) return;
   WriteToJournal(WriteMetadata{metadata_});
   if (!displaced) return Trace("set_aside_ended");
-  Trace("set_aside reason=\"a majority of another cluster's voters claims the id of this node\"");
+  Trace("set_aside reason=\"a majority of the voters has another history\"");
   Resign("set_aside");
 }
 
@@ -66,6 +76,13 @@ void Replica::Impl::CheckDisplaced() {
 bool Replica::Impl::HasForgottenVoters(const peer::v1::Heartbeat& heartbeat) const {
   return SoleVoter() && voters_.committed().Has(Self()) && !step_.Planted(PlantedBug::kOtherHistoryCounts) &&
          heartbeat.voters().index() > std::max(voters_.committed().index, metadata_.voters.index);
+}
+
+void Replica::Impl::AdmitForgottenVoters(NodeId witness, const peer::v1::Heartbeat& heartbeat) {
+  Trace(absl::StrCat("old_copy witness=", ToInt(witness), " configuration=", voters_.committed().index,
+                     " had_configuration=", heartbeat.voters().index(), " counted=false"));
+  RenewIncarnation();
+  LearnVoters(ReadVoters(heartbeat.voters()));
 }
 
 // A sole voter's log is of its own epoch. It adopts that of another leader only if that keeps all of its entries.
@@ -81,7 +98,7 @@ bool Replica::Impl::IgnoresAsOutdated(NodeId from, const peer::v1::Envelope& env
   if (!envelope.has_heartbeat() || !Formed() || step_.Planted(PlantedBug::kOtherHistoryCounts)) return peer.outdated;
   const peer::v1::Heartbeat& heartbeat = envelope.heartbeat();
   const Member sender{from, Incarnation{envelope.incarnation()}};
-  const Configuration believed = heartbeat.has_voters() ? ReadVoters(heartbeat.voters()) : FormationOf(metadata_);
+  const Configuration believed = VotersIn(heartbeat);
   peer.outdated = believed.index < voters_.committed().index && believed.members == std::vector{sender};
   if (peer.outdated && leader() && leader()->epoch.node == from) LoseLeader("leader_stepped_down");
   return peer.outdated;
@@ -98,6 +115,17 @@ bool Replica::Impl::LacksCommitted(NodeId id) const {
   if (!promiser.voters_index) return false;
   if (*promiser.voters_index == voters.index) return !promiser.has_voters;
   return promiser.configuration.index != voters.index || promiser.configuration.epoch != voters.epoch;
+}
+
+// Then the quorum has an older copy in it that nobody has noticed.
+bool Replica::Impl::AwaitsLongerLog(NodeId id) const {
+  const EpochPromise& promises = candidacy()->promises;
+  return !step_.Planted(PlantedBug::kNomineeIgnoresCommits) && std::ranges::any_of(peers_, [&](const auto& one) {
+    const auto& [voter, peer] = one;
+    if (!peer.heartbeat || !peer.lineage || peer.heartbeat->set_aside() || promises.Has(voter)) return false;
+    return Counts(voter) && !monitor().Suspected(voter, now_.monotonic) &&
+           peer.lineage->commit > promises.Log(id).last_index;
+  });
 }
 
 }  // namespace fila::replica

@@ -160,10 +160,13 @@ void Replica::Impl::BeginLogAfterCopy() {
   FILA_INVARIANT(state.index > to_apply_.last_given(), "a copy never takes the state back");
   Configuration configuration = std::move(copy_->copy->configuration);
   if (configuration.members.empty()) configuration = FormationOf(metadata_);
+  const Peer& source = peers_.at(copy_->source);
   log_.BeginAfter({.index = state.index,
+                   .epoch = state.epoch,
                    .hash = state.hash,
                    .cluster_time_us = state.cluster_time_us,
-                   .configuration = std::move(configuration)});
+                   .configuration = std::move(configuration),
+                   .lineage = source.lineage && !source.rival ? *source.lineage : OwnLineage()});
   faulty_.clear();
   commit_ = std::max(commit_, state.index);
   installing_ = Installation{.request = copy_->request};

@@ -4,7 +4,6 @@
 
 #include "common/proto_time.h"
 #include "common/version.h"
-#include "common/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/wire.h"
 
@@ -107,6 +106,11 @@ v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const 
   status.set_commit_index(commit_);
   status.set_node_id(ToInt(options_.id));
   status.set_configuration_index(voters_.committed().index);
+  const Lineage lineage = OwnLineage();
+  status.set_lineage(EncodeLineage(lineage));
+  if (lineage.last_write_us != 0)
+    *status.mutable_last_write_time() = ToProto(absl::FromUnixMicros(lineage.last_write_us));
+  if (TooFewVotersLeft()) status.set_recovery_source_id(ToInt(PlanRecovery().source));
   std::set<NodeId> ids = {options_.id};
   for (const auto& [id, peer] : peers_) {
     if (listed_.contains(id) || Reachable(id)) ids.insert(id);
@@ -138,6 +142,8 @@ void Replica::Impl::DescribeSelf(const Now& now, v1::Member* member) const {
 void Replica::Impl::DescribePeer(NodeId id, const Now& now, v1::Member* member) const {
   const Peer& peer = peers_.at(id);
   member->set_address(links_.advertised_address(id));
+  if (listed_.contains(id)) member->set_peer_address(listed_.at(id));
+  member->set_other_history(HasOtherHistory(id));
   member->set_version(peer.version);
   member->set_feature_level(peer.feature_level);
   member->set_reachable(links_.monitor().LinkUp(id, now.monotonic));
@@ -177,7 +183,7 @@ v1::Membership Replica::Impl::MembershipOf(NodeId id, const Now& now) const {
   const auto& heartbeat = peers_.at(id).heartbeat;
   if (!heartbeat || !Reachable(id) || !links_.monitor().LinkUp(id, now.monotonic)) return v1::MEMBERSHIP_ABSENT;
   // It may not have heard of its removal yet.
-  const Configuration believed = heartbeat->has_voters() ? ReadVoters(heartbeat->voters()) : FormationOf(metadata_);
+  const Configuration believed = VotersIn(*heartbeat);
   return heartbeat->removed() || believed.Has({id, links_.disk(id)}) ? v1::MEMBERSHIP_REMOVED : v1::MEMBERSHIP_JOINING;
 }
 

@@ -51,13 +51,21 @@ constexpr ChangeAdvice kChangeAdvice[] = {
      "status`, "
      "and call again if you still want the change."},
     {storage::v1::CONFIGURATION_STATUS_SET_ASIDE, "NODE_SET_ASIDE",
-     "The data of node {id} has another history than the cluster's; nothing was done. First {save}, and retry."},
+     "The data of node {id} has another history than the cluster's; nothing was done. {Compare}."},
     {storage::v1::CONFIGURATION_STATUS_IN_USE, "NODE_ID_IN_USE",
      "Another machine votes as node {id}, and works; nothing was done. Give the new node another id, or first stop the "
      "old one."},
     {storage::v1::CONFIGURATION_STATUS_TOO_MANY, "TOO_MANY_NODES",
      "The leader already lists 10 nodes; nothing was done. First remove one with `fila cluster remove-member`, and "
      "take it out of `peers`."},
+    {storage::v1::CONFIGURATION_STATUS_VOTERS_MISSING, "CANNOT_RECOVER",
+     "A recovery needs all voters, but {nodes} {are} missing; nothing was done. Start {them} without --restore. If a "
+     "disk is lost, use an empty data directory."},
+    {storage::v1::CONFIGURATION_STATUS_HISTORIES_DIFFER, "CANNOT_RECOVER",
+     "A recovery could lose what only {nodes} may have; nothing was done. All voters need one history, and version "
+     "0.5.0. See `fila status`."},
+    {storage::v1::CONFIGURATION_STATUS_NO_LOG, "CANNOT_RECOVER",
+     "No voter has a log to go on with; nothing was done. Restore your last backup."},
 };
 
 Error Explain(const ChangeAdvice& advice, const storage::v1::ChangeMember& change,
@@ -74,7 +82,7 @@ Error Explain(const ChangeAdvice& advice, const storage::v1::ChangeMember& chang
                                                            {"{them}", one ? "it" : "them"},
                                                            {"{Changing}", change.remove() ? "Removing" : "Adding"},
                                                            {"{version}", version},
-                                                           {"{save}", kSaveThenRestart}}),
+                                                           {"{Compare}", kCompareSides}}),
               .metadata = {{"node_id", id}}};
   if (!outcome.nodes().empty()) error.metadata.emplace_back("nodes", absl::StrJoin(outcome.nodes(), ","));
   if (advice.status == storage::v1::CONFIGURATION_STATUS_UPGRADE_NEEDED) {

@@ -94,9 +94,10 @@ void Inquiries::AskPeer(const PeerAddress& peer, const std::string& target, cons
 std::string Inquiries::AdviceIfUnlisted(const grpc::Status& refusal) const {
   const LocalIdentity local = host_->identity();
   if (!host_->cluster().id.empty()) {
-    return absl::StrCat("runs, but its `peers` lack node ", ToInt(local.self),
-                        refusal.error_message() == kHasNoPeers ? ", and it may lead alone" : "",
-                        ": complete the list, and restart it");
+    return absl::StrCat(
+        "runs, but its `peers` lack node ", ToInt(local.self),
+        refusal.error_message() == kHasNoPeers ? ", and it may lead alone. Unless `fila status` shows two sides" : "",
+        ": complete the list, and restart it");
   }
   return absl::StrCat("does not know node ", ToInt(local.self), " yet: run `fila cluster add-member ",
                       local.advertised_address, ":", ToInt(local.self), "` in its cluster");
@@ -129,7 +130,7 @@ absl::StatusOr<Incarnation> Inquiries::JudgeNewcomer(const grpc::Status& status,
   const LocalIdentity local = host_->identity();
   if (CheckCluster(local, host_->cluster(), hello)) {
     return absl::FailedPreconditionError(
-        absl::StrCat("it belongs to another cluster. Stop it, ", kSaveThenEmpty, ", and start it again"));
+        absl::StrCat("it belongs to another cluster. Stop it, ", kSaveThenEmpty, ", and start it again. ", kPutBack));
   }
   const std::optional<peer::v1::Hello> twin = host_->TwinOf(hello);
   if (id == local.self ? hello.process() != local.process
