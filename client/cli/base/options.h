@@ -126,6 +126,7 @@ void DeclareExport(Command fila);
 void DeclareApply(Command fila);
 void DeclareCluster(Command fila);
 void DeclareMembers(Command cluster);
+void DeclareRecover(Command cluster);
 void DeclareCanStop(Command cluster);
 void DeclareSnapshot(Command cluster);
 void DeclareEvents(Command cluster);

@@ -53,6 +53,7 @@ void DeclareCluster(Command fila) {
   auto& repair = fila.New<bool>();
   const Command cluster = fila.Group("cluster", "watch and change the cluster");
   DeclareMembers(cluster);
+  DeclareRecover(cluster);
   cluster.Add("transfer", "hand leadership to another node; no call fails", node, RunTransfer)
       .Number("--to", node, "id of the next leader [the highest that is ready]", 1, kNodeIdMax);
   DeclareCanStop(cluster);

@@ -31,6 +31,11 @@ inline const v1::Member& NodeIn(const v1::GetClusterStatusResponse& status, uint
   return v1::Member::default_instance();
 }
 
+// A node that was never heard has advertised no address.
+inline const std::string& AddressOf(const v1::Member& node) {
+  return node.address().empty() ? node.peer_address() : node.address();
+}
+
 inline std::vector<uint32_t> VoterIds(const v1::GetClusterStatusResponse& status) {
   std::vector<uint32_t> ids;
   for (const v1::Member& member : status.members()) ids.push_back(member.node_id());

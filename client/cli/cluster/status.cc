@@ -23,6 +23,7 @@
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/base/table.h"
 #include "client/cli/cluster/nodes.h"
+#include "client/cli/cluster/sides.h"
 #include "common/proto_time.h"
 #include "common/version.h"
 #include "nlohmann/json.hpp"
@@ -77,6 +78,7 @@ struct Seen {
   v1::GetClusterStatusResponse status;
   absl::StatusOr<v1::ListQueuesResponse> queues;
   absl::Time at;
+  std::vector<Side> sides;
 };
 
 enum class Ink { kPlain, kBold, kGreen, kYellow, kRed };
@@ -151,6 +153,11 @@ std::string MajorityAdviceOf(const v1::GetClusterStatusResponse& status) {
   if (status.leader_id() != 0 || status.set_aside() || voters > status.members_size() / 2) return "";
   const auto has_log = [](const v1::Member& member) { return member.prepared_index() > 0; };
   if (std::ranges::any_of(AllNodes(status), has_log)) {
+    if (status.recovery_source_id() != 0) return "";  // the node's warning says what to do
+    if (!status.lineage().empty() && !std::ranges::all_of(status.members(), &v1::Member::reachable)) {
+      return "There is no majority: start the missing nodes, or mend the links to them.\n"
+             "If their disks are lost, start them with empty ones, and look here again.\n";
+    }
     return "There is no majority: start the missing nodes. If their disks are lost, save the tasks\n"
            "with `fila cluster snapshot --local FILE`. Then stop all nodes, move their data\n"
            "directories away, and start them with `--restore FILE`.\n";
@@ -170,7 +177,7 @@ std::string AdviceOf(const v1::GetClusterStatusResponse& status, const Console& 
   if (!status.restore_problem().empty()) {
     absl::StrAppend(&advice, "node ", status.node_id(), ": ", Escape(status.restore_problem()), "\n");
   }
-  return advice + MajorityAdviceOf(status);
+  return advice;
 }
 
 // Fits in 80 columns. A node's condition is a sentence, so it gets its own line.
@@ -184,7 +191,7 @@ std::string NodesOf(const Seen& seen, const Console& console) {
   for (const v1::Member& member : AllNodes(seen.status)) {
     // Nothing is known about a silent node: it has no role, and its zeros mean nothing.
     const bool heard = member.role() != v1::MEMBER_ROLE_UNSPECIFIED;
-    const std::string address = member.address().empty() ? "-" : member.address();
+    const std::string address = AddressOf(member).empty() ? "-" : AddressOf(member);
     rows.push_back({absl::StrCat(member.node_id()), address, RoleOf(member), ReachOf(member),
                     heard ? absl::StrCat(newest - member.committed_index()) : "-", ClockOf(member),
                     member.version().empty() ? "-" : member.version()});
@@ -193,11 +200,8 @@ std::string NodesOf(const Seen& seen, const Console& console) {
     const std::string condition = absl::StrCat("node ", member.node_id(), ": ", Escape(member.condition()));
     absl::StrAppend(&conditions, painter.Line(condition, Ink::kYellow), "\n");
   }
-  return absl::StrCat(painter.Table(std::move(rows), inks), conditions, AdviceOf(seen.status, console));
-}
-
-uint64_t TasksOf(const v1::QueueSummary& queue) {
-  return queue.ready() + queue.leased() + queue.delayed() + queue.dead();
+  return absl::StrCat(painter.Table(std::move(rows), inks), conditions, AdviceOf(seen.status, console),
+                      seen.sides.empty() ? MajorityAdviceOf(seen.status) : DescribeSides(seen.sides));
 }
 
 // Such as "+35/s": how fast the number of tasks grows. "-" if the queue did not exist before.
@@ -287,7 +291,11 @@ absl::StatusOr<Seen> Look(const Common& common, client::Client& client) {
   AddVersions(common, &*status);
   v1::ListQueuesRequest request;
   request.set_page_size(kQueuesMax);
-  return Seen{.status = *std::move(status), .queues = client.ListLocalQueues(std::move(request)), .at = absl::Now()};
+  std::vector<Side> sides = FindSides(common, *status);
+  return Seen{.status = *std::move(status),
+              .queues = client.ListLocalQueues(std::move(request)),
+              .at = absl::Now(),
+              .sides = std::move(sides)};
 }
 
 // The complete output.
@@ -296,14 +304,16 @@ std::string Describe(const Seen& seen, const Seen* before, Format format, const 
   if (format == Format::kJson) {
     nlohmann::ordered_json json = ToJson(status);
     json["queues"] = seen.queues.ok() ? ToJson(*seen.queues)["queues"] : nlohmann::ordered_json::array();
+    json["sides"] = SidesToJson(seen.sides);
     return Print(json) + "\n";
   }
   const std::string leader = status.leader_id() == 0 ? "none" : absl::StrCat("node ", status.leader_id());
   const std::string heading =
       absl::StrCat("leader ", leader, "  epoch ", status.epoch().empty() ? "-" : status.epoch(), "  committed index ",
                    status.commit_index(), "  (as node ", status.node_id(), " sees it)");
+  const char* origin = status.restored() ? "this cluster was restored from a backup\n" : "";
   const std::string_view why(seen.queues.status().message().data(), seen.queues.status().message().size());
-  return absl::StrCat(Painter(console).Line(heading, status.leader_id() == 0 ? Ink::kRed : Ink::kPlain), "\n",
+  return absl::StrCat(Painter(console).Line(heading, status.leader_id() == 0 ? Ink::kRed : Ink::kPlain), "\n", origin,
                       RatesOf(status.rates()), "\n\n", NodesOf(seen, console), "\n",
                       seen.queues.ok() ? QueuesOf(seen, before, console) : absl::StrCat("queues: ", Escape(why), "\n"));
 }
