@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "tests/simulation/site.h"
+
 namespace fila::sim {
 namespace {
 
@@ -26,7 +28,7 @@ void Mistakes::KeepSurvivor() {
 }
 
 void Mistakes::Start() {
-  if (profile().reinstall + profile().image + profile().wrong_list + profile().twin == 0) return;
+  if (profile().reinstall + profile().image + profile().wrong_list + profile().twin + profile().staging == 0) return;
   for (const Node* node : world_->Present()) Remember(*node);
   BeginLater();
 }
@@ -63,11 +65,13 @@ bool Mistakes::MayBegin() {
 
 void Mistakes::Begin(Node* node) {
   const MistakeProfile& weights = profile();
-  const uint64_t at = random().Below(weights.wrong_list + weights.reinstall + weights.twin + weights.image);
+  const uint64_t at =
+      random().Below(weights.wrong_list + weights.reinstall + weights.twin + weights.staging + weights.image);
   if (at < weights.wrong_list) return UseWrongList(node);
   if (!budget_->Allows(node->id(), Harm::kLost)) return;
   if (at < weights.wrong_list + weights.reinstall) return Reinstall(node);
   if (at < weights.wrong_list + weights.reinstall + weights.twin) return StartTwin(node);
+  if (at < weights.wrong_list + weights.reinstall + weights.twin + weights.staging) return UseStagingDisk(node);
   PutImageBack(node);
 }
 
@@ -96,7 +100,6 @@ void Mistakes::Reinstall(Node* node) {
 void Mistakes::PutImageBack(Node* node) {
   const std::shared_ptr<const Image> image = OldImage(*node);
   if (image == nullptr) return;
-  const bool replaced = image->disk.incarnation() != node->who().incarnation;
   node->Crash(CrashKind::kKill);
   node->PutBack(*image);
   if (random().Chance(0.7)) ThenRunAlone(node);
@@ -116,13 +119,31 @@ void Mistakes::PutImageBack(Node* node) {
     });
   }
   ThenRepair(node);
-  if (replaced) {
-    // Until it starts with more than its disk ever had, a node that returns can still expose it as an older copy.
-    steps_.emplace_back(
-        [node, chosen = world_->checks().chosen_last()] { return node->disk().durable().last_index() >= chosen; });
-    ThenRestart(node, {});
-  }
   Make(node, node->stray() ? "image of a sole voter" : "image");
+}
+
+void Mistakes::UseStagingDisk(Node* node) {
+  Images copies;
+  LogIndex shared = 0;  // at most
+  for (const Node* each : world_->Present()) {
+    const std::shared_ptr<const Image> copy = each->TakeImage();
+    if (copy == nullptr || !each->upgraded() || world_->checks().HasConfigInDoubt(copy->disk.durable())) return;
+    shared = std::max(shared, copy->disk.durable().last_index());
+    copies.emplace(each->id(), *copy);
+  }
+  const Images staged = RunInStaging(copies, world_->profile().nodes, random().Next());
+  if (staged.empty() || staged.at(node->id()).disk.durable().commit() <= shared) return;
+  // A node whose log is a part of both histories can't tell them apart.
+  steps_.emplace_back([this, node, shared, image = staged.at(node->id())] {
+    const auto has_gone_on = [shared](const Node* each) { return each->disk().durable().commit() > shared; };
+    if (!std::ranges::all_of(world_->Present(), has_gone_on)) return finished_;
+    node->Crash(CrashKind::kKill);
+    node->PutInFromElsewhere(image);
+    made_.insert("disk from staging");
+    return true;
+  });
+  ThenRepair(node);
+  Make(node, "staging");
 }
 
 void Mistakes::UseWrongList(Node* node) {

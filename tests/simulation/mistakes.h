@@ -57,6 +57,7 @@ class Mistakes {
 
   void Reinstall(Node* node);
   void PutImageBack(Node* node);
+  void UseStagingDisk(Node* node);
   void UseWrongList(Node* node);
   void StartTwin(Node* node);
 

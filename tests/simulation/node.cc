@@ -390,8 +390,8 @@ void Node::Step(replica::Event&& event) {
 
 void Node::CheckStep(replica::View view, bool drained) {
   wrong_node_checks_.Stepped(view, disk_->written());
-  if (drained) wrong_node_checks_.Drained(view);
-  if (stray_) return;
+  if (drained && !world_->profile().many_histories) wrong_node_checks_.Drained(view);
+  if (stray()) return;
   wrong_node_checks_.IsSound(view, disk_->written());
   // A node that it does not list is as good as dead. And a twin can give the permission that the other one holds.
   for (const Node* other : world_->machines()) {
@@ -407,9 +407,9 @@ void Node::Append(const std::vector<PositionedRecord>& records) {
   for (const PositionedRecord& record : records) {
     world_->Note(machine_, [&] { return absl::StrCat("  [", record.position, "] ", Describe(record.record)); });
     const ProtocolChecks::LogEnd before = EndOf(disk_->written());
-    CheckOldCopy(record.record);
+    if (!world_->profile().many_histories) CheckOldCopy(record.record);
     disk_->Append(record);
-    if (stray_) continue;
+    if (stray()) continue;
     if (std::holds_alternative<WriteMetadata>(record.record)) CheckMetadata();
     const auto* append = std::get_if<AppendEntry>(&record.record);
     if (append != nullptr && append->entry.header.kind == EntryKind::kBarrier && before.accepted.node == id()) {
@@ -477,7 +477,7 @@ void Node::Perform(replica::Effects&& effects) {
     FalsifySent(&envelope);
     ForgeReplies(envelope);
     world_->Note(machine_, [&] { return absl::StrCat("  < ", Describe(envelope)); });
-    if (stray_) {
+    if (stray()) {
       world_->checks().StraySent(who_, envelope);
     } else {
       world_->checks().Sent(who_, envelope, disk_->durable());
@@ -546,7 +546,7 @@ void Node::FinishSync() {
 
 void Node::QueueApply(std::vector<replica::ApplyEntry> entries) {
   for (replica::ApplyEntry& entry : entries) {
-    if (!stray_) world_->checks().Applying(who_, entry.entry, disk_->durable());
+    if (!stray()) world_->checks().Applying(who_, entry.entry, disk_->durable());
     if (entry.entry.header.index != applied_handed_over_ + 1) {
       throw Violation("entries are applied in order, each once",
                       absl::StrCat("node ", ToInt(id()), " applies entry ", entry.entry.header.index, " after ",
@@ -577,7 +577,7 @@ void Node::FinishApply() {
   for (const replica::ApplyEntry& entry : entries) Apply(entry, &applied.results);
   applied.state = store_->machine().applied();
   applied.hints = store_->machine().TakeHints();
-  if (!stray_ && applied.state.index == world_->oracle().last_index()) world_->oracle().CheckHints(applied.hints);
+  if (!stray() && applied.state.index == world_->oracle().last_index()) world_->oracle().CheckHints(applied.hints);
   if (world_->random().Chance(world_->profile().disk.flush_chance)) {
     store_->Flush();
     ReleaseJournal();
@@ -595,11 +595,11 @@ void Node::Apply(const replica::ApplyEntry& entry, std::vector<queue::EntryResul
     }
   }
   QueueOracle& oracle = world_->oracle();
-  const bool first = !stray_ && entry.entry.header.index == oracle.last_index() + 1;
+  const bool first = !stray() && entry.entry.header.index == oracle.last_index() + 1;
   const bool wanted = entry.results_wanted || first;
   queue::EntryResult result =
       store_->machine().Apply(entry.entry, wanted ? queue::Results::kWanted : queue::Results::kNone);
-  if (!stray_) world_->checks().Applied(who_, store_->machine().applied());
+  if (!stray()) world_->checks().Applied(who_, store_->machine().applied());
   if (first) {
     oracle.Committed(entry.entry, result.results);
     oracle.CheckCounts(store_->table());
@@ -654,6 +654,7 @@ void Node::OpenStore() {
 void Node::InstallCopied() {
   store_->Install(std::move(copied_->rows));
   copied_.reset();
+  if (stray()) return;
   // The task state now contains entries that a power loss had torn, so they count as prepared.
   world_->checks().Prepared(who_, disk_->durable(), disk_->IntactLastIndex(store_->machine().applied().index));
 }
@@ -708,7 +709,7 @@ void Node::Install(const replica::InstallState& install) {
     installing_ = false;
     differs_in_life_.reset();
     applied_handed_over_ = store_->machine().applied().index;
-    world_->checks().Applied(who_, store_->machine().applied());
+    if (!stray()) world_->checks().Applied(who_, store_->machine().applied());
     Deliver(replica::StateInstalled{store_->machine().applied()});
   });
 }

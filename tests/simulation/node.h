@@ -77,9 +77,10 @@ class Node {
   bool wiped();
   // Its disk has another history than the cluster's (rule 21). Clients don't call it, and of what it does alone only
   // invariant 25 is checked. But its messages reach the others, and all checks apply to what they do then.
-  bool stray() const { return stray_; }
+  bool stray() const;
   // Only while running.
   replica::View view() const { return replica_->view(); }
+  v1::GetClusterStatusResponse status() const { return replica_->ClusterStatus({Monotonic(), Wall()}); }
   const queue::MapTable& table() const { return store_->table(); }
   const queue::AppliedState& applied() const { return store_->machine().applied(); }
 
@@ -113,10 +114,14 @@ class Node {
   bool can_swap() const { return has_old_disk() && old_.may_return; }
   // Null while the disk is damaged or a stray's, or if it is about to leave a sole voter.
   std::shared_ptr<const Image> TakeImage() const;
+  // The same, whatever the disk holds.
+  Image CopyDisk() const;
   // Whether every other node has on its disk that this one has claimed more than the image holds.
   bool AllKnowIsOld(const Image& image) const;
   // Replaces the disk with an image of this node, or of the one whose twin it is. Only while the node is down.
   void PutBack(const Image& image);
+  // The same with an image that has run in another world.
+  void PutInFromElsewhere(const Image& image);
   // The blank disk becomes a voter's of another cluster, whose other voters are lost. Only before the first start.
   void SurviveOtherCluster();
   // It has put back a copy that all others know to be old, and has not noticed yet.

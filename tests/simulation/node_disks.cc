@@ -19,6 +19,8 @@ bool Image::OfSoleVoter() const {
   return voters == std::vector<Member>{{.id = metadata.id, .incarnation = metadata.incarnation}};
 }
 
+bool Node::stray() const { return stray_ || world_->profile().many_histories; }
+
 bool Node::wiped() {
   if (known_old_ || stray_) return true;
   const ProtocolChecks& checks = world_->checks();
@@ -40,7 +42,7 @@ bool Node::wiped() {
 
 void Node::OnDurable(const Record& record) {
   NoteIncarnation();
-  if (stray_) return;
+  if (stray()) return;
   world_->checks().BecameDurable(who_, record, disk_->durable(),
                                  disk_->IntactLastIndex(store_->machine().applied().index));
 }
@@ -73,8 +75,10 @@ std::shared_ptr<const Image> Node::TakeImage() const {
   if (stray_ || disk_->MayBeFaulty() || state_damaged() || std::ranges::any_of(log.Configurations(), leaves_one)) {
     return nullptr;
   }
-  return std::make_shared<const Image>(Image{.disk = disk_->Image(), .rows = store_->Flushed(), .copied = copied_});
+  return std::make_shared<const Image>(CopyDisk());
 }
+
+Image Node::CopyDisk() const { return {.disk = disk_->Image(), .rows = store_->Flushed(), .copied = copied_}; }
 
 bool Node::AllKnowIsOld(const Image& image) const {
   const LogModel& copy = image.disk.durable();
@@ -103,6 +107,12 @@ void Node::PutBack(const Image& image) {
   store_->Install(image.rows);
   copied_ = image.copied;
   world_->checks().WentBack(who_);
+}
+
+void Node::PutInFromElsewhere(const Image& image) {
+  PutBack(image);
+  stray_ = true;
+  known_old_ = false;
 }
 
 void Node::SurviveOtherCluster() {

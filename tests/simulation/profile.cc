@@ -210,7 +210,8 @@ void AddResizing(Profile* profile, Random* random) {
 // Mistakes need time and a cluster that mostly works, so other faults are rarer.
 void AddMistakes(Profile* profile, Random* random) {
   const auto weight = [random](uint32_t value) { return random->Chance(0.6) ? value : 0; };
-  profile->mistakes = {.reinstall = weight(2), .image = 8, .wrong_list = weight(1), .twin = weight(2)};
+  profile->mistakes = {
+      .reinstall = weight(2), .image = 8, .wrong_list = weight(1), .twin = weight(2), .staging = weight(3)};
   profile->faults.interval.high *= 3;
   profile->faults.torn_chance = 0;  // as with wiped disks
   profile->options.remember_interval = absl::Milliseconds(200);
@@ -410,6 +411,12 @@ void MakeOnly(Profile* profile, MistakeProfile mistakes) {
 
 void ReinstallOften(Profile* profile) { MakeOnly(profile, {.reinstall = 1}); }
 
+// A node that has just restarted is in no majority that serves.
+void BringStagingBack(Profile* profile) {
+  MakeOnly(profile, {.staging = 1});
+  profile->faults = {.outage = {5 * kMillisecond, 60 * kMillisecond}, .kill = 1};
+}
+
 // After a restart of all nodes, none knows that the newest entries are committed.
 void PutFirstImageBack(Profile* profile) {
   MakeOnly(profile, {.image = 1});
@@ -455,6 +462,7 @@ const std::vector<NamedBug>& AllBugs() {
       {"commit_from_another_epoch", 3, 300, "7 no two nodes apply different", PlantedBug::kCommitFromAnotherEpoch},
       {"sync_not_atomic", 3, 300, "8 only a higher epoch's SYNC drops", PlantedBug::kSyncNotAtomic},
       {"cluster_time_goes_back", 3, 300, "13 cluster time never falls", PlantedBug::kClusterTimeGoesBack},
+      {"lineage_ignored", 3, 300, "16 an older copy", PlantedBug::kLineageIgnored, {}, BringStagingBack},
       {"relay_forgets_duplicates", 3, 300, "19 a relay sends a message on once", PlantedBug::kRelayForgetsDuplicates},
       {"refusal_forgotten",
        3,

@@ -140,6 +140,7 @@ struct MistakeProfile {
   uint32_t image = 0;                     // an earlier image is put back
   uint32_t wrong_list = 0;                // a node is started alone, or with an earlier list
   uint32_t twin = 0;                      // a second machine is started with a node's id
+  uint32_t staging = 0;                   // copies of all disks run as a cluster elsewhere, and one of them comes back
   Span unnoticed{0, 500 * kMillisecond};  // until the operator looks at the status
   bool survivor = false;  // with `restore`: at first, one founder still has its disk of the lost cluster
 };
@@ -149,6 +150,7 @@ struct Profile {
   size_t nodes = 3;  // with those that join later
   ResizeProfile resize;
   MistakeProfile mistakes;
+  bool many_histories = false;  // no history is the right one, so every node is a stray (site.h)
   Micros faults_until = 2 * kSecond;
   bool faults_while_forming = false;
   NetworkProfile network;

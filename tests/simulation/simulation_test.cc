@@ -105,9 +105,9 @@ TEST(Simulation, EveryKindOfChangeHappensUnderFaultsInBothMutexModes) {
 }
 
 TEST(Simulation, TheOperatorMakesEveryKindOfMistakeInTheMix) {
-  std::set<std::string> wanted = {"reinstall",    "image",      "image of a sole voter",
-                                  "epoch passed", "wrong list", "blank twin",
-                                  "cloned twin",  "survivor",   "set aside"};
+  std::set<std::string> wanted = {
+      "reinstall", "image",     "image of a sole voter", "epoch passed", "wrong list", "blank twin", "cloned twin",
+      "survivor",  "set aside", "disk from staging"};
   for (uint64_t seed = 1; seed <= 1000 && !wanted.empty(); ++seed) {
     const Profile profile = DrawProfile(seed, 0);
     if (profile.mistakes.image == 0) continue;
