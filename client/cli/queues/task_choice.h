@@ -38,6 +38,7 @@ struct TasksSettings {
 
   uint64_t limit = 100;  // to list; 0: all
   bool with_payload = false;
+  bool all_queues = false;  // to list
   bool all = false;
   bool dry_run = false;
 };

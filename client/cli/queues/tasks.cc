@@ -110,6 +110,41 @@ int ChangeTasks(const Common& common, const TasksSettings& settings, Console& co
   return changed == 0 ? kExitNothing : kExitDone;
 }
 
+absl::StatusOr<std::vector<std::string>> QueuesToList(client::Client& client, const TasksSettings& settings) {
+  if (!settings.all_queues) return std::vector{settings.queue};
+  std::vector<std::string> names;
+  v1::ListQueuesRequest request;
+  request.set_page_size(kPageSize);
+  do {
+    const auto page = client.ListQueues(request);
+    if (!page.ok()) return page.status();
+    for (const v1::QueueSummary& queue : page->queues()) names.push_back(queue.queue());
+    request.set_page_token(page->next_page_token());
+  } while (!request.page_token().empty());
+  return names;
+}
+
+// Shows the chosen tasks of one queue. Returns whether --limit has cut the list short.
+absl::StatusOr<bool> ListQueue(client::Client& client, const std::string& queue, const TasksSettings& settings,
+                               Format format, const std::function<void(const v1::ListedTask&)>& show) {
+  uint64_t left = settings.limit == 0 ? std::numeric_limits<uint64_t>::max() : settings.limit;
+  v1::ListTasksRequest request;
+  request.set_queue(queue);
+  *request.mutable_filter() = FilterOf(settings);
+  if (!settings.task_ids.empty()) request.set_task_id(settings.task_ids.front());
+  request.set_with_payload(settings.with_payload);
+  request.set_with_preview(format == Format::kPeople && !settings.with_payload);
+  do {
+    request.set_page_size(static_cast<uint32_t>(std::min<uint64_t>(left, kPageSize)));
+    const auto page = client.ListTasks(request);
+    if (!page.ok()) return page.status();
+    for (const v1::ListedTask& listed : page->tasks()) show(listed);
+    left -= static_cast<uint64_t>(page->tasks_size());
+    request.set_page_token(page->next_page_token());
+  } while (left > 0 && !request.page_token().empty());
+  return !request.page_token().empty();
+}
+
 int RunTaskList(const Common& common, const TasksSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {{"task", "state", "age", "attempts", "worker"}};
@@ -117,36 +152,34 @@ int RunTaskList(const Common& common, const TasksSettings& settings, Console& co
   rows.front().insert(rows.front().end(), {"set", "progress", "payload", "snoozes", "replace key"});
   const bool ended = ChoosesEnded(settings);
   if (ended) rows = {{"task", "number", "state", "ended", "attempts", "took", "worker", "group", "why", "payload"}};
-  uint64_t left = settings.limit == 0 ? std::numeric_limits<uint64_t>::max() : settings.limit;
+  if (settings.all_queues) rows.front().insert(rows.front().begin(), "queue");
   bool found = false;
-  v1::ListTasksRequest request;
-  request.set_queue(settings.queue);
-  *request.mutable_filter() = FilterOf(settings);
-  if (!settings.task_ids.empty()) request.set_task_id(settings.task_ids.front());
-  request.set_with_payload(settings.with_payload);
-  request.set_with_preview(common.format == Format::kPeople && !settings.with_payload);
-  do {
-    request.set_page_size(static_cast<uint32_t>(std::min<uint64_t>(left, kPageSize)));
-    const auto page = client.ListTasks(request);
-    if (!page.ok()) return FailNamed(console, "task list", WithUpgradeHint(page.status()));
-    for (const v1::ListedTask& listed : page->tasks()) {
-      if (common.format == Format::kJson) {
-        console.out << Print(JsonOf(listed, settings)) << '\n';
-      } else {
-        rows.push_back(ended ? EndedRow(listed, settings) : Row(listed, settings));
-      }
+  const auto show = [&](const v1::ListedTask& listed) {
+    found = true;
+    if (common.format == Format::kJson) {
+      console.out << Print(JsonOf(listed, settings)) << '\n';
+      return;
     }
-    found = found || !page->tasks().empty();
-    left -= static_cast<uint64_t>(page->tasks_size());
-    request.set_page_token(page->next_page_token());
-  } while (left > 0 && !request.page_token().empty());
+    rows.push_back(ended ? EndedRow(listed, settings) : Row(listed, settings));
+    if (settings.all_queues) rows.back().insert(rows.back().begin(), listed.task().queue());
+  };
+  const auto queues = QueuesToList(client, settings);
+  if (!queues.ok()) return Fail(console, "task list", queues.status());
+  bool cut_short = false;
+  for (const std::string& queue : *queues) {
+    const absl::StatusOr<bool> cut = ListQueue(client, queue, settings, common.format, show);
+    if (settings.all_queues && absl::IsNotFound(cut.status())) continue;  // deleted meanwhile
+    if (!cut.ok()) return FailNamed(console, "task list", WithUpgradeHint(cut.status()));
+    cut_short = cut_short || *cut;
+  }
   if (common.format == Format::kPeople) {
     console.out << (rows.size() == 1 ? std::string("no tasks\n") : SparseTable(std::move(rows), 5));
   }
   console.out.flush();
-  if (ended && !found) NoteMissingHistory(client, settings.queue, console);
-  if (!request.page_token().empty()) {
-    console.err << "fila: only the first " << settings.limit << " are shown; --limit 0 shows all" << std::endl;
+  if (ended && !found && !settings.all_queues) NoteMissingHistory(client, settings.queue, console);
+  if (cut_short) {
+    console.err << "fila: only the first " << settings.limit << (settings.all_queues ? " of each queue" : "")
+                << " are shown; --limit 0 shows all" << std::endl;
   }
   return kExitDone;
 }
@@ -220,6 +253,7 @@ void DeclareTasks(Command task) {
   DeclareEndTimes(list, to);
   list.Texts("--task-id", to.task_ids, "in the history: only the tasks that have had this id", TaskIdProblem);
   list.Check([&to](const Console&) -> std::string {
+    if (to.all_queues && !to.queue.empty()) return "--all-queues: can't be used with --queue";
     if (to.task_ids.size() > (ChoosesEnded(to) ? 1 : 0)) {
       return "--task-id: give one, with --state done or cancelled; fila task get shows any task";
     }
@@ -228,6 +262,7 @@ void DeclareTasks(Command task) {
   list.Flag("--payload", to.with_payload,
             "show payloads even if they are not text; with --json: whole, and with headers");
   list.Number("--limit", to.limit, "show at most this many; 0: all [100]", 0, kAny);
+  list.Flag("--all-queues", to.all_queues, "show the tasks of every queue; --limit applies to each");
   const Command cancel = add_change("cancel", "cancel tasks: they are never delivered again", RunTaskCancel);
   DeclareCause(add_states(cancel, {"ready", "leased", "delayed", "dead"}), to);
   add_change("release", "take tasks away from their workers; stop a hung worker first, or it gets them again",
