@@ -118,6 +118,7 @@ void DeclareQueue(Command fila);
 void DeclareQueueChanges(Command queue);
 void DeclareTask(Command fila);
 void DeclareTasks(Command task);
+void DeclareImport(Command task);
 void DeclareSet(Command fila);
 void DeclareSchedule(Command fila);
 void DeclareDlq(Command fila);

@@ -11,8 +11,6 @@
 #include <ostream>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/cord.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/cli/base/interruptible_input.h"
@@ -24,6 +22,7 @@
 #include "client/cli/queues/caller_trace.h"
 #include "client/cli/queues/line_reader.h"
 #include "client/cli/queues/setting_notes.h"
+#include "client/cli/queues/task.h"
 #include "common/proto_time.h"
 #include "common/uuid.h"
 #include "nlohmann/json.hpp"
@@ -101,22 +100,6 @@ v1::NewTask MakeTask(const EnqueueSettings& settings, std::string payload) {
   if (settings.source_id != 0) (*task.mutable_headers())[kSourceHeader] = absl::StrCat(settings.source_id);
   if (settings.at.has_value()) *task.mutable_deliver_at() = ToProto(*settings.at);
   return task;
-}
-
-// Rewrites a node's error about a request, so that it fits a single task. The user did not see the request: the
-// position in it means nothing to them, and advice to split it doesn't help.
-absl::Status DescribeForTask(const absl::Status& status, size_t payload_bytes) {
-  std::string message(status.message());
-  if (const size_t place = message.find("]."); absl::StartsWith(message, "tasks[") && place != std::string::npos) {
-    message = message.substr(place + 2);
-  } else if (absl::StartsWith(message, "request: ") || absl::StrContains(message, "message larger than max")) {
-    message = absl::StrCat("payload: ", payload_bytes,
-                           " bytes are more than the nodes allow (--max_payload_bytes, 1 MiB by default)");
-  }
-  absl::Status rewritten(status.code(), message);
-  status.ForEachPayload(
-      [&rewritten](absl::string_view type, const absl::Cord& cord) { rewritten.SetPayload(type, cord); });
-  return rewritten;
 }
 
 // Whether all tasks were sent.

@@ -5,6 +5,8 @@
 #include <ostream>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/cord.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
@@ -215,6 +217,20 @@ std::string HowItEnded(const v1::Attempt& attempt) {
   }
 }
 
+absl::Status DescribeForTask(const absl::Status& status, size_t payload_bytes) {
+  std::string message(status.message());
+  if (const size_t place = message.find("]."); absl::StartsWith(message, "tasks[") && place != std::string::npos) {
+    message = message.substr(place + 2);
+  } else if (absl::StartsWith(message, "request: ") || absl::StrContains(message, "message larger than max")) {
+    message = absl::StrCat("payload: ", payload_bytes,
+                           " bytes are more than the nodes allow (--max_payload_bytes, 1 MiB by default)");
+  }
+  absl::Status rewritten(status.code(), message);
+  status.ForEachPayload(
+      [&rewritten](absl::string_view type, const absl::Cord& cord) { rewritten.SetPayload(type, cord); });
+  return rewritten;
+}
+
 void DeclareTask(Command fila) {
   auto& to = fila.New<TaskSettings>();
   const Command task = fila.Group("task", "show and change tasks");
@@ -232,6 +248,7 @@ void DeclareTask(Command fila) {
   DeclareTasks(task);
   add("rerun", "add a copy of a task from the queue's history", RunTaskRerun)
       .Text("--new-id", to.new_task_id, "id of the copy [a new UUID]", TaskIdProblem);
+  DeclareImport(task);
 }
 
 }  // namespace fila::cli

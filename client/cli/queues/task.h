@@ -1,4 +1,4 @@
-// What `fila task get` shares with the commands that list tasks, queues and groups.
+// How commands describe a task and its errors.
 #ifndef FILA_CLIENT_CLI_QUEUES_TASK_H_
 #define FILA_CLIENT_CLI_QUEUES_TASK_H_
 
@@ -20,6 +20,10 @@ std::string WaitLabel(const v1::WaitReason& reason);
 
 // One row of a table for each reason.
 std::vector<std::vector<std::string>> WaitRows(const google::protobuf::RepeatedPtrField<v1::WaitReason>& reasons);
+
+// Rewrites a node's error about a request, so that it fits a single task. The user did not see the request: the
+// position in it means nothing to them, and advice to split it doesn't help.
+absl::Status DescribeForTask(const absl::Status& status, size_t payload_bytes);
 
 }  // namespace fila::cli
 

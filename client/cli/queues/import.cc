@@ -1,0 +1,288 @@
+// `fila task import`: adds the tasks that `fila task list --json --payload` has saved.
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <deque>
+#include <fstream>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "client/cli/base/interruptible_input.h"
+#include "client/cli/base/json.h"
+#include "client/cli/base/options.h"
+#include "client/cli/base/output.h"
+#include "client/cli/base/progress.h"
+#include "client/cli/base/stop_signals.h"
+#include "client/cli/queues/json_objects.h"
+#include "client/cli/queues/saved_task.h"
+#include "client/cli/queues/task.h"
+#include "client/cli/queues/task_choice.h"
+#include "client/failure.h"
+#include "common/proto_time.h"
+#include "nlohmann/json.hpp"
+
+namespace fila::cli {
+namespace {
+
+struct ImportSettings {
+  std::string file;
+  std::string queue;  // empty: each task's own
+  bool include_dead = false;
+  bool keep_replace_keys = false;
+};
+
+constexpr size_t kBatchTasksMax = 1000;
+constexpr size_t kBatchBytes = size_t{256} << 10;  // a batch ends with the task that reaches this
+
+// A line of the summary.
+struct Count {
+  const char* key;  // in JSON
+  const char* label;
+  const char* advice = "";
+};
+constexpr Count kAdded{"added", "added"};
+constexpr Count kWithoutSet{"added_without_set", "  without their set", " (it is not open here)"};
+constexpr Count kWithoutKey{"added_without_replace_key", "  without their replace key"};
+constexpr Count kAlreadyThere{"already_there", "already there"};
+constexpr Count kAlreadyEnded{"already_ended", "already done or cancelled here"};
+constexpr Count kAlreadyDead{"already_dead", "already dead here", " (fila dlq redrive runs them again)"};
+constexpr Count kDead{"skipped_dead", "skipped, dead", " (--include-dead runs them again)"};
+constexpr Count kExpired{"skipped_expired", "skipped, expired", " (--include-dead runs them anyway)"};
+constexpr Count kEnded{"skipped_ended", "skipped, done or cancelled"};
+constexpr Count kConflicts{"conflicts", "not added, id taken", " (change their task_id in the file to add them)"};
+constexpr std::array kSummary = {&kAdded,       &kWithoutSet, &kWithoutKey, &kAlreadyThere, &kAlreadyEnded,
+                                 &kAlreadyDead, &kDead,       &kExpired,    &kEnded,        &kConflicts};
+
+// A task that was read and is not counted yet.
+struct Pending {
+  SavedTask saved;
+  uint64_t line = 0;
+  const Count* skipped = nullptr;
+  bool without_set = false;
+};
+
+const Count* WhySkipped(const SavedTask& saved, const ImportSettings& settings) {
+  if (saved.state == v1::TASK_STATE_ACKED || saved.state == v1::TASK_STATE_CANCELLED) return &kEnded;
+  if (settings.include_dead) return nullptr;
+  if (saved.state == v1::TASK_STATE_DEAD) return &kDead;
+  return saved.expires <= absl::Now() ? &kExpired : nullptr;
+}
+
+v1::NewTask TaskToSend(const Pending& pending, const ImportSettings& settings) {
+  v1::NewTask task = pending.saved.task;
+  if (pending.without_set) task.clear_set();
+  // With its key, a saved task would cancel a newer one.
+  if (!settings.keep_replace_keys) task.clear_replace_key();
+  const absl::Duration left = pending.saved.expires - absl::Now();
+  if (left != absl::InfiniteDuration() && (left > absl::ZeroDuration() || !settings.include_dead)) {
+    *task.mutable_ttl() = ToProto(std::clamp(left, absl::Seconds(1), kScheduleMax));
+  }
+  return task;
+}
+
+const Count* CountOf(const v1::Receipt& receipt) {
+  if (!receipt.duplicate()) return &kAdded;
+  const v1::FirstTaskState state = receipt.first_state();
+  if (state == v1::FIRST_TASK_STATE_DONE || state == v1::FIRST_TASK_STATE_CANCELLED) return &kAlreadyEnded;
+  return state == v1::FIRST_TASK_STATE_DEAD ? &kAlreadyDead : &kAlreadyThere;
+}
+
+// Sends one atomic batch at a time, so no task overtakes a refused one, and a repeat keeps the order. Batches start
+// with one task and double. After a refusal they start again, which finds the task that caused it.
+class Importer {
+ public:
+  Importer(const Common& common, const ImportSettings& settings, Console& console, const std::atomic<bool>& stopped)
+      : settings_(settings),
+        console_(console),
+        stopped_(stopped),
+        progress_(console, "import", 0),
+        client_(OptionsOf(common)) {}
+
+  // Returns the exit code.
+  int Run(JsonObjects& input, Format format) {
+    const absl::Status status = Import(input);
+    progress_.Clear();
+    const uint64_t line = pending_.empty() ? input.line() : pending_.front().line;
+    PrintSummary(format, status.ok() ? 0 : line);
+    if (!status.ok()) return ReportStop(status, line);
+    if (counted_ == 0) {
+      progress_.Say("the input has no tasks");
+      return kExitNothing;
+    }
+    if (counted_ == TasksSettings().limit) {
+      progress_.Say(
+          absl::StrCat("the input has exactly ", counted_, " tasks; fila task list stops there without --limit 0"));
+    }
+    return counts_[&kConflicts] > 0 ? kExitFailed : kExitDone;
+  }
+
+ private:
+  absl::Status Import(JsonObjects& input) {
+    for (nlohmann::json object;;) {
+      const absl::StatusOr<bool> more = input.Next(object);
+      if (stopped_) return absl::CancelledError();
+      if (more.ok() && !*more) return Flush();
+      absl::StatusOr<SavedTask> saved = more.ok() ? ReadSavedTask(object) : more.status();
+      if (saved.ok() && !settings_.queue.empty()) saved->queue = settings_.queue;
+      if (!saved.ok() || saved->queue != queue_) {
+        if (absl::Status sent = Flush(); !sent.ok()) return sent;
+        if (!saved.ok()) return saved.status();
+        queue_ = saved->queue;
+        queue_was_full_ = false;
+      }
+      pending_bytes_ += saved->task.ByteSizeLong();
+      pending_.push_back({.saved = *std::move(saved), .line = input.line()});
+      if (pending_.size() < kBatchTasksMax && pending_bytes_ < kBatchBytes && !input.Drained()) continue;
+      if (absl::Status sent = Flush(); !sent.ok()) return sent;
+    }
+  }
+
+  // An error is about the first task that is still pending.
+  absl::Status Flush() {
+    while (!pending_.empty()) {
+      if (stopped_) return absl::CancelledError();
+      // A batch may never fit into a small queue.
+      const size_t size = queue_was_full_ ? 1 : std::min(batch_tasks_, pending_.size());
+      absl::Status status = Send(size);
+      batch_tasks_ = status.ok() ? std::min(2 * batch_tasks_, kBatchTasksMax) : 1;
+      if (status.ok()) continue;
+      if (client::OutcomeUnknown(status) || absl::IsUnavailable(status)) return status;
+      if (client::ReasonOf(status) == "QUEUE_FULL") queue_was_full_ = true;
+      if (size == 1 && !GetPast(status)) return DescribeForTask(status, pending_.front().saved.task.payload().size());
+    }
+    pending_bytes_ = 0;
+    return absl::OkStatus();
+  }
+
+  // Sends and counts the first `size` pending tasks, or none of them.
+  absl::Status Send(size_t size) {
+    v1::EnqueueBatchRequest request;
+    request.set_queue(queue_);
+    request.set_atomic(true);
+    for (size_t i = 0; i < size; ++i) {
+      pending_[i].skipped = WhySkipped(pending_[i].saved, settings_);
+      if (pending_[i].skipped == nullptr) *request.add_tasks() = TaskToSend(pending_[i], settings_);
+    }
+    std::vector<const Count*> answers;
+    if (!request.tasks().empty()) {
+      const auto results = client_.EnqueueBatch(std::move(request));
+      if (!results.ok()) return results.status();
+      for (const absl::StatusOr<client::Enqueued>& result : *results) {
+        if (!result.ok()) return result.status();
+        answers.push_back(CountOf(result->receipt));
+      }
+    }
+    for (size_t i = 0, answer = 0; i < size; ++i) {
+      CountFirst(pending_.front().skipped != nullptr ? pending_.front().skipped : answers.at(answer++));
+    }
+    return absl::OkStatus();
+  }
+
+  // Deals with a refusal of the first pending task. Returns false if the import has to stop.
+  bool GetPast(const absl::Status& refusal) {
+    const Pending& first = pending_.front();
+    if (client::IsSetNotOpen(refusal) && !first.without_set) {
+      for (Pending& other : pending_) other.without_set |= other.saved.task.set() == first.saved.task.set();
+      return true;
+    }
+    if (!absl::IsAlreadyExists(refusal)) return false;
+    progress_.Say(absl::StrCat(Place(first.line), ": not added: queue ", queue_, " has a task ",
+                               first.saved.task.task_id(), " with another payload or other headers"));
+    CountFirst(&kConflicts);
+    return true;
+  }
+
+  void CountFirst(const Count* count) {
+    const Pending& first = pending_.front();
+    ++counts_[count];
+    if (count == &kAdded) {
+      if (first.without_set) ++counts_[&kWithoutSet];
+      if (!settings_.keep_replace_keys && !first.saved.task.replace_key().empty()) ++counts_[&kWithoutKey];
+    }
+    pending_.pop_front();
+    progress_.Update(++counted_, counts_[&kConflicts]);
+  }
+
+  // Names the first task that is not counted. An array can have many on one line.
+  std::string Place(uint64_t line) const {
+    return absl::StrCat("line ", line, line > counted_ ? "" : absl::StrCat(", task ", counted_ + 1));
+  }
+
+  void PrintSummary(Format format, uint64_t stopped_at_line) {
+    nlohmann::ordered_json json;
+    std::string text;
+    for (const Count* count : kSummary) {
+      const uint64_t tasks = counts_[count];
+      json[count->key] = tasks;
+      if (tasks > 0 || count == &kAdded) absl::StrAppend(&text, count->label, ": ", tasks, count->advice, "\n");
+    }
+    json["stopped_at_line"] = stopped_at_line;
+    console_.out << (format == Format::kJson ? Print(json) + "\n" : text) << std::flush;
+  }
+
+  int ReportStop(const absl::Status& status, uint64_t line) {
+    const bool unknown = client::OutcomeUnknown(status);
+    const bool signal = stopped_ && !unknown;
+    const int code = signal ? kExitStopped : Fail(console_, Place(line), status);
+    progress_.Say(absl::StrCat("stopped ", signal ? "by a signal " : "", "at ", Place(line), ": from there on, ",
+                               unknown ? "some tasks may have been added" : "nothing was added",
+                               "; to go on, import the whole input again"));
+    return code;
+  }
+
+  const ImportSettings& settings_;
+  Console& console_;
+  const std::atomic<bool>& stopped_;
+  Progress progress_;
+  client::Client client_;
+  std::deque<Pending> pending_;
+  size_t pending_bytes_ = 0;
+  std::string queue_;  // of all pending tasks
+  bool queue_was_full_ = false;
+  size_t batch_tasks_ = 1;
+  std::map<const Count*, uint64_t> counts_;
+  uint64_t counted_ = 0;
+};
+
+int RunImport(const Common& common, const ImportSettings& settings, Console& console) {
+  std::filebuf file;
+  const bool from_stdin = settings.file.empty() || settings.file == "-";
+  if (!from_stdin && file.open(settings.file, std::ios::in | std::ios::binary) == nullptr) {
+    return FailToRead(console, settings.file, absl::InvalidArgumentError("can't be opened"));
+  }
+  std::atomic<bool> stopped{false};
+  StopSignals signals;
+  signals.OnStop([&] {
+    stopped = true;
+    if (console.in_buffer != nullptr) console.in_buffer->End();
+  });
+  JsonObjects input(from_stdin ? *console.in.rdbuf() : file);
+  return Importer(common, settings, console, stopped).Run(input, common.format);
+}
+
+}  // namespace
+
+void DeclareImport(Command task) {
+  auto& to = task.New<ImportSettings>();
+  const Command command =
+      task.Add("import", "add the tasks that fila task list --json --payload has saved, with their ids", to, RunImport);
+  command.Text("--file,file", to.file, "the saved tasks; without it, or with -, stdin", FileProblem).Type("FILE");
+  command
+      .Value("--queue", "add all tasks to this queue [each task's own]",
+             [&to](const std::string& text) {
+               to.queue = text;
+               return text.empty() ? "the name is empty" : QueueProblem(text);
+             })
+      .Type("QUEUE");
+  command.Flag("--include-dead", to.include_dead,
+               "also run dead letters and expired tasks; done and cancelled ones are always skipped");
+  command.Flag("--keep-replace-keys", to.keep_replace_keys,
+               "let a saved task replace the queue's task with its key, even a newer one");
+  command.Check([&to](const Console& console) {
+    return to.file.empty() && !console.in_has_data ? "import: a file is needed, as in: fila task import tasks.jsonl"
+                                                   : "";
+  });
+}
+
+}  // namespace fila::cli

@@ -1,0 +1,94 @@
+// How `fila task import` reads its input. tests/commands/import_test.py has what it does to a cluster.
+#include <gtest/gtest.h>
+
+#include <sstream>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "client/cli/queues/json_objects.h"
+#include "client/cli/queues/saved_task.h"
+#include "nlohmann/json.hpp"
+
+namespace fila::cli {
+namespace {
+
+// The values of "a", and then the mistake with its line, if there is one.
+std::string ValuesInJson(const std::string& bytes) {
+  std::stringbuf in(bytes);
+  JsonObjects objects(in);
+  std::string values;
+  for (nlohmann::json object;; values += object.value("a", "")) {
+    const absl::StatusOr<bool> more = objects.Next(object);
+    if (!more.ok()) return absl::StrCat(values, " ", objects.line(), ": ", more.status().message());
+    if (!*more) return values;
+  }
+}
+
+std::string SavedAsUtf16(const std::u16string& text, Encoding encoding = Encoding::kUtf16Little) {
+  const int first = encoding == Encoding::kUtf16Big ? 8 : 0;
+  std::string bytes;
+  for (const char16_t unit : u"\ufeff" + text) {
+    bytes += {static_cast<char>(unit >> first), static_cast<char>(unit >> (8 - first))};
+  }
+  return bytes;
+}
+
+TEST(JsonObjects, TheLayoutDoesNotMatter) {
+  for (const char* text : {"{\"a\":\"x\"}\n{\"a\":\"}\"}", "\ufeff{\"a\":\"x\"}\r\n\r\n\ufeff{\"a\":\"}\"}\r\n",
+                           R"([{"a":"x"},{"a":"}"}])", "[\n {\n  \"a\": \"x\"\n }\n]\n[]\n{\n \"a\": \"}\"\n}\n"}) {
+    EXPECT_EQ(ValuesInJson(text), "x}") << text;
+  }
+}
+
+TEST(JsonObjects, NoCharacterIsLostBetweenPiecesOfUtf16) {
+  std::u16string wide;
+  std::string expected;
+  for (int i = 0; i < 5000; ++i) {
+    wide += u"😀\ufeff";
+    expected += "😀\ufeff";
+  }
+  for (const Encoding encoding : {Encoding::kUtf16Little, Encoding::kUtf16Big}) {
+    EXPECT_TRUE(ValuesInJson(SavedAsUtf16(u"{\"a\":\"" + wide + u"\"}\r\n", encoding)) == expected);
+  }
+}
+
+TEST(JsonObjects, AMistakeHasItsLine) {
+  const std::string good = "{\"a\":\"x\"}\n\n";
+  const std::vector<std::pair<std::string, std::string>> mistakes = {
+      {good + "task  state\n", "this is not a JSON object"},
+      {good + "{\"a\":\"y\"\n{}\n", "this is not valid JSON; see line 4"},
+      {good + R"({"a":"y)", "the input ends too early"},
+      {"[" + good, "the input ends too early"},
+      {good + "{\"a\":\"\xe9\"}", "this is not UTF-8"},
+      {SavedAsUtf16(u"{\"a\":\"x\"}\n\n") + "{", "the input ends too early"},
+      {SavedAsUtf16(u"{\"a\":\"x\"}\n\n{\"a\":\"\xd800\"}"), "the input is UTF-16 with a broken character"}};
+  for (const auto& [text, words] : mistakes) {
+    EXPECT_TRUE(ValuesInJson(text).starts_with("x 3: " + words)) << ValuesInJson(text);
+  }
+}
+
+TEST(SavedTask, AWrongFieldIsNamed) {
+  const std::vector<std::pair<std::string, std::string>> changes = {
+      {R"({"payload": null})", "no \"payload\""},
+      {R"({"payload": 7})", "\"payload\" must be a string"},
+      {R"({"payload_base64": "AA=="})", "left out"},
+      {R"({"payload": null, "payload_base64": "?"})", "must be base64"},
+      {R"({"headers": "x"})", "headers"},
+      {R"({"task": {"queue": "-"}})", "queue"},
+      {R"({"task": {"task_id": ""}})", "task_id"},
+      {R"({"task": {"state": "TASK_STATE_NEW"}})", "state"},
+      {R"({"task": {"priority": 4294967296}})", "priority"},
+      {R"({"task": {"due_time": "2026-12-24T18:30:00"}})", "due_time"},
+      {R"({"task": {"time_limit": "long"}})", "time_limit"}};
+  for (const auto& [change, words] : changes) {
+    auto object = nlohmann::json::parse(
+        R"({"task": {"queue": "q", "task_id": "a", "state": "TASK_STATE_READY"}, "payload": ""})");
+    object.merge_patch(nlohmann::json::parse(change));
+    EXPECT_NE(ReadSavedTask(object).status().message().find(words), std::string::npos) << change;
+  }
+}
+
+}  // namespace
+}  // namespace fila::cli
