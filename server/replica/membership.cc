@@ -126,7 +126,8 @@ NodeFacts Replica::Impl::FactsOf(NodeId id, const storage::v1::ChangeMember& cha
   facts.counts = Counts(id);
   facts.keeps_up = prepared >= leadership()->barrier && prepared + limits.returning_lag >= commit_ &&
                    !heartbeat.leaving() && !heartbeat.state_damaged();
-  facts.ready = facts.keeps_up && prepared + limits.handover_lag >= commit_ &&
+  // An image is about to take a new incarnation, unless it has echoed a heartbeat with the claims about it.
+  facts.ready = facts.keeps_up && heartbeat.echo_life() == options_.seed && prepared + limits.handover_lag >= commit_ &&
                 heartbeat.applied() + limits.handover_lag >= heartbeat.commit() && !heartbeat.disk_low();
   return facts;
 }

@@ -134,6 +134,13 @@ class DiskStory {
     site_.Run(kAWhile);
     Demand(last->view().serving, "a sole voter serves beside machines that it has removed");
     for (Node* node : others) node->Crash(CrashKind::kKill);
+    if (random().Chance(0.7)) {
+      last->SetPeers({last->id()});  // so it forgets what the others have claimed
+      site_.Restart({last});
+      site_.Run(kAWhile);
+      last->SetPeersToAll();
+      site_.Restart({last});
+    }
     change.set_remove(false);
     for (const Node* node : others) {
       site_.StartWith({*images.find(node->id())});
