@@ -42,7 +42,10 @@ int RunRecover(const Common& common, const RecoverSettings&, Console& console) {
     request.set_node_id(std::ranges::max(status.members(), {}, &v1::Member::prepared_index).node_id());
     request.set_seen_configuration_index(status.configuration_index());
     request.set_recover(true);
-    client::Client client({.servers = {node->address}, .timeout = common.timeout, .security = common.security});
+    client::Options direct = OptionsOf(common);
+    direct.servers = {node->address};
+    direct.via = client::Via::kServers;
+    client::Client client(direct);
     if (const auto done = client.ReplaceMember(request); !done.ok()) return FailNamed(console, kName, done.status());
   }
   const uint32_t source = status.recovery_source_id();
