@@ -89,8 +89,8 @@ TEST(Snapshot, TheSurvivorGivesAllItsTasksWhetherItRunsOrNot) {
   for (int id = 1; id <= 3; ++id) {
     if (id != survivor) old.Kill(id);
   }
-  EXPECT_TRUE(
-      WaitSparinglyUntil(kPatience, [&] { return Fila(old, {"status"}).out.find("--local") != std::string::npos; }));
+  EXPECT_TRUE(WaitSparinglyUntil(kPatience,
+                                 [&] { return Fila(old, {"status"}).out.find("no majority") != std::string::npos; }));
 
   const std::string running = old.directory() + "/from-node";
   const RunResult asked = Fila(old, {"cluster", "snapshot", "--local", running});

@@ -6,17 +6,20 @@ from collections.abc import Callable
 from harness import wait_until
 from harness.cluster import Cluster
 
-SAVE_THEN_EMPTY = r"save its tasks with `(fila [^`]+)`, then restart it with an empty data directory"
-
 
 class Operator:
-    """`saved` has the files with the tasks of emptied nodes. `own` maps further advice to what a test does for it."""
+    """`saved` has the files with the tasks of emptied nodes. `own` maps further advice to what a test does for it.
 
-    def __init__(self, cluster: Cluster, own: dict[str, Callable[..., None]] | None = None) -> None:
-        self.cluster, self.saved, self.done = cluster, [], []
+    Of several sides, it keeps the one with node `keep`, or else the one with the most nodes.
+    """
+
+    def __init__(self, cluster: Cluster, own: dict[str, Callable[..., None]] | None = None, keep: int = 0) -> None:
+        self.cluster, self.saved, self.done, self.keep = cluster, [], [], keep
         self.backup = str(cluster.folder / "backup")
         self.actions = (own or {}) | {
-            rf"^node (\d): .*{SAVE_THEN_EMPTY}$": self.empty,
+            r"To give up a side:\s1. Save its tasks: `(fila [^`]+)`": self.give_up_sides,
+            r"run `(fila cluster recover)`": cluster.shell,
+            r"If it is back at the address in `peers`, run `(fila [^`]+)`": cluster.shell,
             r"^node (\d): runs, but its `peers` lack node \d.*: complete the list, and restart it": self.restart,
             r"^node \d: wiped: .*until you run `(fila [^`]+)`$": cluster.shell,
             r"save the tasks\swith `(fila [^`]+)`. Then stop all nodes, move their data\sdirectories away, and start "
@@ -53,13 +56,16 @@ class Operator:
         self.cluster.stop(int(node))
         self.cluster.start(int(node))
 
-    def empty(self, node: str, save: str) -> None:
-        self.saved.append(self.cluster.folder / f"saved-{len(self.saved)}")
-        save = save.replace("ITS_ADDRESS", self.cluster.address(int(node)))
-        self.cluster.shell(save.replace("FILE", str(self.saved[-1])))
-        self.cluster.stop(int(node))
-        self.move_away(int(node))
-        self.cluster.start(int(node))
+    def give_up_sides(self, save: str) -> None:
+        sides = sorted(self.cluster.status()["sides"], key=lambda one: (self.keep in one["nodes"], len(one["nodes"])))
+        for side in sides[:-1]:
+            self.saved.append(self.cluster.folder / f"saved-{len(self.saved)}")
+            self.cluster.shell(save.replace("ADDRESS", side["address"]).replace("FILE", str(self.saved[-1])))
+            for node in side["nodes"]:
+                self.cluster.stop(node)
+                self.move_away(node)
+            for node in side["nodes"]:
+                self.cluster.start(node)
 
     def save_and_restore(self, save: str) -> None:
         self.cluster.shell(save.replace("FILE", self.backup))

@@ -181,7 +181,7 @@ class LostMajority(Mistakes):
         cluster.start(1)
         cluster.start(2)
         wait_until("both are wiped", lambda: cluster.run("status").stdout.count("too few voters are left") == 2)
-        self.assert_heals(cluster, {"kept"})
+        self.assertEqual(self.assert_heals(cluster, {"kept"}), ["run `fila cluster recover`"])
 
     def test_if_all_nodes_are_wiped_the_backup_is_kept_and_restored(self):
         cluster = self.lost()

@@ -100,7 +100,7 @@ void Operator::FollowAdvice(int id) {
   const std::string node = absl::StrCat(id);
   Await(absl::StrCat("the advice of `fila status` makes node ", id, " a voter"), [&] {
     const std::string status = Run({"status"}).out;
-    if (absl::StrContains(status, "restart it with an empty data directory")) {
+    if (absl::StrContains(status, "To give up a side")) {
       Say(absl::StrCat("  save and empty node ", id));
       Insist({"cluster", "snapshot", "--local", NewPath()}, nodes.address(id));
       Require(nodes.Terminate(id) == 0, "a node that is set aside stops with exit code 0");

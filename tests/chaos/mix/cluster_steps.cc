@@ -100,6 +100,7 @@ void Verify(Story& s) {
 
 void AMemberStaysAMember(Story& s) {
   s.Call("ReplaceMember", StrCat("node_id: ", s.random().Between(1, s.nodes()))).Is("already_member", "true");
+  s.Call("ReplaceMember", "node_id: 1 recover: true").Is("already_member", "true");
   s.Refused("NO_SUCH_NODE", "ReplaceMember", "node_id: 99");
   s.Call("ReplaceMember", "node_id: 1 seen_configuration_index: 0").Is("already_member", "true");
 }

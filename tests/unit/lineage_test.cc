@@ -1,0 +1,70 @@
+#include "common/lineage.h"
+
+#include <gtest/gtest.h>
+
+namespace fila {
+namespace {
+
+// A new leader adds and commits so many entries.
+Lineage AfterReign(Lineage log, uint64_t round, LogIndex entries, uint32_t mark = 7) {
+  log.accepted = {.round = round, .node = NodeId{3}};
+  for (; entries > 0; --entries) log.Extend(log.accepted, log.last_index + 1, mark);
+  log.commit = log.last_index;
+  return log;
+}
+
+Kinship BothWays(const Lineage& a, const Lineage& b) {
+  EXPECT_EQ(Compare(a, b), Compare(b, a));
+  return Compare(a, b);
+}
+
+TEST(Lineage, EveryBeginningOfALogHasItsHistory) {
+  const Lineage whole = AfterReign(AfterReign({}, 1, 10), 2, 5);
+  for (LogIndex index = 0; index <= whole.last_index; ++index) {
+    Lineage part = whole;
+    part.CutAfter(index);
+    EXPECT_EQ(BothWays(part, whole), Kinship::kOneHistory) << index;
+  }
+}
+
+TEST(Lineage, CopiesThatElectTheSameEpochHaveParted) {
+  const Lineage copied = AfterReign({}, 1, 10);
+  EXPECT_EQ(BothWays(AfterReign(copied, 2, 5, 100), AfterReign(copied, 2, 5, 200)), Kinship::kTwoHistories);
+}
+
+TEST(Lineage, ANewLeaderCanDropOnlyWhatWasNotCommitted) {
+  for (const LogIndex entries : {1U, 20U}) {
+    const Lineage newer = AfterReign(AfterReign({}, 1, 10), 2, entries);
+    Lineage older = AfterReign({}, 1, 12);
+    EXPECT_EQ(BothWays(older, newer), Kinship::kTwoHistories);
+    older.commit = 10;
+    EXPECT_EQ(BothWays(older, newer), Kinship::kOneHistory);
+  }
+}
+
+TEST(Lineage, AReignThatIsKnownOnlyInPartFitsTheWholeOne) {
+  const Lineage whole = AfterReign({}, 1, 10);
+  Lineage upgraded{.accepted = whole.accepted, .commit = 20};
+  upgraded.Extend(whole.accepted, 20, 0);
+  EXPECT_EQ(BothWays(whole, upgraded), Kinship::kOneHistory);
+}
+
+TEST(Lineage, SaysNothingAboutALogFromTooManyLeadersAgo) {
+  const Lineage first = AfterReign({}, 1, 10);
+  Lineage later = first;
+  for (uint64_t round = 2; round <= kReignsKept; ++round) later = AfterReign(later, round, 1);
+  EXPECT_EQ(BothWays(first, later), Kinship::kOneHistory);
+  EXPECT_EQ(BothWays(first, AfterReign(later, 100, 1)), Kinship::kUnknown);
+}
+
+TEST(Lineage, KeepsItsStoredFormatAndIsReadOnlyWhenWhole) {
+  Lineage log = AfterReign(AfterReign({}, 1, 10), 2, 5);
+  log.last_write_us = 300;
+  const std::string bytes = "\x02\x03\x0f\x0f\xac\x02\x02\x01\x03\x01\x09\x07\x02\x03\x01\x04\x07";
+  EXPECT_EQ(EncodeLineage(log), bytes);
+  EXPECT_EQ(DecodeLineage(bytes + "more"), log);
+  for (size_t size = 0; size < bytes.size(); ++size) EXPECT_EQ(DecodeLineage(bytes.substr(0, size)), std::nullopt);
+}
+
+}  // namespace
+}  // namespace fila
