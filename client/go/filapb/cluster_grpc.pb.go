@@ -41,8 +41,9 @@ type ClusterServiceClient interface {
 	// What this node knows about the cluster. Every node answers at once, with or without a leader.
 	GetClusterStatus(ctx context.Context, in *GetClusterStatusRequest, opts ...grpc.CallOption) (*GetClusterStatusResponse, error)
 	// Lets a node vote again after its disk was wiped or replaced. Until then the node copies the log, but counts in no
-	// quorum. A majority of the other members must be up. Repeating the call does no harm. NOT_FOUND: no voter has this
-	// id. FAILED_PRECONDITION: NODE_NOT_REACHABLE (start it first), NODE_SET_ASIDE or MEMBERS_CHANGED.
+	// quorum. Without `recover`, a majority of the other members must be up. Repeating the call does no harm. NOT_FOUND:
+	// no voter has this id. FAILED_PRECONDITION: NODE_NOT_REACHABLE (start it first), NODE_SET_ASIDE, MEMBERS_CHANGED or
+	// CANNOT_RECOVER.
 	ReplaceMember(ctx context.Context, in *ReplaceMemberRequest, opts ...grpc.CallOption) (*ReplaceMemberResponse, error)
 	// Tells all nodes the address of a new node, or the new address of a known one, so that none has to restart. They
 	// remember it until RemoveMember. The node must be running there. It then copies the data, and waits for AddMember or
@@ -216,8 +217,9 @@ type ClusterServiceServer interface {
 	// What this node knows about the cluster. Every node answers at once, with or without a leader.
 	GetClusterStatus(context.Context, *GetClusterStatusRequest) (*GetClusterStatusResponse, error)
 	// Lets a node vote again after its disk was wiped or replaced. Until then the node copies the log, but counts in no
-	// quorum. A majority of the other members must be up. Repeating the call does no harm. NOT_FOUND: no voter has this
-	// id. FAILED_PRECONDITION: NODE_NOT_REACHABLE (start it first), NODE_SET_ASIDE or MEMBERS_CHANGED.
+	// quorum. Without `recover`, a majority of the other members must be up. Repeating the call does no harm. NOT_FOUND:
+	// no voter has this id. FAILED_PRECONDITION: NODE_NOT_REACHABLE (start it first), NODE_SET_ASIDE, MEMBERS_CHANGED or
+	// CANNOT_RECOVER.
 	ReplaceMember(context.Context, *ReplaceMemberRequest) (*ReplaceMemberResponse, error)
 	// Tells all nodes the address of a new node, or the new address of a known one, so that none has to restart. They
 	// remember it until RemoveMember. The node must be running there. It then copies the data, and waits for AddMember or

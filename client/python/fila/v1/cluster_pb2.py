@@ -15,19 +15,19 @@ from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x15\x66ila/v1/cluster.proto\x12\x07\x66ila.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\'\n\x15VerifyReplicasRequest\x12\x0e\n\x06repair\x18\x01 \x01(\x08\"P\n\x16VerifyReplicasResponse\x12\r\n\x05index\x18\x01 \x01(\x04\x12\'\n\x08replicas\x18\x02 \x03(\x0b\x32\x15.fila.v1.ReplicaState\"a\n\x0cReplicaState\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12,\n\tcondition\x18\x02 \x01(\x0e\x32\x19.fila.v1.ReplicaCondition\x12\x12\n\ndifference\x18\x03 \x01(\t\"&\n\x15\x43reateSnapshotRequest\x12\r\n\x05local\x18\x01 \x01(\x08\"\xa0\x01\n\x16\x43reateSnapshotResponse\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\x12\r\n\x05index\x18\x02 \x01(\x04\x12\r\n\x05tasks\x18\x03 \x01(\x04\x12\x17\n\x0f\x63ommitted_index\x18\x04 \x01(\x04\x12-\n\tlast_time\x18\x05 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x12\n\ncluster_id\x18\x06 \x01(\t\"\x19\n\x17GetClusterStatusRequest\"\x89\x03\n\x06Member\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x0f\n\x07\x61\x64\x64ress\x18\x02 \x01(\t\x12!\n\x04role\x18\x03 \x01(\x0e\x32\x13.fila.v1.MemberRole\x12\x11\n\treachable\x18\x04 \x01(\x08\x12\x16\n\x0eprepared_index\x18\x05 \x01(\x04\x12\x17\n\x0f\x63ommitted_index\x18\x06 \x01(\x04\x12\x11\n\tcondition\x18\x07 \x01(\t\x12/\n\x0c\x63lock_offset\x18\x08 \x01(\x0b\x32\x19.google.protobuf.Duration\x12.\n\x0b\x63lock_error\x18\t \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x10\n\x08relay_id\x18\n \x01(\r\x12\x0f\n\x07version\x18\x0b \x01(\t\x12\x15\n\rfeature_level\x18\x0c \x01(\r\x12\'\n\nmembership\x18\r \x01(\x0e\x32\x13.fila.v1.Membership\x12\r\n\x05unfit\x18\x0e \x01(\t\x12\x10\n\x08http_url\x18\x0f \x01(\t\"<\n\tTaskRates\x12\x10\n\x08\x65nqueued\x18\x01 \x01(\x01\x12\x0e\n\x06leased\x18\x02 \x01(\x01\x12\r\n\x05\x61\x63ked\x18\x03 \x01(\x01\"\xbc\x02\n\x18GetClusterStatusResponse\x12\x12\n\ncluster_id\x18\x01 \x01(\t\x12\x11\n\tleader_id\x18\x02 \x01(\r\x12\r\n\x05\x65poch\x18\x03 \x01(\t\x12\x14\n\x0c\x63ommit_index\x18\x04 \x01(\x04\x12 \n\x07members\x18\x05 \x03(\x0b\x32\x0f.fila.v1.Member\x12\x0f\n\x07node_id\x18\x06 \x01(\r\x12!\n\x05rates\x18\x07 \x01(\x0b\x32\x12.fila.v1.TaskRates\x12\x17\n\x0frestore_problem\x18\x08 \x01(\t\x12#\n\nnon_voters\x18\t \x03(\x0b\x32\x0f.fila.v1.Member\x12\x1b\n\x13\x63onfiguration_index\x18\n \x01(\x04\x12\x10\n\x08warnings\x18\x0b \x03(\t\x12\x11\n\tset_aside\x18\x0c \x01(\x08\"8\n\x14IntroduceNodeRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x0f\n\x07\x61\x64\x64ress\x18\x02 \x01(\t\".\n\x15IntroduceNodeResponse\x12\x15\n\ralready_known\x18\x01 \x01(\x08\"~\n\x10\x41\x64\x64MemberRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x15\n\rvalidate_only\x18\x02 \x01(\x08\x12%\n\x18seen_configuration_index\x18\x03 \x01(\x04H\x00\x88\x01\x01\x42\x1b\n\x19_seen_configuration_index\"J\n\x11\x41\x64\x64MemberResponse\x12\x16\n\x0e\x61lready_member\x18\x01 \x01(\x08\x12\r\n\x05index\x18\x02 \x01(\x04\x12\x0e\n\x06voters\x18\x03 \x03(\r\"j\n\x13RemoveMemberRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12%\n\x18seen_configuration_index\x18\x02 \x01(\x04H\x00\x88\x01\x01\x42\x1b\n\x19_seen_configuration_index\"I\n\x14RemoveMemberResponse\x12\x12\n\nnot_member\x18\x01 \x01(\x08\x12\r\n\x05index\x18\x02 \x01(\x04\x12\x0e\n\x06voters\x18\x03 \x03(\r\"k\n\x14ReplaceMemberRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12%\n\x18seen_configuration_index\x18\x02 \x01(\x04H\x00\x88\x01\x01\x42\x1b\n\x19_seen_configuration_index\">\n\x15ReplaceMemberResponse\x12\x16\n\x0e\x61lready_member\x18\x01 \x01(\x08\x12\r\n\x05index\x18\x02 \x01(\x04\",\n\x19TransferLeadershipRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\"/\n\x1aTransferLeadershipResponse\x12\x11\n\tleader_id\x18\x01 \x01(\r\"N\n\x12WatchEventsRequest\x12\x0e\n\x06recent\x18\x01 \x01(\r\x12\x13\n\x0brecent_only\x18\x02 \x01(\x08\x12\x13\n\x0blogged_only\x18\x03 \x01(\x08\"5\n\x13WatchEventsResponse\x12\x1e\n\x06\x65vents\x18\x01 \x03(\x0b\x32\x0e.fila.v1.Event\"\x89\x01\n\x05\x45vent\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x0f\n\x07lamport\x18\x02 \x01(\x04\x12\x30\n\x0c\x63luster_time\x18\x03 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x0c\n\x04name\x18\x04 \x01(\t\x12\x0e\n\x06\x64\x65tail\x18\x05 \x01(\t\x12\x0e\n\x06logged\x18\x06 \x01(\x08*\x90\x01\n\x10ReplicaCondition\x12!\n\x1dREPLICA_CONDITION_UNSPECIFIED\x10\x00\x12\x1a\n\x16REPLICA_CONDITION_SAME\x10\x01\x12\x1d\n\x19REPLICA_CONDITION_DIFFERS\x10\x02\x12\x1e\n\x1aREPLICA_CONDITION_REPAIRED\x10\x03*\x8d\x01\n\nMemberRole\x12\x1b\n\x17MEMBER_ROLE_UNSPECIFIED\x10\x00\x12\x18\n\x14MEMBER_ROLE_FOLLOWER\x10\x01\x12\x19\n\x15MEMBER_ROLE_CANDIDATE\x10\x02\x12\x16\n\x12MEMBER_ROLE_LEADER\x10\x03\x12\x15\n\x11MEMBER_ROLE_BLANK\x10\x04*\x85\x01\n\nMembership\x12\x1a\n\x16MEMBERSHIP_UNSPECIFIED\x10\x00\x12\x14\n\x10MEMBERSHIP_VOTER\x10\x01\x12\x16\n\x12MEMBERSHIP_JOINING\x10\x02\x12\x16\n\x12MEMBERSHIP_REMOVED\x10\x03\x12\x15\n\x11MEMBERSHIP_ABSENT\x10\x04\x32\xed\x05\n\x0e\x43lusterService\x12W\n\x10GetClusterStatus\x12 .fila.v1.GetClusterStatusRequest\x1a!.fila.v1.GetClusterStatusResponse\x12N\n\rReplaceMember\x12\x1d.fila.v1.ReplaceMemberRequest\x1a\x1e.fila.v1.ReplaceMemberResponse\x12N\n\rIntroduceNode\x12\x1d.fila.v1.IntroduceNodeRequest\x1a\x1e.fila.v1.IntroduceNodeResponse\x12\x42\n\tAddMember\x12\x19.fila.v1.AddMemberRequest\x1a\x1a.fila.v1.AddMemberResponse\x12K\n\x0cRemoveMember\x12\x1c.fila.v1.RemoveMemberRequest\x1a\x1d.fila.v1.RemoveMemberResponse\x12]\n\x12TransferLeadership\x12\".fila.v1.TransferLeadershipRequest\x1a#.fila.v1.TransferLeadershipResponse\x12J\n\x0bWatchEvents\x12\x1b.fila.v1.WatchEventsRequest\x1a\x1c.fila.v1.WatchEventsResponse0\x01\x12S\n\x0e\x43reateSnapshot\x12\x1e.fila.v1.CreateSnapshotRequest\x1a\x1f.fila.v1.CreateSnapshotResponse0\x01\x12Q\n\x0eVerifyReplicas\x12\x1e.fila.v1.VerifyReplicasRequest\x1a\x1f.fila.v1.VerifyReplicasResponseb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x15\x66ila/v1/cluster.proto\x12\x07\x66ila.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\'\n\x15VerifyReplicasRequest\x12\x0e\n\x06repair\x18\x01 \x01(\x08\"P\n\x16VerifyReplicasResponse\x12\r\n\x05index\x18\x01 \x01(\x04\x12\'\n\x08replicas\x18\x02 \x03(\x0b\x32\x15.fila.v1.ReplicaState\"a\n\x0cReplicaState\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12,\n\tcondition\x18\x02 \x01(\x0e\x32\x19.fila.v1.ReplicaCondition\x12\x12\n\ndifference\x18\x03 \x01(\t\"&\n\x15\x43reateSnapshotRequest\x12\r\n\x05local\x18\x01 \x01(\x08\"\xa0\x01\n\x16\x43reateSnapshotResponse\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\x12\r\n\x05index\x18\x02 \x01(\x04\x12\r\n\x05tasks\x18\x03 \x01(\x04\x12\x17\n\x0f\x63ommitted_index\x18\x04 \x01(\x04\x12-\n\tlast_time\x18\x05 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x12\n\ncluster_id\x18\x06 \x01(\t\"\x19\n\x17GetClusterStatusRequest\"\xb6\x03\n\x06Member\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x0f\n\x07\x61\x64\x64ress\x18\x02 \x01(\t\x12!\n\x04role\x18\x03 \x01(\x0e\x32\x13.fila.v1.MemberRole\x12\x11\n\treachable\x18\x04 \x01(\x08\x12\x16\n\x0eprepared_index\x18\x05 \x01(\x04\x12\x17\n\x0f\x63ommitted_index\x18\x06 \x01(\x04\x12\x11\n\tcondition\x18\x07 \x01(\t\x12/\n\x0c\x63lock_offset\x18\x08 \x01(\x0b\x32\x19.google.protobuf.Duration\x12.\n\x0b\x63lock_error\x18\t \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x10\n\x08relay_id\x18\n \x01(\r\x12\x0f\n\x07version\x18\x0b \x01(\t\x12\x15\n\rfeature_level\x18\x0c \x01(\r\x12\'\n\nmembership\x18\r \x01(\x0e\x32\x13.fila.v1.Membership\x12\r\n\x05unfit\x18\x0e \x01(\t\x12\x10\n\x08http_url\x18\x0f \x01(\t\x12\x14\n\x0cpeer_address\x18\x10 \x01(\t\x12\x15\n\rother_history\x18\x11 \x01(\x08\"<\n\tTaskRates\x12\x10\n\x08\x65nqueued\x18\x01 \x01(\x01\x12\x0e\n\x06leased\x18\x02 \x01(\x01\x12\r\n\x05\x61\x63ked\x18\x03 \x01(\x01\"\xb0\x03\n\x18GetClusterStatusResponse\x12\x12\n\ncluster_id\x18\x01 \x01(\t\x12\x11\n\tleader_id\x18\x02 \x01(\r\x12\r\n\x05\x65poch\x18\x03 \x01(\t\x12\x14\n\x0c\x63ommit_index\x18\x04 \x01(\x04\x12 \n\x07members\x18\x05 \x03(\x0b\x32\x0f.fila.v1.Member\x12\x0f\n\x07node_id\x18\x06 \x01(\r\x12!\n\x05rates\x18\x07 \x01(\x0b\x32\x12.fila.v1.TaskRates\x12\x17\n\x0frestore_problem\x18\x08 \x01(\t\x12#\n\nnon_voters\x18\t \x03(\x0b\x32\x0f.fila.v1.Member\x12\x1b\n\x13\x63onfiguration_index\x18\n \x01(\x04\x12\x10\n\x08warnings\x18\x0b \x03(\t\x12\x11\n\tset_aside\x18\x0c \x01(\x08\x12\x10\n\x08restored\x18\r \x01(\x08\x12\x0f\n\x07lineage\x18\x0e \x01(\x0c\x12\x33\n\x0flast_write_time\x18\x0f \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x1a\n\x12recovery_source_id\x18\x10 \x01(\r\"8\n\x14IntroduceNodeRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x0f\n\x07\x61\x64\x64ress\x18\x02 \x01(\t\".\n\x15IntroduceNodeResponse\x12\x15\n\ralready_known\x18\x01 \x01(\x08\"~\n\x10\x41\x64\x64MemberRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x15\n\rvalidate_only\x18\x02 \x01(\x08\x12%\n\x18seen_configuration_index\x18\x03 \x01(\x04H\x00\x88\x01\x01\x42\x1b\n\x19_seen_configuration_index\"J\n\x11\x41\x64\x64MemberResponse\x12\x16\n\x0e\x61lready_member\x18\x01 \x01(\x08\x12\r\n\x05index\x18\x02 \x01(\x04\x12\x0e\n\x06voters\x18\x03 \x03(\r\"j\n\x13RemoveMemberRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12%\n\x18seen_configuration_index\x18\x02 \x01(\x04H\x00\x88\x01\x01\x42\x1b\n\x19_seen_configuration_index\"I\n\x14RemoveMemberResponse\x12\x12\n\nnot_member\x18\x01 \x01(\x08\x12\r\n\x05index\x18\x02 \x01(\x04\x12\x0e\n\x06voters\x18\x03 \x03(\r\"|\n\x14ReplaceMemberRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12%\n\x18seen_configuration_index\x18\x02 \x01(\x04H\x00\x88\x01\x01\x12\x0f\n\x07recover\x18\x03 \x01(\x08\x42\x1b\n\x19_seen_configuration_index\">\n\x15ReplaceMemberResponse\x12\x16\n\x0e\x61lready_member\x18\x01 \x01(\x08\x12\r\n\x05index\x18\x02 \x01(\x04\",\n\x19TransferLeadershipRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\"/\n\x1aTransferLeadershipResponse\x12\x11\n\tleader_id\x18\x01 \x01(\r\"N\n\x12WatchEventsRequest\x12\x0e\n\x06recent\x18\x01 \x01(\r\x12\x13\n\x0brecent_only\x18\x02 \x01(\x08\x12\x13\n\x0blogged_only\x18\x03 \x01(\x08\"5\n\x13WatchEventsResponse\x12\x1e\n\x06\x65vents\x18\x01 \x03(\x0b\x32\x0e.fila.v1.Event\"\x89\x01\n\x05\x45vent\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x0f\n\x07lamport\x18\x02 \x01(\x04\x12\x30\n\x0c\x63luster_time\x18\x03 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x0c\n\x04name\x18\x04 \x01(\t\x12\x0e\n\x06\x64\x65tail\x18\x05 \x01(\t\x12\x0e\n\x06logged\x18\x06 \x01(\x08*\x90\x01\n\x10ReplicaCondition\x12!\n\x1dREPLICA_CONDITION_UNSPECIFIED\x10\x00\x12\x1a\n\x16REPLICA_CONDITION_SAME\x10\x01\x12\x1d\n\x19REPLICA_CONDITION_DIFFERS\x10\x02\x12\x1e\n\x1aREPLICA_CONDITION_REPAIRED\x10\x03*\x8d\x01\n\nMemberRole\x12\x1b\n\x17MEMBER_ROLE_UNSPECIFIED\x10\x00\x12\x18\n\x14MEMBER_ROLE_FOLLOWER\x10\x01\x12\x19\n\x15MEMBER_ROLE_CANDIDATE\x10\x02\x12\x16\n\x12MEMBER_ROLE_LEADER\x10\x03\x12\x15\n\x11MEMBER_ROLE_BLANK\x10\x04*\x85\x01\n\nMembership\x12\x1a\n\x16MEMBERSHIP_UNSPECIFIED\x10\x00\x12\x14\n\x10MEMBERSHIP_VOTER\x10\x01\x12\x16\n\x12MEMBERSHIP_JOINING\x10\x02\x12\x16\n\x12MEMBERSHIP_REMOVED\x10\x03\x12\x15\n\x11MEMBERSHIP_ABSENT\x10\x04\x32\xed\x05\n\x0e\x43lusterService\x12W\n\x10GetClusterStatus\x12 .fila.v1.GetClusterStatusRequest\x1a!.fila.v1.GetClusterStatusResponse\x12N\n\rReplaceMember\x12\x1d.fila.v1.ReplaceMemberRequest\x1a\x1e.fila.v1.ReplaceMemberResponse\x12N\n\rIntroduceNode\x12\x1d.fila.v1.IntroduceNodeRequest\x1a\x1e.fila.v1.IntroduceNodeResponse\x12\x42\n\tAddMember\x12\x19.fila.v1.AddMemberRequest\x1a\x1a.fila.v1.AddMemberResponse\x12K\n\x0cRemoveMember\x12\x1c.fila.v1.RemoveMemberRequest\x1a\x1d.fila.v1.RemoveMemberResponse\x12]\n\x12TransferLeadership\x12\".fila.v1.TransferLeadershipRequest\x1a#.fila.v1.TransferLeadershipResponse\x12J\n\x0bWatchEvents\x12\x1b.fila.v1.WatchEventsRequest\x1a\x1c.fila.v1.WatchEventsResponse0\x01\x12S\n\x0e\x43reateSnapshot\x12\x1e.fila.v1.CreateSnapshotRequest\x1a\x1f.fila.v1.CreateSnapshotResponse0\x01\x12Q\n\x0eVerifyReplicas\x12\x1e.fila.v1.VerifyReplicasRequest\x1a\x1f.fila.v1.VerifyReplicasResponseb\x06proto3')
 
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, globals())
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'fila.v1.cluster_pb2', globals())
 if _descriptor._USE_C_DESCRIPTORS == False:
 
   DESCRIPTOR._options = None
-  _REPLICACONDITION._serialized_start=2365
-  _REPLICACONDITION._serialized_end=2509
-  _MEMBERROLE._serialized_start=2512
-  _MEMBERROLE._serialized_end=2653
-  _MEMBERSHIP._serialized_start=2656
-  _MEMBERSHIP._serialized_end=2789
+  _REPLICACONDITION._serialized_start=2543
+  _REPLICACONDITION._serialized_end=2687
+  _MEMBERROLE._serialized_start=2690
+  _MEMBERROLE._serialized_end=2831
+  _MEMBERSHIP._serialized_start=2834
+  _MEMBERSHIP._serialized_end=2967
   _VERIFYREPLICASREQUEST._serialized_start=99
   _VERIFYREPLICASREQUEST._serialized_end=138
   _VERIFYREPLICASRESPONSE._serialized_start=140
@@ -41,37 +41,37 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _GETCLUSTERSTATUSREQUEST._serialized_start=524
   _GETCLUSTERSTATUSREQUEST._serialized_end=549
   _MEMBER._serialized_start=552
-  _MEMBER._serialized_end=945
-  _TASKRATES._serialized_start=947
-  _TASKRATES._serialized_end=1007
-  _GETCLUSTERSTATUSRESPONSE._serialized_start=1010
-  _GETCLUSTERSTATUSRESPONSE._serialized_end=1326
-  _INTRODUCENODEREQUEST._serialized_start=1328
-  _INTRODUCENODEREQUEST._serialized_end=1384
-  _INTRODUCENODERESPONSE._serialized_start=1386
-  _INTRODUCENODERESPONSE._serialized_end=1432
-  _ADDMEMBERREQUEST._serialized_start=1434
-  _ADDMEMBERREQUEST._serialized_end=1560
-  _ADDMEMBERRESPONSE._serialized_start=1562
-  _ADDMEMBERRESPONSE._serialized_end=1636
-  _REMOVEMEMBERREQUEST._serialized_start=1638
-  _REMOVEMEMBERREQUEST._serialized_end=1744
-  _REMOVEMEMBERRESPONSE._serialized_start=1746
-  _REMOVEMEMBERRESPONSE._serialized_end=1819
-  _REPLACEMEMBERREQUEST._serialized_start=1821
-  _REPLACEMEMBERREQUEST._serialized_end=1928
-  _REPLACEMEMBERRESPONSE._serialized_start=1930
-  _REPLACEMEMBERRESPONSE._serialized_end=1992
-  _TRANSFERLEADERSHIPREQUEST._serialized_start=1994
-  _TRANSFERLEADERSHIPREQUEST._serialized_end=2038
-  _TRANSFERLEADERSHIPRESPONSE._serialized_start=2040
-  _TRANSFERLEADERSHIPRESPONSE._serialized_end=2087
-  _WATCHEVENTSREQUEST._serialized_start=2089
-  _WATCHEVENTSREQUEST._serialized_end=2167
-  _WATCHEVENTSRESPONSE._serialized_start=2169
-  _WATCHEVENTSRESPONSE._serialized_end=2222
-  _EVENT._serialized_start=2225
-  _EVENT._serialized_end=2362
-  _CLUSTERSERVICE._serialized_start=2792
-  _CLUSTERSERVICE._serialized_end=3541
+  _MEMBER._serialized_end=990
+  _TASKRATES._serialized_start=992
+  _TASKRATES._serialized_end=1052
+  _GETCLUSTERSTATUSRESPONSE._serialized_start=1055
+  _GETCLUSTERSTATUSRESPONSE._serialized_end=1487
+  _INTRODUCENODEREQUEST._serialized_start=1489
+  _INTRODUCENODEREQUEST._serialized_end=1545
+  _INTRODUCENODERESPONSE._serialized_start=1547
+  _INTRODUCENODERESPONSE._serialized_end=1593
+  _ADDMEMBERREQUEST._serialized_start=1595
+  _ADDMEMBERREQUEST._serialized_end=1721
+  _ADDMEMBERRESPONSE._serialized_start=1723
+  _ADDMEMBERRESPONSE._serialized_end=1797
+  _REMOVEMEMBERREQUEST._serialized_start=1799
+  _REMOVEMEMBERREQUEST._serialized_end=1905
+  _REMOVEMEMBERRESPONSE._serialized_start=1907
+  _REMOVEMEMBERRESPONSE._serialized_end=1980
+  _REPLACEMEMBERREQUEST._serialized_start=1982
+  _REPLACEMEMBERREQUEST._serialized_end=2106
+  _REPLACEMEMBERRESPONSE._serialized_start=2108
+  _REPLACEMEMBERRESPONSE._serialized_end=2170
+  _TRANSFERLEADERSHIPREQUEST._serialized_start=2172
+  _TRANSFERLEADERSHIPREQUEST._serialized_end=2216
+  _TRANSFERLEADERSHIPRESPONSE._serialized_start=2218
+  _TRANSFERLEADERSHIPRESPONSE._serialized_end=2265
+  _WATCHEVENTSREQUEST._serialized_start=2267
+  _WATCHEVENTSREQUEST._serialized_end=2345
+  _WATCHEVENTSRESPONSE._serialized_start=2347
+  _WATCHEVENTSRESPONSE._serialized_end=2400
+  _EVENT._serialized_start=2403
+  _EVENT._serialized_end=2540
+  _CLUSTERSERVICE._serialized_start=2970
+  _CLUSTERSERVICE._serialized_end=3719
 # @@protoc_insertion_point(module_scope)

@@ -85,16 +85,20 @@ class GetClusterStatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetClusterStatusResponse(_message.Message):
-    __slots__ = ["cluster_id", "commit_index", "configuration_index", "epoch", "leader_id", "members", "node_id", "non_voters", "rates", "restore_problem", "set_aside", "warnings"]
+    __slots__ = ["cluster_id", "commit_index", "configuration_index", "epoch", "last_write_time", "leader_id", "lineage", "members", "node_id", "non_voters", "rates", "recovery_source_id", "restore_problem", "restored", "set_aside", "warnings"]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     COMMIT_INDEX_FIELD_NUMBER: _ClassVar[int]
     CONFIGURATION_INDEX_FIELD_NUMBER: _ClassVar[int]
     EPOCH_FIELD_NUMBER: _ClassVar[int]
+    LAST_WRITE_TIME_FIELD_NUMBER: _ClassVar[int]
     LEADER_ID_FIELD_NUMBER: _ClassVar[int]
+    LINEAGE_FIELD_NUMBER: _ClassVar[int]
     MEMBERS_FIELD_NUMBER: _ClassVar[int]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
     NON_VOTERS_FIELD_NUMBER: _ClassVar[int]
     RATES_FIELD_NUMBER: _ClassVar[int]
+    RECOVERY_SOURCE_ID_FIELD_NUMBER: _ClassVar[int]
+    RESTORED_FIELD_NUMBER: _ClassVar[int]
     RESTORE_PROBLEM_FIELD_NUMBER: _ClassVar[int]
     SET_ASIDE_FIELD_NUMBER: _ClassVar[int]
     WARNINGS_FIELD_NUMBER: _ClassVar[int]
@@ -102,15 +106,19 @@ class GetClusterStatusResponse(_message.Message):
     commit_index: int
     configuration_index: int
     epoch: str
+    last_write_time: _timestamp_pb2.Timestamp
     leader_id: int
+    lineage: bytes
     members: _containers.RepeatedCompositeFieldContainer[Member]
     node_id: int
     non_voters: _containers.RepeatedCompositeFieldContainer[Member]
     rates: TaskRates
+    recovery_source_id: int
     restore_problem: str
+    restored: bool
     set_aside: bool
     warnings: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, cluster_id: _Optional[str] = ..., leader_id: _Optional[int] = ..., epoch: _Optional[str] = ..., commit_index: _Optional[int] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ..., rates: _Optional[_Union[TaskRates, _Mapping]] = ..., restore_problem: _Optional[str] = ..., non_voters: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., configuration_index: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ..., set_aside: bool = ...) -> None: ...
+    def __init__(self, cluster_id: _Optional[str] = ..., leader_id: _Optional[int] = ..., epoch: _Optional[str] = ..., commit_index: _Optional[int] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ..., rates: _Optional[_Union[TaskRates, _Mapping]] = ..., restore_problem: _Optional[str] = ..., non_voters: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., configuration_index: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ..., set_aside: bool = ..., restored: bool = ..., lineage: _Optional[bytes] = ..., last_write_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., recovery_source_id: _Optional[int] = ...) -> None: ...
 
 class IntroduceNodeRequest(_message.Message):
     __slots__ = ["address", "node_id"]
@@ -127,7 +135,7 @@ class IntroduceNodeResponse(_message.Message):
     def __init__(self, already_known: bool = ...) -> None: ...
 
 class Member(_message.Message):
-    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "feature_level", "http_url", "membership", "node_id", "prepared_index", "reachable", "relay_id", "role", "unfit", "version"]
+    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "feature_level", "http_url", "membership", "node_id", "other_history", "peer_address", "prepared_index", "reachable", "relay_id", "role", "unfit", "version"]
     ADDRESS_FIELD_NUMBER: _ClassVar[int]
     CLOCK_ERROR_FIELD_NUMBER: _ClassVar[int]
     CLOCK_OFFSET_FIELD_NUMBER: _ClassVar[int]
@@ -137,6 +145,8 @@ class Member(_message.Message):
     HTTP_URL_FIELD_NUMBER: _ClassVar[int]
     MEMBERSHIP_FIELD_NUMBER: _ClassVar[int]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    OTHER_HISTORY_FIELD_NUMBER: _ClassVar[int]
+    PEER_ADDRESS_FIELD_NUMBER: _ClassVar[int]
     PREPARED_INDEX_FIELD_NUMBER: _ClassVar[int]
     REACHABLE_FIELD_NUMBER: _ClassVar[int]
     RELAY_ID_FIELD_NUMBER: _ClassVar[int]
@@ -152,13 +162,15 @@ class Member(_message.Message):
     http_url: str
     membership: Membership
     node_id: int
+    other_history: bool
+    peer_address: str
     prepared_index: int
     reachable: bool
     relay_id: int
     role: MemberRole
     unfit: str
     version: str
-    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., relay_id: _Optional[int] = ..., version: _Optional[str] = ..., feature_level: _Optional[int] = ..., membership: _Optional[_Union[Membership, str]] = ..., unfit: _Optional[str] = ..., http_url: _Optional[str] = ...) -> None: ...
+    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., relay_id: _Optional[int] = ..., version: _Optional[str] = ..., feature_level: _Optional[int] = ..., membership: _Optional[_Union[Membership, str]] = ..., unfit: _Optional[str] = ..., http_url: _Optional[str] = ..., peer_address: _Optional[str] = ..., other_history: bool = ...) -> None: ...
 
 class RemoveMemberRequest(_message.Message):
     __slots__ = ["node_id", "seen_configuration_index"]
@@ -179,12 +191,14 @@ class RemoveMemberResponse(_message.Message):
     def __init__(self, not_member: bool = ..., index: _Optional[int] = ..., voters: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class ReplaceMemberRequest(_message.Message):
-    __slots__ = ["node_id", "seen_configuration_index"]
+    __slots__ = ["node_id", "recover", "seen_configuration_index"]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    RECOVER_FIELD_NUMBER: _ClassVar[int]
     SEEN_CONFIGURATION_INDEX_FIELD_NUMBER: _ClassVar[int]
     node_id: int
+    recover: bool
     seen_configuration_index: int
-    def __init__(self, node_id: _Optional[int] = ..., seen_configuration_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, node_id: _Optional[int] = ..., seen_configuration_index: _Optional[int] = ..., recover: bool = ...) -> None: ...
 
 class ReplaceMemberResponse(_message.Message):
     __slots__ = ["already_member", "index"]

@@ -75,8 +75,9 @@ class ClusterServiceServicer(object):
 
     def ReplaceMember(self, request, context):
         """Lets a node vote again after its disk was wiped or replaced. Until then the node copies the log, but counts in no
-        quorum. A majority of the other members must be up. Repeating the call does no harm. NOT_FOUND: no voter has this
-        id. FAILED_PRECONDITION: NODE_NOT_REACHABLE (start it first), NODE_SET_ASIDE or MEMBERS_CHANGED.
+        quorum. Without `recover`, a majority of the other members must be up. Repeating the call does no harm. NOT_FOUND:
+        no voter has this id. FAILED_PRECONDITION: NODE_NOT_REACHABLE (start it first), NODE_SET_ASIDE, MEMBERS_CHANGED or
+        CANNOT_RECOVER.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
