@@ -278,6 +278,7 @@ v1::GetClusterStatusResponse Node::ClusterStatus() const {
   v1::GetClusterStatusResponse status = loop_.ClusterStatus();
   published_.AddRefusals(&status);
   published_.AddTwins(MonotonicNow(), &status);
+  status.set_restored(restored_);
   status.set_restore_problem(restore_problem());
   *status.mutable_rates() = rates_.Read(MonotonicNow());
   NoteUnfit(&status);

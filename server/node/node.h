@@ -214,6 +214,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   std::atomic<bool> restoring_{false};
   std::atomic<bool> restore_refused_{false};
   std::atomic<bool> half_restored_{false};  // the cluster has only a part of a snapshot
+  std::atomic<bool> restored_{false};       // it has a part or all of one
   std::atomic<bool> store_unusable_{false};
   std::atomic<uint64_t> store_repairs_{0};
   JobThread reader_{"fila:read"};

@@ -76,6 +76,7 @@ void Node::AwaitRestore(const std::string& file) {
 
 void Node::NoteRestoreState() {
   const queue::RestoreState state = store_->restore_state();
+  restored_ = state != queue::RestoreState::kNone;
   half_restored_ = state == queue::RestoreState::kIncomplete;
   if (!restoring_ || restorer_ != nullptr || half_restored_) return;
   const absl::StatusOr<store::QueuePage> page = store_->ListQueues("", 1, store::WithDemand::kLeftOut);

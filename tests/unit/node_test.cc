@@ -248,6 +248,7 @@ TEST_F(NodeTest, ANodeIsNotReadyWhileTheClusterHasOnlyAPartOfASnapshot) {
     return changed.wait_for(lock, kBound, [&] { return ready == wanted; });
   };
   EXPECT_TRUE(becomes(true));
+  EXPECT_FALSE(node_->ClusterStatus().restored());
   store_.restore = queue::RestoreState::kIncomplete;
   Enqueue();
   EXPECT_TRUE(becomes(false));
@@ -255,6 +256,7 @@ TEST_F(NodeTest, ANodeIsNotReadyWhileTheClusterHasOnlyAPartOfASnapshot) {
   store_.restore = queue::RestoreState::kComplete;
   Enqueue();
   EXPECT_TRUE(becomes(true));
+  EXPECT_TRUE(node_->ClusterStatus().restored());
   EXPECT_TRUE(node_->Stop().ok());
 }
 
