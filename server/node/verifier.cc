@@ -27,11 +27,14 @@ constexpr absl::Duration kAbsence = absl::Seconds(2);
 constexpr size_t kComparisonsKept = 4;
 // Begins the difference of a node that can't read its state. Such a node needs no order to get a copy.
 constexpr char kDamagedStore[] = "damaged store: ";
-// The difference of a node that agrees with all who answered, if those are no majority.
+// Why there is no verdict on a node that agrees with all who answered, if those are no majority.
 constexpr char kTooFew[] = "too few nodes could be compared";
 
 bool SaysDamaged(const v1::Member& member) { return member.condition() == replica::kStoreDamagedCondition; }
 bool IsDamaged(const v1::ReplicaState& state) { return absl::StartsWith(state.difference(), kDamagedStore); }
+bool HasAnswered(const v1::ReplicaState& state) {
+  return state.condition() != v1::REPLICA_CONDITION_UNSPECIFIED || state.difference() == kTooFew;
+}
 
 // Whether an earlier comparison says more about a node: a later one is short, and does not know of past repairs.
 bool KnowsMore(const v1::ReplicaState& earlier, const v1::ReplicaState& later) {
@@ -39,13 +42,13 @@ bool KnowsMore(const v1::ReplicaState& earlier, const v1::ReplicaState& later) {
          (later.condition() == v1::REPLICA_CONDITION_SAME && earlier.condition() == v1::REPLICA_CONDITION_REPAIRED);
 }
 
-// If the nodes that did not answer are needed for a majority, the others "differ" whether they are right or not.
+// If the nodes that did not answer are needed for a majority, nobody knows which of the others are right.
 bool IsConclusive(const v1::VerifyReplicasResponse& comparison) {
   const auto has = [&comparison](v1::ReplicaCondition condition) {
     return std::ranges::count(comparison.replicas(), condition, &v1::ReplicaState::condition) > 0;
   };
   return has(v1::REPLICA_CONDITION_SAME) || has(v1::REPLICA_CONDITION_REPAIRED) ||
-         !has(v1::REPLICA_CONDITION_UNSPECIFIED);
+         std::ranges::all_of(comparison.replicas(), HasAnswered);
 }
 
 StateDigest DamageReport(LogIndex index, const std::string& damage) {
@@ -235,11 +238,12 @@ v1::VerifyReplicasResponse Verifier::Judge(const v1::GetClusterStatusResponse& c
     for (const auto& [node, other] : digests) {
       if (difference.empty()) difference = store::FirstDifference(right != nullptr ? *right : other, own->second);
     }
-    replica->set_condition(right != nullptr && difference.empty() ? v1::REPLICA_CONDITION_SAME
-                                                                  : v1::REPLICA_CONDITION_DIFFERS);
     if (!difference.empty()) {
+      replica->set_condition(v1::REPLICA_CONDITION_DIFFERS);
       replica->set_difference(Describe(difference));
-    } else if (right == nullptr) {
+    } else if (right != nullptr) {
+      replica->set_condition(v1::REPLICA_CONDITION_SAME);
+    } else {
       replica->set_difference(kTooFew);
     }
   }
@@ -262,9 +266,8 @@ absl::StatusOr<v1::VerifyReplicasResponse> Verifier::Verify(bool repair, absl::D
   const bool majority = std::any_of(first->replicas().begin(), first->replicas().end(), [](const auto& replica) {
     return replica.condition() == v1::REPLICA_CONDITION_SAME;
   });
-  const bool some_intact = std::any_of(first->replicas().begin(), first->replicas().end(), [](const auto& replica) {
-    return replica.condition() != v1::REPLICA_CONDITION_UNSPECIFIED && !IsDamaged(replica);
-  });
+  const bool some_intact = std::any_of(first->replicas().begin(), first->replicas().end(),
+                                       [](const auto& replica) { return HasAnswered(replica) && !IsDamaged(replica); });
   for (const v1::ReplicaState& replica : first->replicas()) {
     if (replica.condition() != v1::REPLICA_CONDITION_DIFFERS) continue;
     if (IsDamaged(replica) ? !some_intact : !majority) continue;

@@ -118,8 +118,20 @@ TEST_F(Repairing, AGoodNodeIsNotBlamedIfOnlyTheWrongOneAnswersWithIt) {
 
 TEST_F(Repairing, ANodeThatNoMajorityConfirmsIsToldWhy) {
   ScriptedVoters voters({ScriptedVoters::Answers{{2, kRight}}});
-  EXPECT_THAT(voters.Repair(), ElementsAre("UNSPECIFIED", "DIFFERS: too few nodes could be compared", "UNSPECIFIED"));
+  EXPECT_THAT(voters.Repair(),
+              ElementsAre("UNSPECIFIED", "UNSPECIFIED: too few nodes could be compared", "UNSPECIFIED"));
   EXPECT_THAT(voters.ordered_copies, IsEmpty());
+}
+
+TEST_F(Repairing, TheOnlyIntactNodeDoesNotDiffer) {
+  ScriptedVoters voters({ScriptedVoters::Answers{{1, kDamaged}, {2, kRight}, {3, kDamaged}}});
+  EXPECT_EQ(voters.Repair().at(1), "UNSPECIFIED: too few nodes could be compared");
+}
+
+TEST_F(Repairing, OneIntactNodeIsEnoughToWaitForTheDamagedOnes) {
+  ScriptedVoters voters({{{1, kDamaged}, {2, kRight}, {3, kDamaged}}, {{1, kRight}, {2, kRight}, {3, kRight}}});
+  EXPECT_THAT(voters.Repair(),
+              ElementsAre("REPAIRED: damaged store: a file", "SAME", "REPAIRED: damaged store: a file"));
 }
 
 }  // namespace

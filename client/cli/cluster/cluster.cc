@@ -33,7 +33,7 @@ int RunVerify(const Common& common, const bool& repair, Console& console) {
   if (common.format == Format::kJson) console.out << Print(ToJson(*verified)) << std::endl;
   bool all_same = true;
   for (const v1::ReplicaState& replica : verified->replicas()) {
-    const char* result = "did not answer in time";
+    const char* result = replica.difference().empty() ? "did not answer in time" : "unknown";
     if (replica.condition() == v1::REPLICA_CONDITION_SAME) result = "same";
     if (replica.condition() == v1::REPLICA_CONDITION_DIFFERS) result = "differs";
     if (replica.condition() == v1::REPLICA_CONDITION_REPAIRED) result = "repaired";
