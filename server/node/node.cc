@@ -363,9 +363,7 @@ void Node::OnPeerAnswered(const transport::PeerAnswer& answer) {
                                        .voters = answer.voters});
 }
 
-void Node::OnTwin(NodeId id, const std::string& used, const std::string& refused) {
-  published_.NoteTwin(id, used, refused, MonotonicNow());
-}
+void Node::OnTwin(NodeId id, const std::string& advice) { published_.NoteTwin(id, advice, MonotonicNow()); }
 
 std::string Node::ClusterId() const { return published_.cluster_id(); }
 

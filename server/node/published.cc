@@ -95,11 +95,9 @@ void Published::AddRefusals(v1::GetClusterStatusResponse* status) const {
   }
 }
 
-void Published::NoteTwin(NodeId id, const std::string& used, const std::string& refused, absl::Time now) {
+void Published::NoteTwin(NodeId id, const std::string& advice, absl::Time now) {
   const std::lock_guard lock(mutex_);
-  twins_[id] = {
-      absl::StrCat("two nodes have id ", ToInt(id), ": the one at ", used, " is in use. Stop the one ", refused),
-      now + absl::Seconds(3)};
+  twins_[id] = {absl::StrCat("two nodes have id ", ToInt(id), ": ", advice), now + absl::Seconds(3)};
 }
 
 void Published::AddTwins(absl::Time now, v1::GetClusterStatusResponse* status) const {

@@ -53,7 +53,7 @@ class Published {
   void SetRefusal(NodeId peer, const std::string& advice);
   void AddRefusals(v1::GetClusterStatusResponse* status) const;
   // The status warns of two nodes with one id for some seconds after each note. Times are monotonic.
-  void NoteTwin(NodeId id, const std::string& used, const std::string& refused, absl::Time now);
+  void NoteTwin(NodeId id, const std::string& advice, absl::Time now);
   void AddTwins(absl::Time now, v1::GetClusterStatusResponse* status) const;
 
  private:

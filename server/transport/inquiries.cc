@@ -30,6 +30,34 @@ PeerAnswer AnswerIn(const peer::v1::Hello& hello) {
 
 std::string TextOfPeer(const std::string& text) { return std::string(CutText(text, kRefusalBytesMax)); }
 
+// Each cluster has its own ids.
+bool SharesIdsWith(const peer::v1::Hello& hello, const std::string& cluster_id) {
+  return hello.cluster_id().empty() || hello.cluster_id() == cluster_id;
+}
+
+// Completes "the one". A copy of a machine has its settings too. Then only its connection says where it is.
+std::string Describe(const peer::v1::Hello& twin, const std::string& connection, const std::string& used) {
+  if (twin.advertised_address() != used) return "at " + TextOfPeer(twin.advertised_address());
+  const size_t scheme = connection.find(':') + 1;  // as in "ipv4:10.0.0.3:41234"
+  return "that has a copy of its settings, on " +
+         absl::StrReplaceAll(connection.substr(scheme, connection.rfind(':') - scheme), {{"%5B", ""}, {"%5D", ""}});
+}
+
+std::string KeepUsed(const std::string& used, const std::string& other) {
+  return absl::StrCat("the one at ", TextOfPeer(used), " is in use. Stop the one ", other);
+}
+
+std::string KeepListed(const std::string& listed, const peer::v1::Hello& kept, const std::string& used) {
+  return absl::StrCat("the cluster lists the one at ", listed,
+                      ", but another one has connected in its place. Stop the one ",
+                      used == kept.advertised_address() ? "that has a copy of its settings" : "at " + TextOfPeer(used));
+}
+
+std::string KeepEither(const std::string& used, const std::string& other) {
+  return absl::StrCat("the one at ", TextOfPeer(used), " is in use, and the one ", other,
+                      " is not. Find out which is the real one, and stop the other");
+}
+
 }  // namespace
 
 void Inquiries::Ask(const PeerAddress& node, const std::string& target, const Done& done) {
@@ -70,25 +98,61 @@ void Inquiries::Stop() {
 }
 
 void Inquiries::AskPeer(const PeerAddress& peer, const std::string& target, const std::function<void(bool)>& done) {
-  Ask(peer, target, [this, id = peer.id, done](const grpc::Status& status, const peer::v1::InquireResponse& response) {
-    if (status.error_code() == grpc::StatusCode::CANCELLED) return done(false);
-    PeerAnswer answer{.peer = id, .silent = true};
-    if (status.ok() && NodeId{response.hello().node_id()} == id) answer = AnswerIn(response.hello());
-    if (status.error_code() == grpc::StatusCode::NOT_FOUND) answer = {.peer = id, .refusal = AdviceIfUnlisted(status)};
-    if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) {
-      answer = {.peer = id, .refusal = TextOfPeer(status.error_message())};
-    }
-    if (!response.twin_address().empty()) answer = {.peer = id, .refusal = "talks to another node with this id"};
-    if (!host_->LinkTo(id)->IsOpen()) events_->OnPeerAnswered(answer);
-    if (ParseHostPort(response.twin_address()).ok()) {
-      const std::string own = host_->identity().advertised_address;
-      events_->OnTwin(host_->self(), TextOfPeer(response.twin_address()),
-                      own == response.twin_address() ? "that shows this status" : "at " + own);
-      // So that the status of the other one warns too.
-      Ask({host_->self(), response.twin_address()}, "", [](const grpc::Status&, const peer::v1::InquireResponse&) {});
-    }
-    done(!answer.silent);
-  });
+  std::unique_lock lock(mutex_);
+  const Listed asked{.address = peer.address, .process = std::nullopt, .dialer = dialers_[peer.id]};
+  lock.unlock();
+  Ask(peer, target,
+      [this, id = peer.id, asked, done](const grpc::Status& status, const peer::v1::InquireResponse& response) {
+        if (status.error_code() == grpc::StatusCode::CANCELLED) return done(false);
+        {
+          const std::lock_guard noting(mutex_);
+          listed_[id] = asked;
+          // Releases before 0.4.0 lack the call, and their process is 0.
+          if (status.ok() || status.error_code() == grpc::StatusCode::UNIMPLEMENTED)
+            listed_[id].process = response.hello().process();
+        }
+        PeerAnswer answer{.peer = id, .silent = true};
+        if (status.ok() && NodeId{response.hello().node_id()} == id) answer = AnswerIn(response.hello());
+        if (status.error_code() == grpc::StatusCode::NOT_FOUND)
+          answer = {.peer = id, .refusal = AdviceIfUnlisted(status)};
+        if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) {
+          answer = {.peer = id, .refusal = TextOfPeer(status.error_message())};
+        }
+        if (!response.twin_address().empty()) answer = {.peer = id, .refusal = "talks to another node with this id"};
+        if (!host_->LinkTo(id)->IsOpen()) events_->OnPeerAnswered(answer);
+        if (ParseHostPort(response.twin_address()).ok()) {
+          const std::string own = host_->identity().advertised_address;
+          events_->OnTwin(host_->self(),
+                          KeepUsed(response.twin_address(),
+                                   own == response.twin_address() ? "that shows this status" : "at " + own));
+          // So that the status of the other one warns too.
+          Ask({host_->self(), response.twin_address()}, "",
+              [](const grpc::Status&, const peer::v1::InquireResponse&) {});
+        }
+        done(!answer.silent);
+      });
+}
+
+void Inquiries::NoteNoAddress(const PeerAddress& peer) {
+  if (!host_->LinkTo(peer.id)->IsOpen()) events_->OnPeerAnswered({.peer = peer.id, .silent = true});
+  const std::lock_guard lock(mutex_);
+  listed_[peer.id] = {.address = peer.address, .process = std::nullopt, .dialer = dialers_[peer.id]};
+}
+
+grpc::Status Inquiries::CheckDialer(const peer::v1::Hello& hello) {
+  // Releases before 0.4.0 can't be asked.
+  if (!host_->cluster().id.empty() || hello.cluster_id().empty() || hello.process() == 0) return grpc::Status::OK;
+  const NodeId id{hello.node_id()};
+  std::unique_lock lock(mutex_);
+  const Listed listed = listed_[id];
+  if (listed.process == hello.process()) return grpc::Status::OK;
+  dialers_[id] = hello.process();
+  lock.unlock();
+  host_->InquireSoon(id);
+  if (listed.dialer != hello.process()) return {grpc::StatusCode::ABORTED, "the sender's address is being checked"};
+  return {grpc::StatusCode::FAILED_PRECONDITION,
+          absl::StrCat("node ", ToInt(host_->self()), " is empty, and joins node ", ToInt(id),
+                       " only if that answers at ", listed.address, ": check the `peers` of both")};
 }
 
 std::string Inquiries::AdviceIfUnlisted(const grpc::Status& refusal) const {
@@ -163,13 +227,15 @@ grpc::Status Inquiries::Answer(const grpc::CallbackServerContext& context, const
   lock.unlock();
   if (id == local.self) {
     const auto is_open = [&](NodeId other) { return other != id && host_->LinkTo(other)->IsOpen(); };
-    if (asker.process() != local.process && std::ranges::any_of(local.members, is_open)) {
-      ReportTwin(local.advertised_address, asker, context.peer());
+    if (asker.process() != local.process && SharesIdsWith(asker, host_->cluster().id) &&
+        std::ranges::any_of(local.members, is_open)) {
+      events_->OnTwin(id,
+                      KeepUsed(local.advertised_address, Describe(asker, context.peer(), local.advertised_address)));
     }
   } else {
     response->set_twin_address(NoteTwin(asker, context.peer()));
     // Only the answer from its listed address says what the peer is. But if that may have changed, ask at once.
-    if (restarted) host_->InquireSoon(id);
+    if (restarted && !host_->LinkTo(id)->IsOpen()) host_->InquireSoon(id);
   }
   lock.lock();
   --busy_;
@@ -181,25 +247,28 @@ grpc::Status Inquiries::Answer(const grpc::CallbackServerContext& context, const
 std::string Inquiries::NoteTwin(const peer::v1::Hello& asker, const std::string& connection) {
   const NodeId id{asker.node_id()};
   const std::shared_ptr<PeerLink> link = host_->LinkTo(id);
-  if (!link->RivalOf(asker, {})) return "";
+  if (!SharesIdsWith(asker, host_->cluster().id) || !link->RivalOf(asker, {})) return "";
   const auto now = std::chrono::steady_clock::now();
   std::unique_lock lock(mutex_);
   const auto before = std::exchange(twin_asked_at_[id], now);
+  const Listed listed = listed_[id];
   lock.unlock();
+  const bool dialed = host_->self() < id;  // then the stream leads to the listed address
+  if (!dialed) host_->InquireSoon(id);
   const std::optional<peer::v1::Hello> used = link->RivalOf(asker, before);
   if (!used || now - before > kTwinMemory) return "";
-  ReportTwin(used->advertised_address(), asker, connection);
-  return used->advertised_address();
-}
-
-// A copy of a machine has its settings too. Then only its connection says where it is.
-void Inquiries::ReportTwin(const std::string& used, const peer::v1::Hello& refused, const std::string& connection) {
-  const std::string& address = refused.advertised_address();
-  const size_t scheme = connection.find(':') + 1;  // as in "ipv4:10.0.0.3:41234"
-  const std::string host =
-      absl::StrReplaceAll(connection.substr(scheme, connection.rfind(':') - scheme), {{"%5B", ""}, {"%5D", ""}});
-  events_->OnTwin(NodeId{refused.node_id()}, used,
-                  address == used ? "that has a copy of its settings, on " + host : "at " + TextOfPeer(address));
+  // Being first proves nothing. The listed address does, unless only the other process has the voter's disk.
+  const bool used_votes = events_->IsVoter(id, Incarnation{used->incarnation()});
+  const bool asker_votes = events_->IsVoter(id, Incarnation{asker.incarnation()});
+  const std::string& address = used->advertised_address();
+  const std::string other = Describe(asker, connection, address);
+  if ((dialed || listed.process == used->process()) && (used_votes || !asker_votes)) {
+    events_->OnTwin(id, KeepUsed(address, other));
+    return address;
+  }
+  const bool keep_asker = !dialed && listed.process == asker.process() && (asker_votes || !used_votes);
+  events_->OnTwin(id, keep_asker ? KeepListed(listed.address, asker, address) : KeepEither(address, other));
+  return "";
 }
 
 }  // namespace fila::transport

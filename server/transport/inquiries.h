@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -31,6 +32,11 @@ class Inquiries {
   // Asks a listed peer, reports the result as events, and tells `done` whether it answered. `target` is as for
   // MakePeerChannel.
   void AskPeer(const PeerAddress& peer, const std::string& target, const std::function<void(bool)>& done);
+  // Takes the place of AskPeer if the peer's name can't be looked up.
+  void NoteNoAddress(const PeerAddress& peer);
+  // A blank node lets a member of a cluster connect only if that process answers at its listed address. Otherwise any
+  // cluster that still lists this machine could take it in. ABORTED: not known yet. FAILED_PRECONDITION: it does not.
+  grpc::Status CheckDialer(const peer::v1::Hello& hello);
   // As in Mesh.
   void CheckNewcomer(const PeerAddress& node, const std::function<void(absl::StatusOr<Incarnation>)>& done);
   grpc::Status Answer(const grpc::CallbackServerContext& context, const peer::v1::Hello& asker,
@@ -47,12 +53,18 @@ class Inquiries {
     peer::v1::InquireResponse response;
   };
 
+  // The result of the last question to a peer's listed address.
+  struct Listed {
+    std::string address;
+    std::optional<uint64_t> process;  // that answered
+    uint64_t dialer = 0;              // the process that waited for this answer
+  };
+
   void Ask(const PeerAddress& node, const std::string& target, const Done& done);
   absl::StatusOr<Incarnation> JudgeNewcomer(const grpc::Status& status, const peer::v1::InquireResponse& response);
   std::string AdviceIfUnlisted(const grpc::Status& refusal) const;
-  // Returns where the process that has the stream runs, if `asker` is another one. Otherwise nothing.
+  // Warns if another process than `asker` has the stream. Returns where that one runs, if `asker` is the one to stop.
   std::string NoteTwin(const peer::v1::Hello& asker, const std::string& connection);
-  void ReportTwin(const std::string& used, const peer::v1::Hello& refused, const std::string& connection);
 
   StreamHost* const host_;
   PeerEvents* const events_;
@@ -64,6 +76,8 @@ class Inquiries {
   size_t busy_ = 0;  // questions and answers that can still cause an event
   bool stopping_ = false;
   std::map<NodeId, uint64_t> processes_;  // that asked last
+  std::map<NodeId, uint64_t> dialers_;    // the last processes that CheckDialer has turned away
+  std::map<NodeId, Listed> listed_;
   std::map<NodeId, std::chrono::steady_clock::time_point> twin_asked_at_;
 };
 

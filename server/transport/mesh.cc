@@ -139,6 +139,7 @@ class GrpcMesh final : public Mesh, private StreamHost, private peer::v1::PeerSe
   std::optional<std::string> CheckCertificate(NodeId peer, const Certificate& certificate,
                                               StreamSide side) const override;
   std::optional<peer::v1::Hello> TwinOf(const peer::v1::Hello& hello) override;
+  grpc::Status CheckDialer(const peer::v1::Hello& hello) override { return inquiries_.CheckDialer(hello); }
   void InquireSoon(NodeId peer) override;
   void ReportRejection(NodeId peer, const std::string& reason) override;
   void ReportAccepted(NodeId peer) override;
@@ -330,7 +331,7 @@ std::optional<peer::v1::Hello> GrpcMesh::TwinOf(const peer::v1::Hello& hello) {
 
 void GrpcMesh::InquireRegularly(NodeId peer) {
   timer_.After(kInquireEvery, [this, peer] { InquireRegularly(peer); });
-  if (--asked_[peer].pauses_left <= 0) AskWhoItIs(peer);
+  if (--asked_[peer].pauses_left <= 0 && !LinkTo(peer)->IsOpen()) AskWhoItIs(peer);
 }
 
 void GrpcMesh::InquireSoon(NodeId peer) {
@@ -338,7 +339,7 @@ void GrpcMesh::InquireSoon(NodeId peer) {
 }
 
 void GrpcMesh::AskWhoItIs(NodeId peer) {
-  if (asked_[peer].open || LinkTo(peer)->IsOpen()) return;
+  if (asked_[peer].open) return;
   const auto done = [this, peer](bool answered) {
     timer_.After(nanoseconds(0), [this, peer, answered] {
       const int unanswered = answered ? 0 : std::min(asked_[peer].unanswered + 1, kInquiryPausesMax);
@@ -347,7 +348,7 @@ void GrpcMesh::AskWhoItIs(NodeId peer) {
   };
   asked_[peer].open = LookUp(peer, [this, done](const PeerAddress& address, const NameLookup::Answer& found) {
     if (found.target.ok()) return inquiries_.AskPeer(address, *found.target, done);
-    events_->OnPeerAnswered({.peer = address.id, .silent = true});
+    inquiries_.NoteNoAddress(address);
     done(false);
   });
 }

@@ -38,9 +38,8 @@ class PeerEvents {
   virtual void OnPeerTooOld(NodeId /*peer*/, const std::string& /*advice*/) {}
   // Rule 21: what a listed peer without a stream has said about itself.
   virtual void OnPeerAnswered(const PeerAnswer& /*answer*/) {}
-  // Two processes run with this id. `used` is the address of one, and `refused` describes the other, as in "at
-  // 10.0.0.3:50051". Comes about once a second while that lasts.
-  virtual void OnTwin(NodeId /*id*/, const std::string& /*used*/, const std::string& /*refused*/) {}
+  // Two processes run with this id. `advice` says where, and what to do. Comes about once a second while that lasts.
+  virtual void OnTwin(NodeId /*id*/, const std::string& /*advice*/) {}
   // Whether the node votes with this disk.
   virtual bool IsVoter(NodeId /*id*/, Incarnation /*disk*/) const { return false; }
   // The id of this node's cluster, for its Hello. Empty while the node is blank.

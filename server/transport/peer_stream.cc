@@ -68,6 +68,11 @@ void PeerStream::Greet(const Envelope& first) {
   if (why) {
     return Refuse(options_.dialed != kNoNode ? options_.dialed : NodeId{first.hello().node_id()}, *why);
   }
+  if (options_.side == StreamSide::kAcceptor) {
+    const grpc::Status checked = host.CheckDialer(first.hello());
+    if (checked.error_code() == grpc::StatusCode::ABORTED) return StopReading(checked);
+    if (!checked.ok()) return Refuse(NodeId{first.source()}, checked.error_message());
+  }
   peer_ = NodeId{first.source()};
   peer_incarnation_ = Incarnation{first.incarnation()};
   peer_hello_ = first.hello();

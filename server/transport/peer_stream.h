@@ -89,7 +89,9 @@ class StreamHost {
                                                       StreamSide side) const = 0;
   // The Hello of the process that keeps the stream if the sender of `hello` opens one. Nothing if there is none.
   virtual std::optional<peer::v1::Hello> TwinOf(const peer::v1::Hello& hello) = 0;
-  // The peer has a new process, so don't pause long before asking it who it is.
+  // As in Inquiries.
+  virtual grpc::Status CheckDialer(const peer::v1::Hello& hello) = 0;
+  // Asks who runs at the peer's listed address, without the usual pause, and also if a stream is open.
   virtual void InquireSoon(NodeId peer) = 0;
   virtual void ReportRejection(NodeId peer, const std::string& reason) = 0;
   // The handshake is done, so earlier refusals no longer matter.

@@ -92,10 +92,15 @@ class Recorder final : public PeerEvents {
   void OnPeerRejected(NodeId peer, const std::string& reason) override {
     Record("rejected " + std::to_string(ToInt(peer)), [&] { last_reason_ = reason; });
   }
+  void OnTwin(NodeId id, const std::string& advice) override {
+    Record("twin " + std::to_string(ToInt(id)), [&] { last_advice_ = advice; });
+  }
+  bool IsVoter(NodeId /*id*/, Incarnation disk) const override { return disk == voting_disk.load(); }
   std::string ClusterId() const override { return cluster_id_; }
   bool Resized() const override { return resized; }
 
   std::atomic<bool> resized{false};
+  std::atomic<Incarnation> voting_disk{Incarnation{0}};
 
   size_t Count(const std::string& event) {
     std::lock_guard lock(mutex_);
@@ -108,6 +113,10 @@ class Recorder final : public PeerEvents {
   }
   bool AwaitMessages(size_t count) {
     return AwaitThat([&] { return messages_.size() >= count; });
+  }
+  bool AwaitAdvice(const std::string& part, milliseconds patience) {
+    std::unique_lock lock(mutex_);
+    return changed_.wait_for(lock, patience, [&] { return last_advice_.find(part) != std::string::npos; });
   }
   std::vector<std::string> recorded() { return Locked(recorded_); }
   std::vector<Envelope> messages() { return Locked(messages_); }
@@ -138,6 +147,7 @@ class Recorder final : public PeerEvents {
   std::vector<Envelope> messages_;
   std::string last_reason_;
   std::string last_address_;
+  std::string last_advice_;
 };
 
 // A mesh with its server.
