@@ -1,6 +1,7 @@
 // `fila cluster events`: shows the protocol events of all nodes that can be reached.
 #include <algorithm>
 #include <condition_variable>
+#include <future>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -242,8 +243,11 @@ int RunEvents(const Common& common, const EventsSettings& settings, Console& con
   std::map<std::string, v1::Event> printed;
   absl::Status failure;
   bool answered = false;
-  for (const NodeAddress& node : *nodes) {
-    const auto recent = ReadRecent(common, node);
+  std::vector<std::future<absl::StatusOr<std::vector<v1::Event>>>> reads;
+  for (const NodeAddress& node : *nodes) reads.push_back(std::async(std::launch::async, ReadRecent, common, node));
+  for (size_t i = 0; i < reads.size(); ++i) {
+    const NodeAddress& node = (*nodes)[i];
+    const auto recent = reads[i].get();
     if (!recent.ok()) {
       failure = recent.status();
       Complain(node.name, failure, "", console);
