@@ -391,6 +391,9 @@ report() {
     if ((http != 0)); then http=", HTTP on $http"; else http=; fi
     echo "node $id listens on 127.0.0.1:$(port_of "$id")$json$http  pid $(running_pid "$id")  data $data_dir/$id$role"
   done
+  if (($(http_port_of 1) == 0)) && [[ " ${node_flags[*]}" != *" --http"[-_]port* ]]; then
+    echo "HTTP and the web page are off: they need a --base-port of $((50051 - 8080 + 1024)) or more"
+  fi
   echo "node $leader leads. Try: $command enqueue hello"
   ((${#waiting[@]} == 0)) || echo "To let all nodes vote: $command cluster add-member ${waiting[*]}"
 }
