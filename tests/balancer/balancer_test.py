@@ -112,7 +112,7 @@ def a_rolling_restart_fails_no_http_call(order, nodes, crowd_on):
 
 
 def a_node_is_reached_while_none_is_ready(nodes, _):
-    """As in an election, but for as long as the test needs."""
+    """No node is ready during an election. That is too short to test, so this kills two nodes instead."""
     for node in 2, 3:
         nodes.kill(node)
         nodes.wait_for_state(node, "DOWN")
