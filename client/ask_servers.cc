@@ -53,7 +53,7 @@ class Poll {
     std::unique_lock lock(mutex_);
     for (const Node::Ptr& node : nodes) {
       const bool learned = tries_.size() >= given;
-      if (Decided() || (learned && first_answer_at_.has_value())) break;
+      if ((learned || !compares_) && first_answer_at_.has_value()) break;
       Try& next = tries_.emplace_back();
       next.node = node;
       lock.unlock();
@@ -67,6 +67,7 @@ class Poll {
     changed_.wait(lock, [this] { return AllEnded() || first_answer_at_; });
     if (first_answer_at_.has_value()) {
       changed_.wait_until(lock, Later(*first_answer_at_, kComparisonWait), [this] { return AllEnded() || Decided(); });
+      changed_.wait_until(lock, Later(*first_answer_at_, LeastWait()), [this] { return AllEnded(); });
     }
     lock.unlock();
     for (Try& one : tries_) one.context.TryCancel();
@@ -129,6 +130,17 @@ class Poll {
       if (compares_) return std::ranges::any_of(tries_, decides);
     }
     return first_answer_at_.has_value();
+  }
+
+  // The time that all given servers get after the first answer.
+  absl::Duration LeastWait() const {
+    absl::Duration wait = compares_ ? kComparisonWait : absl::ZeroDuration();
+    if constexpr (kIsStatus) {
+      for (const Try& one : tries_) {
+        if (Answered(one)) wait = std::min(wait, ComparisonWaitAfter(one.response));
+      }
+    }
+    return wait;
   }
 
   bool AllEnded() const {

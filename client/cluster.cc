@@ -167,7 +167,10 @@ void Cluster::AskAgain(const PeerPtr& peer) {
 void Cluster::OnAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer) {
   peer->silent = false;
   if (peer->given) peer->answer = answer;
-  if (AwaitsComparison(answer)) return AskAgain(peer);
+  if (AwaitsComparison(answer)) {
+    survey_.Answered(peer->node->address(), answer);
+    return AskAgain(peer);
+  }
   if (core_.options.via == Via::kServers) return OnDirectAnswer(peer, answer);
   peer->cluster_id = answer.cluster_id();
   peer->led = answer.leader_id() != 0;
@@ -200,7 +203,8 @@ void Cluster::OnAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& 
 
 void Cluster::OnDirectAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer) {
   survey_.Answered(peer->node->address(), answer);
-  if (const PeerPtr current = FindPeer(chosen()); current != nullptr && IsOverruled(*current)) {
+  const PeerPtr current = FindPeer(chosen());
+  if (current != nullptr && IsOverruled(*current) && !IsConclusive(*current->answer)) {
     Unchoose(current->node);
     current->node->CancelCalls();
     Search();

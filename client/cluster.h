@@ -117,6 +117,7 @@ class Cluster {
     std::string cluster_id = {};  // that it has reported
     SteadyTime until{};           // a question that fails before this is repeated
     size_t unanswered = 0;
+    bool needs_leader = false;  // a voter without one does not count
     bool voter_answered = false;
   };
   struct Waiting {
@@ -149,6 +150,7 @@ class Cluster {
   // Asks all addresses for a while. If no voter answers, switches to the suspect's cluster.
   void CallRoll(const PeerPtr& suspect);
   void AskInRollCall(const std::string& address);
+  void NoteInRollCall(const v1::GetClusterStatusResponse& answer);
   void SwitchCluster(const std::string& cluster_id);
   bool InCluster(const Peer& peer) const;
   bool Votes(const Peer& peer) const { return roster_.Votes(peer.node_id); }

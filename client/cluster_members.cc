@@ -20,10 +20,8 @@ bool Cluster::ComparesServers() const { return core_.options.servers.size() > 1;
 
 bool Cluster::AwaitsComparison(const v1::GetClusterStatusResponse& answer) {
   const SteadyTime now = std::chrono::steady_clock::now();
-  if (IsConclusive(answer)) comparison_ends_ = now;
-  if (!comparison_ends_.has_value()) comparison_ends_ = Later(now, kComparisonWait);
-  // A node without a leader is not chosen anyway.
-  if (now >= *comparison_ends_ || (answer.leader_id() == 0 && core_.options.via == Via::kLeader)) return false;
+  comparison_ends_ = std::min(comparison_ends_.value_or(SteadyTime::max()), Later(now, ComparisonWaitAfter(answer)));
+  if (now >= *comparison_ends_) return false;
   return std::ranges::any_of(peers_, [](const PeerPtr& peer) { return peer->given && !peer->heard; });
 }
 
@@ -40,13 +38,19 @@ bool Cluster::IsChecked(const Peer& peer) const {
 // Switches to the cluster that a given server reports, unless the current one is still in use.
 void Cluster::FollowCluster(const PeerPtr& peer, const v1::GetClusterStatusResponse& answer) {
   if (peer->cluster_id.empty() || peer->cluster_id == roster_.cluster_id()) return;
-  if (roster_.cluster_id().empty()) return SwitchCluster(peer->cluster_id);
-  const bool suspect = roster_.MayBeWipedFounder(answer) || (ComparesServers() && roster_.Claims(answer));
+  if (roster_.cluster_id().empty()) {
+    if (!IsOverruled(*peer)) SwitchCluster(peer->cluster_id);
+    return;
+  }
+  const bool suspect = roster_.IsWaryOf(answer, core_.options.servers.size());
   bool in_use = false;
   for (const PeerPtr& other : peers_) {
     if (other->silent || other->stray || other->cluster_id != roster_.cluster_id()) continue;
-    if (other->answer.has_value() && Outranks(answer, *other->answer) && !suspect) continue;
-    if (!(other->given && other->led) && !(suspect && Votes(*other))) continue;
+    const bool outranked =
+        other->answer.has_value() && !IsConclusive(*other->answer) && Outranks(answer, *other->answer);
+    const bool serves = other->given && other->led && !outranked;
+    const bool keeps = suspect && Votes(*other) && (other->led || !roster_.NeedsLeaderAgainst(answer));
+    if (!serves && !keeps) continue;
     in_use = true;
     // Its answer may be old.
     if (!searching_) Ask(other);
@@ -66,7 +70,8 @@ void Cluster::CallRoll(const PeerPtr& suspect) {
   roll_call_ = {.suspect = suspect,
                 .cluster_id = suspect->cluster_id,
                 .until = Later(std::chrono::steady_clock::now(), kRollCall),
-                .unanswered = addresses.size()};
+                .unanswered = addresses.size(),
+                .needs_leader = roster_.NeedsLeaderAgainst(*suspect->answer)};
   for (const std::string& address : addresses) AskInRollCall(address);
 }
 
@@ -76,8 +81,8 @@ void Cluster::AskInRollCall(const std::string& address) {
   const auto on_answer = [this, address](const StatusAnswer& answer) {
     RollCall& call = roll_call_;
     const bool ours = answer.status.ok() && answer.response.cluster_id() == roster_.cluster_id();
-    if (ours && !answer.response.set_aside() && roster_.Votes(answer.response.node_id())) call.voter_answered = true;
-    if (!answer.status.ok() && !call.voter_answered && std::chrono::steady_clock::now() < call.until) {
+    if (ours) NoteInRollCall(answer.response);
+    if ((ours || !answer.status.ok()) && !call.voter_answered && std::chrono::steady_clock::now() < call.until) {
       core_.loop.After(kRollCallPause, [this, address] { AskInRollCall(address); });
       return;
     }
@@ -90,6 +95,11 @@ void Cluster::AskInRollCall(const std::string& address) {
   auto node = std::make_shared<Node>(address, core_.options.security);
   AskStatus(core_, node, std::max(kRollCall, patience_.ForNewConnection()), on_answer);
   Retire(std::move(node));
+}
+
+void Cluster::NoteInRollCall(const v1::GetClusterStatusResponse& answer) {
+  if (answer.set_aside() || !roster_.Votes(answer.node_id())) return;
+  if (answer.leader_id() != 0 || !roll_call_.needs_leader) roll_call_.voter_answered = true;
 }
 
 void Cluster::SwitchCluster(const std::string& cluster_id) {
@@ -131,7 +141,7 @@ void Cluster::Learn(const v1::GetClusterStatusResponse& answer) {
     newest_ = Epoch{};
     if (current != nullptr) Ask(current);
   }
-  if (!answer.cluster_id().empty() && roster_.Votes(answer.node_id())) roll_call_.voter_answered = true;
+  if (!answer.cluster_id().empty()) NoteInRollCall(answer);
   AddVoters();
   if (voted && !Votes(*current)) {
     if (!Needed()) Unchoose(current->node);

@@ -10,8 +10,11 @@ namespace fila::client {
 // After an answer that is not conclusive, the other given addresses get this long for theirs.
 inline constexpr absl::Duration kComparisonWait = absl::Milliseconds(500);
 
-// Whether the answer needs no second opinion: the node knows a leader of several voters.
+// Whether the node knows a leader of several voters. No other cluster takes a running client away from it.
 bool IsConclusive(const v1::GetClusterStatusResponse& answer);
+
+// How long a new client waits for the other given addresses after this answer.
+absl::Duration ComparisonWaitAfter(const v1::GetClusterStatusResponse& answer);
 
 // Whether the node leads as the only voter. A reinstalled node does, and so can one from an old image.
 bool LeadsAlone(const v1::GetClusterStatusResponse& answer);

@@ -49,9 +49,25 @@ class Roster {
     return Votes(only.node_id()) || (!only.address().empty() && HasAddress(only.address()));
   }
 
+  // For an answer from another cluster.
+  bool MayBeReinstall(const v1::GetClusterStatusResponse& answer) const {
+    return !answer.restored() && (MayBeWipedFounder(answer) || Claims(answer));
+  }
+
+  // Whether a client with so many `given` addresses asks its voters before it follows another cluster's answer.
+  bool IsWaryOf(const v1::GetClusterStatusResponse& answer, size_t given) const {
+    return MayBeWipedFounder(answer) || (given > 1 && (Claims(answer) || (restored_ && voters_.size() == 1)));
+  }
+
+  // Whether a voter must then know a leader to keep the client.
+  bool NeedsLeaderAgainst(const v1::GetClusterStatusResponse& answer) const {
+    return answer.leader_id() != 0 && !MayBeReinstall(answer);
+  }
+
   // Ignores the answer if it is outdated or from another cluster.
   void Learn(const v1::GetClusterStatusResponse& answer) {
     if (answer.cluster_id() != cluster_id_ || IsOutdated(answer)) return;
+    restored_ = restored_ || answer.restored();
     index_ = std::max<uint64_t>(index_, answer.configuration_index());
     std::map<uint32_t, std::string> before = std::exchange(voters_, {});
     for (const v1::Member& member : answer.members()) {
@@ -65,6 +81,7 @@ class Roster {
  private:
   std::string cluster_id_;
   uint64_t index_ = 0;
+  bool restored_ = false;
   std::map<uint32_t, std::string> voters_;
 };
 

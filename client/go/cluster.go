@@ -32,7 +32,7 @@ type cluster struct {
 	firstAnswers chan firstAnswer
 	compared     chan struct{} // closed when calls need not wait for further answers of the given addresses
 
-	voterAnswers atomic.Uint64 // how often a voter has reported its status
+	lastFromVoter atomic.Pointer[clusterStatus]
 
 	mutex  sync.Mutex // taken before that of a node
 	nodes  []*node

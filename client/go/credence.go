@@ -7,10 +7,27 @@ import (
 
 // This file decides which node to believe when the given addresses disagree. The rules are in docs/CLIENTS.md.
 
-// After an answer that is not conclusive, the other given addresses get this long for theirs.
-const comparisonWait = 500 * time.Millisecond
+const (
+	comparisonWait = 500 * time.Millisecond
+	// A cluster that misses a voter may have been replaced by a restored one, but mostly a machine is just down.
+	shortComparisonWait = 100 * time.Millisecond
+)
 
-// isConclusive reports whether the answer needs no second opinion: the node knows a leader of several voters.
+// waitAfter returns how long a new client waits for the other given addresses after this answer.
+func waitAfter(answer *clusterStatus) time.Duration {
+	if !isConclusive(answer) {
+		return comparisonWait
+	}
+	for _, member := range answer.Members {
+		if !member.Reachable {
+			return shortComparisonWait
+		}
+	}
+	return 0
+}
+
+// isConclusive reports whether the node knows a leader of several voters. No other cluster takes a running client away
+// from it.
 func isConclusive(answer *clusterStatus) bool {
 	return !answer.SetAside && answer.LeaderId != 0 && len(answer.Members) > 1
 }
@@ -26,16 +43,18 @@ func outranks(one, other *clusterStatus) bool {
 		return other.ClusterId == ""
 	case suspects(one, other) != suspects(other, one):
 		return suspects(one, other)
-	case isConclusive(one) != isConclusive(other):
-		return isConclusive(one)
+	case (one.LeaderId == 0) != (other.LeaderId == 0):
+		return other.LeaderId == 0
+	case one.Restored != other.Restored:
+		return one.Restored
 	}
-	return one.LeaderId != 0 && other.LeaderId == 0
+	return isConclusive(one) && !isConclusive(other)
 }
 
 // suspects reports whether one is from a voter whose cluster may have lost the other node to a reinstall.
 func suspects(one, other *clusterStatus) bool {
 	known := rosterOf(one)
-	return known.fromVoter(one) && (known.mayBeWipedFounder(other) || known.claims(other))
+	return known.fromVoter(one) && known.mayBeReinstall(other)
 }
 
 func rosterOf(answer *clusterStatus) *roster {
@@ -72,6 +91,7 @@ func (c *cluster) compare() {
 
 // collectFirstAnswers returns as soon as the evidence suffices. It leaves out the failures.
 func (c *cluster) collectFirstAnswers() (answers []firstAnswer) {
+	var until time.Time
 	var timeIsUp <-chan time.Time
 	for heard := map[*node]bool{}; len(heard) < c.given; {
 		select {
@@ -80,11 +100,9 @@ func (c *cluster) collectFirstAnswers() (answers []firstAnswer) {
 			if one.status == nil {
 				continue
 			}
-			if answers = append(answers, one); isConclusive(one.status) {
-				return answers
-			}
-			if timeIsUp == nil {
-				timeIsUp = time.After(comparisonWait)
+			answers = append(answers, one)
+			if wait := waitAfter(one.status); timeIsUp == nil || wait < time.Until(until) {
+				until, timeIsUp = time.Now().Add(wait), time.After(wait)
 			}
 		case <-timeIsUp:
 			return answers

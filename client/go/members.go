@@ -60,13 +60,14 @@ func (n *node) keepAsking() {
 func (c *cluster) follow(n *node, answer *clusterStatus) {
 	c.mutex.Lock()
 	known, nodes := c.roster, c.nodes
-	suspect := known.mayBeWipedFounder(answer) || c.given > 1 && known.claims(answer)
+	suspect := known.isWaryOf(answer, c.given)
 	inUse := slices.ContainsFunc(nodes, func(other *node) bool {
-		serves := other.given && known.owns(other.answer) && other.answer.LeaderId != 0 && !outranks(answer, other.answer)
-		return other != n && (serves || suspect && known.fromVoter(other.answer))
+		serves := other.given && known.owns(other.answer) && other.answer.LeaderId != 0 &&
+			(isConclusive(other.answer) || !outranks(answer, other.answer))
+		return other != n && (serves || suspect && known.keeps(other.answer, answer))
 	})
 	c.mutex.Unlock()
-	if known.owns(answer) || inUse || suspect && c.callRoll(known, nodes) {
+	if known.owns(answer) || inUse || suspect && c.callRoll(known, nodes, answer) {
 		return
 	}
 	c.mutex.Lock()
@@ -76,32 +77,34 @@ func (c *cluster) follow(n *node, answer *clusterStatus) {
 	}
 }
 
-// callRoll reports whether a voter answers in time, to these questions or to others.
-func (c *cluster) callRoll(known roster, nodes []*node) bool {
+// callRoll reports whether a voter keeps the client from following rival, by an answer to these questions or to others.
+func (c *cluster) callRoll(known roster, nodes []*node, rival *clusterStatus) bool {
 	ctx, cancel := context.WithTimeout(c.open, rollCallMax)
 	defer cancel()
-	before := c.voterAnswers.Load()
+	before := c.lastFromVoter.Load()
+	isFinal := func(answer *clusterStatus) bool { return !known.fromVoter(answer) || known.keeps(answer, rival) }
 	answers := make(chan *clusterStatus, len(nodes))
 	for _, n := range nodes {
-		go func() { answers <- c.askUntilAnswered(ctx, n.address) }()
+		go func() { answers <- c.askUntilAnswered(ctx, n.address, isFinal) }()
 	}
 	for range nodes {
-		if known.fromVoter(<-answers) {
+		if known.keeps(<-answers, rival) {
 			return true
 		}
 	}
-	return c.voterAnswers.Load() != before
+	last := c.lastFromVoter.Load()
+	return last != before && known.keeps(last, rival)
 }
 
-// askUntilAnswered returns nil if ctx ends first. It uses new connections, because an old one may still be waiting to
-// reconnect after an outage.
-func (c *cluster) askUntilAnswered(ctx context.Context, address string) (answer *clusterStatus) {
+// askUntilAnswered asks until an answer is final or ctx ends. It uses new connections, because an old one may still be
+// waiting to reconnect after an outage.
+func (c *cluster) askUntilAnswered(ctx context.Context, address string, isFinal func(*clusterStatus) bool) (answer *clusterStatus) {
 	for {
 		if l, err := newLink(address, c.security); err == nil {
 			answer, _ = askStatus(ctx, l, rollCallMax)
 			l.Close()
 		}
-		if answer != nil || sleep(ctx, rollCallPause) != nil {
+		if answer != nil && isFinal(answer) || sleep(ctx, rollCallPause) != nil {
 			return answer
 		}
 	}
@@ -125,7 +128,7 @@ func (c *cluster) note(n *node, answer *clusterStatus) bool {
 		}
 	}
 	if c.roster.fromVoter(answer) {
-		c.voterAnswers.Add(1)
+		c.lastFromVoter.Store(answer)
 	}
 	before := c.nodes
 	c.nodes = c.nodesForVoters()

@@ -36,7 +36,7 @@ func TestARollCallOutlastsAFailedQuestion(t *testing.T) {
 	go server.Serve(listener)
 	defer server.Stop()
 	c := cluster{security: &security{}, open: t.Context()}
-	if !c.callRoll(roster{clusterID: "ours", voters: map[uint32]string{2: address}}, []*node{{address: address}}) {
+	if !c.callRoll(roster{clusterID: "ours", voters: map[uint32]string{2: address}}, []*node{{address: address}}, &clusterStatus{}) {
 		t.Error("the cluster counts as gone")
 	}
 }

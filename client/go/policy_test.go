@@ -62,7 +62,7 @@ func TestTheChoiceOfANodeFollowsTheSharedTable(t *testing.T) {
 		parts := strings.Split(text, "/")
 		answer := &clusterStatus{
 			ClusterId: parts[0], NodeId: numberIn(parts[1]), LeaderId: numberIn(parts[2]),
-			ConfigurationIndex: uint64(numberIn(parts[4])), SetAside: parts[5] == "1",
+			ConfigurationIndex: uint64(numberIn(parts[4])), SetAside: parts[5] == "1", Restored: strings.HasPrefix(text, "r"),
 		}
 		for _, voter := range parts[3] {
 			answer.Members = append(answer.Members, &filapb.Member{NodeId: numberIn(string(voter))})

@@ -15,6 +15,7 @@ type roster struct {
 	clusterID string            // empty until a given address has reported one
 	index     uint64            // of the last change to the members
 	voters    map[uint32]string // advertised addresses by id; empty if no node has reported one yet
+	restored  bool
 }
 
 func (r *roster) changed() bool { return r.index > 0 }
@@ -55,6 +56,21 @@ func (r *roster) claims(answer *clusterStatus) bool {
 	return r.has(only.NodeId) || only.Address != "" && slices.Contains(slices.Collect(maps.Values(r.voters)), only.Address)
 }
 
+// mayBeReinstall is for an answer from another cluster.
+func (r *roster) mayBeReinstall(answer *clusterStatus) bool {
+	return !answer.Restored && (r.mayBeWipedFounder(answer) || r.claims(answer))
+}
+
+// isWaryOf reports whether a client with so many given addresses asks its voters before it follows another cluster.
+func (r *roster) isWaryOf(answer *clusterStatus, given int) bool {
+	return r.mayBeWipedFounder(answer) || given > 1 && (r.claims(answer) || r.restored && len(r.voters) == 1)
+}
+
+// keeps reports whether own, which can be nil, then keeps the client from following rival.
+func (r *roster) keeps(own, rival *clusterStatus) bool {
+	return r.fromVoter(own) && (own.LeaderId != 0 || rival.LeaderId == 0 || r.mayBeReinstall(rival))
+}
+
 // learn returns false, and ignores the answer, if it is outdated or from another cluster.
 func (r *roster) learn(answer *clusterStatus) bool {
 	if !r.owns(answer) || r.isOutdated(answer) {
@@ -69,5 +85,6 @@ func (r *roster) learn(answer *clusterStatus) bool {
 		voters[member.NodeId] = address
 	}
 	r.index, r.voters = max(r.index, answer.ConfigurationIndex), voters
+	r.restored = r.restored || answer.Restored
 	return true
 }

@@ -99,3 +99,73 @@ def a_restored_cluster_outranks_a_survivor_without_a_leader(stage: Stage, client
     for producer in running, client.producer(servers(links), stage.queue):
         producer.add("echo")
     assert any(front.calls for front in restored)
+
+
+@scenario(same_members=(0,), changed_members=(7,))
+def a_restored_single_node_outranks_a_survivor_without_a_leader(stage: Stage, client: Library, index: int) -> None:
+    first, _, survivor, voters = three(stage)
+    link = stage.link(target=first.address)
+    voters |= {1: link.address, 2: free_address()}
+    for front in first, survivor:
+        front.says("old", voters, 1, configuration_index=index)
+    running = client.producer(servers([survivor, link]), stage.queue)
+    wait_until("the client uses the leader", lambda: running.add("echo") and first.calls)
+    survivor.says("old", voters, 0, configuration_index=index)
+    restored = Front(stage, 1).says("new", {1: link.address}, 1, restored=True)
+    link.lead_to(restored.address)
+    for producer in running, client.producer(servers([survivor, link]), stage.queue):
+        producer.add("echo")
+    assert restored.calls
+
+
+@scenario(first_restore=(False,), second_restore=(True,))
+def a_client_stays_with_a_restored_node_when_old_machines_elect(stage: Stage, client: Library, again: bool) -> None:
+    restored, _, old, voters = three(stage)
+    link = stage.link(target=restored.address)
+    voters |= {1: link.address, 2: free_address()}
+    restored.says("new", {1: link.address}, 1, restored=True)
+    old.says("old", voters, 0, restored=again)
+    producer = client.producer(servers([old, link]), stage.queue)
+    producer.add("echo")
+    old.says("old", voters, 3, restored=again)
+    link.interrupt(0.3)
+    producer.add("echo")
+    before = old.visits
+    wait_until("the client has asked twice more", lambda: producer.add("echo") and old.visits >= before + 2)
+    assert not old.calls
+
+
+@scenario(heavy=True)
+def a_new_client_prefers_a_restored_node_to_old_machines_with_a_leader(stage: Stage, client: Library) -> None:
+    def picks_the_restored_node() -> bool:  # a starved client can miss the second answer, so it gets several tries
+        restored.awake = old.has_answered = threading.Event()
+        client.enqueue(servers([old, restored]), stage.queue, "echo")
+        return bool(restored.calls)
+
+    restored, _, old, voters = three(stage)
+    restored.says("new", {1: restored.address}, 1, restored=True)
+    old.says("old", voters, 3).status.members[0].reachable = False
+    assert any(picks_the_restored_node() for _ in range(5))
+
+
+@scenario(heavy=True)
+def a_running_client_waits_for_an_election_although_a_voter_has_restored_alone(stage: Stage, client: Library) -> None:
+    first, follower, leader, voters = three(stage)
+    link = stage.link(target=first.address)
+    voters[1] = link.address
+    for front in first, follower, leader:
+        front.says("real", voters, 1)
+    producer = client.producer(servers([link, follower, leader]), stage.queue)
+    wait_until("the client uses the leader", lambda: producer.add("echo") and first.calls)
+    stray = Front(stage, 1).says("own", {1: link.address}, 1, restored=True)
+    for front in follower, leader:
+        front.says("real", voters, 0)
+    link.lead_to(stray.address)
+    producer.process.send(["echo"])
+    wait_until("the client has heard of the restore", stray.has_answered.is_set)
+    before = leader.visits
+    wait_until("it asks its voters again", lambda: leader.visits > before + 1 or stray.calls)
+    for front in follower, leader:
+        front.says("real", voters, 3, epoch="2.3")
+    producer.add_last([])
+    assert not stray.calls

@@ -42,6 +42,7 @@ v1::GetClusterStatusResponse AnswerOf(const std::string& text) {
   answer.set_leader_id(Number(parts[2]));
   for (const char voter : parts[3]) answer.add_members()->set_node_id(Number({voter}));
   answer.set_configuration_index(Number(parts[4]));
+  answer.set_restored(parts[0].starts_with("r"));
   answer.set_set_aside(parts[5] == "1");
   return answer;
 }

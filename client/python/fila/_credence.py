@@ -6,10 +6,20 @@ from typing import Dict, Tuple
 
 from fila._roster import Roster, Status
 
+WAIT_SECONDS = 0.5
+SHORT_WAIT_SECONDS = 0.1  # a cluster that misses a voter may have been replaced, but mostly a machine is just down
+
 
 def is_conclusive(status: Status) -> bool:
-    """A node that knows a leader of several voters needs no second opinion."""
+    """Whether the node knows a leader of several voters. No other cluster takes a running client away from it."""
     return not status.set_aside and status.leader_id != 0 and len(status.members) > 1
+
+
+def wait_after(status: Status) -> float:
+    """How many seconds a new client waits for the other given addresses."""
+    if not is_conclusive(status):
+        return WAIT_SECONDS
+    return 0.0 if all(member.reachable for member in status.members) else SHORT_WAIT_SECONDS
 
 
 def outranks(one: Status, other: Status) -> bool:
@@ -32,8 +42,8 @@ def _roster_of(status: Status) -> Roster:
     return Roster(status.cluster_id).after(status)
 
 
-def _standing(one: Status, other: Status) -> Tuple[bool, bool, bool]:
+def _standing(one: Status, other: Status) -> Tuple[bool, bool, bool, bool]:
     """First, whether it is from a voter whose cluster may have lost the other node to a reinstall."""
     roster = _roster_of(one)
-    suspects = roster.is_from_voter(one) and (roster.may_be_wiped_founder(other) or roster.claims(other))
-    return suspects, is_conclusive(one), one.leader_id != 0
+    suspects = roster.is_from_voter(one) and roster.may_be_reinstall(other)
+    return suspects, one.leader_id != 0, one.restored, is_conclusive(one)

@@ -26,6 +26,7 @@ class Roster(NamedTuple):
     cluster: str = ""  # empty until a given address has reported one
     changed_at: int = 0  # the log index of the last change to the members
     voters: Mapping[int, str] = {}  # advertised addresses by id; empty if no node has reported one yet
+    restored: bool = False
 
     @property
     def addresses(self) -> List[str]:
@@ -53,6 +54,18 @@ class Roster(NamedTuple):
             return False
         return status.members[0].node_id in self.voters or status.members[0].address in self.addresses
 
+    def may_be_reinstall(self, status: Status) -> bool:
+        return not status.restored and (self.may_be_wiped_founder(status) or self.claims(status))
+
+    def is_wary_of(self, status: Status, given: int) -> bool:
+        """Whether a client with so many given addresses asks its voters before it follows this answer."""
+        is_disputed = self.claims(status) or (self.restored and len(self.voters) == 1)
+        return self.may_be_wiped_founder(status) or (given > 1 and status.cluster_id != self.cluster and is_disputed)
+
+    def needs_leader_against(self, status: Status) -> bool:
+        """Whether a voter must then know a leader to keep the client."""
+        return status.leader_id != 0 and not self.may_be_reinstall(status)
+
     def is_old_image(self, status: Status) -> bool:
         """Whether the node leads alone, although its cluster has newer voters."""
         leads_alone = len(status.members) == 1 and status.leader_id == status.node_id
@@ -65,7 +78,8 @@ class Roster(NamedTuple):
         for member in status.members:
             known = self.voters.get(member.node_id, "")  # a node that can't reach it may have its old address, or none
             voters[member.node_id] = (member.address or known) if member.reachable else (known or member.address)
-        return Roster(self.cluster, max(self.changed_at, status.configuration_index), voters)
+        changed_at = max(self.changed_at, status.configuration_index)
+        return Roster(self.cluster, changed_at, voters, self.restored or status.restored)
 
     def updated(self, other: Roster) -> Roster:
         """With what another client has learned from the same given addresses."""

@@ -13,7 +13,7 @@ import time
 from typing import Dict, Iterator, List, Optional, Sequence, Set, Tuple
 
 from fila import _roster
-from fila._credence import is_conclusive, most_credible, outranks
+from fila._credence import is_conclusive, most_credible, outranks, wait_after
 from fila._roster import Roster, Status
 from fila._steps import Knock, Pause, Steps, Try
 from fila.errors import Failure, no_answer, wrong_cluster
@@ -109,6 +109,8 @@ class Route:
 
     def _reconsider(self, node: str, status: Status) -> None:
         """Leaves a single voter if another given address outranks it."""
+        if self._roster.is_wary_of(status, len(self._given)):  # a search decides that
+            return
         known = [last for at, last in self._last_voter.items() if at != node and len(last.members) == 1]
         if node in self._given and self._compares and any(outranks(status, last) for last in known):
             self._adopt(node, status)
@@ -143,7 +145,7 @@ class Route:
         found: Dict[str, Status] = {}
         aside: Dict[str, Status] = {}
         others: Dict[str, Status] = {}  # given addresses with a new id
-        suspects: Dict[str, Status] = {}  # the same, but they may be wiped founders
+        suspects: Dict[str, Status] = {}  # the same, but the voters are asked first
         problem = no_answer("there was no time to ask a node")
         for node in self._in_order():
             if time.monotonic() >= deadline:
@@ -167,17 +169,16 @@ class Route:
                 if all(self._merits(status)):
                     break
             elif node in self._given:
-                is_claimed = self._compares and self._roster.claims(status)
-                (suspects if is_claimed or self._roster.may_be_wiped_founder(status) else others)[node] = status
+                (suspects if self._roster.is_wary_of(status, len(self._given)) else others)[node] = status
             else:
                 self._failed[node] = time.monotonic()
                 problem = wrong_cluster(node)
         given = [status for node, status in found.items() if node in self._given and status.cluster_id
-                 and not any(outranks(other, status) for other in others.values())]
+                 and (is_conclusive(status) or not any(outranks(other, status) for other in others.values()))]
         if others and not any(status.leader_id or self._roster.is_from_voter(status) for status in given):
             found = others
-        elif suspects and not any(status.leader_id or self._roster.is_from_voter(status) for status in found.values()):
-            found = (yield from self._call_roll()) or suspects
+        elif suspects and not any(status.leader_id for status in found.values()):
+            found = yield from self._weigh(found, suspects)
         if not found:
             if aside:  # its refusal says what to do
                 return next(iter(aside))
@@ -219,10 +220,10 @@ class Route:
                 if time.monotonic() >= began + GLANCE_SECONDS:  # its answer can still come
                     left.append(node)
                 continue
-            if not answers:
-                until = time.monotonic() + KNOCK_SECONDS
+            wait = wait_after(status)
+            until = min(until if answers else deadline, time.monotonic() + wait)
             answers[node] = status
-            if is_conclusive(status):
+            if not wait:
                 break
         if not answers:
             raise problem
@@ -246,15 +247,23 @@ class Route:
     def _lacks_vote(self, node: str) -> bool:
         return self._ids.get(node) not in (None, *self._roster.voters)
 
-    def _call_roll(self) -> Steps[Dict[str, Status]]:
+    def _weigh(self, found: Dict[str, Status], suspects: Dict[str, Status]) -> Steps[Dict[str, Status]]:
+        """Chooses between the known cluster, in which no leader was found, and the suspects."""
+        rivals = {node: status for node, status in suspects.items() if self._roster.needs_leader_against(status)}
+        if not rivals and any(map(self._roster.is_from_voter, found.values())):
+            return found
+        return (yield from self._call_roll(needs_leader=bool(rivals))) or rivals or suspects
+
+    def _call_roll(self, *, needs_leader: bool) -> Steps[Dict[str, Status]]:
         """A voter that answers, if any. A call's deadline must not cut this short, or it would decide the matter."""
         until, before = time.monotonic() + ROLL_CALL_SECONDS, self._last_voter
         while True:
             for node in self._in_order():
                 with contextlib.suppress(Failure):
                     yield from self._knock(node, KNOCK_SECONDS)
-                if self._last_voter is not before:  # it may have answered another call
-                    return self._last_voter
+                last = self._last_voter  # it may have answered another call
+                if last is not before and any(status.leader_id or not needs_leader for status in last.values()):
+                    return last
             if time.monotonic() >= until:
                 return {}
             yield Pause(ROLL_CALL_PAUSE)

@@ -22,7 +22,7 @@ def answer_of(text):
     cluster, node, leader, voters, index, aside = text.split("/")
     return cluster_pb2.GetClusterStatusResponse(
         cluster_id=cluster, node_id=int(node), leader_id=int(leader), configuration_index=int(index),
-        members=[{"node_id": int(each)} for each in voters], set_aside=aside == "1")
+        members=[{"node_id": int(each)} for each in voters], set_aside=aside == "1", restored=cluster.startswith("r"))
 
 
 class Policy(unittest.TestCase):

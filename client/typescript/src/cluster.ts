@@ -5,7 +5,7 @@
 // node or on a new connection. So a slow link does not look like a frozen node.
 
 import {bodyOf, FilaError, unavailable} from "./errors.js";
-import {compare, indexOf, knowsLeaderOfSeveral, mayBeReinstalled, NodeStatus, worthOf} from "./ranking.js";
+import {compare, indexOf, isWaryOf, knowsLeaderOfSeveral, needsLeaderAgainst, NodeStatus, waitAfter, worthOf} from "./ranking.js";
 import {after, inBackground, now, sleep, Timer} from "./timers.js";
 import {Exchange, parsed, Request, Transport} from "./transport.js";
 
@@ -13,8 +13,7 @@ const TICK = 250;
 const IDLE_INTERVAL = 5000, WAITING_INTERVAL = 750;
 const PROBE_TIMEOUT = 10_000;
 const OVERDUE_LEAST = 500;
-const COMPARE_MOST = 500;  // a new client waits this long for the other given addresses
-const REINSTALL_DOUBT = 2500;
+const DOUBT = 2500;  // for the known cluster to show that it still runs
 const LOOK_INTERVAL = 20;
 
 interface Probe {
@@ -28,6 +27,7 @@ export class Node {
   roundTrip = 0;
   cuts = 0;  // each makes it wait longer before the next
   askedAt = -Infinity;
+  statusAt = -Infinity;
   heardAt = -Infinity;
   readonly probes = new Map<Request["lane"], Probe>();
   readonly calls = new Map<Exchange, number>();  // with the time at which each began
@@ -47,6 +47,7 @@ export class Cluster {
   private current?: Node;
   private firstAnswerAt = Infinity;
   private lostAt?: number;  // since then, no node of the known cluster answers
+  private unledAt?: number;  // since then, none knows a leader
   private open = 0;  // calls
   private timer?: Timer;
   private isTicking = false;
@@ -152,6 +153,7 @@ export class Cluster {
     if (!status && lane === "fresh") return;
     [node.status, node.error] = [status, error];
     if (status) {
+      node.statusAt = now();
       node.roundTrip = now() - probe.sentAt;
       this.firstAnswerAt = Math.min(this.firstAnswerAt, now());
       if (lane === "probe" && node.calls.size === 0) node.cuts = 0;
@@ -190,7 +192,8 @@ export class Cluster {
     }
     this.current = worth(best) ? best : undefined;
     this.lostAt = this.current ? undefined : this.lostAt ?? now();
-    if (!this.current?.status?.leader_id) return;
+    this.unledAt = this.current?.status?.leader_id ? undefined : this.unledAt ?? now();
+    if (this.unledAt !== undefined) return;
     for (const node of this.nodes.values()) {  // their calls would wait in vain
       if (!node.status || (worth(node) && node.status.leader_id)) continue;
       for (const exchange of node.calls.keys()) exchange.abort(unavailable(`${node.url} has lost its leader`, true));
@@ -205,18 +208,28 @@ export class Cluster {
     if (!best || best.set_aside || best.cluster_id === this.known?.cluster_id) return;
     if (!this.known) {
       const areAllHeard = this.given.every((node) => node.status || node.error);
-      if (!areAllHeard && !knowsLeaderOfSeveral(best) && now() < this.firstAnswerAt + COMPARE_MOST) return;
-    } else if (this.id !== "") {
-      const isDoubtful = best.cluster_id === "" || mayBeReinstalled(best, this.known, this.given.length > 1);
-      if (isDoubtful && now() < (this.lostAt ?? Infinity) + REINSTALL_DOUBT) return;
+      if (!areAllHeard && now() < this.firstAnswerAt + waitAfter(best)) return;
+    } else if (this.id !== "" && this.staysWith(this.known, best)) {
+      return;
     }
     this.known = undefined;
     this.learn(best);
   }
 
+  private staysWith(known: NodeStatus, rival: NodeStatus): boolean {
+    const own = [...this.nodes.values()].filter((node) => node.status && worthOf(node.status, known));
+    if (own.some((node) => node.isGiven && node.status && knowsLeaderOfSeveral(node.status))) return true;
+    if (rival.cluster_id !== "" && !isWaryOf(rival, known, this.given.length)) return false;
+    if (!needsLeaderAgainst(rival, known)) return now() < (this.lostAt ?? Infinity) + DOUBT;
+    // An idle client asks seldom, so an answer may date from an election that is long over.
+    const checkedAt = Math.min(now(), ...own.map((node) => node.statusAt));
+    return own.some((node) => node.status?.leader_id) || checkedAt < (this.unledAt ?? Infinity) + DOUBT;
+  }
+
   /** A node knows the address of another only once it has talked to it. */
   private isNewer(status: NodeStatus): boolean {
     if (!this.known || indexOf(status) !== indexOf(this.known)) return !this.known || indexOf(status) > indexOf(this.known);
+    if (status.restored && !this.known.restored) return true;
     const known = this.known.members;
     return status.members.some(({node_id: id, http_url: url}) => {
       const had = known.find((voter) => voter.node_id === id)?.http_url;

@@ -16,7 +16,8 @@ function rows(table, kind = String) {
 function answerOf(text) {
   const [cluster_id, node, leader, voters, configuration_index, aside] = text.split("/");
   const members = [...voters].map((voter) => ({node_id: Number(voter)}));
-  return {cluster_id, node_id: Number(node), leader_id: Number(leader), members, configuration_index, set_aside: aside === "1"};
+  return {cluster_id, node_id: Number(node), leader_id: Number(leader), members, configuration_index, set_aside: aside === "1",
+    restored: cluster_id.startsWith("r")};
 }
 
 for (const [field, prefetch, wait] of rows("waits")) {
