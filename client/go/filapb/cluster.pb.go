@@ -1353,7 +1353,8 @@ type ReplaceMemberRequest struct {
 	SeenConfigurationIndex *uint64 `protobuf:"varint,2,opt,name=seen_configuration_index,json=seenConfigurationIndex,proto3,oneof" json:"seen_configuration_index,omitempty"`
 	// If too few voters are left to admit the node, let all voters vote with the disks that they have now, and go on with
 	// the newest log. All voters must be up, and have one history. What only their earlier disks had is given up. The
-	// answer comes once there is a leader, and has `already_member` set. Since version 0.5.0.
+	// answer comes once there is a leader, and has `already_member` set. Use `fila cluster recover`, HTTP or a stub,
+	// because the libraries wait for a leader first. Since version 0.5.0.
 	Recover       bool `protobuf:"varint,3,opt,name=recover,proto3" json:"recover,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
