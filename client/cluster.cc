@@ -183,7 +183,12 @@ void Cluster::OnAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& 
   Learn(answer);
   if (peer->forgotten) return;
   const Epoch epoch = ParseEpoch(answer.epoch()).value_or(Epoch{});
-  if (answer.leader_id() == 0 || roster_.IsOutdated(answer)) {
+  // The roster has not learned from the answers that came while the comparison was open.
+  const bool outdated = roster_.IsOutdated(answer) || std::ranges::any_of(peers_, [&answer](const PeerPtr& other) {
+                          return !other->silent && other->answer.has_value() &&
+                                 other->answer->cluster_id() == answer.cluster_id() && Outranks(*other->answer, answer);
+                        });
+  if (answer.leader_id() == 0 || outdated) {
     if (peer->node == chosen()) Search();
     AskAgain(peer);
   } else if (answer.leader_id() != answer.node_id()) {

@@ -37,6 +37,16 @@ def a_stray_node_that_answers_first_gets_no_task(stage: Stage, client: Library) 
 
 
 @scenario(heavy=True)
+def old_images_of_removed_voters_get_no_task(stage: Stage, client: Library) -> None:
+    last, follower, leader, voters = three(stage)
+    last.says("real", {1: last.address}, 1, configuration_index=7)
+    for image in follower, leader:
+        image.says("real", voters, 3, epoch="9.3").awake = last.has_answered
+    client.enqueue(servers([last, follower, leader]), stage.queue, "echo")
+    assert not follower.calls and not leader.calls
+
+
+@scenario(heavy=True)
 def a_voter_without_a_leader_outranks_its_reinstalled_peer(stage: Stage, client: Library) -> None:
     stray, voter, _, voters = three(stage)
     voters[3] = free_address()
