@@ -12,7 +12,7 @@ inline constexpr char kSaveThenEmpty[] =
     "save its tasks with `fila cluster snapshot --data-dir DIR FILE`, move its data directory away";
 
 inline constexpr char kPutBack[] =
-    "Put back the tasks that are missing with `fila task import` (\"Put saved tasks back\" in the manual)";
+    "If you need the saved tasks, add them with `fila task import` (\"Put saved tasks back\" in the manual)";
 
 }  // namespace fila
 

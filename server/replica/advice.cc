@@ -49,6 +49,7 @@ std::string Replica::Impl::ConditionOf(NodeId id) const {
 
 std::string Replica::Impl::ConditionWithoutLink(NodeId id) const {
   const Peer& peer = peers_.at(id);
+  if (IsRival(id) && IsSetAside()) return WithChoice("has another history than the node that answers");
   if (peer.rival && IsRival(id)) return WithChoice(peer.rival->heartbeat.set_aside() ? kOtherHistory : kCannotCatchUp);
   if (Reachable(id)) return "";
   if (!peer.answer) {

@@ -24,7 +24,7 @@ Replica::Impl::Impl(Options options, Recovered recovered)
   FILA_INVARIANT(metadata_.id == options_.id, "the disk must be this node's");
   FILA_INVARIANT(applied_.index <= log_.last_index(), "nothing is applied that the log does not have");
   metadata_.promised = std::max(metadata_.promised, accepted_);
-  commit_ = std::max(recovered.log.commit, applied_.index);
+  commit_ = std::max({recovered.log.commit, applied_.index, log_.lineage().commit});
   applied_at_start_ = applied_.index;
   for (const EntryHeader& header : recovered.log.faulty_below) faulty_[header.index] = header;
   for (const RecoveredEntry& entry : recovered.log.entries) {

@@ -37,6 +37,7 @@ void Log::RecoverLineage(const std::string& stored) {
   lineage_ = before;
   lineage_.CutAfter(first_ - 1);
   for (const Slot& slot : slots_) ExtendLineage(slot);
+  if (stored.empty() && first_ > 1 && lineage_.last_write_us == 0) lineage_.last_write_us = last_cluster_time_us();
   // Entries that were written down as committed can be torn off by now, or so damaged that rule 6 cuts them.
   const bool kept =
       Has(before.commit) && !before.reigns.empty() && At(before.commit).header.epoch == before.reigns.back().epoch;

@@ -94,7 +94,7 @@ void Replica::Impl::OnRecover(const peer::v1::Recover& recover) {
   std::vector<Member> disks = voters_.committed().members;
   for (Member& disk : disks) disk.incarnation = disk.id == options_.id ? metadata_.incarnation : links_.disk(disk.id);
   // A snapshot can tear the last entries. If no peer has them either, they could never be repaired below a CONFIG.
-  LogIndex base = std::max({IntactThrough(log_.last_index()), OwnLineage().commit, voters_.committed().index});
+  LogIndex base = std::max({IntactThrough(log_.last_index()), commit_, voters_.committed().index});
   for (const auto& [id, peer] : peers_) {
     if (!peer.heartbeat || !peer.lineage || !Reachable(id)) continue;
     const LogIndex shared = peer.lineage->accepted == accepted_ ? peer.heartbeat->last_index() : peer.lineage->commit;

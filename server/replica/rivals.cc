@@ -11,7 +11,7 @@ namespace fila::replica {
 Lineage Replica::Impl::OwnLineage() const {
   Lineage lineage = log_.lineage();
   lineage.accepted = accepted_;
-  lineage.commit = std::max(lineage.commit, commit_);
+  lineage.commit = commit_;
   return lineage;
 }
 

@@ -17,7 +17,7 @@ class Operator:
         self.cluster, self.saved, self.done, self.keep = cluster, [], [], keep
         self.backup = str(cluster.folder / "backup")
         self.actions = (own or {}) | {
-            r"To give up a side:\s1. Save its tasks: `(fila [^`]+)`": self.give_up_sides,
+            r"To give up a side.*\s1. Save its tasks: `(fila [^`]+)`": self.give_up_sides,
             r"run `(fila cluster recover)`": cluster.shell,
             r"If it is back at the address in `peers`, run `(fila [^`]+)`": cluster.shell,
             r"^node (\d): runs, but its `peers` lack node \d.*: complete the list, and restart it": self.restart,

@@ -106,6 +106,19 @@ TEST(OldCopy, IsNoticedAgainAfterACrashBeforeTheDiskSaysSo) {
             "");
 }
 
+// Its journal alone does not say that the last entry is committed, and an operator compares sides by their tasks.
+TEST(OldCopy, ASurvivorAppliesAllThatItWroteDownAsCommitted) {
+  EXPECT_EQ(PlayThree(R"(
+    enqueue a t1 at 3
+    a is done
+    run 1100
+    kill 1 2 3
+    start 1
+    committed 1
+  )"),
+            "");
+}
+
 TEST(OldCopy, ThatLacksNothingStaysAMember) {
   EXPECT_EQ(PlayThree(R"(
     run 50

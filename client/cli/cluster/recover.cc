@@ -18,9 +18,10 @@ struct RecoverSettings {};
 
 // The node can't tell these from a cluster that is about to elect a leader, and would let the call wait.
 std::string WhyNoRecovery(const Common& common, const v1::GetClusterStatusResponse& status) {
-  if (!FindSides(common, status).empty()) return absl::StrCat("the nodes have more than one history. ", kCompareSides);
+  if (status.leader_id() == 0 && status.lineage().empty()) return "a recovery needs version 0.5.0 on all nodes";
+  if (!FindSides(common, status).empty())
+    return absl::StrCat("the nodes may have more than one history. ", kCompareSides);
   if (status.leader_id() != 0) return "";
-  if (status.lineage().empty()) return "a recovery needs version 0.5.0 on all nodes";
   if (status.cluster_id().empty()) return "the nodes have not formed a cluster. See `fila status`";
   std::vector<uint32_t> missing = VoterIds(status);
   std::erase_if(missing, [&status](uint32_t id) { return NodeIn(status, id).reachable(); });

@@ -134,6 +134,20 @@ std::string LastWriteOf(const Side& side) {
   return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", FromProto(newest.last_write_time()), absl::UTCTimeZone());
 }
 
+std::string FootnotesOf(const std::vector<Side>& sides) {
+  const auto is_inexact = [](const Side& side) { return side.tasks && !side.tasks_exact; };
+  const auto is_old = [](const Side& side) {
+    const NodeStatus& newest = side.nodes.front().status;
+    return !newest.cluster_id().empty() && newest.lineage().empty();
+  };
+  std::string notes;
+  if (std::ranges::any_of(sides, is_inexact))
+    notes += "* without the last log entries, which can hold many tasks; step 1 counts all\n";
+  if (std::ranges::any_of(sides, is_old))
+    notes += "Logs can only be compared from version 0.5.0 on. Upgrade, and look again.\n";
+  return notes;
+}
+
 }  // namespace
 
 std::vector<absl::StatusOr<ServerStatus>> AskEach(const Common& common, const std::vector<std::string>& addresses) {
@@ -192,16 +206,16 @@ std::string DescribeSides(const std::vector<Side>& sides) {
     const std::string last_write = LastWriteOf(side);
     rows.push_back({absl::StrJoin(IdsOn(side), ", "),
                     StateOfSide(side) + (newest.status.restored() ? ", restored" : ""),
-                    side.tasks ? absl::StrCat(side.tasks_exact ? "" : "about ", *side.tasks) : "?",
+                    side.tasks ? absl::StrCat(*side.tasks, side.tasks_exact ? "" : "*") : "?",
                     last_write.empty() ? "-" : last_write, Escape(newest.address)});
   }
   return absl::StrCat("\nThere are ", sides.size(), " sides, and each may have tasks that are on no other:\n",
-                      Table(std::move(rows)),
+                      Table(std::move(rows)), FootnotesOf(sides),
                       "Choose the one that goes on. If a node has the wrong disk, put its own back.\n"
-                      "To give up a side:\n"
+                      "To give up a side, stop its clients, and then:\n"
                       "1. Save its tasks: `fila cluster snapshot --local --server ADDRESS FILE`.\n"
                       "2. Stop all its nodes, and move their data directories away.\n"
-                      "3. Start those that you need, with all `peers`. Do what `fila status` then says.\n"
+                      "3. Start those that you need, with all `peers`, and follow their `fila status`.\n"
                       "4. ",
                       kPutBack, ".\n");
 }
@@ -214,7 +228,7 @@ nlohmann::ordered_json SidesToJson(const std::vector<Side>& sides) {
                                    {"state", StateOfSide(side)},
                                    {"restored", newest.status.restored()},
                                    {"address", newest.address}};
-    if (side.tasks) json["tasks"] = *side.tasks;
+    if (side.tasks) json.update({{"tasks", *side.tasks}, {"tasks_exact", side.tasks_exact}});
     if (newest.status.has_last_write_time()) json["last_write_time"] = LastWriteOf(side);
     list.push_back(std::move(json));
   }

@@ -25,6 +25,7 @@
 #include "client/cli/cluster/nodes.h"
 #include "client/cli/cluster/sides.h"
 #include "common/proto_time.h"
+#include "common/save_first.h"
 #include "common/version.h"
 #include "nlohmann/json.hpp"
 
@@ -151,6 +152,12 @@ std::string MajorityAdviceOf(const v1::GetClusterStatusResponse& status) {
   };
   const auto voters = std::count_if(status.members().begin(), status.members().end(), votes);
   if (status.leader_id() != 0 || status.set_aside() || voters > status.members_size() / 2) return "";
+  // The real cluster may have other voters by now. Starting the missing ones would then begin a second history.
+  const auto leads_alone = [](const v1::Member& member) {
+    return absl::StrContains(member.condition(), "may lead alone");
+  };
+  const bool removed = NodeIn(status, status.node_id()).membership() == v1::MEMBERSHIP_REMOVED;
+  if (removed || std::ranges::any_of(status.members(), leads_alone)) return "";
   const auto has_log = [](const v1::Member& member) { return member.prepared_index() > 0; };
   if (std::ranges::any_of(AllNodes(status), has_log)) {
     if (status.recovery_source_id() != 0) return "";  // the node's warning says what to do
@@ -197,7 +204,8 @@ std::string NodesOf(const Seen& seen, const Console& console) {
                     member.version().empty() ? "-" : member.version()});
     inks.push_back(InkOf(member));
     if (member.condition().empty()) continue;
-    const std::string condition = absl::StrCat("node ", member.node_id(), ": ", Escape(member.condition()));
+    std::string condition = absl::StrCat("node ", member.node_id(), ": ", Escape(member.condition()));
+    if (!seen.sides.empty()) condition = std::string(absl::StripSuffix(condition, absl::StrCat(". ", kCompareSides)));
     absl::StrAppend(&conditions, painter.Line(condition, Ink::kYellow), "\n");
   }
   return absl::StrCat(painter.Table(std::move(rows), inks), conditions, AdviceOf(seen.status, console),
