@@ -126,8 +126,10 @@ class DiskStory {
     change.set_remove(true);
     for (const Node* node : others) ChangeVoters(*last, *node, change);
     site_.Run(kAWhile);
-    Images strangers =
-        DiskStory(3 * random().Below(1000) + (size() == 5 ? 0 : 1) + 3'000'000, PlantedBug::kNone).site_.CopyDisks();
+    Site other_cluster(size(), random().Next());
+    other_cluster.Restart(other_cluster.nodes());
+    other_cluster.AddTasks(1);
+    Images strangers = other_cluster.CopyDisks();
     strangers.erase(last->id());
     site_.StartWith(strangers);
     if (random().Chance(0.5)) site_.Restart({last});
@@ -173,7 +175,7 @@ class DiskStory {
     return images;
   }
 
-  // Stops all machines, some while they write. Most disks are then snapshots, and the others are as they were, or empty.
+  // Cuts the power, perhaps during a write. Most disks are then snapshots; the others are as they were, or empty.
   Images OlderDisks() {
     Images disks = SnapshotsInTurn();
     site_.AddTasks(1);
