@@ -243,7 +243,10 @@ TEST(Membership, AReplacedDiskLetsOthersLeadBeforeTheyKnowOfTheCommit) {
     run 500
     replace 3 at 2
     run 10
+    cut 1 > 2
+    run 55
     kill 1 2 3         # the admission is in their logs, but nobody has seen it committed
+    heal
     swap 3
     start 1 2 3
     leader 2 within 2000

@@ -96,7 +96,7 @@ class DiskStory {
   std::string SeveralGoBackAndAllStartTogether() {
     const Images disks = OlderDisks();
     site_.StartWith(disks);
-    const std::string outcome = FollowAdvice();
+    std::string outcome = FollowAdvice();
     Demand(outcome != "gave up a side", "one history stays one");
     for (const auto& [id, image] : disks)
       Demand(HasCommitsOf(*site_.Leader(), image), "no disk had more than the cluster has");
@@ -149,7 +149,7 @@ class DiskStory {
       ChangeVoters(*last, *node, change);
       site_.Run(random().Between(0, kAWhile));
     }
-    const std::string outcome = FollowAdvice();
+    std::string outcome = FollowAdvice();
     Demand(outcome == "started", "an admitted image keeps its vote");
     return outcome;
   }

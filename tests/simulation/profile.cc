@@ -596,7 +596,7 @@ const std::vector<NamedBug>& AllBugs() {
        {},
        Sabotage::kSyncedFrameTakenForTorn,
        LoseTheNewest},
-      {"stale_reads", 3, 1000, "4 same index and hash, same prefix", {}, Sabotage::kStaleReads},
+      {"stale_reads", 3, 3000, "4 same index and hash, same prefix", {}, Sabotage::kStaleReads},
       {"snapshot_without_its_index",
        3,
        300,
