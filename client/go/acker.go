@@ -28,7 +28,7 @@ type ackOutcome struct {
 }
 
 func newAcker(ctx context.Context, api filapb.QueueServiceClient, queue string) *acker {
-	a := &acker{ctx, api, queue, make(chan ack)}
+	a := &acker{ctx, api, queue, make(chan ack, tasksOfCallMax)}
 	go func() {
 		for first := range a.waiting {
 			a.send(a.batch(first))
@@ -55,14 +55,12 @@ func (a *acker) ack(lease *filapb.LeaseRef) (filapb.AckStatus, error) {
 // batch returns the first ack and those that wait.
 func (a *acker) batch(first ack) []ack {
 	batch := []ack{first}
-	for len(batch) < tasksOfCallMax {
-		select {
-		case next := <-a.waiting:
-			batch = append(batch, next)
-		default:
-			return batch
+	yieldWhileChanging(func() int {
+		for len(batch) < tasksOfCallMax && len(a.waiting) > 0 {
+			batch = append(batch, <-a.waiting)
 		}
-	}
+		return len(batch)
+	})
 	return batch
 }
 

@@ -34,6 +34,7 @@ const (
 // implements grpc.ClientConnInterface, so generated stubs can use it.
 type conn struct {
 	cluster        *cluster
+	sharing        *sharing
 	timeout        time.Duration
 	logger         *slog.Logger
 	lastWarned     atomic.Int64 // Unix time in nanoseconds
@@ -50,9 +51,6 @@ type tryFor struct {
 
 // Invoke implements grpc.ClientConnInterface. It returns an *Error.
 func (c *conn) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
-	if err := c.checkSetSupport(ctx, request, options); err != nil {
-		return err
-	}
 	c.warnOfEarlyExpiry(ctx, request)
 	request = withIDs(request)
 	wait, size := waitOf(request), sizeOf(request)
@@ -65,9 +63,18 @@ func (c *conn) Invoke(ctx context.Context, method string, request, response any,
 	ctx, cancel := context.WithTimeout(ctx, timeout+grace)
 	defer cancel()
 	began := time.Now()
+	if err := c.checkSetSupport(ctx, request, options); err != nil {
+		return err
+	}
 	unknown := false
+	alone := func() *Error { return c.attempt(ctx, wait, size, method, request, response, options) }
 	for pause := pauseMin; ; pause = min(pause*3/2, pauseMax) {
-		failure := c.attempt(ctx, wait, size, method, request, response, options)
+		var failure *Error
+		if pause == pauseMin {
+			failure = c.sharing.attempt(ctx, request, response, size, options, alone)
+		} else {
+			failure = alone()
+		}
 		if failure == nil {
 			return nil
 		}

@@ -125,7 +125,8 @@ func receiptOf(message *filapb.Receipt) Receipt {
 	}
 }
 
-// Enqueue adds a task. An empty queue name means "default".
+// Enqueue adds a task. An empty queue name means "default". Concurrent calls for one queue share requests, so many
+// goroutines are much faster than one.
 func (c *Client) Enqueue(ctx context.Context, queue string, task Task) (Receipt, error) {
 	var response *filapb.EnqueueResponse
 	err := c.aroundEnqueue(ctx, Enqueue{Queue: queue, Tasks: []Task{task}}, func(ctx context.Context, tasks []Task) (err error) {

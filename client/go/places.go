@@ -32,12 +32,16 @@ func (p *places) add(change usage) {
 	}
 }
 
+func (p *places) get() usage {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return p.now
+}
+
 // await returns the usage once the condition holds for it, or ctx has ended.
 func (p *places) await(ctx context.Context, holds func(usage) bool) usage {
 	for {
-		p.mutex.Lock()
-		now := p.now
-		p.mutex.Unlock()
+		now := p.get()
 		if holds(now) {
 			return now
 		}

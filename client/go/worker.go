@@ -144,7 +144,10 @@ func (r *run) takeTasks() error {
 		if now.stuck == r.Concurrency {
 			return fmt.Errorf("%w: all %d handlers still run, %v after their contexts ended", ErrStuck, now.stuck, r.StuckAfter)
 		}
-		leased, term, err := r.dequeue(min(r.Concurrency-now.held, tasksOfCallMax))
+		if now.held > 0 { // handlers that began together often end together
+			yieldWhileChanging(func() int { return r.places.get().held })
+		}
+		leased, term, err := r.dequeue(min(r.Concurrency-r.places.get().held, tasksOfCallMax))
 		if err != nil && r.stop.Err() == nil {
 			return err
 		}

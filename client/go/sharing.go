@@ -1,0 +1,208 @@
+package fila
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"fila.example/fila/filapb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+)
+
+// No new caller waits for an older request, which may be stuck.
+const staleAfter = 100 * time.Millisecond
+
+// sharing lets concurrent enqueues for one queue share a request. Python's _sharing.py has the same rules.
+//
+// While two tasks or more are on their way, further ones gather in a batch. It leaves when the others are answered, or
+// when it is full. So there is no timer, and one or two callers never wait.
+//
+// Only a call's first attempt is shared. A caller that gets no receipt goes on alone, and so gets the errors of Enqueue.
+type sharing struct {
+	conn  *conn
+	mutex sync.Mutex       // guards the lines and their batches
+	lines map[string]*line // by queue, while it has tasks
+}
+
+type line struct {
+	queue string
+	sent  []*sharedBatch // and not answered, oldest first
+	next  *sharedBatch   // nil if nobody waits
+}
+
+// sharedBatch belongs to none of its callers, so it goes on until the last one has left.
+type sharedBatch struct {
+	members  []*member
+	bytes    int
+	deadline time.Time // the latest
+	sentAt   time.Time
+	cancel   context.CancelFunc // nil until it is sent
+	ended    chan struct{}
+	failure  *Error // once it has ended
+}
+
+type member struct {
+	task    *filapb.NewTask // a copy, because its caller can return early
+	receipt *filapb.Receipt
+}
+
+// attempt is the first one of any call. It uses alone for what can't be shared. ctx must have a deadline.
+func (s *sharing) attempt(ctx context.Context, request, response any, size int, options []grpc.CallOption, alone func() *Error) *Error {
+	enqueue, _ := request.(*filapb.EnqueueRequest)
+	answer, _ := response.(*filapb.EnqueueResponse)
+	if answer == nil || !fitsInBatch(enqueue, size) || hasOwnSettings(ctx, options) || ctx.Err() != nil {
+		return alone()
+	}
+	own := &member{task: proto.Clone(enqueue.Task).(*filapb.NewTask)}
+	deadline, _ := ctx.Deadline()
+	line, batch, isAlone := s.join(enqueue.Queue, own, size, deadline)
+	if isAlone {
+		failure := alone()
+		s.release(line, batch, failure)
+		return failure
+	}
+	select {
+	case <-batch.ended:
+	case <-ctx.Done():
+		failure := errorOf(status.FromContextError(ctx.Err()).Err())
+		failure.OutcomeUnknown = s.leave(line, batch, own)
+		return failure
+	}
+	if batch.failure != nil && batch.failure.retry {
+		return batch.failure.clone()
+	}
+	if answer.Receipt = own.receipt; own.receipt == nil {
+		return alone()
+	}
+	return nil
+}
+
+func fitsInBatch(request *filapb.EnqueueRequest, size int) bool {
+	return request.GetTask() != nil && !request.TemporaryQueue && request.Queue != ownQueues && 2*size <= uploadBytesMin
+}
+
+// hasOwnSettings reports whether a call has metadata, or other options than the one that every stub adds.
+func hasOwnSettings(ctx context.Context, options []grpc.CallOption) bool {
+	_, hasMetadata := metadata.FromOutgoingContext(ctx)
+	return hasMetadata || slices.ContainsFunc(options, func(option grpc.CallOption) bool { return option != grpc.StaticMethod() })
+}
+
+// join adds a task to the next batch. If it need not wait and has no company, its caller sends it, and calls release.
+func (s *sharing) join(queue string, own *member, size int, deadline time.Time) (l *line, batch *sharedBatch, isAlone bool) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if l = s.lines[queue]; l == nil {
+		l = &line{queue: queue}
+		s.lines[queue] = l
+	}
+	if l.next != nil && (l.next.bytes+size > uploadBytesMin || len(l.next.members) == tasksOfCallMax) {
+		s.sendNext(l) // a larger one would wait behind uploads
+	}
+	if l.next == nil {
+		l.next = &sharedBatch{ended: make(chan struct{})}
+	}
+	batch = l.next
+	batch.members, batch.bytes = append(batch.members, own), batch.bytes+size
+	if deadline.After(batch.deadline) {
+		batch.deadline = deadline
+	}
+	if !l.isBusy() {
+		if len(batch.members) == 1 {
+			return l, l.take(), true
+		}
+		s.sendNext(l)
+	}
+	return l, batch, false
+}
+
+// leave reports whether the task was sent. If not, it never will be.
+func (s *sharing) leave(l *line, batch *sharedBatch, own *member) bool {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	batch.members = slices.DeleteFunc(batch.members, func(each *member) bool { return each == own })
+	if len(batch.members) == 0 && batch.cancel != nil {
+		batch.cancel()
+	} else if len(batch.members) == 0 && l.next == batch {
+		l.next = nil
+	}
+	return batch.cancel != nil
+}
+
+// sendNext needs the mutex.
+func (s *sharing) sendNext(l *line) {
+	batch := l.take()
+	members := slices.Clone(batch.members)
+	ctx, cancel := context.WithDeadline(context.Background(), batch.deadline)
+	batch.cancel = cancel
+	go func() {
+		defer cancel()
+		request, response := &filapb.EnqueueBatchRequest{Queue: l.queue}, &filapb.EnqueueBatchResponse{}
+		for _, each := range members {
+			request.Tasks = append(request.Tasks, each.task)
+		}
+		batch.failure = s.conn.attempt(ctx, 0, batch.bytes, filapb.QueueService_EnqueueBatch_FullMethodName, request, response, nil)
+		for i, result := range response.Results {
+			members[i].receipt = result.GetReceipt()
+		}
+		close(batch.ended)
+		yieldWhileChanging(func() int { return s.waiting(l) }) // those that were just woken add their next tasks
+		s.release(l, batch, batch.failure)
+	}()
+}
+
+func (s *sharing) waiting(l *line) int {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if l.next == nil {
+		return 0
+	}
+	return len(l.next.members)
+}
+
+// release lets the next batch go. If the node has failed, that ends its attempt too, so that its callers learn why.
+func (s *sharing) release(l *line, batch *sharedBatch, failure *Error) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	l.sent = slices.DeleteFunc(l.sent, func(each *sharedBatch) bool { return each == batch })
+	switch {
+	case l.next == nil || l.isBusy():
+	case failure != nil && failure.Code == codes.Unavailable:
+		l.next.failure = failure.clone()
+		l.next.failure.OutcomeUnknown = false
+		close(l.next.ended)
+		l.next = nil
+	default:
+		s.sendNext(l)
+	}
+	if len(l.sent) == 0 {
+		delete(s.lines, l.queue)
+	}
+}
+
+func (l *line) isBusy() bool {
+	tasks := 0
+	for _, batch := range l.sent[max(len(l.sent)-2, 0):] {
+		if time.Since(batch.sentAt) < staleAfter {
+			tasks += len(batch.members)
+		}
+	}
+	return tasks > 1
+}
+
+func (l *line) take() *sharedBatch {
+	batch := l.next
+	batch.sentAt, l.sent, l.next = time.Now(), append(l.sent, batch), nil
+	return batch
+}
+
+func (e *Error) clone() *Error {
+	own := *e
+	own.Metadata = maps.Clone(e.Metadata)
+	return &own
+}

@@ -1,0 +1,154 @@
+package fila_test
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"fila.example/fila"
+	"fila.example/fila/filapb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// jam is a node that holds two enqueues until open is called, so that further ones gather.
+type jam struct {
+	*node
+	t      *testing.T
+	client *fila.Client
+	open   func()
+}
+
+func startJam(t *testing.T, after func(string, any) error) jam {
+	n, arrived, gate := startNode(t), make(chan bool, 2), make(chan bool)
+	j := jam{n, t, dial(t, fila.Config{}, n), sync.OnceFunc(func() { close(gate) })}
+	t.Cleanup(j.open)
+	n.on(func(_ string, request any) error {
+		single, _ := request.(*filapb.EnqueueRequest)
+		switch single.GetTask().GetTaskId() {
+		case "ahead":
+			arrived <- true
+			<-gate
+		case "refused":
+			return refusal(codes.AlreadyExists, fila.ErrTaskIDConflict, 0)
+		}
+		return nil
+	}, after)
+	for range 2 {
+		go j.client.Enqueue(t.Context(), "mail", fila.Task{ID: "ahead"})
+		receive(t, arrived)
+	}
+	return j
+}
+
+// join returns once the task waits.
+func (j jam) join(ctx context.Context, task fila.Task) <-chan error {
+	before, ended := j.client.Gathered("mail"), make(chan error, 1)
+	go func() {
+		receipt, err := j.client.Enqueue(ctx, "mail", task)
+		if err == nil && receipt.TaskID != task.ID {
+			err = errors.New("it got the receipt of " + receipt.TaskID)
+		}
+		ended <- err
+	}()
+	for j.client.Gathered("mail") == before {
+		if runtime.Gosched(); len(ended) > 0 {
+			j.t.Fatalf("%s did not wait", task.ID)
+		}
+	}
+	return ended
+}
+
+func (j jam) expectSuccess(calls ...<-chan error) {
+	j.t.Helper()
+	for _, ended := range calls {
+		if err := receive(j.t, ended); err != nil {
+			j.t.Error(err)
+		}
+	}
+}
+
+func TestARefusedTaskInASharedRequestFailsAlone(t *testing.T) {
+	j := startJam(t, nil)
+	j.refuse = map[string][]error{"refused": {status.Error(codes.AlreadyExists, "tasks[1]")}}
+	a, refused, b := j.join(t.Context(), fila.Task{ID: "a"}), j.join(t.Context(), fila.Task{ID: "refused"}), j.join(t.Context(), fila.Task{ID: "b"})
+	j.open()
+	j.expectSuccess(a, b)
+	if err := receive(t, refused); !errors.Is(err, fila.ErrTaskIDConflict) || j.count("EnqueueBatch") != 1 || j.count("Enqueue") != 3 {
+		t.Errorf("%v, after %d batches and %d single calls", err, j.count("EnqueueBatch"), j.count("Enqueue"))
+	}
+}
+
+func TestATaskThatCannotBeEncodedFailsAlone(t *testing.T) {
+	j := startJam(t, nil)
+	good, bad := j.join(t.Context(), fila.Task{ID: "a"}), j.join(t.Context(), fila.Task{ID: "b", Group: "\xff"})
+	j.open()
+	j.expectSuccess(good)
+	if err := receive(t, bad); status.Code(err) != codes.InvalidArgument {
+		t.Error(err)
+	}
+}
+
+func TestACancelledCallerLeavesTheSharedRequestToTheOthers(t *testing.T) {
+	added, answer := make(chan bool, 1), make(chan bool)
+	j := startJam(t, func(method string, _ any) error {
+		if method == "EnqueueBatch" {
+			added <- true
+			<-answer
+		}
+		return nil
+	})
+	early, cancelEarly := context.WithCancel(t.Context())
+	late, cancelLate := context.WithCancel(t.Context())
+	unsent, sent, patient := j.join(early, fila.Task{ID: "unsent"}), j.join(late, fila.Task{ID: "sent"}), j.join(t.Context(), fila.Task{ID: "a"})
+	expectCancel := func(ended <-chan error, unknown bool) {
+		var failure *fila.Error
+		if err := receive(t, ended); !errors.Is(err, context.Canceled) || !errors.As(err, &failure) || failure.OutcomeUnknown != unknown {
+			t.Errorf("%v; expected an unknown outcome: %v", err, unknown)
+		}
+	}
+	cancelEarly()
+	expectCancel(unsent, false)
+	j.open()
+	receive(t, added)
+	cancelLate()
+	expectCancel(sent, true)
+	close(answer)
+	j.expectSuccess(patient)
+	j.until(t, "only the sent tasks are there", func() bool { return j.find("mail", "unsent") == nil && j.calls["Enqueue"] == 2 })
+}
+
+func TestALostAnswerToASharedRequestAddsNothingTwice(t *testing.T) {
+	j := startJam(t, once("EnqueueBatch", status.Error(codes.Unavailable, "reset")))
+	a, b := j.join(t.Context(), fila.Task{ID: "a"}), j.join(t.Context(), fila.Task{ID: "b"})
+	j.open()
+	j.expectSuccess(a, b)
+	j.until(t, "both were repeated", func() bool { return len(j.tasks) == 3 && j.calls["Enqueue"] == 4 })
+}
+
+func TestManyGoroutinesAndSlotsNeedFewCalls(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // or the counts would depend on the machine's load
+	n := startNode(t)
+	n.on(func(string, any) error { time.Sleep(time.Millisecond); return nil }, nil) // as a disk
+	client := dial(t, fila.Config{}, n)
+	var callers sync.WaitGroup
+	for range 20 {
+		callers.Add(1)
+		go func() {
+			defer callers.Done()
+			for range 50 {
+				succeeds(t)(client.Enqueue(t.Context(), "mail", fila.Task{}))
+			}
+		}()
+	}
+	callers.Wait()
+	start(t, fila.Worker{Client: client, Queue: "mail", Concurrency: 20, Handler: succeed})
+	n.until(t, "all are done", func() bool { return n.done() == 1000 })
+	enqueues, dequeues := n.count("Enqueue")+n.count("EnqueueBatch"), n.count("Dequeue")
+	if t.Log(enqueues, dequeues); enqueues > 150 || dequeues > 85 {
+		t.Errorf("1,000 tasks took %d enqueues and %d dequeues", enqueues, dequeues)
+	}
+}
