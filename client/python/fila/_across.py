@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterable, Mapping
 from typing import Any, Callable, Dict, List, Sequence, Tuple, Union
 
-from fila import _arguments, _hooked
+from fila import _arguments, _clock, _hooked
 from fila._batches import BATCH_TASKS, PAUSE_SECONDS, Batches, BatchSize, Item
 from fila._steps import Pause, Steps
 from fila._traces import TraceFallback
@@ -133,7 +132,7 @@ class Across(Batches):
             self._held.setdefault(self._queues[item[0]], []).append(item)
 
     def _deadline_of(self, position: int) -> float:
-        return self._deadlines.setdefault(self._queues[position], time.monotonic() + self._timeout)
+        return self._deadlines.setdefault(self._queues[position], _clock.now() + self._timeout)
 
     def _send_held(self) -> Steps[None]:
         while self._held:

@@ -43,6 +43,8 @@ def text(name: str, value: object) -> str:
 
 def label(name: str, value: object) -> str:
     """An id, a group or a key."""
+    if type(value) is str and value.isascii():  # the usual case, and the checks below are slow
+        return value
     if isinstance(value, (UUID, numbers.Integral)) and not isinstance(value, bool):
         return str(value)
     return "" if value is None else text(name, value)

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import re
-import time
 from collections.abc import Iterable, Mapping, Sized
 from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple, Union
 
-from fila import _arguments
+from fila import _arguments, _clock
 from fila._ids import new_id
 from fila._steps import Pause, Steps
 from fila._traces import TraceFallback
@@ -127,7 +126,7 @@ class Batches:
 
     def _send(self, batch: List[Item]) -> Steps[None]:
         """Sends again the tasks that are refused for the moment."""
-        deadline, pause = time.monotonic() + self._timeout, PAUSE_SECONDS
+        deadline, pause = _clock.now() + self._timeout, PAUSE_SECONDS
         while batch:
             request = queue_pb2.EnqueueBatchRequest(queue=self.queue, tasks=[task for _, task in batch])
             try:
@@ -140,9 +139,9 @@ class Batches:
     def _try(self, request: queue_pb2.EnqueueBatchRequest, batch: List[Item], pause: float,
              deadline_of: Callable[[int], float]) -> Steps[Tuple[List[Item], float]]:
         """Returns the tasks to send again, and the pause before that. `deadline_of` gets a refused task's position."""
-        began = time.monotonic()
+        began = _clock.now()
         response = yield from self._call(request)
-        self._size.sent(request.ByteSize(), time.monotonic() - began)
+        self._size.sent(request.ByteSize(), _clock.now() - began)
         again: List[Item] = []
         for (position, task), result in zip(batch, response.results):
             if result.HasField("receipt"):
@@ -150,7 +149,7 @@ class Batches:
                 continue
             failure = failure_of(result.error)
             pause = max(pause, failure.error.retry_after or 0.0)
-            waits = failure.retry and time.monotonic() + pause < deadline_of(position)
+            waits = failure.retry and _clock.now() + pause < deadline_of(position)
             if self._traces.drops(task, failure.error) or waits:
                 again.append((position, task))
             else:

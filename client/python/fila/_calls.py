@@ -9,10 +9,9 @@ from __future__ import annotations
 import copy
 import logging
 import random
-import time
 from typing import Any, Iterable, List, Optional, Sequence, Set, Tuple, Union
 
-from fila import _arguments, _hooked
+from fila import _arguments, _clock, _hooked
 from fila._across import Across
 from fila._batches import Batches, BatchSize
 from fila._ids import new_id
@@ -21,8 +20,9 @@ from fila._route import Route
 from fila._schedule_calls import ScheduleCalls
 from fila._set_calls import SetCalls
 from fila._status_call import get_status
-from fila._steps import Answer, Pause, Steps, Try, method_of
+from fila._steps import Answer, Pause, SharedTry, Steps, Try, method_of
 from fila._traces import TraceFallback
+from fila._wait_limit import WaitLimit
 from fila.errors import Error, Failure, NotDone, TaskFailed
 from fila.hooks import Edit, Enqueue, Hook
 from fila.status import TaskStatus
@@ -68,7 +68,7 @@ class Calls:
         self.servers = frozenset(servers)
         self.timeout = timeout
         self.hooks = hooks
-        self.sets = SetCalls(self.call, hooks)
+        self.sets = SetCalls(self.call, hooks, timeout)
         self.schedules = ScheduleCalls(self.call)
         self.traces = TraceFallback()
         self._route = Route(servers)
@@ -82,9 +82,13 @@ class Calls:
 
     def timed_call(self, request: Any, *, wait: float = 0.0, timeout: Optional[float] = None) -> Steps[Tuple[Any, float]]:
         """Also the earliest time at which the call can have taken effect, if it was repeated; otherwise now."""
-        request = _identified(request)
+        return self._repeat(_identified(request), wait, timeout)
+
+    def _repeat(self, request: Any, wait: float = 0.0, timeout: Optional[float] = None) -> Steps[Tuple[Any, float]]:
+        """The request has its ids, and may be changed."""
+        began = _clock.now()
         yield from self.sets.check_support(request, timeout)
-        began = time.monotonic()
+        kind = SharedTry if isinstance(request, queue_pb2.EnqueueRequest) and not request.temporary_queue else Try
         deadline = began + (self.timeout if timeout is None else timeout) + wait
         patience, pause, maybe_done, warned = TRY_SECONDS, PAUSE_FIRST, False, False
         upload = upload_seconds(request)
@@ -92,14 +96,14 @@ class Calls:
             node = ""
             try:
                 node = yield from self._route.find(deadline)
-                left = deadline - time.monotonic()
-                step = Try(node, request, min(left, patience + wait + upload), self._route.cluster_for(node))
+                left = deadline - _clock.now()
+                step = kind(node, request, min(left, patience + wait + upload), self._route.cluster_for(node))
                 yield from note_seen_voters(step)
                 answer: Answer = yield step
                 self._route.answered(answer.leader)
-                return answer.response, began if maybe_done else time.monotonic()
+                return answer.response, began if maybe_done else _clock.now()
             except Failure as failure:
-                error = failure.error
+                error, kind = failure.error, Try
                 if self.traces.drops(request, error):
                     continue
                 if node and error.code in ("UNAVAILABLE", "DEADLINE_EXCEEDED"):
@@ -108,28 +112,28 @@ class Calls:
                     patience *= 1.0 if failure.broken else 2.0
                 maybe_done = not failure.verdict and (maybe_done or error.maybe_done)
                 seconds = max(error.retry_after or 0.0, pause * random.uniform(0.5, 1.0))
-                if not failure.retry or time.monotonic() + seconds + LEAST_SECONDS > deadline:
-                    raise self._final(failure, maybe_done, time.monotonic() - began) from None
-                if not warned and time.monotonic() > began + wait + 1.0:
+                if not failure.retry or _clock.now() + seconds + LEAST_SECONDS > deadline:
+                    raise self._final(failure, maybe_done, _clock.now() - began) from None
+                if not warned and _clock.now() > began + wait + 1.0:
                     log.warning("waiting for Fila's nodes: %s", error)
                     warned = True
                 yield Pause(seconds)
                 pause = min(pause * 1.5, PAUSE_MOST)
                 if wait:  # only the rest. Even a node with too many waits answers a call that has none left
-                    request.wait.CopyFrom(duration(max(0.0, began + wait - time.monotonic())))
+                    request.wait.CopyFrom(duration(max(0.0, began + wait - _clock.now())))
 
     def enqueue(self, queue: str, task: NewTask) -> Steps[Receipt]:
         if isinstance(task.payload, NewTask) and task == NewTask(task.payload):
             task = task.payload
-        request = queue_pb2.EnqueueRequest(queue=_arguments.queue_name(queue), task=task.message())
-        _arguments.check_ranges(request.task)
-        request.task.task_id = request.task.task_id or new_id()
+        name, message = _arguments.queue_name(queue), task.message()
+        _arguments.check_ranges(message)
+        message.task_id = message.task_id or new_id()
 
         def send(edit: Edit) -> Steps[Any]:
-            edit(request.task)
-            return self.call(request)
+            edit(message)
+            return self._repeat(queue_pb2.EnqueueRequest(queue=name, task=message))
 
-        response = yield from _hooked.enqueue(self.hooks, Enqueue(request.queue), send)
+        response, _ = yield from _hooked.enqueue(self.hooks, Enqueue(name), send)
         return receipt_of(queue, response.receipt)
 
     def enqueue_many(self, queue: str, tasks: Iterable[object], set: str = "") -> Steps[List[Receipt]]:
@@ -148,10 +152,9 @@ class Calls:
             raise _arguments.wrong_type("receipt", "what enqueue has returned, or fila.Receipt(queue, task_id)", receipt)
         request = queue_pb2.WaitTaskRequest(queue=_arguments.queue_name(receipt.queue, "receipt.queue"),
                                             task_id=_arguments.label("receipt.task_id", receipt.task_id))
-        seconds = float("inf") if timeout is None else _arguments.seconds("timeout", timeout)
-        until = time.monotonic() + seconds
+        limit = WaitLimit(timeout, self.timeout)
         while True:
-            response = yield from self._wait_once(request, max(0.0, until - time.monotonic()))
+            response = yield from self._wait_once(request, limit)
             if response.end == queue_pb2.TASK_END_DONE:
                 if response.result_problem:
                     log.warning("task %s is done, but: %s", receipt.task_id, response.result_problem)
@@ -164,19 +167,19 @@ class Calls:
             if response.end == queue_pb2.TASK_END_CANCELLED:
                 why = f": {response.reason}" if response.reason else ""
                 raise TaskFailed(f"task {receipt.task_id} was cancelled{why}", reason="CANCELLED")
-            if time.monotonic() >= until:
-                raise NotDone(f"task {receipt.task_id} has not ended within {seconds:g} s")
+            if not limit.left:
+                raise NotDone(f"task {receipt.task_id} has not ended within {limit.seconds:g} s")
 
-    def _wait_once(self, request: queue_pb2.WaitTaskRequest, seconds: float) -> Steps[Any]:
+    def _wait_once(self, request: queue_pb2.WaitTaskRequest, limit: WaitLimit) -> Steps[Any]:
         if len(self._waits) >= WAITS_MOST:
-            yield Pause(min(seconds, POLL_SECONDS * random.uniform(0.5, 1.0)))
+            yield Pause(min(limit.left, POLL_SECONDS * random.uniform(0.5, 1.0)))
             request.ClearField("wait")
-            return (yield from self.call(request))
-        wait, place = min(seconds, WAIT_SECONDS), object()
+            return (yield from limit.call(lambda timeout: self.call(request, timeout=timeout)))
+        wait, place = min(limit.left, WAIT_SECONDS), object()
         request.wait.CopyFrom(duration(wait))
         self._waits.add(place)
         try:
-            return (yield from self.call(request, wait=wait))
+            return (yield from limit.call(lambda timeout: self.call(request, wait=wait, timeout=timeout), wait))
         finally:
             self._waits.remove(place)
 

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import os
 import threading
-import time
 import weakref
 from typing import Any, Dict, Iterator, Optional
 
 import grpc
 
-from fila import _settings
+from fila import _clock, _settings
 from fila._steps import Answer, Cancel, Outcome, Report, Try, method_of
 from fila.errors import Denied, Failure, Unavailable, no_answer
 from fila.v1 import broadcast_pb2
@@ -62,7 +61,7 @@ class Connection:
         key, answers, metadata = object(), self.answers, self._metadata(step)
         self.calls[key] = None
         try:
-            response, call = self._method(step).with_call(step.request, step.timeout, metadata)
+            response, call = self._method(step).with_call(step.request, _clock.GrpcTimeout(step.timeout), metadata)
             return self._answer(response, call)
         except (grpc.RpcError, ValueError) as error:
             return self._failure(error, answers, metadata)
@@ -84,7 +83,7 @@ class Connection:
 
         self.calls[key] = report
         try:
-            call = self._method(step).future(step.request, step.timeout, metadata)
+            call = self._method(step).future(step.request, _clock.GrpcTimeout(step.timeout), metadata)
         except (grpc.RpcError, ValueError) as error:
             end(self._failure(error, answers, metadata))
             return lambda: None
@@ -157,10 +156,10 @@ class Connection:
         problem = self._settings.key_pair_problem() if self._key_pair and error.code == "UNAUTHENTICATED" else ""
         if problem:
             error.args = (f"{error} This client's certificate files are unusable: {problem}",)
-        self._patient_until = (self._patient_until or time.monotonic() + REPLACING_SECONDS_MAX) if problem else None
+        self._patient_until = (self._patient_until or _clock.now() + REPLACING_SECONDS_MAX) if problem else None
         if self._settings.key_pair() != self._key_pair:
             self._failed = True
-        elif set(self._settings.metadata()) <= set(metadata) and time.monotonic() >= (self._patient_until or 0.0):
+        elif set(self._settings.metadata()) <= set(metadata) and _clock.now() >= (self._patient_until or 0.0):
             return refusal
         message = f"{error} Trying again with the current certificate and token."
         return Failure(Unavailable(message, code="UNAVAILABLE", reason=error.reason), True, False, False)

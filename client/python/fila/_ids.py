@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import threading
 import time
-import uuid
 
 _lock = threading.Lock()
 _last = 0  # in 4096ths of a millisecond
@@ -18,7 +17,8 @@ def new_id() -> str:
         stamp = _last = max(_last + 1, time.time_ns() * 4096 // 1_000_000)
     milliseconds, fraction = divmod(stamp, 4096)
     chance = int.from_bytes(os.urandom(8), "big") >> 2  # from the system, so forked processes differ
-    return str(uuid.UUID(int=milliseconds << 80 | 7 << 76 | fraction << 64 | 2 << 62 | chance))
+    text = (milliseconds << 80 | 7 << 76 | fraction << 64 | 2 << 62 | chance).to_bytes(16, "big").hex()
+    return f"{text[:8]}-{text[8:12]}-{text[12:16]}-{text[16:20]}-{text[20:]}"  # uuid.UUID takes much longer
 
 
 def _after_fork() -> None:

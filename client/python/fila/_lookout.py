@@ -7,10 +7,10 @@ import atexit
 import contextlib
 import os
 import threading
-import time
 import weakref
 from typing import Optional, Set
 
+from fila import _clock
 from fila._process import ProcessWire, grpc_works
 from fila._route import Route
 from fila._steps import Answer
@@ -74,8 +74,8 @@ def _keep_looking(reference: "weakref.ref[Lookout]", shift: threading.Event) -> 
 def _hold() -> None:
     """gRPC can hang or crash a process that forks or exits during a call, and the program can't know about ours."""
     _holds.add(threading.get_ident())
-    until = time.monotonic() + FINISH_SECONDS
-    while _asking and grpc_works() and time.monotonic() < until:
+    until = _clock.now() + FINISH_SECONDS
+    while _asking and grpc_works() and _clock.now() < until:
         threading.Event().wait(_LOOK_SECONDS)
 
 

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import _socket
 import contextlib
+import functools
 import os
 import socket
-import sys
 import threading
-from typing import Any, List, Optional
+from typing import List, Optional
 
 from fila import _connection
 from fila._relay import Helper
+from fila._reports import block_for_report, may_be_in_greenlet
 from fila._settings import Settings
 from fila._steps import Cancel, Outcome, Report, Try
 from fila._threads import threads_are_real
@@ -37,9 +38,9 @@ class ProcessWire(Wire):
         return _live_helper().start(self._settings, step, report)
 
     def call(self, step: Try) -> Outcome:
-        monkey = sys.modules.get("gevent.monkey")
-        if monkey and threads_are_real() and monkey.is_module_patched("socket"):
-            return self._call_in_greenlet(step, sys.modules["gevent"].get_hub())
+        if may_be_in_greenlet():
+            outcome: Outcome = block_for_report(functools.partial(self.start, step))
+            return outcome
         return self._own.call(step) if grpc_works() else super().call(step)
 
     def call_in_background(self, step: Try) -> Outcome:
@@ -49,26 +50,6 @@ class ProcessWire(Wire):
     def close(self) -> None:
         if grpc_works():
             self._own.close()
-
-    def _call_in_greenlet(self, step: Try, hub: Any) -> Outcome:
-        """After patch_all(thread=False), where waiting for a lock would stop all greenlets."""
-        outcomes: List[Outcome] = []
-        ended, signal = sys.modules["gevent.hub"].Waiter(), hub.loop.async_()
-        signal.start(ended.switch, None)
-
-        def report(outcome: Outcome) -> None:
-            outcomes.append(outcome)
-            signal.send()
-
-        cancel = self.start(step, report)
-        try:
-            ended.get()
-            return outcomes[0]
-        except BaseException:
-            cancel()
-            raise
-        finally:
-            signal.stop()
 
 
 def expect_forks() -> None:

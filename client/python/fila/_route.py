@@ -9,10 +9,9 @@ from __future__ import annotations
 
 import contextlib
 import logging
-import time
 from typing import Dict, Iterator, List, Optional, Sequence, Set, Tuple
 
-from fila import _roster
+from fila import _clock, _roster
 from fila._credence import is_conclusive, most_credible, outranks, wait_after
 from fila._roster import Roster, Status
 from fila._steps import Knock, Pause, Steps, Try
@@ -61,27 +60,27 @@ class Route:
 
     def failed(self, node: str) -> None:
         """It hangs, or has lost the others, who may have a new leader."""
-        self._failed[node] = time.monotonic()
+        self._failed[node] = _clock.now()
         if self.node == node:
             self.node = ""
 
     def find(self, deadline: float) -> Steps[str]:
         """The leader, or another node if the leader can't be reached: that one forwards the calls."""
-        if self.node and self.node not in self._given and time.monotonic() >= self._check_at:
+        if self.node and self.node not in self._given and _clock.now() >= self._check_at:
             yield from self._check_source(deadline)
-        if self._late and time.monotonic() >= self._late_at:
+        if self._late and _clock.now() >= self._late_at:
             yield from self._collect_late_answers(deadline)
         node = self.node or (yield from self._search(deadline))
         leader = self._leader
-        if leader in ("", node) or (leader in self._failed and time.monotonic() < self._look_at):
+        if leader in ("", node) or (leader in self._failed and _clock.now() < self._look_at):
             return node
-        self._look_at = time.monotonic() + self._look_pause
+        self._look_at = _clock.now() + self._look_pause
         self._look_pause = min(2 * self._look_pause, LOOK_SECONDS)
         status = yield from self._look(leader, deadline)
         if status is None:
             return node
         if not self._roster.believes(status):
-            self._failed[leader] = time.monotonic()
+            self._failed[leader] = _clock.now()
             self.node = ""  # the next call asks whether the given addresses have a new id
             return node
         self.node, self._look_pause = leader, KNOCK_SECONDS
@@ -97,7 +96,7 @@ class Route:
         if status is not None:
             self._reconsider(node, status)
         if status is None or not self._roster.owns(status) or self._is_stray(status):
-            self._failed[node] = time.monotonic()
+            self._failed[node] = _clock.now()
             if self._compares and self.node == node:
                 self.node = ""
             return False
@@ -118,19 +117,19 @@ class Route:
 
     def _collect_late_answers(self, deadline: float) -> Steps[None]:
         """Does not wait for them."""
-        late, self._late_at = self._late, time.monotonic() + KNOCK_SECONDS
+        late, self._late_at = self._late, _clock.now() + KNOCK_SECONDS
         for node in late:
             with contextlib.suppress(Failure):
                 status = yield from self._ask(node, 0.0)
                 self._late = [other for other in self._late if other != node]
                 self._reconsider(node, status)
                 self._note(node, status)
-        if time.monotonic() >= self._late_until:
+        if _clock.now() >= self._late_until:
             self._late = []
 
     def _check_source(self, deadline: float) -> Steps[None]:
         """The given addresses can lead to a new cluster while the old one still runs."""
-        self._check_at = time.monotonic() + LOOK_SECONDS
+        self._check_at = _clock.now() + LOOK_SECONDS
         status = yield from self._look(self._source, deadline)
         if status is None:
             self._source = self._given[(self._given.index(self._source) + 1) % len(self._given)]
@@ -148,12 +147,12 @@ class Route:
         suspects: Dict[str, Status] = {}  # the same, but the voters are asked first
         problem = no_answer("there was no time to ask a node")
         for node in self._in_order():
-            if time.monotonic() >= deadline:
+            if _clock.now() >= deadline:
                 break
             if others and node not in self._given:
                 continue
             try:
-                status = yield from self._knock(node, min(KNOCK_SECONDS, deadline - time.monotonic()))
+                status = yield from self._knock(node, min(KNOCK_SECONDS, deadline - _clock.now()))
             except Failure as failure:
                 if node in self._given and not failure.retry:
                     raise
@@ -162,7 +161,7 @@ class Route:
             if status.set_aside and node in self._given:
                 aside[node] = status
             elif self._is_stray(status):
-                self._failed[node] = time.monotonic()
+                self._failed[node] = _clock.now()
                 problem = no_answer(f"{node} has data that does not belong to the cluster")
             elif status.cluster_id == self._roster.cluster or (node in self._given and not status.cluster_id):
                 found[node] = status
@@ -171,7 +170,7 @@ class Route:
             elif node in self._given:
                 (suspects if self._roster.is_wary_of(status, len(self._given)) else others)[node] = status
             else:
-                self._failed[node] = time.monotonic()
+                self._failed[node] = _clock.now()
                 problem = wrong_cluster(node)
         given = [status for node, status in found.items() if node in self._given and status.cluster_id
                  and (is_conclusive(status) or not any(outranks(other, status) for other in others.values()))]
@@ -200,28 +199,28 @@ class Route:
             return ""
         self._adopt(best, answers[best])
         if not is_conclusive(answers[best]):
-            self._late, self._late_until = silent, time.monotonic() + LOOK_SECONDS
+            self._late, self._late_until = silent, _clock.now() + LOOK_SECONDS
         return best
 
     def _compare(self, deadline: float) -> Steps[Tuple[Dict[str, Status], List[str]]]:
         """Asks the given addresses until the evidence suffices. Returns one answer or more, and the silent ones."""
         answers: Dict[str, Status] = {}
-        left, until = list(self._in_order()), time.monotonic() + KNOCK_SECONDS
+        left, until = list(self._in_order()), _clock.now() + KNOCK_SECONDS
         problem = no_answer("there was no time to ask a node")
         unasked = len(left)
-        while left and time.monotonic() < (deadline if unasked > 0 else min(until, deadline)):
-            node, began, unasked = left.pop(0), time.monotonic(), unasked - 1
+        while left and _clock.now() < (deadline if unasked > 0 else min(until, deadline)):
+            node, began, unasked = left.pop(0), _clock.now(), unasked - 1
             try:
                 status = yield from self._ask(node, GLANCE_SECONDS)
             except Failure as failure:
                 if not failure.retry and not answers:
                     raise
                 problem = failure
-                if time.monotonic() >= began + GLANCE_SECONDS:  # its answer can still come
+                if _clock.now() >= began + GLANCE_SECONDS:  # its answer can still come
                     left.append(node)
                 continue
             wait = wait_after(status)
-            until = min(until if answers else deadline, time.monotonic() + wait)
+            until = min(until if answers else deadline, _clock.now() + wait)
             answers[node] = status
             if not wait:
                 break
@@ -256,7 +255,7 @@ class Route:
 
     def _call_roll(self, *, needs_leader: bool) -> Steps[Dict[str, Status]]:
         """A voter that answers, if any. A call's deadline must not cut this short, or it would decide the matter."""
-        until, before = time.monotonic() + ROLL_CALL_SECONDS, self._last_voter
+        until, before = _clock.now() + ROLL_CALL_SECONDS, self._last_voter
         while True:
             for node in self._in_order():
                 with contextlib.suppress(Failure):
@@ -264,7 +263,7 @@ class Route:
                 last = self._last_voter  # it may have answered another call
                 if last is not before and any(status.leader_id or not needs_leader for status in last.values()):
                     return last
-            if time.monotonic() >= until:
+            if _clock.now() >= until:
                 return {}
             yield Pause(ROLL_CALL_PAUSE)
 
@@ -274,7 +273,7 @@ class Route:
                 log.warning("%s now belongs to cluster %s instead of %s", node, status.cluster_id, self._roster.cluster)
                 self._roster, self._ids = Roster(status.cluster_id), {}
                 self._note(node, status)
-            self._source, self._check_at = node, time.monotonic() + LOOK_SECONDS
+            self._source, self._check_at = node, _clock.now() + LOOK_SECONDS
         self._leader = next((member.address for member in status.members if member.node_id == status.leader_id), "")
         self.node = node
 
@@ -306,7 +305,7 @@ class Route:
 
     def _look(self, node: str, deadline: float) -> Steps[Optional[Status]]:
         """For a call that has a node already. It does not wait for one that has failed before."""
-        seconds = 0.0 if node in self._failed else min(KNOCK_SECONDS, (deadline - time.monotonic()) / 2)
+        seconds = 0.0 if node in self._failed else min(KNOCK_SECONDS, (deadline - _clock.now()) / 2)
         try:
             return (yield from self._knock(node, seconds))
         except Failure:
@@ -316,7 +315,7 @@ class Route:
         try:
             answer = yield Knock(node, cluster_pb2.GetClusterStatusRequest(), seconds)
         except Failure as failure:
-            self._failed[node] = time.monotonic()
+            self._failed[node] = _clock.now()
             failure.error.maybe_done = False  # this was only a question
             raise
         status: Status = answer.response

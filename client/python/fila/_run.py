@@ -12,10 +12,9 @@ import math
 import os
 import signal
 import threading
-import time
 from typing import Any, Awaitable, Callable, Dict, Iterable, List, Optional, Sequence, Set, Tuple
 
-from fila import _arguments, _calls, _databases, _hooked, _policy, _signals
+from fila import _arguments, _calls, _clock, _databases, _hooked, _policy, _signals
 from fila._handlers import UNBEGUN, Attempt, Handlers, Starts, forget_traceback
 from fila._ids import new_id
 from fila._progress import Reporter
@@ -80,7 +79,7 @@ class Run:
                 except asyncio.CancelledError:
                     cancelled = True
                     self._press()
-            await asyncio.sleep(self._signalled_at + TWICE_SECONDS - time.monotonic())
+            await _clock.sleep(self._signalled_at + TWICE_SECONDS - _clock.now())
         finally:
             for each in self._workers:
                 _at_work.remove(each)
@@ -98,7 +97,7 @@ class Run:
         self._loop.call_soon_threadsafe(self._stop)
 
     def on_signal(self, number: int) -> None:
-        now = time.monotonic()
+        now = _clock.now()
         again = now - self._signalled_at < TWICE_SECONDS
         self._signalled_at = now
         if again:
@@ -180,7 +179,7 @@ class _Shift:
         self._awake_at = 0.0  # the tick before the last, because the last one may have ended a blockage
         self._grace_ends = math.inf
         self._held: Dict[Task, float] = {}  # with when to extend their leases
-        self._settler = Settler(carry_out, calls, worker.queue, self._held)
+        self._settler = Settler(carry_out, calls, worker.queue, self._held, self._reserve)
         self._running: Dict[Task, Attempt] = {}
         self._holding_groups: Set[Task] = set()  # no task is taken or begun until their snoozes are answered
         self._jobs: Set["asyncio.Future[None]"] = set()  # one per task, until it is settled
@@ -214,19 +213,19 @@ class _Shift:
         """Waits for the handlers, and then for a limited time until their tasks are settled."""
         while self._running and self._jobs:
             await self._change()
-        began = time.monotonic()
-        while self._jobs and time.monotonic() < began + _policy.stop_patience(self._grace_ends - began):
+        began = _clock.now()
+        while self._jobs and _clock.now() < began + _policy.stop_patience(self._grace_ends - began):
             await asyncio.wait(self._jobs, timeout=TICK_SECONDS)
+        self._settler.close()
         if self._jobs:
             log.error("no node has answered, so tasks of queue %s may stay leased", self._worker.queue)
-            self._settler.give_up()
             for job in self._jobs:
                 job.cancel()
             await asyncio.wait(self._jobs)
 
     def stop(self, grace: float) -> None:
         self._stopping = self._settler.stopping = True
-        self._grace_ends = min(self._grace_ends, time.monotonic() + grace)
+        self._grace_ends = min(self._grace_ends, _clock.now() + grace)
         self.handlers.stop()
         self._changed.set()
 
@@ -243,7 +242,7 @@ class _Shift:
 
     async def _take(self, wanted: int, prefetch: int) -> None:
         """Leases tasks, and begins them."""
-        self._take_outdated, asked_at = False, time.monotonic()
+        self._take_outdated, asked_at = False, _clock.now()
         request = queue_pb2.DequeueRequest(
             queue=self._worker.queue, max_tasks=wanted, prefetch=prefetch, wait=duration(_calls.WAIT_SECONDS),
             lease_duration=duration(self._own_lease or 0), worker_id=self._name, worker_info=self._info, request_id=new_id())
@@ -265,9 +264,9 @@ class _Shift:
         tasks = self._hold(response.tasks, since)
         # Behind a blocked event loop, the answer may have waited until its leases were over.
         lasts = min([self.lease, *(task.time_limit for task in tasks if task.time_limit)])
-        if time.monotonic() > min(since + self.lease / 3, max(asked_at, self._awake_at) + lasts):
+        if _clock.now() > min(since + self.lease / 3, max(asked_at, self._awake_at) + lasts):
             await self._extend(tasks)
-        now = time.monotonic()
+        now = _clock.now()
         self._return_late_reserve(now)
         if self._take_outdated:
             return self._give_back(tasks)
@@ -335,7 +334,7 @@ class _Shift:
         starts, unbegun = Starts() if self._reserve.is_short else None, []
         while self._reserve and len(self._running) < self._worker.concurrency and not self._stopping:
             task = self._reserve.next()
-            if time.monotonic() >= min(task.leased_until, task.time_limit_at):
+            if _clock.now() >= min(task.leased_until, task.time_limit_at):
                 unbegun.append(task)  # after an outage, the cluster may still keep its lease
                 continue
             try:
@@ -364,7 +363,7 @@ class _Shift:
         """Waits for the handler, and settles its task."""
         task = attempt.task
         if task.time_limit:
-            left = task.time_limit_at - time.monotonic()
+            left = task.time_limit_at - _clock.now()
             attempt.unless_ended(left + 0.001, self._interrupt, task)
         await attempt.ended
         if task.timed_out:
@@ -373,11 +372,11 @@ class _Shift:
         value, error = attempt.take_outcome()
         if value is UNBEGUN:
             self._give_back([task])
-            return self._begin(time.monotonic())
-        self._reserve.handled(attempt.seconds, time.monotonic() - began)
+            return self._begin(_clock.now())
+        self._reserve.handled(attempt.seconds, _clock.now() - began)
         if isinstance(error, Later) and error.whole_group and task.group:
             self._holding_groups.add(task)
-        self._begin(time.monotonic())
+        self._begin(_clock.now())
         self._changed.set()
         try:
             if not attempt.interrupted:
@@ -386,7 +385,7 @@ class _Shift:
             if task in self._holding_groups:
                 self._holding_groups.remove(task)
                 self._give_back(self._reserve.remove(lambda other: other.group == task.group))
-                self._begin(time.monotonic())
+                self._begin(_clock.now())
             forget_traceback(error)
             self._held.pop(task, None)
 
@@ -413,9 +412,9 @@ class _Shift:
         extension: "Optional[asyncio.Future[bool]]" = None
         try:
             while True:
-                before = time.monotonic()
-                await asyncio.sleep(TICK_SECONDS)
-                self._awake_at, now, lease = before, time.monotonic(), self.lease
+                before = _clock.now()
+                await _clock.sleep(TICK_SECONDS)
+                self._awake_at, now, lease = before, _clock.now(), self.lease
                 if now - before > lease * 2 / 3 and any(before < task.leased_until <= now for task in self._held):
                     log.error("the worker of queue %s stood still for %.1f s, so its leases of %g s have expired, and their "
                               "tasks will run again. Either C code held the GIL, or an `async def` blocked the event loop. "
@@ -444,7 +443,7 @@ class _Shift:
         left, answered = list(tasks), True
         while left:
             part, left = left[:CALL_LEASES], left[CALL_LEASES:]
-            began, seconds = time.monotonic(), self.lease
+            began, seconds = _clock.now(), self.lease
             self._held.update((task, began + seconds / 3) for task in part if task in self._held)
             request = queue_pb2.ExtendLeaseRequest(
                 queue=self._worker.queue, leases=[lease(task) for task in part],

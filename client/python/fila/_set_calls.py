@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import time
 from typing import Any, Callable, List, Optional, Sequence
 
 from fila import _arguments, _hooked
 from fila._steps import Pause, Steps
+from fila._wait_limit import WaitLimit
 from fila.errors import Error, NotDone, NotFound, UpgradeNeeded
 from fila.hooks import Edit, Enqueue, Hook
 from fila.sets import TaskSet
@@ -38,7 +38,8 @@ def _set_named_in(request: Any) -> str:
 class SetCalls:
     """Threads can share it."""
 
-    def __init__(self, call: Callable[..., Steps[Any]], hooks: Sequence[Hook]) -> None:
+    def __init__(self, call: Callable[..., Steps[Any]], hooks: Sequence[Hook], timeout: float) -> None:
+        self._timeout = timeout
         self._hooks = hooks
         self._call_node = call
         self._supported = False
@@ -83,8 +84,8 @@ class SetCalls:
         response = yield from self._call(set_pb2.CloseSetRequest(name=_arguments.label("name", name)))
         return _set_of(response.set)
 
-    def get(self, name: str) -> Steps[TaskSet]:
-        response = yield from self._call(set_pb2.GetSetRequest(name=_arguments.label("name", name)))
+    def get(self, name: str, timeout: Optional[float] = None) -> Steps[TaskSet]:
+        response = yield from self._call(set_pb2.GetSetRequest(name=_arguments.label("name", name)), timeout)
         return _set_of(response.set)
 
     def list(self) -> Steps[List[TaskSet]]:
@@ -105,17 +106,15 @@ class SetCalls:
                 raise
 
     def wait(self, name: str, timeout: Optional[Seconds]) -> Steps[TaskSet]:
-        seconds = float("inf") if timeout is None else _arguments.seconds("timeout", timeout)
-        until, pause = time.monotonic() + seconds, POLL_FIRST
+        limit, pause = WaitLimit(timeout, self._timeout), POLL_FIRST
         while True:
-            found = yield from self.get(name)
+            found: TaskSet = yield from limit.call(lambda seconds: self.get(name, seconds))
             if found.state == "finished":
                 return found
-            left = until - time.monotonic()
-            if left <= 0:
-                raise NotDone(f"set {name} has not finished within {seconds:g} s: it is {found.state}, with "
+            if not limit.left:
+                raise NotDone(f"set {name} has not finished within {limit.seconds:g} s: it is {found.state}, with "
                               f"{found.pending} pending")
-            yield Pause(min(pause, left))
+            yield Pause(min(pause, limit.left))
             pause = min(pause * 1.5, POLL_MOST)
 
     def _call(self, request: Any, timeout: Optional[float] = None) -> Steps[Any]:

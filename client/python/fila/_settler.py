@@ -6,9 +6,9 @@ import asyncio
 import logging
 import random
 from collections import deque
-from typing import Any, Awaitable, Callable, Container, Deque, List, Optional, Set, Tuple, TypeVar
+from typing import Any, Awaitable, Callable, Container, Deque, List, Optional, Set, Sized, Tuple, TypeVar
 
-from fila import _calls, _policy
+from fila import _calls, _clock, _policy
 from fila._steps import Steps
 from fila._worker import Settlement, follow_ups_refused, lease_of, retry_delay, returned
 from fila.errors import Error, UpgradeNeeded
@@ -18,6 +18,7 @@ from fila.v1 import queue_pb2
 CALL_SECONDS = 5.0  # for one call that settles tasks; it is repeated
 REFUSED_SECONDS = 10.0  # until a task is tried again whose next tasks were refused
 ACK_CALLS = 2  # at the same time; more calls would only be smaller
+ACKS_APART = 0.02  # seconds
 CALL_LEASES = 1000
 ACK_BYTES = 1 << 20
 
@@ -29,14 +30,15 @@ CarryOut = Callable[[Steps[Any]], Awaitable[Any]]
 class Settler:
     """For one worker, on its event loop. `held` has the tasks whose leases it keeps."""
 
-    def __init__(self, carry_out: CarryOut, calls: _calls.Calls, queue: str, held: Container[Task]) -> None:
+    def __init__(self, carry_out: CarryOut, calls: _calls.Calls, queue: str, held: Container[Task],
+                 reserve: Sized) -> None:
         self.stopping = False
         self.unconfirmed = 0  # tasks that are done, and whose calls have not ended
         self._carry_out = carry_out
         self._calls = calls
         self._queue = queue
         self._held = held
-        self._acks = _Acks(queue, self.call)
+        self._acks = _Acks(queue, self.call, reserve)
 
     async def settle(self, task: Task, settlement: Settlement) -> None:
         if isinstance(settlement, queue_pb2.NackRequest):
@@ -58,7 +60,7 @@ class Settler:
             leases = [lease_of(task) for task in tasks[first:first + CALL_LEASES]]
             await self.call(queue_pb2.NackRequest(queue=self._queue, leases=leases, not_begun=True))
 
-    def give_up(self) -> None:
+    def close(self) -> None:
         self._acks.cancel()
 
     async def _return(self, task: Task, request: queue_pb2.NackRequest) -> Optional[int]:
@@ -129,9 +131,14 @@ def _log_problem(task_id: str, problem: str) -> None:
 
 
 class _Acks:
-    """Sends acks in batches: while calls are on their way, new acks wait and share the next one."""
+    """Sends acks in batches: while calls are on their way, new acks wait and share the next one.
 
-    def __init__(self, queue: str, settle: Callable[[Any], Awaitable[Any]]) -> None:
+    A call costs as much as several quick tasks. So while the reserve has more of them, calls are ACKS_APART. Once it
+    is empty, they go at once, because the queue may deliver nothing more until it has the acks.
+    """
+
+    def __init__(self, queue: str, settle: Callable[[Any], Awaitable[Any]], reserve: Sized) -> None:
+        self._reserve = reserve
         self._queue = queue
         self._settle = settle
         self._waiting: Deque[Tuple[queue_pb2.LeaseRef, "asyncio.Future[Optional[int]]"]] = deque()
@@ -141,7 +148,7 @@ class _Acks:
         """The status; None if the call was refused."""
         answer: "asyncio.Future[Optional[int]]" = asyncio.get_running_loop().create_future()
         self._waiting.append((lease, answer))
-        if len(self._calls) < ACK_CALLS:
+        if len(self._calls) < self._calls_wanted():
             call = asyncio.ensure_future(self._send())
             self._calls.add(call)
         return await answer
@@ -150,10 +157,13 @@ class _Acks:
         for call in self._calls:
             call.cancel()
 
+    def _calls_wanted(self) -> int:
+        return 1 if self._reserve else ACK_CALLS
+
     async def _send(self) -> None:
-        while self._waiting:
+        while self._waiting and len(self._calls) <= self._calls_wanted():
             batch: List[Tuple[queue_pb2.LeaseRef, "asyncio.Future[Optional[int]]"]] = []
-            size = 0
+            size, began = 0, _clock.now()
             while self._waiting and len(batch) < CALL_LEASES and size < ACK_BYTES:
                 batch.append(self._waiting.popleft())
                 size += len(batch[-1][0].result)
@@ -168,4 +178,6 @@ class _Acks:
                 if response is not None and not lease.result_problem:
                     _log_problem(lease.task_id, response.results[position].result_problem)
                 answer.set_result(None if response is None else response.results[position].status)
+            if self._reserve and len(self._calls) == 1 and size < ACK_BYTES:
+                await _clock.sleep(began + ACKS_APART - _clock.now())
         self._calls -= {asyncio.current_task()}  # at once: the next ack must not rely on this call

@@ -23,6 +23,10 @@ class Try:
     cluster: str = ""  # if not empty, send it only to a node of this cluster
 
 
+class SharedTry(Try):
+    """For an EnqueueRequest, whose task can travel with those of other callers."""
+
+
 class Knock(Try):
     """Ask the node for the cluster's status. The question outlives the timeout, and the next Knock gets its answer. So
     short timeouts find a near node at once, and a far one all the same."""

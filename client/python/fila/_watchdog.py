@@ -20,11 +20,11 @@ import math
 import os
 import sys
 import threading
-import time
 import traceback
 import weakref
 from typing import Callable, List, NoReturn, Optional, Sequence
 
+from fila import _clock
 from fila._handlers import Attempt, Handlers
 from fila.errors import WorkerStuck
 
@@ -88,7 +88,7 @@ class Watchdog:
 
     def _blocks_in_vain(self) -> bool:
         """A coroutine can block for as long as a lease lasts. Without one, it is not a handler that blocks."""
-        attempts, now = self.attempts(), time.monotonic()
+        attempts, now = self.attempts(), _clock.now()
         return (self._loop.is_running() and any(attempt.coroutine for attempt in attempts)
                 and all(now >= min(attempt.task.leased_until, attempt.task.time_limit_at) for attempt in attempts))
 

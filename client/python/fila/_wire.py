@@ -15,15 +15,14 @@ from __future__ import annotations
 import abc
 import contextlib
 import functools
-import queue
 import threading
-import time
 from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
 
+from fila import _clock
 from fila._connection import CLIENT_CLOSED, Connection
+from fila._reports import block_thread
 from fila._settings import Settings
 from fila._steps import Answer, Cancel, Knock, Outcome, Report, Try
-from fila._threads import new_queue
 from fila.errors import Failure, no_answer, wrong_cluster
 from fila.v1 import admin_pb2, cluster_pb2
 
@@ -54,13 +53,8 @@ class Wire(abc.ABC):
 
     def call(self, step: Try) -> Outcome:
         """Blocks."""
-        outcomes: "queue.Queue[Outcome]" = new_queue()
-        cancel = self.start(step, outcomes.put)
-        try:
-            return outcomes.get()
-        except BaseException:
-            cancel()
-            raise
+        outcome: Outcome = block_thread(functools.partial(self.start, step))
+        return outcome
 
 
 class _Node:
@@ -76,9 +70,9 @@ class _Node:
         self.status = cluster_pb2.GetClusterStatusResponse()
         self.knocks: List[Connection] = []  # on which a knock is in progress, oldest first
         self.first_knock_at = self.last_knock_at = self.answered_knock_at = -1e9  # when they began
-        self.waiters: List[Tuple[float, Report]] = []  # for a knock; until when, by time.monotonic()
+        self.waiters: List[Tuple[float, Report]] = []  # for a knock; until when, by _clock.now()
         self.wanted = False  # a Knock step has timed out
-        self.unclaimed: Optional[Tuple[float, Answer]] = None  # until when, by time.monotonic()
+        self.unclaimed: Optional[Tuple[float, Answer]] = None  # until when, by _clock.now()
 
     @property
     def is_leaderless(self) -> bool:
@@ -113,12 +107,12 @@ class GrpcWire(Wire):
         if isinstance(step, Knock) or _lane_of(step.request) != SMALL:
             return super().call(step)
         node, connection = self._begin(step)
-        began = time.monotonic()
+        began = _clock.now()
         outcome: Optional[Outcome] = None
         try:
             if step.cluster not in ("", connection.cluster):
                 outcome = _refusal(step, connection, connection.call(Try(step.node, _STATUS, step.timeout)))
-            outcome = outcome or connection.call(_rest_of(step, began))
+            outcome = outcome or connection.call(rest_of(step, began))
             return outcome
         finally:
             self._end(node, began, outcome)
@@ -138,7 +132,7 @@ class GrpcWire(Wire):
             action()
 
     def _start(self, step: Try, node: _Node, connection: Connection, report: Report) -> Cancel:
-        began = time.monotonic()
+        began = _clock.now()
         cancels: List[Cancel] = []
         cancelled = False
 
@@ -150,7 +144,7 @@ class GrpcWire(Wire):
             refusal = no_answer("the call was cancelled") if cancelled else _refusal(step, connection, status)
             if refusal:
                 return end(refusal)
-            cancels.append(connection.start(_rest_of(step, began), end))
+            cancels.append(connection.start(rest_of(step, began), end))
             if cancelled:
                 cancel()
 
@@ -181,7 +175,7 @@ class GrpcWire(Wire):
             node.calls -= 1
             if isinstance(outcome, Answer) or (isinstance(outcome, Failure) and outcome.error.reason):
                 node.heard_at = self._clock
-                node.round_trip = min(node.round_trip, time.monotonic() - began)
+                node.round_trip = min(node.round_trip, _clock.now() - began)
             if isinstance(outcome, Answer) and isinstance(outcome.response, cluster_pb2.GetClusterStatusResponse):
                 node.status = outcome.response
                 self._forget_removed(node)
@@ -213,12 +207,12 @@ class GrpcWire(Wire):
         with self._locked():
             node = self._node(step.node)
             unclaimed, node.unclaimed = node.unclaimed, None
-            if unclaimed and time.monotonic() < unclaimed[0]:
+            if unclaimed and _clock.now() < unclaimed[0]:
                 self._later.append(functools.partial(report, unclaimed[1]))
                 return
             if not node.knocks:
                 self._knock(node)
-            node.waiters.append((time.monotonic() + step.timeout, report))
+            node.waiters.append((_clock.now() + step.timeout, report))
             if step.timeout <= 0:
                 self._end_waiters(node)
 
@@ -231,7 +225,7 @@ class GrpcWire(Wire):
             node.first_knock_at = self._clock
         node.knocks.append(connection)
         node.last_knock_at = self._clock
-        report = functools.partial(self._knocked, node, connection, self._clock, time.monotonic())
+        report = functools.partial(self._knocked, node, connection, self._clock, _clock.now())
         self._later.append(lambda: connection.start(Try(node.address, _STATUS, KNOCK_SECONDS_MAX), report))
         self._watch()
 
@@ -256,10 +250,10 @@ class GrpcWire(Wire):
             if is_extra:
                 (node.retired if node.lanes[SMALL] else node.lanes[SMALL]).append(connection)
             if node.wanted and not was_awaited:
-                node.unclaimed = time.monotonic() + UNCLAIMED_SECONDS, outcome
+                node.unclaimed = _clock.now() + UNCLAIMED_SECONDS, outcome
             connection.cluster = outcome.response.cluster_id
             leaderless_at = node.answered_knock_at if node.is_leaderless else at
-            node.status, node.wanted, node.round_trip = outcome.response, False, time.monotonic() - began
+            node.status, node.wanted, node.round_trip = outcome.response, False, _clock.now() - began
             node.heard_at, node.answered_knock_at = self._clock, at
             if node.calls and node.is_leaderless:
                 self._leave_if_cut_off(node, leaderless_at)
@@ -274,7 +268,7 @@ class GrpcWire(Wire):
                 self._knock(other)
 
     def _end_waiters(self, node: _Node) -> None:
-        now = time.monotonic()
+        now = _clock.now()
         for until, report in node.waiters:
             if until <= now:
                 node.wanted = True
@@ -294,10 +288,10 @@ class GrpcWire(Wire):
     def _tick_while_busy(self) -> None:
         busy, never = True, threading.Event()
         while busy:
-            before = time.monotonic()
+            before = _clock.now()
             never.wait(TICK_SECONDS)  # not time.sleep: a thread that has used gevent's can crash Python's exit
             with self._locked():
-                self._clock += min(time.monotonic() - before, 3 * TICK_SECONDS)
+                self._clock += min(_clock.now() - before, 3 * TICK_SECONDS)
                 for node in list(self._nodes.values()):
                     self._tick(node)
                 busy = self._watching = any(node.calls or node.knocks for node in self._nodes.values())
@@ -338,8 +332,8 @@ def _lane_of(request: Any) -> str:
     return LARGE if has_large_answer or request.ByteSize() > LARGE_BYTES else SMALL
 
 
-def _rest_of(step: Try, began: float) -> Try:
-    return Try(step.node, step.request, step.timeout - (time.monotonic() - began), step.cluster)
+def rest_of(step: Try, began: float) -> Try:
+    return Try(step.node, step.request, step.timeout - (_clock.now() - began), step.cluster)
 
 
 def _refusal(step: Try, connection: Connection, status: Outcome) -> Optional[Failure]:

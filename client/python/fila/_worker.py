@@ -8,13 +8,12 @@ from __future__ import annotations
 import inspect
 import random
 import sys
-import time
 import types
 from dataclasses import dataclass, replace
 from datetime import datetime, timezone
 from typing import Any, Callable, List, Optional, Union
 
-from fila import _arguments
+from fila import _arguments, _clock
 from fila._encoding import encode
 from fila._policy import USUAL_LEASE
 from fila._reasons import KEPT_BYTES, cut, text_of, with_traceback
@@ -126,7 +125,7 @@ def task_of(task: queue_pb2.LeasedTask, leased_until: float) -> Task:
     leased.last_attempt = task.last_attempt
     if task.HasField("time_limit"):
         leased.time_limit = limit = task.time_limit.ToMicroseconds() / 1e6
-        leased.time_limit_at = time.monotonic() + limit  # so the cluster ends the attempt first
+        leased.time_limit_at = _clock.now() + limit  # so the cluster ends the attempt first
     return leased
 
 

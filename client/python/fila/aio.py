@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import asyncio
-import contextlib
 import copy
 from datetime import datetime
 from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Set, Tuple, TypeVar, Union
 from zoneinfo import ZoneInfo
 
-from fila import _calls, _hooked, _queue_calls, _run, _settings, _status_call
+from fila import _calls, _clock, _hooked, _queue_calls, _run, _settings, _sharing, _status_call
 from fila._lookout import Lookout
 from fila._process import ProcessWire
-from fila._steps import Answer, Outcome, Pause, Steps
+from fila._reports import await_report
+from fila._steps import Answer, Outcome, Pause, SharedTry, Steps
 from fila._watchdog import STUCK_SECONDS
 from fila.errors import Failure
 from fila.hooks import Hook
@@ -192,26 +191,10 @@ class Client:
 
     async def _perform(self, step: Any) -> Optional[Answer]:
         if isinstance(step, Pause):
-            await asyncio.sleep(step.seconds)
+            await _clock.sleep(step.seconds)
             return None
-        loop = asyncio.get_running_loop()
-        ended: "asyncio.Future[Outcome]" = loop.create_future()
-
-        def report(outcome: Outcome) -> None:
-            with contextlib.suppress(RuntimeError):  # the loop is closed
-                loop.call_soon_threadsafe(_resolve, ended, outcome)
-
-        cancel = self._wire.start(step, report)
-        try:
-            outcome = await ended
-        except BaseException:
-            cancel()
-            raise
+        outcome: Outcome = await (_sharing.call_on_loop(self._wire, step) if isinstance(step, SharedTry)
+                                  else await_report(lambda report: self._wire.start(step, report)))
         if isinstance(outcome, Exception):
             raise copy.copy(outcome)
         return outcome
-
-
-def _resolve(future: "asyncio.Future[Outcome]", outcome: Outcome) -> None:
-    if not future.done():
-        future.set_result(outcome)

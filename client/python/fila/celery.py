@@ -11,7 +11,6 @@ import math
 import os
 import selectors
 import socket
-import time
 from typing import Any, Callable, Optional
 
 try:
@@ -21,7 +20,7 @@ try:
 except ModuleNotFoundError as missing:
     raise ModuleNotFoundError(f"fila.celery needs Celery 5.2 or later: {missing}", name=missing.name) from None
 
-from fila import _process, _roster
+from fila import _clock, _process, _roster
 from fila._celery import broadcast_channel, broadcast_lines, broker, calls, channel, health, routes, tickets
 from fila._celery.broadcast_jobs import shared_client
 
@@ -58,9 +57,9 @@ class Transport(virtual.Transport):  # type: ignore[misc]
 
     def drain_events(self, connection: Any, timeout: Optional[float] = None) -> None:
         """The blocking loop, which gevent uses. It can return without a message, so that Celery sends its acks."""
-        until = time.monotonic() + (math.inf if timeout is None else timeout)
-        while not self._receive(min(until - time.monotonic(), health.LOOK_SECONDS)):
-            if time.monotonic() >= until:
+        until = _clock.now() + (math.inf if timeout is None else timeout)
+        while not self._receive(min(until - _clock.now(), health.LOOK_SECONDS)):
+            if _clock.now() >= until:
                 raise socket.timeout()
 
     def _receive(self, seconds: float) -> bool:

@@ -9,10 +9,10 @@ from datetime import datetime
 from typing import Any, Callable, Iterable, List, Mapping, Optional, Sequence, Tuple, TypeVar, Union
 from zoneinfo import ZoneInfo
 
-from fila import _calls, _hooked, _queue_calls, _settings, _status_call, aio
+from fila import _calls, _hooked, _queue_calls, _settings, _sharing, _status_call, aio
 from fila._lookout import Lookout
 from fila._process import ProcessWire
-from fila._steps import Answer, Pause, Steps
+from fila._steps import Answer, Pause, SharedTry, Steps
 from fila._watchdog import STUCK_SECONDS
 from fila.errors import Failure
 from fila.hooks import Hook
@@ -235,7 +235,7 @@ class Client:
         if isinstance(step, Pause):
             time.sleep(step.seconds)
             return None
-        outcome = self._wire.call(step)
+        outcome = _sharing.call(self._wire, step) if isinstance(step, SharedTry) else self._wire.call(step)
         if isinstance(outcome, Exception):
             raise copy.copy(outcome)
         return outcome

@@ -147,7 +147,7 @@ class AQueueGoes(unittest.TestCase):
             _child._PROGRAM = _child._PROGRAM.replace("serve()", "import os; os.kill(os.getppid(), 2); serve()")
             def close_slowly(link, close=Link.close):
                 close(link)
-                replies.time = types.SimpleNamespace(monotonic=lambda: time.monotonic() + replies.EXIT_SECONDS)
+                replies._clock = types.SimpleNamespace(now=lambda: time.monotonic() + replies.EXIT_SECONDS)
             Link.close = close_slowly
             result = gated.delay('interrupted')
             try:

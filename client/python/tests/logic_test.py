@@ -59,7 +59,7 @@ class Cluster:
         self.answers = []  # statuses or responses for the next tries; then receipts
 
     def carry_out(self, steps):
-        with mock.patch("time.monotonic", lambda: self.now):
+        with mock.patch("fila._clock.now", lambda: self.now):
             try:
                 step = next(steps)
                 while True:
@@ -418,6 +418,16 @@ class Results(unittest.TestCase):
             cluster.carry_out(_calls.Calls(NODES, timeout=30.0).wait(fila.Receipt("mail", "7"), 1.5))
         self.assertEqual([round(request.wait.ToMilliseconds(), -2) for _, request in cluster.asked], [1500, 500, 0])
 
+    def test_are_awaited_no_longer_during_an_outage(self):
+        cluster, calls = Cluster(), _calls.Calls(NODES, timeout=30.0)
+        cluster.dead = set(NODES)
+        for steps in calls.wait(fila.Receipt("mail", "7"), 2), calls.sets.wait("report", 2):
+            began = cluster.now
+            with self.assertRaises(fila.NotDone) as caught:
+                cluster.carry_out(steps)
+            self.assertIsInstance(caught.exception, fila.Unavailable)
+            self.assertAlmostEqual(cluster.now - began, 2.5, delta=0.5)
+
     def test_of_failed_tasks_are_exceptions(self):
         for response, words_ in (({"end": queue_pb2.TASK_END_DEAD, "reason": "down"}, "down"),
                                  ({"end": queue_pb2.TASK_END_CANCELLED}, "cancelled$"),
@@ -615,7 +625,7 @@ class Runs(unittest.IsolatedAsyncioTestCase):
                 await call
             return queue_pb2.AckResponse(results=[queue_pb2.AckResult(status=queue_pb2.ACK_STATUS_OK)] * len(request.leases))
 
-        acks = _settler._Acks("mail", settle)
+        acks = _settler._Acks("mail", settle, ())
         first = []
         for task in "ab":
             first.append(asyncio.ensure_future(acks.add(queue_pb2.LeaseRef(task_id=task))))
@@ -628,7 +638,7 @@ class Runs(unittest.IsolatedAsyncioTestCase):
     async def test_take_a_ctrl_c_that_arrives_twice_for_one(self):
         run = _run.Run(None, _calls.Calls(NODES, 30.0), [fila.worker("mail")(lambda task: None)], None, signals=False)
         for at, hurried in ((100.0, False), (100.01, False), (101.0, True), (101.01, True)):
-            with mock.patch("time.monotonic", lambda at=at: at):
+            with mock.patch("fila._clock.now", lambda at=at: at):
                 run.on_signal(signal.SIGINT)
             await asyncio.sleep(0.01)
             self.assertEqual((run._stopping, run._shifts[0]._hurried), (True, hurried))

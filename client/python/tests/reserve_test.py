@@ -120,7 +120,7 @@ class Workers(unittest.IsolatedAsyncioTestCase):
 
 class Keepers(unittest.IsolatedAsyncioTestCase):
     async def test_take_nothing_beyond_the_prefetch_limit_after_a_marked_task(self) -> None:
-        self.enterContext(mock.patch("fila._celery.window.time", monotonic=lambda: 1.0))
+        self.enterContext(mock.patch("fila._celery.window._clock", now=lambda: 1.0))
         window = Window(mock.Mock(settle=lambda lease, verdict, *_: setattr(lease, "verdict", verdict)), lambda _: None)
         window.set_limit(2)
         for number in range(RESERVE_LEAST):

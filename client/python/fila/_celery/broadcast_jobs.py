@@ -24,7 +24,7 @@ import threading
 import time
 from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple
 
-from fila import _roster, _settings
+from fila import _clock, _roster, _settings
 from fila._celery import broadcast_parts, calls
 from fila._celery.broadcast_parts import CALL_MESSAGES, MESSAGE_BYTES_MOST, Outgoing
 from fila._celery.link import LENGTH_BYTES, frame
@@ -135,9 +135,9 @@ def _publish(client: Client, channel: str, message: Outgoing) -> int:
     def send() -> int:
         return min(int(client.call(each).listeners[0]) for each in broadcast_parts.requests(channel, [message]))
 
-    expected, began = _listeners.get((client, channel), 1), time.monotonic()
+    expected, began = _listeners.get((client, channel), 1), _clock.now()
     count = send()
-    seconds = time.monotonic() - began
+    seconds = _clock.now() - began
     with contextlib.suppress(Error):  # it has been sent
         for repeat in range(REPEATS_MOST if seconds > QUIET_SECONDS else 1):  # that long: a node may have frozen
             if count >= expected and (repeat or seconds < SLOW_SECONDS):
@@ -184,7 +184,7 @@ class _Listening:
         while not self._ended.wait(pause * random.uniform(0.75, 1.0)):
             node = ""
             try:
-                node = self._client._carry_out(route.find(time.monotonic() + self._client._settings.timeout))
+                node = self._client._carry_out(route.find(_clock.now() + self._client._settings.timeout))
                 self._listen(Try(node, self._request, 0.0, route.cluster_for(node)))
             except Failure as failure:
                 error = failure.error
@@ -270,7 +270,7 @@ class _Posting:
             with self._lock:
                 messages, self._held, self._held_bytes = self._held, [], 0
             try:
-                if messages and time.monotonic() >= self._refused_until:
+                if messages and _clock.now() >= self._refused_until:
                     self._send(messages)
                     self._refusals, self._unreported = 0, None
             except Error as error:
@@ -310,7 +310,7 @@ class _Posting:
             self._unreported = error
         if self._asks_first:  # a reply is rare, and somebody waits for it
             pause = _backoff(self._refusals, REFUSED_SECONDS_FIRST, REFUSED_SECONDS_MOST)
-            self._refused_until = time.monotonic() + pause
+            self._refused_until = _clock.now() + pause
         self._refusals += 1
 
 

@@ -10,11 +10,10 @@ import pickle
 import selectors
 import socket
 import threading
-import time
 import weakref
 from typing import Any, Callable, Dict, Optional, Tuple
 
-from fila import _process, _roster, _settings, errors
+from fila import _clock, _process, _roster, _settings, errors
 from fila._celery import broadcast_jobs, spawn
 from fila._celery.broadcast_jobs import CALL, DONE, POST, PUBLISH
 from fila._celery.broadcast_parts import Outgoing
@@ -88,10 +87,10 @@ class Line:
 
     def finish(self, on_frame: Callable[..., object] = lambda *_: None) -> None:
         """Closes it once the job has ended, so that no gRPC is at work when this process exits or forks."""
-        until = time.monotonic() + END_SECONDS
+        until = _clock.now() + END_SECONDS
         with contextlib.closing(self):
             self._shut(socket.SHUT_WR)
-            while self.fileno() >= 0 and (left := until - time.monotonic()) > 0 and self.wait(left):
+            while self.fileno() >= 0 and (left := until - _clock.now()) > 0 and self.wait(left):
                 message = self.receive()
                 if not message:
                     break
@@ -159,8 +158,8 @@ class Outbox:
                     line.close()
                 line = self._line = Line(*self._job)
                 line.send(*message)
-            if time.monotonic() >= self._look_at:
-                self._look_at = time.monotonic() + LOOK_SECONDS
+            if _clock.now() >= self._look_at:
+                self._look_at = _clock.now() + LOOK_SECONDS
                 if line.wait(0) and (problem := line.receive()):
                     self._on_refusal(problem[1])
 

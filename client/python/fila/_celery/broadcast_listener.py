@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import itertools
 import math
-import time
 from typing import Any, Callable, List, Optional, Sequence, Set, Tuple
 
-from fila import errors
+from fila import _clock, errors
 from fila._celery import topic
 from fila._celery.broadcast_jobs import LISTEN, MESSAGE, MISSED, PROBLEM, READY
 from fila._celery.broadcast_lines import Line, no_job
@@ -47,8 +46,8 @@ class Listener:
     def wait_until_ready(self) -> None:
         """Raises errors.Error if the cluster refuses it, or does not take it within the timeout."""
         seconds, problem = self.target.broker.settings.timeout, no_job()
-        until = time.monotonic() + seconds
-        while self.line.wait(until - time.monotonic() + (0.0 if self.has_answered else START_SECONDS)):
+        until = _clock.now() + seconds
+        while self.line.wait(until - _clock.now() + (0.0 if self.has_answered else START_SECONDS)):
             kind, *more = self._next() or (None,)
             if kind == READY:
                 return self._note_ready()
@@ -79,10 +78,10 @@ class Listener:
 
     def note_missed(self, count: int) -> None:
         self._missed += count
-        if time.monotonic() >= self._reported_at + REPORT_SECONDS:
+        if _clock.now() >= self._reported_at + REPORT_SECONDS:
             log.warning("%d messages of exchange %s were lost, because this process takes them too slowly",
                         self._missed, self.target.exchange)
-            self._missed, self._reported_at = 0, time.monotonic()
+            self._missed, self._reported_at = 0, _clock.now()
 
     def _next(self) -> Optional[Tuple[Any, ...]]:
         message = self.line.receive()

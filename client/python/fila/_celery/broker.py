@@ -6,11 +6,10 @@ import dataclasses
 import math
 import re
 import socket
-import time
 from typing import Any, Dict, List, Mapping, Optional, Tuple
 from urllib.parse import unquote
 
-from fila import _roster, _settings, errors
+from fila import _clock, _roster, _settings, errors
 from fila._names import queue_name as queue_name
 from fila._watchdog import STUCK_SECONDS
 
@@ -88,11 +87,11 @@ class Broker:
         """Raises OSError unless a node accepts connections in this time. It needs neither gRPC nor a helper process."""
         problems, servers = {}, self.settings.servers
         servers = tuple(dict.fromkeys([*_roster.shared(servers).addresses, *servers]))
-        until = time.monotonic() + seconds
+        until = _clock.now() + seconds
         for most in NEAR_SECONDS, math.inf:
             for number, server in enumerate(servers):
                 host, _, port = server.rpartition(":")
-                patience = min(most, max((until - time.monotonic()) / (len(servers) - number), PROBE_SECONDS_LEAST))
+                patience = min(most, max((until - _clock.now()) / (len(servers) - number), PROBE_SECONDS_LEAST))
                 try:
                     return socket.create_connection((host.strip("[]"), int(port)), patience).close()
                 except OSError as error:

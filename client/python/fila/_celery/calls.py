@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import contextlib
-import time
 import traceback
 from typing import Any, Iterator, Optional
 
 from kombu import exceptions
 
-from fila import _process, errors
+from fila import _clock, _process, errors
 from fila._celery import health, notices
 from fila._celery.broker import Broker
 from fila._steps import Pause, Steps
@@ -61,9 +60,9 @@ def connect(broker: Broker, client: Client, connection: Any) -> None:
     process. Once a call of its own has failed it asks too, so that kombu pauses as the retry policy says.
     """
     notices.check_connection(connection)
-    until = time.monotonic() + min(connection.connect_timeout or CONNECT_SECONDS, broker.settings.timeout)
+    until = _clock.now() + min(connection.connect_timeout or CONNECT_SECONDS, broker.settings.timeout)
     try:
-        broker.probe(until - time.monotonic())
+        broker.probe(until - _clock.now())
         if _has_failed or not health.is_worker:
             with kombu_errors("open a connection"):
                 client._carry_out(_await_leader(client, until))
@@ -76,13 +75,13 @@ def connect(broker: Broker, client: Client, connection: Any) -> None:
 def _await_leader(client: Client, until: float) -> Steps[None]:
     calls, request = client._calls, cluster_pb2.GetClusterStatusRequest()
     # A helper process may have to start first, which takes seconds on a busy machine and says nothing about the nodes.
-    seconds = max(until - time.monotonic(), LOOK_SECONDS) if _process.grpc_works() else None
+    seconds = max(until - _clock.now(), LOOK_SECONDS) if _process.grpc_works() else None
     status = yield from calls.call(request, timeout=seconds)
     while not status.leader_id:
         calls._route.failed(calls._route.node)  # it may be cut off from a majority that has a leader
-        if time.monotonic() + 2 * LOOK_SECONDS >= until:
+        if _clock.now() + 2 * LOOK_SECONDS >= until:
             raise errors.Unavailable(f"node {status.node_id} is set aside; see `fila status`" if status.set_aside
                                      else "the cluster has no leader; a majority of its nodes must be up")
         yield Pause(LOOK_SECONDS)
         with contextlib.suppress(errors.Unavailable):
-            status = yield from calls.call(request, timeout=until - time.monotonic())
+            status = yield from calls.call(request, timeout=until - _clock.now())

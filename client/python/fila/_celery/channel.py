@@ -7,7 +7,6 @@ import dataclasses
 import math
 import selectors
 import threading
-import time
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple
 
 from amqp.protocol import queue_declare_ok_t
@@ -15,7 +14,7 @@ from celery.exceptions import WorkerShutdown, WorkerTerminate
 from kombu import exceptions
 from kombu.transport import virtual
 
-from fila import _policy, errors
+from fila import _clock, _policy, errors
 from fila._celery import calls, health, leftovers, link, notices, replies, revoke_keys, routes
 from fila._celery.broker import queue_name
 from fila._celery.health import WatchedLink
@@ -167,14 +166,14 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         # task whose confirmation was lost is not added twice.
         properties.setdefault(TASK_ID, new_id())
         seconds = min(filter(None, (options.get("timeout"), options.get("confirm_timeout"))), default=None)
-        began = time.monotonic()
+        began = _clock.now()
         labels = revoke_keys.label(message, self.connection.broker)
         for queue in self._route(message, exchange, routing_key, mandatory=bool(options.get("mandatory"))):
             self.routes.warn_of_queue(queue)
             with self._errors(f"add {message['headers'].get('task', 'a message')} to queue {queue}"):
                 request = to_request(message, self.name(queue), self._get_message_priority(message))
                 request.task.headers.update(labels)
-                replies.enqueue(self.connection.fila, request, seconds and seconds - (time.monotonic() - began))
+                replies.enqueue(self.connection.fila, request, seconds and seconds - (_clock.now() - began))
             if self.connection.broker.prefix and "task" in message["headers"] and not seconds:
                 leftovers.look_once(self.connection.fila, self.name(queue), queue_name(queue))
 

@@ -13,7 +13,6 @@ import functools
 import itertools
 import math
 import threading
-import time
 from typing import Any, Callable
 
 import billiard
@@ -22,7 +21,7 @@ from celery.exceptions import TaskRevokedError
 from celery.worker import state
 from celery.worker.request import Request
 
-from fila import errors
+from fila import _clock, errors
 from fila._celery import slots
 from fila._celery.channel import Channel, delivery_of
 from fila._celery.link import log
@@ -140,7 +139,7 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
                 return True
             connection = channel.connection
             patience, pause = (self._patience, self._patience / 2) if can_wait else (CHECK_SECONDS, FRESH_SECONDS)
-            if time.monotonic() < self._failed_at + pause or not connection or not channel.holds(tag):
+            if _clock.now() < self._failed_at + pause or not connection or not channel.holds(tag):
                 return False
             others = (each for each in channel.standings() if each.queue == standing.queue and each is not standing)
             try:
@@ -156,7 +155,7 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
             log.warning("this worker's tasks wait until the cluster says whether they are revoked, but those that "
                         "its pool already has run: %s", error)
         self._patience = min(2 * self._patience, PATIENCE_SECONDS_MOST)
-        self._failed_at = time.monotonic()
+        self._failed_at = _clock.now()
 
 
 def _discard(request: Any) -> None:

@@ -11,9 +11,9 @@ from __future__ import annotations
 
 import atexit
 import os
-import time
 from typing import Any, Tuple
 
+from fila import _clock
 from fila._celery.broker import Broker
 from fila._celery.link import Link, frame, log
 
@@ -49,7 +49,7 @@ class WatchedLink(Link):
         self._seconds = broker.stuck
         self._heard = False
         self._silence = -START_SECONDS
-        self._looked_at = time.monotonic()
+        self._looked_at = _clock.now()
         super().__init__(broker)
 
     def send(self, *message: object) -> None:
@@ -67,7 +67,7 @@ class WatchedLink(Link):
 
     def look(self) -> None:
         """Call it every LOOK_SECONDS. Longer gaps don't count: the worker was not listening either."""
-        before, self._looked_at = self._looked_at, time.monotonic()
+        before, self._looked_at = self._looked_at, _clock.now()
         self._silence += min(self._looked_at - before, 2 * LOOK_SECONDS)
         if 0 < self._seconds < self._silence:
             log.error("the process that keeps the leases of this worker hangs, so it is replaced")

@@ -14,10 +14,9 @@ import math
 import os
 import pickle
 import socket
-import time
 from typing import Any, Dict, List, Optional, Set, Tuple
 
-from fila import _roster, _settings, aio
+from fila import _clock, _roster, _settings, aio
 from fila._celery import leftovers, link, overdue
 from fila._celery.broker import Broker
 from fila._celery.health import BEAT
@@ -76,7 +75,7 @@ class Keeper:
             await self._stop(ABANDON if self._broker.count_requeues else link.REQUEUE)
 
     async def _stop(self, verdict: str, ack_seconds: float = 0.0) -> None:
-        until = time.monotonic() + ack_seconds
+        until = _clock.now() + ack_seconds
         self._window.shed(lambda _: True)
         for queue in list(self._fetchers):
             self._cancel(queue)
@@ -87,7 +86,7 @@ class Keeper:
         returning = self._start(self._all_returned())
         await asyncio.wait([returning], timeout=self._broker.settings.timeout)
         if self._acks_left():
-            await asyncio.wait([returning], timeout=until - time.monotonic())
+            await asyncio.wait([returning], timeout=until - _clock.now())
         if acks := self._acks_left():
             log.error("could not deliver the acks of %d tasks, because no node answers; they may run again", acks)
         if others := len(self._leases.held) - acks:
@@ -243,7 +242,7 @@ class Keeper:
             self._writer.write(data)
 
     def _note_activity(self) -> None:
-        self._active_at = time.monotonic()
+        self._active_at = _clock.now()
         loop = asyncio.get_running_loop()
         if self._wake is None or self._wake.when() > loop.time() + 2 * WAKE_SECONDS_FIRST:
             if self._wake:
@@ -257,7 +256,7 @@ class Keeper:
         """
         self._wake = None
         if self._window.delivered:
-            silence = time.monotonic() - self._active_at
+            silence = _clock.now() - self._active_at
             if silence >= WAKE_SECONDS_FIRST and not self._writer.transport.get_write_buffer_size():
                 self._write(link.frame(link.WAKE))
             pause = min(max(silence, WAKE_SECONDS_FIRST), WAKE_SECONDS_MOST)

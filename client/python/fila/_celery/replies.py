@@ -17,7 +17,6 @@ import hashlib
 import os
 import re
 import threading
-import time
 import weakref
 from typing import Any, Dict, NamedTuple, Optional
 
@@ -26,7 +25,7 @@ from celery.app.backends import BACKEND_ALIASES
 from celery.backends import rpc
 from kombu.common import oid_from
 
-from fila import errors
+from fila import _clock, errors
 from fila._arguments import SECONDS_MAX
 from fila._celery import calls, health
 from fila._celery.link import log
@@ -65,9 +64,9 @@ class _OwnQueue:
         self._empty(until)  # first, because stopping a keeper takes long if no node answers
         backend = self.backend()
         if backend and backend.result_consumer._connection and self.thread == threading.get_ident():
-            began = time.monotonic()
+            began = _clock.now()
             backend.result_consumer._connection.close()  # returns the replies that its keeper holds
-            until += time.monotonic() - began
+            until += _clock.now() - began
         with contextlib.suppress(errors.Denied, errors.UpgradeNeeded):
             self._decline(until)
         self._empty(until)
@@ -88,9 +87,9 @@ class _OwnQueue:
                 self._call(queue_pb2.AckRequest(queue=self.name, leases=leases), until)
 
     def _call(self, request: Any, until: float) -> Any:
-        if time.monotonic() >= until:
+        if _clock.now() >= until:
             raise TimeoutError("the process must exit")
-        return calls.call(self.client, request, until - time.monotonic())
+        return calls.call(self.client, request, until - _clock.now())
 
 
 _own: Dict[str, _OwnQueue] = {}  # by Celery's name
@@ -182,7 +181,7 @@ def _keep_newest(table: Dict[str, Any], key: str, value: Any, most: int) -> None
 
 @atexit.register  # early, so that the application's hooks can still read results
 def _abandon_queues() -> None:
-    until = time.monotonic() + EXIT_SECONDS
+    until = _clock.now() + EXIT_SECONDS
     try:
         for own in [] if _has_forked else list(_own.values()):
             until = own.abandon(until)

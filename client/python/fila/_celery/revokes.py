@@ -8,7 +8,7 @@ from typing import Any, Callable, List, Mapping
 from kombu import exceptions, serialization
 from kombu.utils.functional import maybe_list
 
-from fila import errors
+from fila import _clock, errors
 from fila._celery import broadcast_lines, notices
 from fila._celery.broker import Broker
 from fila._celery.message import Raw
@@ -32,7 +32,7 @@ def send_command(broker: Broker, message: Raw, broadcast: Callable[[bool], None]
     except errors.Error as error:
         notices.warn_once(f"revoke() only tells the workers that run now, and they forget it, because {_lack(error)}")
         return broadcast(False)
-    trusted_until = time.monotonic() + FRESH_SECONDS * is_leased
+    trusted_until = _clock.now() + FRESH_SECONDS * is_leased
     try:
         broadcast(True)
     except exceptions.OperationalError as error:
@@ -40,7 +40,7 @@ def send_command(broker: Broker, message: Raw, broadcast: Callable[[bool], None]
             raise
         if not isinstance(error.__cause__, errors.Denied):  # `revoke` is meant to be enough
             notices.warn_once(f"a revoke is stored, but {error}")
-    time.sleep(max(0.0, trusted_until - time.monotonic()))
+    time.sleep(max(0.0, trusted_until - _clock.now()))
 
 
 def _arguments_of_revoke(message: Raw) -> Mapping[str, Any]:

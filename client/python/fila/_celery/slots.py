@@ -12,6 +12,7 @@ from celery.utils.time import maybe_make_aware
 from celery.worker import state
 from celery.worker.consumer import Tasks
 
+from fila import _clock
 from fila._arguments import SECONDS_MAX
 from fila._celery.channel import Channel, delivery_of
 from fila._policy import URGENT_SECONDS
@@ -85,7 +86,7 @@ class Slots(bootsteps.StartStopStep):  # type: ignore[misc]
 
     def _place_in_line(self, bucket: Any, seconds: float) -> float:
         """How long to snooze, if the next token comes in `seconds`. One task returns for each token."""
-        now = time.monotonic()
+        now = _clock.now()
         first, last = self._lines.get(bucket, (now, now))
         if first <= now:
             first = due = now + seconds

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import math
-import time
 from collections import deque
 from typing import Callable, Container, Deque, Dict, Iterable, List, Optional, Set, Tuple
 
-from fila import _policy
+from fila import _clock, _policy
 from fila._celery.leases import Lease, Leases
 from fila._celery.link import CANCEL, TASK, UNBEGUN, frame
 from fila._celery.tickets import TICKETS_MOST, Tickets
@@ -59,7 +58,7 @@ class Window:
         every queue must have timed out: a queue without a time limit may have a long task in the worker.
         """
         is_full = self._took_last_slot or len(self.delivered) >= self._limit
-        return (is_full and time.monotonic() > max(self._ends_at.values(), default=math.inf)
+        return (is_full and _clock.now() > max(self._ends_at.values(), default=math.inf)
                 and all(lease.time_limit < math.inf for lease in self.delivered.values()))
 
     async def room(self, queue: str) -> int:
@@ -79,8 +78,8 @@ class Window:
         """After each dequeue. Tasks for which the room is gone go back at once, because another worker may be idle."""
         leases = [lease for lease, _ in tasks]
         if any(lease.no_reserve or lease.time_limit < math.inf for lease in leases):  # nodes hold back last attempts
-            self._urgent_at[queue] = time.monotonic()
-        elif time.monotonic() > self._urgent_at.get(queue, math.inf) + QUIET_SECONDS:
+            self._urgent_at[queue] = _clock.now()
+        elif _clock.now() > self._urgent_at.get(queue, math.inf) + QUIET_SECONDS:
             del self._urgent_at[queue]
         (self._needs_slot.add if needs_slot else self._needs_slot.discard)(queue)
         if self._free() + self._pace() <= 0:
@@ -109,7 +108,7 @@ class Window:
         if tag in self.delivered:
             self._leases.settle(self._remove(tag), verdict, reason, stack_trace, delay)
             if verdict != UNBEGUN and not delay:
-                self._settled_at.append(time.monotonic())
+                self._settled_at.append(_clock.now())
         self.set_credit(self._credit if credit is None else credit)
 
     def give_back(self, leases: Iterable[Lease]) -> None:
@@ -156,7 +155,7 @@ class Window:
         if self._credit < math.inf:
             lease.ticket = self._tickets.issue()
             self._took_last_slot = self._sent >= self._credit
-            self._ends_at[lease.queue] = time.monotonic() + lease.time_limit
+            self._ends_at[lease.queue] = _clock.now() + lease.time_limit
             if lease.time_limit < math.inf:
                 seconds = min(max(START_SHARE * lease.time_limit, START_SECONDS_LEAST), START_SECONDS_MOST)
                 asyncio.get_running_loop().call_later(seconds, self._end_start, tag)
@@ -171,7 +170,7 @@ class Window:
         return int(min(self._free(), self._credit - self._sent - len(self._reserve)))
 
     def _pace(self) -> int:
-        since = time.monotonic() - PACE_SECONDS
+        since = _clock.now() - PACE_SECONDS
         while self._settled_at and self._settled_at[0] < since:
             self._settled_at.popleft()
         return len(self._settled_at) if len(self._settled_at) >= RESERVE_LEAST else 0
