@@ -29,7 +29,8 @@ void AckPipeline::Ack(std::string_view queue, v1::LeaseRef lease, AckCallback do
     lane = lanes_.emplace(std::string(queue), std::make_unique<Lane>()).first;
     lane->second->queue = queue;
   }
-  lane->second->waiting.push_back({std::move(lease), std::move(done)});
+  const SteadyTime deadline = Later(std::chrono::steady_clock::now(), core_.options.timeout);
+  lane->second->waiting.push_back({std::move(lease), std::move(done), deadline});
   Pump(*lane->second, lock);
 }
 
@@ -44,7 +45,10 @@ void AckPipeline::Pump(Lane& lane, std::unique_lock<std::mutex>& lock) {
     std::vector<AckCallback> callbacks;
     callbacks.reserve(count);
     size_t bytes = 0;
-    for (size_t i = 0; i < count && bytes < kBytesMax; ++i) {
+    // The call ends at the first deadline, so it leaves out acks that have much more time.
+    const SteadyTime deadline = lane.waiting.front().deadline;
+    const SteadyTime latest = Later(deadline, core_.options.timeout / 10);
+    for (size_t i = 0; i < count && bytes < kBytesMax && lane.waiting.front().deadline <= latest; ++i) {
       bytes += lane.waiting.front().lease.result().size();
       *request.add_leases() = std::move(lane.waiting.front().lease);
       callbacks.push_back(std::move(lane.waiting.front().done));
@@ -52,7 +56,7 @@ void AckPipeline::Pump(Lane& lane, std::unique_lock<std::mutex>& lock) {
     }
     lock.unlock();
     UnaryCall<v1::AckRequest, v1::AckResponse>::Run(
-        core_, {.timeout = core_.options.timeout}, StartAck, std::move(request),
+        core_, {.timeout = absl::FromChrono(deadline - std::chrono::steady_clock::now())}, StartAck, std::move(request),
         [this, &lane, callbacks = std::move(callbacks)](absl::StatusOr<v1::AckResponse> response, CallNotes) mutable {
           OnAnswer(lane, std::move(callbacks), std::move(response));
         });

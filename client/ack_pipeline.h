@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/client.h"
+#include "client/loop.h"
 
 namespace fila::client {
 
@@ -25,6 +26,7 @@ class AckPipeline {
   struct Item {
     v1::LeaseRef lease;
     AckCallback done;
+    SteadyTime deadline;
   };
   struct Lane {
     std::string queue;

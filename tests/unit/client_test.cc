@@ -648,6 +648,29 @@ TEST(Client, ClosingEndsEveryCall) {
   cluster.changed.notify_all();
 }
 
+TEST(Client, AnAckThatWaitsForOthersKeepsItsDeadline) {
+  FakeCluster cluster;
+  FakeNode node(cluster, 1);
+  node.answering = false;
+  Client client({.servers = {node.address()}, .timeout = absl::Milliseconds(500)});
+  int ended = 0;
+  const auto count = [&](auto) {
+    std::lock_guard lock(cluster.mutex);
+    ++ended;
+    cluster.changed.notify_all();
+  };
+  constexpr int kAcks = 20'000;  // ten rounds of calls
+  for (int i = 0; i < kAcks; ++i) client.AckAsync("q", {}, count);
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(client.Enqueue("q", v1::NewTask()).ok());  // a timeout each
+  {
+    std::lock_guard lock(cluster.mutex);
+    EXPECT_EQ(ended, kAcks);
+    node.answering = true;
+    cluster.changed.notify_all();
+  }
+  ASSERT_TRUE(cluster.Await([&] { return ended == kAcks; }));
+}
+
 TEST(Client, AcksAreBatched) {
   FakeCluster cluster;
   FakeNode node(cluster, 1);
