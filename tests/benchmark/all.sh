@@ -28,6 +28,7 @@ measure $here/ratios.py --rounds 3 --seconds 3 --stored 3000000 --listed 1000000
 measure $here/service.py --chart docs/service.svg
 measure $here/history.py
 measure on_cluster $here/group_rate.py --concurrency 1 --beside nothing ungrouped --handler-ms 0 10 --prefetch default
+measure $here/applications/run.py
 measure $here/typescript.py
 measure $here/post_compare.py
 measure $here/memory.py
