@@ -1,5 +1,5 @@
-// Rule 21: a peer with another history is a rival. Nothing that it says has any effect here, so its epochs, voters and
-// claims can't harm this node. Each heartbeat is judged anew, and a verdict changes nothing on any disk.
+// Rule 21: a peer with another history is a rival. This node ignores its epochs, voters and claims. Each heartbeat
+// is judged anew, and no verdict is stored unless it sets this node aside.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
