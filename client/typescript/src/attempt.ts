@@ -8,7 +8,7 @@ import {Content, contentField, contentIn, countOf, decode, durationOf, encode, F
 import {Leased, Nack, NEXT_REFUSED, Outcome, Report} from "./keeper_messages.js";
 import {retryDelay} from "./policy.js";
 import {checkedTask, messageOf, NewTask} from "./tasks.js";
-import {after, now, Timer} from "./timers.js";
+import {after, cancel, now, Timer} from "./timers.js";
 
 const RESULT_BYTES = 64 << 10;
 const NEXT_MOST = 1000;
@@ -79,7 +79,7 @@ export class Attempt implements Task {
     const whole = (value: number | bigint) => typeof value === "number" ? Math.floor(value) : value;
     this.#report = {done: countOf("done", whole(done)), total: countOf("total", whole(total)), note: forPeople(String(note), NOTE_MOST)};
     const send = () => {
-      clearTimeout(this.#reporter);
+      cancel(this.#reporter);
       [this.#reporter, this.#reportedAt] = [undefined, now()];
       if (this.#report && !this.#isOver) this.#around.report(this.#leased.lease_token, this.#report);
     };

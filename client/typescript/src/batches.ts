@@ -1,130 +1,241 @@
-// Adds tasks in batches. Each queue has one call under way, and the tasks that come meanwhile share the next one. So
-// they keep their order, and a full queue holds up no other.
+// Adds tasks in batches. Each queue has one request under way, and the tasks that come meanwhile share the next one.
+// So they keep their order, and a full queue holds up no other. Each caller has its own deadline and its own errors.
+//
+// A queue's line is sent in rounds. Tasks that are refused for now come first in the next round, but the tasks behind
+// them are sent too, because those may fit.
 
-import {Calls, final} from "./calls.js";
+import {Calls, final, timeForRepeats} from "./calls.js";
 import {wordIn} from "./encoding.js";
-import {errorOf, FilaError, invalid, Status} from "./errors.js";
+import {Code, errorOf, FilaError, invalid, Status, unavailable} from "./errors.js";
 import {newId} from "./ids.js";
 import {Message, messageOf, NewTask, Receipt, State} from "./tasks.js";
-import {jitter, now, sleep} from "./timers.js";
+import {after, cancel, deadline, jitter, nextTurn, now} from "./timers.js";
 
 const BATCH_TASKS = 1000;
 const BATCH_CHARACTERS = 256 << 10;  // so that a call crosses a slow link in time, and a task that is too large fails alone
-const TASK_CHARACTERS = 200;  // beside its payload and headers
+const TASK_CHARACTERS = 160;  // beside its values
 const REFUSED_PAUSE = 200;
+const LATE_TIMEOUT = 1000;  // for tasks whose time has passed while the event loop was blocked
+// One task can be the reason why a whole request gets these, for example from a proxy or an older node.
+const CAUSED_BY_A_TASK: Code[] = ["INVALID_ARGUMENT", "PERMISSION_DENIED", "FAILED_PRECONDITION", "RESOURCE_EXHAUSTED"];
+
+type Outcome = Receipt | Error;
 
 interface Result {
   receipt?: {task_id: string; duplicate: boolean; first_state?: string};
   error?: Status;
 }
 
-interface Waiting {
+interface Entry {
   message: Message;
-  since: number;
+  hasNewId: boolean;
+  characters: number;
+  outcome?: Outcome;
+}
+
+interface Waiting {
+  entry: Entry;
+  caller: {since: number; open: number; end(): void};
+  isUnderWay: boolean;
   maybeDone: boolean;
-  resolve(receipt: Receipt): void;
-  reject(error: unknown): void;
+  failure?: FilaError;  // of its last try
 }
 
 export class Batches {
-  private readonly lines = new Map<string, Waiting[]>();  // by queue, while its calls are under way
-  private readonly draining = new Set<Promise<void>>();
+  private readonly lines = new Map<string, Line>();  // by queue, while its calls are under way
 
   constructor(private readonly calls: Calls) {}
 
-  add(task: NewTask): Promise<Receipt> {
-    return new Promise((resolve, reject) => {
-      const waiting = {message: identified(task), since: now(), maybeDone: false, resolve, reject};
-      if (this.lines.get(task.queue)?.push(waiting)) return;
-      const line = [waiting];
-      this.lines.set(task.queue, line);
-      const draining: Promise<void> = this.drain(task.queue, line).finally(() => this.draining.delete(draining));
-      this.draining.add(draining);
+  async add(task: NewTask): Promise<Receipt> {
+    const entry = entryOf(task);
+    await this.lineOf(task.queue).add([entry]);
+    if (!isReceipt(entry.outcome)) throw entry.outcome;
+    return entry.outcome;
+  }
+
+  async addMany(tasks: readonly NewTask[]): Promise<Outcome[]> {
+    const queues = new Map<string, Entry[]>();
+    const entries = tasks.map((task) => {
+      try {
+        const entry = entryOf(task);
+        if (!queues.get(task.queue)?.push(entry)) queues.set(task.queue, [entry]);
+        return entry;
+      } catch (error) {
+        return {outcome: error};
+      }
     });
+    await Promise.all([...queues].map(([queue, own]) => this.addInParts(queue, own)));
+    return entries.map((each) => each.outcome as Outcome);
   }
 
   /** All tasks or none. */
   async addAtomically(tasks: readonly NewTask[]): Promise<Receipt[]> {
     if (tasks.length === 0) return [];
     if (tasks.length > BATCH_TASKS) throw invalid(`an atomic batch can have ${BATCH_TASKS} tasks, not ${tasks.length}`);
-    const queue = tasks.every((task) => task.queue === tasks[0].queue) ? tasks[0].queue : "-";
-    const messages = tasks.map((task) => ({...identified(task), queue: queue === "-" ? task.queue : undefined}));
+    const queue = tasks.every((task) => task.queue === tasks[0].queue) ? tasks[0].queue : "-", entries = tasks.map(entryOf);
+    const messages = entries.map(({message}, at) => ({...message, queue: queue === "-" ? tasks[at].queue : undefined}));
     const {results} = await this.calls.call<{results: Result[]}>("POST", `queues/${queue}/tasks:batch`, {tasks: messages, atomic: true});
-    return results.map((result, at) => receiptOf(tasks[at].queue, result));
+    const outcomes = entries.map((entry, at) => outcomeOf(tasks[at].queue, entry, results[at]));
+    if (outcomes.every(isReceipt)) return outcomes;
+    throw outcomes.find((each) => !isReceipt(each));
   }
 
-  /** Until each task so far has its outcome. */
-  async flush(): Promise<void> {
-    await Promise.all(this.draining);
-  }
-
-  private async drain(queue: string, line: Waiting[]): Promise<void> {
-    for (await nextTurn(); line.length > 0; await nextTurn()) {
-      const failure = await this.send(queue, line.splice(0, batchSize(line)));
-      if (!failure?.temporary) continue;
-      // Otherwise an outage would cost each batch behind this one a timeout of its own.
-      const waitedTooLong = line.findIndex((each) => now() - each.since < this.calls.timeout);
-      const unsent = new FilaError(`not sent, after an earlier batch had failed: ${failure.message}`, failure.code,
-        {...failure, maybeDone: false});
-      for (const each of line.splice(0, waitedTooLong < 0 ? line.length : waitedTooLong)) each.reject(unsent);
+  /** A list can have any length, so each part gets the timeout, and other callers get their turn in between. */
+  private async addInParts(queue: string, entries: Entry[]): Promise<void> {
+    for (let first = 0; first < entries.length;) {
+      const part = entries.slice(first, first += batchSize((at) => entries[first + at]));
+      await this.lineOf(queue).add(part);
+      const failure = part.map((each) => each.outcome as FilaError).find((each) => each.temporary);
+      if (!failure) continue;
+      const outcome = new FilaError(`not sent, after an earlier batch had failed: ${failure.message}`, failure.code, {...failure, maybeDone: false});
+      while (first < entries.length) entries[first++].outcome = outcome;
     }
-    this.lines.delete(queue);
   }
 
-  /** Settles each task. Returns the error with which it gave up, if it did. */
-  private async send(queue: string, batch: Waiting[]): Promise<FilaError | undefined> {
-    const began = now();
-    let failure: FilaError | undefined;
-    while (batch.length) {
-      const sent = batch, timeout = began + this.calls.timeout - now();
-      try {
-        const {results} = await this.calls.call<{results: Result[]}>("POST", `queues/${queue}/tasks:batch`,
-          {tasks: sent.map((each) => each.message)}, {timeout, onDoubt: () => sent.forEach((each) => each.maybeDone = true)});
-        const isLast = now() + REFUSED_PAUSE > began + this.calls.timeout;
-        batch = sent.filter((each, at) => {
-          const status = results[at].error, error = status && errorOf(status);
-          if (error?.temporary && !isLast) return true;
-          if (error) each.reject(failure = final(error, each.maybeDone || error.maybeDone, now() - began));
-          else each.resolve(receiptOf(queue, results[at]));
-          return false;
-        });
-      } catch (error) {
-        for (const each of sent) each.reject(error);
-        return error as FilaError;
-      }
-      if (batch.length) await sleep(jitter(REFUSED_PAUSE));
-    }
-    return failure;
+  private lineOf(queue: string): Line {
+    let line = this.lines.get(queue);
+    if (!line) this.lines.set(queue, line = new Line(this.calls, queue, () => this.lines.delete(queue)));
+    return line;
   }
 }
 
-/** Lets callers whose tasks were just confirmed add their next ones first. */
-function nextTurn(): Promise<void> {
-  const later = (globalThis as {setImmediate?: (action: () => void) => void}).setImmediate ?? ((action) => setTimeout(action));
-  return new Promise((resolve) => later(resolve));
+class Line {
+  private waiting: Waiting[] = [];
+  private failure?: FilaError;  // the last, for those that time out before their first try
+  private wake?: () => void;
+
+  constructor(private readonly calls: Calls, private readonly queue: string, onEmpty: () => void) {
+    void this.drain(onEmpty);
+  }
+
+  /** Resolves when each has its outcome, at the timeout at the latest. */
+  add(entries: Entry[]): Promise<void> {
+    return new Promise((resolve) => {
+      const cancelDeadline = deadline(this.calls.timeout, () => own.forEach((each) => this.expire(each)));
+      const end = () => {
+        cancelDeadline();
+        resolve();
+      };
+      const caller = {since: now(), open: entries.length, end};
+      const own = entries.map((entry) => ({entry, caller, isUnderWay: false, maybeDone: false}));
+      this.waiting.push(...own);
+      this.wake?.();
+    });
+  }
+
+  private expire(each: Waiting): void {
+    const {cluster} = this.calls;
+    settle(each, each.failure ?? this.failure ?? (cluster.isReachable ? unavailable("the cluster does not answer in time") : cluster.whyNone()));
+  }
+
+  private isWorthATry({entry, failure, caller}: Waiting): boolean {
+    return !entry.outcome && (!failure || now() < caller.since + timeForRepeats(this.calls.timeout));
+  }
+
+  /** Each turn lets callers whose tasks were just confirmed add their next ones first. */
+  private async drain(onEmpty: () => void): Promise<void> {
+    for (await nextTurn(); this.waiting.length > 0; await nextTurn()) {
+      const round = this.waiting.splice(0), newest = round[round.length - 1], wasTried = Boolean(newest.failure);
+      await this.sendRound(round);
+      const refused = round.filter((each) => this.isWorthATry(each));
+      // A new task ends the pause, unless the last new one did not fit either.
+      const isFull = !wasTried && !newest.entry.outcome;
+      if (refused.length && (isFull || !this.waiting.length)) {
+        await new Promise<void>((resolve) => {
+          const timer = after(jitter(REFUSED_PAUSE), resolve);
+          this.wake = isFull ? undefined : () => resolve(cancel(timer));
+        });
+      }
+      this.waiting = refused.concat(this.waiting);
+    }
+    onEmpty();
+  }
+
+  private async sendRound(round: Waiting[]): Promise<void> {
+    const held = new Set<unknown>();
+    for (let first = 0; first < round.length;) {
+      const part = round.slice(first, first += batchSize((at) => round[first + at]?.entry));
+      await this.send(held.size ? part.filter((each) => !ordersOf(each).some((order) => held.has(order))) : part);
+      for (const order of part.filter((each) => this.isWorthATry(each)).flatMap(ordersOf)) held.add(order);
+    }
+  }
+
+  /** Settles each task, unless its failure is temporary. */
+  private async send(given: Waiting[]): Promise<void> {
+    let batch = given.filter((each) => this.isWorthATry(each));
+    if (!batch.length) return;
+    const left = batch[batch.length - 1].caller.since + this.calls.timeout - now();
+    try {
+      const {results} = await this.calls.call<{results: Result[]}>("POST", `queues/${this.queue}/tasks:batch`, undefined, {
+        timeout: left > 0 ? left : LATE_TIMEOUT,
+        onTry: () => {
+          batch = batch.filter((each) => each.isUnderWay = this.isWorthATry(each));
+          if (!batch.length) throw new Error("all its callers have given up");
+          return {tasks: batch.map((each) => each.entry.message)};
+        },
+        onDoubt: () => batch.forEach((each) => each.maybeDone = true),
+        onFailure: (error) => batch.forEach((each) => this.noteFailure(each, error)),
+      });
+      this.failure = undefined;
+      batch.forEach((each, at) => {
+        const outcome = outcomeOf(this.queue, each.entry, results[at]) as FilaError;
+        if (!isReceipt(outcome)) this.noteFailure(each, outcome);
+        if (!outcome.temporary) settle(each, outcome);
+      });
+    } catch (caught) {
+      const error = caught as FilaError;
+      if (error.temporary) return;
+      const isShared = batch.some((each) => each.caller !== batch[0].caller);
+      if (!isShared || !CAUSED_BY_A_TASK.includes(error.code)) return batch.forEach((each) => settle(each, error));
+      await this.send(batch.slice(0, batch.length >> 1));
+      await this.send(batch.slice(batch.length >> 1));
+    }
+  }
+
+  private noteFailure(each: Waiting, error: FilaError): void {
+    each.maybeDone ||= each.isUnderWay && error.maybeDone;
+    each.isUnderWay = false;
+    if (error.temporary) this.failure = each.failure = error;
+  }
+}
+
+export const isReceipt = (outcome?: Outcome): outcome is Receipt => "duplicate" in Object(outcome);
+
+function settle({entry, caller, maybeDone, isUnderWay}: Waiting, outcome: Outcome): void {
+  if (entry.outcome) return;
+  entry.outcome = outcome instanceof FilaError ? final(outcome, maybeDone || isUnderWay, now() - caller.since) : outcome;
+  if (--caller.open === 0) caller.end();
+}
+
+/** A later request must not overtake a refused task with one that shares any of these. */
+function ordersOf({caller, entry: {message: {group, replace_key: key}}}: Waiting): unknown[] {
+  return [caller, group && `group ${group}`, key && `key ${key}`].filter(Boolean);
 }
 
 /** A key comes once in a batch. Otherwise the repeat of a refused task could replace a newer one. */
-function batchSize(line: Waiting[]): number {
+function batchSize(entryAt: (at: number) => Entry | undefined): number {
   const keys = new Set<string>();
   let count = 0, characters = 0;
-  for (const {message} of line) {
-    characters += TASK_CHARACTERS + String(message.payload_text ?? message.payload).length + JSON.stringify(message.headers ?? 0).length;
-    if (count === BATCH_TASKS || (count > 0 && characters > BATCH_CHARACTERS) || keys.has(message.replace_key ?? "")) break;
-    if (message.replace_key) keys.add(message.replace_key);
-    count++;
+  for (let entry; count < BATCH_TASKS && (entry = entryAt(count)); count++) {
+    const key = entry.message.replace_key;
+    characters += entry.characters;
+    if ((count > 0 && characters > BATCH_CHARACTERS) || (key && keys.has(key))) break;
+    if (key) keys.add(key);
   }
   return count;
 }
 
-function identified(task: NewTask): Message {
-  const message = messageOf(task);
-  message.task_id ||= newId();
-  return message;
+function entryOf(task: NewTask): Entry {
+  const message = messageOf(task), hasNewId = !message.task_id;
+  if (hasNewId) message.task_id = newId();
+  let characters = TASK_CHARACTERS;
+  for (const value of Object.values(message)) if (value) characters += (typeof value === "string" ? value : JSON.stringify(value)).length;
+  return {message, hasNewId, characters, outcome: undefined};
 }
 
-function receiptOf(queue: string, {receipt, error}: Result): Receipt {
-  if (!receipt) throw errorOf(error ?? {code: 2, message: "the node's answer has no receipt"});
-  if (!receipt.duplicate) return {queue, id: receipt.task_id, duplicate: false};
+/** Nobody else knows a new id, so its "duplicate" only means that this call has repeated its request. */
+function outcomeOf(queue: string, {hasNewId}: Entry, {receipt, error}: Result = {}): Outcome {
+  if (!receipt) return errorOf(error ?? {code: 2, message: "the node's answer has no receipt"});
+  if (!receipt.duplicate || hasNewId) return {queue, id: receipt.task_id, duplicate: false};
   return {queue, id: receipt.task_id, duplicate: true, firstState: wordIn(receipt.first_state ?? "") as State};
 }

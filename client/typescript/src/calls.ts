@@ -4,12 +4,13 @@ import {Cluster, Node} from "./cluster.js";
 import {durationOf} from "./encoding.js";
 import {bodyOf, FilaError, invalid, unavailable} from "./errors.js";
 import {hasEarlyExpiry} from "./expiry.js";
-import {after, jitter, now, sleep} from "./timers.js";
+import {deadline, jitter, now, sleep} from "./timers.js";
 import {Transport} from "./transport.js";
 import {Turns} from "./turns.js";
 
 const TRY_TIMEOUT = 5000;  // doubles after each
 const PAUSE_FIRST = 10, PAUSE_MOST = 500, RETRY_AFTER_MOST = 1000;
+const LAST_TRY = 250;
 const SLOWEST_BYTES_PER_MILLISECOND = 8;
 const BODY_MOST = 12 << 20;  // of the HTTP port, which would close the connection instead of answering
 const WARN_AFTER = 1000, WARNINGS_APART = 10_000;
@@ -29,6 +30,10 @@ export interface CallOptions {
   wait?: number;
   /** Called after a try that may have taken effect. */
   onDoubt?: () => void;
+  /** Called before each try, and returns its request. */
+  onTry?: () => object;
+  /** Called after each try that has failed. */
+  onFailure?: (error: FilaError) => void;
 }
 
 export class Calls {
@@ -37,41 +42,56 @@ export class Calls {
   // Apart, so that polling holds up no change. Those who make long waits limit them themselves.
   private readonly turns = {look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity)};
 
-  constructor(readonly cluster: Cluster, private readonly transport: Transport, readonly timeout: number, readonly logger: Logger) {}
+  private readonly changes = new Set<Promise<unknown>>();
+
+  /** Nobody waits for the calls of a keeper. So those are `patient`: a try can outlast the timeout, as on a slow link. */
+  constructor(readonly cluster: Cluster, private readonly transport: Transport, readonly timeout: number, readonly logger: Logger,
+              private readonly habits = {patient: false}) {}
 
   /** `path` follows /v1/. Throws a FilaError. */
-  async call<Response>(method: string, path: string, request?: object, options: CallOptions = {}): Promise<Response> {
-    let body = request && JSON.stringify(request);
-    if (body && body.length > BODY_MOST) throw invalid(`the request is too large: it has over ${BODY_MOST >> 20} MiB`);
-    if (!this.warnedOfExpiry && hasEarlyExpiry(request)) {
-      this.warnedOfExpiry = true;
-      this.logger.warn("fila: a task will expire before it is due, because ttl includes the delay; make ttl longer");
-    }
-    const {signal, wait = 0} = options;
-    const extra = wait + (body?.length ?? 0) / SLOWEST_BYTES_PER_MILLISECOND;
-    const turns = this.turns[wait ? "wait" : method === "GET" || path.includes(":wait") ? "look" : "change"];
-    let began = now(), until = began + (options.timeout ?? this.timeout) + wait;
+  call<Response>(method: string, path: string, request?: object, options: CallOptions = {}): Promise<Response> {
+    const kind = options.wait ? "wait" : method === "GET" || path.includes(":wait") ? "look" : "change";
+    const answer = this.repeat<Response>(this.turns[kind], method, path, request, options);
+    return kind === "change" ? this.track(answer) : answer;
+  }
+
+  /** Lets flush() wait for a change that takes more than one call. */
+  track<Value>(change: Promise<Value>): Promise<Value> {
+    const forget = () => this.changes.delete(change);
+    this.changes.add(change);
+    change.then(forget, forget);
+    return change;
+  }
+
+  /** Until each change that has begun so far has its outcome. */
+  async flush(): Promise<void> {
+    await Promise.allSettled(this.changes);
+  }
+
+  private async repeat<Response>(turns: Turns, method: string, path: string, request: object | undefined, options: CallOptions): Promise<Response> {
+    const {signal, wait = 0, timeout = this.timeout} = options;
+    const began = now(), until = began + wait + timeout, lastTryAt = began + wait + timeForRepeats(timeout);
+    let body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
     const unwatch = this.cluster.watch();
-    let patience = TRY_TIMEOUT, maybeDone = false;
     const onDoubt = () => {
       maybeDone = true;
       options.onDoubt?.();
     };
     try {
       for (let pause = PAUSE_FIRST; ; pause = Math.min(pause * 1.5, PAUSE_MOST)) {
-        let triedAt = now();
+        let slowAt = Infinity;
         try {
           signal?.throwIfAborted();
           await this.cluster.choose(until, signal);
-          const queuedAt = now();
-          await turns.begin();
+          await turns.begin(until - now(), signal);
           try {
-            // The timeout is for outages, not for the program's own other calls.
-            const queued = this.cluster.isReachable ? now() - queuedAt : 0;
-            [began, until, triedAt] = [began + queued, until + queued, triedAt + queued];
-            signal?.throwIfAborted();
             const node = await this.cluster.choose(until, signal);
-            const limit = Math.min(patience + 3 * node.roundTrip, until - wait - now() + PAUSE_MOST) + extra;
+            signal?.throwIfAborted();
+            if (options.onTry) body = this.bodyFor(options.onTry());
+            const transfer = (body?.length ?? 0) / SLOWEST_BYTES_PER_MILLISECOND;
+            const overtime = this.habits.patient ? transfer + PAUSE_MOST : 0;
+            slowAt = now() + patience + wait + transfer;
+            const limit = Math.min(slowAt + 3 * node.roundTrip, until + overtime) - now();
             return await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal) as Response;
           } finally {
             turns.end();
@@ -79,9 +99,10 @@ export class Calls {
         } catch (error) {
           signal?.throwIfAborted();
           if (!(error instanceof FilaError)) throw error;
-          if (now() - triedAt >= patience + extra) patience *= 2;
+          options.onFailure?.(error);
+          if (now() >= slowAt) patience *= 2;
           const delay = Math.max(jitter(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
-          if (!error.temporary || now() + delay > until) throw final(error, maybeDone, now() - began);
+          if (!error.temporary || now() + delay > lastTryAt) throw final(error, maybeDone, now() - began);
           if (now() > began + wait + WARN_AFTER) this.warn(error);
           await sleep(delay, signal);
           // Only the rest. Even a node with too many waits answers a call that has none left.
@@ -95,13 +116,22 @@ export class Calls {
     }
   }
 
+  private bodyFor(request?: object): string | undefined {
+    const body = request && JSON.stringify(request);
+    if (body && body.length > BODY_MOST) throw invalid(`the request is too large: it has over ${BODY_MOST >> 20} MiB`);
+    if (!this.warnedOfExpiry && hasEarlyExpiry(request)) {
+      this.warnedOfExpiry = true;
+      this.logger.warn("fila: a task will expire before it is due, because ttl includes the delay; make ttl longer");
+    }
+    return body;
+  }
+
   private async attempt(node: Node, method: string, path: string, body: string | undefined, limit: number,
                         onDoubt: () => void, signal?: AbortSignal): Promise<unknown> {
     const exchange = this.transport.send({url: node.url, method, path, body, cluster: this.cluster.id, lane: "call"});
     const why = () => node.status?.leader_id === 0 ? "has no leader" : "does not answer in time";
     const abort = () => exchange.abort(unavailable(`${node.url} ${why()}`, true));
-    // After a blocked event loop, timers come before the answers that have arrived meanwhile.
-    let timer = after(limit, () => timer = after(PAUSE_FIRST, abort));
+    const cancel = deadline(limit, abort);
     let isAnswered = false;
     node.calls.set(exchange, now());
     signal?.addEventListener("abort", abort);
@@ -119,7 +149,7 @@ export class Calls {
       throw error;
     } finally {
       if (exchange.repeated) onDoubt();
-      clearTimeout(timer);
+      cancel();
       node.calls.delete(exchange);
       signal?.removeEventListener("abort", abort);
     }
@@ -131,6 +161,9 @@ export class Calls {
     this.logger.warn(`fila: calls have to wait: ${error.message}`);
   }
 }
+
+/** A later try would be cut off, which turns a clear refusal into an unknown outcome. */
+export const timeForRepeats = (timeout: number): number => timeout - Math.min(timeout / 5, LAST_TRY);
 
 /** The error for the caller, who needs to know about all tries. */
 export function final(error: FilaError, maybeDone: boolean, milliseconds: number): FilaError {

@@ -6,7 +6,7 @@
 
 import {bodyOf, FilaError, unavailable} from "./errors.js";
 import {compare, indexOf, isWaryOf, knowsLeaderOfSeveral, needsLeaderAgainst, NodeStatus, waitAfter, worthOf} from "./ranking.js";
-import {after, inBackground, now, sleep, Timer} from "./timers.js";
+import {after, cancel, inBackground, now, sleep, Timer} from "./timers.js";
 import {Exchange, parsed, Request, Transport} from "./transport.js";
 
 const TICK = 250;
@@ -105,13 +105,13 @@ export class Cluster {
 
   close(): void {
     this.isClosed = true;
-    clearTimeout(this.timer);
+    cancel(this.timer);
     for (const node of this.nodes.values()) this.cut(node, closed());
     this.current = undefined;
   }
 
   private tick(): void {
-    clearTimeout(this.timer);
+    cancel(this.timer);
     this.isTicking = this.open > 0;
     if (!this.isTicking && !this.habits.lasting) return;
     const nodes = [...this.nodes.values()], time = now();
@@ -146,7 +146,7 @@ export class Cluster {
       [status, error] = [undefined, caught as FilaError];
       if (!error.temporary && exchange.mayPassNow?.()) error.temporary = true;
     }
-    clearTimeout(timer);
+    cancel(timer);
     if (node.probes.get(lane) !== probe) return;  // it was cut
     node.probes.delete(lane);
     if (status) this.cutSilent(probe, status);
@@ -253,7 +253,7 @@ export class Cluster {
     this.probeAll();
   }
 
-  private whyNone(): FilaError {
+  whyNone(): FilaError {
     const reasons = this.given.map((node) => node.error?.message ?? (!node.status ? `${node.url} does not answer`
       : `${node.url} ${node.status.set_aside ? "is set aside" : "belongs to another cluster"}`));
     const isSetAside = this.given.some((node) => node.status?.set_aside);

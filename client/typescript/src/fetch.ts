@@ -26,7 +26,7 @@ function transportOf(given: typeof fetch | undefined, token: string): Transport 
   return {
     send(request) {
       const controller = new AbortController(), {url, method, body} = request;
-      let why: FilaError | undefined;
+      let fail: (error: FilaError) => void;
       const exchange = async (): Promise<Answer> => {
         try {
           const response = await (given ?? fetch)(url + request.path, {
@@ -35,13 +35,13 @@ function transportOf(given: typeof fetch | undefined, token: string): Transport 
           return {status: response.status, leader: Number(response.headers.get("fila-leader-id")), text: await response.text()};
         } catch (error) {
           const {cause, message} = error as {cause?: Error; message?: string};
-          throw why ?? unavailable(`${url}: ${cause?.message || message}`, true);
+          throw unavailable(`${url}: ${cause?.message || message}`, true);
         }
       };
       return {
-        answer: exchange(),
+        answer: new Promise((resolve, reject) => exchange().then(resolve, fail = reject)),
         abort(error) {
-          why = error;
+          fail(error);  // the program's own fetch may ignore the signal
           controller.abort();
         },
       };

@@ -41,7 +41,7 @@ export class Keeper {
       warn: (text: string) => tell({kind: "log", level: "warn", text}),
       error: (text: string) => tell({kind: "log", level: "error", text}),
     };
-    this.calls = new Calls(new Cluster(settings.urls, transport, {discover: settings.discover, lasting: true}), transport, settings.timeout, logger);
+    this.calls = new Calls(new Cluster(settings.urls, transport, {discover: settings.discover, lasting: true}), transport, settings.timeout, logger, {patient: true});
     this.settler = new Settler(this.calls, settings.queue, this.leases, this.stopping.signal);
     this.identity = {
       worker_id: `${forPeople(host, 30)}-${process.pid}`, worker_info: {host, library: LIBRARY},

@@ -56,7 +56,7 @@ export const sharedCells = (count: number): Int32Array => new Int32Array(new Sha
 export const claim = ({claims, index}: Ticket): boolean => Atomics.exchange(claims, index, 1) === 0;
 export const isClaimed = ({claims, index}: Ticket): boolean => Atomics.load(claims, index) !== 0;
 /** Milliseconds, by a clock that all threads share. */
-export const sharedNow = (): number => Number(process.hrtime.bigint()) / 1e6;
+export const sharedNow = (): number => process.uptime() * 1000;
 
 export interface Report {
   done: string;

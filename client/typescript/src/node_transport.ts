@@ -7,6 +7,7 @@ import * as tls from "node:tls";
 
 import {Credentials, Files} from "./credentials.js";
 import {FilaError, unavailable} from "./errors.js";
+import {after, inBackground} from "./timers.js";
 import {Answer, Exchange, headersOf, Request, Transport} from "./transport.js";
 
 const IDLE_SOCKETS_MOST = 48;
@@ -112,11 +113,11 @@ export class NodeTransport implements Transport {
         : connect({host, port});
       this.certificates.set(socket, certificate);
       if (lane !== "call") {
-        setTimeout(() => {
+        inBackground(after(patience, () => {
           if (!socket.connecting) return;
           patience = 2 * PROBE_CONNECT_MOST;
           socket.destroy(new Error("no connection in time"));
-        }, patience).unref();
+        }));
       }
       return socket.setNoDelay();
     };

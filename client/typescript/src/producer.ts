@@ -1,6 +1,6 @@
 // What a client can do in every runtime. index.ts adds workers.
 
-import {Batches} from "./batches.js";
+import {Batches, isReceipt} from "./batches.js";
 import {Calls, Logger} from "./calls.js";
 import {Cluster} from "./cluster.js";
 import {BatchError} from "./errors.js";
@@ -53,7 +53,7 @@ export class Producer {
   /** As Queue.enqueue, for a task from Queue.task(). */
   async enqueue(task: NewTask): Promise<Receipt> {
     checkedTask(task);
-    return this.hooks.length ? aroundEnqueue(this.hooks, [task], () => this.batches.add(task)) : this.batches.add(task);
+    return this.calls.track(this.hooks.length ? aroundEnqueue(this.hooks, [task], () => this.batches.add(task)) : this.batches.add(task));
   }
 
   /**
@@ -62,13 +62,12 @@ export class Producer {
    */
   async enqueueMany(tasks: Iterable<NewTask>, {atomic = false} = {}): Promise<Receipt[]> {
     const all = Array.from(tasks, checkedTask);
-    return aroundEnqueue(this.hooks, all, async () => {
+    return this.calls.track(aroundEnqueue(this.hooks, all, async () => {
       if (atomic) return this.batches.addAtomically(all);
-      const outcomes = await Promise.allSettled(all.map((task) => this.batches.add(task)));
-      const receipts = outcomes.map((each) => each.status === "fulfilled" ? each.value : undefined);
-      if (!receipts.includes(undefined)) return receipts as Receipt[];
-      throw new BatchError(receipts, outcomes.map((each) => each.status === "rejected" ? each.reason : undefined));
-    });
+      const outcomes = await this.batches.addMany(all);
+      if (outcomes.every(isReceipt)) return outcomes;
+      throw new BatchError(outcomes.map((each) => isReceipt(each) ? each : undefined), outcomes.map((each) => isReceipt(each) ? undefined : each));
+    }));
   }
 
   /**
@@ -79,9 +78,9 @@ export class Producer {
     return this.calls.call(method, path.replace(/^\/?(v1\/)?/, ""), request);
   }
 
-  /** Waits for the tasks that are being added, and closes the connections. A program can also end without it. */
+  /** Waits for the enqueues and other changes that have begun, and closes the connections. A program can also end without it. */
   async close(): Promise<void> {
-    await this.batches.flush();
+    await this.calls.flush();
     this.calls.cluster.close();
   }
 }

@@ -6,6 +6,7 @@ import {hasReason, NotDone, ResultLost, TaskFailed} from "./errors.js";
 import {QueueSettings, settingsIn, updateOf} from "./settings.js";
 import {Label, labelOf, NewTask, Receipt, State, TaskOptions} from "./tasks.js";
 import {jitter, now, sleep} from "./timers.js";
+import {waitFor} from "./waits.js";
 
 const WAIT_MOST = 10_000;  // for one call
 const WAITS_MOST = 64;  // each takes one of a node's HTTP connections, so further ones poll
@@ -108,22 +109,24 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   /** Waits until the task has ended, and returns its handler's result. Throws TaskFailed, ResultLost or NotDone. */
-  async wait(task: Label | Receipt, {timeout = Infinity, signal}: WaitOptions = {}): Promise<Result> {
-    const id = this.idOf(task), until = now() + timeout, client = this.client;
-    for (let pause = POLL_FIRST; ; pause = Math.min(2 * pause, POLL_MOST)) {
-      const places = Number(client.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - now(), WAIT_MOST));
-      client.waits += places;
-      const answer = await client.calls.call<Ending & {end: string}>("POST", `${this.path}/tasks:wait?payloads=text`,
-        {task_id: id, wait: durationOf("timeout", wait)}, {wait, signal}).finally(() => client.waits -= places);
-      const end = wordIn(answer.end), why = answer.reason && `: ${answer.reason}`;
-      if (end === "done" && answer.result_problem) throw new ResultLost(`task ${id} is done, but: ${answer.result_problem}`);
-      if (end === "done") return this.resultIn(answer);
-      if (end === "dead") throw new TaskFailed(`task ${id} failed for good${why}`, end);
-      if (answer.replaced_by) throw new TaskFailed(`task ${id} was replaced by task ${answer.replaced_by}`, "cancelled", answer.replaced_by);
-      if (end === "cancelled") throw new TaskFailed(`task ${id} was cancelled${why}`, end);
-      if (now() >= until) throw new NotDone(`task ${id} has not ended within ${timeout} ms`);
-      if (!places) await sleep(Math.min(jitter(pause), until - now()), signal);
-    }
+  async wait(task: Label | Receipt, options?: WaitOptions): Promise<Result> {
+    const id = this.idOf(task), client = this.client;
+    return waitFor(`task ${id}`, options, async (until, signal) => {
+      for (let pause = POLL_FIRST; ; pause = Math.min(2 * pause, POLL_MOST)) {
+        const places = Number(client.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - now(), WAIT_MOST));
+        client.waits += places;
+        const answer = await client.calls.call<Ending & {end: string}>("POST", `${this.path}/tasks:wait?payloads=text`,
+          {task_id: id, wait: durationOf("timeout", wait)}, {wait, signal}).finally(() => client.waits -= places);
+        const end = wordIn(answer.end), why = answer.reason && `: ${answer.reason}`;
+        if (end === "done" && answer.result_problem) throw new ResultLost(`task ${id} is done, but: ${answer.result_problem}`);
+        if (end === "done") return this.resultIn(answer);
+        if (end === "dead") throw new TaskFailed(`task ${id} failed for good${why}`, end);
+        if (answer.replaced_by) throw new TaskFailed(`task ${id} was replaced by task ${answer.replaced_by}`, "cancelled", answer.replaced_by);
+        if (end === "cancelled") throw new TaskFailed(`task ${id} was cancelled${why}`, end);
+        if (now() >= until) throw new NotDone(`task ${id} has not ended within ${options?.timeout} ms`);
+        if (!places) await sleep(Math.min(jitter(pause), until - now()), signal);
+      }
+    });
   }
 
   /** Does not wait. Undefined once the queue has forgotten the task. It needs the permission `status`. */
@@ -142,7 +145,10 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /** Cancels these tasks, and returns how many had not ended. An empty list cancels none. It needs `admin`. */
   async cancel(tasks: Label | Receipt | readonly (Label | Receipt)[]): Promise<number> {
-    const ids = (Array.isArray(tasks) ? tasks : [tasks]).map((task) => this.idOf(task));
+    return this.client.calls.track(this.cancelAll((Array.isArray(tasks) ? tasks : [tasks]).map((task) => this.idOf(task))));
+  }
+
+  private async cancelAll(ids: string[]): Promise<number> {
     let cancelled = 0;
     for (let first = 0; first < ids.length; first += CALL_IDS) {
       const selection = {task_ids: ids.slice(first, first + CALL_IDS)};
@@ -163,6 +169,10 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /** Changes these settings, and returns all. Null restores a default. It creates the queue if necessary, and needs `admin`. */
   async configure(changes: {[Name in keyof QueueSettings]?: QueueSettings[Name] | null}): Promise<QueueSettings> {
+    return this.client.calls.track(this.change(changes));
+  }
+
+  private async change(changes: object): Promise<QueueSettings> {
     const {body, mask} = updateOf(changes), calls = this.client.calls;
     const update = () => mask ? calls.call<StatsMessage>("PATCH", `${this.path}?update_mask=${mask}`, body) : calls.call<StatsMessage>("GET", this.path);
     const found = await unlessUnknown(update());

@@ -6,6 +6,7 @@ import {NotDone} from "./errors.js";
 import type {WaitOptions} from "./queue.js";
 import {aroundEnqueue, checkedTask, Hook, messageOf, NewTask} from "./tasks.js";
 import {now, sleep} from "./timers.js";
+import {waitFor} from "./waits.js";
 
 const POLL_FIRST = 20, POLL_MOST = 1000;
 
@@ -36,10 +37,10 @@ export class Sets {
 
   /** Tasks join it with the option `set`. If the follow-up has that option too, this set is inside that one. A repeat has no effect. */
   async open(name: string, followUp: NewTask, {abandonAfter, countRedriven}: SetOptions = {}): Promise<TaskSet> {
-    return aroundEnqueue(this.hooks, [checkedTask(followUp)], () => this.ask("POST", "sets", {
+    return this.calls.track(aroundEnqueue(this.hooks, [checkedTask(followUp)], () => this.ask("POST", "sets", {
       name: nameOf("set", name), queue: followUp.queue, task: messageOf(followUp), count_redriven: countRedriven,
       abandon_after: abandonAfter === undefined ? undefined : durationOf("abandonAfter", abandonAfter),
-    }));
+    })));
   }
 
   /** Lets it finish once no member is pending. Until then it takes new members, so a member can add more. */
@@ -62,14 +63,15 @@ export class Sets {
   }
 
   /** Waits until it has finished, even if members have failed. */
-  async wait(name: string, {timeout = Infinity, signal}: WaitOptions = {}): Promise<TaskSet> {
-    const until = now() + timeout;
-    for (let pause = POLL_FIRST; ; pause = Math.min(pause * 1.5, POLL_MOST)) {
-      const set = await this.ask("GET", `sets/${nameOf("set", name)}`, undefined, signal);
-      if (set.state === "finished") return set;
-      if (now() >= until) throw new NotDone(`set ${name} has not finished within ${timeout} ms: it is ${set.state}, with ${set.pending} pending`);
-      await sleep(Math.min(pause, until - now()), signal);
-    }
+  async wait(name: string, options?: WaitOptions): Promise<TaskSet> {
+    return waitFor(`set ${name}`, options, async (until, signal) => {
+      for (let pause = POLL_FIRST; ; pause = Math.min(pause * 1.5, POLL_MOST)) {
+        const set = await this.ask("GET", `sets/${nameOf("set", name)}`, undefined, signal);
+        if (set.state === "finished") return set;
+        if (now() >= until) throw new NotDone(`set ${name} has not finished within ${options?.timeout} ms: it is ${set.state}, with ${set.pending} pending`);
+        await sleep(Math.min(pause, until - now()), signal);
+      }
+    });
   }
 
   private async ask(method: string, path: string, request?: object, signal?: AbortSignal): Promise<TaskSet> {

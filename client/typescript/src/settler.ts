@@ -7,7 +7,7 @@ import {durationOf, forPeople} from "./encoding.js";
 import {FilaError, hasReason} from "./errors.js";
 import {Nack, NEXT_REFUSED, Outcome, Report, Ticket} from "./keeper_messages.js";
 import {afterRefusal} from "./policy.js";
-import {after} from "./timers.js";
+import {after, cancel} from "./timers.js";
 
 export const CALL_LEASES = 1000;
 const ACK_CALLS = 2;  // at the same time; more would only be smaller
@@ -90,7 +90,7 @@ export class Settler {
       this.givenUp.abort();
     });
     while (this.ackCalls || this.otherCalls) await this.change();
-    clearTimeout(timer);
+    cancel(timer);
     return this.unconfirmed.size;
   }
 

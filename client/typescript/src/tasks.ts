@@ -79,7 +79,8 @@ function headersOf(_: string, headers: unknown): unknown {
 }
 
 function timeOf(name: string, time: unknown): string {
-  const text = time instanceof Date && !Number.isNaN(time.getTime()) ? time.toISOString() : "";
+  const isDate = Object.prototype.toString.call(time) === "[object Date]";  // a fake clock has another class
+  const text = isDate && !Number.isNaN(Number(time)) ? (time as Date).toISOString() : "";
   if (!/^(?!0000)\d{4}-/.test(text)) throw new TypeError(`${name} must be a valid Date`);
   return text;
 }

@@ -8,11 +8,12 @@ import {FilaError} from "./errors.js";
 import type {Client} from "./index.js";
 import {startKeeper} from "./keeper_link.js";
 import {Batch, Outcome, sharedCells, sharedNow, ToKeeper, ToWorker} from "./keeper_messages.js";
+import {nextTick} from "./node_clock.js";
 import {stopPatience, Wanted} from "./policy.js";
 import {checkOptions} from "./producer.js";
 import {Reserve, Waiting} from "./reserve.js";
 import {around, aroundEnqueue} from "./tasks.js";
-import {after, now, Timer} from "./timers.js";
+import {after, cancel, clock, now, Timer} from "./timers.js";
 
 const SLICE = 5;  // after beginning handlers for so long, it lets timers, signals and messages in
 const BLOCKING = 100;  // a handler that takes so long to its first await blocks the event loop
@@ -87,7 +88,7 @@ export class Worker {
     this.done = new Promise((resolve, reject) => this.end = () => {
       client.workers.delete(this);
       signal?.removeEventListener("abort", this.onAbort);
-      for (const timer of [...Object.values(this.timers), ...[...this.running.values()].map((each) => each.timer)]) clearTimeout(timer);
+      for (const timer of [...Object.values(this.timers), ...[...this.running.values()].map((each) => each.timer)]) cancel(timer);
       return this.error ? reject(this.error) : resolve();
     });
     this.send = startKeeper({...client.connection, queue: name, lease, prefetch, timeout, stuck}, (message) => this.hear(message), (error) => {
@@ -162,7 +163,7 @@ export class Worker {
   private schedule(): void {
     if (this.isScheduled) return;
     this.isScheduled = true;
-    setImmediate(() => {
+    clock.soon(() => {
       this.isScheduled = false;
       if (this.phase !== "closing") this.step();
     });
@@ -198,7 +199,7 @@ export class Worker {
     for (let next; this.phase === "working" && this.running.size < this.concurrency && (next = this.reserve.next());) {
       const began = now(), hadBlocked = this.hasBlocked;
       this.begin(next);
-      await new Promise((resolve) => process.nextTick(resolve));
+      await new Promise<void>((resolve) => nextTick(resolve));
       this.hasBlocked = now() - began > BLOCKING;
       if (now() < until && !hadBlocked) continue;
       this.schedule();
@@ -249,7 +250,7 @@ export class Worker {
   }
 
   private finish(running: Running, decide: () => Outcome): void {
-    clearTimeout(running.timer);
+    cancel(running.timer);
     this.running.delete(running.token);
     this.schedule();
     if (running.state !== "ended" && running.state !== "stuck") {
@@ -267,7 +268,7 @@ export class Worker {
     const running = this.running.get(token);
     if (!running || running.state === "ended" || running.state === "stuck") return;
     running.state = "ended";
-    clearTimeout(running.timer);
+    cancel(running.timer);
     if (this.stuck < Infinity) running.timer = after(this.stuck, () => this.noteStuck(running));
     this.surroundings.logger.warn(`fila: task ${running.attempt.id} is aborted, because ${why}`);
     running.attempt.abort(new Error(why));

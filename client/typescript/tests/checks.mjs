@@ -12,6 +12,8 @@ import {MessagePort} from "node:worker_threads";
 import {BatchError, Client, FilaError, NotDone, Reject, Retry, Snooze, TaskFailed} from "fila";
 import {Client as FetchClient} from "fila/fetch";
 
+import {clock as libraryClock} from "./node_modules/fila/dist/node/timers.js";
+
 const quiet = {warn: () => undefined, error: () => undefined};
 const client = new Client({logger: quiet});
 const name = process.argv[2].toLowerCase().slice(0, 60);
@@ -190,8 +192,8 @@ function watchTakes() {
 /** The worker's time passes only with `clock.now`, and its keeper's as usual. */
 function watchWorker() {
   const clock = {now: 0};
-  performance.now = () => clock.now;
-  process.hrtime.bigint = () => 0n;
+  libraryClock.now = () => clock.now;
+  process.uptime = () => 0;
   return {clock, takes: watchTakes()};
 }
 
@@ -205,7 +207,7 @@ export async function aBusyLoopStarvesNoWorker() {
 
 export async function slowCallsDoNotShrinkTheReserve() {
   const receipts = await queue.enqueueMany(Array(300).keys()), {clock, takes} = watchWorker();
-  performance.now = () => clock.now + 15 * takes.length;
+  libraryClock.now = () => clock.now + 15 * takes.length;
   queue.work(() => void (clock.now += 0.1));
   await queue.wait(receipts.pop());
   await client.close();

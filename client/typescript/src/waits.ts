@@ -1,0 +1,26 @@
+// Ends a wait at its own timeout, also while its calls get no answer.
+
+import {NotDone} from "./errors.js";
+import type {WaitOptions} from "./queue.js";
+import {deadline, now} from "./timers.js";
+
+const LAST_ANSWER = 200;  // the node ends the wait at the timeout, and its answer has to come back
+const FIRST_ANSWER = 1000;  // even a timeout of 0 connects and asks once
+
+/** `wait` gets the time at which it should give up by itself. */
+export async function waitFor<Value>(what: string, options: WaitOptions | undefined,
+                                     wait: (until: number, signal?: AbortSignal) => Promise<Value>): Promise<Value> {
+  const {timeout = Infinity, signal} = options ?? {};
+  if (timeout >= 2 ** 31) return wait(now() + timeout, signal);
+  signal?.throwIfAborted();
+  const controller = new AbortController(), passOn = () => controller.abort(signal?.reason);
+  const cancel = deadline(Math.max(timeout + LAST_ANSWER, FIRST_ANSWER),
+    () => controller.abort(new NotDone(`no node has said within ${timeout} ms whether ${what} has ended`)));
+  signal?.addEventListener("abort", passOn);
+  try {
+    return await wait(now() + timeout, controller.signal);
+  } finally {
+    cancel();
+    signal?.removeEventListener("abort", passOn);
+  }
+}
