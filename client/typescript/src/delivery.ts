@@ -1,6 +1,7 @@
 // What a handler gets, and how it can end.
 
 import type {Content} from "./encoding.js";
+import {checked, CHECKED_LATER, checkedArguments, FLAG, isPlain, Rule, tagOf} from "./options.js";
 import type {NewTask} from "./tasks.js";
 
 const TIMESTAMP_LEAST = 1e12;
@@ -48,7 +49,8 @@ export class Retry extends Error {
   override name = "Retry";
 
   constructor(readonly delay: number, reason = "", options?: {cause?: unknown}) {
-    super(reason, options);
+    super(reason, optionsOf("Retry", {delay, reason, options}));
+    checkedArguments("Retry", [...arguments], 3);
   }
 }
 
@@ -58,14 +60,26 @@ export class Snooze extends Error {
   /** No other task of its group is delivered during that time either. */
   readonly wholeGroup: boolean;
 
-  constructor(readonly delay: number, reason = "", {wholeGroup = false} = {}) {
-    super(reason);
+  constructor(readonly delay: number, reason = "", options?: {wholeGroup?: boolean; cause?: unknown}) {
+    super(reason, optionsOf("Snooze", {delay, reason, options}, {wholeGroup: FLAG}));
+    checkedArguments("Snooze", [...arguments], 3);
     if (delay > TIMESTAMP_LEAST && delay < Infinity) throw new RangeError("Snooze takes milliseconds from now, not a timestamp");
-    this.wholeGroup = wholeGroup;
+    this.wholeGroup = options?.wholeGroup ?? false;
   }
 }
 
 /** Thrown by a handler if the task can never succeed. It becomes a dead letter at once. */
 export class Reject extends Error {
   override name = "Reject";
+
+  constructor(reason?: string, options?: {cause?: unknown}) {
+    super(reason, optionsOf("Reject", {options}));
+    checkedArguments("Reject", [...arguments], 2);
+  }
+}
+
+/** A missing delay, or NaN, means the queue's backoff. An error in the place of the options is the cause. */
+function optionsOf(name: string, {delay, reason, options}: Record<string, unknown>, rules: Record<string, Rule> = {}): {cause?: unknown} {
+  if (typeof (delay ?? 0) !== "number" || isPlain(reason)) throw new TypeError(`${name} takes a number of milliseconds, a reason, and then options`);
+  return tagOf(options) === "Error" || options instanceof Error ? {cause: options} : checked(name, options as object, {...rules, cause: CHECKED_LATER});
 }

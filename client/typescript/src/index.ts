@@ -3,7 +3,8 @@
 import type {Handler} from "./delivery.js";
 import type {Connection} from "./keeper_messages.js";
 import {NodeTransport} from "./node_transport.js";
-import {checkOptions, Producer, PRODUCER_OPTIONS, ProducerOptions} from "./producer.js";
+import {checked, CHECKED_LATER, checkedArguments, FLAG, limitArguments} from "./options.js";
+import {Producer, PRODUCER_OPTIONS, ProducerOptions} from "./producer.js";
 import {Queue as PlainQueue, QueueOptions} from "./queue.js";
 import {urlsOf} from "./transport.js";
 import {Worker, WorkerOptions} from "./worker.js";
@@ -15,6 +16,9 @@ export type {Worker, WorkerOptions} from "./worker.js";
 export {WorkerStuck} from "./worker.js";
 
 const LOCAL_SERVERS = "127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082";  // those of ./run-local.sh
+const CLIENT_OPTIONS = {
+  ...PRODUCER_OPTIONS, tlsCa: CHECKED_LATER, tlsCert: CHECKED_LATER, tlsKey: CHECKED_LATER, tokenFile: CHECKED_LATER, discover: FLAG,
+};
 
 /** What is not given comes from FILA_HTTP_SERVERS and the variables FILA_CLIENT_…, as for the command `fila`. */
 export interface ClientOptions extends ProducerOptions {
@@ -40,6 +44,8 @@ export class Client extends Producer {
   isClosed = false;
 
   constructor(options: ClientOptions = {}) {
+    checkedArguments("Client", [...arguments], 1);
+    options = checked("a client", options, CLIENT_OPTIONS);
     const connection = connectionOf(options);
     super(connection.urls, new NodeTransport(connection.files), {discover: connection.discover, lasting: true}, options);
     this.connection = connection;
@@ -56,6 +62,7 @@ export class Client extends Producer {
     return super.close();
   }
 }
+limitArguments(Client.prototype, {queue: 2, close: 0});
 
 export class Queue<Data = unknown, Result = unknown> extends PlainQueue<Data, Result> {
   /** Starts a worker, which runs until it is stopped. The handler's return value is the task's result. */
@@ -64,10 +71,10 @@ export class Queue<Data = unknown, Result = unknown> extends PlainQueue<Data, Re
     return new Worker(client, this, handler as Handler<unknown, unknown>, options);
   }
 }
+limitArguments(Queue.prototype, {work: 2});
 
 function connectionOf(options: ClientOptions): Connection {
-  if (typeof options !== "object") throw new TypeError('a client takes options, such as {servers: "10.0.0.1:8080"}');
-  checkOptions("a client", options, [...PRODUCER_OPTIONS, "tlsCa", "tlsCert", "tlsKey", "tokenFile", "discover"]);
+  if (options.token !== undefined && options.tokenFile) throw new TypeError("a client takes either token or tokenFile");
   const env = process.env;
   const {
     tlsCa = env.FILA_CLIENT_TLS_CA, tlsCert = env.FILA_CLIENT_TLS_CERT, tlsKey = env.FILA_CLIENT_TLS_KEY, token,

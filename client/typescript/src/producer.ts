@@ -4,11 +4,14 @@ import {Batches, isReceipt} from "./batches.js";
 import {Calls, Logger} from "./calls.js";
 import {Cluster} from "./cluster.js";
 import {BatchError} from "./errors.js";
+import {checked, FLAG, limitArguments, Rule, tagOf, TEXT, timeFrom} from "./options.js";
 import {Queue, QueueOptions} from "./queue.js";
 import {Schedules} from "./schedules.js";
 import {Sets} from "./sets.js";
-import {aroundEnqueue, checkedTask, Hook, NewTask, Receipt} from "./tasks.js";
+import {aroundEnqueue, checkedTask, Hook, listOf, NewTask, Receipt} from "./tasks.js";
 import {Transport} from "./transport.js";
+
+const HOOK_METHODS = ["aroundEnqueue", "aroundHandler"];
 
 export interface ProducerOptions {
   /** The nodes' HTTP addresses, such as "10.0.0.1:8080,10.0.0.2:8080", or a proxy's URL. */
@@ -37,7 +40,6 @@ export class Producer {
   /** @internal */
   constructor(urls: string[], transport: Transport, habits: {discover: boolean; lasting: boolean}, options: ProducerOptions) {
     const {timeout = 30_000, hooks = [], logger = console} = options;
-    if (!(typeof timeout === "number" && timeout > 0)) throw new TypeError("timeout must be a number of milliseconds, above 0");
     this.calls = new Calls(new Cluster(urls, transport, habits), transport, timeout, logger);
     this.hooks = [...hooks];
     this.batches = new Batches(this.calls);
@@ -60,8 +62,9 @@ export class Producer {
    * Adds any number of tasks from Queue.task(), to any queues. If some are refused, it adds the others, and throws a
    * BatchError. With `atomic`, it adds all or none, up to 1,000, and throws the error of one that is refused.
    */
-  async enqueueMany(tasks: Iterable<NewTask>, {atomic = false} = {}): Promise<Receipt[]> {
-    const all = Array.from(tasks, checkedTask);
+  async enqueueMany(tasks: Iterable<NewTask>, options?: {atomic?: boolean}): Promise<Receipt[]> {
+    const {atomic} = checked("client.enqueueMany", options, {atomic: FLAG});
+    const all = listOf(tasks, checkedTask);
     return this.calls.track(aroundEnqueue(this.hooks, all, async () => {
       if (atomic) return this.batches.addAtomically(all);
       const outcomes = await this.batches.addMany(all);
@@ -75,6 +78,7 @@ export class Producer {
    * so give a purge or a redrive a request_id.
    */
   async call<Response = Record<string, unknown>>(method: string, path: string, request?: object): Promise<Response> {
+    if (/^(GET|DELETE)$/i.test(method) && Object.keys(request ?? {}).length) throw new TypeError(`${method} takes its fields in the path, after a "?"`);
     return this.calls.call(method, path.replace(/^\/?(v1\/)?/, ""), request);
   }
 
@@ -84,12 +88,21 @@ export class Producer {
     this.calls.cluster.close();
   }
 }
+limitArguments(Producer.prototype, {queue: 2, enqueue: 1, enqueueMany: 2, call: 3, close: 0});
 
-/** @internal A mistyped option, or one of another library, must not be ignored. */
-export function checkOptions(kind: string, options: object, names: string[]): void {
-  const unknown = Object.keys(options).find((name) => !names.includes(name));
-  if (unknown) throw new TypeError(`${kind} has no option ${unknown}; it has ${names.join(", ")}`);
+/** It can have state and helpers, but they must be of use to one of the two methods. */
+function isHook(hook: Record<string, unknown>): boolean {
+  if (!["Object", "Module"].includes(tagOf(hook)) && !HOOK_METHODS.some((name) => hook?.[name])) return false;
+  const names = [hook, Object.getPrototypeOf(hook) ?? {}].flatMap(Object.getOwnPropertyNames).filter((name) => !(name in {}));
+  if (!HOOK_METHODS.some((name) => name in hook)) return names.length === 0;
+  return names.every((name) => !/^around./.test(name) || !hook[name] || (HOOK_METHODS.includes(name) && typeof hook[name] === "function"));
 }
 
 /** @internal */
-export const PRODUCER_OPTIONS = ["servers", "token", "timeout", "hooks", "logger"];
+export const PRODUCER_OPTIONS: Record<keyof ProducerOptions, Rule> = {
+  servers: [(value) => typeof value === "string" || Array.isArray(value), "a string or a list"],
+  token: TEXT,
+  timeout: timeFrom(1),
+  hooks: [(value) => Symbol.iterator in Object(value) && [...value as []].every(isHook), "a list of objects with aroundEnqueue or aroundHandler"],
+  logger: [(value) => typeof Object(value).warn === "function", "an object with warn and error, such as console"],
+};

@@ -3,8 +3,9 @@
 import type {Producer} from "./producer.js";
 import {contentIn, dateIn, decode, durationOf, encode, exact, Format, nameOf, wordIn} from "./encoding.js";
 import {hasReason, NotDone, ResultLost, TaskFailed} from "./errors.js";
+import {checked, limitArguments, oneOf} from "./options.js";
 import {QueueSettings, settingsIn, updateOf} from "./settings.js";
-import {Label, labelOf, NewTask, Receipt, State, TaskOptions} from "./tasks.js";
+import {copyOf, Label, labelOf, listOf, NewTask, Receipt, State, TaskOptions} from "./tasks.js";
 import {jitter, now, sleep} from "./timers.js";
 import {waitFor} from "./waits.js";
 
@@ -86,8 +87,8 @@ export class Queue<Data = unknown, Result = unknown> {
   private readonly path: string;
 
   /** @internal */
-  constructor(protected readonly client: Producer, name: string, {format = "json"}: QueueOptions = {}) {
-    if (!["json", "text", "bytes"].includes(format)) throw new TypeError('format must be "json", "text" or "bytes"');
+  constructor(protected readonly client: Producer, name: string, options?: QueueOptions) {
+    const {format = "json"} = checked("a queue", options, {format: oneOf("json", "text", "bytes")});
     [this.name, this.format, this.path] = [nameOf("queue", name), format, `queues/${name}`];
   }
 
@@ -98,14 +99,12 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /** Adds any number of tasks with the same options, in order. If some are refused, it throws a BatchError. */
   async enqueueMany(items: Iterable<Data>, options?: Omit<TaskOptions, "id">): Promise<Receipt[]> {
-    if (typeof items === "string") throw new TypeError("enqueueMany takes a list, not a string");
-    return this.client.enqueueMany(Array.from(items, (data) => this.task(data, options)));
+    return this.client.enqueueMany(listOf(items, (data) => this.task(data, options)));
   }
 
   /** Only prepares a task: for Client.enqueueMany, a set, a schedule, or a handler's addNext. */
-  task(data: Data, options: TaskOptions = {}): NewTask {
-    if (Symbol.iterator in Object(options.headers)) throw new TypeError("headers must be a plain object");
-    return {queue: this.name, payload: encode(data, this.format), options: {...options, headers: {...options.headers}}};
+  task(data: Data, options?: TaskOptions): NewTask {
+    return {queue: this.name, payload: encode(data, this.format), options: copyOf(options)};
   }
 
   /** Waits until the task has ended, and returns its handler's result. Throws TaskFailed, ResultLost or NotDone. */
@@ -193,6 +192,7 @@ export class Queue<Data = unknown, Result = unknown> {
     return decode(contentIn(ending.result_text, ending.result), this.format) as Result;
   }
 }
+limitArguments(Queue.prototype, {enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1});
 
 async function unlessUnknown<Value>(call: Promise<Value>): Promise<Value | undefined> {
   try {

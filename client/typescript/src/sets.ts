@@ -3,6 +3,7 @@
 import {Calls, listAll, remove} from "./calls.js";
 import {durationOf, nameOf, wordIn} from "./encoding.js";
 import {NotDone} from "./errors.js";
+import {checked, FLAG, limitArguments, TIME} from "./options.js";
 import type {WaitOptions} from "./queue.js";
 import {aroundEnqueue, checkedTask, Hook, messageOf, NewTask} from "./tasks.js";
 import {now, sleep} from "./timers.js";
@@ -36,7 +37,8 @@ export class Sets {
   constructor(private readonly calls: Calls, private readonly hooks: readonly Hook[]) {}
 
   /** Tasks join it with the option `set`. If the follow-up has that option too, this set is inside that one. A repeat has no effect. */
-  async open(name: string, followUp: NewTask, {abandonAfter, countRedriven}: SetOptions = {}): Promise<TaskSet> {
+  async open(name: string, followUp: NewTask, options?: SetOptions): Promise<TaskSet> {
+    const {abandonAfter, countRedriven} = checked("a set", options, {abandonAfter: TIME, countRedriven: FLAG});
     return this.calls.track(aroundEnqueue(this.hooks, [checkedTask(followUp)], () => this.ask("POST", "sets", {
       name: nameOf("set", name), queue: followUp.queue, task: messageOf(followUp), count_redriven: countRedriven,
       abandon_after: abandonAfter === undefined ? undefined : durationOf("abandonAfter", abandonAfter),
@@ -78,6 +80,7 @@ export class Sets {
     return setIn((await this.calls.call<{set: SetMessage}>(method, path, request, {signal})).set);
   }
 }
+limitArguments(Sets.prototype, {open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2});
 
 function setIn(set: SetMessage): TaskSet {
   return {

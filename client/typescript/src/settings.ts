@@ -1,6 +1,7 @@
 // A queue's settings. docs/QUEUES.md explains each.
 
 import {countOf, durationOf, exact, millisecondsIn} from "./encoding.js";
+import {checked, CHECKED_LATER, valuesOf} from "./options.js";
 
 /** Limits deliveries. */
 export interface Rate {
@@ -55,6 +56,7 @@ const TIME: Kind = {write: durationOf, read: millisecondsIn};
 const COUNT: Kind = {write: countOf, read: (value) => exact(String(value ?? 0))};
 const RATE: Kind = {
   write(name, rate: Rate) {
+    checked(name, rate, {perSecond: CHECKED_LATER, burst: CHECKED_LATER});
     if (!Number.isFinite(rate.perSecond)) throw new TypeError(`${name} must look like {perSecond: 10}`);
     return {per_second: rate.perSecond, burst: countOf(`${name}.burst`, rate.burst ?? 0)};
   },
@@ -77,7 +79,8 @@ const fieldOf = (name: string): string => apiNameOf(name).replace(/[A-Z]/g, (let
 
 /** @internal The body and the mask of an update. A null is left out of the body, which restores the default. */
 export function updateOf(changes: object): {body: Record<string, unknown>; mask: string} {
-  const given = Object.entries(changes).filter(([, value]) => value !== undefined), body: Record<string, unknown> = {};
+  const all = {...changes, ...valuesOf("configure", changes, Object.keys(KINDS))};
+  const given = Object.entries(all).filter(([, value]) => value !== undefined), body: Record<string, unknown> = {};
   for (const [name, value] of given) {
     if (!Object.hasOwn(KINDS, name)) throw new TypeError(`a queue has no setting ${name}; it has ${Object.keys(KINDS).join(", ")}`);
     if (value !== null) body[fieldOf(name)] = KINDS[name as keyof QueueSettings].write(name, value as never);

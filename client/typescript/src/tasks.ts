@@ -2,6 +2,7 @@
 
 import {Content, contentField, countOf, durationOf, exactText} from "./encoding.js";
 import {invalid} from "./errors.js";
+import {tagOf, unknownOption, valuesOf} from "./options.js";
 
 /** An id, a group or a key. */
 export type Label = string | number | bigint;
@@ -75,11 +76,11 @@ export function labelOf(name: string, value: unknown): string {
 function headersOf(_: string, headers: unknown): unknown {
   const entries = Object.entries(headers as object);
   for (const [name, value] of entries) exactText(`the header ${exactText("a header's name", name)}`, value);
-  return entries.length ? headers : undefined;
+  return entries.length ? Object.fromEntries(entries) : undefined;
 }
 
 function timeOf(name: string, time: unknown): string {
-  const isDate = Object.prototype.toString.call(time) === "[object Date]";  // a fake clock has another class
+  const isDate = tagOf(time) === "Date";  // a fake clock has another class
   const text = isDate && !Number.isNaN(Number(time)) ? (time as Date).toISOString() : "";
   if (!/^(?!0000)\d{4}-/.test(text)) throw new TypeError(`${name} must be a valid Date`);
   return text;
@@ -95,12 +96,25 @@ const FIELDS: Record<keyof TaskOptions, [string, (name: string, value: never) =>
   traceparent: ["traceparent", exactText], tracestate: ["tracestate", exactText],
 };
 
+/** @internal Hooks can still change them, so messageOf checks their names and values. */
+export function copyOf(given?: TaskOptions): NewTask["options"] {
+  const options: TaskOptions = given ? valuesOf("a task", given, Object.keys(FIELDS)) : {};
+  if (options.headers && (tagOf(options.headers) !== "Object" || Symbol.iterator in options.headers)) throw new TypeError("headers must be a plain object");
+  return {...options, headers: {...options.headers}};
+}
+
+/** @internal Array.from would take a string apart, and find nothing in a promise or a single item. */
+export function listOf<Item>(items: Iterable<Item>, taskOf: (item: Item) => NewTask): NewTask[] {
+  if (items && typeof items === "object" && (Symbol.iterator in items || "length" in items)) return Array.from(items, taskOf);
+  throw new TypeError(`enqueueMany takes a list, not ${tagOf(items)}`);
+}
+
 /** @internal Checks the form of each option, because a wrong one would fail all tasks of its request. */
 export function messageOf(task: NewTask): Message {
   const message: Message = contentField("payload", task.payload);
   for (const [name, value] of Object.entries(task.options)) {
     if (value === undefined || value === null) continue;
-    if (!Object.hasOwn(FIELDS, name)) throw new TypeError(`a task has no option ${name}; it has ${Object.keys(FIELDS).join(", ")}`);
+    if (!Object.hasOwn(FIELDS, name)) throw unknownOption("a task", name, FIELDS);
     const [field, convert] = FIELDS[name as keyof TaskOptions];
     message[field] = convert(name, value as never);
   }
@@ -110,8 +124,10 @@ export function messageOf(task: NewTask): Message {
 
 /** @internal */
 export function checkedTask(task: NewTask): NewTask {
-  if (typeof task?.queue === "string" && task.options) return task;
-  throw new TypeError("a task must come from queue.task()");
+  if (typeof task?.queue !== "string" || !task.options) throw new TypeError("a task must come from queue.task()");
+  const stray = Object.keys(task).find((name) => name !== "queue" && name !== "payload" && name !== "options");
+  if (stray) throw new TypeError(`a task has no field ${stray}; give its options to queue.task()`);
+  return task;
 }
 
 /** @internal The first of the wrappers is the outermost. */

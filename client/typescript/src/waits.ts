@@ -1,6 +1,7 @@
 // Ends a wait at its own timeout, also while its calls get no answer.
 
 import {NotDone} from "./errors.js";
+import {checked, SIGNAL, TIME} from "./options.js";
 import type {WaitOptions} from "./queue.js";
 import {deadline, now} from "./timers.js";
 
@@ -10,7 +11,7 @@ const FIRST_ANSWER = 1000;  // even a timeout of 0 connects and asks once
 /** `wait` gets the time at which it should give up by itself. */
 export async function waitFor<Value>(what: string, options: WaitOptions | undefined,
                                      wait: (until: number, signal?: AbortSignal) => Promise<Value>): Promise<Value> {
-  const {timeout = Infinity, signal} = options ?? {};
+  const {timeout = Infinity, signal} = checked("a wait", options, {timeout: TIME, signal: SIGNAL});
   if (timeout >= 2 ** 31) return wait(now() + timeout, signal);
   signal?.throwIfAborted();
   const controller = new AbortController(), passOn = () => controller.abort(signal?.reason);

@@ -9,8 +9,8 @@ import type {Client} from "./index.js";
 import {startKeeper} from "./keeper_link.js";
 import {Batch, Outcome, sharedCells, sharedNow, ToKeeper, ToWorker} from "./keeper_messages.js";
 import {nextTick} from "./node_clock.js";
+import {checked, countFrom, FUNCTION, limitArguments, SIGNAL, timeFrom} from "./options.js";
 import {stopPatience, Wanted} from "./policy.js";
-import {checkOptions} from "./producer.js";
 import {Reserve, Waiting} from "./reserve.js";
 import {around, aroundEnqueue} from "./tasks.js";
 import {after, cancel, clock, now, Timer} from "./timers.js";
@@ -18,6 +18,10 @@ import {after, cancel, clock, now, Timer} from "./timers.js";
 const SLICE = 5;  // after beginning handlers for so long, it lets timers, signals and messages in
 const BLOCKING = 100;  // a handler that takes so long to its first await blocks the event loop
 const LAST_CHANCE = 1000;  // for handlers to end after the grace period
+const OPTIONS = {
+  concurrency: countFrom(1), prefetch: countFrom(0), lease: timeFrom(1000, 12 * 3600 * 1000), backoff: FUNCTION, grace: timeFrom(0),
+  stuck: timeFrom(1), signal: SIGNAL,
+};
 
 /** Times are in milliseconds. */
 export interface WorkerOptions {
@@ -79,9 +83,10 @@ export class Worker {
   /** @internal */
   constructor(private readonly client: Client, {name, format}: {name: string; format: Format},
               private readonly handler: Handler<unknown, unknown>, private readonly options: WorkerOptions) {
-    check(handler, options);
+    if (typeof handler !== "function" || /Generator/.test(handler.constructor.name)) throw new TypeError("the handler must be a function, and no generator");
+    this.options = checked("a worker", options, OPTIONS);
     if (client.isClosed) throw closed();
-    const {concurrency = 1, lease, prefetch, stuck = 30_000, backoff, signal} = options;
+    const {concurrency = 1, lease, prefetch, stuck = 30_000, backoff, signal} = this.options;
     [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
     const {logger, timeout} = client.calls;
     this.surroundings = {queue: name, format, logger, backoff, report: (token, progress) => this.send({kind: "progress", token, progress})};
@@ -283,18 +288,4 @@ export class Worker {
     this.schedule();
   }
 }
-
-function check(handler: unknown, options: WorkerOptions): void {
-  checkOptions("a worker", options, ["concurrency", "prefetch", "lease", "backoff", "grace", "stuck", "signal"]);
-  const {concurrency = 1, prefetch = 0, lease = 1000, grace = 0, stuck = 1, backoff} = options;
-  const isIn = (value: unknown, least: number, most = Infinity) => typeof value === "number" && value >= least && value <= most;
-  const rules: [boolean, string][] = [
-    [typeof handler === "function" && !/Generator/.test(handler.constructor.name), "the handler must be a function, and no generator"],
-    [Number.isInteger(concurrency) && concurrency >= 1, "concurrency must be a whole number, at least 1"],
-    [Number.isInteger(prefetch) && prefetch >= 0, "prefetch must be a whole number, at least 0"],
-    [isIn(lease, 1000, 12 * 3600 * 1000), "lease must be from 1,000 to 43,200,000 milliseconds"],
-    [isIn(grace, 0) && isIn(stuck, 1), "grace and stuck must be numbers of milliseconds, and stuck above 0"],
-    [backoff === undefined || typeof backoff === "function", "backoff must be a function from the attempt to milliseconds"],
-  ];
-  for (const [holds, rule] of rules) if (!holds) throw new TypeError(rule);
-}
+limitArguments(Worker.prototype, {stop: 0});
