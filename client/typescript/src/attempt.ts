@@ -1,12 +1,11 @@
 // One call of a handler, and what its end means for the task.
 
-import {inspect} from "node:util";
-
 import type {Logger} from "./calls.js";
 import {Reject, Retry, Snooze, Task} from "./delivery.js";
-import {Content, contentField, contentIn, countOf, decode, durationOf, encode, Format, forPeople} from "./encoding.js";
+import {Content, contentField, contentIn, decode, durationOf, encode, Format, forPeople} from "./encoding.js";
 import {Leased, Nack, NEXT_REFUSED, Outcome, Report} from "./keeper_messages.js";
 import {retryDelay} from "./policy.js";
+import {stackOf, summaryOf} from "./reasons.js";
 import {checkedTask, messageOf, NewTask} from "./tasks.js";
 import {after, cancel, now, Timer} from "./timers.js";
 
@@ -14,12 +13,14 @@ const RESULT_BYTES = 64 << 10;
 const NEXT_MOST = 1000;
 const DELAY_MOST = 366 * 24 * 3600 * 1000;
 const REASON_MOST = 1000, NOTE_MOST = 256, STACK_MOST = 16_000;  // characters; the node cuts further
+const STEPS_MOST = 2n ** 64n - 1n;
 const REPORT_INTERVAL = 100;
 
 export interface Surroundings {
   queue: string;
   format: Format;
   logger: Logger;
+  hasWarnedOfProgress?: boolean;
   backoff?(attempt: number, error: unknown): number;
   report(token: string, progress: Report): void;
 }
@@ -75,9 +76,13 @@ export class Attempt implements Task {
   }
 
   // Handlers can take these two out of their task.
-  readonly progress = (done: number | bigint, total: number | bigint = 0, note = ""): void => {
-    const whole = (value: number | bigint) => typeof value === "number" ? Math.floor(value) : value;
-    this.#report = {done: countOf("done", whole(done)), total: countOf("total", whole(total)), note: forPeople(String(note), NOTE_MOST)};
+  readonly progress = (done: number | bigint, total: number | bigint = 0, note = "", ...more: unknown[]): void => {
+    try {
+      this.#report = {done: stepsOf(done), total: stepsOf(total), note: forPeople(String(note ?? ""), NOTE_MOST)};
+      if (more.length || [done, total].some((each) => typeof each !== "number" && Number.isNaN(Number(each)))) this.warnOfProgress();
+    } catch {
+      return this.warnOfProgress();
+    }
     const send = () => {
       cancel(this.#reporter);
       [this.#reporter, this.#reportedAt] = [undefined, now()];
@@ -127,7 +132,7 @@ export class Attempt implements Task {
 
   failed(error: unknown): Outcome {
     const chosen = error instanceof Snooze || error instanceof Retry || error instanceof Reject;
-    const reason = forPeople(chosen && error.message ? error.message : summaryOf(error), REASON_MOST);
+    const reason = forPeople(chosen && error.message ? String(error.message) : summaryOf(error), REASON_MOST);
     if (error instanceof Snooze) {
       const {delay} = this.delayOf(() => error.delay, this.attempt + this.snoozes);
       return this.returned({reason, delay, snooze: true, whole_group: error.wholeGroup});
@@ -141,6 +146,12 @@ export class Attempt implements Task {
   returned(nack: Nack): Outcome {
     this.#isOver = true;
     return {kind: "failed", token: this.#leased.lease_token, progress: this.#report, nack, unbegun: []};
+  }
+
+  /** A wrong report must not fail the work. */
+  private warnOfProgress(): void {
+    if (!this.#around.hasWarnedOfProgress) this.#around.logger.warn("fila: task.progress() takes two numbers and a note, and leaves out anything else");
+    this.#around.hasWarnedOfProgress = true;
   }
 
   private resultOf(value: unknown): Record<string, string> {
@@ -170,26 +181,8 @@ export class Attempt implements Task {
   }
 }
 
-/** A program can throw anything. Errors of other realms are no instances of Error. */
-function summaryOf(error: unknown): string {
-  try {
-    const {name, message, errors, cause = errors?.[0]} = Object(error) as Error & {errors?: unknown[]};
-    if (typeof message !== "string") return typeof error === "string" ? error : inspect(error, {breakLength: Infinity});
-    return [name, message].filter(Boolean).join(": ") + (cause instanceof Error ? `; after ${cause.name}: ${cause.message}` : "");
-  } catch {
-    return "an error that can't be shown";
-  }
-}
-
-/** With its causes, but without other properties, where clients of HTTP keep their secrets. */
-function stackOf(error: unknown): string {
-  const stacks: string[] = [];
-  try {
-    for (let each = error; each !== undefined && stacks.length < 8; each = Object(each).cause) {
-      stacks.push(typeof Object(each).stack === "string" ? Object(each).stack : summaryOf(each));
-    }
-  } catch {
-    stacks.push(summaryOf(error));
-  }
-  return stacks.join("\nCaused by: ");
+/** The nearest count that the API takes. */
+function stepsOf(value: unknown): string {
+  const whole = typeof value === "bigint" ? value : Math.floor(Number(value));
+  return String(whole > 0 && whole < Infinity ? whole < STEPS_MOST ? BigInt(whole) : STEPS_MOST : 0);
 }

@@ -1,6 +1,7 @@
 // What a handler gets, and how it can end.
 
 import type {Content} from "./encoding.js";
+import {shareAmongCopies} from "./errors.js";
 import {checked, CHECKED_LATER, checkedArguments, FLAG, isPlain, Rule, tagOf} from "./options.js";
 import type {NewTask} from "./tasks.js";
 
@@ -77,6 +78,8 @@ export class Reject extends Error {
     checkedArguments("Reject", [...arguments], 2);
   }
 }
+
+shareAmongCopies({Retry, Snooze, Reject});
 
 /** A missing delay, or NaN, means the queue's backoff. An error in the place of the options is the cause. */
 function optionsOf(name: string, {delay, reason, options}: Record<string, unknown>, rules: Record<string, Rule> = {}): {cause?: unknown} {

@@ -56,9 +56,24 @@ export class NotDone extends Error {
   override name = "NotDone";
 }
 
-/** The task is done, but its result was too large, or could not be encoded. */
+/** The task is done, but its result was too large, could not be encoded, or is not in the queue's format. */
 export class ResultLost extends Error {
   override name = "ResultLost";
+}
+
+shareAmongCopies({FilaError, BatchError, TaskFailed, NotDone, ResultLost});
+
+/** @internal Makes instanceof true for the errors of other copies of this package, as in a workspace. */
+export function shareAmongCopies(classes: Record<string, {prototype: object}>): void {
+  for (const [name, shared] of Object.entries(classes)) {
+    const mark = Symbol.for(`fila.${name}`);
+    Object.defineProperty(shared.prototype, mark, {value: true});
+    Object.defineProperty(shared, Symbol.hasInstance, {
+      value(this: unknown, error: unknown) {  // a program's subclasses inherit it
+        return this === shared ? mark in Object(error) : Function.prototype[Symbol.hasInstance].call(this, error);
+      },
+    });
+  }
 }
 
 /** @internal */

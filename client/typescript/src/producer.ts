@@ -40,7 +40,7 @@ export class Producer {
   /** @internal */
   constructor(urls: string[], transport: Transport, habits: {discover: boolean; lasting: boolean}, options: ProducerOptions) {
     const {timeout = 30_000, hooks = [], logger = console} = options;
-    this.calls = new Calls(new Cluster(urls, transport, habits), transport, timeout, logger);
+    this.calls = new Calls(new Cluster(urls, transport, habits), transport, timeout, harmless(logger));
     this.hooks = [...hooks];
     this.batches = new Batches(this.calls);
     this.sets = new Sets(this.calls, this.hooks);
@@ -89,6 +89,13 @@ export class Producer {
   }
 }
 limitArguments(Producer.prototype, {queue: 2, enqueue: 1, enqueueMany: 2, call: 3, close: 0});
+
+/** A logger that fails, at once or later, must not fail the work. */
+function harmless(logger: Logger): Logger {
+  const write = async (level: keyof Logger, message: string) => (logger[level] ?? logger.warn).call(logger, message);
+  const at = (level: keyof Logger) => (message: string) => void write(level, message).catch(() => undefined);
+  return {warn: at("warn"), error: at("error")};
+}
 
 /** It can have state and helpers, but they must be of use to one of the two methods. */
 function isHook(hook: Record<string, unknown>): boolean {

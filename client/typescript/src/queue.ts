@@ -117,8 +117,11 @@ export class Queue<Data = unknown, Result = unknown> {
         const answer = await client.calls.call<Ending & {end: string}>("POST", `${this.path}/tasks:wait?payloads=text`,
           {task_id: id, wait: durationOf("timeout", wait)}, {wait, signal}).finally(() => client.waits -= places);
         const end = wordIn(answer.end), why = answer.reason && `: ${answer.reason}`;
-        if (end === "done" && answer.result_problem) throw new ResultLost(`task ${id} is done, but: ${answer.result_problem}`);
-        if (end === "done") return this.resultIn(answer);
+        if (end === "done") {
+          const {result, problem} = this.resultIn(answer);
+          if (problem) throw new ResultLost(`task ${id} is done, but: ${problem}`);
+          return result as Result;
+        }
         if (end === "dead") throw new TaskFailed(`task ${id} failed for good${why}`, end);
         if (answer.replaced_by) throw new TaskFailed(`task ${id} was replaced by task ${answer.replaced_by}`, "cancelled", answer.replaced_by);
         if (end === "cancelled") throw new TaskFailed(`task ${id} was cancelled${why}`, end);
@@ -134,11 +137,12 @@ export class Queue<Data = unknown, Result = unknown> {
     const found = await unlessUnknown(this.client.calls.call<StatusMessage>("GET", path));
     if (!found) return undefined;
     const state = wordIn(found.state).replace("acked", "done") as State, report = found.progress;
+    const ending = state === "done" ? this.resultIn(found) : {};
     return {
-      state, attempt: found.attempt, reason: found.result_problem || found.reason, replacedBy: found.replaced_by ?? "",
+      state, attempt: found.attempt, reason: ending.problem || found.reason, replacedBy: found.replaced_by ?? "",
       enqueuedAt: dateIn(found.enqueue_time), dueAt: dateIn(found.due_time), endedAt: dateIn(found.end_time),
       progress: report && {done: exact(report.done), total: exact(report.total), note: report.note},
-      result: state === "done" && !found.result_problem ? this.resultIn(found) : undefined,
+      result: ending.result,
     };
   }
 
@@ -188,8 +192,14 @@ export class Queue<Data = unknown, Result = unknown> {
     return labelOf("a task's id", task.id);
   }
 
-  private resultIn(ending: Ending): Result {
-    return decode(contentIn(ending.result_text, ending.result), this.format) as Result;
+  private resultIn(ending: Ending): {result?: Result; problem?: string} {
+    if (ending.result_problem) return {problem: ending.result_problem};
+    try {
+      return {result: decode(contentIn(ending.result_text, ending.result), this.format) as Result};
+    } catch {
+      const [wanted, format] = ending.result_text === undefined ? ["UTF-8", "bytes"] : ["JSON", "text"];
+      return {problem: `its result is not ${wanted}; read it with client.queue("${this.name}", {format: "${format}"})`};
+    }
   }
 }
 limitArguments(Queue.prototype, {enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1});

@@ -4,7 +4,7 @@ import {Attempt, Surroundings} from "./attempt.js";
 import {closed} from "./cluster.js";
 import type {Handler} from "./delivery.js";
 import {Format, millisecondsIn} from "./encoding.js";
-import {FilaError} from "./errors.js";
+import {FilaError, shareAmongCopies} from "./errors.js";
 import type {Client} from "./index.js";
 import {startKeeper} from "./keeper_link.js";
 import {Batch, Outcome, sharedCells, sharedNow, ToKeeper, ToWorker} from "./keeper_messages.js";
@@ -45,6 +45,7 @@ export interface WorkerOptions {
 export class WorkerStuck extends Error {
   override name = "WorkerStuck";
 }
+shareAmongCopies({WorkerStuck});
 
 interface Running {
   attempt: Attempt;
