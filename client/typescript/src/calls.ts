@@ -139,7 +139,7 @@ export class Calls {
       const answer = await exchange.answer;
       isAnswered = true;
       this.cluster.answered(node, answer.leader);
-      return bodyOf(node.url, answer.status, answer.text);
+      return bodyOf(node, answer, listIn(path));
     } catch (caught) {
       const error = caught as FilaError;
       if (error.maybeDone) onDoubt();
@@ -161,6 +161,9 @@ export class Calls {
     this.logger.warn(`fila: calls have to wait: ${error.message}`);
   }
 }
+
+/** The list that a node's answer has, unlike the JSON of some other service behind the same proxy. */
+const listIn = (path: string) => /tasks:dequeue/.test(path) ? "tasks" : /tasks:(batch|ack|nack|extend)$/.test(path) ? "results" : undefined;
 
 /** A later try would be cut off, which turns a clear refusal into an unknown outcome. */
 export const timeForRepeats = (timeout: number): number => timeout - Math.min(timeout / 5, LAST_TRY);

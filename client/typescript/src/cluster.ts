@@ -24,6 +24,7 @@ interface Probe {
 export class Node {
   status?: NodeStatus;  // only while it answers
   error?: FilaError;  // why it does not
+  isFila = false;  // it has once answered as a node
   roundTrip = 0;
   cuts = 0;  // each makes it wait longer before the next
   askedAt = -Infinity;
@@ -139,9 +140,8 @@ export class Cluster {
     const timer = inBackground(after(PROBE_TIMEOUT, () => exchange.abort(unavailable(`${node.url} does not answer`))));
     let status: NodeStatus | undefined, error: FilaError | undefined;
     try {
-      const answer = await exchange.answer;
-      status = bodyOf(node.url, answer.status, answer.text) as NodeStatus;
-      if (!Array.isArray(status.members)) throw new FilaError(`${node.url} is not a node of Fila`, "UNIMPLEMENTED");
+      status = bodyOf(node, await exchange.answer, "members") as NodeStatus;
+      node.isFila = true;
     } catch (caught) {
       [status, error] = [undefined, caught as FilaError];
       if (!error.temporary && exchange.mayPassNow?.()) error.temporary = true;

@@ -4,6 +4,9 @@ const CODES = ["OK", "CANCELLED", "UNKNOWN", "INVALID_ARGUMENT", "DEADLINE_EXCEE
   "PERMISSION_DENIED", "RESOURCE_EXHAUSTED", "FAILED_PRECONDITION", "ABORTED", "OUT_OF_RANGE", "UNIMPLEMENTED",
   "INTERNAL", "UNAVAILABLE", "DATA_LOSS", "UNAUTHENTICATED"] as const;
 const UNKNOWN_OUTCOME: readonly Code[] = ["DEADLINE_EXCEEDED", "ABORTED", "CANCELLED", "UNKNOWN", "INTERNAL"];
+const HTTP_REFUSALS: Record<number, Code> = {
+  400: "INVALID_ARGUMENT", 401: "UNAUTHENTICATED", 403: "PERMISSION_DENIED", 413: "INVALID_ARGUMENT", 414: "INVALID_ARGUMENT", 431: "INVALID_ARGUMENT",
+};
 
 export type Code = typeof CODES[number];
 
@@ -110,18 +113,22 @@ export function errorOf(status: Status): FilaError {
   });
 }
 
-/** @internal The JSON of a successful answer. Throws the error of any other, which can also come from a proxy. */
-export function bodyOf(url: string, status: number, text: string): unknown {
+/**
+ * @internal The JSON of a successful answer, which must have the list `list`. Throws the error of any other. That can
+ * come from a proxy: if Fila has answered at this address before, the proxy has only lost its route for now.
+ */
+export function bodyOf({url, isFila}: {url: string; isFila: boolean}, {status, text}: {status: number; text: string}, list?: string): unknown {
   let body: Partial<Status> | undefined;
   try {
     body = JSON.parse(text);
   } catch {
     body = undefined;
   }
-  if (status === 200 && body && typeof body === "object") return body;
+  if (status === 200 && body && typeof body === "object" && (!list || Array.isArray(Reflect.get(body, list)))) return body;
   if (typeof body?.code === "number" && Array.isArray(body.details)) throw errorOf(body as Status);
   const message = `${url} answers with HTTP ${status}: ${text.replace(/<[^>]*>|\s+/g, " ").trim().slice(0, 200)}`;
-  if (status >= 500 || status === 408 || status === 429) throw unavailable(message, status >= 500);
-  const codes: Record<number, Code> = {400: "INVALID_ARGUMENT", 413: "INVALID_ARGUMENT", 401: "UNAUTHENTICATED", 403: "PERMISSION_DENIED"};
-  throw new FilaError(message, codes[status] ?? "UNIMPLEMENTED");
+  const refusal = HTTP_REFUSALS[status];
+  if (refusal) throw new FilaError(message, refusal);
+  if (isFila || status >= 500 || status === 408 || status === 429) throw unavailable(message, status >= 500 || (status >= 200 && status < 300));
+  throw new FilaError(status === 200 ? `${url} is not a node of Fila` : message, "UNIMPLEMENTED");
 }

@@ -7,6 +7,7 @@ import * as tls from "node:tls";
 
 import {Credentials, Files} from "./credentials.js";
 import {FilaError, unavailable} from "./errors.js";
+import {lookup} from "./lookup.js";
 import {after, inBackground} from "./timers.js";
 import {Answer, Exchange, headersOf, Request, Transport} from "./transport.js";
 
@@ -109,8 +110,8 @@ export class NodeTransport implements Transport {
     const createConnection = ({host, port}: {host: string; port: number}): Socket => {
       this.credentials.refresh();
       const {context: secureContext, certificate} = this.credentials;
-      const socket = secure ? tls.connect({host, port, secureContext, servername: isIP(host) ? undefined : host})
-        : connect({host, port});
+      const socket = secure ? tls.connect({host, port, lookup, secureContext, servername: isIP(host) ? undefined : host})
+        : connect({host, port, lookup});
       this.certificates.set(socket, certificate);
       if (lane !== "call") {
         inBackground(after(patience, () => {
