@@ -2,20 +2,22 @@
 
 import {writeSync} from "node:fs";
 import {hostname} from "node:os";
+import {setFlagsFromString} from "node:v8";
+import {runInThisContext} from "node:vm";
 
 import {Calls} from "./calls.js";
 import {Cluster} from "./cluster.js";
-import {durationOf, forPeople, millisecondsIn} from "./encoding.js";
+import {durationOf, millisecondsIn} from "./encoding.js";
 import {FilaError} from "./errors.js";
 import {newId} from "./ids.js";
 import {Batch, claim, isClaimed, KeeperSettings, Leased, Outcome, Report, sharedCells, sharedNow, Take, ToKeeper, ToWorker} from "./keeper_messages.js";
-import {NodeTransport} from "./node_transport.js";
 import {isUrgent, waitMost} from "./policy.js";
 import {CALL_LEASES, Lease, referenceTo, Settler, withoutUnknownField} from "./settler.js";
 import {now, sleep} from "./timers.js";
-import {LIBRARY} from "./transport.js";
+import {LIBRARY, Transport} from "./transport.js";
 
 const WAIT = 10_000;  // at an empty queue
+const HOST_BYTES = 117;  // with the pid, a worker's id has at most 128
 const TICK = 100;
 const REPORT_INTERVAL = 1000;
 // A node older than 0.5.0 does not say how long the queue's lease is. It may be the shortest, so it is soon replaced.
@@ -35,16 +37,16 @@ export class Keeper {
   private isExtending = false;
   private reportedAt = -Infinity;
 
-  constructor(private readonly settings: KeeperSettings, private readonly tell: (message: ToWorker) => void) {
-    const transport = new NodeTransport(settings.files), host = hostname();
+  constructor(private readonly settings: KeeperSettings, cluster: Cluster, transport: Transport, private readonly tell: (message: ToWorker) => void) {
+    const host = hostName();
     const logger = {
       warn: (text: string) => tell({kind: "log", level: "warn", text}),
       error: (text: string) => tell({kind: "log", level: "error", text}),
     };
-    this.calls = new Calls(new Cluster(settings.urls, transport, {discover: settings.discover, lasting: true}), transport, settings.timeout, logger, {patient: true});
+    this.calls = new Calls(cluster, transport, settings.timeout, logger, {patient: true});
     this.settler = new Settler(this.calls, settings.queue, this.leases, this.stopping.signal);
     this.identity = {
-      worker_id: `${forPeople(host, 30)}-${process.pid}`, worker_info: {host, library: LIBRARY},
+      worker_id: `${host}-${process.pid}`, worker_info: {host, library: LIBRARY},
       lease_duration: durationOf("lease", settings.lease ?? 0),
     };
   }
@@ -77,7 +79,6 @@ export class Keeper {
     const message = `it stopped before the acks of ${unconfirmed} task(s) were confirmed, so they may run again`;
     if (unconfirmed) this.tell({kind: "failed", message, code: "UNAVAILABLE", facts: {maybeDone: true, temporary: true}});
     clearInterval(this.timer);
-    this.calls.cluster.close();
     this.tell({kind: "closed"});
   }
 
@@ -188,10 +189,31 @@ export class Keeper {
     if (this.leases.size || !this.unheard.size || [...this.unheard.values()].some((since) => time - since < this.settings.stuck)) return;
     writeSync(2, `fila: the process ends, because a handler of queue ${this.settings.queue} still blocks the event loop ` +
       `${this.settings.stuck / 1000} s after its attempt has ended\n`);
-    process.kill(process.pid, "SIGKILL");
+    endProcess();
   }
 
   private path(verb: string): string {
     return `queues/${this.settings.queue}/tasks:${verb}`;
   }
+}
+
+/** In a form that nodes accept. The names of pods differ at their end, and those with a domain at their start. */
+function hostName(): string {
+  try {
+    const letters = [...hostname().replace(/\p{Cc}/gu, "?")];
+    while (Buffer.byteLength(letters.join("")) > HOST_BYTES) letters.splice(letters.length >> 1, 1);
+    return letters.join("");
+  } catch {
+    return "unknown";
+  }
+}
+
+/**
+ * Linux drops the signals that process 1 of a container sends to itself, but not a real fault. A thread has no
+ * process.abort(), so it asks V8 for one.
+ */
+function endProcess(): void {
+  process.kill(process.pid, "SIGKILL");
+  setFlagsFromString("--allow-natives-syntax");
+  runInThisContext('%AbortJS("a handler is stuck")');
 }

@@ -1,39 +1,52 @@
-// Starts a worker's keeper.
+// Starts a worker's keeper. All keepers share one thread, which ends with the last of them.
 
-import {existsSync} from "node:fs";
-import {join} from "node:path";
+import * as dns from "node:dns";
 import {MessageChannel, receiveMessageOnPort, Worker as Thread} from "node:worker_threads";
 
-import {Keeper} from "./keeper.js";
+import {KEEPER_CODE} from "./keeper_code.js";
 import {KeeperSettings, ToKeeper, ToWorker} from "./keeper_messages.js";
+import {LIBRARY} from "./transport.js";
 
 // Most of the keeper's objects are short-lived, so V8 would let their space grow to 48 MiB.
 const YOUNG_MIB = 8;
 const ANSWER_WAIT = 500;  // the longest that a take blocks the event loop
 
+// Global, so that other copies of this version find the thread too.
+const shared = (globalThis as unknown as Record<symbol, {thread?: Thread; keepers: number}>)[Symbol.for(LIBRARY)] ??= {keepers: 0};
+
+/** The program's own flags, such as its loaders and preloads, are not meant for this thread. */
+function newThread(): Thread {
+  return new Thread(KEEPER_CODE, {
+    eval: true, execArgv: [], env: {...process.env, NODE_OPTIONS: ""}, resourceLimits: {maxYoungGenerationSizeMb: YOUNG_MIB},
+    workerData: {dnsOrder: Reflect.get(dns, "getDefaultResultOrder")?.()},
+  }).setMaxListeners(Infinity);
+}
+
 /** Returns the function that sends it a message. `onCrash` is called if it ends before it has said "closed". */
 export function startKeeper(settings: KeeperSettings, hear: (message: ToWorker) => void,
                             onCrash: (error: Error) => void): (message: ToKeeper) => void {
-  const file = typeof __dirname === "string" ? join(__dirname, "keeper_thread.js") : "";
-  if (!existsSync(file)) {
-    hear({kind: "log", level: "warn", text: "fila: this package is bundled, so a handler that blocks the event loop can lose " +
-      'its lease. Mark "fila" as external in your bundler'});
-    const keeper = new Keeper({...settings, stuck: Infinity}, (message) => queueMicrotask(() => hear(message)));
-    return (message) => keeper.hear(message);
-  }
-  const {port1: own, port2: port} = new MessageChannel();
-  // The program's own flags, such as its loaders, are not meant for this thread.
-  const thread = new Thread(file, {
-    workerData: {settings, port}, transferList: [port], execArgv: [], resourceLimits: {maxYoungGenerationSizeMb: YOUNG_MIB},
-  }).on("error", onCrash);
-  own.on("message", (message: ToWorker) => {
-    if (message.kind === "closed") void thread.terminate();
+  const {port1: own, port2: port} = new MessageChannel(), thread = shared.thread ??= newThread();
+  const leave = (error?: Error) => {
+    own.close();
+    thread.off("error", leave);
+    if (--shared.keepers === 0) {
+      shared.thread = undefined;
+      void thread.terminate();
+    }
+    if (error) onCrash(error);
+  };
+  const receive = (message: ToWorker) => {
+    if (message.kind === "closed") leave();
     hear(message);
-  });
+  };
+  thread.postMessage({settings, port}, [port]);
+  thread.on("error", leave);
+  shared.keepers++;
+  own.on("message", receive);
   return (message) => {
     own.postMessage(message);
     if (message.kind !== "take" || !message.answered) return;
     Atomics.wait(message.answered, 0, 0, ANSWER_WAIT);
-    for (let next; (next = receiveMessageOnPort(own));) hear(next.message);
+    for (let next; (next = receiveMessageOnPort(own));) receive(next.message);
   };
 }

@@ -1,5 +1,5 @@
-// What a worker and its keeper say to each other. The keeper is a thread that makes all of the worker's calls, so that
-// a handler that blocks the event loop keeps its lease.
+// What a worker and its keeper say to each other. The keeper makes all of the worker's calls on another thread, so
+// that a handler that blocks the event loop keeps its lease.
 
 import type {Files} from "./credentials.js";
 import type {Code, FilaError} from "./errors.js";

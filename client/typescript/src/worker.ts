@@ -1,5 +1,7 @@
 // Runs a queue's handlers on the event loop. Its keeper makes the calls (keeper_messages.ts).
 
+import {AsyncResource} from "node:async_hooks";
+
 import {Attempt, Surroundings} from "./attempt.js";
 import {closed} from "./cluster.js";
 import type {Handler} from "./delivery.js";
@@ -56,6 +58,8 @@ interface Running {
   state: "running" | "hurried" | "ended" | "stuck";
 }
 
+const atWork = new Map<Worker, string>();  // with the queue and addresses of each
+
 export class Worker {
   /**
    * Resolves when it has stopped. Rejects if the cluster refuses it, if it stops without delivering its acks, or with WorkerStuck.
@@ -69,6 +73,7 @@ export class Worker {
   private readonly send: (message: ToKeeper) => void;
   private readonly running = new Map<string, Running>();  // by lease token; each holds a place
   private readonly timers: {reserve?: Timer; grace?: Timer} = {};
+  private readonly context = new AsyncResource("FilaWorker");  // of the call of work()
   private readonly onAbort = () => this.beginToStop();
   private phase: "working" | "stopping" | "closing" = "working";
   /** The dequeue that is under way. The tasks of an outdated one would overtake a reserve that has gone back. */
@@ -93,6 +98,7 @@ export class Worker {
     this.surroundings = {queue: name, format, logger, backoff, report: (token, progress) => this.send({kind: "progress", token, progress})};
     this.done = new Promise((resolve, reject) => this.end = () => {
       client.workers.delete(this);
+      atWork.delete(this);
       signal?.removeEventListener("abort", this.onAbort);
       for (const timer of [...Object.values(this.timers), ...[...this.running.values()].map((each) => each.timer)]) cancel(timer);
       return this.error ? reject(this.error) : resolve();
@@ -103,6 +109,7 @@ export class Worker {
       this.end();
     });
     client.workers.add(this);
+    this.warnOfRivals();
     signal?.addEventListener("abort", this.onAbort);
     if (signal?.aborted) this.beginToStop();
     this.schedule();
@@ -112,6 +119,14 @@ export class Worker {
   stop(): Promise<void> {
     this.beginToStop();
     return this.done;
+  }
+
+  private warnOfRivals(): void {
+    const {queue, logger} = this.surroundings, place = [queue, ...[...this.client.connection.urls].sort()].join(" ");
+    const handlers = new Set([...atWork].filter(([other, at]) => at === place && other.phase === "working").map(([other]) => other.handler));
+    atWork.set(this, place);
+    if (handlers.size !== 1 || handlers.has(this.handler)) return;
+    logger.warn(`fila: queue ${queue} has two handlers, and either can get any task; give each its own queue`);
   }
 
   private beginToStop(error?: Error): void {
@@ -204,7 +219,7 @@ export class Worker {
     await undefined;  // from a microtask, the next tick comes after all other microtasks
     for (let next; this.phase === "working" && this.running.size < this.concurrency && (next = this.reserve.next());) {
       const began = now(), hadBlocked = this.hasBlocked;
-      this.begin(next);
+      this.inNewContext(this.begin.bind(this, next));
       await new Promise<void>((resolve) => nextTick(resolve));
       this.hasBlocked = now() - began > BLOCKING;
       if (now() < until && !hadBlocked) continue;
@@ -230,6 +245,11 @@ export class Worker {
     if (this.taking || [...this.running.values()].some((each) => each.state !== "stuck")) return;
     this.phase = "closing";
     this.send({kind: "close", patience: stopPatience(this.graceEnds - now())});
+  }
+
+  /** So that no handler sees what another has stored with AsyncLocalStorage.enterWith. */
+  private inNewContext(action: () => void): void {
+    this.context.runInAsyncScope(() => new AsyncResource("FilaTask").runInAsyncScope(action));
   }
 
   private begin({leased, since}: Waiting): void {
