@@ -28,7 +28,7 @@ from harness import TOP, Failed, Skipped, run  # noqa: E402
 
 UNLINTED = TOP / "tests/structure/unlinted.txt"
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "fila")
-GENERATED = re.compile(r"_pb2(_grpc)?\.pyi?$")
+GENERATED = re.compile(r"_pb2(_grpc)?\.pyi?$|^client/typescript/dist/")
 LANGUAGES = {".cc": "c++", ".h": "c++", ".sh": "shell", ".py": "python", ".pyi": "python", ".js": "js", ".mjs": "js",
              ".ts": "typescript"}
 ESLINT = ("eslint", "--format=unix", "--no-eslintrc", "--config=.eslintrc.json")
@@ -159,11 +159,22 @@ def typescript(_: list[pathlib.Path]) -> str:
     """The whole package, with tsc --strict. Debian's ESLint can't read types, so it gets the code without them."""
     os.makedirs("build", exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="compiled-typescript-", dir="build") as folder:  # ESLint stays in the tree
-        plain = ["--module", "es2022", "--declaration", "false", "--outDir", f"{folder}/src"]
-        return (problems_of(["client/typescript/build.sh", folder])
-                or problems_of(["tsc", "-p", "client/typescript", "--typeRoots", f"{folder}/node_modules/@types",
-                                "--types", "node", *plain])
-                or problems_of([*ESLINT, "--env=node", f"{folder}/src"]))
+        built = f"{folder}/node_modules/fila/dist"
+        # Without Node's types, so that this fails if the entry for other runtimes needs anything of Node.
+        portable = ["--noEmit", "--strict", "--skipLibCheck", "--target", "es2020", "--lib", "es2022,dom",
+                    "--typeRoots", f"{folder}/none", "client/typescript/src/fetch.ts"]
+        return (problems_of(["client/typescript/build.sh", folder]) or problems_of(["tsc", *portable])
+                or problems_of([*ESLINT, "--env=node", shutil.copytree(f"{built}/web", f"{folder}/src")])
+                or outdated_typescript(built))
+
+
+def outdated_typescript(built: str) -> str:
+    """The compiled package is committed, so that npm can install it without a compiler."""
+    own, top = (pathlib.Path(folder, "package.json").read_text() for folder in ("client/typescript", "."))
+    found = problems_of(["diff", "--recursive", "--brief", built, "client/typescript/dist"])
+    if top.replace("client/typescript/", "") != own:
+        found += "package.json differs from client/typescript/package.json\n"
+    return found and found + "run client/typescript/build.sh --update, with the tsc of Debian 12\n"
 
 
 def with_files(*command: str) -> Callable[[list[pathlib.Path]], str]:
@@ -185,7 +196,7 @@ def lint(linter: str, check: Callable[[list[pathlib.Path]], str], paths: list[pa
 
 def new_files() -> Iterable[pathlib.Path]:
     old = set(UNLINTED.read_text().splitlines())
-    return (path for path in sorted(all_files()) if str(path) not in old and not GENERATED.search(path.name))
+    return (path for path in sorted(all_files()) if str(path) not in old and not GENERATED.search(str(path)))
 
 
 def main() -> int:

@@ -53,6 +53,7 @@ fila_test_packages=(
   jq        # scripts that were written against a release
   libnss-wrapper  # a name that gets a new address
   gunicorn php-cli libacl1 libapparmor1  # endpoints for fila work --post; the libraries are for PHP-FPM (see tools.sh)
+  esbuild  # bundles the TypeScript package
   spin  # checks the model of rule 20
   clang-tidy eslint flake8 shellcheck
   "${fila_deb_packages[@]}" "${fila_release_packages[@]}"  # the download

@@ -2,8 +2,10 @@
 # Compiles the TypeScript package with Debian's tsc, and packs it. Prints the path of the archive for `npm install`.
 #
 # usage: client/typescript/build.sh [DIRECTORY]     default: build/typescript; it is also unpacked to node_modules/fila there
+#        client/typescript/build.sh --update        also renews what is committed: dist, and package.json at the top
 set -euo pipefail
-case ${1:-} in -*) sed -n '2,/^set /{s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 0 ;; esac
+update=false
+case ${1:-} in --update) update=true; shift ;; -*) sed -n '2,/^set /{s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 0 ;; esac
 output=${1:+$(realpath -m -- "$1")}
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.."
 output=${output:-$PWD/build/typescript}
@@ -29,13 +31,17 @@ types=/usr/share/nodejs/@types
 
 package=$work/package
 tsc -p client/typescript --typeRoots "$types" --types node --outDir "$package/dist/node" >&2
-# Without Node's types, so that this fails if the entry for other runtimes needs anything of Node.
-# It runs outside the package's folder, because tsc 6 refuses a file argument where it finds a tsconfig.json.
-tsc --strict --skipLibCheck --target es2020 --lib es2022,dom --module es2020 --typeRoots "$work/none" \
-  --outDir "$package/dist/web" client/typescript/src/fetch.ts >&2
-echo '{"type": "module"}' >"$package/dist/web/package.json"
+# As ES modules, for browsers and for all bundlers: an ES bundle can't require Node's own modules.
+tsc -p client/typescript --typeRoots "$types" --types node --outDir "$package/dist/web" --module es2020 --target es2020 \
+  --declaration false --removeComments >&2
 cd client/typescript
 cp package.json README.md LICENSE "$package"
+node finish.mjs "$package" >"$work/top.json"
+if $update; then
+  rm -rf dist
+  cp -r "$package/dist" dist
+  cp "$work/top.json" ../../package.json
+fi
 
 archive=$output/fila-$(sed -n 's/^  "version": "\(.*\)",$/\1/p' package.json).tgz
 rm -rf "$output/node_modules/fila"

@@ -6,7 +6,8 @@ const {once} = require("node:events");
 const {createInterface} = require("node:readline");
 const {setTimeout: sleep} = require("node:timers/promises");
 
-const {Client, Retry, Snooze, TaskFailed} = require("fila");
+// Inside this repository, the name alone means the committed package, not the one that was just built.
+const {Client, Retry, Snooze, TaskFailed} = require(`${process.env.NODE_PATH}/fila`);
 
 const [command, name, ...more] = process.argv.slice(2);
 const number = (text) => text ? Number(text) : undefined;

@@ -1,0 +1,50 @@
+import type { Logger } from "./calls.js";
+import { Task } from "./delivery.js";
+import { Content, Format } from "./encoding.js";
+import { Leased, Nack, Outcome, Report } from "./keeper_messages.js";
+import { NewTask } from "./tasks.js";
+export interface Surroundings {
+    queue: string;
+    format: Format;
+    logger: Logger;
+    hasWarnedOfProgress?: boolean;
+    backoff?(attempt: number, error: unknown): number;
+    report(token: string, progress: Report): void;
+}
+export declare class Attempt implements Task {
+    #private;
+    readonly queue: string;
+    readonly id: string;
+    readonly payload: Content;
+    readonly headers: Record<string, string>;
+    readonly attempt: number;
+    readonly lastAttempt: boolean;
+    readonly snoozes: number;
+    readonly priority: number;
+    readonly group: string;
+    readonly set: string;
+    readonly traceparent: string;
+    readonly tracestate: string;
+    data: unknown;
+    constructor(leased: Leased, around: Surroundings);
+    get leaseToken(): bigint;
+    get enqueuedAt(): Date;
+    get finishedSet(): Task["finishedSet"];
+    get signal(): AbortSignal;
+    readonly progress: (done: number | bigint, total?: number | bigint, note?: string, ...more: unknown[]) => void;
+    readonly addNext: (...tasks: NewTask[]) => void;
+    /** Call this before the handler. */
+    readPayload(): void;
+    /** Call this after the handler. */
+    takeNext(): NewTask[];
+    abort(reason: Error): void;
+    /** The work is done, so it never asks for another attempt. */
+    succeeded(value: unknown): Outcome;
+    failed(error: unknown): Outcome;
+    returned(nack: Nack): Outcome;
+    /** A wrong report must not fail the work. */
+    private warnOfProgress;
+    private resultOf;
+    /** The queue's backoff applies if the program names no delay, or a wrong one, such as NaN from a missing header. */
+    private delayOf;
+}

@@ -1,0 +1,229 @@
+"use strict";
+// Adds tasks in batches. Each queue has one request under way, and the tasks that come meanwhile share the next one.
+// So they keep their order, and a full queue holds up no other. Each caller has its own deadline and its own errors.
+//
+// A queue's line is sent in rounds. Tasks that are refused for now come first in the next round, but the tasks behind
+// them are sent too, because those may fit.
+Object.defineProperty(exports, "__esModule", { value: true });
+exports.isReceipt = exports.Batches = void 0;
+const calls_js_1 = require("./calls.js");
+const encoding_js_1 = require("./encoding.js");
+const errors_js_1 = require("./errors.js");
+const ids_js_1 = require("./ids.js");
+const tasks_js_1 = require("./tasks.js");
+const timers_js_1 = require("./timers.js");
+const BATCH_TASKS = 1000;
+const BATCH_CHARACTERS = 256 << 10; // so that a call crosses a slow link in time, and a task that is too large fails alone
+const TASK_CHARACTERS = 160; // beside its values
+const REFUSED_PAUSE = 200;
+const LATE_TIMEOUT = 1000; // for tasks whose time has passed while the event loop was blocked
+// One task can be the reason why a whole request gets these, for example from a proxy or an older node.
+const CAUSED_BY_A_TASK = ["INVALID_ARGUMENT", "PERMISSION_DENIED", "FAILED_PRECONDITION", "RESOURCE_EXHAUSTED"];
+class Batches {
+    constructor(calls) {
+        this.calls = calls;
+        this.lines = new Map(); // by queue, while its calls are under way
+    }
+    async add(task) {
+        const entry = entryOf(task);
+        await this.lineOf(task.queue).add([entry]);
+        if (!(0, exports.isReceipt)(entry.outcome))
+            throw entry.outcome;
+        return entry.outcome;
+    }
+    async addMany(tasks) {
+        const queues = new Map();
+        const entries = tasks.map((task) => {
+            try {
+                const entry = entryOf(task);
+                if (!queues.get(task.queue)?.push(entry))
+                    queues.set(task.queue, [entry]);
+                return entry;
+            }
+            catch (error) {
+                return { outcome: error };
+            }
+        });
+        await Promise.all([...queues].map(([queue, own]) => this.addInParts(queue, own)));
+        return entries.map((each) => each.outcome);
+    }
+    /** All tasks or none. */
+    async addAtomically(tasks) {
+        if (tasks.length === 0)
+            return [];
+        if (tasks.length > BATCH_TASKS)
+            throw (0, errors_js_1.invalid)(`an atomic batch can have ${BATCH_TASKS} tasks, not ${tasks.length}`);
+        const queue = tasks.every((task) => task.queue === tasks[0].queue) ? tasks[0].queue : "-", entries = tasks.map(entryOf);
+        const messages = entries.map(({ message }, at) => ({ ...message, queue: queue === "-" ? tasks[at].queue : undefined }));
+        const { results } = await this.calls.call("POST", `queues/${queue}/tasks:batch`, { tasks: messages, atomic: true });
+        const outcomes = entries.map((entry, at) => outcomeOf(tasks[at].queue, entry, results[at]));
+        if (outcomes.every(exports.isReceipt))
+            return outcomes;
+        throw outcomes.find((each) => !(0, exports.isReceipt)(each));
+    }
+    /** A list can have any length, so each part gets the timeout, and other callers get their turn in between. */
+    async addInParts(queue, entries) {
+        for (let first = 0; first < entries.length;) {
+            const part = entries.slice(first, first += batchSize((at) => entries[first + at]));
+            await this.lineOf(queue).add(part);
+            const failure = part.map((each) => each.outcome).find((each) => each.temporary);
+            if (!failure)
+                continue;
+            const outcome = new errors_js_1.FilaError(`not sent, after an earlier batch had failed: ${failure.message}`, failure.code, { ...failure, maybeDone: false });
+            while (first < entries.length)
+                entries[first++].outcome = outcome;
+        }
+    }
+    lineOf(queue) {
+        let line = this.lines.get(queue);
+        if (!line)
+            this.lines.set(queue, line = new Line(this.calls, queue, () => this.lines.delete(queue)));
+        return line;
+    }
+}
+exports.Batches = Batches;
+class Line {
+    constructor(calls, queue, onEmpty) {
+        this.calls = calls;
+        this.queue = queue;
+        this.waiting = [];
+        void this.drain(onEmpty);
+    }
+    /** Resolves when each has its outcome, at the timeout at the latest. */
+    add(entries) {
+        return new Promise((resolve) => {
+            const cancelDeadline = (0, timers_js_1.deadline)(this.calls.timeout, () => own.forEach((each) => this.expire(each)));
+            const end = () => {
+                cancelDeadline();
+                resolve();
+            };
+            const caller = { since: (0, timers_js_1.now)(), open: entries.length, end };
+            const own = entries.map((entry) => ({ entry, caller, isUnderWay: false, maybeDone: false }));
+            this.waiting.push(...own);
+            this.wake?.();
+        });
+    }
+    expire(each) {
+        const { cluster } = this.calls;
+        settle(each, each.failure ?? this.failure ?? (cluster.isReachable ? (0, errors_js_1.unavailable)("the cluster does not answer in time") : cluster.whyNone()));
+    }
+    isWorthATry({ entry, failure, caller }) {
+        return !entry.outcome && (!failure || (0, timers_js_1.now)() < caller.since + (0, calls_js_1.timeForRepeats)(this.calls.timeout));
+    }
+    /** Each turn lets callers whose tasks were just confirmed add their next ones first. */
+    async drain(onEmpty) {
+        for (await (0, timers_js_1.nextTurn)(); this.waiting.length > 0; await (0, timers_js_1.nextTurn)()) {
+            const round = this.waiting.splice(0), newest = round[round.length - 1], wasTried = Boolean(newest.failure);
+            await this.sendRound(round);
+            const refused = round.filter((each) => this.isWorthATry(each));
+            // A new task ends the pause, unless the last new one did not fit either.
+            const isFull = !wasTried && !newest.entry.outcome;
+            if (refused.length && (isFull || !this.waiting.length)) {
+                await new Promise((resolve) => {
+                    const timer = (0, timers_js_1.after)((0, timers_js_1.jitter)(REFUSED_PAUSE), resolve);
+                    this.wake = isFull ? undefined : () => resolve((0, timers_js_1.cancel)(timer));
+                });
+            }
+            this.waiting = refused.concat(this.waiting);
+        }
+        onEmpty();
+    }
+    async sendRound(round) {
+        const held = new Set();
+        for (let first = 0; first < round.length;) {
+            const part = round.slice(first, first += batchSize((at) => round[first + at]?.entry));
+            await this.send(held.size ? part.filter((each) => !ordersOf(each).some((order) => held.has(order))) : part);
+            for (const order of part.filter((each) => this.isWorthATry(each)).flatMap(ordersOf))
+                held.add(order);
+        }
+    }
+    /** Settles each task, unless its failure is temporary. */
+    async send(given) {
+        let batch = given.filter((each) => this.isWorthATry(each));
+        if (!batch.length)
+            return;
+        const left = batch[batch.length - 1].caller.since + this.calls.timeout - (0, timers_js_1.now)();
+        try {
+            const { results } = await this.calls.call("POST", `queues/${this.queue}/tasks:batch`, undefined, {
+                timeout: left > 0 ? left : LATE_TIMEOUT,
+                onTry: () => {
+                    batch = batch.filter((each) => each.isUnderWay = this.isWorthATry(each));
+                    if (!batch.length)
+                        throw new Error("all its callers have given up");
+                    return { tasks: batch.map((each) => each.entry.message) };
+                },
+                onDoubt: () => batch.forEach((each) => each.maybeDone = true),
+                onFailure: (error) => batch.forEach((each) => this.noteFailure(each, error)),
+            });
+            this.failure = undefined;
+            batch.forEach((each, at) => {
+                const outcome = outcomeOf(this.queue, each.entry, results[at]);
+                if (!(0, exports.isReceipt)(outcome))
+                    this.noteFailure(each, outcome);
+                if (!outcome.temporary)
+                    settle(each, outcome);
+            });
+        }
+        catch (caught) {
+            const error = caught;
+            if (error.temporary)
+                return;
+            const isShared = batch.some((each) => each.caller !== batch[0].caller);
+            if (!isShared || !CAUSED_BY_A_TASK.includes(error.code))
+                return batch.forEach((each) => settle(each, error));
+            await this.send(batch.slice(0, batch.length >> 1));
+            await this.send(batch.slice(batch.length >> 1));
+        }
+    }
+    noteFailure(each, error) {
+        each.maybeDone ||= each.isUnderWay && error.maybeDone;
+        each.isUnderWay = false;
+        if (error.temporary)
+            this.failure = each.failure = error;
+    }
+}
+const isReceipt = (outcome) => "duplicate" in Object(outcome);
+exports.isReceipt = isReceipt;
+function settle({ entry, caller, maybeDone, isUnderWay }, outcome) {
+    if (entry.outcome)
+        return;
+    entry.outcome = outcome instanceof errors_js_1.FilaError ? (0, calls_js_1.final)(outcome, maybeDone || isUnderWay, (0, timers_js_1.now)() - caller.since) : outcome;
+    if (--caller.open === 0)
+        caller.end();
+}
+/** A later request must not overtake a refused task with one that shares any of these. */
+function ordersOf({ caller, entry: { message: { group, replace_key: key } } }) {
+    return [caller, group && `group ${group}`, key && `key ${key}`].filter(Boolean);
+}
+/** A key comes once in a batch. Otherwise the repeat of a refused task could replace a newer one. */
+function batchSize(entryAt) {
+    const keys = new Set();
+    let count = 0, characters = 0;
+    for (let entry; count < BATCH_TASKS && (entry = entryAt(count)); count++) {
+        const key = entry.message.replace_key;
+        characters += entry.characters;
+        if ((count > 0 && characters > BATCH_CHARACTERS) || (key && keys.has(key)))
+            break;
+        if (key)
+            keys.add(key);
+    }
+    return count;
+}
+function entryOf(task) {
+    const message = (0, tasks_js_1.messageOf)(task), hasNewId = !message.task_id;
+    if (hasNewId)
+        message.task_id = (0, ids_js_1.newId)();
+    let characters = TASK_CHARACTERS;
+    for (const value of Object.values(message))
+        if (value)
+            characters += (typeof value === "string" ? value : JSON.stringify(value)).length;
+    return { message, hasNewId, characters, outcome: undefined };
+}
+/** Nobody else knows a new id, so its "duplicate" only means that this call has repeated its request. */
+function outcomeOf(queue, { hasNewId }, { receipt, error } = {}) {
+    if (!receipt)
+        return (0, errors_js_1.errorOf)(error ?? { code: 2, message: "the node's answer has no receipt" });
+    if (!receipt.duplicate || hasNewId)
+        return { queue, id: receipt.task_id, duplicate: false };
+    return { queue, id: receipt.task_id, duplicate: true, firstState: (0, encoding_js_1.wordIn)(receipt.first_state ?? "") };
+}

@@ -1,0 +1,55 @@
+import { Cluster } from "./cluster.js";
+import { FilaError } from "./errors.js";
+import { Transport } from "./transport.js";
+/** Such as `console`, or a logger of pino or winston. */
+export interface Logger {
+    warn(message: string): void;
+    error(message: string): void;
+}
+export interface CallOptions {
+    /** Replaces the client's. */
+    timeout?: number;
+    /** Ends the call, which then throws the signal's reason. */
+    signal?: AbortSignal;
+    /** How long the node may take on purpose. */
+    wait?: number;
+    /** Called after a try that may have taken effect. */
+    onDoubt?: () => void;
+    /** Called before each try, and returns its request. */
+    onTry?: () => object;
+    /** Called after each try that has failed. */
+    onFailure?: (error: FilaError) => void;
+}
+export declare class Calls {
+    readonly cluster: Cluster;
+    private readonly transport;
+    readonly timeout: number;
+    readonly logger: Logger;
+    private readonly habits;
+    private warnedAt;
+    private warnedOfExpiry;
+    private readonly turns;
+    private readonly changes;
+    /** Nobody waits for the calls of a keeper. So those are `patient`: a try can outlast the timeout, as on a slow link. */
+    constructor(cluster: Cluster, transport: Transport, timeout: number, logger: Logger, habits?: {
+        patient: boolean;
+    });
+    /** `path` follows /v1/. Throws a FilaError. */
+    call<Response>(method: string, path: string, request?: object, options?: CallOptions): Promise<Response>;
+    /** Lets flush() wait for a change that takes more than one call. */
+    track<Value>(change: Promise<Value>): Promise<Value>;
+    /** Until each change that has begun so far has its outcome. */
+    flush(): Promise<void>;
+    private repeat;
+    private bodyFor;
+    private attempt;
+    private warn;
+}
+/** A later try would be cut off, which turns a clear refusal into an unknown outcome. */
+export declare const timeForRepeats: (timeout: number) => number;
+/** The error for the caller, who needs to know about all tries. */
+export declare function final(error: FilaError, maybeDone: boolean, milliseconds: number): FilaError;
+/** The items of all pages of a list. */
+export declare function listAll<Item>(calls: Calls, path: string, field: string): Promise<Item[]>;
+/** "Not found" is no error after a try whose answer was lost, because that one has deleted it. */
+export declare function remove(calls: Calls, path: string): Promise<void>;

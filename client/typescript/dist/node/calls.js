@@ -1,0 +1,189 @@
+"use strict";
+// Repeats a call until its outcome is known. That is safe, because each repeat has the same ids.
+Object.defineProperty(exports, "__esModule", { value: true });
+exports.remove = exports.listAll = exports.final = exports.timeForRepeats = exports.Calls = void 0;
+const encoding_js_1 = require("./encoding.js");
+const errors_js_1 = require("./errors.js");
+const expiry_js_1 = require("./expiry.js");
+const timers_js_1 = require("./timers.js");
+const turns_js_1 = require("./turns.js");
+const TRY_TIMEOUT = 5000; // doubles after each
+const PAUSE_FIRST = 10, PAUSE_MOST = 500, RETRY_AFTER_MOST = 1000;
+const LAST_TRY = 250;
+const SLOWEST_BYTES_PER_MILLISECOND = 8;
+const BODY_MOST = 12 << 20; // of the HTTP port, which would close the connection instead of answering
+const WARN_AFTER = 1000, WARNINGS_APART = 10000;
+class Calls {
+    /** Nobody waits for the calls of a keeper. So those are `patient`: a try can outlast the timeout, as on a slow link. */
+    constructor(cluster, transport, timeout, logger, habits = { patient: false }) {
+        this.cluster = cluster;
+        this.transport = transport;
+        this.timeout = timeout;
+        this.logger = logger;
+        this.habits = habits;
+        this.warnedAt = -Infinity;
+        this.warnedOfExpiry = false;
+        // Apart, so that polling holds up no change. Those who make long waits limit them themselves.
+        this.turns = { look: new turns_js_1.Turns(16), change: new turns_js_1.Turns(32), wait: new turns_js_1.Turns(Infinity) };
+        this.changes = new Set();
+    }
+    /** `path` follows /v1/. Throws a FilaError. */
+    call(method, path, request, options = {}) {
+        const kind = options.wait ? "wait" : method === "GET" || path.includes(":wait") ? "look" : "change";
+        const answer = this.repeat(this.turns[kind], method, path, request, options);
+        return kind === "change" ? this.track(answer) : answer;
+    }
+    /** Lets flush() wait for a change that takes more than one call. */
+    track(change) {
+        const forget = () => this.changes.delete(change);
+        this.changes.add(change);
+        change.then(forget, forget);
+        return change;
+    }
+    /** Until each change that has begun so far has its outcome. */
+    async flush() {
+        await Promise.allSettled(this.changes);
+    }
+    async repeat(turns, method, path, request, options) {
+        const { signal, wait = 0, timeout = this.timeout } = options;
+        const began = (0, timers_js_1.now)(), until = began + wait + timeout, lastTryAt = began + wait + (0, exports.timeForRepeats)(timeout);
+        let body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
+        const unwatch = this.cluster.watch();
+        const onDoubt = () => {
+            maybeDone = true;
+            options.onDoubt?.();
+        };
+        try {
+            for (let pause = PAUSE_FIRST;; pause = Math.min(pause * 1.5, PAUSE_MOST)) {
+                let slowAt = Infinity;
+                try {
+                    signal?.throwIfAborted();
+                    await this.cluster.choose(until, signal);
+                    await turns.begin(until - (0, timers_js_1.now)(), signal);
+                    try {
+                        const node = await this.cluster.choose(until, signal);
+                        signal?.throwIfAborted();
+                        if (options.onTry)
+                            body = this.bodyFor(options.onTry());
+                        const transfer = (body?.length ?? 0) / SLOWEST_BYTES_PER_MILLISECOND;
+                        const overtime = this.habits.patient ? transfer + PAUSE_MOST : 0;
+                        slowAt = (0, timers_js_1.now)() + patience + wait + transfer;
+                        const limit = Math.min(slowAt + 3 * node.roundTrip, until + overtime) - (0, timers_js_1.now)();
+                        return await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
+                    }
+                    finally {
+                        turns.end();
+                    }
+                }
+                catch (error) {
+                    signal?.throwIfAborted();
+                    if (!(error instanceof errors_js_1.FilaError))
+                        throw error;
+                    options.onFailure?.(error);
+                    if ((0, timers_js_1.now)() >= slowAt)
+                        patience *= 2;
+                    const delay = Math.max((0, timers_js_1.jitter)(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
+                    if (!error.temporary || (0, timers_js_1.now)() + delay > lastTryAt)
+                        throw final(error, maybeDone, (0, timers_js_1.now)() - began);
+                    if ((0, timers_js_1.now)() > began + wait + WARN_AFTER)
+                        this.warn(error);
+                    await (0, timers_js_1.sleep)(delay, signal);
+                    // Only the rest. Even a node with too many waits answers a call that has none left.
+                    if (wait && request && "wait" in request) {
+                        body = JSON.stringify({ ...request, wait: (0, encoding_js_1.durationOf)("wait", Math.max(0, began + wait - (0, timers_js_1.now)())) });
+                    }
+                }
+            }
+        }
+        finally {
+            unwatch();
+        }
+    }
+    bodyFor(request) {
+        const body = request && JSON.stringify(request);
+        if (body && body.length > BODY_MOST)
+            throw (0, errors_js_1.invalid)(`the request is too large: it has over ${BODY_MOST >> 20} MiB`);
+        if (!this.warnedOfExpiry && (0, expiry_js_1.hasEarlyExpiry)(request)) {
+            this.warnedOfExpiry = true;
+            this.logger.warn("fila: a task will expire before it is due, because ttl includes the delay; make ttl longer");
+        }
+        return body;
+    }
+    async attempt(node, method, path, body, limit, onDoubt, signal) {
+        const exchange = this.transport.send({ url: node.url, method, path, body, cluster: this.cluster.id, lane: "call" });
+        const why = () => node.status?.leader_id === 0 ? "has no leader" : "does not answer in time";
+        const abort = () => exchange.abort((0, errors_js_1.unavailable)(`${node.url} ${why()}`, true));
+        const cancel = (0, timers_js_1.deadline)(limit, abort);
+        let isAnswered = false;
+        node.calls.set(exchange, (0, timers_js_1.now)());
+        signal?.addEventListener("abort", abort);
+        try {
+            const answer = await exchange.answer;
+            isAnswered = true;
+            this.cluster.answered(node, answer.leader);
+            return (0, errors_js_1.bodyOf)(node, answer, listIn(path));
+        }
+        catch (caught) {
+            const error = caught;
+            if (error.maybeDone)
+                onDoubt();
+            if (error.code === "UNAUTHENTICATED" || error.code === "PERMISSION_DENIED")
+                error.temporary = !!exchange.mayPassNow?.();
+            const isAtFault = error.reason === "WRONG_CLUSTER" || (error.code === "UNAVAILABLE" && !(isAnswered && error.reason));
+            if (isAtFault && !signal?.aborted)
+                this.cluster.failed(node, error);
+            throw error;
+        }
+        finally {
+            if (exchange.repeated)
+                onDoubt();
+            cancel();
+            node.calls.delete(exchange);
+            signal?.removeEventListener("abort", abort);
+        }
+    }
+    warn(error) {
+        if ((0, timers_js_1.now)() < this.warnedAt + WARNINGS_APART)
+            return;
+        this.warnedAt = (0, timers_js_1.now)();
+        this.logger.warn(`fila: calls have to wait: ${error.message}`);
+    }
+}
+exports.Calls = Calls;
+/** The list that a node's answer has, unlike the JSON of some other service behind the same proxy. */
+const listIn = (path) => /tasks:dequeue/.test(path) ? "tasks" : /tasks:(batch|ack|nack|extend)$/.test(path) ? "results" : undefined;
+/** A later try would be cut off, which turns a clear refusal into an unknown outcome. */
+const timeForRepeats = (timeout) => timeout - Math.min(timeout / 5, LAST_TRY);
+exports.timeForRepeats = timeForRepeats;
+/** The error for the caller, who needs to know about all tries. */
+function final(error, maybeDone, milliseconds) {
+    const provesNothingDone = ["INVALID_ARGUMENT", "ALREADY_EXISTS", "UNIMPLEMENTED"].includes(error.code);
+    const doubt = maybeDone ? "the call may have taken effect; its last try failed: " : "";
+    const message = error.temporary ? `gave up after ${(milliseconds / 1000).toFixed(1)} s: ${doubt}${error.message}` : error.message;
+    return new errors_js_1.FilaError(message, error.code, { ...error, message, maybeDone: maybeDone && !provesNothingDone });
+}
+exports.final = final;
+/** The items of all pages of a list. */
+async function listAll(calls, path, field) {
+    const items = [];
+    let token = "";
+    do {
+        const query = `page_size=1000&payloads=text&page_token=${encodeURIComponent(token)}`;
+        const page = await calls.call("GET", `${path}?${query}`);
+        items.push(...page[field]);
+        token = page.next_page_token;
+    } while (token);
+    return items;
+}
+exports.listAll = listAll;
+/** "Not found" is no error after a try whose answer was lost, because that one has deleted it. */
+async function remove(calls, path) {
+    try {
+        await calls.call("DELETE", path);
+    }
+    catch (error) {
+        if (!(error instanceof errors_js_1.FilaError && error.code === "NOT_FOUND" && error.maybeDone))
+            throw error;
+    }
+}
+exports.remove = remove;

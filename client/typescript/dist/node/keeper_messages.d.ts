@@ -1,0 +1,119 @@
+import type { Files } from "./credentials.js";
+import type { Code, FilaError } from "./errors.js";
+export interface Connection {
+    urls: string[];
+    files: Files;
+    discover: boolean;
+}
+export interface KeeperSettings extends Connection {
+    queue: string;
+    lease?: number;
+    prefetch?: number;
+    timeout: number;
+    stuck: number;
+}
+/** A LeasedTask of the API. Nodes of older releases lack some fields. */
+export interface Leased {
+    task_id: string;
+    lease_token: string;
+    payload?: string;
+    payload_text?: string;
+    headers: Record<string, string>;
+    attempt: number;
+    enqueue_time: string;
+    time_limit?: string;
+    set?: string;
+    traceparent?: string;
+    tracestate?: string;
+    snoozes?: number;
+    group?: string;
+    priority?: number;
+    no_reserve?: boolean;
+    last_attempt?: boolean;
+    lease_duration?: string;
+}
+/** The tasks of one dequeue. */
+export interface Batch {
+    tasks: Leased[];
+    claims: Int32Array;
+    at: number;
+}
+export interface Ticket {
+    claims: Int32Array;
+    index: number;
+}
+export declare const sharedCells: (count: number) => Int32Array;
+/** True only once, in either thread. So the keeper can return a task while the worker is blocked, and it will not begin. */
+export declare const claim: ({ claims, index }: Ticket) => boolean;
+export declare const isClaimed: ({ claims, index }: Ticket) => boolean;
+/** Milliseconds, by a clock that all threads share. */
+export declare const sharedNow: () => number;
+export interface Report {
+    done: string;
+    total: string;
+    note: string;
+}
+export interface Nack {
+    reason: string;
+    delay?: string;
+    backoff?: boolean;
+    reject?: boolean;
+    snooze?: boolean;
+    whole_group?: boolean;
+    stack_trace?: string;
+}
+/** How an attempt has ended. With `drop`, the cluster has ended it. */
+export declare type Outcome = {
+    token: string;
+    progress?: Report;
+} & ({
+    kind: "done";
+    result: Record<string, string>;
+    next: object[];
+} | {
+    kind: "failed";
+    nack: Nack;
+    unbegun: string[];
+} | {
+    kind: "unbegun" | "drop";
+});
+/** With `answered`, the worker's thread waits until that cell is set. So the dequeue does not wait for tasks. */
+export declare type Take = {
+    kind: "take";
+    count: number;
+    prefetch: number;
+    answered?: Int32Array;
+};
+export declare type ToKeeper = Take | {
+    kind: "settle";
+    outcomes: Outcome[];
+} | {
+    kind: "progress";
+    token: string;
+    progress: Report;
+} | {
+    kind: "stop";
+} | {
+    kind: "close";
+    patience: number;
+};
+export declare type ToWorker = {
+    kind: "tasks";
+} & Batch | // answers each take, also after a stop
+{
+    kind: "lost";
+    tokens: string[];
+} | // of tasks that have begun; each is answered with a drop
+{
+    kind: "log";
+    level: "warn" | "error";
+    text: string;
+} | {
+    kind: "failed";
+    message: string;
+    code: Code;
+    facts: Partial<FilaError>;
+} | {
+    kind: "closed";
+};
+export declare const NEXT_REFUSED = "its follow-up tasks can't be added: ";

@@ -1,0 +1,1 @@
+export declare const nextTick: (action: () => void) => void;

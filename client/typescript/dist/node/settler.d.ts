@@ -1,0 +1,52 @@
+import { Calls } from "./calls.js";
+import { FilaError } from "./errors.js";
+import { Outcome, Report, Ticket } from "./keeper_messages.js";
+export declare const CALL_LEASES = 1000;
+export interface Lease extends Ticket {
+    id: string;
+    token: string;
+    beginBy: number;
+    due: number;
+    until: number;
+    isSettling: boolean;
+    progress?: Report;
+}
+export declare function referenceTo(lease: Lease, progress?: Report): object;
+/** Older nodes refuse fields that they don't know. Takes such a field out of the request, and returns whether there was one. */
+export declare function withoutUnknownField(request: object, error: FilaError): boolean;
+export declare class Settler {
+    private readonly calls;
+    private readonly queue;
+    private readonly leases;
+    private readonly stopping;
+    private readonly acks;
+    private readonly others;
+    private ackCalls;
+    private otherCalls;
+    private returns;
+    private waiters;
+    private readonly unconfirmed;
+    private readonly givenUp;
+    constructor(calls: Calls, queue: string, leases: Map<string, Lease>, stopping: AbortSignal);
+    add(outcomes: Outcome[]): void;
+    /** Until the worker may take more tasks. */
+    room(): Promise<void>;
+    /** Until all is settled, but no longer than `patience`. Returns how many acks no node has confirmed. */
+    finish(patience: number): Promise<number>;
+    private claim;
+    /** The group's other tasks go back after its snooze, or this worker would get them again. */
+    private addFailure;
+    private addReturn;
+    private change;
+    private changed;
+    private sendAcks;
+    private sendOthers;
+    private giveBack;
+    private nack;
+    /** While the next tasks are refused, for example because their queue is full, this one waits with its lease. */
+    private complete;
+    /** Returns no results if it has failed for good. */
+    private update;
+    private ended;
+    private call;
+}

@@ -1,0 +1,57 @@
+import { Content } from "./encoding.js";
+/** An id, a group or a key. */
+export declare type Label = string | number | bigint;
+export declare type State = "ready" | "leased" | "delayed" | "done" | "dead" | "cancelled";
+/** Times are in milliseconds. */
+export interface TaskOptions {
+    /** Adding the same task with this id again has no effect, until 10 minutes after it has ended. Default: a new UUID. */
+    id?: Label;
+    /** Strings for the worker, beside the payload. */
+    headers?: Record<string, string>;
+    /** Deliver it after this time. Less than 0 means at once. */
+    delay?: number;
+    /** Or at this time. */
+    at?: Date;
+    /** 0-9. Higher ones are delivered first. */
+    priority?: number;
+    /** Don't deliver it later than this after its enqueue, delay included. Default: the queue decides. */
+    ttl?: number;
+    /** Groups take turns, such as "customer-17". */
+    group?: Label;
+    /** An attempt that takes longer fails. Default: the queue decides. */
+    timeLimit?: number;
+    /** It becomes a member of this set. */
+    set?: string;
+    /** It replaces the queue's task with this key, unless that was ever delivered. */
+    replaceKey?: Label;
+    /** With replaceKey: it is due at most this long after the first task of the series was added. */
+    maxDelay?: number;
+    /** A W3C trace context for the worker. */
+    traceparent?: string;
+    /** The W3C trace state that goes with it. */
+    tracestate?: string;
+}
+/** A task that is not added yet, from Queue.task(). A hook can change its options. */
+export interface NewTask {
+    readonly queue: string;
+    readonly payload: Content;
+    readonly options: TaskOptions & {
+        headers: Record<string, string>;
+    };
+}
+/** Proof that a majority of the nodes has a task on disk. */
+export interface Receipt {
+    queue: string;
+    id: string;
+    /** An earlier call had already added the task. */
+    duplicate: boolean;
+    /** For a duplicate: what has become of that task. */
+    firstState?: State;
+}
+/** Runs around what `next` does, and must call it once. A hook sees its error, but can't hide it. */
+export interface Hook {
+    /** Runs in the caller, for each call that adds tasks, for a set's follow-up task, and for a handler's next tasks. */
+    aroundEnqueue?(tasks: readonly NewTask[], next: () => Promise<unknown>): unknown;
+    /** Runs around each attempt of a handler. */
+    aroundHandler?(task: import("./delivery.js").Task<unknown>, next: () => Promise<unknown>): unknown;
+}

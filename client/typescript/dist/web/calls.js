@@ -1,0 +1,169 @@
+import { durationOf } from "./encoding.js";
+import { bodyOf, FilaError, invalid, unavailable } from "./errors.js";
+import { hasEarlyExpiry } from "./expiry.js";
+import { deadline, jitter, now, sleep } from "./timers.js";
+import { Turns } from "./turns.js";
+const TRY_TIMEOUT = 5000;
+const PAUSE_FIRST = 10, PAUSE_MOST = 500, RETRY_AFTER_MOST = 1000;
+const LAST_TRY = 250;
+const SLOWEST_BYTES_PER_MILLISECOND = 8;
+const BODY_MOST = 12 << 20;
+const WARN_AFTER = 1000, WARNINGS_APART = 10000;
+export class Calls {
+    constructor(cluster, transport, timeout, logger, habits = { patient: false }) {
+        this.cluster = cluster;
+        this.transport = transport;
+        this.timeout = timeout;
+        this.logger = logger;
+        this.habits = habits;
+        this.warnedAt = -Infinity;
+        this.warnedOfExpiry = false;
+        this.turns = { look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity) };
+        this.changes = new Set();
+    }
+    call(method, path, request, options = {}) {
+        const kind = options.wait ? "wait" : method === "GET" || path.includes(":wait") ? "look" : "change";
+        const answer = this.repeat(this.turns[kind], method, path, request, options);
+        return kind === "change" ? this.track(answer) : answer;
+    }
+    track(change) {
+        const forget = () => this.changes.delete(change);
+        this.changes.add(change);
+        change.then(forget, forget);
+        return change;
+    }
+    async flush() {
+        await Promise.allSettled(this.changes);
+    }
+    async repeat(turns, method, path, request, options) {
+        const { signal, wait = 0, timeout = this.timeout } = options;
+        const began = now(), until = began + wait + timeout, lastTryAt = began + wait + timeForRepeats(timeout);
+        let body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
+        const unwatch = this.cluster.watch();
+        const onDoubt = () => {
+            maybeDone = true;
+            options.onDoubt?.();
+        };
+        try {
+            for (let pause = PAUSE_FIRST;; pause = Math.min(pause * 1.5, PAUSE_MOST)) {
+                let slowAt = Infinity;
+                try {
+                    signal?.throwIfAborted();
+                    await this.cluster.choose(until, signal);
+                    await turns.begin(until - now(), signal);
+                    try {
+                        const node = await this.cluster.choose(until, signal);
+                        signal?.throwIfAborted();
+                        if (options.onTry)
+                            body = this.bodyFor(options.onTry());
+                        const transfer = (body?.length ?? 0) / SLOWEST_BYTES_PER_MILLISECOND;
+                        const overtime = this.habits.patient ? transfer + PAUSE_MOST : 0;
+                        slowAt = now() + patience + wait + transfer;
+                        const limit = Math.min(slowAt + 3 * node.roundTrip, until + overtime) - now();
+                        return await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
+                    }
+                    finally {
+                        turns.end();
+                    }
+                }
+                catch (error) {
+                    signal?.throwIfAborted();
+                    if (!(error instanceof FilaError))
+                        throw error;
+                    options.onFailure?.(error);
+                    if (now() >= slowAt)
+                        patience *= 2;
+                    const delay = Math.max(jitter(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
+                    if (!error.temporary || now() + delay > lastTryAt)
+                        throw final(error, maybeDone, now() - began);
+                    if (now() > began + wait + WARN_AFTER)
+                        this.warn(error);
+                    await sleep(delay, signal);
+                    if (wait && request && "wait" in request) {
+                        body = JSON.stringify({ ...request, wait: durationOf("wait", Math.max(0, began + wait - now())) });
+                    }
+                }
+            }
+        }
+        finally {
+            unwatch();
+        }
+    }
+    bodyFor(request) {
+        const body = request && JSON.stringify(request);
+        if (body && body.length > BODY_MOST)
+            throw invalid(`the request is too large: it has over ${BODY_MOST >> 20} MiB`);
+        if (!this.warnedOfExpiry && hasEarlyExpiry(request)) {
+            this.warnedOfExpiry = true;
+            this.logger.warn("fila: a task will expire before it is due, because ttl includes the delay; make ttl longer");
+        }
+        return body;
+    }
+    async attempt(node, method, path, body, limit, onDoubt, signal) {
+        const exchange = this.transport.send({ url: node.url, method, path, body, cluster: this.cluster.id, lane: "call" });
+        const why = () => node.status?.leader_id === 0 ? "has no leader" : "does not answer in time";
+        const abort = () => exchange.abort(unavailable(`${node.url} ${why()}`, true));
+        const cancel = deadline(limit, abort);
+        let isAnswered = false;
+        node.calls.set(exchange, now());
+        signal?.addEventListener("abort", abort);
+        try {
+            const answer = await exchange.answer;
+            isAnswered = true;
+            this.cluster.answered(node, answer.leader);
+            return bodyOf(node, answer, listIn(path));
+        }
+        catch (caught) {
+            const error = caught;
+            if (error.maybeDone)
+                onDoubt();
+            if (error.code === "UNAUTHENTICATED" || error.code === "PERMISSION_DENIED")
+                error.temporary = !!exchange.mayPassNow?.();
+            const isAtFault = error.reason === "WRONG_CLUSTER" || (error.code === "UNAVAILABLE" && !(isAnswered && error.reason));
+            if (isAtFault && !signal?.aborted)
+                this.cluster.failed(node, error);
+            throw error;
+        }
+        finally {
+            if (exchange.repeated)
+                onDoubt();
+            cancel();
+            node.calls.delete(exchange);
+            signal?.removeEventListener("abort", abort);
+        }
+    }
+    warn(error) {
+        if (now() < this.warnedAt + WARNINGS_APART)
+            return;
+        this.warnedAt = now();
+        this.logger.warn(`fila: calls have to wait: ${error.message}`);
+    }
+}
+const listIn = (path) => /tasks:dequeue/.test(path) ? "tasks" : /tasks:(batch|ack|nack|extend)$/.test(path) ? "results" : undefined;
+export const timeForRepeats = (timeout) => timeout - Math.min(timeout / 5, LAST_TRY);
+export function final(error, maybeDone, milliseconds) {
+    const provesNothingDone = ["INVALID_ARGUMENT", "ALREADY_EXISTS", "UNIMPLEMENTED"].includes(error.code);
+    const doubt = maybeDone ? "the call may have taken effect; its last try failed: " : "";
+    const message = error.temporary ? `gave up after ${(milliseconds / 1000).toFixed(1)} s: ${doubt}${error.message}` : error.message;
+    return new FilaError(message, error.code, { ...error, message, maybeDone: maybeDone && !provesNothingDone });
+}
+export async function listAll(calls, path, field) {
+    const items = [];
+    let token = "";
+    do {
+        const query = `page_size=1000&payloads=text&page_token=${encodeURIComponent(token)}`;
+        const page = await calls.call("GET", `${path}?${query}`);
+        items.push(...page[field]);
+        token = page.next_page_token;
+    } while (token);
+    return items;
+}
+export async function remove(calls, path) {
+    try {
+        await calls.call("DELETE", path);
+    }
+    catch (error) {
+        if (!(error instanceof FilaError && error.code === "NOT_FOUND" && error.maybeDone))
+            throw error;
+    }
+}

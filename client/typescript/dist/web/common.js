@@ -1,0 +1,1 @@
+export { BatchError, FilaError, NotDone, ResultLost, TaskFailed } from "./errors.js";

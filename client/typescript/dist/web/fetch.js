@@ -1,0 +1,41 @@
+import { unavailable } from "./errors.js";
+import { checked, checkedArguments, FUNCTION } from "./options.js";
+import { Producer, PRODUCER_OPTIONS } from "./producer.js";
+import { checkedToken, headersOf, urlsOf } from "./transport.js";
+export * from "./common.js";
+export class Client extends Producer {
+    constructor(options) {
+        checkedArguments("Client", [...arguments], 1);
+        options = checked("a client", options, { ...PRODUCER_OPTIONS, fetch: FUNCTION });
+        const urls = urlsOf(options.servers ?? [], false);
+        super(urls, transportOf(options.fetch, checkedToken(options.token ?? "")), { discover: false, lasting: false }, options);
+    }
+}
+function transportOf(given, token) {
+    return {
+        send(request) {
+            const controller = new AbortController(), { url, method, body } = request;
+            let fail;
+            const exchange = async () => {
+                try {
+                    const response = await (given ?? fetch)(url + request.path, {
+                        method, body, headers: headersOf(request, token), redirect: "manual", signal: controller.signal,
+                    });
+                    return { status: response.status, leader: Number(response.headers.get("fila-leader-id")), text: await response.text() };
+                }
+                catch (error) {
+                    const { cause, message } = error;
+                    throw unavailable(`${url}: ${cause?.message || message}`, true);
+                }
+            };
+            return {
+                answer: new Promise((resolve, reject) => exchange().then(resolve, fail = reject)),
+                abort(error) {
+                    fail(error);
+                    controller.abort();
+                },
+            };
+        },
+        drop: () => undefined,
+    };
+}

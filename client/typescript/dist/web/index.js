@@ -1,0 +1,49 @@
+import { NodeTransport } from "./node_transport.js";
+import { checked, CHECKED_LATER, checkedArguments, FLAG, limitArguments } from "./options.js";
+import { Producer, PRODUCER_OPTIONS } from "./producer.js";
+import { Queue as PlainQueue } from "./queue.js";
+import { urlsOf } from "./transport.js";
+import { Worker } from "./worker.js";
+export * from "./common.js";
+export { Reject, Retry, Snooze } from "./delivery.js";
+export { WorkerStuck } from "./worker.js";
+const LOCAL_SERVERS = "127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082";
+const CLIENT_OPTIONS = {
+    ...PRODUCER_OPTIONS, tlsCa: CHECKED_LATER, tlsCert: CHECKED_LATER, tlsKey: CHECKED_LATER, tokenFile: CHECKED_LATER, discover: FLAG,
+};
+export class Client extends Producer {
+    constructor(options = {}) {
+        checkedArguments("Client", [...arguments], 1);
+        options = checked("a client", options, CLIENT_OPTIONS);
+        const connection = connectionOf(options);
+        super(connection.urls, new NodeTransport(connection.files), { discover: connection.discover, lasting: true }, options);
+        this.workers = new Set();
+        this.isClosed = false;
+        this.connection = connection;
+    }
+    queue(name, options) {
+        return new Queue(this, name, options);
+    }
+    async close() {
+        this.isClosed = true;
+        await Promise.allSettled([...this.workers].map((worker) => worker.stop()));
+        return super.close();
+    }
+}
+limitArguments(Client.prototype, { queue: 2, close: 0 });
+export class Queue extends PlainQueue {
+    work(handler, options = {}) {
+        const client = this.client;
+        return new Worker(client, this, handler, options);
+    }
+}
+limitArguments(Queue.prototype, { work: 2 });
+function connectionOf(options) {
+    if (options.token !== undefined && options.tokenFile)
+        throw new TypeError("a client takes either token or tokenFile");
+    const env = process.env;
+    const { tlsCa = env.FILA_CLIENT_TLS_CA, tlsCert = env.FILA_CLIENT_TLS_CERT, tlsKey = env.FILA_CLIENT_TLS_KEY, token, tokenFile = token === undefined ? env.FILA_CLIENT_TOKEN_FILE : undefined, servers = env.FILA_HTTP_SERVERS || LOCAL_SERVERS, } = options;
+    const urls = urlsOf(servers, Boolean(tlsCa || tlsCert));
+    const discover = options.discover ?? urls.every((url) => new URL(url).pathname === "/");
+    return { urls, files: { tlsCa, tlsCert, tlsKey, token, tokenFile }, discover };
+}

@@ -1,0 +1,206 @@
+import { writeSync } from "node:fs";
+import { hostname } from "node:os";
+import { setFlagsFromString } from "node:v8";
+import { runInThisContext } from "node:vm";
+import { Calls } from "./calls.js";
+import { durationOf, millisecondsIn } from "./encoding.js";
+import { newId } from "./ids.js";
+import { claim, isClaimed, sharedCells, sharedNow } from "./keeper_messages.js";
+import { isUrgent, waitMost } from "./policy.js";
+import { CALL_LEASES, referenceTo, Settler, withoutUnknownField } from "./settler.js";
+import { now, sleep } from "./timers.js";
+import { LIBRARY } from "./transport.js";
+const WAIT = 10000;
+const HOST_BYTES = 117;
+const TICK = 100;
+const REPORT_INTERVAL = 1000;
+const SHORTEST_LEASE = 1000, USUAL_LEASE = 30000;
+export class Keeper {
+    constructor(settings, cluster, transport, tell) {
+        this.settings = settings;
+        this.tell = tell;
+        this.leases = new Map();
+        this.reports = new Set();
+        this.unheard = new Map();
+        this.outcomes = [];
+        this.stopping = new AbortController();
+        this.timer = setInterval(() => this.tick(), TICK);
+        this.lease = USUAL_LEASE;
+        this.isExtending = false;
+        this.reportedAt = -Infinity;
+        const host = hostName();
+        const logger = {
+            warn: (text) => tell({ kind: "log", level: "warn", text }),
+            error: (text) => tell({ kind: "log", level: "error", text }),
+        };
+        this.calls = new Calls(cluster, transport, settings.timeout, logger, { patient: true });
+        this.settler = new Settler(this.calls, settings.queue, this.leases, this.stopping.signal);
+        this.identity = {
+            worker_id: `${host}-${process.pid}`, worker_info: { host, library: LIBRARY },
+            lease_duration: durationOf("lease", settings.lease ?? 0),
+        };
+    }
+    hear(message) {
+        if (message.kind === "take")
+            void this.take(message);
+        else if (message.kind === "settle")
+            this.settle(message.outcomes);
+        else if (message.kind === "progress")
+            this.noteProgress(message.token, message.progress);
+        else if (message.kind === "stop")
+            this.stopping.abort();
+        else
+            void this.close(message.patience);
+    }
+    settle(outcomes) {
+        if (this.outcomes.length === 0)
+            setImmediate(() => this.settler.add(this.outcomes.splice(0)));
+        for (const outcome of outcomes) {
+            this.unheard.delete(outcome.token);
+            this.outcomes.push(outcome);
+        }
+    }
+    noteProgress(token, progress) {
+        const lease = this.leases.get(token);
+        if (lease)
+            this.reports.add(Object.assign(lease, { progress }));
+    }
+    async close(patience) {
+        this.settler.add(this.outcomes.splice(0));
+        const unconfirmed = await this.settler.finish(patience);
+        const message = `it stopped before the acks of ${unconfirmed} task(s) were confirmed, so they may run again`;
+        if (unconfirmed)
+            this.tell({ kind: "failed", message, code: "UNAVAILABLE", facts: { maybeDone: true, temporary: true } });
+        clearInterval(this.timer);
+        this.tell({ kind: "closed" });
+    }
+    async take({ count, prefetch, answered }) {
+        const signal = this.stopping.signal;
+        let batch = this.hold([], now());
+        this.settler.add(this.outcomes.splice(0));
+        await this.settler.room();
+        if (!signal.aborted) {
+            const request = { ...this.identity, max_tasks: count, prefetch: prefetch || undefined, request_id: newId() };
+            try {
+                batch = await this.dequeue(request, answered ? 0 : WAIT);
+            }
+            catch (error) {
+                if (!signal.aborted) {
+                    const { message, code, reason, metadata } = error;
+                    this.tell({ kind: "failed", message, code, facts: { reason, metadata } });
+                    this.stopping.abort();
+                }
+                else if (this.calls.cluster.isReachable) {
+                    const answer = await this.calls.call("POST", this.path("dequeue"), request, { timeout: 2000 }).catch(() => undefined);
+                    batch = this.hold(answer?.tasks ?? [], now());
+                }
+            }
+        }
+        this.tell({ kind: "tasks", ...batch });
+        if (!answered)
+            return;
+        Atomics.store(answered, 0, 1);
+        Atomics.notify(answered, 0);
+    }
+    async dequeue(request, wait) {
+        const signal = this.stopping.signal, began = now();
+        let isDoubtful = false;
+        for (;;) {
+            try {
+                const { tasks } = await this.calls.call("POST", this.path("dequeue?payloads=text"), { ...request, wait: durationOf("wait", wait) }, { wait, signal, onDoubt: () => isDoubtful = true });
+                return this.hold(tasks, isDoubtful ? began : now());
+            }
+            catch (error) {
+                if (withoutUnknownField(request, error))
+                    continue;
+                if (signal.aborted || !error.temporary)
+                    throw error;
+                this.calls.logger.warn(`fila: no tasks from queue ${this.settings.queue}: ${error.message}`);
+                await sleep(TICK, signal);
+            }
+        }
+    }
+    hold(tasks, leasedAt) {
+        const known = this.settings.lease ?? millisecondsIn(tasks[0]?.lease_duration), claims = sharedCells(tasks.length);
+        if (tasks.length)
+            this.lease = known || USUAL_LEASE;
+        const due = leasedAt + (known || SHORTEST_LEASE) / 3, until = now() + this.lease;
+        const beginBy = now() + waitMost(tasks.some(isUrgent), this.settings.prefetch);
+        tasks.forEach(({ task_id: id, lease_token: token }, index) => this.leases.set(token, { id, token, claims, index, beginBy, due, until, isSettling: false }));
+        return { tasks, claims, at: sharedNow() };
+    }
+    takeBack(leases) {
+        this.settler.add(leases.filter(claim).map(({ token }) => ({ kind: "unbegun", token })));
+    }
+    tick() {
+        const time = now(), all = [...this.leases.values()];
+        if (all.some((lease) => lease.beginBy <= time && !isClaimed(lease)))
+            this.takeBack(all);
+        this.lose(all.filter((lease) => lease.until <= time));
+        this.checkWorker(time);
+        if (this.isExtending)
+            return;
+        const due = new Set(all.filter((lease) => lease.until > time && lease.due <= time));
+        if (this.reports.size && time - this.reportedAt >= REPORT_INTERVAL) {
+            this.reportedAt = time;
+            for (const lease of this.reports)
+                if (this.leases.has(lease.token))
+                    due.add(lease);
+            this.reports.clear();
+        }
+        const leases = [...due], calls = [];
+        while (leases.length)
+            calls.push(this.extend(leases.splice(0, CALL_LEASES)));
+        this.isExtending = true;
+        void Promise.all(calls).then(() => this.isExtending = false);
+    }
+    async extend(leases) {
+        const began = now(), time = this.lease;
+        try {
+            const { results } = await this.calls.call("POST", this.path("extend"), { ...this.identity, lease_duration: durationOf("lease", time), leases: leases.map((lease) => referenceTo(lease, lease.progress)) }, { timeout: Math.min(time / 3, WAIT) });
+            for (const lease of leases)
+                Object.assign(lease, { due: began + time / 3, until: began + time });
+            this.lose(leases.filter((_, at) => results[at].status !== "ACK_STATUS_OK"));
+        }
+        catch (error) {
+            if (leases.some((lease) => this.leases.has(lease.token))) {
+                this.calls.logger.warn(`fila: ${leases.length} leases were not extended: ${error.message}`);
+            }
+            await sleep(Math.min(this.lease / 10, REPORT_INTERVAL));
+        }
+    }
+    lose(leases) {
+        this.takeBack(leases);
+        const tokens = leases.filter((lease) => this.leases.delete(lease.token) && !lease.isSettling).map((lease) => lease.token);
+        for (const token of tokens)
+            this.unheard.set(token, now());
+        if (tokens.length)
+            this.tell({ kind: "lost", tokens });
+    }
+    checkWorker(time) {
+        if (this.leases.size || !this.unheard.size || [...this.unheard.values()].some((since) => time - since < this.settings.stuck))
+            return;
+        writeSync(2, `fila: the process ends, because a handler of queue ${this.settings.queue} still blocks the event loop ` +
+            `${this.settings.stuck / 1000} s after its attempt has ended\n`);
+        endProcess();
+    }
+    path(verb) {
+        return `queues/${this.settings.queue}/tasks:${verb}`;
+    }
+}
+function hostName() {
+    try {
+        const letters = [...hostname().replace(/\p{Cc}/gu, "?")];
+        while (Buffer.byteLength(letters.join("")) > HOST_BYTES)
+            letters.splice(letters.length >> 1, 1);
+        return letters.join("");
+    }
+    catch {
+        return "unknown";
+    }
+}
+function endProcess() {
+    process.kill(process.pid, "SIGKILL");
+    setFlagsFromString("--allow-natives-syntax");
+    runInThisContext('%AbortJS("a handler is stuck")');
+}

@@ -1,0 +1,1 @@
+export {KEEPER_CODE} from "../node/keeper_code.js";

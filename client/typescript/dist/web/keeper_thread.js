@@ -1,0 +1,34 @@
+import { setDefaultResultOrder } from "node:dns";
+import { parentPort, workerData } from "node:worker_threads";
+import { Cluster } from "./cluster.js";
+import { Keeper } from "./keeper.js";
+import { NodeTransport } from "./node_transport.js";
+const links = new Map();
+function connect({ urls, files, discover }) {
+    const transport = new NodeTransport(files);
+    return { transport, cluster: new Cluster(urls, transport, { discover, lasting: true }), keepers: 0 };
+}
+function start(settings, port) {
+    const key = JSON.stringify([settings.urls, settings.files, settings.discover]), link = links.get(key) ?? connect(settings);
+    const keeper = new Keeper(settings, link.cluster, link.transport, (message) => port.postMessage(message));
+    links.set(key, link);
+    link.keepers++;
+    port.on("message", (message) => keeper.hear(message)).on("close", () => {
+        if (--link.keepers > 0)
+            return;
+        links.delete(key);
+        link.cluster.close();
+    });
+}
+if (workerData.dnsOrder)
+    setDefaultResultOrder(workerData.dnsOrder);
+parentPort?.on("message", ({ settings, port }) => {
+    try {
+        start(settings, port);
+    }
+    catch (error) {
+        const last = [{ kind: "failed", message: error.message, code: "INVALID_ARGUMENT", facts: {} }, { kind: "closed" }];
+        for (const message of last)
+            port.postMessage(message);
+    }
+});

@@ -1,0 +1,2 @@
+import "./node_clock.js";
+export * from "./fetch.js";

@@ -1,0 +1,131 @@
+import { contentIn, dateIn, decode, durationOf, encode, exact, nameOf, wordIn } from "./encoding.js";
+import { hasReason, NotDone, ResultLost, TaskFailed } from "./errors.js";
+import { checked, limitArguments, oneOf } from "./options.js";
+import { settingsIn, updateOf } from "./settings.js";
+import { copyOf, labelOf, listOf } from "./tasks.js";
+import { jitter, now, sleep } from "./timers.js";
+import { waitFor } from "./waits.js";
+const WAIT_MOST = 10000;
+const WAITS_MOST = 64;
+const POLL_FIRST = 20, POLL_MOST = 4000;
+const CALL_IDS = 1000;
+export class Queue {
+    constructor(client, name, options) {
+        this.client = client;
+        const { format = "json" } = checked("a queue", options, { format: oneOf("json", "text", "bytes") });
+        [this.name, this.format, this.path] = [nameOf("queue", name), format, `queues/${name}`];
+    }
+    async enqueue(data, options) {
+        return this.client.enqueue(this.task(data, options));
+    }
+    async enqueueMany(items, options) {
+        return this.client.enqueueMany(listOf(items, (data) => this.task(data, options)));
+    }
+    task(data, options) {
+        return { queue: this.name, payload: encode(data, this.format), options: copyOf(options) };
+    }
+    async wait(task, options) {
+        const id = this.idOf(task), client = this.client;
+        return waitFor(`task ${id}`, options, async (until, signal) => {
+            for (let pause = POLL_FIRST;; pause = Math.min(2 * pause, POLL_MOST)) {
+                const places = Number(client.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - now(), WAIT_MOST));
+                client.waits += places;
+                const answer = await client.calls.call("POST", `${this.path}/tasks:wait?payloads=text`, { task_id: id, wait: durationOf("timeout", wait) }, { wait, signal }).finally(() => client.waits -= places);
+                const end = wordIn(answer.end), why = answer.reason && `: ${answer.reason}`;
+                if (end === "done") {
+                    const { result, problem } = this.resultIn(answer);
+                    if (problem)
+                        throw new ResultLost(`task ${id} is done, but: ${problem}`);
+                    return result;
+                }
+                if (end === "dead")
+                    throw new TaskFailed(`task ${id} failed for good${why}`, end);
+                if (answer.replaced_by)
+                    throw new TaskFailed(`task ${id} was replaced by task ${answer.replaced_by}`, "cancelled", answer.replaced_by);
+                if (end === "cancelled")
+                    throw new TaskFailed(`task ${id} was cancelled${why}`, end);
+                if (now() >= until)
+                    throw new NotDone(`task ${id} has not ended within ${options?.timeout} ms`);
+                if (!places)
+                    await sleep(Math.min(jitter(pause), until - now()), signal);
+            }
+        });
+    }
+    async status(task) {
+        const path = `${this.path}/statuses/-?payloads=text&task_id=${encodeURIComponent(this.idOf(task))}`;
+        const found = await unlessUnknown(this.client.calls.call("GET", path));
+        if (!found)
+            return undefined;
+        const state = wordIn(found.state).replace("acked", "done"), report = found.progress;
+        const ending = state === "done" ? this.resultIn(found) : {};
+        return {
+            state, attempt: found.attempt, reason: ending.problem || found.reason, replacedBy: found.replaced_by ?? "",
+            enqueuedAt: dateIn(found.enqueue_time), dueAt: dateIn(found.due_time), endedAt: dateIn(found.end_time),
+            progress: report && { done: exact(report.done), total: exact(report.total), note: report.note },
+            result: ending.result,
+        };
+    }
+    async cancel(tasks) {
+        return this.client.calls.track(this.cancelAll((Array.isArray(tasks) ? tasks : [tasks]).map((task) => this.idOf(task))));
+    }
+    async cancelAll(ids) {
+        let cancelled = 0;
+        for (let first = 0; first < ids.length; first += CALL_IDS) {
+            const selection = { task_ids: ids.slice(first, first + CALL_IDS) };
+            const answer = await unlessUnknown(this.client.calls.call("POST", `${this.path}/tasks:cancel`, { selection }));
+            cancelled += Number(answer?.cancelled ?? 0);
+        }
+        return cancelled;
+    }
+    async stats() {
+        const found = await unlessUnknown(this.client.calls.call("GET", this.path));
+        return found && {
+            ready: Number(found.ready), leased: Number(found.leased), delayed: Number(found.delayed), dead: Number(found.dead),
+            settings: settingsIn(found.settings),
+        };
+    }
+    async configure(changes) {
+        return this.client.calls.track(this.change(changes));
+    }
+    async change(changes) {
+        const { body, mask } = updateOf(changes), calls = this.client.calls;
+        const update = () => mask ? calls.call("PATCH", `${this.path}?update_mask=${mask}`, body) : calls.call("GET", this.path);
+        const found = await unlessUnknown(update());
+        if (found)
+            return settingsIn(found.settings);
+        await calls.call("POST", "queues", { queue: this.name }).catch((error) => {
+            if (!hasReason(error, "QUEUE_DIFFERS"))
+                throw error;
+        });
+        return settingsIn((await update()).settings);
+    }
+    idOf(task) {
+        if (!task || typeof task !== "object")
+            return labelOf("a task's id", task);
+        if (task.queue !== this.name)
+            throw new TypeError(`this receipt is of queue ${task.queue}, not of ${this.name}`);
+        return labelOf("a task's id", task.id);
+    }
+    resultIn(ending) {
+        if (ending.result_problem)
+            return { problem: ending.result_problem };
+        try {
+            return { result: decode(contentIn(ending.result_text, ending.result), this.format) };
+        }
+        catch {
+            const [wanted, format] = ending.result_text === undefined ? ["UTF-8", "bytes"] : ["JSON", "text"];
+            return { problem: `its result is not ${wanted}; read it with client.queue("${this.name}", {format: "${format}"})` };
+        }
+    }
+}
+limitArguments(Queue.prototype, { enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1 });
+async function unlessUnknown(call) {
+    try {
+        return await call;
+    }
+    catch (error) {
+        if (hasReason(error, "QUEUE_NOT_FOUND", "TASK_NOT_FOUND"))
+            return undefined;
+        throw error;
+    }
+}

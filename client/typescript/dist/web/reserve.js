@@ -1,0 +1,59 @@
+import { claim } from "./keeper_messages.js";
+import { isUrgent, reserveFor, SHORT_WORK, tasksWanted, waitMost } from "./policy.js";
+const WORK = 100;
+const AUTOMATIC_LEAST = 10, AUTOMATIC_MOST = 1000;
+const FIRST_QUIET_TASKS = 1000;
+export class Reserve {
+    constructor(prefetch, slots) {
+        this.prefetch = prefetch;
+        this.slots = slots;
+        this.waiting = [];
+        this.backlog = 0;
+        this.quietTasks = FIRST_QUIET_TASKS / 2;
+        this.shortFor = 0;
+        this.awaitsSlot = false;
+    }
+    get length() {
+        return this.waiting.length;
+    }
+    get deadline() {
+        return this.waiting.reduce((first, each) => Math.min(first, each.until), Infinity);
+    }
+    wanted(running) {
+        const { slots, perTask } = this, inHand = running + this.length, pace = reserveFor(WORK, slots, perTask);
+        let size = this.prefetch ?? (pace < AUTOMATIC_LEAST ? 0 : Math.min(pace, this.backlog, AUTOMATIC_MOST));
+        if (this.shortFor)
+            size = Math.min(size, Math.max(reserveFor(SHORT_WORK, slots, perTask) - (slots - 1), 0));
+        return tasksWanted(slots, inHand, this.awaitsSlot && inHand >= slots ? 0 : size);
+    }
+    add({ tasks, claims }, wanted, since) {
+        const urgent = tasks.some(isUrgent), until = since + waitMost(urgent, this.prefetch);
+        this.backlog = Math.max(tasks.length === wanted ? this.backlog : 0, 4 * tasks.length);
+        this.awaitsSlot = !tasks.length || Boolean(tasks[tasks.length - 1].last_attempt);
+        if (urgent && !this.shortFor)
+            this.quietTasks *= 2;
+        this.shortFor = urgent ? this.quietTasks : Math.max(this.shortFor - tasks.length, 0);
+        tasks.forEach((leased, index) => this.waiting.push({ leased, claims, index, since, until }));
+    }
+    next() {
+        const [first] = this.waiting;
+        if (first && claim(first))
+            return this.waiting.shift();
+        if (first)
+            first.until = -Infinity;
+        return undefined;
+    }
+    finished(time, running) {
+        const perTask = time > SHORT_WORK ? time : time * this.slots / running;
+        this.perTask = this.perTask === undefined ? perTask : this.perTask + (perTask - this.perTask) / 16;
+    }
+    remove(isUnwanted) {
+        const tokens = this.waiting.filter((each) => isUnwanted(each.leased) && claim(each)).map((each) => each.leased.lease_token);
+        this.waiting = this.waiting.filter((each) => !isUnwanted(each.leased));
+        return tokens;
+    }
+    clear() {
+        [this.perTask, this.backlog, this.awaitsSlot] = [undefined, 0, true];
+        return this.remove(() => true);
+    }
+}

@@ -1,0 +1,265 @@
+import { AsyncResource } from "node:async_hooks";
+import { Attempt } from "./attempt.js";
+import { closed } from "./cluster.js";
+import { millisecondsIn } from "./encoding.js";
+import { FilaError, shareAmongCopies } from "./errors.js";
+import { startKeeper } from "./keeper_link.js";
+import { sharedCells, sharedNow } from "./keeper_messages.js";
+import { nextTick } from "./node_clock.js";
+import { checked, countFrom, FUNCTION, limitArguments, SIGNAL, timeFrom } from "./options.js";
+import { stopPatience } from "./policy.js";
+import { Reserve } from "./reserve.js";
+import { around, aroundEnqueue } from "./tasks.js";
+import { after, cancel, clock, now } from "./timers.js";
+const SLICE = 5;
+const BLOCKING = 100;
+const LAST_CHANCE = 1000;
+const OPTIONS = {
+    concurrency: countFrom(1), prefetch: countFrom(0), lease: timeFrom(1000, 12 * 3600 * 1000), backoff: FUNCTION, grace: timeFrom(0),
+    stuck: timeFrom(1), signal: SIGNAL,
+};
+export class WorkerStuck extends Error {
+    constructor() {
+        super(...arguments);
+        this.name = "WorkerStuck";
+    }
+}
+shareAmongCopies({ WorkerStuck });
+const atWork = new Map();
+export class Worker {
+    constructor(client, { name, format }, handler, options) {
+        this.client = client;
+        this.handler = handler;
+        this.options = options;
+        this.running = new Map();
+        this.timers = {};
+        this.context = new AsyncResource("FilaWorker");
+        this.onAbort = () => this.beginToStop();
+        this.phase = "working";
+        this.owesStart = false;
+        this.graceEnds = Infinity;
+        this.isScheduled = false;
+        this.hasBlocked = false;
+        this.end = () => undefined;
+        if (typeof handler !== "function" || /Generator/.test(handler.constructor.name))
+            throw new TypeError("the handler must be a function, and no generator");
+        this.options = checked("a worker", options, OPTIONS);
+        if (client.isClosed)
+            throw closed();
+        const { concurrency = 1, lease, prefetch, stuck = 30000, backoff, signal } = this.options;
+        [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
+        const { logger, timeout } = client.calls;
+        this.surroundings = { queue: name, format, logger, backoff, report: (token, progress) => this.send({ kind: "progress", token, progress }) };
+        this.done = new Promise((resolve, reject) => this.end = () => {
+            client.workers.delete(this);
+            atWork.delete(this);
+            signal?.removeEventListener("abort", this.onAbort);
+            for (const timer of [...Object.values(this.timers), ...[...this.running.values()].map((each) => each.timer)])
+                cancel(timer);
+            return this.error ? reject(this.error) : resolve();
+        });
+        this.send = startKeeper({ ...client.connection, queue: name, lease, prefetch, timeout, stuck }, (message) => this.hear(message), (error) => {
+            [this.error, this.phase] = [error, "closing"];
+            for (const each of this.running.values())
+                each.attempt.abort(error);
+            this.end();
+        });
+        client.workers.add(this);
+        this.warnOfRivals();
+        signal?.addEventListener("abort", this.onAbort);
+        if (signal?.aborted)
+            this.beginToStop();
+        this.schedule();
+    }
+    stop() {
+        this.beginToStop();
+        return this.done;
+    }
+    warnOfRivals() {
+        const { queue, logger } = this.surroundings, place = [queue, ...[...this.client.connection.urls].sort()].join(" ");
+        const handlers = new Set([...atWork].filter(([other, at]) => at === place && other.phase === "working").map(([other]) => other.handler));
+        atWork.set(this, place);
+        if (handlers.size !== 1 || handlers.has(this.handler))
+            return;
+        logger.warn(`fila: queue ${queue} has two handlers, and either can get any task; give each its own queue`);
+    }
+    beginToStop(error) {
+        if (error && !this.error)
+            this.surroundings.logger.error(`fila: the worker of queue ${this.surroundings.queue} ends: ${error.message}`);
+        this.error ?? (this.error = error);
+        if (this.phase !== "working")
+            return;
+        this.phase = "stopping";
+        this.send({ kind: "stop" });
+        const grace = this.options.grace ?? Infinity;
+        this.graceEnds = now() + grace;
+        if (grace < Infinity)
+            this.timers.grace = after(grace, () => this.hurry());
+        this.schedule();
+    }
+    hurry() {
+        const hurried = [...this.running.values()].filter((each) => each.state === "running");
+        for (const each of hurried) {
+            each.state = "hurried";
+            each.attempt.abort(new Error("the worker was stopped"));
+        }
+        this.timers.grace = after(LAST_CHANCE, () => {
+            for (const each of this.running.values()) {
+                if (each.state === "hurried")
+                    this.settle(each.attempt.returned({ reason: "the worker was stopped" }));
+                each.state = "stuck";
+            }
+            this.schedule();
+        });
+    }
+    hear(message) {
+        if (message.kind === "log")
+            return this.surroundings.logger[message.level](message.text);
+        if (message.kind === "closed")
+            return this.end();
+        if (message.kind === "failed")
+            this.beginToStop(new FilaError(message.message, message.code, message.facts));
+        if (message.kind === "tasks")
+            this.receive(message);
+        if (message.kind === "lost") {
+            for (const token of message.tokens)
+                this.interrupt(token, "its lease has ended; unless it was cancelled, another worker may get it");
+        }
+        this.schedule();
+    }
+    receive(batch) {
+        const { count = 0, prefetch = 0, isOutdated = false, isAwaited = false } = this.taking ?? {};
+        this.taking = undefined;
+        this.reserve.add(batch, count, now() - Math.max(sharedNow() - batch.at, 0));
+        if (isOutdated)
+            return this.giveBack(this.reserve.clear());
+        if (count > prefetch)
+            this.owesStart = batch.tasks.length > 0;
+        if (isAwaited && now() < this.reserve.deadline)
+            void this.beginSome();
+    }
+    giveBack(tokens) {
+        if (tokens.length)
+            this.send({ kind: "settle", outcomes: tokens.map((token) => ({ kind: "unbegun", token })) });
+    }
+    schedule() {
+        if (this.isScheduled)
+            return;
+        this.isScheduled = true;
+        clock.soon(() => {
+            this.isScheduled = false;
+            if (this.phase !== "closing")
+                this.step();
+        });
+    }
+    step() {
+        if (this.phase === "stopping" || now() >= this.reserve.deadline) {
+            this.giveBack(this.reserve.clear());
+            if (this.taking)
+                this.taking.isOutdated = true;
+        }
+        if (this.phase === "stopping")
+            return this.closeIfIdle();
+        if (this.reserve.length)
+            void this.beginSome();
+        if (!this.taking)
+            this.take();
+    }
+    take() {
+        const isIdle = !this.reserve.length && this.running.size < this.concurrency, isAwaited = isIdle && this.owesStart;
+        const wanted = this.hasBlocked ? { count: Number(isIdle), prefetch: 0 } : this.reserve.wanted(this.running.size);
+        if (!wanted.count)
+            return;
+        this.taking = { ...wanted, isAwaited };
+        this.send({ kind: "take", ...wanted, answered: isAwaited ? sharedCells(1) : undefined });
+    }
+    async beginSome() {
+        const until = Math.min(now() + SLICE, this.reserve.deadline);
+        await undefined;
+        for (let next; this.phase === "working" && this.running.size < this.concurrency && (next = this.reserve.next());) {
+            const began = now(), hadBlocked = this.hasBlocked;
+            this.inNewContext(this.begin.bind(this, next));
+            await new Promise((resolve) => nextTick(resolve));
+            this.hasBlocked = now() - began > BLOCKING;
+            if (now() < until && !hadBlocked)
+                continue;
+            this.schedule();
+            break;
+        }
+        if (this.reserve.length && !this.timers.reserve)
+            this.watchReserve();
+    }
+    settle(outcome) {
+        this.send({ kind: "settle", outcomes: [outcome] });
+    }
+    watchReserve() {
+        this.timers.reserve = after(Math.min(Math.max(this.reserve.deadline - now(), 0), 50), () => {
+            this.timers.reserve = undefined;
+            this.schedule();
+        });
+    }
+    closeIfIdle() {
+        if (this.taking || [...this.running.values()].some((each) => each.state !== "stuck"))
+            return;
+        this.phase = "closing";
+        this.send({ kind: "close", patience: stopPatience(this.graceEnds - now()) });
+    }
+    inNewContext(action) {
+        this.context.runInAsyncScope(() => new AsyncResource("FilaTask").runInAsyncScope(action));
+    }
+    begin({ leased, since }) {
+        const attempt = new Attempt(leased, this.surroundings), token = leased.lease_token;
+        const running = { attempt, token, began: now(), state: "running" };
+        this.running.set(token, running);
+        this.owesStart = false;
+        const limit = leased.time_limit && millisecondsIn(leased.time_limit);
+        if (limit && limit < 2 ** 31)
+            running.timer = after(since + limit - now(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
+        this.handle(attempt).then((value) => this.finish(running, () => attempt.succeeded(value)), (error) => this.finish(running, () => running.state === "hurried" ? attempt.returned({ reason: "the worker was stopped" }) : attempt.failed(error)));
+    }
+    async handle(attempt) {
+        const hooks = this.client.hooks;
+        const inner = async () => {
+            const value = await this.handler(attempt), next = attempt.takeNext();
+            if (next.length)
+                await aroundEnqueue(hooks, next, async () => undefined);
+            return value;
+        };
+        attempt.readPayload();
+        return around(hooks.filter((hook) => hook.aroundHandler).map((hook) => (next) => hook.aroundHandler?.(attempt, next)), inner);
+    }
+    finish(running, decide) {
+        cancel(running.timer);
+        this.running.delete(running.token);
+        this.schedule();
+        if (running.state !== "ended" && running.state !== "stuck") {
+            const outcome = decide(), group = running.attempt.group;
+            if (outcome.kind === "failed" && outcome.nack.whole_group && group)
+                outcome.unbegun = this.reserve.remove((leased) => leased.group === group);
+            this.settle(outcome);
+        }
+        this.reserve.finished(now() - running.began, this.running.size + 1);
+    }
+    interrupt(token, why) {
+        this.settle({ kind: "drop", token });
+        this.schedule();
+        const running = this.running.get(token);
+        if (!running || running.state === "ended" || running.state === "stuck")
+            return;
+        running.state = "ended";
+        cancel(running.timer);
+        if (this.stuck < Infinity)
+            running.timer = after(this.stuck, () => this.noteStuck(running));
+        this.surroundings.logger.warn(`fila: task ${running.attempt.id} is aborted, because ${why}`);
+        running.attempt.abort(new Error(why));
+    }
+    noteStuck(running) {
+        running.state = "stuck";
+        this.surroundings.logger.warn(`fila: the handler of task ${running.attempt.id} goes on in vain; it should end once task.signal aborts`);
+        if ([...this.running.values()].filter((each) => each.state === "stuck").length === this.concurrency && this.phase === "working") {
+            this.beginToStop(new WorkerStuck(`all ${this.concurrency} handlers are stuck, although their attempts have ended`));
+        }
+        this.schedule();
+    }
+}
+limitArguments(Worker.prototype, { stop: 0 });
