@@ -41,7 +41,6 @@ export class Calls {
   private warnedOfExpiry = false;
   // Apart, so that polling holds up no change. Those who make long waits limit them themselves.
   private readonly turns = {look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity)};
-
   private readonly changes = new Set<Promise<unknown>>();
 
   /** Nobody waits for the calls of a keeper. So those are `patient`: a try can outlast the timeout, as on a slow link. */

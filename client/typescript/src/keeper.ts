@@ -210,10 +210,10 @@ function hostName(): string {
 
 /**
  * Linux drops the signals that process 1 of a container sends to itself, but not a real fault. A thread has no
- * process.abort(), so it asks V8 for one.
+ * process.abort(), so it asks V8 for a trap.
  */
 function endProcess(): void {
   process.kill(process.pid, "SIGKILL");
   setFlagsFromString("--allow-natives-syntax");
-  runInThisContext('%AbortJS("a handler is stuck")');
+  runInThisContext("%SystemBreak()");
 }

@@ -24,11 +24,11 @@ export const isPlain = (value: unknown): boolean => tagOf(value) === "Object" &&
 export function valuesOf(owner: string, options: unknown, names: string[]): Record<string, unknown> {
   const values: Record<string, unknown> = {}, all = Object(options);
   if (!isGiven(options) || options === false) return values;
-  const known = names.filter((name) => name in all);
-  if (tagOf(options) !== "Object" && (Symbol.iterator in all || !known.length)) {
+  const inherited = isPlain(options) ? [] : names.filter((name) => name in all);
+  if (tagOf(options) !== "Object" && (Symbol.iterator in all || !inherited.length)) {
     throw new TypeError(`${owner} takes its options as an object, not as ${tagOf(options)}; it has ${names.join(", ")}`);
   }
-  for (const name of [...Object.keys(all), ...known]) if (isGiven(all[name])) values[name] = all[name];
+  for (const name of Object.keys(all).concat(inherited)) if (isGiven(all[name])) values[name] = all[name];
   return values;
 }
 

@@ -95,12 +95,13 @@ const FIELDS: Record<keyof TaskOptions, [string, (name: string, value: never) =>
   group: ["group", labelOf], replaceKey: ["replace_key", labelOf], set: ["set", exactText],
   traceparent: ["traceparent", exactText], tracestate: ["tracestate", exactText],
 };
+const NAMES = Object.keys(FIELDS);
 
 /** @internal Hooks can still change them, so messageOf checks their names and values. */
 export function copyOf(given?: TaskOptions): NewTask["options"] {
-  const options: TaskOptions = given ? valuesOf("a task", given, Object.keys(FIELDS)) : {};
+  const options: TaskOptions = given ? valuesOf("a task", given, NAMES) : {};
   if (options.headers && (tagOf(options.headers) !== "Object" || Symbol.iterator in options.headers)) throw new TypeError("headers must be a plain object");
-  return {...options, headers: {...options.headers}};
+  return Object.assign(options, {headers: {...options.headers}});
 }
 
 /** @internal Array.from would take a string apart, and find nothing in a promise or a single item. */

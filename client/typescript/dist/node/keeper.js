@@ -215,10 +215,10 @@ function hostName() {
 }
 /**
  * Linux drops the signals that process 1 of a container sends to itself, but not a real fault. A thread has no
- * process.abort(), so it asks V8 for one.
+ * process.abort(), so it asks V8 for a trap.
  */
 function endProcess() {
     process.kill(process.pid, "SIGKILL");
     (0, node_v8_1.setFlagsFromString)("--allow-natives-syntax");
-    (0, node_vm_1.runInThisContext)('%AbortJS("a handler is stuck")');
+    (0, node_vm_1.runInThisContext)("%SystemBreak()");
 }

@@ -26,11 +26,11 @@ function valuesOf(owner, options, names) {
     const values = {}, all = Object(options);
     if (!isGiven(options) || options === false)
         return values;
-    const known = names.filter((name) => name in all);
-    if ((0, exports.tagOf)(options) !== "Object" && (Symbol.iterator in all || !known.length)) {
+    const inherited = (0, exports.isPlain)(options) ? [] : names.filter((name) => name in all);
+    if ((0, exports.tagOf)(options) !== "Object" && (Symbol.iterator in all || !inherited.length)) {
         throw new TypeError(`${owner} takes its options as an object, not as ${(0, exports.tagOf)(options)}; it has ${names.join(", ")}`);
     }
-    for (const name of [...Object.keys(all), ...known])
+    for (const name of Object.keys(all).concat(inherited))
         if (isGiven(all[name]))
             values[name] = all[name];
     return values;

@@ -34,12 +34,13 @@ const FIELDS = {
     group: ["group", labelOf], replaceKey: ["replace_key", labelOf], set: ["set", encoding_js_1.exactText],
     traceparent: ["traceparent", encoding_js_1.exactText], tracestate: ["tracestate", encoding_js_1.exactText],
 };
+const NAMES = Object.keys(FIELDS);
 /** @internal Hooks can still change them, so messageOf checks their names and values. */
 function copyOf(given) {
-    const options = given ? (0, options_js_1.valuesOf)("a task", given, Object.keys(FIELDS)) : {};
+    const options = given ? (0, options_js_1.valuesOf)("a task", given, NAMES) : {};
     if (options.headers && ((0, options_js_1.tagOf)(options.headers) !== "Object" || Symbol.iterator in options.headers))
         throw new TypeError("headers must be a plain object");
-    return { ...options, headers: { ...options.headers } };
+    return Object.assign(options, { headers: { ...options.headers } });
 }
 exports.copyOf = copyOf;
 /** @internal Array.from would take a string apart, and find nothing in a promise or a single item. */

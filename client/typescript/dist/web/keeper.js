@@ -202,5 +202,5 @@ function hostName() {
 function endProcess() {
     process.kill(process.pid, "SIGKILL");
     setFlagsFromString("--allow-natives-syntax");
-    runInThisContext('%AbortJS("a handler is stuck")');
+    runInThisContext("%SystemBreak()");
 }

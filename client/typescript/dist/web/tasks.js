@@ -27,11 +27,12 @@ const FIELDS = {
     group: ["group", labelOf], replaceKey: ["replace_key", labelOf], set: ["set", exactText],
     traceparent: ["traceparent", exactText], tracestate: ["tracestate", exactText],
 };
+const NAMES = Object.keys(FIELDS);
 export function copyOf(given) {
-    const options = given ? valuesOf("a task", given, Object.keys(FIELDS)) : {};
+    const options = given ? valuesOf("a task", given, NAMES) : {};
     if (options.headers && (tagOf(options.headers) !== "Object" || Symbol.iterator in options.headers))
         throw new TypeError("headers must be a plain object");
-    return { ...options, headers: { ...options.headers } };
+    return Object.assign(options, { headers: { ...options.headers } });
 }
 export function listOf(items, taskOf) {
     if (items && typeof items === "object" && (Symbol.iterator in items || "length" in items))
