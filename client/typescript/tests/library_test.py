@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The TypeScript package on real nodes: checks.mjs, the guide, a proxy and a rolling upgrade. Needs a build.
+"""The TypeScript package on real nodes: its checks, the guide, a proxy and a rolling upgrade. Needs a build.
 
 tests/behaviour has what it shares with the other clients. Upgrade and UpgradeFrom0eaba79 build a release, so they run
 only if they are named.
@@ -23,6 +23,7 @@ from harness.nginx import nginx_with
 HERE = pathlib.Path(__file__).resolve().parent
 WORK = tempfile.TemporaryDirectory(prefix="fila-typescript-")
 FOLDER = pathlib.Path(WORK.name)
+CHECKS = "checks.mjs", "applications.mjs"
 NODE = Cluster((1,))
 
 
@@ -30,7 +31,7 @@ def setUpModule():
     unittest.enterModuleContext(WORK)
     unittest.enterModuleContext(NODE)
     output_of(HERE.parent / "build.sh", FOLDER, seconds=600)
-    for name in "checks.mjs", "run.mjs":
+    for name in *CHECKS, "run.mjs":
         shutil.copy(HERE / name, FOLDER)
 
 
@@ -48,7 +49,7 @@ class Checks(unittest.TestCase):
         node(HERE / "policy.mjs", TOP / "tests/support/policy", FOLDER / "node_modules/fila")
 
 
-for check in re.findall(r"export async function (\w+)", (HERE / "checks.mjs").read_text()):
+for check in re.findall(r"export async function (\w+)", "".join((HERE / name).read_text() for name in CHECKS)):
     setattr(Checks, "test_" + re.sub("([A-Z])", r"_\1", check).lower(), lambda _, name=check: node("run.mjs", name))
 
 

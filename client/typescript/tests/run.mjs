@@ -1,4 +1,4 @@
-// usage: run.mjs CHECK       runs one export of checks.mjs
+// usage: run.mjs CHECK       runs one export of checks.mjs or applications.mjs
 //        run.mjs load        adds tasks and works on them until stdin ends; prints the number of each that is done
 /* eslint-env node */
 
@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import {Client} from "fila";
 import {Client as FetchClient} from "fila/fetch";
 
+import * as applications from "./applications.mjs";
 import * as checks from "./checks.mjs";
 
 async function load() {
@@ -27,4 +28,4 @@ async function load() {
 
 let hasEnded = false;
 process.on("exit", () => assert.ok(hasEnded, "the process has ended before its check"));
-({...checks, load})[process.argv[2]]().then(() => hasEnded = true);
+({...applications, ...checks, load})[process.argv[2]]().then(() => hasEnded = true);

@@ -1,0 +1,216 @@
+// More of what library_test.py runs: the package among other callers, proxies, fake clocks and mistakes.
+/* eslint-env node, es2017 */
+
+import assert from "node:assert/strict";
+import {AsyncLocalStorage} from "node:async_hooks";
+import dns from "node:dns";
+import {once} from "node:events";
+import {readdirSync, rmSync, writeFileSync} from "node:fs";
+import {createServer} from "node:http";
+import {createRequire} from "node:module";
+import {text} from "node:stream/consumers";
+import timers from "node:timers";
+
+import {Client, FilaError, NotDone, Reject, ResultLost, Retry, Snooze, TaskFailed} from "fila";
+import {Client as FetchClient} from "fila/fetch";
+
+const warnings = [], logger = {warn: (line) => warnings.push(line), error: () => undefined};
+const servers = process.env.FILA_HTTP_SERVERS, client = new Client({logger});
+const name = process.argv[2].toLowerCase().slice(0, 60), queue = client.queue(name);
+const HOUR = 3600000;
+const never = () => new Promise(() => undefined);
+const turn = () => new Promise(setImmediate);
+
+function secondCopy() {
+  const require = createRequire(`${process.cwd()}/`);
+  for (const file of Object.keys(require.cache)) delete require.cache[file];
+  return require("fila");
+}
+
+/** A queue whose calls go to `send`, which gets the body and a function that passes the call on. */
+function intercepted(send, timeout) {
+  const own = (url, options) => url.endsWith("/cluster") ? fetch(url, options) : send(options.body, () => fetch(url, options));
+  return new FetchClient({servers, fetch: own, timeout, logger}).queue(name);
+}
+
+export async function everyOptionIsObeyedOrRefused() {
+  const later = {delay: HOUR}, task = queue.task(1), worker = queue.work(never);
+  for (const call of [
+    () => queue.enqueue("name", {}, later), () => queue.enqueue(1, 500), () => queue.enqueue(1, new Date()), () => queue.enqueueMany(never()),
+    () => client.enqueue(task, later), () => client.enqueue({...task, ...later}), () => client.enqueueMany([task], later),
+    () => client.enqueueMany([task], {atomic: "no"}), () => queue.wait("a", 500), () => queue.wait("a", AbortSignal.abort()),
+    () => queue.wait("a", {timeout: "5"}), () => queue.cancel("a", "b"), () => queue.configure({rate: {perSecond: 1, duration: 5}}),
+    () => client.sets.open(name, task, later), () => client.sets.list({state: "open"}), () => client.schedules.run(name, later),
+    () => client.call("GET", "queues", {page_size: 1}), () => client.close(true),
+  ]) await assert.rejects(call, TypeError, String(call));
+  for (const call of [
+    () => client.queue(name, later), () => client.queue(name, "text"), () => queue.work(never, 5), () => worker.stop({grace: 1}),
+    () => new Client({}, later), () => new Client({discover: "no"}), () => new Client({hooks: [never]}), () => new Client({logger: never}),
+    () => new Client({hooks: [{aroundEnqueue: never, aroundHandle: never}]}), () => new Snooze(1, {wholeGroup: true}),
+    () => new Snooze(1, "", {group: true}), () => new Retry(later), () => new Reject("", later),
+  ]) assert.throws(call, TypeError, String(call));
+  await worker.stop("SIGTERM", 15);
+  const receipts = await Promise.all([1, 2].map(queue.enqueue.bind(queue)));
+  receipts.push(await queue.enqueue(3, Object.create(later)), await queue.enqueue(4, false));
+  assert.deepEqual((await Promise.all(receipts.map(queue.status.bind(queue)))).map((each) => each.state), ["ready", "ready", "delayed", "ready"]);
+  await queue.configure((await queue.stats()).settings);
+}
+
+export async function eachCallHasItsOwnTimeout() {
+  await queue.enqueue(0, {id: "a"});
+  let onSent, isSilent = false;
+  const own = intercepted((_, pass) => isSilent ? never(onSent()) : pass(), 1000);
+  while (!await own.stats().catch(() => false));
+  isSilent = true;
+  const first = assert.rejects(own.enqueue("x".repeat(900000)), {maybeDone: true});
+  await new Promise((resolve) => onSent = resolve);
+  const others = [own.enqueue(2), own.enqueueMany(Array(3000).keys()), ...Array.from({length: 100}, () => own.status("a"))];
+  const wait = assert.rejects(intercepted(never, HOUR).wait("a", {timeout: 10}), NotDone);
+  await Promise.all([first, wait, ...others.map((each) => assert.rejects(each, FilaError))]);
+}
+
+export async function aRefusedTaskHoldsUpNoOtherCaller() {
+  await queue.configure({maxBytes: 10000});
+  const filler = await queue.enqueue("x".repeat(6000));
+  let onRefusal;
+  const own = intercepted((body, pass) => body.includes("evil") ? new Response("", {status: 403}) : pass().finally(onRefusal), HOUR);
+  const large = own.enqueue("x".repeat(6000), {replaceKey: "key"});
+  await new Promise((resolve) => onRefusal = resolve);
+  const newer = own.enqueue("newer", {replaceKey: "key"});
+  await Promise.all([own.enqueue(1), assert.rejects(own.enqueue("evil"), {code: "PERMISSION_DENIED"}), own.enqueue(2)]);
+  await queue.cancel(filler);
+  const {id} = await newer;
+  assert.equal((await queue.status(await large)).replacedBy, id);
+}
+
+export async function aRepeatWithANewIdIsNoDuplicate() {
+  let tries = 0;
+  const own = intercepted((_, pass) => pass().then((answer) => tries++ ? answer : assert.fail("the answer is lost")));
+  assert.deepEqual([(await own.enqueue(1)).duplicate, tries], [false, 2]);
+}
+
+export async function closeWaitsForEveryChange() {
+  for (const change of [
+    (own) => own.enqueue(queue.task(1)), (own) => own.enqueueMany([queue.task(1)], {atomic: true}), (own) => own.sets.open(name, queue.task(1)),
+    (own) => own.queue(`${name}-new`).configure({maxAttempts: 2}), (own) => own.schedules.set(name, queue.task(1), {every: HOUR}),
+  ]) {
+    const own = new Client({hooks: [{aroundEnqueue: (_, next) => turn().then(next)}]});
+    await Promise.all([change(own), own.close()]);
+  }
+}
+
+export async function aFakeClockStopsNothing() {
+  for (const owner of [globalThis, timers]) {
+    for (const key of ["setTimeout", "clearTimeout", "setImmediate", "clearImmediate", "setInterval"]) owner[key] = () => 1;
+  }
+  performance.now = Date.now = () => 0;
+  for (const Kind of [Client, secondCopy().Client]) {  // imported before and after
+    const own = new Kind({logger}), jobs = own.queue(name), receipt = await jobs.enqueue(1);
+    await assert.rejects(jobs.wait(receipt, {timeout: 20}), NotDone);
+    jobs.work(() => "done");
+    assert.equal(await jobs.wait(receipt), "done");
+    await own.close();
+  }
+}
+
+export async function noReportFailsTheWork() {
+  const own = new Client({logger: {warn: assert.fail, error: async () => assert.fail()}});
+  await queue.configure({maxAttempts: 1});
+  const [bad, good] = await queue.enqueueMany([false, true]);
+  own.queue(name).work((task) => {
+    for (const odd of [NaN, -1, Infinity, "7", {percent: 5}, Symbol(), Object.create(null), null, 2n ** 70n, 1e30]) task.progress(odd, odd, odd);
+    assert.ok(task.data, "as planned");
+  });
+  await assert.rejects(queue.wait(bad), /as planned/);
+  await queue.wait(good);
+  await own.close();
+}
+
+export async function aReasonShowsTheInnermostFault() {
+  const fault = (code) => Object.assign(new Error(`connect ${code}`), {code});
+  const wrapped = (...codes) => new Error("word ".repeat(99) + "end",
+    {cause: new TypeError("fetch failed", {cause: new AggregateError(codes.map(fault))})});
+  await queue.configure({maxAttempts: 1});
+  const receipts = await queue.enqueueMany([["EPIPE", "ETIMEDOUT"], ["ETIMEDOUT", "EPIPE", "EPIPE"]]);
+  queue.work((task) => Promise.reject(wrapped(...task.data)));
+  for (const receipt of receipts) await assert.rejects(queue.wait(receipt), /end; after Error: connect EPIPE, and Error: connect ETIMEDOUT$/);
+  await client.close();
+}
+
+export async function aResultInAnotherFormatGivesAClearError() {
+  const receipt = await queue.enqueue(1);
+  client.queue(name, {format: "text"}).work(() => "plain words");
+  await assert.rejects(queue.wait(receipt), ResultLost);
+  assert.match((await queue.status(receipt)).reason, /not JSON.*"text"/);
+  await client.close();
+}
+
+export async function copiesOfThePackageKnowEachOthersErrors() {
+  const other = secondCopy();
+  assert.ok(new other.Snooze(1) instanceof Snooze && new other.Retry(1) instanceof Retry);
+  assert.ok(!(new Reject() instanceof class extends Reject {}) && !(new FilaError() instanceof other.BatchError));
+  queue.work(() => Promise.reject(new other.Reject("no")));
+  await assert.rejects(new other.Client().queue(name).wait(await queue.enqueue(1)), TaskFailed);
+  await client.close();
+}
+
+export async function eachHandlerStartsInTheContextOfItsWorker() {
+  const storage = new AsyncLocalStorage(), receipts = await queue.enqueueMany(Array(20).keys());
+  storage.run("worker", () => queue.work((task) => [storage.getStore(), storage.enterWith(task.id)][0], {concurrency: 8}));
+  for (const receipt of receipts) assert.equal(await queue.wait(receipt), "worker");
+  await client.close();
+}
+
+export async function allWorkersShareAThreadWithoutPreloads() {
+  process.env.NODE_OPTIONS = "--require ./missing.cjs";
+  const counts = new Set(), clients = [client, new Client(), new (secondCopy().Client)({discover: false})];
+  for (const [at, each] of clients.entries()) {
+    const own = each.queue(`${name}-${at}`);
+    own.work(() => readdirSync("/proc/self/task").length);
+    counts.add(await own.wait(await own.enqueue(1)));
+  }
+  assert.equal(counts.size, 1);
+  writeFileSync(name, "token");
+  const broken = new Client({tokenFile: name, logger});
+  rmSync(name);
+  await assert.rejects(broken.queue(name).work(never).done, /ENOENT/);
+  for (const [at, each] of clients.entries()) {  // each outlives those before it
+    const own = each.queue(`${name}-${at}`);
+    await own.wait(await own.enqueue(1));
+    await each.close();
+  }
+}
+
+export async function twoHandlersForOneQueueGetAWarning() {
+  assert.deepEqual([never, never, turn].map((handler) => queue.work(handler) && warnings.length), [0, 0, 1]);
+  await client.close();
+}
+
+/** Returns the port of a proxy that keeps no connections. It passes a request on unless `answer` has a status and a body for it. */
+async function proxy(answer) {
+  const server = createServer(async (request, response) => {
+    const {method, url} = request, body = await text(request) || undefined;
+    const pass = () => fetch(`http://${servers}${url}`, {method, body: body?.replace(/"wait":".*?"/, '"wait":"0.1s"'),
+      headers: {"content-type": "application/json"}}).then(async (real) => [real.status, await real.text()]);
+    const [status, content] = answer(url) ?? await pass();
+    response.writeHead(status, {connection: "close"}).end(content);
+  }).listen(0, "127.0.0.1").unref();
+  await once(server, "listening");
+  return server.address().port;
+}
+
+export async function aWorkerOutlastsAProxyWithoutARoute() {
+  const wrong = {dequeue: [[404, "no route"], [302, ""], [200, "{}"]], ack: [[405, ""], [200, "<p>Back soon"]]};
+  const port = await proxy((url) => wrong[/:(\w+)/.exec(url)?.[1]]?.pop()), receipt = await queue.enqueue(1);
+  const worker = new Client({servers: `127.0.0.1:${port}`, discover: false, logger}).queue(name).work((task) => task.attempt);
+  assert.equal(await queue.wait(receipt), 1);
+  await worker.stop();
+}
+
+export async function aLookupThatWaitsHoldsUpNoConnection() {
+  const port = await proxy(() => undefined), {lookup} = dns;
+  let lookups = 0;
+  dns.lookup = (_, ...rest) => lookups++ || lookup("127.0.0.1", ...rest);
+  await new Client({servers: `localhost:${port}`, discover: false}).queue(name).enqueue(1);
+  assert.equal(lookups, 2);
+}
