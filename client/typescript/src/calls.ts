@@ -28,6 +28,8 @@ export interface CallOptions {
   signal?: AbortSignal;
   /** How long the node may take on purpose. */
   wait?: number;
+  /** It is part of a wait, which has its own timeout. So the client's counts only from its turn. */
+  isPoll?: boolean;
   /** Called after a try that may have taken effect. */
   onDoubt?: () => void;
   /** Called before each try, and returns its request. */
@@ -39,8 +41,8 @@ export interface CallOptions {
 export class Calls {
   private warnedAt = -Infinity;
   private warnedOfExpiry = false;
-  // Apart, so that polling holds up no change. Those who make long waits limit them themselves.
-  private readonly turns = {look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity)};
+  // Apart, so that polling holds up no other call. Those who make long waits limit them themselves.
+  private readonly turns = {poll: new Turns(16), look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity)};
   private readonly changes = new Set<Promise<unknown>>();
 
   /** Nobody waits for the calls of a keeper. So those are `patient`: a try can outlast the timeout, as on a slow link. */
@@ -49,7 +51,7 @@ export class Calls {
 
   /** `path` follows /v1/. Throws a FilaError. */
   call<Response>(method: string, path: string, request?: object, options: CallOptions = {}): Promise<Response> {
-    const kind = options.wait ? "wait" : method === "GET" || path.includes(":wait") ? "look" : "change";
+    const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || path.includes(":wait") ? "look" : "change";
     const answer = this.repeat<Response>(this.turns[kind], method, path, request, options);
     return kind === "change" ? this.track(answer) : answer;
   }
@@ -69,9 +71,8 @@ export class Calls {
 
   private async repeat<Response>(turns: Turns, method: string, path: string, request: object | undefined, options: CallOptions): Promise<Response> {
     const {signal, wait = 0, timeout = this.timeout} = options;
-    const began = now(), until = began + wait + timeout, lastTryAt = began + wait + timeForRepeats(timeout);
-    let body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
-    const unwatch = this.cluster.watch();
+    let began = now(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
+    const until = () => began + wait + timeout, unwatch = this.cluster.watch();
     const onDoubt = () => {
       maybeDone = true;
       options.onDoubt?.();
@@ -81,16 +82,18 @@ export class Calls {
         let slowAt = Infinity;
         try {
           signal?.throwIfAborted();
-          await this.cluster.choose(until, signal);
-          await turns.begin(until - now(), signal);
+          await this.cluster.choose(until(), signal);
+          const queuedAt = now();
+          await turns.begin(options.isPoll ? Infinity : until() - queuedAt, signal);
+          if (options.isPoll && this.cluster.isReachable) began += now() - queuedAt;
           try {
-            const node = await this.cluster.choose(until, signal);
+            const node = await this.cluster.choose(until(), signal);
             signal?.throwIfAborted();
             if (options.onTry) body = this.bodyFor(options.onTry());
             const transfer = (body?.length ?? 0) / SLOWEST_BYTES_PER_MILLISECOND;
             const overtime = this.habits.patient ? transfer + PAUSE_MOST : 0;
             slowAt = now() + patience + wait + transfer;
-            const limit = Math.min(slowAt + 3 * node.roundTrip, until + overtime) - now();
+            const limit = Math.min(slowAt + 3 * node.roundTrip, until() + overtime) - now();
             return await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal) as Response;
           } finally {
             turns.end();
@@ -101,7 +104,7 @@ export class Calls {
           options.onFailure?.(error);
           if (now() >= slowAt) patience *= 2;
           const delay = Math.max(jitter(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
-          if (!error.temporary || now() + delay > lastTryAt) throw final(error, maybeDone, now() - began);
+          if (!error.temporary || now() + delay > began + wait + timeForRepeats(timeout)) throw final(error, maybeDone, now() - began);
           if (now() > began + wait + WARN_AFTER) this.warn(error);
           await sleep(delay, signal);
           // Only the rest. Even a node with too many waits answers a call that has none left.

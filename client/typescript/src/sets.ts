@@ -1,6 +1,6 @@
 // Sets of tasks: when a set is closed and its last member has ended, the cluster adds one follow-up task.
 
-import {Calls, listAll, remove} from "./calls.js";
+import {CallOptions, Calls, listAll, remove} from "./calls.js";
 import {durationOf, nameOf, wordIn} from "./encoding.js";
 import {NotDone} from "./errors.js";
 import {checked, FLAG, limitArguments, TIME} from "./options.js";
@@ -68,7 +68,7 @@ export class Sets {
   async wait(name: string, options?: WaitOptions): Promise<TaskSet> {
     return waitFor(`set ${name}`, options, async (until, signal) => {
       for (let pause = POLL_FIRST; ; pause = Math.min(pause * 1.5, POLL_MOST)) {
-        const set = await this.ask("GET", `sets/${nameOf("set", name)}`, undefined, signal);
+        const set = await this.ask("GET", `sets/${nameOf("set", name)}`, undefined, {signal, isPoll: true});
         if (set.state === "finished") return set;
         if (now() >= until) throw new NotDone(`set ${name} has not finished within ${options?.timeout} ms: it is ${set.state}, with ${set.pending} pending`);
         await sleep(Math.min(pause, until - now()), signal);
@@ -76,8 +76,8 @@ export class Sets {
     });
   }
 
-  private async ask(method: string, path: string, request?: object, signal?: AbortSignal): Promise<TaskSet> {
-    return setIn((await this.calls.call<{set: SetMessage}>(method, path, request, {signal})).set);
+  private async ask(method: string, path: string, request?: object, options?: CallOptions): Promise<TaskSet> {
+    return setIn((await this.calls.call<{set: SetMessage}>(method, path, request, options)).set);
   }
 }
 limitArguments(Sets.prototype, {open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2});

@@ -12,6 +12,7 @@ export class Turns {
 
   /** In the order of the calls. Unless it throws, at the timeout or the signal, it must be followed by end(). */
   async begin(timeout: number, signal?: AbortSignal): Promise<void> {
+    signal?.throwIfAborted();
     if (this.free > 0) return void this.free--;
     return new Promise((resolve, reject) => {
       const leave = (settle: () => void) => () => {

@@ -13,6 +13,8 @@ export interface CallOptions {
     signal?: AbortSignal;
     /** How long the node may take on purpose. */
     wait?: number;
+    /** It is part of a wait, which has its own timeout. So the client's counts only from its turn. */
+    isPoll?: boolean;
     /** Called after a try that may have taken effect. */
     onDoubt?: () => void;
     /** Called before each try, and returns its request. */

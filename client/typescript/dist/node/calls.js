@@ -23,13 +23,13 @@ class Calls {
         this.habits = habits;
         this.warnedAt = -Infinity;
         this.warnedOfExpiry = false;
-        // Apart, so that polling holds up no change. Those who make long waits limit them themselves.
-        this.turns = { look: new turns_js_1.Turns(16), change: new turns_js_1.Turns(32), wait: new turns_js_1.Turns(Infinity) };
+        // Apart, so that polling holds up no other call. Those who make long waits limit them themselves.
+        this.turns = { poll: new turns_js_1.Turns(16), look: new turns_js_1.Turns(16), change: new turns_js_1.Turns(32), wait: new turns_js_1.Turns(Infinity) };
         this.changes = new Set();
     }
     /** `path` follows /v1/. Throws a FilaError. */
     call(method, path, request, options = {}) {
-        const kind = options.wait ? "wait" : method === "GET" || path.includes(":wait") ? "look" : "change";
+        const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || path.includes(":wait") ? "look" : "change";
         const answer = this.repeat(this.turns[kind], method, path, request, options);
         return kind === "change" ? this.track(answer) : answer;
     }
@@ -46,9 +46,8 @@ class Calls {
     }
     async repeat(turns, method, path, request, options) {
         const { signal, wait = 0, timeout = this.timeout } = options;
-        const began = (0, timers_js_1.now)(), until = began + wait + timeout, lastTryAt = began + wait + (0, exports.timeForRepeats)(timeout);
-        let body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
-        const unwatch = this.cluster.watch();
+        let began = (0, timers_js_1.now)(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
+        const until = () => began + wait + timeout, unwatch = this.cluster.watch();
         const onDoubt = () => {
             maybeDone = true;
             options.onDoubt?.();
@@ -58,17 +57,20 @@ class Calls {
                 let slowAt = Infinity;
                 try {
                     signal?.throwIfAborted();
-                    await this.cluster.choose(until, signal);
-                    await turns.begin(until - (0, timers_js_1.now)(), signal);
+                    await this.cluster.choose(until(), signal);
+                    const queuedAt = (0, timers_js_1.now)();
+                    await turns.begin(options.isPoll ? Infinity : until() - queuedAt, signal);
+                    if (options.isPoll && this.cluster.isReachable)
+                        began += (0, timers_js_1.now)() - queuedAt;
                     try {
-                        const node = await this.cluster.choose(until, signal);
+                        const node = await this.cluster.choose(until(), signal);
                         signal?.throwIfAborted();
                         if (options.onTry)
                             body = this.bodyFor(options.onTry());
                         const transfer = (body?.length ?? 0) / SLOWEST_BYTES_PER_MILLISECOND;
                         const overtime = this.habits.patient ? transfer + PAUSE_MOST : 0;
                         slowAt = (0, timers_js_1.now)() + patience + wait + transfer;
-                        const limit = Math.min(slowAt + 3 * node.roundTrip, until + overtime) - (0, timers_js_1.now)();
+                        const limit = Math.min(slowAt + 3 * node.roundTrip, until() + overtime) - (0, timers_js_1.now)();
                         return await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
                     }
                     finally {
@@ -83,7 +85,7 @@ class Calls {
                     if ((0, timers_js_1.now)() >= slowAt)
                         patience *= 2;
                     const delay = Math.max((0, timers_js_1.jitter)(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
-                    if (!error.temporary || (0, timers_js_1.now)() + delay > lastTryAt)
+                    if (!error.temporary || (0, timers_js_1.now)() + delay > began + wait + (0, exports.timeForRepeats)(timeout))
                         throw final(error, maybeDone, (0, timers_js_1.now)() - began);
                     if ((0, timers_js_1.now)() > began + wait + WARN_AFTER)
                         this.warn(error);

@@ -43,7 +43,7 @@ class Sets {
     async wait(name, options) {
         return (0, waits_js_1.waitFor)(`set ${name}`, options, async (until, signal) => {
             for (let pause = POLL_FIRST;; pause = Math.min(pause * 1.5, POLL_MOST)) {
-                const set = await this.ask("GET", `sets/${(0, encoding_js_1.nameOf)("set", name)}`, undefined, signal);
+                const set = await this.ask("GET", `sets/${(0, encoding_js_1.nameOf)("set", name)}`, undefined, { signal, isPoll: true });
                 if (set.state === "finished")
                     return set;
                 if ((0, timers_js_1.now)() >= until)
@@ -52,8 +52,8 @@ class Sets {
             }
         });
     }
-    async ask(method, path, request, signal) {
-        return setIn((await this.calls.call(method, path, request, { signal })).set);
+    async ask(method, path, request, options) {
+        return setIn((await this.calls.call(method, path, request, options)).set);
     }
 }
 exports.Sets = Sets;

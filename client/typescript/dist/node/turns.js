@@ -13,6 +13,7 @@ class Turns {
     }
     /** In the order of the calls. Unless it throws, at the timeout or the signal, it must be followed by end(). */
     async begin(timeout, signal) {
+        signal?.throwIfAborted();
         if (this.free > 0)
             return void this.free--;
         return new Promise((resolve, reject) => {

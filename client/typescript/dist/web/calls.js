@@ -18,11 +18,11 @@ export class Calls {
         this.habits = habits;
         this.warnedAt = -Infinity;
         this.warnedOfExpiry = false;
-        this.turns = { look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity) };
+        this.turns = { poll: new Turns(16), look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity) };
         this.changes = new Set();
     }
     call(method, path, request, options = {}) {
-        const kind = options.wait ? "wait" : method === "GET" || path.includes(":wait") ? "look" : "change";
+        const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || path.includes(":wait") ? "look" : "change";
         const answer = this.repeat(this.turns[kind], method, path, request, options);
         return kind === "change" ? this.track(answer) : answer;
     }
@@ -37,9 +37,8 @@ export class Calls {
     }
     async repeat(turns, method, path, request, options) {
         const { signal, wait = 0, timeout = this.timeout } = options;
-        const began = now(), until = began + wait + timeout, lastTryAt = began + wait + timeForRepeats(timeout);
-        let body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
-        const unwatch = this.cluster.watch();
+        let began = now(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
+        const until = () => began + wait + timeout, unwatch = this.cluster.watch();
         const onDoubt = () => {
             maybeDone = true;
             options.onDoubt?.();
@@ -49,17 +48,20 @@ export class Calls {
                 let slowAt = Infinity;
                 try {
                     signal?.throwIfAborted();
-                    await this.cluster.choose(until, signal);
-                    await turns.begin(until - now(), signal);
+                    await this.cluster.choose(until(), signal);
+                    const queuedAt = now();
+                    await turns.begin(options.isPoll ? Infinity : until() - queuedAt, signal);
+                    if (options.isPoll && this.cluster.isReachable)
+                        began += now() - queuedAt;
                     try {
-                        const node = await this.cluster.choose(until, signal);
+                        const node = await this.cluster.choose(until(), signal);
                         signal?.throwIfAborted();
                         if (options.onTry)
                             body = this.bodyFor(options.onTry());
                         const transfer = (body?.length ?? 0) / SLOWEST_BYTES_PER_MILLISECOND;
                         const overtime = this.habits.patient ? transfer + PAUSE_MOST : 0;
                         slowAt = now() + patience + wait + transfer;
-                        const limit = Math.min(slowAt + 3 * node.roundTrip, until + overtime) - now();
+                        const limit = Math.min(slowAt + 3 * node.roundTrip, until() + overtime) - now();
                         return await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
                     }
                     finally {
@@ -74,7 +76,7 @@ export class Calls {
                     if (now() >= slowAt)
                         patience *= 2;
                     const delay = Math.max(jitter(pause), Math.min(error.retryAfter, RETRY_AFTER_MOST));
-                    if (!error.temporary || now() + delay > lastTryAt)
+                    if (!error.temporary || now() + delay > began + wait + timeForRepeats(timeout))
                         throw final(error, maybeDone, now() - began);
                     if (now() > began + wait + WARN_AFTER)
                         this.warn(error);

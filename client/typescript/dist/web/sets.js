@@ -33,7 +33,7 @@ export class Sets {
     async wait(name, options) {
         return waitFor(`set ${name}`, options, async (until, signal) => {
             for (let pause = POLL_FIRST;; pause = Math.min(pause * 1.5, POLL_MOST)) {
-                const set = await this.ask("GET", `sets/${nameOf("set", name)}`, undefined, signal);
+                const set = await this.ask("GET", `sets/${nameOf("set", name)}`, undefined, { signal, isPoll: true });
                 if (set.state === "finished")
                     return set;
                 if (now() >= until)
@@ -42,8 +42,8 @@ export class Sets {
             }
         });
     }
-    async ask(method, path, request, signal) {
-        return setIn((await this.calls.call(method, path, request, { signal })).set);
+    async ask(method, path, request, options) {
+        return setIn((await this.calls.call(method, path, request, options)).set);
     }
 }
 limitArguments(Sets.prototype, { open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2 });

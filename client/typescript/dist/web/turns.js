@@ -8,6 +8,7 @@ export class Turns {
         this.waiting = new Set();
     }
     async begin(timeout, signal) {
+        signal?.throwIfAborted();
         if (this.free > 0)
             return void this.free--;
         return new Promise((resolve, reject) => {
