@@ -32,7 +32,7 @@ types=/usr/share/nodejs/@types
 package=$work/package
 tsc -p client/typescript --typeRoots "$types" --types node --outDir "$package/dist/node" >&2
 # As ES modules, for browsers and for all bundlers: an ES bundle can't require Node's own modules.
-tsc -p client/typescript --typeRoots "$types" --types node --outDir "$package/dist/web" --module es2020 --target es2020 \
+tsc -p client/typescript --typeRoots "$types" --types node --outDir "$package/dist/web" --module es2022 \
   --declaration false --removeComments >&2
 cd client/typescript
 cp package.json README.md LICENSE "$package"

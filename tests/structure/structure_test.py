@@ -116,7 +116,8 @@ def output_of(command):
 
 
 def clang_format(tree, formatter="clang-format-14"):
-    files = [path for path in tree if path.endswith((".h", ".cc", ".js"))]
+    compiled = "client/typescript/dist/"
+    files = [path for path in tree if path.endswith((".h", ".cc", ".js")) and not path.startswith(compiled)]
     return [line for line in output_of([tool(formatter), "--dry-run", "-Werror", *files]) if ": error:" in line]
 
 

@@ -1,5 +1,6 @@
 // More of what library_test.py runs: the package among other callers, proxies, fake clocks and mistakes.
 /* eslint-env node, es2017 */
+/* global AggregateError */
 
 import assert from "node:assert/strict";
 import {AsyncLocalStorage} from "node:async_hooks";

@@ -160,7 +160,7 @@ class Line {
         }
     }
     noteFailure(each, error) {
-        each.maybeDone || (each.maybeDone = each.isUnderWay && error.maybeDone);
+        each.maybeDone ||= each.isUnderWay && error.maybeDone;
         each.isUnderWay = false;
         if (error.temporary)
             this.failure = each.failure = error;

@@ -20,7 +20,7 @@ export class Credentials {
             return false;
         }
         catch {
-            this.brokenSince ?? (this.brokenSince = now());
+            this.brokenSince ??= now();
             return now() < this.brokenSince + REPLACING_MOST;
         }
     }

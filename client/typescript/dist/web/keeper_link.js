@@ -1,11 +1,10 @@
-var _a, _b;
 import * as dns from "node:dns";
 import { MessageChannel, receiveMessageOnPort, Worker as Thread } from "node:worker_threads";
 import { KEEPER_CODE } from "./keeper_code.js";
 import { LIBRARY } from "./transport.js";
 const YOUNG_MIB = 8;
 const ANSWER_WAIT = 500;
-const shared = (_a = globalThis)[_b = Symbol.for(LIBRARY)] ?? (_a[_b] = { keepers: 0 });
+const shared = globalThis[Symbol.for(LIBRARY)] ??= { keepers: 0 };
 function newThread() {
     return new Thread(KEEPER_CODE, {
         eval: true, execArgv: [], env: { ...process.env, NODE_OPTIONS: "" }, resourceLimits: { maxYoungGenerationSizeMb: YOUNG_MIB },
@@ -13,7 +12,7 @@ function newThread() {
     }).setMaxListeners(Infinity);
 }
 export function startKeeper(settings, hear, onCrash) {
-    const { port1: own, port2: port } = new MessageChannel(), thread = shared.thread ?? (shared.thread = newThread());
+    const { port1: own, port2: port } = new MessageChannel(), thread = shared.thread ??= newThread();
     const leave = (error) => {
         own.close();
         thread.off("error", leave);

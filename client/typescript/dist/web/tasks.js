@@ -65,7 +65,7 @@ export function around(wrappers, inner) {
     return wrappers.reduceRight((run, wrapper) => async () => {
         let running;
         await wrapper(() => {
-            (running ?? (running = run())).catch(() => undefined);
+            (running ??= run()).catch(() => undefined);
             return running;
         });
         if (!running)

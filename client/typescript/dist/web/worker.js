@@ -86,7 +86,7 @@ export class Worker {
     beginToStop(error) {
         if (error && !this.error)
             this.surroundings.logger.error(`fila: the worker of queue ${this.surroundings.queue} ends: ${error.message}`);
-        this.error ?? (this.error = error);
+        this.error ??= error;
         if (this.phase !== "working")
             return;
         this.phase = "stopping";
