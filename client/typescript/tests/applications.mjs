@@ -104,7 +104,7 @@ export async function aFakeClockStopsNothing() {
   for (const owner of [globalThis, timers]) {
     for (const key of ["setTimeout", "clearTimeout", "setImmediate", "clearImmediate", "setInterval"]) owner[key] = () => 1;
   }
-  performance.now = Date.now = () => 0;
+  for (const owner of [performance, Date]) Object.defineProperty(owner, "now", {value: () => 0});
   for (const Kind of [Client, secondCopy().Client]) {  // imported before and after
     const own = new Kind({logger}), jobs = own.queue(name), receipt = await jobs.enqueue(1);
     await assert.rejects(jobs.wait(receipt, {timeout: 20}), NotDone);
