@@ -51,8 +51,8 @@ func (c *Client) EnqueueAtomically(ctx context.Context, tasks []QueueTask) ([]Re
 			return &Error{Code: codes.FailedPrecondition, Reason: ErrUpgradeNeeded,
 				Message: "an atomic call for several queues needs version 0.4.0 on all nodes; nothing was done"}
 		}
-		for _, result := range response.GetResults() {
-			receipts = append(receipts, receiptOf(result.GetReceipt()))
+		for i, result := range response.GetResults() {
+			receipts = append(receipts, receiptOf(result.GetReceipt(), a.madeIDs[i]))
 		}
 		return err
 	})
@@ -79,7 +79,9 @@ func (c *Client) aroundEach(ctx context.Context, tasks []QueueTask, send func(co
 		}
 		call := Enqueue{Queue: queues[0]}
 		for _, position := range positions[call.Queue] {
-			call.Tasks = append(call.Tasks, tasks[position].Task)
+			task := tasks[position].Task
+			a.madeIDs[position] = task.identify()
+			call.Tasks = append(call.Tasks, task)
 		}
 		return c.aroundEnqueue(ctx, call, func(ctx context.Context, own []Task) error {
 			for i, position := range positions[call.Queue] {

@@ -26,7 +26,7 @@ func TestAnEnqueueWhoseAnswerIsLostAddsOneTask(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(node.tasks) != 1 || node.tasks[0].new.TaskId != receipt.TaskID || !receipt.Duplicate {
+	if len(node.tasks) != 1 || node.tasks[0].new.TaskId != receipt.TaskID || receipt.Duplicate || node.count("Enqueue") != 2 {
 		t.Errorf("tasks %v, receipt %v", node.tasks, receipt)
 	}
 }

@@ -57,12 +57,10 @@ type Task struct {
 }
 
 func (t Task) message() *filapb.NewTask {
+	t.identify()
 	message := &filapb.NewTask{
 		TaskId: t.ID, Payload: t.Payload, Headers: t.Headers, Priority: uint32(t.Priority), Group: t.Group, Set: t.Set,
 		Traceparent: t.Traceparent, Tracestate: t.Tracestate, ReplaceKey: t.ReplaceKey,
-	}
-	if t.ID == "" {
-		message.TaskId = newID()
 	}
 	if t.TTL != 0 {
 		message.Ttl = durationpb.New(t.TTL)
@@ -118,17 +116,32 @@ var states = map[filapb.FirstTaskState]State{
 	filapb.FirstTaskState_FIRST_TASK_STATE_CANCELLED: StateCancelled,
 }
 
-func receiptOf(message *filapb.Receipt) Receipt {
-	return Receipt{
+// identify gives the task an id unless it has one, and returns the new id or "".
+func (t *Task) identify() string {
+	if t.ID != "" {
+		return ""
+	}
+	t.ID = newID()
+	return t.ID
+}
+
+// receiptOf takes what identify has returned. Nobody else knows a new id, so only this call can have added its task.
+func receiptOf(message *filapb.Receipt, madeID string) Receipt {
+	receipt := Receipt{
 		TaskID: message.GetTaskId(), Duplicate: message.GetDuplicate(), Epoch: message.GetEpoch(), Index: message.GetIndex(),
 		ReplicasSynced: int(message.GetReplicasSynced()), FirstState: states[message.GetFirstState()],
 	}
+	if receipt.TaskID == madeID {
+		receipt.Duplicate, receipt.FirstState = false, ""
+	}
+	return receipt
 }
 
 // Enqueue adds a task. An empty queue name means "default". Concurrent calls for one queue share requests, so many
 // goroutines are much faster than one.
 func (c *Client) Enqueue(ctx context.Context, queue string, task Task) (Receipt, error) {
 	var response *filapb.EnqueueResponse
+	madeID := task.identify()
 	err := c.aroundEnqueue(ctx, Enqueue{Queue: queue, Tasks: []Task{task}}, func(ctx context.Context, tasks []Task) (err error) {
 		response, err = c.api.Enqueue(ctx, &filapb.EnqueueRequest{Queue: queue, Task: tasks[0].message()})
 		return err
@@ -136,7 +149,7 @@ func (c *Client) Enqueue(ctx context.Context, queue string, task Task) (Receipt,
 	if err != nil {
 		return Receipt{}, err
 	}
-	return receiptOf(response.Receipt), nil
+	return receiptOf(response.Receipt, madeID), nil
 }
 
 // BatchError says which tasks of an EnqueueBatch were not added. errors.Is and errors.As find the error of each.
@@ -165,8 +178,12 @@ func (e *BatchError) Unwrap() []error {
 // their order, unless a node refuses some for the moment. Tasks with the same ReplaceKey always keep it.
 func (c *Client) EnqueueBatch(ctx context.Context, queue string, tasks []Task) ([]Receipt, error) {
 	var receipts []Receipt
+	b, tasks := newBatch(c, len(tasks)), slices.Clone(tasks)
+	for i := range tasks {
+		b.madeIDs[i] = tasks[i].identify()
+	}
 	err := c.aroundEnqueue(ctx, Enqueue{Queue: queue, Tasks: tasks}, func(ctx context.Context, tasks []Task) (err error) {
-		receipts, err = c.enqueueBatch(ctx, queue, tasks)
+		receipts, err = b.addAll(ctx, queue, tasks)
 		return err
 	})
 	if len(receipts) < len(tasks) { // a hook has refused them all
@@ -175,8 +192,7 @@ func (c *Client) EnqueueBatch(ctx context.Context, queue string, tasks []Task) (
 	return receipts, err
 }
 
-func (c *Client) enqueueBatch(ctx context.Context, queue string, tasks []Task) ([]Receipt, error) {
-	b := newBatch(c, len(tasks))
+func (b *batch) addAll(ctx context.Context, queue string, tasks []Task) ([]Receipt, error) {
 	for i, task := range tasks {
 		b.queues[i], b.messages[i] = queue, task.message()
 	}
@@ -195,6 +211,7 @@ func (c *Client) enqueueBatch(ctx context.Context, queue string, tasks []Task) (
 type batch struct {
 	client   *Client
 	queues   []string
+	madeIDs  []string
 	messages []*filapb.NewTask
 	receipts []Receipt
 	errors   []error
@@ -202,7 +219,10 @@ type batch struct {
 }
 
 func newBatch(client *Client, tasks int) batch {
-	return batch{client, make([]string, tasks), make([]*filapb.NewTask, tasks), make([]Receipt, tasks), make([]error, tasks), false}
+	return batch{
+		client: client, queues: make([]string, tasks), madeIDs: make([]string, tasks), messages: make([]*filapb.NewTask, tasks),
+		receipts: make([]Receipt, tasks), errors: make([]error, tasks),
+	}
 }
 
 // positions returns those of all tasks.
@@ -283,7 +303,7 @@ func (b *batch) try(ctx context.Context, request *filapb.EnqueueBatchRequest, po
 		return nil, 0, err
 	}
 	for i, position := range positions {
-		b.receipts[position], b.errors[position] = receiptOf(response.Results[i].GetReceipt()), nil
+		b.receipts[position], b.errors[position] = receiptOf(response.Results[i].GetReceipt(), b.madeIDs[position]), nil
 		if refusal := response.Results[i].GetError(); refusal != nil {
 			failure := errorOf(status.ErrorProto(refusal))
 			b.name(position, failure)

@@ -41,11 +41,7 @@ func (c *Client) aroundEnqueue(ctx context.Context, call Enqueue, send func(cont
 	}
 	call.Queue, call.Tasks = cmp.Or(call.Queue, "default"), slices.Clone(call.Tasks)
 	for i := range call.Tasks {
-		task := &call.Tasks[i]
-		task.Headers = maps.Clone(task.Headers)
-		if task.ID == "" && !call.FollowUp {
-			task.ID = newID()
-		}
+		call.Tasks[i].Headers = maps.Clone(call.Tasks[i].Headers)
 	}
 	next := func(ctx context.Context) error { return send(ctx, call.Tasks) }
 	for _, hook := range slices.Backward(c.hooks) {

@@ -74,7 +74,8 @@ class Across(Batches):
                 raise
             raise UpgradeNeeded("an atomic call for several queues needs version 0.4.0 on all nodes; nothing was done",
                                 code="FAILED_PRECONDITION", reason="UPGRADE_NEEDED") from None
-        return [receipt_of(queue, result.receipt) for queue, result in zip(self._queues, response.results)]
+        return [receipt_of(queue, result.receipt, self._new_ids)
+                for queue, result in zip(self._queues, response.results)]
 
     def _queue_at(self, position: int) -> str:
         return self._queues[position]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import builtins
 import re
 from collections.abc import Iterable, Mapping, Sized
 from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple, Union
@@ -48,6 +49,7 @@ class Batches:
         self._timeout = timeout
         self._receipts: List[Optional[Receipt]] = []  # one for each task that has been read
         self._errors: Dict[int, Error] = {}
+        self._new_ids: Set[str] = builtins.set()
         self._began = False  # to send
         self._all_read = False
 
@@ -91,7 +93,9 @@ class Batches:
             except Invalid as error:
                 self._errors[position] = _at(position, error)
                 continue
-            message.task_id = message.task_id or new_id()
+            if not message.task_id:
+                message.task_id = new_id()
+                self._new_ids.add(message.task_id)
             if self._set and not message.set:
                 message.set = self._set
             edit(message)
@@ -145,7 +149,7 @@ class Batches:
         again: List[Item] = []
         for (position, task), result in zip(batch, response.results):
             if result.HasField("receipt"):
-                self._receipts[position] = receipt_of(self._queue_at(position), result.receipt)
+                self._receipts[position] = receipt_of(self._queue_at(position), result.receipt, self._new_ids)
                 continue
             failure = failure_of(result.error)
             pause = max(pause, failure.error.retry_after or 0.0)

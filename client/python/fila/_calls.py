@@ -127,14 +127,16 @@ class Calls:
             task = task.payload
         name, message = _arguments.queue_name(queue), task.message()
         _arguments.check_ranges(message)
-        message.task_id = message.task_id or new_id()
+        made = ""
+        if not message.task_id:
+            message.task_id = made = new_id()
 
         def send(edit: Edit) -> Steps[Any]:
             edit(message)
             return self._repeat(queue_pb2.EnqueueRequest(queue=name, task=message))
 
         response, _ = yield from _hooked.enqueue(self.hooks, Enqueue(name), send)
-        return receipt_of(queue, response.receipt)
+        return receipt_of(queue, response.receipt, [made])
 
     def enqueue_many(self, queue: str, tasks: Iterable[object], set: str = "") -> Steps[List[Receipt]]:
         batches = Batches(self.call, queue, self._batch_size, self.timeout, set, self.traces)

@@ -8,7 +8,7 @@ import logging
 import time
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
-from typing import Any, Dict, Mapping, Optional, Sequence, Tuple, Union
+from typing import Any, Container, Dict, Mapping, Optional, Sequence, Tuple, Union
 from uuid import UUID
 
 from google.protobuf import duration_pb2, timestamp_pb2
@@ -127,7 +127,10 @@ class Receipt:
 _FIRST_STATES = {number: name.rpartition("_")[2].lower() for name, number in queue_pb2.FirstTaskState.items() if number}
 
 
-def receipt_of(queue: str, receipt: queue_pb2.Receipt) -> Receipt:
+def receipt_of(queue: str, receipt: queue_pb2.Receipt, new_ids: Container[str]) -> Receipt:
+    """`new_ids`: those that this call has made. Nobody else knows them, so no other call can have added their tasks."""
+    if receipt.task_id in new_ids:
+        return Receipt(queue, receipt.task_id)
     return Receipt(queue, receipt.task_id, receipt.duplicate, _FIRST_STATES.get(receipt.first_state, ""))
 
 

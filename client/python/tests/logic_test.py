@@ -255,6 +255,14 @@ class Calls(unittest.TestCase):
                 self.cluster.carry_out(steps())
         self.assertEqual(self.cluster.asked, [])
 
+    def test_are_no_duplicates_of_their_own_lost_tries(self):
+        receipt = {"receipt": {"task_id": "new", "duplicate": True}}
+        self.cluster.answers = [status("UNAVAILABLE"), queue_pb2.EnqueueResponse(**receipt),
+                                status("UNAVAILABLE"), queue_pb2.EnqueueBatchResponse(results=[receipt])]
+        with mock.patch("fila._calls.new_id", lambda: "new"), mock.patch("fila._batches.new_id", lambda: "new"):
+            receipts = [self.enqueue(), *self.cluster.carry_out(self.calls.enqueue_many("mail", ["x"]))]
+        self.assertEqual(receipts, [fila.Receipt("mail", "new", duplicate=False)] * 2)
+
     def test_say_what_became_of_the_first_task(self):
         receipt = queue_pb2.Receipt(task_id="7", duplicate=True, first_state=queue_pb2.FIRST_TASK_STATE_CANCELLED)
         self.cluster.answers = [queue_pb2.EnqueueResponse(receipt=receipt)]
