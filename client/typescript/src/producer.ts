@@ -55,7 +55,8 @@ export class Producer {
   /** As Queue.enqueue, for a task from Queue.task(). */
   async enqueue(task: NewTask): Promise<Receipt> {
     checkedTask(task);
-    return this.calls.track(this.hooks.length ? aroundEnqueue(this.hooks, [task], () => this.batches.add(task)) : this.batches.add(task));
+    const add = () => this.batches.add(task);
+    return this.calls.track(this.hooks.length ? aroundEnqueue(this.hooks, this.calls.logger, [task], add) : add());
   }
 
   /**
@@ -65,7 +66,7 @@ export class Producer {
   async enqueueMany(tasks: Iterable<NewTask>, options?: {atomic?: boolean}): Promise<Receipt[]> {
     const {atomic} = checked("client.enqueueMany", options, {atomic: FLAG});
     const all = listOf(tasks, checkedTask);
-    return this.calls.track(aroundEnqueue(this.hooks, all, async () => {
+    return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, all, async () => {
       if (atomic) return this.batches.addAtomically(all);
       const outcomes = await this.batches.addMany(all);
       if (outcomes.every(isReceipt)) return outcomes;

@@ -39,7 +39,7 @@ export class Sets {
   /** Tasks join it with the option `set`. If the follow-up has that option too, this set is inside that one. A repeat has no effect. */
   async open(name: string, followUp: NewTask, options?: SetOptions): Promise<TaskSet> {
     const {abandonAfter, countRedriven} = checked("a set", options, {abandonAfter: TIME, countRedriven: FLAG});
-    return this.calls.track(aroundEnqueue(this.hooks, [checkedTask(followUp)], () => this.ask("POST", "sets", {
+    return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, [checkedTask(followUp)], () => this.ask("POST", "sets", {
       name: nameOf("set", name), queue: followUp.queue, task: messageOf(followUp), count_redriven: countRedriven,
       abandon_after: abandonAfter === undefined ? undefined : durationOf("abandonAfter", abandonAfter),
     })));

@@ -1,5 +1,6 @@
 // Tasks on their way into a queue.
 
+import type {Logger} from "./calls.js";
 import {Content, contentField, countOf, durationOf, exactText} from "./encoding.js";
 import {invalid} from "./errors.js";
 import {tagOf, unknownOption, valuesOf} from "./options.js";
@@ -144,8 +145,15 @@ export function around<Value>(wrappers: ((next: () => Promise<unknown>) => unkno
   }, inner)();
 }
 
-/** @internal */
-export function aroundEnqueue<Value>(hooks: readonly Hook[], tasks: readonly NewTask[], inner: () => Promise<Value>): Promise<Value> {
-  const wrappers = hooks.filter((hook) => hook.aroundEnqueue);
-  return around(wrappers.map((hook) => (next) => hook.aroundEnqueue?.(tasks, next)), inner);
+/** @internal Once the tasks are added, a hook's error is only logged. A caller that got it would add them again. */
+export function aroundEnqueue<Value>(hooks: readonly Hook[], logger: Logger, tasks: readonly NewTask[], inner: () => Promise<Value>): Promise<Value> {
+  return around(hooks.filter((hook) => hook.aroundEnqueue).map((hook) => async (next) => {
+    let adding: Promise<unknown> | undefined;
+    try {
+      await hook.aroundEnqueue?.(tasks, () => adding = next());
+    } catch (error) {
+      if (!await adding?.then(() => true, () => false)) throw error;
+      logger.error(`fila: a hook failed after an enqueue: ${Object(error).message ?? typeof error}`);
+    }
+  }), inner);
 }

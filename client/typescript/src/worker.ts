@@ -268,7 +268,7 @@ export class Worker {
     const hooks = this.client.hooks;
     const inner = async () => {
       const value = await this.handler(attempt), next = attempt.takeNext();
-      if (next.length) await aroundEnqueue(hooks, next, async () => undefined);
+      if (next.length) await aroundEnqueue(hooks, this.surroundings.logger, next, async () => undefined);
       return value;
     };
     attempt.readPayload();

@@ -100,6 +100,14 @@ export async function closeWaitsForEveryChange() {
   }
 }
 
+export async function aHookCannotFailAnEnqueueThatHasSucceeded() {
+  const errors = [], hooks = [{aroundEnqueue: (_, next) => next().then(() => assert.fail("no metrics"))}];
+  const own = new Client({hooks, logger: {...logger, error: (line) => errors.push(line)}}).queue(name);
+  assert.equal((await own.enqueue(1, {id: "a"})).id, "a");
+  await assert.rejects(own.enqueue(2, {id: "a"}), {reason: "TASK_ID_CONFLICT"});
+  assert.deepEqual(errors, ["fila: a hook failed after an enqueue: no metrics"]);
+}
+
 export async function aFakeClockStopsNothing() {
   for (const owner of [globalThis, timers]) {
     for (const key of ["setTimeout", "clearTimeout", "setImmediate", "clearImmediate", "setInterval"]) owner[key] = () => 1;

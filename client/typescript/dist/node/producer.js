@@ -31,7 +31,8 @@ class Producer {
     /** As Queue.enqueue, for a task from Queue.task(). */
     async enqueue(task) {
         (0, tasks_js_1.checkedTask)(task);
-        return this.calls.track(this.hooks.length ? (0, tasks_js_1.aroundEnqueue)(this.hooks, [task], () => this.batches.add(task)) : this.batches.add(task));
+        const add = () => this.batches.add(task);
+        return this.calls.track(this.hooks.length ? (0, tasks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, [task], add) : add());
     }
     /**
      * Adds any number of tasks from Queue.task(), to any queues. If some are refused, it adds the others, and throws a
@@ -40,7 +41,7 @@ class Producer {
     async enqueueMany(tasks, options) {
         const { atomic } = (0, options_js_1.checked)("client.enqueueMany", options, { atomic: options_js_1.FLAG });
         const all = (0, tasks_js_1.listOf)(tasks, tasks_js_1.checkedTask);
-        return this.calls.track((0, tasks_js_1.aroundEnqueue)(this.hooks, all, async () => {
+        return this.calls.track((0, tasks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, all, async () => {
             if (atomic)
                 return this.batches.addAtomically(all);
             const outcomes = await this.batches.addMany(all);

@@ -19,7 +19,7 @@ class Sets {
     /** Tasks join it with the option `set`. If the follow-up has that option too, this set is inside that one. A repeat has no effect. */
     async open(name, followUp, options) {
         const { abandonAfter, countRedriven } = (0, options_js_1.checked)("a set", options, { abandonAfter: options_js_1.TIME, countRedriven: options_js_1.FLAG });
-        return this.calls.track((0, tasks_js_1.aroundEnqueue)(this.hooks, [(0, tasks_js_1.checkedTask)(followUp)], () => this.ask("POST", "sets", {
+        return this.calls.track((0, tasks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, [(0, tasks_js_1.checkedTask)(followUp)], () => this.ask("POST", "sets", {
             name: (0, encoding_js_1.nameOf)("set", name), queue: followUp.queue, task: (0, tasks_js_1.messageOf)(followUp), count_redriven: countRedriven,
             abandon_after: abandonAfter === undefined ? undefined : (0, encoding_js_1.durationOf)("abandonAfter", abandonAfter),
         })));

@@ -90,9 +90,18 @@ function around(wrappers, inner) {
     }, inner)();
 }
 exports.around = around;
-/** @internal */
-function aroundEnqueue(hooks, tasks, inner) {
-    const wrappers = hooks.filter((hook) => hook.aroundEnqueue);
-    return around(wrappers.map((hook) => (next) => hook.aroundEnqueue?.(tasks, next)), inner);
+/** @internal Once the tasks are added, a hook's error is only logged. A caller that got it would add them again. */
+function aroundEnqueue(hooks, logger, tasks, inner) {
+    return around(hooks.filter((hook) => hook.aroundEnqueue).map((hook) => async (next) => {
+        let adding;
+        try {
+            await hook.aroundEnqueue?.(tasks, () => adding = next());
+        }
+        catch (error) {
+            if (!await adding?.then(() => true, () => false))
+                throw error;
+            logger.error(`fila: a hook failed after an enqueue: ${Object(error).message ?? typeof error}`);
+        }
+    }), inner);
 }
 exports.aroundEnqueue = aroundEnqueue;

@@ -240,7 +240,7 @@ class Worker {
         const inner = async () => {
             const value = await this.handler(attempt), next = attempt.takeNext();
             if (next.length)
-                await (0, tasks_js_1.aroundEnqueue)(hooks, next, async () => undefined);
+                await (0, tasks_js_1.aroundEnqueue)(hooks, this.surroundings.logger, next, async () => undefined);
             return value;
         };
         attempt.readPayload();

@@ -23,12 +23,13 @@ export class Producer {
     }
     async enqueue(task) {
         checkedTask(task);
-        return this.calls.track(this.hooks.length ? aroundEnqueue(this.hooks, [task], () => this.batches.add(task)) : this.batches.add(task));
+        const add = () => this.batches.add(task);
+        return this.calls.track(this.hooks.length ? aroundEnqueue(this.hooks, this.calls.logger, [task], add) : add());
     }
     async enqueueMany(tasks, options) {
         const { atomic } = checked("client.enqueueMany", options, { atomic: FLAG });
         const all = listOf(tasks, checkedTask);
-        return this.calls.track(aroundEnqueue(this.hooks, all, async () => {
+        return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, all, async () => {
             if (atomic)
                 return this.batches.addAtomically(all);
             const outcomes = await this.batches.addMany(all);

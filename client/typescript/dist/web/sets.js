@@ -13,7 +13,7 @@ export class Sets {
     }
     async open(name, followUp, options) {
         const { abandonAfter, countRedriven } = checked("a set", options, { abandonAfter: TIME, countRedriven: FLAG });
-        return this.calls.track(aroundEnqueue(this.hooks, [checkedTask(followUp)], () => this.ask("POST", "sets", {
+        return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, [checkedTask(followUp)], () => this.ask("POST", "sets", {
             name: nameOf("set", name), queue: followUp.queue, task: messageOf(followUp), count_redriven: countRedriven,
             abandon_after: abandonAfter === undefined ? undefined : durationOf("abandonAfter", abandonAfter),
         })));

@@ -73,7 +73,16 @@ export function around(wrappers, inner) {
         return running;
     }, inner)();
 }
-export function aroundEnqueue(hooks, tasks, inner) {
-    const wrappers = hooks.filter((hook) => hook.aroundEnqueue);
-    return around(wrappers.map((hook) => (next) => hook.aroundEnqueue?.(tasks, next)), inner);
+export function aroundEnqueue(hooks, logger, tasks, inner) {
+    return around(hooks.filter((hook) => hook.aroundEnqueue).map((hook) => async (next) => {
+        let adding;
+        try {
+            await hook.aroundEnqueue?.(tasks, () => adding = next());
+        }
+        catch (error) {
+            if (!await adding?.then(() => true, () => false))
+                throw error;
+            logger.error(`fila: a hook failed after an enqueue: ${Object(error).message ?? typeof error}`);
+        }
+    }), inner);
 }

@@ -222,7 +222,7 @@ export class Worker {
         const inner = async () => {
             const value = await this.handler(attempt), next = attempt.takeNext();
             if (next.length)
-                await aroundEnqueue(hooks, next, async () => undefined);
+                await aroundEnqueue(hooks, this.surroundings.logger, next, async () => undefined);
             return value;
         };
         attempt.readPayload();
