@@ -114,6 +114,18 @@ TEST(Cause, WhereALongReasonIsCutDoesNotSplitIt) {
   EXPECT_EQ(CausesWith(reason, {"1", "123456", "01a2c401-0a09-7b30-adf9-f07c5bdfdfab"}), 1U);
 }
 
+TEST(Cause, EveryWordOfAWholeReasonCounts) {
+  std::string words;
+  for (int i = 0; i < 13; ++i) words += "some more words ";
+  EXPECT_EQ(CausesWith(words + "connection $", {"refused", "reset"}), 2U);
+  EXPECT_EQ(CausesWith("the command exited with 1: " + words + "$", {"so", "some mo"}), 1U);
+}
+
+TEST(Cause, AnIdThatALibraryLeftOutDoesNotSplitIt) {
+  EXPECT_EQ(CausesWith("Get \"$\": EOF", {"https://a.test/17", "#"}), 1U);
+  EXPECT_EQ(CausesWith("no key user:$:name", {"a17", "#"}), 1U);
+}
+
 TEST(Cause, ItsPatternShowsWhatVaries) {
   EXPECT_EQ(CauseOfReason("the endpoint answered 503: user 17 at 10.0.0.1:80,\n retry in 1.5s").pattern(),
             "the endpoint answered 503: user # at #, retry in #");

@@ -16,13 +16,14 @@ namespace {
 using Words = std::initializer_list<std::string_view>;
 
 // A reason this long may have been cut, at a place that depends on its ids. Then only its first words count, and all
-// its statuses.
-constexpr size_t kCutReasonBytes = 200;
+// its statuses. Nodes keep 256 bytes, in whole characters. `fila work` quotes less of a command or an endpoint.
+constexpr size_t kCutReasonBytes = 253;
+constexpr size_t kCutQuoteBytes = 200;
 constexpr size_t kCutReasonWords = 24;
 
 constexpr std::string_view kTokenEnds = " \t\r\n\"'`()[]{}<>,;=|";
 constexpr std::string_view kUrlEnds = " \t\r\n\"'`<>";
-constexpr std::string_view kVaries = "#";
+constexpr std::string_view kVaries = "#";  // libraries also write it for an id or address that does not fit
 
 bool IsDigit(char c) { return absl::ascii_isdigit(static_cast<unsigned char>(c)); }
 bool IsUpper(char c) { return absl::ascii_isupper(static_cast<unsigned char>(c)); }
@@ -34,6 +35,12 @@ bool EndsWithOneOf(std::string_view word, Words ends) {
   return std::ranges::any_of(ends, [word](std::string_view end) { return word.ends_with(end); });
 }
 std::string Lower(std::string_view text) { return absl::AsciiStrToLower({text.data(), text.size()}); }
+
+bool MayBeCut(std::string_view reason) {
+  const bool quotes =
+      reason.starts_with("the command ") || reason.starts_with("the endpoint ") || reason.starts_with("the proxy ");
+  return reason.size() >= (quotes ? kCutQuoteBytes : kCutReasonBytes);
+}
 
 // Those of HTTP, with Cloudflare's, and of SMTP.
 bool IsKnownStatus(uint64_t n) {
@@ -70,7 +77,7 @@ std::string_view InOneScript(std::string_view token) {
 
 // Anything with a digit; also hexadecimal ones without, those like "cus_NffrFeUfNVHib", and the words of a date.
 bool IsId(std::string_view word) {
-  if (std::ranges::any_of(word, IsDigit) || IsDayOrMonth(word)) return true;
+  if (word == kVaries || std::ranges::any_of(word, IsDigit) || IsDayOrMonth(word)) return true;
   if (word.size() >= 8 && word.find_first_not_of("abcdefABCDEF-") == std::string_view::npos) return true;
   const std::string_view tail = word.substr(word.rfind('_') + 1);
   return tail.size() < word.size() && tail.size() >= 10 && IsLower(word.front()) &&
@@ -102,7 +109,7 @@ class CauseReader {
   const std::string& pattern() const { return pattern_; }
 
   uint64_t Hash(uint64_t hash) const {
-    const bool cut = reason_.size() >= kCutReasonBytes && !items_.empty();
+    const bool cut = MayBeCut(reason_) && !items_.empty();
     const size_t words = cut ? std::min(items_.size() - 1, kCutReasonWords) : items_.size();
     for (size_t i = 0; i < items_.size(); ++i) {
       if (i < words || items_[i].status) hash = Hash64(items_[i].text, hash);
@@ -129,7 +136,7 @@ class CauseReader {
     // Python starts with the type of the exception, such as "socket.timeout:".
     const bool is_type = at == 0 && rest.substr(token.size()).starts_with(':') &&
                          std::ranges::all_of(token, [](char c) { return IsLower(c) || c == '.' || c == '_'; });
-    if (IsAddress(token) && !is_type) {
+    if ((IsAddress(token) && !is_type) || token == kVaries) {
       AddVarying();
       before_ = "/";
       return at + token.size();
@@ -137,6 +144,7 @@ class CauseReader {
     for (size_t from = 0; from < token.size();) {
       size_t end = from;
       while (end < token.size() && IsInWord(token[end])) ++end;
+      if (token[from] == '#' && (from + 1 == token.size() || !IsInWord(token[from + 1]))) ++end;
       if (end == from) {
         AddMark(token[from++]);
         continue;
