@@ -16,7 +16,7 @@ from typing import Any, Callable, List, Optional, Union
 from fila import _arguments, _clock
 from fila._encoding import encode
 from fila._policy import USUAL_LEASE
-from fila._reasons import KEPT_BYTES, cut, text_of, with_traceback
+from fila._reasons import KEPT_BYTES, chosen_reason, cut, text_of, with_traceback
 from fila._stack_traces import stack_trace_of
 from fila.tasks import Done, Later, Reject, Retry, Seconds, Task, duration, new_task
 from fila.v1 import queue_pb2
@@ -200,13 +200,13 @@ def follow_ups_refused(task: Task, error: Exception) -> queue_pb2.NackRequest:
 def after_failure(task: Task, error: BaseException) -> Settlement:
     """The request for a task whose handler raised `error`."""
     if isinstance(error, Reject):
-        return _rejected(task, _reason(error), stack_trace_of(error))
+        return _rejected(task, chosen_reason(error), stack_trace_of(error))
     if isinstance(error, Later):
         request = returned(task, text_of(error), _chosen_delay(error))
         request.snooze, request.whole_group, request.backoff = True, bool(error.whole_group), False
         return request
     if isinstance(error, Retry):
-        return returned(task, _reason(error), _chosen_delay(error), stack_trace_of(error))
+        return returned(task, chosen_reason(error), _chosen_delay(error), stack_trace_of(error))
     return returned(task, with_traceback(error), None, stack_trace_of(error))
 
 
@@ -216,11 +216,6 @@ def _chosen_delay(error: Union[Later, Retry]) -> Optional[float]:
     except (TypeError, ValueError):  # there is none, or a subclass has set something else
         return None
     return min(max(seconds, 0.0), _arguments.SECONDS_MAX)  # a time that has passed means "at once"
-
-
-def _reason(error: BaseException) -> str:
-    """Of a Retry or Reject. Without a text, its name and place must do."""
-    return text_of(error) if text_of(error).strip() else with_traceback(error)
 
 
 def returned(task: Task, reason: str, delay: Optional[Seconds] = 0.0, stack_trace: str = "") -> queue_pb2.NackRequest:
