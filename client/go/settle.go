@@ -81,6 +81,9 @@ func (r *run) finish(ctx context.Context, task attempt, lease *filapb.LeaseRef, 
 		}
 		call = func(ctx context.Context) (filapb.AckStatus, error) {
 			response, err := r.api.CompleteAndEnqueue(ctx, request, settling)
+			if r.dropInvalidTraces(err, request) {
+				response, err = r.api.CompleteAndEnqueue(ctx, request, settling)
+			}
 			return response.GetStatus(), err
 		}
 	}
@@ -160,15 +163,6 @@ func possibleDelay(chosen time.Duration) time.Duration { return min(max(chosen, 
 
 // lengthen adds up to a quarter, so that tasks that fail together don't return together.
 func lengthen(delay time.Duration) time.Duration { return delay + random.N(delay/4) }
-
-// reasonOf returns the text of an error as the nodes accept it. It is never empty.
-func reasonOf(err error) string {
-	text := err.Error()
-	if strings.TrimSpace(text) == "" {
-		text = fmt.Sprintf("an error without a text, of type %T", err)
-	}
-	return cutReason(text)
-}
 
 func cutReason(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), reasonBytesMax)], "?")

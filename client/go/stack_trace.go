@@ -8,7 +8,6 @@ import (
 
 const (
 	stackTraceBytesMax = 4096 // queue.proto
-	reasonBytesKept    = 256  // admin.proto
 	stackFramesMax     = 100
 	leftOut            = "\n[...]\n"
 )
@@ -27,7 +26,7 @@ func crashTrace(reason string) string {
 	return cutMiddle(string(text))
 }
 
-// errorTrace returns what %+v prints for an error, or "" if that is no more than a node keeps of the reason.
+// errorTrace returns what %+v prints for an error, or "" if that is no more than its reason.
 func errorTrace(err error) string {
 	defer func() { _ = recover() }() // a broken Format method must not change how the task is settled
 	switch wrapper := err.(type) {   // these would hide that method
@@ -37,7 +36,7 @@ func errorTrace(err error) string {
 		return errorTrace(wrapper.error)
 	}
 	text := fmt.Sprintf("%+v", err)
-	if len(text) <= reasonBytesKept && text == err.Error() {
+	if text == reasonOf(err) || text == "" {
 		return ""
 	}
 	return cutMiddle(text)

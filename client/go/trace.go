@@ -2,6 +2,7 @@ package fila
 
 import (
 	"context"
+	"errors"
 
 	"fila.example/fila/filapb"
 )
@@ -22,6 +23,18 @@ func (c *conn) dropTraces(ctx context.Context, failure *Error, tasks ...*filapb.
 		c.logger.WarnContext(ctx, "fila: tasks are added without their trace contexts until all nodes are upgraded")
 	}
 	return dropped
+}
+
+// dropInvalidTraces does the same for an invalid context of a follow-up, which must not fail a task that is done.
+func (r *run) dropInvalidTraces(err error, request *filapb.CompleteAndEnqueueRequest) bool {
+	if !errors.Is(err, Reason("TRACEPARENT_INVALID")) && !errors.Is(err, Reason("TRACESTATE_INVALID")) {
+		return false
+	}
+	r.logger.Warn("fila: follow-up tasks are added without their trace contexts", "task", request.Lease.TaskId, "error", err)
+	for _, task := range tasksIn(request) {
+		task.Traceparent, task.Tracestate = "", ""
+	}
+	return true
 }
 
 func (e *Error) refusesTraces() bool { return e.Metadata["feature"] == "traces" }

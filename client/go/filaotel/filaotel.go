@@ -123,6 +123,11 @@ func stamp(ctx context.Context, tasks []fila.Task) {
 }
 
 func end(span trace.Span, err error) {
+	defer func() { // span processors run here, and must not fail work that is done
+		if reason := recover(); reason != nil {
+			otel.Handle(fmt.Errorf("filaotel: ending a span panicked: %v", reason))
+		}
+	}()
 	defer span.End()
 	if fila.IsSnooze(err) {
 		span.SetAttributes(attribute.Bool("messaging.fila.snoozed", true))
