@@ -194,6 +194,27 @@ class Modules(unittest.TestCase):
             client.enqueue("plain", "a", id="7")
         self.assertEqual(cluster.call("queues/plain/tasks/7")["traceparent"], "")
 
+    def test_a_span_processor_that_fails_does_not_fail_the_task(self):
+        drivers.find_opentelemetry()
+        from opentelemetry.sdk.trace import SpanProcessor, TracerProvider
+
+        from fila.otel import Tracing
+
+        class Broken(SpanProcessor):
+            def on_end(self, span):
+                raise OSError("the collector is down")
+
+        provider = TracerProvider()
+        provider.add_span_processor(Broken())
+        with self.assertLogs("fila", "ERROR"), Tracing(provider).around_handler(fila.Task("q", "1", b"")):
+            pass
+
+    def test_a_span_processor_that_panics_does_not_fail_the_task(self):
+        with fila.Client(cluster.servers) as client:
+            receipt = client.enqueue("broken", "")
+            driver_of(drivers.Go).run(cluster.servers, work("broken"))
+            self.assertEqual(client.status(receipt).state, "done")
+
     def test_the_base_packages_do_without_opentelemetry(self):
         program = "import sys; sys.modules['opentelemetry'] = None; import fila, fila.aio"
         output_of(sys.executable, "-c", program, cwd=TOP / "client/python", stdin=subprocess.DEVNULL)

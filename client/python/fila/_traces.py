@@ -8,6 +8,8 @@ from typing import Any, List
 from fila.errors import Error
 from fila.v1 import queue_pb2
 
+_INVALID = ("TRACEPARENT_INVALID", "TRACESTATE_INVALID")  # these must not fail a task that is done
+
 log = logging.getLogger("fila")
 
 
@@ -19,15 +21,23 @@ class TraceFallback:
 
     def drops(self, message: Any, error: Error) -> bool:
         """If the contexts in this request or task caused the error, removes them and returns True."""
+        if isinstance(message, queue_pb2.CompleteAndEnqueueRequest) and error.reason in _INVALID:
+            log.warning("the next tasks of %s are added without their trace contexts: %s", message.lease.task_id, error)
+            return _drop(message)
         if error.metadata.get("feature") != "traces":
             return False
-        traced = [task for task in _tasks_in(message) if task.traceparent]
-        for task in traced:
-            task.traceparent = task.tracestate = ""
+        traced = _drop(message)
         if traced and not self._warned:
             self._warned = True
             log.warning("tasks are added without their trace contexts until all nodes are upgraded")
-        return bool(traced)
+        return traced
+
+
+def _drop(message: Any) -> bool:
+    traced = [task for task in _tasks_in(message) if task.traceparent or task.tracestate]
+    for task in traced:
+        task.traceparent = task.tracestate = ""
+    return bool(traced)
 
 
 def _tasks_in(message: Any) -> List[queue_pb2.NewTask]:

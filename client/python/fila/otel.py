@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import logging
 import time
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 
 from opentelemetry import context, trace
 from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
 
+from fila._reasons import text_of
 from fila.errors import Error
 from fila.hooks import Edit, Enqueue, Hook
 from fila.tasks import Later, Task
@@ -89,17 +91,30 @@ def _attributes(operation: str, queue: str) -> Dict[str, Any]:
 @contextlib.contextmanager
 def _current(span: trace.Span) -> Iterator[trace.Span]:
     """Makes it the current span, and ends it. Unlike OpenTelemetry's own function, it counts a cancel as a failure."""
-    with trace.use_span(span, end_on_exit=True, record_exception=False, set_status_on_exception=False):
+    with trace.use_span(span, record_exception=False, set_status_on_exception=False):
         try:
             yield span
         except Later:
             span.set_attribute("messaging.fila.snoozed", True)
             raise
         except BaseException as error:
-            span.record_exception(error)
-            reason = error.reason if isinstance(error, Error) else ""
-            _fail(span, reason or type(error).__qualname__, str(error))
+            with _only_logged():
+                reason = error.reason if isinstance(error, Error) else ""
+                _fail(span, reason or type(error).__qualname__, text_of(error))
+                span.record_exception(error)
             raise
+        finally:
+            with _only_logged():
+                span.end()
+
+
+@contextlib.contextmanager
+def _only_logged() -> Iterator[None]:
+    """A span processor that fails must not change how the work has ended."""
+    try:
+        yield
+    except Exception:
+        logging.getLogger("fila").exception("a span could not be recorded")
 
 
 def _fail(span: trace.Span, kind: str, text: str) -> None:

@@ -219,10 +219,20 @@ class Task(_Body):
 
     def progress(self, done: int, total: int = 0, note: str = "") -> None:
         """Reports how far the handler is, for `fila task get` and the web page. A total of 0 means unknown. It never
-        blocks, so call it as often as you like, from any thread: the worker sends the last report about once a second."""
-        if not isinstance(note, str):
-            raise _arguments.wrong_type("note", "a str", note)
-        self._progress = _arguments.count("done", done), _arguments.count("total", total), note
+        blocks or raises, so call it as often as you like, from any thread: the worker sends the last report about once a
+        second. Fractions are rounded down, and anything but a positive number counts as 0."""
+        try:
+            note = "" if note is None else str(note)
+        except Exception:
+            note = ""
+        self._progress = _count(done), _count(total), note
+
+
+def _count(value: Any) -> int:
+    try:
+        return max(0, min(int(value), (1 << 64) - 1))
+    except Exception:
+        return 0
 
 
 @dataclass(frozen=True)

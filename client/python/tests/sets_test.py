@@ -157,8 +157,6 @@ class SetsWithoutNodes(unittest.TestCase):
         task = fila.Task("q", "1", b"")
         task.progress(1, 2, "half")
         self.assertIsNone(pickle.loads(pickle.dumps(task)).finished_set)
-        self.assertRaisesRegex(TypeError, "done must be an int", task.progress, 0.5)
-        self.assertRaisesRegex(fila.Invalid, "total", task.progress, 1, -1)
 
 
 if __name__ == "__main__":

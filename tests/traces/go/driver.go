@@ -27,6 +27,15 @@ type step struct {
 	}
 }
 
+// broken panics at the end of each attempt's span in the queue "broken".
+type broken struct{ sdk.SpanProcessor }
+
+func (broken) OnEnd(span sdk.ReadOnlySpan) {
+	if span.Name() == "process broken" {
+		panic("the collector is down")
+	}
+}
+
 func main() {
 	var job struct {
 		Child bool
@@ -36,7 +45,7 @@ func main() {
 		log.Fatal(err)
 	}
 	exporter := tracetest.NewInMemoryExporter()
-	otel.SetTracerProvider(sdk.NewTracerProvider(sdk.WithSyncer(exporter)))
+	otel.SetTracerProvider(sdk.NewTracerProvider(sdk.WithSyncer(exporter), sdk.WithSpanProcessor(broken{tracetest.NewSpanRecorder()})))
 	client, err := fila.Dial(fila.Config{Hooks: []fila.Hook{filaotel.Hook(filaotel.Options{FirstAttemptAsChild: job.Child})}})
 	if err != nil {
 		log.Fatal(err)

@@ -18,7 +18,6 @@ import contextlib
 import logging
 import os
 import pickle
-import socket
 import threading
 import weakref
 from typing import Any, Tuple
@@ -28,6 +27,7 @@ from fila._celery import spawn
 from fila._celery.broker import Broker
 from fila._child import EXIT_SECONDS
 from fila._ids import new_id
+from fila._worker_info import host
 
 CONSUME, CANCEL, PREFETCH, HOLD, SETTLE, CLOSE, TASK, LOG, WAKE, FLUSH, VOTERS, SLOTS = range(12)
 ACK, REJECT, REQUEUE, UNBEGUN, SNOOZE = "ack", "reject", "requeue", "unbegun", "snooze"  # verdicts
@@ -60,7 +60,7 @@ class Link:
         self._postponed: "collections.deque[Tuple[Any, ...]]" = collections.deque()  # frames that flush() has read
         self._socket, self._process = spawn.keeper(shared=broker.of_worker)
         _links.add(self)
-        self.send(broker, _settings.files, f"celery-{os.getpid()}@{socket.gethostname()}"[:128])
+        self.send(broker, _settings.files, f"celery-{os.getpid()}@{host()}")
         self.send(VOTERS, broker.settings.servers, _roster.shared(broker.settings.servers))
 
     def fileno(self) -> int:
