@@ -49,6 +49,8 @@ class Module:
         if isinstance(node, ast.Name) and node.id.isupper():
             home = self if node.id in self.values else Module(self.origins[node.id])
             return home.code(home.values[node.id])
+        if isinstance(node, ast.Call) and ast.unparse(node.func) == "_Unset":
+            return self.code(node.args[0])
         if isinstance(node, ast.Call) and ast.unparse(node.func) == "field":
             given = {keyword.arg: self.code(keyword.value) for keyword in node.keywords}
             return f"{given['default_factory']}()" if "default_factory" in given else given.get("default", "")

@@ -7,17 +7,22 @@ that programs keep the connections that they had.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import functools
 import importlib
 import inspect
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from typing import Any, Callable
+from typing import Any, Awaitable, Callable, cast
 
+from fila._contexts import unshare_locals
 from fila._handlers import is_async
 from fila._worker import Worker
 from fila.tasks import Task
+
+_caches = threading.local()  # by alias
 
 
 def cleaned(plain: Worker, add_hooks: Callable[[Worker], Worker]) -> Worker:
@@ -38,10 +43,28 @@ def cleaned(plain: Worker, add_hooks: Callable[[Worker], Worker]) -> Worker:
         value = plain.handler(task)
         return cleaner.around_async(lambda: value) if inspect.isawaitable(value) else value
 
+    hooked = add_hooks(replace(plain, handler=on_loop if is_async(plain.handler) else on_thread))
+
+    async def unshared(task: Task) -> object:
+        unshare_locals()
+        return await cast(Awaitable[object], hooked.handler(task))
+
     if is_async(plain.handler):
-        return add_hooks(replace(plain, handler=on_loop))
-    hooked = add_hooks(replace(plain, handler=on_thread))
-    return replace(plain, handler=functools.partial(cleaner.around, hooked.handler))
+        return replace(plain, handler=unshared)
+    return replace(plain, handler=functools.partial(cleaner.around, _with_caches_of_thread, hooked.handler))
+
+
+def _with_caches_of_thread(handler: Callable[[Task], object], task: Task) -> object:
+    """Django keeps its caches in a context variable, so each task would otherwise connect to them again."""
+    caches: Any = getattr(sys.modules.get("django.core.cache"), "caches", ())
+    kept = vars(_caches)
+    with contextlib.suppress(Exception):  # a cache that is never used may lack its driver
+        for alias in caches:
+            caches[alias] = kept[alias] if alias in kept else kept.setdefault(alias, caches[alias])
+    value = handler(task)
+    if inspect.isawaitable(value):  # it takes them to other threads
+        kept.clear()
+    return value
 
 
 class _CleanThreads(ThreadPoolExecutor):
@@ -62,9 +85,12 @@ class _Cleaner:
         self.like_requests = like_requests
         self._db = sys.modules["django.db"]
         self._asgiref = importlib.import_module("asgiref.sync")
+        self._locale = [importlib.import_module(f"django.utils.{name}") for name in ("translation", "timezone")]
 
     def around(self, function: Callable[..., object], *arguments: object) -> object:
         if self.like_requests:
+            for setting in self._locale:  # they belong to the thread with asgiref before 3.8, and in run_in_executor
+                setting.deactivate()
             self._db.reset_queries()
             self._db.close_old_connections()
         try:

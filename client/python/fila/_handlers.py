@@ -1,11 +1,14 @@
 """Calls a worker's handler: an `async def` on the event loop, anything else on a thread.
 
 A decorator can hide what kind a handler is. So if it returns something to await, that runs on the event loop.
+Each call has its own copy of the context variables.
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import contextvars
 import inspect
 import logging
 import math
@@ -26,6 +29,7 @@ LEFT_BEHIND_MOST = 100  # beyond the worker's concurrency
 UNBEGUN = object()  # instead of a result: it was too late to call the handler
 
 log = logging.getLogger("fila")
+Action = Callable[[], None]
 Outcome = Tuple[object, Optional[BaseException]]  # what a handler returned, or raised
 _abandoned: "Set[asyncio.Task[Outcome]]" = set()
 
@@ -62,6 +66,7 @@ class Attempt:
         self.interrupted = False  # the cluster has ended this attempt, so its outcome does not count
         self.overdue = 0  # how often in a row its lease was seen to have run out
         self.coroutine: "Optional[asyncio.Task[Outcome]]" = None  # while it runs
+        self.inbox: "Optional[queue.Queue[Action]]" = None  # of its thread, which waits for the epilogue
         self._outcome: Outcome = None, None
 
     def end(self, outcome: Outcome) -> None:
@@ -93,6 +98,7 @@ class Handlers:
 
     def __init__(self, worker: Worker, on_begin: Callable[[], None], on_stuck: Callable[[WorkerStuck], None]) -> None:
         self.unfinished: Set[Attempt] = set()  # their handlers have not returned
+        self.epilogues: Set[Attempt] = set()  # they have ended, and keep their places until Task._epilogue has run
         self.cancelled_coroutines = 0  # by interrupt()
         self._worker = worker
         self._on_begin = on_begin
@@ -132,6 +138,25 @@ class Handlers:
         if not attempt.coroutine:
             attempt.end((None, asyncio.CancelledError()))
 
+    async def run_epilogue(self, attempt: Attempt, error: Optional[BaseException]) -> None:
+        """On the handler's thread. If that hangs, or has returned a coroutine, on a new one."""
+        def run() -> None:
+            call_epilogue(attempt.task, error)
+            with contextlib.suppress(RuntimeError):  # the worker did not wait
+                self._loop.call_soon_threadsafe(ended.set)
+
+        if attempt not in self.epilogues and attempt.task._accepted and not attempt.task._dead:
+            return call_epilogue(attempt.task, error)
+        ended = asyncio.Event()
+        if attempt.inbox:
+            attempt.inbox.put(run)
+        else:
+            threading.Thread(target=run, name=f"fila-{self._worker.queue}-epilogue", daemon=True).start()
+        await ended.wait()
+        self.epilogues.discard(attempt)
+        if attempt.inbox:
+            self._free_thread()
+
     def stop(self) -> None:
         """No more tasks will begin, so hung handlers need not keep their places."""
         self._stopping = True
@@ -140,6 +165,9 @@ class Handlers:
 
     async def end(self) -> None:
         """After all attempts have ended."""
+        for attempt in self.epilogues:
+            if attempt.inbox:
+                attempt.inbox.put(lambda: None)
         for _ in range(self._threads):
             self._waiting.put(None)
         coroutines = [attempt.coroutine for attempt in self.unfinished if attempt.coroutine]
@@ -203,22 +231,49 @@ class Handlers:
         attempt = self._waiting.get()
         if attempt is None:
             return False
+        context = contextvars.copy_context()
+        outcome = context.run(_call, attempt, self._worker.handler)
+        waits = keeps_place(attempt.task) and not inspect.isawaitable(outcome[0]) and not attempt.ended.done()
+        inbox: "Optional[queue.Queue[Action]]" = new_queue() if waits else None
         try:
-            self._loop.call_soon_threadsafe(self._returned, attempt, _call(attempt, self._worker.handler))
+            self._loop.call_soon_threadsafe(self._returned, attempt, outcome, inbox, context=context)
         except RuntimeError:
             return False  # the worker did not wait for this handler
+        if inbox:
+            inbox.get()()
         return True
 
-    def _returned(self, attempt: Attempt, outcome: Outcome) -> None:
-        self._busy_threads -= 1
+    def _returned(self, attempt: Attempt, outcome: Outcome, inbox: "Optional[queue.Queue[Action]]") -> None:
+        if not attempt.ended.done():
+            attempt.inbox = inbox
+        elif inbox:
+            inbox.put(lambda: None)
         value = outcome[0]
         if inspect.isawaitable(value) and not attempt.interrupted and not attempt.ended.done():
             self._on_loop(attempt, lambda: value)
         else:
             self._ended(attempt, outcome)
+        if not attempt.inbox:
+            self._free_thread()
+
+    def _free_thread(self) -> None:
+        self._busy_threads -= 1
         if self._threads > self._worker.concurrency + len(self._left_behind):  # one was replaced while it hung
             self._threads -= 1
             self._waiting.put(None)
+
+
+def keeps_place(task: Task) -> bool:
+    return task._epilogue is not None and not task._epilogue_only_logs
+
+
+def call_epilogue(task: Task, error: Optional[BaseException]) -> None:
+    epilogue, task._epilogue = task._epilogue, None
+    try:
+        if epilogue:
+            epilogue(error)
+    except BaseException:
+        log.exception("the end of task %s could not be reported", task.id)
 
 
 def forget_traceback(error: Optional[BaseException]) -> None:

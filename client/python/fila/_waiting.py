@@ -7,9 +7,11 @@ import contextlib
 import inspect
 import math
 import sys
-from typing import Any, Sequence
+from typing import Any, Optional, Sequence
 
-from fila._worker import Worker, after_failure, after_success, task_of
+from fila._contexts import own_context
+from fila._handlers import call_epilogue
+from fila._worker import Settlement, Worker, after_failure, after_success, task_of
 from fila.client import Client
 from fila.errors import NotFound
 from fila.tasks import Task, duration
@@ -39,7 +41,7 @@ def _run_next(client: Client, worker: Worker) -> bool:
     request = queue_pb2.DequeueRequest(queue=worker.queue, lease_duration=duration(LEASE_SECONDS), worker_id="test")
     leased = client.call(request).tasks
     if leased:
-        _run(client, worker, task_of(leased[0], math.inf))
+        own_context().run(_run, client, worker, task_of(leased[0], math.inf))
     return bool(leased)
 
 
@@ -48,7 +50,7 @@ def _run(client: Client, worker: Worker, task: Task) -> None:
         value = worker.handler(task)
         settlement = after_success(task, _awaited(value) if inspect.isawaitable(value) else value)
         if not isinstance(settlement, queue_pb2.NackRequest):
-            client.call(settlement)
+            _settle(client, task, settlement, None)
             if task.timed_out:
                 raise TimeoutError(f"task {task.id} has exceeded its time limit of {task.time_limit:g} s")
             return
@@ -56,10 +58,19 @@ def _run(client: Client, worker: Worker, task: Task) -> None:
         failure = after_failure(task, error)
         if isinstance(failure, queue_pb2.NackRequest) and not failure.reject:
             failure.delay.CopyFrom(duration(max(failure.delay.seconds, RETRY_SECONDS)))
-        client.call(failure)
+        _settle(client, task, failure, error)
         raise
     client.call(settlement)
     raise ValueError(f"task {task.id} was handled, but {settlement.reason}")
+
+
+def _settle(client: Client, task: Task, settlement: Settlement, error: Optional[BaseException]) -> None:
+    response = client.call(settlement)
+    if task._epilogue:
+        result, = response.results
+        task._accepted = result.status in (queue_pb2.ACK_STATUS_OK, queue_pb2.ACK_STATUS_ALREADY_DONE)
+        task._dead = getattr(result, "dead", False)
+        call_epilogue(task, error)
 
 
 def _awaited(awaitable: Any) -> object:

@@ -8,7 +8,7 @@ import logging
 import time
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
-from typing import Any, Container, Dict, Mapping, Optional, Sequence, Tuple, Union
+from typing import Any, Callable, Container, Dict, Mapping, Optional, Sequence, Tuple, Union
 from uuid import UUID
 
 from google.protobuf import duration_pb2, timestamp_pb2
@@ -35,6 +35,10 @@ def timestamp(moment: datetime) -> timestamp_pb2.Timestamp:
     return message
 
 
+class _Unset(int):
+    """A default that differs from the same number as an argument."""
+
+
 @dataclass(frozen=True)
 class NewTask(NoPayload):
     """A payload with options, for many tasks at once (enqueue_many) and for next tasks (Done)."""
@@ -44,7 +48,7 @@ class NewTask(NoPayload):
     headers: Mapping[str, str] = field(default_factory=dict)  # strings for the worker, beside the payload
     delay: Seconds = 0.0  # deliver it after this time
     at: Optional[datetime] = None  # or at this time
-    priority: int = 0  # 0-9; higher ones are delivered first
+    priority: int = _Unset(0)  # 0-9; higher ones are delivered first
     ttl: Optional[Seconds] = None  # don't deliver it later than this after its enqueue, delay included; None: the queue decides
     group: Label = ""  # groups take turns, such as "customer-17"
     time_limit: Optional[Seconds] = None  # an attempt that takes longer fails; None: the queue decides
@@ -195,6 +199,14 @@ class Task(_Body):
     _warned: bool = field(default=False, init=False, repr=False)  # the handler has seen that the lease is lost
     _progress: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)  # the last report
     _progress_sent: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)
+    _accepted: bool = field(default=False, init=False, repr=False)  # the cluster has accepted this attempt's ack or nack
+    _dead: bool = field(default=False, init=False, repr=False)  # as the answer to its nack says
+    # A handler on a thread can set it. It gets the attempt's exception, once the cluster has ended the attempt.
+    _epilogue: Optional[Callable[[Optional[BaseException]], None]] = field(default=None, init=False, repr=False)
+    _epilogue_only_logs: bool = field(default=False, init=False, repr=False)  # so it needs no slot of the worker
+
+    def __getstate__(self) -> Dict[str, Any]:
+        return {**vars(self), "_epilogue": None}
 
     @property
     def lease_lost(self) -> bool:
