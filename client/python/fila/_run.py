@@ -15,7 +15,7 @@ import threading
 from typing import Any, Awaitable, Callable, Dict, Iterable, List, Optional, Sequence, Set, Tuple
 
 from fila import _arguments, _calls, _clock, _databases, _hooked, _policy, _signals
-from fila._handlers import UNBEGUN, Attempt, Handlers, Starts, forget_traceback
+from fila._handlers import UNBEGUN, Attempt, Handlers, Starts, forget_traceback, keeps_place
 from fila._ids import new_id
 from fila._progress import Reporter
 from fila._reserve import Reserve
@@ -24,7 +24,7 @@ from fila._stack_traces import stack_trace_of
 from fila._watchdog import STUCK_SECONDS, Watchdog, gil_timer
 from fila._worker import (QueuesLease, Settlement, Worker, after_failure, after_success, lease_of, lease_with_progress,
                           returned, task_of, worker_of)
-from fila._worker_info import worker_info
+from fila._worker_info import worker_id, worker_info
 from fila.errors import Error, Unavailable, WorkerStuck
 from fila.tasks import Later, Reject, Retry, Seconds, Task, duration
 from fila.v1 import queue_pb2
@@ -167,7 +167,7 @@ class _Shift:
         self._calls = calls
         self._worker = worker
         self._info = worker_info("fila-python")
-        self._name = f"{self._info.host}-{os.getpid()}"[:128]
+        self._name = worker_id()
         self._reserve = Reserve(worker)
         self._own_lease = None if isinstance(worker.lease, QueuesLease) else worker.lease
         self.lease = worker.lease  # its own, or that of the last delivery
@@ -192,7 +192,7 @@ class _Shift:
         reporter.add_done_callback(self._check)
         try:
             while not self._stopping:
-                wanted, prefetch = self._reserve.wanted(len(self._running))
+                wanted, prefetch = self._reserve.wanted(self._busy_slots())
                 if wanted and len(self._jobs) < UNSETTLED_MOST and not self._holding_groups and not self._returning:
                     await self._take(wanted, prefetch)
                 else:
@@ -235,6 +235,9 @@ class _Shift:
         self.stop(0.0)
         for attempt in self._running.values():
             self.handlers.cancel(attempt)
+
+    def _busy_slots(self) -> int:
+        return len(self._running) + len(self.handlers.epilogues)
 
     async def _change(self) -> None:
         self._changed.clear()
@@ -332,7 +335,7 @@ class _Shift:
         if self._holding_groups:
             return
         starts, unbegun = Starts() if self._reserve.is_short else None, []
-        while self._reserve and len(self._running) < self._worker.concurrency and not self._stopping:
+        while self._reserve and self._busy_slots() < self._worker.concurrency and not self._stopping:
             task = self._reserve.next()
             if _clock.now() >= min(task.leased_until, task.time_limit_at):
                 unbegun.append(task)  # after an outage, the cluster may still keep its lease
@@ -370,6 +373,8 @@ class _Shift:
             self._interrupt(task)
         del self._running[task]
         value, error = attempt.take_outcome()
+        if keeps_place(task):
+            self.handlers.epilogues.add(attempt)
         if value is UNBEGUN:
             self._give_back([task])
             return self._begin(_clock.now())
@@ -381,6 +386,10 @@ class _Shift:
         try:
             if not attempt.interrupted:
                 await self._settler.settle(task, self._settlement(task, value, error))
+            if task._epilogue:
+                self._held.pop(task, None)
+                await self.handlers.run_epilogue(attempt, error)
+                self._begin(_clock.now())
         finally:
             if task in self._holding_groups:
                 self._holding_groups.remove(task)

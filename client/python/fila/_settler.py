@@ -50,7 +50,8 @@ class Settler:
             else:
                 status = await self._complete(task, settlement)
             self.unconfirmed -= 1
-        if status not in (queue_pb2.ACK_STATUS_OK, queue_pb2.ACK_STATUS_ALREADY_DONE):
+        task._accepted = status in (queue_pb2.ACK_STATUS_OK, queue_pb2.ACK_STATUS_ALREADY_DONE)
+        if not task._accepted:
             log.warning("task %s was handled, but another worker may get it too: %s", task.id,
                         "the call was refused" if status is None else "its lease had ended")
 
@@ -67,7 +68,8 @@ class Settler:
         response = await self.call(request)
         if response is None:
             return None
-        if response.results[0].dead:
+        task._dead = response.results[0].dead
+        if task._dead:
             log.error("task %s failed for good and is now a dead letter", task.id)
         return int(response.results[0].status)
 
