@@ -10,6 +10,7 @@ import pathlib
 import subprocess
 import sys
 import tempfile
+import threading
 import unittest
 import uuid
 from datetime import timedelta
@@ -22,7 +23,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.core.management import call_command
 from django.db import connection, connections, transaction
 from django.test import override_settings
-from django.utils import timezone
+from django.utils import timezone, translation
 from harness import PATIENCE_SECONDS, main, wait_until
 from postgres import Postgres
 
@@ -74,6 +75,22 @@ class Case(unittest.TestCase):
 
     def worker(self, *arguments, **settings):
         return self.start([*WORKER, *arguments], **settings)
+
+    @contextlib.contextmanager
+    def working(self, concurrency=1):
+        """In this process. All signals have been sent when the block ends."""
+        backend = api.default_task_backend
+        thread = threading.Thread(target=backend.client.run, args=backend.workers(concurrency=concurrency))
+        thread.start()
+        try:
+            yield
+        finally:
+            backend.client.stop()
+            thread.join()
+
+    def listen(self, signal, receiver):
+        signal.connect(receiver)
+        self.addCleanup(signal.disconnect, receiver)
 
     def run_tasks(self, **options):
         return cluster.run_tasks(*api.default_task_backend.workers(), **options)
@@ -213,6 +230,21 @@ class Options(Case):
         with with_tasks(()), self.assertRaises(api.exceptions.TaskResultDoesNotExist):
             shop.echo.get_result(result.id)
 
+    def test_a_schedule_has_the_priority_of_its_task(self):
+        client, echo = api.default_task_backend.client, {"task": "shop.tasks.echo"}
+        for payload, priority in ((echo, 3), (fila.NewTask(echo, group="a"), 3), (fila.NewTask(echo, priority=0), 0),
+                                  ({"task": "shop.tasks.wait_for_file"}, 6), ({**echo, "priority": 100}, 9),
+                                  ({"task": "shop.broken.early"}, 3), ("for a handler", 0)):
+            client.set_schedule("report", "default", payload, every=3600)
+            self.assertEqual(client.list_schedules()[0].task.priority, priority, payload)
+
+    def test_an_old_backport_is_refused_at_the_start(self):
+        (self.folder / "django_tasks").mkdir()
+        (self.folder / "django_tasks/__init__.py").write_text('__version__ = "0.9.0"')
+        program = f"import django, sys; sys.path.insert(0, '{self.folder}'); django.setup()"
+        self.start([sys.executable, "-c", program], apps=["django_tasks", "fila.django"]).wait(PATIENCE_SECONDS)
+        self.assertIn("needs django-tasks 0.12 or later, but 0.9.0", (self.folder / "log").read_text())
+
     def test_mistakes_get_one_clear_line(self):
         with with_tasks(SERVER="a"), self.assertRaisesRegex(ImproperlyConfigured, "unknown option 'SERVER'"):
             shop.echo.enqueue()
@@ -238,15 +270,39 @@ class Workers(Case):
             return status.state if status.state in ("done", "dead") else status.reason and "retried"
 
         fates = [wait_until("it was tried", lambda each=each: fate(each)) for each in receipts]
-        self.assertEqual(fates, ["dead"] * 3 + ["retried", "dead", "retried"] + ["dead"] * 3 + ["retried"]
-                         + ["done"] * 2 + ["dead"] * 5)
+        self.assertEqual(fates, ["retried"] * 10 + ["done"] * 2 + ["dead"] * 5)
         self.assertFalse(notes.exists())
         self.assertNotIn("Beautiful is better", (self.folder / "log").read_text())
+
+    def test_leave_to_a_newer_worker_what_they_cant_run(self):
+        for payload, kind in (({"task": "shop.tasks.echo", "queue_name": "newer"}, fila.Retry),
+                              *[({"task": "shop.broken.early"}, ImportError)] * 2):
+            receipt = cluster.client.enqueue("default", payload)
+            self.assertRaises(kind, self.run_tasks)
+            self.assertEqual(cluster.client.status(receipt).state, "delayed")
+
+    def test_keep_language_and_time_zone_from_the_next_task(self):
+        self.listen(api.signals.task_finished, lambda **_: shop.travel.func())
+        self.enterContext(translation.override("en-us"))
+        usual = [translation.get_language(), timezone.get_current_timezone_name()]
+        tasks = [shop.travel, shop.travel, shop.travel_async] * 2
+        results = [task.enqueue() for task in tasks]
+        self.run_tasks()
+        with self.working():
+            results += [task.enqueue() for task in tasks]
+            self.assertEqual([ended(each).return_value for each in results], [usual] * 12)
+
+    def test_keep_the_caches_of_a_thread(self):
+        with self.working():
+            for _ in range(2):
+                ended(shop.use_cache.enqueue())
+        self.assertEqual(len(shop.caches_seen), 1)
 
     def test_send_signals_whose_receivers_can_use_the_orm(self):
         self.worker()
         for task in shop.note, shop.note_async:
             result = ended(task.enqueue("with signals"))
+            wait_until("both have come", lambda: notes.filter(text__startswith=result.id).count() >= 2)
             self.assertEqual([each.text for each in notes.filter(text__startswith=result.id).order_by("id")],
                              [f"{result.id} RUNNING", f"{result.id} SUCCESSFUL"])
 
@@ -259,6 +315,82 @@ class Workers(Case):
                 cursor.execute("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'worker'")
                 return cursor.fetchone()[0]
         wait_until("they are closed", lambda: count() == 0)
+
+
+class Signals(Case):
+    ENDINGS = {"done": ["SUCCESSFUL"], "large": ["SUCCESSFUL"], "retry": ["READY", "SUCCESSFUL"], "reject": ["FAILED"],
+               "later": ["READY", "SUCCESSFUL"], "dead": ["READY", "FAILED"], "cancel": ["FAILED"]}
+
+    def setUp(self):
+        super().setUp()
+        cluster.client.configure_queue("default", max_attempts=2, keep_done=3600)
+        self.heard = []
+        self.listen(api.signals.task_finished, self.hear)
+
+    def hear(self, task_result, **_):
+        self.heard.append((task_result.id, self.facts(task_result),
+                           self.facts(task_result.task.get_result(task_result.id))))
+
+    def facts(self, result):
+        return result.status, result.finished_at, result._return_value, [each.exception_class for each in result.errors]
+
+    def enqueue(self, endings, **options):
+        return [(fila.django.with_options(task, **options).enqueue(how), statuses)
+                for task in (shop.end, shop.end_async) for how, statuses in endings.items()]
+
+    def check(self, expected):
+        for result, statuses in expected:
+            heard = [each[1:] for each in self.heard if each[0] == result.id]
+            self.assertEqual(sorted(said[0] for said, _ in heard), sorted(statuses), result)
+            self.assertEqual(*next(each for each in heard if each[0][0] != "READY"), result)
+
+    def test_agree_with_the_result_in_every_ending(self):
+        self.addCleanup(shop.released.set)
+        expected = self.enqueue(self.ENDINGS) + self.enqueue({"hang": ["READY", "FAILED"]}, time_limit=1)
+        with self.assertLogs("fila") as logs, self.assertLogs(api.__name__, "ERROR") as mails, self.working(4):
+            for result, _ in expected:
+                ended(result)
+        self.check(expected)
+        self.assertIn("OutOfStock: retry", str(logs.output))
+        self.assertIn("OutOfStock: dead", str(mails.output))
+        self.assertNotIn("OutOfStock: retry", str(mails.output))
+
+    def test_do_so_in_tests_too(self):
+        expected = self.enqueue({**self.ENDINGS, "lost": ["READY", "SUCCESSFUL"]})
+        with self.assertLogs(api.__name__):
+            for _ in expected:
+                with contextlib.suppress(shop.OutOfStock, fila.Reject, fila.Later):
+                    self.run_tasks(delayed=True)
+        self.check(expected)
+
+    def test_reach_djangos_log_without_another_receiver(self):
+        for receiver in self.hear, shop.note_signal:
+            api.signals.task_finished.disconnect(receiver)
+        self.addCleanup(api.signals.task_finished.connect, shop.note_signal)
+        expected = self.enqueue(self.ENDINGS)
+        with self.assertLogs("fila"), self.assertLogs(api.__name__) as logs, self.working(4):
+            for result, _ in expected:
+                ended(result)
+        for result, statuses in expected:
+            said = [each.args[-1] for each in logs.records if each.args[0] == result.id and each.args[-1] != "RUNNING"]
+            self.assertCountEqual(said, statuses, result)
+
+    def test_of_one_attempt_come_on_one_thread(self):
+        own, pairs = threading.local(), []
+        self.listen(api.signals.task_started, lambda task_result, **_: setattr(own, "id", task_result.id))
+        self.listen(api.signals.task_finished, lambda task_result, **_: pairs.append(own.id == task_result.id))
+        results = [shop.echo.enqueue() for _ in range(12)]
+        with self.working(4):
+            list(map(ended, results))
+        self.assertEqual(pairs, [True] * 12)
+
+    def test_with_a_broken_receiver_fail_nothing_that_is_done(self):
+        self.listen(api.signals.task_enqueued, lambda **_: 1 / 0)
+        self.listen(api.signals.task_finished, lambda **_: sys.exit())
+        with self.assertLogs("django.dispatch"), self.assertLogs("fila"):
+            result = shop.echo.enqueue()
+            self.run_tasks()
+        self.assertEqual(ended(result).status, "SUCCESSFUL")
 
 
 class RestartOfPostgres(Case):

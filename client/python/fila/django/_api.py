@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 import importlib.util
+import re
 
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
@@ -16,6 +17,9 @@ def _package() -> str:
         return "django.tasks"
     if importlib.util.find_spec("django_tasks") is None:
         raise ImproperlyConfigured("fila.django's tasks need Django 6, or the package django-tasks")
+    version = getattr(importlib.import_module("django_tasks"), "__version__", "0")
+    if [int(number) for number in re.findall(r"\d+", version)[:2]] < [0, 12]:
+        raise ImproperlyConfigured(f"fila.django needs django-tasks 0.12 or later, but {version} is installed")
     return "django_tasks"
 
 

@@ -23,20 +23,22 @@ known: Dict[str, Any] = {}  # by module_path, as first seen by a backend
 
 
 def find(path: str) -> Optional[Any]:
-    if path in known or not _PATH.fullmatch(path):
+    """Raises what the import raises. A module that has failed halfway has declared tasks that must not run."""
+    if not _PATH.fullmatch(path):
         return known.get(path)
     module, _, name = path.rpartition(".")
-    if module in sys.modules or _declares(module, name):
-        task = vars(importlib.import_module(module)).get(name)  # perhaps declared for another backend
-        if isinstance(task, base.Task):
-            return task
-    return known.get(path)
-
-
-def may_come(path: str) -> bool:
-    """Whether a newer version of the project could declare it."""
-    module, _, name = path.rpartition(".")
-    return apps.get_containing_app_config(module) is not None and not hasattr(sys.modules.get(module), name)
+    if path not in known and module not in sys.modules and not _declares(module, name):
+        return None
+    try:
+        loaded = importlib.import_module(module)  # waits if another thread is importing it
+        if sys.modules.get(module) is not loaded:
+            raise ImportError(f"the import of {module} has failed in another thread")
+    except BaseException:
+        for each in [each for each in list(known) if each.rpartition(".")[0] == module]:
+            known.pop(each, None)
+        raise
+    task = known.get(path) or vars(loaded).get(name)  # perhaps declared for another backend
+    return task if isinstance(task, base.Task) else None
 
 
 def _declares(module: str, name: str) -> bool:

@@ -119,7 +119,11 @@ def _start_of(task: admin_pb2.Task) -> Optional[datetime]:
 def _value_in(record: Record, found: admin_pb2.GetTaskResponse) -> Any:
     if found.task.state != admin_pb2.TASK_STATE_ACKED:
         return None
-    problem = record.get("problem") or found.result_problem or ("value" not in record and "it has left no result")
+    return value_of(record, found.result_problem)
+
+
+def value_of(record: Record, problem: str = "") -> Any:
+    problem = record.get("problem") or problem or ("" if "value" in record else "it has left no result")
     return _Lost(problem) if problem else record["value"]
 
 

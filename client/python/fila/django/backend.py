@@ -5,6 +5,8 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
+import sys
+from datetime import datetime
 from typing import Any, Dict, List, Mapping, Optional, Sequence, Set
 
 from django.core.exceptions import ImproperlyConfigured
@@ -18,11 +20,25 @@ from fila.client import Client
 from fila.django import _declared, _records, _results, _running
 from fila.django._api import backends, base, exceptions, signals
 from fila.errors import Denied, NotFound
-from fila.tasks import Label, NewTask, Seconds, Task
+from fila.tasks import Label, NewTask, Seconds, Task, _Unset, encode, new_task
 from fila.v1 import admin_pb2
 
 _OPTIONS = ("SERVERS", "TIMEOUT", "TLS_CA", "TLS_CERT", "TLS_KEY", "TOKEN_FILE", "HOOKS", "PREFIX")
 _NAMES_MOST = 1000  # with QUEUES = [], a program can make up any number of them
+
+
+class _Client(Client):
+    def set_schedule(self, name: str, queue: str, payload: object = None, **options: Any) -> Optional[datetime]:
+        """A Django task gets the priority that enqueue() would give it. With Fila's 0, it would wait for all others."""
+        task = new_task(payload)
+        record = _records.decode(encode(task.payload))
+        if record and isinstance(task.priority, _Unset):
+            priority = _records.priority_of(0)
+            with contextlib.suppress(Exception):  # only workers need to be able to import the task
+                declared = getattr(_declared.find(record["task"]), "priority", 0)
+                priority = _records.priority_of(record.get("priority", declared))
+            task = dataclasses.replace(task, priority=priority)
+        return super().set_schedule(name, queue, task, **options)
 
 
 @dataclasses.dataclass
@@ -91,7 +107,7 @@ class Backend(backends.BaseTaskBackend):  # type: ignore[misc, name-defined]
         self.client.enqueue(self.queue(task.queue_name), NewTask(
             _records.encode(record), task_id, {"task": task.module_path}, at=task.run_after,
             priority=_records.priority_of(task.priority), **options))
-        signals.task_enqueued.send(type(self), task_result=_results.update(result, enqueued_at=timezone.now()))
+        signals.task_enqueued.send_robust(type(self), task_result=_results.update(result, enqueued_at=timezone.now()))
         return result
 
     def get_result(self, result_id: str) -> Any:
@@ -108,7 +124,7 @@ class Backend(backends.BaseTaskBackend):  # type: ignore[misc, name-defined]
                 if task is not None:
                     task = _results.as_enqueued(task, self.alias, {"queue_name": name or short_name, **record})
                     return _results.result_of(task, found, str(result_id), record)
-        raise exceptions.TaskResultDoesNotExist(result_id)
+        raise _does_not_exist(sys.modules.get("django_tasks.exceptions"))(result_id)
 
     def workers(self, queues: Sequence[str] = (), *, concurrency: int = 1,
                 lease: Optional[Seconds] = None) -> List[Worker]:
@@ -129,7 +145,7 @@ class Backend(backends.BaseTaskBackend):  # type: ignore[misc, name-defined]
         if key not in _shared:
             arguments = {name.lower(): value for name, value in options.items() if name != "PREFIX"}
             hooks = [import_string(hook)() if isinstance(hook, str) else hook for hook in arguments.pop("hooks", ())]
-            _shared.setdefault(key, _Shared(Client(hooks=hooks, **arguments)))
+            _shared.setdefault(key, _Shared(_Client(hooks=hooks, **arguments)))
         return _shared[key]
 
     def _queues(self) -> List[str]:
@@ -142,6 +158,14 @@ class Backend(backends.BaseTaskBackend):  # type: ignore[misc, name-defined]
         status = self.client.call(admin_pb2.GetTaskStatusRequest(queue=queue, task_id=task_id))
         self._shared.status_only.add(queue)
         return _results.as_task_response(status)
+
+
+@functools.lru_cache(maxsize=None)
+def _does_not_exist(backport: Any) -> Any:
+    """In Django 6, a program can still catch the backport's class."""
+    own = exceptions.TaskResultDoesNotExist
+    other = getattr(backport, own.__name__, own)
+    return own if other is own else type(own.__name__, (own, other), {})
 
 
 def _declared_with(path_hash: str) -> Optional[Any]:

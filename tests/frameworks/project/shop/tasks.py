@@ -2,14 +2,18 @@
 
 import asyncio
 import os
+import threading
 import time
 
 from asgiref.sync import sync_to_async
+from django.core.cache import caches
 from django.db import connection
 from django.dispatch import receiver
+from django.utils import timezone, translation
 
 import fila
 import fila.django
+from fila.v1 import queue_pb2
 from shop.models import Note
 
 try:
@@ -19,6 +23,8 @@ except ImportError:
 
 
 mail_task = task(queue_name="Big Mail")
+released = threading.Event()
+caches_seen = set()
 
 
 class OutOfStock(Exception):
@@ -119,6 +125,50 @@ async def meet(others):
                     return Note.objects.create(text="met").text
                 time.sleep(0.02)
     return await sync_to_async(query)()
+
+
+@task(takes_context=True)
+def end(context, how):
+    delivery = fila.django.current_task()
+    if how == "dead" or (how == "retry" and context.attempt == 1):
+        raise OutOfStock(how)
+    if how == "reject":
+        raise fila.Reject(how)
+    if how == "later" and not delivery.snoozes:
+        raise fila.Later(0)
+    if how == "cancel":
+        end.get_backend().client.cancel(delivery.queue, delivery.id)
+    if how == "lost" and context.attempt == 1:
+        lease = queue_pb2.LeaseRef(task_id=delivery.id, lease_token=delivery.lease_token)
+        end.get_backend().client.call(queue_pb2.ExtendLeaseRequest(leases=[lease], lease_duration={"seconds": 1}))
+        while not end.get_backend().get_result(delivery.id).errors:
+            time.sleep(0.02)
+    if how == "hang":
+        released.wait()
+    return "x" * 70_000 if how == "large" else len(context.task_result.errors)
+
+
+@task(takes_context=True)
+async def end_async(context, how):
+    return await (asyncio.Event().wait() if how == "hang" else sync_to_async(end.func)(context, how))
+
+
+@task
+def travel():
+    found = translation.get_language(), timezone.get_current_timezone_name()
+    translation.activate("pt")
+    timezone.activate("Asia/Tokyo")
+    return found
+
+
+@task
+async def travel_async():
+    return travel.func()
+
+
+@task
+def use_cache():
+    caches_seen.add(caches["default"])
 
 
 def undeclared():
