@@ -139,7 +139,8 @@ class Handlers:
             attempt.end((None, asyncio.CancelledError()))
 
     async def run_epilogue(self, attempt: Attempt, error: Optional[BaseException]) -> None:
-        """On the handler's thread. If that hangs, or has returned a coroutine, on a new one."""
+        """On the handler's thread if that waits for it, or else on a new one. One that only logs an ack or a retry
+        needs none."""
         def run() -> None:
             call_epilogue(attempt.task, error)
             with contextlib.suppress(RuntimeError):  # the worker did not wait
@@ -239,6 +240,7 @@ class Handlers:
             self._loop.call_soon_threadsafe(self._returned, attempt, outcome, inbox, context=context)
         except RuntimeError:
             return False  # the worker did not wait for this handler
+        del outcome  # the traceback of an exception's cause refers to this frame
         if inbox:
             inbox.get()()
         return True

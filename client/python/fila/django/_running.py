@@ -100,7 +100,7 @@ class _Attempt:
         return self._encoded
 
     def _end(self, error: Optional[BaseException]) -> None:
-        """Any other thread than the task's ends after this call, and the task may still be using its context."""
+        """On another thread than the task's, no connection is needed again, and the context may still be in use."""
         is_own_thread = threading.current_thread() is self._thread
         try:
             (self._context if is_own_thread else self._context.copy()).run(self._announce, error)
