@@ -71,13 +71,6 @@ def whole(name: str, value: Any) -> int:
         raise wrong_type(name, "an int", value) from None
 
 
-def count(name: str, value: Any) -> int:
-    number = whole(name, value)
-    if not 0 <= number < 1 << 64:
-        raise invalid(name, "must be from 0 to 2**64 - 1")
-    return number
-
-
 def seconds(name: str, value: object) -> float:
     """Can be infinite."""
     if isinstance(value, timedelta):

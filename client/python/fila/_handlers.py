@@ -14,9 +14,9 @@ import logging
 import math
 import queue
 import threading
-import time
 from typing import Any, Callable, Optional, Set, Tuple
 
+from fila import _clock
 from fila._policy import URGENT_SECONDS
 from fila._threads import new_queue
 from fila._worker import Worker
@@ -45,7 +45,7 @@ class Starts:
 
     def is_late(self) -> bool:
         """Each one asks this before it calls its handler."""
-        now = time.monotonic()
+        now = _clock.now()
         if now - self._last > URGENT_SECONDS:
             return True
         self._last = now
@@ -295,17 +295,17 @@ def _abandon(coroutine: "asyncio.Task[Outcome]") -> None:
 
 
 def _call(attempt: Attempt, handler: Callable[[Task], object]) -> Outcome:
-    began = time.monotonic()
+    began = _clock.now()
     try:
         return handler(attempt.task), None
     except BaseException as error:  # sys.exit() too ends the task, not the thread
         return None, error
     finally:
-        attempt.seconds = time.monotonic() - began
+        attempt.seconds = _clock.now() - began
 
 
 async def _await(attempt: Attempt, handler: Callable[[], Any]) -> Outcome:
-    began = time.monotonic()
+    began = _clock.now()
     try:
         value = handler()
         while inspect.isawaitable(value):
@@ -316,7 +316,7 @@ async def _await(attempt: Attempt, handler: Callable[[], Any]) -> Outcome:
     except BaseException as error:  # a cancel too, so that its traceback is forgotten like any other
         return None, error
     finally:
-        attempt.seconds += time.monotonic() - began
+        attempt.seconds += _clock.now() - began
 
 
 def is_async(handler: Any) -> bool:

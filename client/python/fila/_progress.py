@@ -7,9 +7,9 @@ with its nack. But an attempt that times out has no nack, so reports are sent mo
 from __future__ import annotations
 
 import asyncio
-import time
 from typing import Awaitable, Callable, Collection, List
 
+from fila import _clock
 from fila.tasks import Task
 
 LOOK_SECONDS, SEND_SECONDS = 0.25, 1.0  # between looks for new reports; between calls that send them
@@ -32,13 +32,13 @@ class Reporter:
 
     async def _send_news(self) -> None:
         news = {task: task._progress for task in self._held if task._progress != task._progress_sent}
-        if not news or (time.monotonic() < self._next_call_at and not any(map(_is_urgent, news))):
+        if not news or (_clock.now() < self._next_call_at and not any(map(_is_urgent, news))):
             return
-        self._next_call_at = time.monotonic() + SEND_SECONDS
+        self._next_call_at = _clock.now() + SEND_SECONDS
         if await self._send(list(news)):
             for task, progress in news.items():
                 task._progress_sent = progress
 
 
 def _is_urgent(task: Task) -> bool:
-    return task.time_limit is not None and task.time_limit_at - time.monotonic() < URGENT_SECONDS
+    return task.time_limit is not None and task.time_limit_at - _clock.now() < URGENT_SECONDS

@@ -179,7 +179,7 @@ class _Shift:
         self._awake_at = 0.0  # the tick before the last, because the last one may have ended a blockage
         self._grace_ends = math.inf
         self._held: Dict[Task, float] = {}  # with when to extend their leases
-        self._settler = Settler(carry_out, calls, worker.queue, self._held, self._reserve)
+        self._settler = Settler(carry_out, calls, worker.queue, self._held, self._acks_can_wait)
         self._running: Dict[Task, Attempt] = {}
         self._holding_groups: Set[Task] = set()  # no task is taken or begun until their snoozes are answered
         self._jobs: Set["asyncio.Future[None]"] = set()  # one per task, until it is settled
@@ -235,6 +235,10 @@ class _Shift:
         self.stop(0.0)
         for attempt in self._running.values():
             self.handlers.cancel(attempt)
+
+    def _acks_can_wait(self) -> bool:
+        """Not if that could leave a slot idle. A queue with a limit may deliver nothing until it has them."""
+        return bool(self._reserve) and not self.handlers.epilogues
 
     def _busy_slots(self) -> int:
         return len(self._running) + len(self.handlers.epilogues)
@@ -373,12 +377,13 @@ class _Shift:
             self._interrupt(task)
         del self._running[task]
         value, error = attempt.take_outcome()
-        if keeps_place(task):
-            self.handlers.epilogues.add(attempt)
         if value is UNBEGUN:
             self._give_back([task])
             return self._begin(_clock.now())
-        self._reserve.handled(attempt.seconds, _clock.now() - began)
+        if keeps_place(task):
+            self.handlers.epilogues.add(attempt)
+        else:
+            self._reserve.handled(attempt.seconds, _clock.now() - began)
         if isinstance(error, Later) and error.whole_group and task.group:
             self._holding_groups.add(task)
         self._begin(_clock.now())
@@ -388,6 +393,8 @@ class _Shift:
                 await self._settler.settle(task, self._settlement(task, value, error))
             if task._epilogue:
                 self._held.pop(task, None)
+                if keeps_place(task):  # so the wait for the node counts as work
+                    self._reserve.handled(_clock.now() - began, _clock.now() - began)
                 await self.handlers.run_epilogue(attempt, error)
                 self._begin(_clock.now())
         finally:

@@ -6,7 +6,7 @@ import asyncio
 import logging
 import random
 from collections import deque
-from typing import Any, Awaitable, Callable, Container, Deque, List, Optional, Set, Sized, Tuple, TypeVar
+from typing import Any, Awaitable, Callable, Container, Deque, List, Optional, Set, Tuple, TypeVar
 
 from fila import _calls, _clock, _policy
 from fila._steps import Steps
@@ -31,14 +31,14 @@ class Settler:
     """For one worker, on its event loop. `held` has the tasks whose leases it keeps."""
 
     def __init__(self, carry_out: CarryOut, calls: _calls.Calls, queue: str, held: Container[Task],
-                 reserve: Sized) -> None:
+                 can_wait: Callable[[], bool]) -> None:
         self.stopping = False
         self.unconfirmed = 0  # tasks that are done, and whose calls have not ended
         self._carry_out = carry_out
         self._calls = calls
         self._queue = queue
         self._held = held
-        self._acks = _Acks(queue, self.call, reserve)
+        self._acks = _Acks(queue, self.call, can_wait)
 
     async def settle(self, task: Task, settlement: Settlement) -> None:
         if isinstance(settlement, queue_pb2.NackRequest):
@@ -135,12 +135,11 @@ def _log_problem(task_id: str, problem: str) -> None:
 class _Acks:
     """Sends acks in batches: while calls are on their way, new acks wait and share the next one.
 
-    A call costs as much as several quick tasks. So while the reserve has more of them, calls are ACKS_APART. Once it
-    is empty, they go at once, because the queue may deliver nothing more until it has the acks.
+    A call costs as much as several quick tasks. So for as long as acks `can_wait`, calls are ACKS_APART.
     """
 
-    def __init__(self, queue: str, settle: Callable[[Any], Awaitable[Any]], reserve: Sized) -> None:
-        self._reserve = reserve
+    def __init__(self, queue: str, settle: Callable[[Any], Awaitable[Any]], can_wait: Callable[[], bool]) -> None:
+        self._can_wait = can_wait
         self._queue = queue
         self._settle = settle
         self._waiting: Deque[Tuple[queue_pb2.LeaseRef, "asyncio.Future[Optional[int]]"]] = deque()
@@ -160,7 +159,7 @@ class _Acks:
             call.cancel()
 
     def _calls_wanted(self) -> int:
-        return 1 if self._reserve else ACK_CALLS
+        return 1 if self._can_wait() else ACK_CALLS
 
     async def _send(self) -> None:
         while self._waiting and len(self._calls) <= self._calls_wanted():
@@ -180,6 +179,6 @@ class _Acks:
                 if response is not None and not lease.result_problem:
                     _log_problem(lease.task_id, response.results[position].result_problem)
                 answer.set_result(None if response is None else response.results[position].status)
-            if self._reserve and len(self._calls) == 1 and size < ACK_BYTES:
+            if self._can_wait() and len(self._calls) == 1 and size < ACK_BYTES:
                 await _clock.sleep(began + ACKS_APART - _clock.now())
         self._calls -= {asyncio.current_task()}  # at once: the next ack must not rely on this call

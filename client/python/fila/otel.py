@@ -8,12 +8,12 @@ from __future__ import annotations
 import contextlib
 import functools
 import logging
-import time
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 
 from opentelemetry import context, trace
 from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
 
+from fila import _clock
 from fila._reasons import text_of
 from fila.errors import Error
 from fila.hooks import Edit, Enqueue, Hook
@@ -79,7 +79,7 @@ class Tracing(Hook):
             finally:
                 if task.timed_out:
                     _fail(span, "timed_out", "the attempt timed out")
-                elif task.leased_until <= time.monotonic():  # asking lease_lost would make the worker drop the result
+                elif task.leased_until <= _clock.now():  # asking lease_lost would make the worker drop the result
                     _fail(span, "lease_lost", "the lease of the task was lost")
 
 

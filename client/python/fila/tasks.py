@@ -13,7 +13,7 @@ from uuid import UUID
 
 from google.protobuf import duration_pb2, timestamp_pb2
 
-from fila import _arguments
+from fila import _arguments, _clock
 from fila._encoding import NoPayload, encode as encode
 from fila.v1 import queue_pb2
 
@@ -212,13 +212,13 @@ class Task(_Body):
     def lease_lost(self) -> bool:
         """Another worker may have the task now, because it has timed out, an operator cancelled it, or no node could be
         reached for too long. The result of this attempt will not count, so a long handler should stop."""
-        self._warned = self._warned or time.monotonic() >= min(self.leased_until, self.time_limit_at)
+        self._warned = self._warned or _clock.now() >= min(self.leased_until, self.time_limit_at)
         return self._warned
 
     @property
     def timed_out(self) -> bool:
         """This attempt has reached its time limit. Then lease_lost is true too."""
-        return time.monotonic() >= self.time_limit_at
+        return _clock.now() >= self.time_limit_at
 
     @property
     def finished_set(self) -> Optional[FinishedSet]:

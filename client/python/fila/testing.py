@@ -21,7 +21,7 @@ import tempfile
 import time
 from typing import Any, Callable, Dict, List, Optional, Sequence, Union
 
-from fila import _hooked, _waiting
+from fila import _clock, _hooked, _waiting
 from fila._worker import Worker, worker_of
 from fila.client import Client
 from fila.errors import NotFound, Unavailable
@@ -64,8 +64,8 @@ class Cluster:
 
     def leader(self) -> int:
         """Waits until a node leads, and returns its number."""
-        until = time.monotonic() + PATIENCE_SECONDS
-        while time.monotonic() < until:
+        until = _clock.now() + PATIENCE_SECONDS
+        while _clock.now() < until:
             leaders = [node for node in self._processes if self._leads(node)]
             if len(leaders) == 1:
                 return leaders[0]
@@ -176,9 +176,9 @@ class Cluster:
 
     def _leads(self, node: int) -> bool:
         """Waits until the node answers, so that a node that can't start is noticed."""
-        until = time.monotonic() + PATIENCE_SECONDS
+        until = _clock.now() + PATIENCE_SECONDS
         while self._processes[node].poll() is None:
-            if time.monotonic() > until:
+            if _clock.now() > until:
                 raise TimeoutError(f"node {node} does not answer after {PATIENCE_SECONDS:g} s")
             with contextlib.suppress(Unavailable), _plain_client(self._address(node), 0.9) as client:
                 status = client.call(cluster_pb2.GetClusterStatusRequest())

@@ -633,7 +633,7 @@ class Runs(unittest.IsolatedAsyncioTestCase):
                 await call
             return queue_pb2.AckResponse(results=[queue_pb2.AckResult(status=queue_pb2.ACK_STATUS_OK)] * len(request.leases))
 
-        acks = _settler._Acks("mail", settle, ())
+        acks = _settler._Acks("mail", settle, lambda: False)
         first = []
         for task in "ab":
             first.append(asyncio.ensure_future(acks.add(queue_pb2.LeaseRef(task_id=task))))
@@ -642,6 +642,21 @@ class Runs(unittest.IsolatedAsyncioTestCase):
             answer.set_result(None)
         last = asyncio.ensure_future(acks.add(queue_pb2.LeaseRef(task_id="c")))
         self.assertEqual(await asyncio.wait_for(asyncio.gather(*first, last), 10.0), [queue_pb2.ACK_STATUS_OK] * 3)
+
+    async def test_gather_acks_only_while_those_can_wait(self):
+        async def settle(request):
+            sizes.append(len(request.leases))
+            return queue_pb2.AckResponse(results=[{}] * sizes[-1])
+
+        sizes, can_wait = [], True
+        acks = _settler._Acks("mail", settle, lambda: can_wait)
+        with mock.patch.object(_settler, "ACKS_APART", 3600):
+            added = []
+            for can_wait in True, True, True, False:
+                added.append(asyncio.ensure_future(acks.add(queue_pb2.LeaseRef())))
+                for _ in range(3):
+                    await asyncio.sleep(0)
+        self.assertEqual(sizes, [1, 3])
 
     async def test_take_a_ctrl_c_that_arrives_twice_for_one(self):
         run = _run.Run(None, _calls.Calls(NODES, 30.0), [fila.worker("mail")(lambda task: None)], None, signals=False)
