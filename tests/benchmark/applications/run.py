@@ -80,6 +80,11 @@ class Version:
         environment = environment | {"PYTHONPATH": str(self.tree / "client/python")}
         return map(float, output_of(*self.command(row.style), system, *map(str, numbers), env=environment).split())
 
+    def warm_up(self, row, system, seconds, environment):
+        """New servers are slower until they have their memory. For a worker, adding the backlog does this."""
+        if row.role == "add":
+            self.load(row, system, seconds, environment)
+
     def measure(self, row, seconds):
         """Tasks per second, and replicated calls per 1,000 tasks."""
         def calls():
@@ -90,12 +95,15 @@ class Version:
             if row.role == "work":
                 groups = (number % row.groups if row.groups else "" for number in range(BACKLOG))
                 cluster.client.enqueue_many("tasks", (fila.NewTask("x" * 256, group=group) for group in groups))
-            before, urls = calls(), ",".join(map(cluster.url, cluster.ids))
-            tasks, took = self.load(row, "fila", seconds, cluster.environment | {"FILA_HTTP_SERVERS": urls})
+            environment = cluster.environment | {"FILA_HTTP_SERVERS": ",".join(map(cluster.url, cluster.ids))}
+            self.warm_up(row, "fila", seconds, environment)
+            before = calls()
+            tasks, took = self.load(row, "fila", seconds, environment)
             return tasks / took, 1000 * (calls() - before) / tasks
 
     def measure_peer(self, row, seconds):
         with getattr(peers, row.peer)() as environment:
+            self.warm_up(row, row.peer, seconds, os.environ | environment)
             tasks, took = self.load(row, row.peer, seconds, os.environ | environment)
         return tasks / took, None
 
