@@ -67,7 +67,9 @@ func (c *conn) Invoke(ctx context.Context, method string, request, response any,
 		return err
 	}
 	unknown := false
-	alone := func() *Error { return c.attempt(ctx, wait, size, method, request, response, options) }
+	alone := func() *Error {
+		return c.attempt(ctx, laneOf(wait, size), wait, size, method, request, response, options)
+	}
 	for pause := pauseMin; ; pause = min(pause*3/2, pauseMax) {
 		var failure *Error
 		if pause == pauseMin {
@@ -106,15 +108,11 @@ func (c *conn) Invoke(ctx context.Context, method string, request, response any,
 }
 
 // attempt makes the call once. It returns nil after a success.
-func (c *conn) attempt(ctx context.Context, wait time.Duration, size int, method string, request, response any, options []grpc.CallOption) *Error {
+func (c *conn) attempt(ctx context.Context, lane lane, wait time.Duration, size int, method string, request, response any, options []grpc.CallOption) *Error {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout+uploadTime(size)+wait)
 	defer cancel()
-	lane := quickLane
-	switch {
-	case wait > 0:
-		lane, size = waitingLane, 0 // the request arrives long before the answer
-	case size > uploadBytesMin:
-		lane = uploadLane
+	if lane == waitingLane {
+		size = 0 // the request arrives long before the answer
 	}
 	var reached peer.Peer
 	node := c.cluster.choose(ctx)
@@ -139,6 +137,16 @@ func (c *conn) attempt(ctx context.Context, wait time.Duration, size int, method
 		failure.OutcomeUnknown = false
 	}
 	return failure
+}
+
+func laneOf(wait time.Duration, size int) lane {
+	switch {
+	case wait > 0:
+		return waitingLane
+	case size > uploadBytesMin:
+		return uploadLane
+	}
+	return quickLane
 }
 
 // NewStream implements grpc.ClientConnInterface. Streams are not repeated, so each begins with the newest files.

@@ -3,7 +3,7 @@ package fila
 import (
 	"crypto/rand"
 	"encoding/binary"
-	"fmt"
+	"encoding/hex"
 	"sync"
 	"time"
 )
@@ -25,5 +25,6 @@ func newID() string {
 	binary.BigEndian.PutUint64(id[:], now>>12<<16|0x7000|now&0xfff)
 	rand.Read(id[8:])
 	id[8] = id[8]&0x3f | 0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+	text := hex.EncodeToString(id[:])
+	return text[:8] + "-" + text[8:12] + "-" + text[12:16] + "-" + text[16:20] + "-" + text[20:]
 }

@@ -15,8 +15,10 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// No new caller waits for an older request, which may be stuck.
-const staleAfter = 100 * time.Millisecond
+const (
+	sharedBytesMax = 128 << 10
+	staleAfter     = 100 * time.Millisecond // no new caller waits for an older request, which may be stuck
+)
 
 // sharing lets concurrent enqueues for one queue share a request. Python's _sharing.py has the same rules.
 //
@@ -44,11 +46,12 @@ type sharedBatch struct {
 	sentAt   time.Time
 	cancel   context.CancelFunc // nil until it is sent
 	ended    chan struct{}
-	failure  *Error // once it has ended
+	asleep   sync.WaitGroup // its callers, until they run again
+	failure  *Error         // once it has ended
 }
 
 type member struct {
-	task    *filapb.NewTask // a copy, because its caller can return early
+	encoded []byte // a batch with only its task. Such encodings can be joined, and outlive the caller's payload
 	receipt *filapb.Receipt
 }
 
@@ -59,7 +62,11 @@ func (s *sharing) attempt(ctx context.Context, request, response any, size int, 
 	if answer == nil || !fitsInBatch(enqueue, size) || hasOwnSettings(ctx, options) || ctx.Err() != nil {
 		return alone()
 	}
-	own := &member{task: proto.Clone(enqueue.Task).(*filapb.NewTask)}
+	encoded, err := proto.Marshal(&filapb.EnqueueBatchRequest{Tasks: []*filapb.NewTask{enqueue.Task}})
+	if err != nil {
+		return alone()
+	}
+	own := &member{encoded: encoded}
 	deadline, _ := ctx.Deadline()
 	line, batch, isAlone := s.join(enqueue.Queue, own, size, deadline)
 	if isAlone {
@@ -69,7 +76,9 @@ func (s *sharing) attempt(ctx context.Context, request, response any, size int, 
 	}
 	select {
 	case <-batch.ended:
+		batch.asleep.Done()
 	case <-ctx.Done():
+		batch.asleep.Done()
 		failure := errorOf(status.FromContextError(ctx.Err()).Err())
 		failure.OutcomeUnknown = s.leave(line, batch, own)
 		return failure
@@ -84,7 +93,7 @@ func (s *sharing) attempt(ctx context.Context, request, response any, size int, 
 }
 
 func fitsInBatch(request *filapb.EnqueueRequest, size int) bool {
-	return request.GetTask() != nil && !request.TemporaryQueue && request.Queue != ownQueues && 2*size <= uploadBytesMin
+	return request.GetTask() != nil && !request.TemporaryQueue && request.Queue != ownQueues && size <= uploadBytesMin
 }
 
 // hasOwnSettings reports whether a call has metadata, or other options than the one that every stub adds.
@@ -101,18 +110,16 @@ func (s *sharing) join(queue string, own *member, size int, deadline time.Time) 
 		l = &line{queue: queue}
 		s.lines[queue] = l
 	}
-	if l.next != nil && (l.next.bytes+size > uploadBytesMin || len(l.next.members) == tasksOfCallMax) {
-		s.sendNext(l) // a larger one would wait behind uploads
-	}
 	if l.next == nil {
 		l.next = &sharedBatch{ended: make(chan struct{})}
 	}
 	batch = l.next
+	batch.asleep.Add(1)
 	batch.members, batch.bytes = append(batch.members, own), batch.bytes+size
 	if deadline.After(batch.deadline) {
 		batch.deadline = deadline
 	}
-	if !l.isBusy() {
+	if batch.bytes >= sharedBytesMax || len(batch.members) == tasksOfCallMax || !l.isBusy() {
 		if len(batch.members) == 1 {
 			return l, l.take(), true
 		}
@@ -143,14 +150,17 @@ func (s *sharing) sendNext(l *line) {
 	go func() {
 		defer cancel()
 		request, response := &filapb.EnqueueBatchRequest{Queue: l.queue}, &filapb.EnqueueBatchResponse{}
+		tasks := make([]byte, 0, batch.bytes)
 		for _, each := range members {
-			request.Tasks = append(request.Tasks, each.task)
+			tasks = append(tasks, each.encoded...)
 		}
-		batch.failure = s.conn.attempt(ctx, 0, batch.bytes, filapb.QueueService_EnqueueBatch_FullMethodName, request, response, nil)
+		request.ProtoReflect().SetUnknown(tasks)
+		batch.failure = s.conn.attempt(ctx, quickLane, 0, batch.bytes, filapb.QueueService_EnqueueBatch_FullMethodName, request, response, nil)
 		for i, result := range response.Results {
 			members[i].receipt = result.GetReceipt()
 		}
 		close(batch.ended)
+		batch.asleep.Wait()
 		yieldWhileChanging(func() int { return s.waiting(l) }) // those that were just woken add their next tasks
 		s.release(l, batch, batch.failure)
 	}()

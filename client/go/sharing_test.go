@@ -84,10 +84,11 @@ func TestARefusedTaskInASharedRequestFailsAlone(t *testing.T) {
 
 func TestATaskThatCannotBeEncodedFailsAlone(t *testing.T) {
 	j := startJam(t, nil)
-	good, bad := j.join(t.Context(), fila.Task{ID: "a"}), j.join(t.Context(), fila.Task{ID: "b", Group: "\xff"})
+	good := j.join(t.Context(), fila.Task{ID: "a"})
+	_, err := j.client.Enqueue(t.Context(), "mail", fila.Task{Group: "\xff"})
 	j.open()
 	j.expectSuccess(good)
-	if err := receive(t, bad); status.Code(err) != codes.InvalidArgument {
+	if status.Code(err) != codes.InvalidArgument {
 		t.Error(err)
 	}
 }

@@ -12,7 +12,7 @@ import random
 from typing import Any, Iterable, List, Optional, Sequence, Set, Tuple, Union
 
 from fila import _arguments, _clock, _hooked
-from fila._across import Across
+from fila._across import OWN_QUEUES, Across
 from fila._batches import Batches, BatchSize
 from fila._ids import new_id
 from fila._member_changes import note_seen_voters
@@ -20,7 +20,7 @@ from fila._route import Route
 from fila._schedule_calls import ScheduleCalls
 from fila._set_calls import SetCalls
 from fila._status_call import get_status
-from fila._steps import Answer, Pause, SharedTry, Steps, Try, method_of
+from fila._steps import LARGE_BYTES, Answer, Pause, SharedTry, Steps, Try, method_of
 from fila._traces import TraceFallback
 from fila._wait_limit import WaitLimit
 from fila.errors import Error, Failure, NotDone, TaskFailed
@@ -43,6 +43,11 @@ log = logging.getLogger("fila")
 def upload_seconds(request: Any) -> float:
     """How long sending it can take on a slow link."""
     return float(request.ByteSize() // SLOWEST_BYTES_PER_SECOND)
+
+
+def _fits_in_batch(request: Any) -> bool:
+    return (isinstance(request, queue_pb2.EnqueueRequest) and not request.temporary_queue
+            and request.queue != OWN_QUEUES and request.ByteSize() <= LARGE_BYTES)
 
 
 def _identified(original: Any) -> Any:
@@ -88,7 +93,7 @@ class Calls:
         """The request has its ids, and may be changed."""
         began = _clock.now()
         yield from self.sets.check_support(request, timeout)
-        kind = SharedTry if isinstance(request, queue_pb2.EnqueueRequest) and not request.temporary_queue else Try
+        kind = SharedTry if _fits_in_batch(request) else Try
         deadline = began + (self.timeout if timeout is None else timeout) + wait
         patience, pause, maybe_done, warned = TRY_SECONDS, PAUSE_FIRST, False, False
         upload = upload_seconds(request)

@@ -20,12 +20,13 @@ from typing import Callable, Dict, List, Optional, Tuple
 
 from fila import _clock
 from fila._reports import await_report, block_for_report
-from fila._steps import Answer, Cancel, Outcome, Try
-from fila._wire import LARGE_BYTES, Wire, rest_of
+from fila._steps import Answer, Cancel, Outcome, SharedTry, Try
+from fila._wire import Wire, rest_of
 from fila.errors import Failure, Unavailable
 from fila.v1 import queue_pb2
 
-BATCH_TASKS = 1000
+BATCH_TASKS = 128  # beyond that, it is faster to fill the next batch while the node works
+BATCH_BYTES = 128 << 10
 STALE_SECONDS = 0.1  # no new caller waits for an older request, which may be stuck
 SLACK_SECONDS = 0.01  # deadlines that are this close count as equal
 
@@ -76,9 +77,9 @@ def _line(key: Key) -> _Line:
 
 def _join(key: Key, step: Try, member: Member) -> Cancel:
     with _lock:
-        batch, due = _line(key).add(step, member)
-    for each in due:
-        each.send()
+        batch, is_due = _line(key).add(step, member)
+    if is_due:
+        batch.send()
     return lambda: batch.leave(member)
 
 
@@ -97,18 +98,15 @@ class _Line:
         self._next.deadline = deadline
         return None if self._is_busy() else self._take()
 
-    def add(self, step: Try, member: Member) -> Tuple[_Batch, List[_Batch]]:
-        """Returns the member's batch, and those that must be sent now."""
-        size, due = step.request.ByteSize(), []
-        if self._next.members and self._next.bytes + size > LARGE_BYTES:  # it would wait behind uploads
-            due.append(self._take())
+    def add(self, step: Try, member: Member) -> Tuple[_Batch, bool]:
+        """Returns the member's batch, and whether to send it now."""
         batch = self._next
         batch.members[member] = step.request
-        batch.bytes += size
+        batch.bytes += step.request.ByteSize()
         batch.deadline = min(batch.deadline, _clock.now() + step.timeout)
-        if batch.bytes + size > LARGE_BYTES or len(batch.members) == BATCH_TASKS or not self._is_busy():
-            due.append(self._take())
-        return batch, due
+        if batch.bytes < BATCH_BYTES and len(batch.members) < BATCH_TASKS and self._is_busy():
+            return batch, False
+        return self._take(), True
 
     def release(self, batch: _Batch, outcome: Optional[Outcome]) -> None:
         """If the node has failed, that ends the try of those that wait too. They can then look for another one."""
@@ -181,7 +179,7 @@ class _Batch:
             own = list(members.values())
             request = own[0] if len(own) == 1 else queue_pb2.EnqueueBatchRequest(
                 queue=queue, tasks=[each.task for each in own])
-            self._cancel = wire.start(Try(node, request, self.deadline - _clock.now(), cluster), report)
+            self._cancel = wire.start(SharedTry(node, request, self.deadline - _clock.now(), cluster), report)
         except Exception as error:  # such as an unreadable token file
             report(error)
 

@@ -11,6 +11,7 @@ from google.protobuf import descriptor_pb2
 from fila.v1 import admin_pb2, broadcast_pb2, cluster_pb2, queue_pb2, schedule_pb2, set_pb2, worker_pb2
 
 T = TypeVar("T")
+LARGE_BYTES = 16 << 10  # a larger request must not hold up others
 
 
 @dataclass(frozen=True)
@@ -24,7 +25,7 @@ class Try:
 
 
 class SharedTry(Try):
-    """For an EnqueueRequest, whose task can travel with those of other callers."""
+    """Adds a small task, which can travel with those of other callers."""
 
 
 class Knock(Try):

@@ -16,13 +16,13 @@ import abc
 import contextlib
 import functools
 import threading
-from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
+from typing import Callable, Dict, Iterator, List, Optional, Tuple
 
 from fila import _clock
 from fila._connection import CLIENT_CLOSED, Connection
 from fila._reports import block_thread
 from fila._settings import Settings
-from fila._steps import Answer, Cancel, Knock, Outcome, Report, Try
+from fila._steps import LARGE_BYTES, Answer, Cancel, Knock, Outcome, Report, SharedTry, Try
 from fila.errors import Failure, no_answer, wrong_cluster
 from fila.v1 import admin_pb2, cluster_pb2
 
@@ -32,7 +32,6 @@ REDIAL_SECONDS = 2.0  # at least, until it is asked on a new connection
 KNOCK_SECONDS_MAX = 20.0
 UNCLAIMED_SECONDS = 30.0  # for which an answer is kept that nobody has waited for
 CALLS_PER_CONNECTION = 400  # a node allows 512
-LARGE_BYTES = 16 << 10
 SMALL, WAITING, LARGE = "small", "waiting", "large"
 CONNECTIONS_MAX = {SMALL: 3, WAITING: 12, LARGE: 1}  # per node; it allows 8,192 calls from one address
 KEEPALIVE_SECONDS = {SMALL: 10, WAITING: 10, LARGE: 60}  # a ping waits behind an upload
@@ -104,7 +103,7 @@ class GrpcWire(Wire):
     def call(self, step: Try) -> Outcome:
         """Small calls go without gRPC's thread for futures, which is faster. Others must not: each thread that blocks
         in gRPC takes the GIL five times a second, and can't be freed from a write that hangs."""
-        if isinstance(step, Knock) or _lane_of(step.request) != SMALL:
+        if isinstance(step, Knock) or _lane_of(step) != SMALL:
             return super().call(step)
         node, connection = self._begin(step)
         began = _clock.now()
@@ -160,7 +159,7 @@ class GrpcWire(Wire):
         return cancel
 
     def _begin(self, step: Try) -> Tuple[_Node, Connection]:
-        lane = _lane_of(step.request)
+        lane = _lane_of(step)
         with self._lock:
             node = self._node(step.node)
             connection = self._connection(node, lane)
@@ -324,7 +323,10 @@ class GrpcWire(Wire):
                 self._knock(other)
 
 
-def _lane_of(request: Any) -> str:
+def _lane_of(step: Try) -> str:
+    request = step.request
+    if isinstance(step, SharedTry):  # its callers' tasks are small, however many they are
+        return SMALL
     if "wait" in request.DESCRIPTOR.fields_by_name:
         return WAITING
     has_large_answer = isinstance(request, (admin_pb2.ListTasksRequest, admin_pb2.GetTaskRequest,

@@ -66,10 +66,9 @@ class Rules(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([call.result().response.receipt.task_id for call in self.calls.values()], list("abcdef"))
         self.assertEqual(_sharing._lines, {})
 
-    async def test_full_batch_and_large_task_do_not_wait(self):
-        await self.add("abcde", size=7000)
-        await self.add("f", size=20_000)
-        self.assertEqual(self.sent, ["a", "b", "cd", "e", "f"])
+    async def test_full_batch_does_not_wait(self):
+        await self.add("abcde", size=_sharing.BATCH_BYTES // 2)
+        self.assertEqual(self.sent, ["a", "b", "cd"])
 
     async def test_nobody_waits_beyond_a_deadline_or_for_a_stale_request(self):
         await self.add("ab")
