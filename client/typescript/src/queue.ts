@@ -9,6 +9,8 @@ import {copyOf, Label, labelOf, listOf, NewTask, Receipt, State, TaskOptions} fr
 import {jitter, now, sleep} from "./timers.js";
 import {waitFor} from "./waits.js";
 
+const prepared = new WeakSet<object>();  // by Queue.task(); as a payload, such a task would lose its options
+
 const WAIT_MOST = 10_000;  // for one call
 const WAITS_MOST = 64;  // each takes one of a node's HTTP connections, so further ones poll
 const POLL_FIRST = 20, POLL_MOST = 4000;
@@ -94,16 +96,23 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /** Adds a task, and resolves when a majority of the nodes has it on disk. Calls that overlap share a request. */
   async enqueue(data: Data, options?: TaskOptions): Promise<Receipt> {
-    return this.client.enqueue(this.task(data, options));
+    return this.client.enqueue(this.prepare(data, options));
   }
 
   /** Adds any number of tasks with the same options, in order. If some are refused, it throws a BatchError. */
   async enqueueMany(items: Iterable<Data>, options?: Omit<TaskOptions, "id">): Promise<Receipt[]> {
-    return this.client.enqueueMany(listOf(items, (data) => this.task(data, options)));
+    return this.client.enqueueMany(listOf(items, (data) => this.prepare(data, options)));
   }
 
   /** Only prepares a task: for Client.enqueueMany, a set, a schedule, or a handler's addNext. */
   task(data: Data, options?: TaskOptions): NewTask {
+    const task = this.prepare(data, options);
+    prepared.add(task);
+    return task;
+  }
+
+  private prepare(data: Data, options?: TaskOptions): NewTask {
+    if (prepared.has(Object(data))) throw new TypeError("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
     return {queue: this.name, payload: encode(data, this.format), options: copyOf(options)};
   }
 

@@ -100,6 +100,12 @@ export async function closeWaitsForEveryChange() {
   }
 }
 
+export async function aTaskIsNoPayloadButItsLookalikeIs() {
+  const task = queue.task(1, {delay: HOUR});
+  await assert.rejects(queue.enqueueMany([task]), /client.enqueueMany/);
+  assert.equal((await queue.status(await queue.enqueue({...task}))).state, "ready");
+}
+
 export async function aHookCannotFailAnEnqueueThatHasSucceeded() {
   const errors = [], hooks = [{aroundEnqueue: (_, next) => next().then(() => assert.fail("no metrics"))}];
   const own = new Client({hooks, logger: {...logger, error: (line) => errors.push(line)}}).queue(name);

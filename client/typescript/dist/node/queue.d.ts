@@ -56,6 +56,7 @@ export declare class Queue<Data = unknown, Result = unknown> {
     enqueueMany(items: Iterable<Data>, options?: Omit<TaskOptions, "id">): Promise<Receipt[]>;
     /** Only prepares a task: for Client.enqueueMany, a set, a schedule, or a handler's addNext. */
     task(data: Data, options?: TaskOptions): NewTask;
+    private prepare;
     /** Waits until the task has ended, and returns its handler's result. Throws TaskFailed, ResultLost or NotDone. */
     wait(task: Label | Receipt, options?: WaitOptions): Promise<Result>;
     /** Does not wait. Undefined once the queue has forgotten the task. It needs the permission `status`. */

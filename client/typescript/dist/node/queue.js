@@ -9,6 +9,7 @@ const settings_js_1 = require("./settings.js");
 const tasks_js_1 = require("./tasks.js");
 const timers_js_1 = require("./timers.js");
 const waits_js_1 = require("./waits.js");
+const prepared = new WeakSet(); // by Queue.task(); as a payload, such a task would lose its options
 const WAIT_MOST = 10000; // for one call
 const WAITS_MOST = 64; // each takes one of a node's HTTP connections, so further ones poll
 const POLL_FIRST = 20, POLL_MOST = 4000;
@@ -22,14 +23,21 @@ class Queue {
     }
     /** Adds a task, and resolves when a majority of the nodes has it on disk. Calls that overlap share a request. */
     async enqueue(data, options) {
-        return this.client.enqueue(this.task(data, options));
+        return this.client.enqueue(this.prepare(data, options));
     }
     /** Adds any number of tasks with the same options, in order. If some are refused, it throws a BatchError. */
     async enqueueMany(items, options) {
-        return this.client.enqueueMany((0, tasks_js_1.listOf)(items, (data) => this.task(data, options)));
+        return this.client.enqueueMany((0, tasks_js_1.listOf)(items, (data) => this.prepare(data, options)));
     }
     /** Only prepares a task: for Client.enqueueMany, a set, a schedule, or a handler's addNext. */
     task(data, options) {
+        const task = this.prepare(data, options);
+        prepared.add(task);
+        return task;
+    }
+    prepare(data, options) {
+        if (prepared.has(Object(data)))
+            throw new TypeError("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
         return { queue: this.name, payload: (0, encoding_js_1.encode)(data, this.format), options: (0, tasks_js_1.copyOf)(options) };
     }
     /** Waits until the task has ended, and returns its handler's result. Throws TaskFailed, ResultLost or NotDone. */

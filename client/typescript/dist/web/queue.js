@@ -5,6 +5,7 @@ import { settingsIn, updateOf } from "./settings.js";
 import { copyOf, labelOf, listOf } from "./tasks.js";
 import { jitter, now, sleep } from "./timers.js";
 import { waitFor } from "./waits.js";
+const prepared = new WeakSet();
 const WAIT_MOST = 10000;
 const WAITS_MOST = 64;
 const POLL_FIRST = 20, POLL_MOST = 4000;
@@ -16,12 +17,19 @@ export class Queue {
         [this.name, this.format, this.path] = [nameOf("queue", name), format, `queues/${name}`];
     }
     async enqueue(data, options) {
-        return this.client.enqueue(this.task(data, options));
+        return this.client.enqueue(this.prepare(data, options));
     }
     async enqueueMany(items, options) {
-        return this.client.enqueueMany(listOf(items, (data) => this.task(data, options)));
+        return this.client.enqueueMany(listOf(items, (data) => this.prepare(data, options)));
     }
     task(data, options) {
+        const task = this.prepare(data, options);
+        prepared.add(task);
+        return task;
+    }
+    prepare(data, options) {
+        if (prepared.has(Object(data)))
+            throw new TypeError("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
         return { queue: this.name, payload: encode(data, this.format), options: copyOf(options) };
     }
     async wait(task, options) {
