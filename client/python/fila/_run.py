@@ -218,7 +218,8 @@ class _Shift:
             await asyncio.wait(self._jobs, timeout=TICK_SECONDS)
         self._settler.close()
         if self._jobs:
-            log.error("no node has answered, so tasks of queue %s may stay leased", self._worker.queue)
+            log.error("no node has answered, so tasks of queue %s may stay leased" if self._held or self._returning
+                      else "the worker of queue %s ends while it still reports on finished tasks", self._worker.queue)
             for job in self._jobs:
                 job.cancel()
             await asyncio.wait(self._jobs)

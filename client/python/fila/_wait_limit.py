@@ -28,8 +28,8 @@ class WaitLimit:
         return max(0.0, self._until - _clock.now())
 
     def call(self, call: Callable[[float], Steps[Any]], wait: float = 0.0) -> Steps[Any]:
-        """`call` gets its timeout, and can take `wait` on top. A limit of 0 s means a plain call."""
-        timeout = self.left - wait + ANSWER_SECONDS if self.seconds > 0 else math.inf
+        """`call` gets its timeout, and can take `wait` on top."""
+        timeout = self.left - wait + ANSWER_SECONDS
         try:
             return (yield from call(min(timeout, self._call_timeout)))
         except Unavailable as error:
