@@ -315,10 +315,12 @@ func (n *node) Nack(_ context.Context, request *filapb.NackRequest) (*filapb.Nac
 	for _, lease := range request.Leases {
 		task, outcome := n.held(request.Queue, lease)
 		if task != nil {
-			task.token, task.expires, task.reason = 0, time.Now().Add(request.Delay.AsDuration()), request.Reason
+			task.token, task.expires = 0, time.Now().Add(request.Delay.AsDuration())
 			task.progress = cmp.Or(lease.Progress, task.progress)
 			if request.NotBegun {
 				task.attempt--
+			} else {
+				task.reason = request.Reason
 			}
 			if request.Reject {
 				task.end = filapb.TaskEnd_TASK_END_DEAD

@@ -149,7 +149,7 @@ func TestManyGoroutinesAndSlotsNeedFewCalls(t *testing.T) {
 	start(t, fila.Worker{Client: client, Queue: "mail", Concurrency: 20, Handler: succeed})
 	n.until(t, "all are done", func() bool { return n.done() == 1000 })
 	enqueues, dequeues := n.count("Enqueue")+n.count("EnqueueBatch"), n.count("Dequeue")
-	if t.Log(enqueues, dequeues); enqueues > 150 || dequeues > 85 {
+	if enqueues > 150 || dequeues > 65 {
 		t.Errorf("1,000 tasks took %d enqueues and %d dequeues", enqueues, dequeues)
 	}
 }

@@ -650,25 +650,13 @@ TEST(Client, ClosingEndsEveryCall) {
 
 TEST(Client, AnAckThatWaitsForOthersKeepsItsDeadline) {
   FakeCluster cluster;
-  FakeNode node(cluster, 1);
-  node.answering = false;
-  Client client({.servers = {node.address()}, .timeout = absl::Milliseconds(500)});
-  int ended = 0;
-  const auto count = [&](auto) {
-    std::lock_guard lock(cluster.mutex);
-    ++ended;
-    cluster.changed.notify_all();
-  };
+  const std::string gone = FakeNode(cluster, 1).address();
+  std::atomic<int> ended{0};
+  Client client({.servers = {gone}, .timeout = absl::Milliseconds(400)});
   constexpr int kAcks = 20'000;  // ten rounds of calls
-  for (int i = 0; i < kAcks; ++i) client.AckAsync("q", {}, count);
+  for (int i = 0; i < kAcks; ++i) client.AckAsync("q", {}, [&](auto) { ++ended; });
   for (int i = 0; i < 3; ++i) EXPECT_FALSE(client.Enqueue("q", v1::NewTask()).ok());  // a timeout each
-  {
-    std::lock_guard lock(cluster.mutex);
-    EXPECT_EQ(ended, kAcks);
-    node.answering = true;
-    cluster.changed.notify_all();
-  }
-  ASSERT_TRUE(cluster.Await([&] { return ended == kAcks; }));
+  EXPECT_EQ(ended, kAcks);
 }
 
 TEST(Client, AcksAreBatched) {
