@@ -2256,7 +2256,7 @@ type Task struct {
 	// Everything that keeps a ready or delayed task from running, the most important first. Empty if nothing does.
 	// Reasons about workers are left out while the node can't know all workers.
 	WaitsFor []*WaitReason `protobuf:"bytes,16,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
-	// How often it was snoozed.
+	// How often it was snoozed. A redrive resets this.
 	Snoozes uint32 `protobuf:"varint,17,opt,name=snoozes,proto3" json:"snoozes,omitempty"`
 	// The first 256 bytes of the last snooze's reason. Empty once the task has ended.
 	SnoozeReason string `protobuf:"bytes,18,opt,name=snooze_reason,json=snoozeReason,proto3" json:"snooze_reason,omitempty"`
@@ -2271,7 +2271,7 @@ type Task struct {
 	EndTime *timestamppb.Timestamp `protobuf:"bytes,22,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	// If it is in the history, and had a worker when it ended: when that worker got it.
 	LeaseTime *timestamppb.Timestamp `protobuf:"bytes,23,opt,name=lease_time,json=leaseTime,proto3" json:"lease_time,omitempty"`
-	// If it is in the history as cancelled: why, for people.
+	// If it was cancelled: why, for people. Outside the history, it is empty for a task that a call has cancelled.
 	EndReason     string `protobuf:"bytes,24,opt,name=end_reason,json=endReason,proto3" json:"end_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -103,7 +103,7 @@ type QueueServiceClient interface {
 	CompleteAndEnqueue(ctx context.Context, in *CompleteAndEnqueueRequest, opts ...grpc.CallOption) (*CompleteAndEnqueueResponse, error)
 	// Waits until a task has ended, and returns its result. The caller needs the permission `enqueue` for the queue.
 	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
-	// AdminService.GetTaskStatus also looks into the queue's history.
+	// For a caller who also has `status` or `admin`, it looks into the queue's history too.
 	WaitTask(ctx context.Context, in *WaitTaskRequest, opts ...grpc.CallOption) (*WaitTaskResponse, error)
 	// Returns tasks to the queue, now or after a delay. Returns one status per lease, in order. If this was the last
 	// attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,
@@ -309,7 +309,7 @@ type QueueServiceServer interface {
 	CompleteAndEnqueue(context.Context, *CompleteAndEnqueueRequest) (*CompleteAndEnqueueResponse, error)
 	// Waits until a task has ended, and returns its result. The caller needs the permission `enqueue` for the queue.
 	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
-	// AdminService.GetTaskStatus also looks into the queue's history.
+	// For a caller who also has `status` or `admin`, it looks into the queue's history too.
 	WaitTask(context.Context, *WaitTaskRequest) (*WaitTaskResponse, error)
 	// Returns tasks to the queue, now or after a delay. Returns one status per lease, in order. If this was the last
 	// attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,

@@ -219,14 +219,16 @@ class EnqueueStreamRequest(_message.Message):
     def __init__(self, sequence: _Optional[int] = ..., queue: _Optional[str] = ..., tasks: _Optional[_Iterable[_Union[NewTask, _Mapping]]] = ..., per_task: bool = ...) -> None: ...
 
 class EnqueueStreamResponse(_message.Message):
-    __slots__ = ["confirmed_sequence", "results", "takes_several_queues"]
+    __slots__ = ["confirmed_sequence", "results", "takes_several_queues", "warned"]
     CONFIRMED_SEQUENCE_FIELD_NUMBER: _ClassVar[int]
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     TAKES_SEVERAL_QUEUES_FIELD_NUMBER: _ClassVar[int]
+    WARNED_FIELD_NUMBER: _ClassVar[int]
     confirmed_sequence: int
     results: _containers.RepeatedCompositeFieldContainer[EnqueueStreamResult]
     takes_several_queues: bool
-    def __init__(self, confirmed_sequence: _Optional[int] = ..., results: _Optional[_Iterable[_Union[EnqueueStreamResult, _Mapping]]] = ..., takes_several_queues: bool = ...) -> None: ...
+    warned: _containers.RepeatedCompositeFieldContainer[EnqueueStreamResult]
+    def __init__(self, confirmed_sequence: _Optional[int] = ..., results: _Optional[_Iterable[_Union[EnqueueStreamResult, _Mapping]]] = ..., takes_several_queues: bool = ..., warned: _Optional[_Iterable[_Union[EnqueueStreamResult, _Mapping]]] = ...) -> None: ...
 
 class EnqueueStreamResult(_message.Message):
     __slots__ = ["position", "result", "sequence"]
@@ -423,20 +425,22 @@ class Progress(_message.Message):
     def __init__(self, done: _Optional[int] = ..., total: _Optional[int] = ..., note: _Optional[str] = ...) -> None: ...
 
 class Receipt(_message.Message):
-    __slots__ = ["duplicate", "epoch", "first_state", "index", "replicas_synced", "task_id"]
+    __slots__ = ["duplicate", "epoch", "first_state", "index", "replicas_synced", "task_id", "warning"]
     DUPLICATE_FIELD_NUMBER: _ClassVar[int]
     EPOCH_FIELD_NUMBER: _ClassVar[int]
     FIRST_STATE_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     REPLICAS_SYNCED_FIELD_NUMBER: _ClassVar[int]
     TASK_ID_FIELD_NUMBER: _ClassVar[int]
+    WARNING_FIELD_NUMBER: _ClassVar[int]
     duplicate: bool
     epoch: str
     first_state: FirstTaskState
     index: int
     replicas_synced: int
     task_id: str
-    def __init__(self, task_id: _Optional[str] = ..., epoch: _Optional[str] = ..., index: _Optional[int] = ..., replicas_synced: _Optional[int] = ..., duplicate: bool = ..., first_state: _Optional[_Union[FirstTaskState, str]] = ...) -> None: ...
+    warning: Warning
+    def __init__(self, task_id: _Optional[str] = ..., epoch: _Optional[str] = ..., index: _Optional[int] = ..., replicas_synced: _Optional[int] = ..., duplicate: bool = ..., first_state: _Optional[_Union[FirstTaskState, str]] = ..., warning: _Optional[_Union[Warning, _Mapping]] = ...) -> None: ...
 
 class RevocableTask(_message.Message):
     __slots__ = ["key", "task_id"]
@@ -485,6 +489,14 @@ class WaitTaskResponse(_message.Message):
     result: bytes
     result_problem: str
     def __init__(self, end: _Optional[_Union[TaskEnd, str]] = ..., result: _Optional[bytes] = ..., reason: _Optional[str] = ..., result_problem: _Optional[str] = ..., replaced_by: _Optional[str] = ...) -> None: ...
+
+class Warning(_message.Message):
+    __slots__ = ["message", "reason"]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    message: str
+    reason: str
+    def __init__(self, reason: _Optional[str] = ..., message: _Optional[str] = ...) -> None: ...
 
 class WorkerInfo(_message.Message):
     __slots__ = ["host", "library"]

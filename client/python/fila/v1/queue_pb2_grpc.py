@@ -164,7 +164,7 @@ class QueueServiceServicer(object):
     def WaitTask(self, request, context):
         """Waits until a task has ended, and returns its result. The caller needs the permission `enqueue` for the queue.
         NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
-        AdminService.GetTaskStatus also looks into the queue's history.
+        For a caller who also has `status` or `admin`, it looks into the queue's history too.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -26,12 +26,14 @@ class CreateScheduleRequest(_message.Message):
     def __init__(self, schedule: _Optional[_Union[Schedule, _Mapping]] = ..., replace: bool = ...) -> None: ...
 
 class CreateScheduleResponse(_message.Message):
-    __slots__ = ["index", "next_time"]
+    __slots__ = ["index", "next_time", "warning"]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     NEXT_TIME_FIELD_NUMBER: _ClassVar[int]
+    WARNING_FIELD_NUMBER: _ClassVar[int]
     index: int
     next_time: _timestamp_pb2.Timestamp
-    def __init__(self, next_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., index: _Optional[int] = ...) -> None: ...
+    warning: _queue_pb2.Warning
+    def __init__(self, next_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., index: _Optional[int] = ..., warning: _Optional[_Union[_queue_pb2.Warning, _Mapping]] = ...) -> None: ...
 
 class DeleteScheduleRequest(_message.Message):
     __slots__ = ["name"]

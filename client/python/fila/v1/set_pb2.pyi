@@ -90,12 +90,14 @@ class OpenSetRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., queue: _Optional[str] = ..., task: _Optional[_Union[_queue_pb2.NewTask, _Mapping]] = ..., abandon_after: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., count_redriven: bool = ...) -> None: ...
 
 class OpenSetResponse(_message.Message):
-    __slots__ = ["index", "set"]
+    __slots__ = ["index", "set", "warning"]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     SET_FIELD_NUMBER: _ClassVar[int]
+    WARNING_FIELD_NUMBER: _ClassVar[int]
     index: int
     set: TaskSet
-    def __init__(self, set: _Optional[_Union[TaskSet, _Mapping]] = ..., index: _Optional[int] = ...) -> None: ...
+    warning: _queue_pb2.Warning
+    def __init__(self, set: _Optional[_Union[TaskSet, _Mapping]] = ..., index: _Optional[int] = ..., warning: _Optional[_Union[_queue_pb2.Warning, _Mapping]] = ...) -> None: ...
 
 class TaskSet(_message.Message):
     __slots__ = ["abandon_after", "count_redriven", "done", "failed", "name", "parent", "pending", "queue", "state", "task_id"]
