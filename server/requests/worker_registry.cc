@@ -156,7 +156,8 @@ bool WorkerRegistry::IsBusyElsewhere(const Entry& entry, const BusySince& busy) 
 peer::v1::Presence WorkerRegistry::PresenceOf(const Entry& entry, absl::Time now) {
   if (entry.asking > 0) return peer::v1::PRESENCE_WAITING;
   if (entry.visits > 0) return peer::v1::PRESENCE_CONNECTED;
-  if (now - entry.heard < (entry.left ? kWorkerGrace : kWorkerLinger)) return peer::v1::PRESENCE_RECENT;
+  const bool may_poll = !entry.left && !entry.seen.library().starts_with("fila-");
+  if (now - entry.heard < (may_poll ? kWorkerLinger : kWorkerGrace)) return peer::v1::PRESENCE_RECENT;
   return entry.left ? peer::v1::PRESENCE_LEFT : peer::v1::PRESENCE_SILENT;
 }
 

@@ -20,7 +20,8 @@ namespace fila::api {
 
 // A worker counts for this long after its last call, so that one that polls does not come and go...
 inline constexpr absl::Duration kWorkerLinger = absl::Seconds(10);
-// ...and for this long after it broke off a request for tasks. That is enough to connect again.
+// ...and for this long if it broke off a request for tasks, or is one of Fila's own, which ask again at once. That is
+// enough to connect again.
 inline constexpr absl::Duration kWorkerGrace = absl::Seconds(2);
 // Pairs of a worker and a queue in one report. The registry has more only while so many have a call open.
 inline constexpr size_t kSightingsMax = 20'000;

@@ -95,6 +95,17 @@ class Workers : public ::testing::Test {
 
 constexpr WorkerCall kAna = {.queue = "q", .worker_id = "ana", .host = "north", .library = "lib/1", .address = "::1"};
 
+TEST_F(Workers, OneOfOursIsGoneSoonAfterItsLastCallUnlessItHoldsTasks) {
+  Poll(own_, kAna);
+  Poll(own_, {.queue = "q", .worker_id = "busy", .library = "fila-go/1"}, {7});
+  Poll(own_, {.queue = "q", .worker_id = "exited", .library = "fila-go/1"});
+  backend_.holders = {{.queue = "q", .worker_id = "busy", .leased = 1}};
+  EXPECT_EQ(List().workers_size(), 3);
+  now_ += kWorkerGrace;
+  EXPECT_EQ(List().workers().rbegin()->worker_id(), "busy");
+  EXPECT_EQ(Of("q").value().workers, 2U);
+}
+
 TEST_F(Workers, OneThatCallsTwoNodesCountsOnce) {
   const WorkerRegistry::Visit there = Wait(peer_, kAna);
   now_ += absl::Seconds(1);
