@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/time/clock.h"
+#include "server/api/admin_history.h"
 #include "server/api/read_call.h"
 #include "server/requests/bounds.h"
 #include "server/requests/replies.h"
@@ -131,8 +132,13 @@ grpc::Status WaitCall::Read() {
     return grpc::Status::OK;
   }
   absl::StatusOr<storage::v1::TaskPage> ended = env_->backend->GetTask(queue_, task_id_);
+  if (ended.ok() && ended->tasks().empty()) {
+    if (Authorize(permit_.caller, security::Permission::kStatus, queue_))
+      return ToGrpcStatus(TaskNotRemembered(queue_, task_id_));
+    ended = FindEvenKept(env_->backend, {.queue = queue_, .task_id = task_id_});
+  }
   if (!ended.ok()) return ReadError(ended.status(), queue_);
-  if (ended->tasks().empty()) return ToGrpcStatus(TaskNotRemembered(queue_, task_id_));
+  if (ended->tasks().empty()) return ToGrpcStatus(NotEvenKept(env_->backend, queue_, task_id_));
   storage::v1::TaskDetails* task = ended->mutable_tasks(0);
   const bool cancelled = task->state() == storage::v1::TASK_STATE_CANCELLED;
   if (!cancelled && task->state() != storage::v1::TASK_STATE_ENDED) return grpc::Status::OK;  // added just now

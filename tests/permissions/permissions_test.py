@@ -108,7 +108,8 @@ ROOT = "enqueue:* dequeue:* admin:* broadcast:* listen:* revoke:*"
 CALLERS = [f"{right}:{queue}" for right in ("enqueue", "dequeue", "status", "admin", "broadcast", "listen", "revoke")
            for queue in ("mail", "other", "*")]
 CALLERS += ["monitor:*", "dequeue:mail enqueue:mail", "dequeue:mail enqueue:next", "admin:mail enqueue:next",
-            "dequeue:mail enqueue:mail enqueue:next", "enqueue:* dequeue:other admin:other", ROOT]
+            "dequeue:mail enqueue:mail enqueue:next", "enqueue:* dequeue:other admin:other", ROOT,
+            "enqueue:other status:other", "enqueue:other status:mail"]
 STRANGERS = [None, "not in the file"]
 
 MODULES = [importlib.import_module(f"fila.v1.{path.stem}_pb2") for path in sorted(TOP.glob("protos/fila/v1/*.proto"))]
@@ -301,6 +302,9 @@ class Permissions(unittest.TestCase):
         status = self.call("queues/other/statuses/kept?payloads=text", "status:other")[1]
         self.assertEqual((status["state"], status["result_text"]), ("TASK_STATE_ACKED", "42"))
         self.assertNotIn("hidden", json.dumps(status))
+        for caller, result in (ROOT, "42"), ("enqueue:other status:other", "42"), ("enqueue:other status:mail", None):
+            waited = self.call("queues/other/tasks:wait?payloads=text", caller, {"task_id": "kept"})[1]
+            self.assertEqual(waited.get("result_text"), result, caller)
 
     def test_changes_and_backups_are_logged_without_secrets(self):
         log = self.cluster.folder / "1.log"
