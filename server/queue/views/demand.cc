@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/container/flat_hash_set.h"
+#include "server/queue/apply_version.h"
 #include "server/queue/views/delivery_view.h"
 
 namespace fila::queue {
@@ -21,11 +22,13 @@ class LaneCounter {
     demand_->unseen = queue_.row.laned;
     if (!ordered && !gated && rules_.GroupLimit(queue_) == 0) return;
     const auto add = [this](uint32_t number, const LaneRow& lane, auto) { return AddGroup(number, lane); };
-    if (!view_->VisitTurns(add)) return;
+    const bool saw_turns = view_->VisitTurns(add);
+    const bool saw_parked = !gated || view_->VisitParked(add);
     // A lane that was stopped while the queue was ordered has no turn, but is about to get one.
-    const bool may_wake = queue_.row.suspects > 0 || queue_.row.free_from.has_value();
-    if (ordered && !queue_.settings.ordered_groups() && may_wake) return;
-    demand_->unseen_from_us = !gated || view_->VisitParked(add) ? kNever : AddNextToOpen();
+    const bool may_wake = queue_.row.free_from.has_value() ||
+                          (queue_.row.suspects > 0 && view_->meta().kept_version < kApplyVersionOfFreedLanes);
+    if (!saw_turns || (ordered && !queue_.settings.ordered_groups() && may_wake)) return;
+    demand_->unseen_from_us = saw_parked ? kNever : AddNextToOpen();
   }
 
  private:

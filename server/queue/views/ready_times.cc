@@ -5,12 +5,16 @@
 #include <string>
 #include <string_view>
 
+#include "server/queue/rules/lane_index.h"
 #include "server/queue/rules/rotation.h"
 
 namespace fila::queue {
 namespace {
 
 constexpr size_t kLanesSeenMax = 100;
+constexpr size_t kPlacesSeenMax = 1000;
+// For each priority, of the lanes that wait for their turn and of the parked ones.
+constexpr size_t kTurnsSeenMax = 25;
 
 class ReadySearch {
  public:
@@ -56,16 +60,21 @@ class ReadySearch {
 
   void LookAtLanes() {
     std::set<uint32_t> lanes;
-    const auto add_lanes = [&](std::string_view from, std::string_view to) {
-      size_t left = kLanesSeenMax;
+    const auto add_lanes = [&](std::string_view from, std::string_view to, size_t left) {
       table_.Scan(from, to, [&](auto, auto value) {
         lanes.insert(RowReader(value).BigEndian32());
         return --left > 0;
       });
     };
-    add_lanes(TurnKey(queue_.lanes, kPriorityMax, 0, &from_), TurnKey(queue_.lanes, 0, kNoSequence, &to_));
-    // The tasks of an ordered group are ready, too, while it has no turn.
-    add_lanes(LaneNameKey(queue_.lanes, 0, "", &from_), LaneNameKey(queue_.lanes, kPriorityMax + 1, "", &to_));
+    const uint32_t of = queue_.lanes;
+    add_lanes(LaneNameKey(of, 0, "", &from_), LaneNameKey(of, kPriorityMax + 1, "", &to_), kLanesSeenMax + 1);
+    if (lanes.size() > kLanesSeenMax) {
+      if (LookAtPlaces()) return;
+      for (uint32_t priority = 0; priority <= kPriorityMax; ++priority) {
+        add_lanes(TurnKey(of, priority, 0, &from_), TurnKey(of, priority, kParked, &to_), kTurnsSeenMax);
+        add_lanes(TurnKey(of, priority, kParked, &from_), TurnKey(of, priority, kNoSequence, &to_), kTurnsSeenMax);
+      }
+    }
     for (const uint32_t lane : lanes) {
       if (!table_.Get(NumberKey(RowKind::kLane, lane, &key_), &bytes_)) continue;
       const LaneRow row = DecodeLane(bytes_);
@@ -75,11 +84,23 @@ class ReadySearch {
   }
 
  private:
+  // Goes through the tasks of all lanes in the order in which they were added, whatever holds them back. Returns whether
+  // no further one can have waited longer.
+  bool LookAtPlaces() {
+    size_t left = kPlacesSeenMax;
+    SequenceKey(RowKind::kLater, queue_.number, std::max(queue_.oldest, queue_.removed_below), &from_);
+    table_.Scan(from_, SequenceKey(RowKind::kLater, queue_.number, kNoSequence, &to_), [&](auto, auto value) {
+      const std::optional<int64_t> enqueued_us = LookAtTask(RowReader(value).String());
+      return enqueued_us < times_.ready_us.value_or(kNever) && --left > 0;
+    });
+    return left > 0;
+  }
+
   // Returns when it was enqueued.
   std::optional<int64_t> LookAtTask(std::string_view task_id) {
     if (!table_.Get(TaskKey(queue_.number, task_id, &key_), &bytes_)) return std::nullopt;
     const TaskRow task = DecodeTask(bytes_);
-    Note(task);
+    if (task.state == TaskState::kReady) Note(task);
     return task.enqueued_us;
   }
 

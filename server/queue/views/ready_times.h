@@ -1,8 +1,9 @@
 // Finds how long the ready tasks of a queue have waited, with bounded work. Pure.
 //
-// Tasks are indexed by their places, not by when they became ready. So it looks at the front of the line, of up to 200
-// lanes and of the suspects. Tasks that became ready late can stand there before one that has waited longer: it looks
-// past kLateTasksSeenMax of them in all, and at about as many tasks in rotations.
+// Tasks are indexed by their places, not by when they became ready. So it looks at the front of the line, of each lane
+// and of the suspects. Tasks that became ready late can stand there before one that has waited longer: it looks past
+// kLateTasksSeenMax of them in all, and at about as many tasks in rotations. With many lanes, it looks at the oldest
+// tasks instead. If too many of those are not ready, it takes the lanes that have waited longest for a delivery.
 #ifndef FILA_SERVER_QUEUE_VIEWS_READY_TIMES_H_
 #define FILA_SERVER_QUEUE_VIEWS_READY_TIMES_H_
 
