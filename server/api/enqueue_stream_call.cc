@@ -246,16 +246,17 @@ void EnqueueStreamCall::OnFlush() {
   Unref();
 }
 
-void EnqueueStreamCall::Answer(Slot* slot, const CallOutcome& outcome, uint32_t first) const {
+void EnqueueStreamCall::Answer(Slot* slot, const CallOutcome& outcome, uint32_t first) {
   if (outcome.end != CallEnd::kDone) return AddFailures(gate_.EnqueueError(outcome.end), slot);
   const bool submitted = slot->detail == nullptr || slot->detail->plan.refused.size() < slot->tasks;
   if (submitted && !outcome.result.has_enqueue()) return AddFailures(Unreadable(), slot);
-  if (slot->detail == nullptr && outcome.result.enqueue().exceptions().empty()) return;
+  const storage::v1::EnqueueOutcome& added = outcome.result.enqueue();
+  if (slot->detail == nullptr && added.exceptions().empty() && added.warnings().empty()) return;
   if (slot->detail == nullptr) slot->detail = std::make_unique<Detail>();
-  AddResults(slot, outcome.result.enqueue(), first);
+  AddResults(slot, added, first);
 }
 
-void EnqueueStreamCall::AddResults(Slot* slot, const storage::v1::EnqueueOutcome& outcome, uint32_t first) const {
+void EnqueueStreamCall::AddResults(Slot* slot, const storage::v1::EnqueueOutcome& outcome, uint32_t first) {
   const EnqueuePlan& plan = slot->detail->plan;
   EnqueueAnswers answers(outcome);
   size_t next_refused = 0;
@@ -270,8 +271,8 @@ void EnqueueStreamCall::AddResults(Slot* slot, const storage::v1::EnqueueOutcome
         *result.mutable_error() = ToRpcStatus(*error);
       } else if (task_ids_ == TaskIds::kKeep) {
         result.mutable_receipt()->set_task_id(plan.task_ids[number]);
-      } else {
-        continue;  // report failures only
+      } else if (!result.receipt().has_warning() || !warned_.insert(result.receipt().warning().reason()).second) {
+        continue;  // report only failures and new warnings
       }
     }
     AddResult(slot, position, std::move(result));
@@ -337,7 +338,10 @@ bool EnqueueStreamCall::TakeAnswered() {
     Slot& slot = slots_.front();
     out_.set_confirmed_sequence(slot.sequence);
     if (slot.detail != nullptr) {
-      for (v1::EnqueueStreamResult& result : slot.detail->results) *out_.add_results() = std::move(result);
+      for (v1::EnqueueStreamResult& result : slot.detail->results) {
+        const bool only_warns = task_ids_ == TaskIds::kDrop && result.result().has_receipt();
+        *(only_warns ? out_.add_warned() : out_.add_results()) = std::move(result);
+      }
     }
     tasks += slot.tasks;
     slot_bytes_ -= slot.bytes;

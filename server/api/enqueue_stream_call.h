@@ -9,6 +9,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -73,8 +74,8 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
   absl::Duration Remaining() const;
   void Refuse(const Error& error);
   // `first`: the position of the message's first task in its command.
-  void Answer(Slot* slot, const CallOutcome& outcome, uint32_t first) const;
-  void AddResults(Slot* slot, const storage::v1::EnqueueOutcome& outcome, uint32_t first) const;
+  void Answer(Slot* slot, const CallOutcome& outcome, uint32_t first);
+  void AddResults(Slot* slot, const storage::v1::EnqueueOutcome& outcome, uint32_t first);
   void AddFailures(const Error& error, Slot* slot) const;
   static void AddResult(Slot* slot, uint32_t position, v1::EnqueueResult result);
 
@@ -121,8 +122,9 @@ class EnqueueStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer,
 
   std::mutex mutex_;  // guards everything below
   EnqueueBundle bundle_;
-  std::deque<Slot> slots_;   // in the order in which the messages arrived
-  uint64_t first_slot_ = 0;  // the number of slots_.front()
+  std::set<std::string> warned_;  // reasons
+  std::deque<Slot> slots_;        // in the order in which the messages arrived
+  uint64_t first_slot_ = 0;       // the number of slots_.front()
   size_t slot_bytes_ = 0;
   bool reading_ = false;
   bool writing_ = false;

@@ -10,6 +10,7 @@
 #include "server/requests/bounds.h"
 #include "server/requests/replies.h"
 #include "server/requests/schedule_plan.h"
+#include "server/requests/warnings.h"
 #include "server/schedules/ticks.h"
 
 namespace fila::api {
@@ -44,6 +45,7 @@ grpc::Status AnswerSchedule(const std::string& name, const storage::v1::CommandR
 grpc::ServerUnaryReactor* CreateSchedule(const Arrival& arrival, const v1::CreateScheduleRequest& request,
                                          storage::v1::Command&& command, v1::CreateScheduleResponse* response) {
   const auto answer = [&request, response](const auto& result) {
+    FillWarning(result.warning(), response);
     return AnswerSchedule(request.schedule().name(), result, response);
   };
   if (!request.replace()) return StartCommand(arrival, CommandClass::kFollowUp, command.SerializeAsString(), answer);

@@ -5,6 +5,7 @@
 #include "server/requests/admin_validation.h"
 #include "server/requests/bounds.h"
 #include "server/requests/set_plan.h"
+#include "server/requests/warnings.h"
 
 namespace fila::api {
 namespace {
@@ -33,9 +34,11 @@ grpc::Status AnswerSetChange(const std::string& name, const storage::v1::SetOutc
 
 grpc::ServerUnaryReactor* OpenSet(const Arrival& arrival, const v1::OpenSetRequest& request,
                                   storage::v1::Command&& command, v1::OpenSetResponse* response) {
-  return StartCommand(
-      arrival, CommandClass::kNewWork, command.SerializeAsString(),
-      [&request, response](const auto& result) { return AnswerSetChange(request.name(), result.set(), response); });
+  return StartCommand(arrival, CommandClass::kNewWork, command.SerializeAsString(),
+                      [&request, response](const auto& result) {
+                        FillWarning(result.warning(), response);
+                        return AnswerSetChange(request.name(), result.set(), response);
+                      });
 }
 
 // The command has the set's number, so that a late copy of it spares a new set of that name.

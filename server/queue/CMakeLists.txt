@@ -11,7 +11,7 @@ fila_layer(NAME fila_queue
     rows/enqueue_parser.cc rows/group_row.cc rows/ledger.cc rows/lookup.cc rows/queue_cache.cc rows/row_bytes.cc
     rows/row_keys.cc rows/rows.cc rows/shifted_row.cc rows/table_rules.cc rows/token_bucket.cc
     rules/delivery_rules.cc rules/holdings.cc rules/lane_heads.cc rules/lane_index.cc rules/lease_deadlines.cc
-    rules/rotation.cc
+    rules/rotation.cc rules/warnings.cc
     views/cause.cc views/history_views.cc views/revocation_views.cc views/task_details.cc
     views/delivery_view.cc views/demand.cc views/group_views.cc views/holders.cc views/holds.cc views/lease_views.cc
     views/ready_times.cc views/ready_times_cache.cc views/task_views.cc views/views.cc

@@ -35,7 +35,9 @@ namespace fila::queue {
 //    and schedules follow it; inner sets keep their parent; switching ordered groups off frees all groups; a new ttl
 //    or retention can reach existing tasks; one command can add tasks to several queues; queues can keep their ended
 //    tasks; attempts have stack traces; a sweep searches fewer places at a time.
-// 8: a nack can ask for the queue's backoff, and a timeout gets it; a last attempt is not prefetched.
+// 8: a nack can ask for the queue's backoff, and a timeout gets it; a last attempt is not prefetched; an atomic
+//    command knows its repeats across its parts; a set refuses a duplicate that it would not wait for; a redrive forgets
+//    how often a task came back; a task knows that it was purged, or dropped as a dead letter.
 inline constexpr uint32_t kApplyVersion = 8;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
@@ -90,6 +92,10 @@ inline constexpr uint32_t kApplyVersionOfStackTraces = 7;
 inline constexpr uint32_t kApplyVersionOfShortSweeps = 7;
 inline constexpr uint32_t kApplyVersionOfBackoffs = 8;
 inline constexpr uint32_t kApplyVersionOfPrefetches = 8;
+inline constexpr uint32_t kApplyVersionOfRepeatsAcrossParts = 8;
+inline constexpr uint32_t kApplyVersionOfOutsiders = 8;
+inline constexpr uint32_t kApplyVersionOfFreshRedrives = 8;
+inline constexpr uint32_t kApplyVersionOfNotedRemovals = 8;
 static_assert(kGroupSettings.apply_version == kApplyVersionOfGroupGates);
 static_assert(kRedrivenMembers.apply_version == kApplyVersionOfComposedSets);
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.

@@ -246,7 +246,7 @@ class OwnQueues {
  private:
   storage::v1::EnqueueCommand& last_part() const { return *command_->mutable_parts()->rbegin(); }
 
-  // The task state compares only the tasks of one part with each other.
+  // Before apply version 8, the task state compares only the tasks of one part with each other.
   Refusal CheckRepeat(const v1::NewTask& task, TaskPlace place) {
     const v1::NewTask& first = *known_.try_emplace({task.queue(), last_id()}, &task).first->second;
     const auto has_header = [&](const auto& header) {

@@ -200,6 +200,14 @@ Error SetNotOpen() {
           "The task's set does not exist or has finished, so the task was not added. `fila set list` shows all sets."};
 }
 
+Error TaskOutsideSet() {
+  return {.code = StatusCode::ALREADY_EXISTS,
+          .reason = "TASK_OUTSIDE_SET",
+          .message =
+              "An unfinished task has this task_id, but is not a member of this set, so the set would not wait "
+              "for it. Use another task_id, such as one with the set's name in it."};
+}
+
 Error ParentNotOpen() {
   Error error = SetNotOpen();
   error.message =
@@ -255,7 +263,7 @@ Error TaskNotRemembered(std::string_view queue, std::string_view task_id) {
   error.message =
       absl::StrCat("The queue ", Quoted({queue.data(), queue.size()}),
                    " has no task with this task_id. The task may have ended before the dedup window. If the "
-                   "queue keeps ended tasks (--keep-done), `fila task status` finds it.");
+                   "queue keeps ended tasks (--keep-done), waiting for those needs the permission `status`.");
   return error;
 }
 

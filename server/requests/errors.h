@@ -87,6 +87,8 @@ Error SetNotFound(std::string_view name);
 Error SetDiffers(std::string_view name);
 // A task names a set that does not exist or has finished.
 Error SetNotOpen();
+// It names a set, and repeats a task that this set does not wait for.
+Error TaskOutsideSet();
 Error ParentNotOpen();
 Error OtherParent(std::string_view name);
 

@@ -7,6 +7,7 @@
 #include "common/ids.h"
 #include "common/proto_time.h"
 #include "server/requests/validation.h"
+#include "server/requests/warnings.h"
 
 namespace fila::api {
 
@@ -19,6 +20,7 @@ std::optional<Error> RefusalByQueue(const EnqueueException& exception) {
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED) return QueuePaused();
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_FULL) return QueueFull();
   if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN) return SetNotOpen();
+  if (exception.kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_OUTSIDE_SET) return TaskOutsideSet();
   return std::nullopt;
 }
 
@@ -38,6 +40,10 @@ std::optional<Error> EnqueueAnswers::Next(uint32_t position, v1::Receipt* receip
     ++next_exception_;
   }
   receipt->set_replicas_synced(outcome_.replicas_synced());
+  const auto& warnings = outcome_.warnings();
+  const auto warning = std::partition_point(warnings.begin(), warnings.end(),
+                                            [&](const auto& one) { return one.position() < position; });
+  if (warning != warnings.end() && warning->position() == position) FillWarning(warning->kind(), receipt);
   if (next_exception_ == outcome_.exceptions_size() || outcome_.exceptions(next_exception_).position() != position) {
     receipt->set_epoch(epoch_);
     receipt->set_index(outcome_.index());
@@ -85,8 +91,9 @@ std::optional<Error> AtomicFailure(const EnqueuePlan& plan, const storage::v1::E
 
 std::optional<Error> FillReceipt(const storage::v1::EnqueueOutcome& outcome, std::string task_id,
                                  v1::Receipt* receipt) {
-  if (const std::optional<Error> error = EnqueueAnswers(outcome).Next(0, receipt)) {
-    return error->code == grpc::StatusCode::ALREADY_EXISTS ? TaskIdConflict(task_id) : error;
+  if (std::optional<Error> error = EnqueueAnswers(outcome).Next(0, receipt)) {
+    if (error->code == grpc::StatusCode::ALREADY_EXISTS) error->metadata.emplace_back("task_id", task_id);
+    return error;
   }
   receipt->set_task_id(std::move(task_id));
   return std::nullopt;
@@ -201,18 +208,18 @@ void FillTask(const std::string& queue, const storage::v1::TaskDetails& details,
     const int64_t age_us = std::max<int64_t>(cluster_time_us - details.enqueued_us(), 0);
     *task->mutable_age() = ToProto(absl::Microseconds(age_us));
   }
+  task->set_end_reason(WhyCancelled(details) + (details.kept().content_lost() ? "; its payload was not kept" : ""));
   if (!details.has_kept()) return;
   const storage::v1::KeptDetails& kept = details.kept();
   task->set_history_number(kept.number());
   *task->mutable_end_time() = ToProto(absl::FromUnixMicros(kept.ended_us()));
   if (kept.leased_us() != 0) *task->mutable_lease_time() = ToProto(absl::FromUnixMicros(kept.leased_us()));
-  task->set_end_reason(WhyCancelled(details) + (kept.content_lost() ? "; its payload was not kept" : ""));
 }
 
 std::string WhyCancelled(const storage::v1::TaskDetails& task) {
   if (!task.replaced_by().empty()) return "replaced by task " + task.replaced_by();
   if (task.too_late()) return kTooLateReason;
-  switch (task.kept().end()) {
+  switch (task.has_kept() ? task.kept().end() : task.removal()) {
     case storage::v1::KEPT_END_CANCELLED:
       return "cancelled by a call";
     case storage::v1::KEPT_END_PURGED:

@@ -380,6 +380,12 @@ void QueueOracle::OnEnqueue(const storage::v1::EnqueueCommand& command, const st
               repeated ? " hears that another call did it" : " hears that it did so itself");
       Require(repeated || exception->first_state() == StateOf(known->second), kTruth, "the duplicate of task ",
               added.task_id(), " reports the state ", exception->first_state());
+      Require(repeated || !IsOutside(added.set(), known->second), kTruth, "its set does not wait for task ",
+              added.task_id());
+    } else if (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_OUTSIDE_SET) {
+      const bool again = NoteRefusal(added.task_id(), call, command.queue()) && call != 0;
+      Require(again || (known != tasks_.end() && IsOutside(added.set(), known->second)), kTruth,
+              "its set refuses task ", added.task_id());
     } else if (exception->kind() == storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED) {
       const bool again = NoteRefusal(added.task_id(), call, command.queue()) && call != 0;
       Require(known == tasks_.end() && (again || queues_.at(command.queue()).enqueues_paused), kPaused, "task ",

@@ -145,6 +145,7 @@ class QueueOracle {
     int64_t added_us = 0;
     bool has_own_ttl = false;
     uint32_t snoozes = 0;
+    uint32_t snoozes_forgiven = 0;
     bool was_released = false;    // that ended its newest lease, and it returns to where it was
     uint64_t rotating_since = 0;  // 0: it keeps its place
     bool passed = false;          // the last delivery of its lane came from the other side
@@ -292,6 +293,8 @@ class QueueOracle {
   storage::v1::SetStatus StatusOfReopening(const Set& set, const storage::v1::SetDefinition& definition) const;
   bool TakesMembers(const std::string& name, Ticket call) const;
   void OnSetNotOpen(const std::string& name, Ticket call);
+  // Whether the set could finish while the task still waits.
+  bool IsOutside(const std::string& name, const Task& task) const;
   void Join(const std::string& name, Task* task);
   Membership AddMember(const std::string& name);
   // For a dead letter that is redriven. Returns its new membership, if any.

@@ -27,6 +27,10 @@ void QueueOracle::Revive(Task* task, int64_t ready_from_us) {
   task->expires_us = 0;
   task->has_own_ttl = false;
   task->attempts_forgiven = task->attempt;
+  if (apply_version_ >= queue::kApplyVersionOfFreshRedrives) {
+    task->snoozes_forgiven = task->snoozes;
+    task->released.clear();
+  }
   task->suspect = false;
   task->member = Rejoin(task->died_in);
 }
@@ -49,6 +53,7 @@ bool QueueOracle::Move(Task* task, const storage::v1::EnqueueCommand& to, int64_
   added.set_time_limit_us(task->time_limit_us);
   added.set_delay_us(delay_us);
   Task& moved = Admit(to.queue(), added);
+  if (moved.expires_us != 0 && apply_version_ >= queue::kApplyVersionOfFreshRedrives) moved.expires_us += delay_us;
   moved.replace_key = task->replace_key;
   moved.member = Rejoin(task->died_in);
   tasks_to_check_.emplace_back(name, kRedriven);

@@ -121,6 +121,12 @@ void QueueOracle::OnSetNotOpen(const std::string& name, Ticket call) {
   set_refusals_.emplace(std::pair(name, call), now_.cluster_time_us + kSetRefusalKeptUs);
 }
 
+bool QueueOracle::IsOutside(const std::string& name, const Task& task) const {
+  const bool unfinished = task.state == Task::State::kReady || task.state == Task::State::kLeased;
+  return apply_version_ >= queue::kApplyVersionOfOutsiders && unfinished && sets_.contains(name) &&
+         !sets_.at(name).finished && SetOf(task.member) != name;
+}
+
 void QueueOracle::Join(const std::string& name, Task* task) {
   if (name.empty() || apply_version_ < queue::kApplyVersionOfSets) return;
   Require(TakesMembers(name, task->call), kMembers, "set ", name, " takes a task of call #", task->call);

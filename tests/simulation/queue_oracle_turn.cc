@@ -19,7 +19,7 @@ void QueueOracle::PlaceReturned() {
     Task& task = known->second;
     if (!IsDue(task)) return false;
     const bool rotates = apply_version_ >= queue::kApplyVersionOfRotations && !task.suspect &&
-                         (task.attempt - task.attempts_forgiven + task.snoozes > 1 ||
+                         (task.attempt - task.attempts_forgiven + task.snoozes - task.snoozes_forgiven > 1 ||
                           task.released.size() > queue::kReleasesInPlaceMax) &&
                          (task.group.empty() || !queues_.at(task.queue).ordered_groups);
     task.rotating_since = !rotates ? 0 : task.was_released ? task.rotating_since : placings_;

@@ -58,6 +58,27 @@ TEST_F(ApiStream, MessagesReachTheNodeInOrderWithoutWaiting) {
   EXPECT_TRUE(stream_->Finish().ok());
 }
 
+TEST_F(ApiStream, WithoutPerTaskItWarnsOncePerKindAndNotAsAFailure) {
+  Open();
+  ASSERT_TRUE(stream_->Write(Message(1, {"a", "b", "c"})));
+  ASSERT_TRUE(backend_.WaitForAsked(1));
+  CallOutcome outcome = Enqueued(1);
+  for (const uint32_t position : {1U, 2U}) {
+    storage::v1::EnqueueWarning* warning = outcome.result.mutable_enqueue()->add_warnings();
+    warning->set_position(position);
+    warning->set_kind(storage::v1::WARNING_KIND_EXPIRES_BEFORE_DUE);
+  }
+  backend_.Answer(0, outcome);
+  v1::EnqueueStreamResponse response;
+  ASSERT_TRUE(stream_->Read(&response));
+  EXPECT_TRUE(response.results().empty());
+  ASSERT_EQ(response.warned_size(), 1);
+  EXPECT_EQ(response.warned(0).position(), 1U);
+  EXPECT_EQ(response.warned(0).result().receipt().warning().reason(), "EXPIRES_BEFORE_DUE");
+  stream_->WritesDone();
+  EXPECT_TRUE(stream_->Finish().ok());
+}
+
 // An answer lets another thread go on with the stream.
 TEST_F(ApiStream, AnAnswerLetsNoMessageOvertakeTheOneBeforeIt) {
   backend_.before_command = [this](const storage::v1::Command& command) {

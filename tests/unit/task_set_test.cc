@@ -18,6 +18,8 @@ class TaskSetTest : public MachineFixture {
  protected:
   static constexpr int64_t kAbandonUs = 3600 * kSecondUs;
   static constexpr auto kNotOpen = storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN;
+  static constexpr auto kOutside = storage::v1::ENQUEUE_EXCEPTION_KIND_OUTSIDE_SET;
+  static constexpr auto kDuplicate = storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE;
 
   // Its follow-up task goes to queue "after".
   Command Open(const std::string& name = "s", const std::string& payload = "zip") {
@@ -224,6 +226,28 @@ TEST_F(TaskSetTest, AFinishedSetRefusesNewTasksButKnowsItsDuplicates) {
   EXPECT_THAT(Exceptions(RunOne(Join({"a", "b"}))),
               ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE, kNotOpen));
   EXPECT_THAT(Members(), ElementsAre(0, 1, 0));
+}
+
+TEST_F(TaskSetTest, ItRefusesADuplicateThatItWouldNotWaitFor) {
+  rules_version_ = 7;
+  Run({Open(), Open("t"), Enqueue({"done", "leased", "plain"}), Join({"foreign"}, "q", "t"), Join({"own"})});
+  AckNext();
+  const LeasedTaskOutcome leased = TakeOne();
+  EXPECT_THAT(Exceptions(RunOne(Join({"plain"}))), ElementsAre(kDuplicate)) << "as in 0.4.0";
+  rules_version_ = 8;
+  EXPECT_THAT(Exceptions(RunOne(Join({"done", "leased", "plain", "foreign", "own"}))),
+              ElementsAre(kDuplicate, kOutside, kOutside, kOutside, kDuplicate));
+  EXPECT_TRUE(RunOne(Complete(leased, Join({"foreign"}))).complete().refused());
+  EXPECT_THAT(Members(), ElementsAre(1, 0, 0));
+}
+
+TEST_F(TaskSetTest, ALateCopyIsRefusedEvenIfTheOutsiderHasEnded) {
+  Command batch = Join({"new", "a"});
+  batch.mutable_enqueue()->set_atomic(true);
+  Run({Open(), Enqueue({"a"}), batch});
+  AckNext();
+  EXPECT_THAT(Exceptions(RunOne(batch)), ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_ABORTED, kOutside));
+  EXPECT_THAT(Members(), ElementsAre(0, 0, 0));
 }
 
 TEST_F(TaskSetTest, ALateCopyOfARefusedBatchAddsNothing) {

@@ -1,6 +1,8 @@
 // One command that adds tasks to several queues.
 #include <gmock/gmock.h>
 
+#include <random>
+
 #include "tests/unit/machine_fixture.h"
 
 namespace fila::queue::testing {
@@ -72,6 +74,68 @@ TEST_F(TaskSeveralTest, ALateCopyOfARefusedOneAddsNothingEvenIfTheRefusedTaskWas
   Restart();
   EXPECT_THAT(Exceptions(RunOne(refused)), ElementsAre(kAborted, kPaused));
   EXPECT_FALSE(Exists("new"));
+}
+
+TEST_F(TaskSeveralTest, ATaskThatAnAtomicOneNamesInTwoPartsTakesOnePlace) {
+  rules_version_ = 7;
+  Run({Enqueue({"first"})});
+  Limit(2);
+  const std::vector<Command> parts = {Enqueue({"a"}), Enqueue({"b"}, "new"), Enqueue({"a"})};
+  EXPECT_THAT(Exceptions(RunOne(Atomic(parts))), ElementsAre(kAborted, kAborted, kFull)) << "as in 0.4.0";
+  rules_version_ = 8;
+  EXPECT_THAT(Exceptions(RunOne(Atomic(parts))), ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE));
+}
+
+TEST_F(TaskSeveralTest, AnAtomicOneAddsAllOrNoneInAnyMixOfRepeatsKeysSetsAndLimits) {
+  Command open;
+  open.mutable_change_set()->set_name("s");
+  open.mutable_change_set()->mutable_open()->set_abandon_after_us(kWindowUs);
+  *open.mutable_change_set()->mutable_open()->mutable_follow_up() = Enqueue({""}).enqueue();
+  Run({open});
+  std::mt19937 random(1);
+  const auto refuses = [](const CommandResult& result) {
+    return std::ranges::any_of(Exceptions(result),
+                               [](auto kind) { return kind != storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE; });
+  };
+  for (int round = 0; round < 400; ++round) {
+    const std::string queue = std::to_string(round);
+    const std::string twin = queue + "-twin";
+    const uint64_t tasks_max = random() % 5;
+    for (const std::string& name : {queue, twin}) {
+      Run({EnqueueTasks({Task("0", "")}, name)});
+      Configure(
+          [&](auto* settings) {
+            settings->set_max_tasks(tasks_max);
+            settings->set_max_bytes(60);
+          },
+          name);
+    }
+    std::vector<Command> parts;
+    std::vector<Command> twin_parts;
+    for (int part = 0; part < 5; ++part) {
+      const size_t number = random() % 5;
+      storage::v1::TaskToAdd task = Task(std::to_string(number), std::string(10 * number, 'x'));
+      const size_t kind = random() % 6;
+      if (kind == 0) task.set_set("s");
+      if (kind > 2) task.set_replace_key("k");
+      parts.push_back(EnqueueTasks({task}, queue));
+      twin_parts.push_back(EnqueueTasks({task}, twin));
+    }
+    const CommandResult result = RunOne(Atomic(parts));
+    const bool twin_refuses = refuses(RunOne(Each(twin_parts)));
+    ASSERT_EQ(Counts(queue).added, refuses(result) ? 1 : Counts(twin).added) << round;
+    if (std::ranges::count(Exceptions(result), storage::v1::ENQUEUE_EXCEPTION_KIND_OUTSIDE_SET) == 0) {
+      ASSERT_EQ(refuses(result), twin_refuses) << round;
+    }
+  }
+}
+
+TEST_F(TaskSeveralTest, AWarningCountsItsPositionThroughAllParts) {
+  storage::v1::TaskToAdd late = DelayedTask("late", kSecondUs);
+  late.set_ttl_us(kSecondUs);
+  const CommandResult result = RunOne(Each({Enqueue({"a", "b"}, "new"), EnqueueTasks({Task("c"), late})}));
+  ASSERT_EQ(result.enqueue().warnings_size(), 1);
+  EXPECT_EQ(result.enqueue().warnings(0).position(), 3U);
 }
 
 TEST_F(TaskSeveralTest, OlderRulesIgnoreIt) {

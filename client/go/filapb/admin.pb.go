@@ -2256,7 +2256,7 @@ type Task struct {
 	// Everything that keeps a ready or delayed task from running, the most important first. Empty if nothing does.
 	// Reasons about workers are left out while the node can't know all workers.
 	WaitsFor []*WaitReason `protobuf:"bytes,16,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
-	// How often it was snoozed. A redrive resets this.
+	// How often it was snoozed.
 	Snoozes uint32 `protobuf:"varint,17,opt,name=snoozes,proto3" json:"snoozes,omitempty"`
 	// The first 256 bytes of the last snooze's reason. Empty once the task has ended.
 	SnoozeReason string `protobuf:"bytes,18,opt,name=snooze_reason,json=snoozeReason,proto3" json:"snooze_reason,omitempty"`

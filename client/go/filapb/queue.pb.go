@@ -1324,7 +1324,7 @@ type LeasedTask struct {
 	// Only with a traceparent: the task was not due when its producer sent it. It had a delay, is the follow-up of a set, or
 	// was redriven from another queue.
 	Deferred bool `protobuf:"varint,13,opt,name=deferred,proto3" json:"deferred,omitempty"`
-	// How often it was snoozed. A redrive resets this.
+	// How often it was snoozed.
 	Snoozes uint32 `protobuf:"varint,14,opt,name=snoozes,proto3" json:"snoozes,omitempty"`
 	// As enqueued. Empty while a node older than 0.3.0 leads or answers.
 	Group string `protobuf:"bytes,15,opt,name=group,proto3" json:"group,omitempty"`

@@ -130,6 +130,12 @@ bool SetBook::Find(std::string_view name, SetState* set) {
   return machine_.ledger->Get(SetKey(name, &key_), &value_) && set->ParseFromString(value_);
 }
 
+uint64_t SetBook::RequiredSet(std::string_view name) {
+  if (name.empty() || *machine_.apply_version < kApplyVersionOfOutsiders) return 0;
+  SetState set;
+  return Find(name, &set) && !set.finished() ? set.number() : 0;
+}
+
 void SetBook::Put(const SetState& set) {
   std::ignore = set.SerializeToString(&value_);
   machine_.ledger->Put(SetKey(set.name(), &key_), value_);

@@ -23,6 +23,8 @@ class SetBook {
   explicit SetBook(const MachineParts& machine) : machine_(machine) {}
 
   bool Find(std::string_view name, storage::v1::SetState* set);
+  // The number of the set, if a duplicate that names it must be its member; else 0.
+  uint64_t RequiredSet(std::string_view name);
   void Put(const storage::v1::SetState& set);
   // Stores a new set.
   void Open(storage::v1::SetState* set);

@@ -158,6 +158,11 @@ void TaskMachine::Revive(CachedQueue* queue, std::string_view task_id, TaskRow* 
   ClearExpiry(row);
   if (row->attempt == 0) ledger_.Delete(SequenceKey(RowKind::kAttempts, queue->row.number, row->sequence, &key_));
   row->attempts_forgiven = row->attempt;
+  if (apply_version_ >= kApplyVersionOfFreshRedrives) {
+    row->snoozes_forgiven = row->snoozes;
+    row->released.clear();
+    row->due_us = 0;  // left over if its ttl ended during a delay
+  }
   row->member_of = sets_.Rejoin(std::exchange(row->failed_in, 0));
   ++counts_.redriven;
   if (due_us <= now_us_) return MakeReady(queue, task_id, row);

@@ -7,6 +7,7 @@
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/hash.h"
+#include "server/queue/rules/warnings.h"
 #include "server/queue/views/views.h"
 
 namespace fila::queue {
@@ -15,6 +16,7 @@ namespace {
 using storage::v1::EnqueueExceptionKind;
 using storage::v1::EnqueueOutcome;
 
+constexpr EnqueueExceptionKind kOutsideSet = storage::v1::ENQUEUE_EXCEPTION_KIND_OUTSIDE_SET;
 // Otherwise one dead letter would keep a temporary queue for ever.
 constexpr int64_t kTemporaryDeadRetentionUs = 86'400'000'000;
 
@@ -46,6 +48,13 @@ void AddException(EnqueueOutcome* outcome, uint32_t position, EnqueueExceptionKi
   exception->set_node(ToInt(first->epoch.node));
   exception->set_index(first->index);
   if (kind == storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE) exception->set_first_state(StateOf(*first));
+}
+
+void AddWarning(EnqueueOutcome* outcome, uint32_t position, storage::v1::WarningKind kind) {
+  if (kind == kNoWarning) return;
+  storage::v1::EnqueueWarning* warning = outcome->add_warnings();
+  warning->set_position(position);
+  warning->set_kind(kind);
 }
 
 // An older build adds the task whatever its set is, so its version's rules must too. Nodes refuse such a task unless
@@ -82,7 +91,7 @@ CachedQueue* TaskMachine::CreateQueueFor(const EnqueueView& command) {
 }
 
 bool TaskMachine::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load* load, EnqueueOutcome* outcome) {
-  std::map<std::string_view, uint64_t> contents;  // of the command's earlier tasks, by id
+  if (apply_version_ < kApplyVersionOfRepeatsAcrossParts) load->added.clear();
   std::map<uint32_t, EnqueueExceptionKind> refused;
   std::vector<std::string_view> welcome;  // new tasks that the queue would take
   bool full = false;
@@ -94,8 +103,11 @@ bool TaskMachine::RefuseAll(CachedQueue* queue, const EnqueueView& command, Load
     uint64_t first = hash;
     if (queue != nullptr && FindTask(*queue, task.task_id, &row)) {
       first = row.content_hash;
-    } else if (const auto [earlier, is_new] = contents.emplace(task.task_id, hash); !is_new) {
-      first = earlier->second;
+      if (first == hash && !IsRepeat(command, i, row) && RefuseOutsider(queue, command, task, row))
+        refused[i] = kOutsideSet;
+    } else if (const auto [earlier, is_new] = load->added.insert({task.task_id, {hash, task.set}}); !is_new) {
+      first = earlier->second.content_hash;
+      if (task.set != earlier->second.set && sets_.RequiredSet(task.set) != 0) refused[i] = kOutsideSet;
     } else if (WantsSet(task, apply_version_) && !FindSetToJoin(task.set, command.call, &set)) {
       refused[i] = storage::v1::ENQUEUE_EXCEPTION_KIND_SET_NOT_OPEN;
     } else if (queue != nullptr) {
@@ -176,6 +188,18 @@ void TaskMachine::KeepRefusal(CachedQueue* queue, std::string_view task_id, uint
   }
 }
 
+// The refusal is kept, or a late copy of an atomic command would add its other tasks once the first task has ended.
+bool TaskMachine::RefuseOutsider(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task,
+                                 const TaskRow& first) {
+  if (task.set.empty() || apply_version_ < kApplyVersionOfOutsiders) return false;
+  if (KeptRefusal(*queue, task.task_id, command.call) == kOutsideSet) return true;
+  if (first.state == TaskState::kEnded || first.state == TaskState::kDead) return false;
+  const uint64_t set = sets_.RequiredSet(task.set);
+  if (set == 0 || set == first.member_of) return false;
+  KeepRefusal(queue, task.task_id, command.call, kOutsideSet);
+  return true;
+}
+
 void TaskMachine::AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, EnqueueOutcome* outcome) {
   const TaskToAddView& task = command.tasks[position];
   TaskRow row;
@@ -185,8 +209,12 @@ void TaskMachine::AddTask(CachedQueue* queue, const EnqueueView& command, uint32
       AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_CONFLICT, nullptr);
     } else if (IsRepeat(command, position, row) && !Planted(PlantedBug::kRepeatIsDuplicate)) {
       AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_REPEATED, &row);
+      AddWarning(outcome, position, WarningOfAdded(row));
+    } else if (RefuseOutsider(queue, command, task, row)) {
+      AddException(outcome, position, kOutsideSet, nullptr);
     } else {
       AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE, &row);
+      AddWarning(outcome, position, WarningOfDuplicate(ledger_.uncounted(), task, row, now_us_));
     }
     return;
   }
@@ -205,6 +233,7 @@ void TaskMachine::AddTask(CachedQueue* queue, const EnqueueView& command, uint32
     row.replace_key = task.redriven->replace_key;
   }
   AdmitTask(queue, command, task, &row);
+  AddWarning(outcome, position, WarningOfAdded(row));
 }
 
 void TaskMachine::AdmitTask(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, TaskRow* row) {
@@ -236,7 +265,10 @@ void TaskMachine::WriteTask(CachedQueue* queue, const EnqueueView& command, cons
     ledger_.Put(SequenceKey(RowKind::kContent, queue->row.number, row->sequence, &key_), value_);
   }
   const int64_t ttl_us = task.ttl_us > 0 ? task.ttl_us : queue->settings.default_ttl_us();
-  if (ttl_us > 0 && !Planted(PlantedBug::kTtlIgnored)) SetExpiry(*queue, task.task_id, Later(now_us_, ttl_us), row);
+  // A slow redrive only spreads the arrivals, so it must not use up their ttl.
+  const int64_t added_us =
+      task.redriven != nullptr && apply_version_ >= kApplyVersionOfFreshRedrives ? due_us : now_us_;
+  if (ttl_us > 0 && !Planted(PlantedBug::kTtlIgnored)) SetExpiry(*queue, task.task_id, Later(added_us, ttl_us), row);
   row->ttl_of_queue = ttl_us > 0 && task.ttl_us <= 0 && apply_version_ >= kApplyVersionOfExpiryReviews;
   task_value_.clear();
   if (row->in_line) {

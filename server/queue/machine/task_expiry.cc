@@ -23,6 +23,7 @@ void TaskMachine::EndTooLate(CachedQueue* queue, std::string_view task_id, TaskR
     --meta_.task_count;
     ++counts_.too_late;
     row->dropped = row->state != TaskState::kDead && apply_version_ >= kApplyVersionOfNotedDrops;
+    if (!row->dropped && apply_version_ >= kApplyVersionOfNotedRemovals) row->removal = Removal::kRetention;
     return EndTask(queue, task_id, row, LeaseEnd::kCancelled);
   }
   if (row->in_line && row->token == 0) LeaveLine(*queue, task_id, row);

@@ -147,6 +147,11 @@ class TaskMachine final : private TaskMoves {
     bool needs_place = true;
     bool needs_room = true;
     std::map<std::string_view, uint64_t> keyed = {};  // the size of the newest task with each key
+    struct NewTask {
+      uint64_t content_hash = 0;
+      std::string_view set;
+    };
+    std::map<std::string_view, NewTask> added = {};  // by id; only RefuseAll fills it
   };
 
   // task_machine.cc
@@ -204,6 +209,8 @@ class TaskMachine final : private TaskMoves {
   std::optional<storage::v1::EnqueueExceptionKind> KeptRefusal(const CachedQueue& queue, std::string_view task_id,
                                                                uint32_t call);
   void KeepRefusal(CachedQueue* queue, std::string_view task_id, uint32_t call, storage::v1::EnqueueExceptionKind why);
+  // Whether this task, which repeats `first`, is refused because its set would finish without it.
+  bool RefuseOutsider(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, const TaskRow& first);
   void AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t position, storage::v1::EnqueueOutcome* outcome);
   // Adds a task that nothing stands against. `row` has its content's size and hash, and its sets.
   void AdmitTask(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task, TaskRow* row);

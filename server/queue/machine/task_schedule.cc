@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/queue/machine/task_machine.h"
+#include "server/queue/rules/warnings.h"
 
 namespace fila::queue {
 namespace {
@@ -46,9 +47,11 @@ storage::v1::ScheduleProblem ProblemIn(const storage::v1::EnqueueOutcome& outcom
 }  // namespace
 
 void TaskMachine::ChangeSchedule(const storage::v1::ChangeScheduleCommand& command, CommandResult* result) {
-  if (FindOutcome(kNoQueue, command.request_id(), CommandResult::kSchedule, result)) return;
-  Change(command, result->mutable_schedule());
-  KeepOutcome(kNoQueue, command.request_id(), *result, &outcomes_);
+  if (!FindOutcome(kNoQueue, command.request_id(), CommandResult::kSchedule, result)) {
+    Change(command, result->mutable_schedule());
+    KeepOutcome(kNoQueue, command.request_id(), *result, &outcomes_);
+  }
+  result->set_warning(WarningOfPlanned(command.create().enqueue(), &queues_));
 }
 
 void TaskMachine::Change(const storage::v1::ChangeScheduleCommand& command, ScheduleOutcome* outcome) {

@@ -16,6 +16,7 @@
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/hash.h"
 #include "server/queue/rows/lookup.h"
+#include "server/queue/rules/warnings.h"
 
 namespace fila::queue {
 namespace {
@@ -41,13 +42,15 @@ uint64_t DefinitionHash(storage::v1::SetDefinition definition, uint32_t apply_ve
 
 void TaskMachine::ChangeSet(const storage::v1::ChangeSetCommand& command, CommandResult* result) {
   if (apply_version_ < kApplyVersionOfSets) return result->mutable_set()->set_status(storage::v1::SET_STATUS_TOO_EARLY);
-  if (command.has_open() && FindOutcome(kNoQueue, command.request_id(), CommandResult::kSet, result)) return;
   storage::v1::SetOutcome* outcome = result->mutable_set();
   outcome->set_index(index_);
   outcome->set_status(storage::v1::SET_STATUS_OK);
   if (command.has_open()) {
-    OpenSet(command, outcome);
-    return KeepOutcome(kNoQueue, command.request_id(), *result, &outcomes_);
+    if (!FindOutcome(kNoQueue, command.request_id(), CommandResult::kSet, result)) {
+      OpenSet(command, outcome);
+      KeepOutcome(kNoQueue, command.request_id(), *result, &outcomes_);
+    }
+    return result->set_warning(WarningOfPlanned(command.open().follow_up(), &queues_));
   }
   SetState set;
   const bool known = sets_.Find(command.name(), &set) && set.number() == command.number();

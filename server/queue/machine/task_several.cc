@@ -28,12 +28,12 @@ void TaskMachine::EnqueueSeveral(const storage::v1::EnqueueSeveralCommand& comma
                                                             : storage::v1::ENQUEUE_EXCEPTION_KIND_ABORTED);
       }
     } else {
-      const int known = outcome->exceptions_size();
+      EnqueueOutcome added;
       ViewEnqueue(part, &enqueue_);
-      Enqueue(enqueue_, outcome);
-      for (int i = known; i < outcome->exceptions_size(); ++i) {
-        outcome->mutable_exceptions(i)->set_position(first + outcome->exceptions(i).position());
-      }
+      Enqueue(enqueue_, &added);
+      for (auto& exception : *added.mutable_exceptions()) exception.set_position(first + exception.position());
+      for (auto& warning : *added.mutable_warnings()) warning.set_position(first + warning.position());
+      outcome->MergeFrom(added);
     }
     first = end;
   }

@@ -105,6 +105,7 @@ void TaskMachine::DeleteRemoved(CachedQueue* queue, std::string_view task_id) {
   if (!FindRows(ledger_.table(), queue->row.number, task_id, &key_, &bytes, &task)) return;
   QueueRow counts = queue->row;  // already without this task
   LeaveState(queue, &task);
+  if (apply_version_ >= kApplyVersionOfNotedRemovals) task.removal = Removal::kPurged;
   EndTask(queue, task_id, &task, LeaseEnd::kCancelled);
   counts.history = queue->row.history;
   queue->row = counts;

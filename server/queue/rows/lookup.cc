@@ -92,6 +92,7 @@ bool FindTask(const Table& table, const QueueRow& queue, std::string_view task_i
   if (!IsRemoved(queue, *row)) return true;
   row->state = TaskState::kEnded;
   row->last_end = LeaseEnd::kCancelled;
+  row->removal = Removal::kPurged;
   return true;
 }
 
@@ -109,6 +110,12 @@ std::string_view FindContent(const Table& table, uint32_t queue, const TaskRow& 
   if (!table.Get(SequenceKey(kind, queue, row.sequence, key), bytes)) return {};
   if (row.follow_up_of != 0) return CompleteFollowUp(table, row.follow_up_of, key, bytes);
   return row.apart ? std::string_view(*bytes) : ContentIn(*bytes);
+}
+
+LaneRow LaneOf(const Table& table, const TaskRow& row, std::string* bytes) {
+  std::string key;
+  if (row.lane == 0 || !table.Get(NumberKey(RowKind::kLane, row.lane, &key), bytes)) return {};
+  return DecodeLane(*bytes);
 }
 
 std::string FindSetName(const Table& table, uint64_t set) {

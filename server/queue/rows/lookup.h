@@ -43,6 +43,9 @@ std::string_view FindContent(const Table& table, uint32_t queue, const TaskRow& 
 // The name of the set with this number; empty if that is 0, or the set is gone.
 std::string FindSetName(const Table& table, uint64_t set);
 
+// The lane of a task; empty if it has none.
+LaneRow LaneOf(const Table& table, const TaskRow& row, std::string* bytes);
+
 struct PlacedTask {
   uint64_t sequence = 0;
   bool in_line = false;

@@ -384,6 +384,9 @@ LaneRow DecodeLane(std::string_view bytes);
 // Why a task may have killed its worker: how its last attempt ended.
 enum class Suspicion : uint8_t { kNone = 0, kExpired = 1, kTimedOut = 2 };
 
+// Why a task was cancelled that no call has named, apart from its ttl and its key.
+enum class Removal : uint8_t { kNone = 0, kPurged = 1, kRetention = 2 };
+
 // How far a worker is with a task.
 struct ProgressRow {
   uint64_t done = 0;
@@ -419,6 +422,7 @@ struct TaskRow {
   std::vector<uint32_t> extended;  // leased: ids of the calls that extended the lease
   int64_t time_limit_us = 0;       // its own; 0: that of the queue applies
   bool at_time_limit = false;      // leased: the deadline is the end of the time limit
+  Removal removal = Removal::kNone;
   Suspicion suspicion = Suspicion::kNone;
   bool alone = false;  // a leased suspect: its worker gets no other task
   uint64_t era = 0;    // a ready suspect: part of its key
@@ -427,7 +431,8 @@ struct TaskRow {
   uint64_t follow_up_of = 0;  // its row of kind kContent has only the headers that this set added
   uint64_t failed_in = 0;     // dead: the set that counts it again if it is redriven
   uint32_t snoozes = 0;
-  std::string snooze_reason;  // the last one
+  uint32_t snoozes_forgiven = 0;  // before the last redrive: these don't cost it its place
+  std::string snooze_reason;      // the last one
   std::string replace_key;
   uint64_t position = 0;       // in its rotation; 0: none. It keeps this while it is leased, in case it is released
   bool ttl_of_queue = false;   // `expires_us` comes from its queue's settings

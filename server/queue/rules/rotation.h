@@ -23,7 +23,8 @@ inline bool IsReleasedOften(const TaskRow& row) { return row.released.size() > k
 
 // For a task that is not leased.
 inline bool KeepsComingBack(const TaskRow& row) {
-  return uint64_t{row.attempt - row.attempts_forgiven} + row.snoozes > 1 || IsReleasedOften(row);
+  return uint64_t{row.attempt - row.attempts_forgiven} + (row.snoozes - row.snoozes_forgiven) > 1 ||
+         IsReleasedOften(row);
 }
 
 // Whether the next task comes from the rotation. `ready` includes its tasks.

@@ -73,12 +73,6 @@ void FillContent(std::string_view content, const storage::v1::TaskQuery& query, 
   if (query.with_content()) FillContent(content, task);
 }
 
-LaneRow LaneOf(const Table& table, const TaskRow& row, std::string* bytes) {
-  std::string key;
-  if (row.lane == 0 || !table.Get(NumberKey(RowKind::kLane, row.lane, &key), bytes)) return {};
-  return DecodeLane(*bytes);
-}
-
 void FillTask(const Table& table, std::string_view task_id, const TaskRow& row, storage::v1::TaskDetails* task) {
   std::string bytes;
   const LaneRow lane = LaneOf(table, row, &bytes);

@@ -19,9 +19,6 @@ inline constexpr size_t kContentBytesMax = 2 << 20;
 // Without tasks.
 storage::v1::TaskPage StartPage(const Table& table, const QueueRow& queue);
 
-// The lane of a task; empty if it has none.
-LaneRow LaneOf(const Table& table, const TaskRow& row, std::string* bytes);
-
 // Fills in everything but attempts, content and result.
 void FillTask(const Table& table, std::string_view task_id, const TaskRow& row, storage::v1::TaskDetails* task);
 enum class Attempts { kLast, kAllWithTraces };

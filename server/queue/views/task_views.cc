@@ -150,6 +150,8 @@ std::optional<storage::v1::TaskPage> ReadTask(const Table& table, std::string_vi
   if (row.state == TaskState::kEnded) {
     FillResult(row, task);
     task->set_too_late(row.dropped);
+    if (row.removal == Removal::kPurged) task->set_removal(storage::v1::KEPT_END_PURGED);
+    if (row.removal == Removal::kRetention) task->set_removal(storage::v1::KEPT_END_RETENTION);
     task->set_replaced_by(row.replaced_by.data(), row.replaced_by.size());
     return page;
   }

@@ -1,0 +1,36 @@
+#include "server/requests/warnings.h"
+
+namespace fila::api {
+
+// They name no value of the queue or the first task, because the permission `enqueue` does not show those.
+std::optional<v1::Warning> WarningOf(storage::v1::WarningKind kind) {
+  const auto make = [](const char* reason, const char* message) {
+    v1::Warning warning;
+    warning.set_reason(reason);
+    warning.set_message(message);
+    return warning;
+  };
+  switch (kind) {
+    case storage::v1::WARNING_KIND_EXPIRES_BEFORE_DUE:
+      return make("EXPIRES_BEFORE_DUE",
+                  "The task will expire before it is due, because its ttl, or its queue's, includes the delay. Give it "
+                  "a ttl that is longer than its delay.");
+    case storage::v1::WARNING_KIND_ID_OF_CANCELLED_TASK:
+      return make("ID_OF_CANCELLED_TASK",
+                  "Nothing was added: this id belongs to a task that was cancelled, replaced or dropped, and will not "
+                  "run. Use a new id.");
+    case storage::v1::WARNING_KIND_ID_OF_DEAD_TASK:
+      return make("ID_OF_DEAD_TASK",
+                  "Nothing was added: this id belongs to a dead letter, which will not run. Redrive it (fila dlq "
+                  "redrive), or use a new id.");
+    case storage::v1::WARNING_KIND_OPTIONS_IGNORED:
+      return make(
+          "OPTIONS_IGNORED",
+          "Nothing was changed: the task with this id keeps its own delay, priority, group, time limit, key and "
+          "set. To change them, cancel it, and add it with a new id.");
+    default:
+      return std::nullopt;
+  }
+}
+
+}  // namespace fila::api
