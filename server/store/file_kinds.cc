@@ -1,6 +1,10 @@
 #include "server/store/file_kinds.h"
 
+#include <array>
+#include <functional>
 #include <string>
+
+#include "rocksdb/version.h"
 
 namespace fila::store {
 namespace {
@@ -32,6 +36,20 @@ class Factory final : public rocksdb::TablePropertiesCollectorFactory {
   rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context) override { return new Collector(); }
 };
 
+// By kind.
+using Filters = std::array<std::function<bool(const rocksdb::TableProperties&)>, 256>;
+
+Filters MakeFilters() {
+  Filters filters;
+  for (size_t i = 0; i < filters.size(); ++i) {
+    filters[i] = [kind = static_cast<char>(i)](const rocksdb::TableProperties& file) {
+      const auto kinds = file.user_collected_properties.find(kProperty);
+      return kinds == file.user_collected_properties.end() || kinds->second.find(kind) != std::string::npos;
+    };
+  }
+  return filters;
+}
+
 }  // namespace
 
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NoteKindsOfFiles() { return std::make_shared<Factory>(); }
@@ -39,10 +57,14 @@ std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NoteKindsOfFiles() { r
 rocksdb::ReadOptions ReadingOnly(char kind) {
   rocksdb::ReadOptions options;
   options.total_order_seek = true;
-  options.table_filter = [kind](const rocksdb::TableProperties& file) {
-    const auto kinds = file.user_collected_properties.find(kProperty);
-    return kinds == file.user_collected_properties.end() || kinds->second.find(kind) != std::string::npos;
-  };
+  // From 11.9 on, RocksDB only points to the filter, so it must outlive every iterator.
+  static const Filters* const kFilters = new Filters(MakeFilters());
+  const auto& filter = (*kFilters)[static_cast<unsigned char>(kind)];
+#if ROCKSDB_MAJOR > 11 || (ROCKSDB_MAJOR == 11 && ROCKSDB_MINOR >= 9)
+  options.table_filter = &filter;
+#else
+  options.table_filter = filter;
+#endif
   return options;
 }
 
