@@ -23,6 +23,7 @@ from fila._status_call import get_status
 from fila._steps import LARGE_BYTES, Answer, Pause, SharedTry, Steps, Try, method_of
 from fila._traces import TraceFallback
 from fila._wait_limit import WaitLimit
+from fila._warnings import log_warnings
 from fila.errors import Error, Failure, NotDone, TaskFailed
 from fila.hooks import Edit, Enqueue, Hook
 from fila.status import TaskStatus
@@ -80,16 +81,18 @@ class Calls:
         self._batch_size = BatchSize(timeout)
         self._waits: Set[object] = set()
 
-    def call(self, request: Any, *, wait: float = 0.0, timeout: Optional[float] = None) -> Steps[Any]:
-        """The response. `wait`: how long the node may take on purpose. `timeout`: if not the client's."""
-        response, _ = yield from self.timed_call(request, wait=wait, timeout=timeout)
+    def call(self, request: Any, *, wait: float = 0.0, timeout: Optional[float] = None, own_ids: bool = False) -> Steps[Any]:
+        """The response. `wait`: how long the node may take on purpose. `timeout`: if not the client's.
+        `own_ids`: as for log_warnings."""
+        response, _ = yield from self._repeat(_identified(request), wait, timeout, own_ids)
         return response
 
     def timed_call(self, request: Any, *, wait: float = 0.0, timeout: Optional[float] = None) -> Steps[Tuple[Any, float]]:
         """Also the earliest time at which the call can have taken effect, if it was repeated; otherwise now."""
         return self._repeat(_identified(request), wait, timeout)
 
-    def _repeat(self, request: Any, wait: float = 0.0, timeout: Optional[float] = None) -> Steps[Tuple[Any, float]]:
+    def _repeat(self, request: Any, wait: float = 0.0, timeout: Optional[float] = None,
+                own_ids: bool = False) -> Steps[Tuple[Any, float]]:
         """The request has its ids, and may be changed."""
         began = _clock.now()
         yield from self.sets.check_support(request, timeout)
@@ -106,6 +109,7 @@ class Calls:
                 yield from note_seen_voters(step)
                 answer: Answer = yield step
                 self._route.answered(answer.leader)
+                log_warnings(request, answer.response, own_ids)
                 return answer.response, began if maybe_done else _clock.now()
             except Failure as failure:
                 error, kind = failure.error, Try

@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import functools
 import json
-import logging
-import time
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any, Callable, Container, Dict, Mapping, Optional, Sequence, Tuple, Union
@@ -91,20 +88,7 @@ class NewTask(NoPayload):
             message.replace_key = _arguments.label("replace_key", self.replace_key)
         if self.max_delay:
             message.max_delay.CopyFrom(duration_option("max_delay", self.max_delay))
-        if self.ttl is not None and _expires_early(message):
-            _warn_once_of_expiry()
         return message
-
-
-def _expires_early(task: queue_pb2.NewTask) -> bool:
-    """Nodes accept such a task, but never deliver it."""
-    delay = task.deliver_at.ToNanoseconds() - time.time_ns() if task.HasField("deliver_at") else task.delay.ToNanoseconds()
-    return bool(0 < task.ttl.ToNanoseconds() <= min(delay, task.max_delay.ToNanoseconds() or delay))
-
-
-@functools.lru_cache(maxsize=None)
-def _warn_once_of_expiry() -> None:
-    logging.getLogger("fila").warning("a task will expire before it is due, because ttl includes the delay; make ttl longer")
 
 
 def duration_option(name: str, value: Seconds) -> duration_pb2.Duration:
@@ -126,6 +110,8 @@ class Receipt:
     duplicate: bool = False  # an earlier call had already added the task
     # What has become of that task: "ready", "leased", "delayed", "done", "dead" or "cancelled". Otherwise empty.
     first_state: str = field(default="", compare=False)
+    # If the task will not run as you asked: the reason, such as "EXPIRES_BEFORE_DUE". Otherwise empty.
+    warning: str = field(default="", compare=False, repr=False)
 
 
 _FIRST_STATES = {number: name.rpartition("_")[2].lower() for name, number in queue_pb2.FirstTaskState.items() if number}
@@ -133,9 +119,10 @@ _FIRST_STATES = {number: name.rpartition("_")[2].lower() for name, number in que
 
 def receipt_of(queue: str, receipt: queue_pb2.Receipt, new_ids: Container[str]) -> Receipt:
     """`new_ids`: those that this call has made. Nobody else knows them, so no other call can have added their tasks."""
+    warning = receipt.warning.reason if receipt.HasField("warning") else ""
     if receipt.task_id in new_ids:
-        return Receipt(queue, receipt.task_id)
-    return Receipt(queue, receipt.task_id, receipt.duplicate, _FIRST_STATES.get(receipt.first_state, ""))
+        return Receipt(queue, receipt.task_id, warning=warning)
+    return Receipt(queue, receipt.task_id, receipt.duplicate, _FIRST_STATES.get(receipt.first_state, ""), warning)
 
 
 class _Body:

@@ -18,8 +18,8 @@ from harness.cluster import Cluster, caller
 from celery.app.task import Context
 from celery_stage import HERE, Shop
 
-from fila import errors
-from fila._celery import calls
+from fila import _warnings, errors
+from fila._celery import calls, replies
 from fila.v1 import queue_pb2
 
 CLUSTER = Cluster((1,)).guard("of-the-test", caller("test", "of-the-test", admin=["*"]),
@@ -97,6 +97,21 @@ def counts_of(queue, cluster=CLUSTER):
 def store(queue, shop=SHARED):
     """Sends a result, as a worker does."""
     shop.app.backend.store_result("task", 1, "SUCCESS", request=Context(reply_to=queue, correlation_id="task"))
+
+
+class Warnings(unittest.TestCase):
+    def test_are_about_the_users_tasks_and_not_about_markers(self):
+        queue, marker = str(uuid.uuid4()), replies._id_of_result("task")
+        with SHARED.app.connection() as connection:
+            connection.connect().fila.call(replies._marker(queue, marker))
+        CLUSTER.fila("task", "cancel", "--queue", queue, marker)  # as if it had expired
+        CLUSTER.fila("queue", "create", "brief", "--ttl", "1m")
+        with mock.patch.object(_warnings, "log") as log:
+            store(queue)
+            SHARED.app.send_task("any", queue="lasting", countdown=3600, expires=60, ignore_result=True)
+            log.warning.assert_not_called()
+            SHARED.app.send_task("any", queue="brief", countdown=3600, ignore_result=True)
+            self.assertIn("EXPIRES_BEFORE_DUE", str(log.warning.call_args))
 
 
 class AQueueGoes(unittest.TestCase):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Cancelling, queues, schedules, pydantic and fila.testing's run_tasks, on a real node. Needs a build."""
+"""Cancelling, queues, schedules, warnings, pydantic and fila.testing's run_tasks, on a real node. Needs a build."""
 
 import asyncio
 import dataclasses
@@ -7,7 +7,8 @@ import sys
 import threading
 import unittest
 import zoneinfo
-from datetime import timedelta
+from datetime import datetime, timedelta
+from unittest import mock
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
 
@@ -17,7 +18,7 @@ from pydantic_checks import Models  # noqa: F401 (main() runs it)
 
 import fila.aio
 import fila.testing
-from fila import _status_call
+from fila import _status_call, _warnings
 from fila.v1 import admin_pb2
 
 cluster = client = None
@@ -56,6 +57,52 @@ class Cancelling(Case):
         client.configure_queue("mail")
         self.assertTrue(client._carry_out(_status_call.cancel(call, "mail", "late")))
         self.assertEqual(client.status("mail", "late").state, "cancelled")
+
+
+class Warnings(Case):
+    def logged(self, add) -> str:
+        """By a new process that calls `add` twice."""
+        with mock.patch.dict(_warnings._first, clear=True), mock.patch.object(_warnings, "log") as log:
+            add()
+            add()
+        return "\n".join(call.args[0] % call.args[1:] for call in log.warning.call_args_list)
+
+    def test_are_logged_once_on_every_path(self):
+        def late(task_id=""):
+            return fila.NewTask("", task_id, delay=3600, ttl=3600)
+
+        async def share():
+            async with fila.aio.Client(cluster.servers) as own:
+                await asyncio.gather(*(own.enqueue("mail", task) for task in [""] * 20 + [late("shared")]))
+
+        def follow():
+            client.enqueue("first", "")
+            cluster.run_tasks(fila.worker("first")(lambda task: fila.Done(then=[("mail", late("next"))])))
+
+        for subject, add in {
+            "task one": lambda: client.enqueue("mail", late("one")),
+            "task shared": lambda: asyncio.run(share()),
+            "task listed": lambda: client.enqueue_many("mail", ["", late("listed")]),
+            "task across": lambda: client.enqueue_across([("other", ""), ("mail", late("across"))], atomic=True),
+            "task next": follow,
+            "set all": lambda: client.open_set("all", "mail", late()),
+            "schedule daily": lambda: client.set_schedule("daily", "mail", late(), every=86400),
+            r"task \S+": lambda: client.run_schedule("daily"),
+        }.items():
+            with self.subTest(subject):
+                self.assertRegex(self.logged(add), f"^{subject}: .*expire before it is due.*EXPIRES_BEFORE_DUE.*$")
+
+    def test_are_only_for_tasks_that_will_not_run_and_hide_no_other_reason(self):
+        soon = datetime.now() + timedelta(hours=1)
+        client.cancel(client.enqueue("mail", "", id="gone"))
+        tasks = [fila.NewTask("", **options) for options in (
+            dict(at=soon, ttl=60), dict(id="gone"), dict(at=soon, ttl=7200), dict(delay=60), dict(ttl=1),
+            dict(delay=60, ttl=9, replace_key="a", max_delay=5))]
+        self.assertRegex(self.logged(lambda: client.enqueue_many("mail", tasks)), "^.*BEFORE_DUE.*\n.*CANCELLED.*$")
+        receipts = client.enqueue_many("mail", tasks)
+        self.assertEqual([each.warning for each in receipts],
+                         ["EXPIRES_BEFORE_DUE", "ID_OF_CANCELLED_TASK", "", "", "", ""])
+        self.assertEqual(receipts[1], fila.Receipt("mail", "gone", True))
 
 
 class Queues(Case):

@@ -490,16 +490,6 @@ class Tasks(unittest.TestCase):
         moment = datetime(2026, 12, 24, 18, 30, tzinfo=timezone(timedelta(hours=2)))
         self.assertEqual(fila.NewTask("x", at=moment).message().deliver_at.ToJsonString(), "2026-12-24T16:30:00Z")
 
-    def test_warn_once_if_they_expire_before_they_are_due(self):
-        soon = datetime.now() + timedelta(hours=1)
-        for warnings, options in ((1, dict(delay=60, ttl=60)), (1, dict(at=soon, ttl=60)), (0, dict(at=soon, ttl=7200)),
-                                  (0, dict(delay=60)), (0, dict(ttl=1)), (0, dict(delay=60, ttl=9, replace_key="a", max_delay=5))):
-            tasks._warn_once_of_expiry.cache_clear()
-            with self.subTest(options), mock.patch("logging.Logger.warning") as warning:
-                for _ in range(2):
-                    fila.NewTask("x", **options).message()
-                self.assertEqual(str(warning.call_args_list).count("expire before it is due"), warnings)
-
     def test_can_be_pickled(self):
         task = pickle.loads(pickle.dumps(fila.Task("mail", "7", b"x", attempt=2)))
         self.assertEqual((task.id, task.payload, task.attempt, task.lease_lost), ("7", b"x", 2, False))

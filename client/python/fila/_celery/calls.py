@@ -49,8 +49,8 @@ def kombu_errors(what: str, broker: Optional[Broker] = None) -> Iterator[None]:
 
 
 def call(client: Client, request: Any, seconds: Optional[float] = None) -> Any:
-    """As client.call(), but `seconds` replaces the client's timeout."""
-    return client._carry_out(client._calls.call(request, timeout=seconds))
+    """As client.call(), but `seconds` replaces the client's timeout. The transport repeats its ids on purpose."""
+    return client._carry_out(client._calls.call(request, timeout=seconds, own_ids=True))
 
 
 def connect(broker: Broker, client: Client, connection: Any) -> None:
