@@ -42,7 +42,7 @@ type Config struct {
 	TokenFile string
 	// The time limit for each call, repeats included. The context of a call can set a shorter one. Default: 30 s.
 	Timeout time.Duration
-	// Gets a warning when calls have to wait, or when a task fails. Default: slog.Default().
+	// Gets a warning when calls have to wait, when a task fails, or when a node sends one. Default: slog.Default().
 	Logger *slog.Logger
 	// Run around its enqueues and the handlers of its workers.
 	Hooks []Hook

@@ -40,7 +40,7 @@ type conn struct {
 	lastWarned     atomic.Int64 // Unix time in nanoseconds
 	hasSets        atomic.Bool  // all nodes are known to support sets
 	warnedOfTraces atomic.Bool
-	warnedOfExpiry atomic.Bool
+	warned         sync.Map // the reasons of the nodes' warnings that were logged
 }
 
 // tryFor is a call option that replaces the client's timeout. An attempt that has begun gets the time to send its request.
@@ -51,7 +51,6 @@ type tryFor struct {
 
 // Invoke implements grpc.ClientConnInterface. It returns an *Error.
 func (c *conn) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
-	c.warnOfEarlyExpiry(ctx, request)
 	request = withIDs(request)
 	wait, size := waitOf(request), sizeOf(request)
 	timeout, grace := wait+c.timeout, time.Duration(0)
@@ -78,6 +77,7 @@ func (c *conn) Invoke(ctx context.Context, method string, request, response any,
 			failure = alone()
 		}
 		if failure == nil {
+			c.logWarnings(ctx, request, response)
 			return nil
 		}
 		if message, ok := request.(proto.Message); ok && failure.refusesTraces() {

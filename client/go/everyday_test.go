@@ -13,10 +13,12 @@ import (
 )
 
 func TestEverydayCallsNeedNoProtobuf(t *testing.T) {
-	client := dial(t, fila.Config{Servers: startCluster(t).servers()})
+	servers := startCluster(t).servers()
+	client := dial(t, fila.Config{Servers: servers})
 	t.Run("Cancel", func(t *testing.T) { checkCancel(t, client) })
 	t.Run("Queues", func(t *testing.T) { checkQueues(t, client) })
 	t.Run("Schedules", func(t *testing.T) { checkSchedules(t, client) })
+	t.Run("Warnings", func(t *testing.T) { checkWarnings(t, servers) })
 }
 
 func checkCancel(t *testing.T, client *fila.Client) {

@@ -41,7 +41,8 @@ var ErrResultIncomplete = errors.New("the task is done, but its result is missin
 
 // Wait waits until a task has ended, and returns the result that its worker produced. If the task is not done, the error
 // is ErrDead or ErrCancelled, and its text says why. With ErrResultIncomplete, it returns what was kept of the result. Wait
-// has no time limit but that of ctx. It works until 10 minutes after the task has ended.
+// has no time limit but that of ctx. It works until 10 minutes after the task has ended. With the permission status, it
+// also finds the task in its queue's history.
 func (c *Client) Wait(ctx context.Context, queue, taskID string) ([]byte, error) {
 	for {
 		response, err := c.waitOnce(ctx, queue, taskID)
