@@ -22,7 +22,7 @@ const CAUSED_BY_A_TASK: Code[] = ["INVALID_ARGUMENT", "PERMISSION_DENIED", "FAIL
 type Outcome = Receipt | Error;
 
 interface Result {
-  receipt?: {task_id: string; duplicate: boolean; first_state?: string};
+  receipt?: {task_id: string; duplicate: boolean; first_state?: string; warning?: {reason: string}};
   error?: Status;
 }
 
@@ -236,6 +236,8 @@ function entryOf(task: NewTask): Entry {
 /** Nobody else knows a new id, so its "duplicate" only means that this call has repeated its request. */
 function outcomeOf(queue: string, {hasNewId}: Entry, {receipt, error}: Result = {}): Outcome {
   if (!receipt) return errorOf(error ?? {code: 2, message: "the node's answer has no receipt"});
-  if (!receipt.duplicate || hasNewId) return {queue, id: receipt.task_id, duplicate: false};
-  return {queue, id: receipt.task_id, duplicate: true, firstState: wordIn(receipt.first_state ?? "") as State};
+  const outcome: Receipt = {queue, id: receipt.task_id, duplicate: false};
+  if (receipt.duplicate && !hasNewId) Object.assign(outcome, {duplicate: true, firstState: wordIn(receipt.first_state ?? "") as State});
+  // Programs compare whole receipts, so this is not enumerable.
+  return receipt.warning ? Object.defineProperty(outcome, "warning", {value: receipt.warning.reason}) : outcome;
 }

@@ -3,10 +3,10 @@
 import {Cluster, Node} from "./cluster.js";
 import {durationOf} from "./encoding.js";
 import {bodyOf, FilaError, invalid, unavailable} from "./errors.js";
-import {hasEarlyExpiry} from "./expiry.js";
 import {deadline, jitter, now, sleep} from "./timers.js";
 import {Transport} from "./transport.js";
 import {Turns} from "./turns.js";
+import {Answer, reportWarnings, Warn} from "./warnings.js";
 
 const TRY_TIMEOUT = 5000;  // doubles after each
 const PAUSE_FIRST = 10, PAUSE_MOST = 500, RETRY_AFTER_MOST = 1000;
@@ -40,14 +40,21 @@ export interface CallOptions {
 
 export class Calls {
   private warnedAt = -Infinity;
-  private warnedOfExpiry = false;
+  private readonly warnedOf = new Set<string>();
   // Apart, so that polling holds up no other call. Those who make long waits limit them themselves.
   private readonly turns = {poll: new Turns(16), look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity)};
   private readonly changes = new Set<Promise<unknown>>();
 
   /** Nobody waits for the calls of a keeper. So those are `patient`: a try can outlast the timeout, as on a slow link. */
   constructor(readonly cluster: Cluster, private readonly transport: Transport, readonly timeout: number, readonly logger: Logger,
-              private readonly habits = {patient: false}) {}
+              private readonly habits: {patient?: boolean; warnOnce?: Warn} = {}) {}
+
+  /** For the warnings of nodes. A keeper passes them on to its client. */
+  readonly warnOnce: Warn = (reason, text) => {
+    if (this.warnedOf.has(reason)) return;
+    this.warnedOf.add(reason);
+    this.logger.warn(text);
+  };
 
   /** `path` follows /v1/. Throws a FilaError. */
   call<Response>(method: string, path: string, request?: object, options: CallOptions = {}): Promise<Response> {
@@ -94,7 +101,9 @@ export class Calls {
             const overtime = this.habits.patient ? transfer + PAUSE_MOST : 0;
             slowAt = now() + patience + wait + transfer;
             const limit = Math.min(slowAt + 3 * node.roundTrip, until() + overtime) - now();
-            return await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal) as Response;
+            const answer = await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
+            reportWarnings(request, answer as Answer, this.habits.warnOnce ?? this.warnOnce);
+            return answer as Response;
           } finally {
             turns.end();
           }
@@ -121,10 +130,6 @@ export class Calls {
   private bodyFor(request?: object): string | undefined {
     const body = request && JSON.stringify(request);
     if (body && body.length > BODY_MOST) throw invalid(`the request is too large: it has over ${BODY_MOST >> 20} MiB`);
-    if (!this.warnedOfExpiry && hasEarlyExpiry(request)) {
-      this.warnedOfExpiry = true;
-      this.logger.warn("fila: a task will expire before it is due, because ttl includes the delay; make ttl longer");
-    }
     return body;
   }
 

@@ -94,6 +94,7 @@ export type ToWorker =
   {kind: "tasks"} & Batch |  // answers each take, also after a stop
   {kind: "lost"; tokens: string[]} |  // of tasks that have begun; each is answered with a drop
   {kind: "log"; level: "warn" | "error"; text: string} |
+  {kind: "warning"; reason: string; text: string} |  // of a node
   {kind: "failed"; message: string; code: Code; facts: Partial<FilaError>} |
   {kind: "closed"};
 

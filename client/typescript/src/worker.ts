@@ -158,6 +158,7 @@ export class Worker {
 
   private hear(message: ToWorker): void {
     if (message.kind === "log") return this.surroundings.logger[message.level](message.text);
+    if (message.kind === "warning") return this.client.calls.warnOnce(message.reason, message.text);
     if (message.kind === "closed") return this.end();
     if (message.kind === "failed") this.beginToStop(new FilaError(message.message, message.code, message.facts));
     if (message.kind === "tasks") this.receive(message);

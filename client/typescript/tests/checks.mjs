@@ -66,20 +66,33 @@ export async function everyOptionArrives() {
   await client.close();
 }
 
-export async function aTaskThatExpiresBeforeItIsDueGetsOneWarning() {
-  const hour = 3600000, at = new Date(Date.now() + hour);
-  const enqueue = (own, task) => own.enqueueMany([queue.task(0), task]);
-  const schedule = (own, task) => own.schedules.set(name, task, {every: 24 * hour});
-  for (const [options, add, wanted] of [
-    [{delay: hour, ttl: hour}, enqueue, 1], [{delay: hour, ttl: 60000}, schedule, 1], [{at, ttl: 60000}, enqueue, 1],
-    [{at, ttl: 2 * hour}, enqueue, 0], [{delay: hour}, enqueue, 0], [{delay: hour, ttl: 60000, replaceKey: "a", maxDelay: 1000}, enqueue, 0],
+export async function eachWarningOfANodeIsLoggedOnce() {
+  const hour = 3600000, at = new Date(Date.now() + hour), late = (id) => queue.task(1, {id, delay: hour, ttl: hour});
+  const fine = [{at, ttl: 2 * hour}, {delay: hour}, {delay: hour, ttl: 60000, replaceKey: "a", maxDelay: 1000}];
+  const follow = async (own) => {
+    const first = own.queue(`${name}-first`), worker = first.work((task) => task.addNext(late("next")));
+    await first.wait(await first.enqueue(1));
+    await worker.stop();
+  };
+  for (const [subject, add] of [
+    ["", (own) => own.enqueueMany(fine.map((options) => queue.task(1, options)))],
+    ["task one", (own) => own.enqueue(queue.task(1, {id: "one", at, ttl: 60000}))],
+    ["task listed", (own) => own.enqueueMany([queue.task(0), late("listed")])],
+    ["task across", (own) => own.enqueueMany([own.queue(`${name}-other`).task(0), late("across")], {atomic: true})],
+    ["task next", follow],
+    [`set ${name}`, (own) => own.sets.open(name, late())],
+    [`schedule ${name}`, (own) => own.schedules.set(name, late(), {every: 24 * hour})],
+    ["task \\S+", (own) => own.schedules.run(name)],
   ]) {
     const warnings = [], own = new Client({logger: {...quiet, warn: (text) => warnings.push(text)}});
-    await add(own, queue.task(1, options));
-    await add(own, queue.task(2, options));
-    assert.equal(warnings.filter((text) => text.includes("expire before it is due")).length, wanted, JSON.stringify(options));
+    await add(own);
+    await add(own);
     await own.close();
+    assert.match(warnings.filter((text) => text.includes("EXPIRES_BEFORE_DUE")).join("\n"),
+      subject ? new RegExp(`^fila: ${subject}: .*expire before it is due.*$`) : /^$/);
   }
+  const receipt = await client.enqueue(late("last"));
+  assert.deepEqual([receipt, receipt.warning], [{queue: name, id: "last", duplicate: false}, "EXPIRES_BEFORE_DUE"]);
 }
 
 export async function oneBadTaskFailsNoOther() {

@@ -223,7 +223,9 @@ function entryOf(task) {
 function outcomeOf(queue, { hasNewId }, { receipt, error } = {}) {
     if (!receipt)
         return (0, errors_js_1.errorOf)(error ?? { code: 2, message: "the node's answer has no receipt" });
-    if (!receipt.duplicate || hasNewId)
-        return { queue, id: receipt.task_id, duplicate: false };
-    return { queue, id: receipt.task_id, duplicate: true, firstState: (0, encoding_js_1.wordIn)(receipt.first_state ?? "") };
+    const outcome = { queue, id: receipt.task_id, duplicate: false };
+    if (receipt.duplicate && !hasNewId)
+        Object.assign(outcome, { duplicate: true, firstState: (0, encoding_js_1.wordIn)(receipt.first_state ?? "") });
+    // Programs compare whole receipts, so this is not enumerable.
+    return receipt.warning ? Object.defineProperty(outcome, "warning", { value: receipt.warning.reason }) : outcome;
 }

@@ -1,6 +1,7 @@
 import { Cluster } from "./cluster.js";
 import { FilaError } from "./errors.js";
 import { Transport } from "./transport.js";
+import { Warn } from "./warnings.js";
 /** Such as `console`, or a logger of pino or winston. */
 export interface Logger {
     warn(message: string): void;
@@ -29,13 +30,16 @@ export declare class Calls {
     readonly logger: Logger;
     private readonly habits;
     private warnedAt;
-    private warnedOfExpiry;
+    private readonly warnedOf;
     private readonly turns;
     private readonly changes;
     /** Nobody waits for the calls of a keeper. So those are `patient`: a try can outlast the timeout, as on a slow link. */
     constructor(cluster: Cluster, transport: Transport, timeout: number, logger: Logger, habits?: {
-        patient: boolean;
+        patient?: boolean;
+        warnOnce?: Warn;
     });
+    /** For the warnings of nodes. A keeper passes them on to its client. */
+    readonly warnOnce: Warn;
     /** `path` follows /v1/. Throws a FilaError. */
     call<Response>(method: string, path: string, request?: object, options?: CallOptions): Promise<Response>;
     /** Lets flush() wait for a change that takes more than one call. */

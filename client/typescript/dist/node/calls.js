@@ -4,9 +4,9 @@ Object.defineProperty(exports, "__esModule", { value: true });
 exports.remove = exports.listAll = exports.final = exports.timeForRepeats = exports.Calls = void 0;
 const encoding_js_1 = require("./encoding.js");
 const errors_js_1 = require("./errors.js");
-const expiry_js_1 = require("./expiry.js");
 const timers_js_1 = require("./timers.js");
 const turns_js_1 = require("./turns.js");
+const warnings_js_1 = require("./warnings.js");
 const TRY_TIMEOUT = 5000; // doubles after each
 const PAUSE_FIRST = 10, PAUSE_MOST = 500, RETRY_AFTER_MOST = 1000;
 const LAST_TRY = 250;
@@ -15,17 +15,24 @@ const BODY_MOST = 12 << 20; // of the HTTP port, which would close the connectio
 const WARN_AFTER = 1000, WARNINGS_APART = 10000;
 class Calls {
     /** Nobody waits for the calls of a keeper. So those are `patient`: a try can outlast the timeout, as on a slow link. */
-    constructor(cluster, transport, timeout, logger, habits = { patient: false }) {
+    constructor(cluster, transport, timeout, logger, habits = {}) {
         this.cluster = cluster;
         this.transport = transport;
         this.timeout = timeout;
         this.logger = logger;
         this.habits = habits;
         this.warnedAt = -Infinity;
-        this.warnedOfExpiry = false;
+        this.warnedOf = new Set();
         // Apart, so that polling holds up no other call. Those who make long waits limit them themselves.
         this.turns = { poll: new turns_js_1.Turns(16), look: new turns_js_1.Turns(16), change: new turns_js_1.Turns(32), wait: new turns_js_1.Turns(Infinity) };
         this.changes = new Set();
+        /** For the warnings of nodes. A keeper passes them on to its client. */
+        this.warnOnce = (reason, text) => {
+            if (this.warnedOf.has(reason))
+                return;
+            this.warnedOf.add(reason);
+            this.logger.warn(text);
+        };
     }
     /** `path` follows /v1/. Throws a FilaError. */
     call(method, path, request, options = {}) {
@@ -71,7 +78,9 @@ class Calls {
                         const overtime = this.habits.patient ? transfer + PAUSE_MOST : 0;
                         slowAt = (0, timers_js_1.now)() + patience + wait + transfer;
                         const limit = Math.min(slowAt + 3 * node.roundTrip, until() + overtime) - (0, timers_js_1.now)();
-                        return await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
+                        const answer = await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
+                        (0, warnings_js_1.reportWarnings)(request, answer, this.habits.warnOnce ?? this.warnOnce);
+                        return answer;
                     }
                     finally {
                         turns.end();
@@ -105,10 +114,6 @@ class Calls {
         const body = request && JSON.stringify(request);
         if (body && body.length > BODY_MOST)
             throw (0, errors_js_1.invalid)(`the request is too large: it has over ${BODY_MOST >> 20} MiB`);
-        if (!this.warnedOfExpiry && (0, expiry_js_1.hasEarlyExpiry)(request)) {
-            this.warnedOfExpiry = true;
-            this.logger.warn("fila: a task will expire before it is due, because ttl includes the delay; make ttl longer");
-        }
         return body;
     }
     async attempt(node, method, path, body, limit, onDoubt, signal) {

@@ -38,7 +38,8 @@ class Keeper {
             warn: (text) => tell({ kind: "log", level: "warn", text }),
             error: (text) => tell({ kind: "log", level: "error", text }),
         };
-        this.calls = new calls_js_1.Calls(cluster, transport, settings.timeout, logger, { patient: true });
+        const warnOnce = (reason, text) => tell({ kind: "warning", reason, text });
+        this.calls = new calls_js_1.Calls(cluster, transport, settings.timeout, logger, { patient: true, warnOnce });
         this.settler = new settler_js_1.Settler(this.calls, settings.queue, this.leases, this.stopping.signal);
         this.identity = {
             worker_id: `${host}-${process.pid}`, worker_info: { host, library: transport_js_1.LIBRARY },

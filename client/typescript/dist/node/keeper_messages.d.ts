@@ -109,6 +109,11 @@ export declare type ToWorker = {
     level: "warn" | "error";
     text: string;
 } | {
+    kind: "warning";
+    reason: string;
+    text: string;
+} | // of a node
+{
     kind: "failed";
     message: string;
     code: Code;

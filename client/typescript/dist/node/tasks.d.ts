@@ -47,6 +47,8 @@ export interface Receipt {
     duplicate: boolean;
     /** For a duplicate: what has become of that task. */
     firstState?: State;
+    /** If the task will not run as you asked: the reason, such as "EXPIRES_BEFORE_DUE". Not enumerable. */
+    readonly warning?: string;
 }
 /** Runs around what `next` does, and must call it once. A hook sees its error, but can't hide it. */
 export interface Hook {

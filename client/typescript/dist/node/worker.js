@@ -124,6 +124,8 @@ class Worker {
     hear(message) {
         if (message.kind === "log")
             return this.surroundings.logger[message.level](message.text);
+        if (message.kind === "warning")
+            return this.client.calls.warnOnce(message.reason, message.text);
         if (message.kind === "closed")
             return this.end();
         if (message.kind === "failed")

@@ -203,7 +203,8 @@ function entryOf(task) {
 function outcomeOf(queue, { hasNewId }, { receipt, error } = {}) {
     if (!receipt)
         return errorOf(error ?? { code: 2, message: "the node's answer has no receipt" });
-    if (!receipt.duplicate || hasNewId)
-        return { queue, id: receipt.task_id, duplicate: false };
-    return { queue, id: receipt.task_id, duplicate: true, firstState: wordIn(receipt.first_state ?? "") };
+    const outcome = { queue, id: receipt.task_id, duplicate: false };
+    if (receipt.duplicate && !hasNewId)
+        Object.assign(outcome, { duplicate: true, firstState: wordIn(receipt.first_state ?? "") });
+    return receipt.warning ? Object.defineProperty(outcome, "warning", { value: receipt.warning.reason }) : outcome;
 }

@@ -1,8 +1,8 @@
 import { durationOf } from "./encoding.js";
 import { bodyOf, FilaError, invalid, unavailable } from "./errors.js";
-import { hasEarlyExpiry } from "./expiry.js";
 import { deadline, jitter, now, sleep } from "./timers.js";
 import { Turns } from "./turns.js";
+import { reportWarnings } from "./warnings.js";
 const TRY_TIMEOUT = 5000;
 const PAUSE_FIRST = 10, PAUSE_MOST = 500, RETRY_AFTER_MOST = 1000;
 const LAST_TRY = 250;
@@ -10,16 +10,22 @@ const SLOWEST_BYTES_PER_MILLISECOND = 8;
 const BODY_MOST = 12 << 20;
 const WARN_AFTER = 1000, WARNINGS_APART = 10000;
 export class Calls {
-    constructor(cluster, transport, timeout, logger, habits = { patient: false }) {
+    constructor(cluster, transport, timeout, logger, habits = {}) {
         this.cluster = cluster;
         this.transport = transport;
         this.timeout = timeout;
         this.logger = logger;
         this.habits = habits;
         this.warnedAt = -Infinity;
-        this.warnedOfExpiry = false;
+        this.warnedOf = new Set();
         this.turns = { poll: new Turns(16), look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity) };
         this.changes = new Set();
+        this.warnOnce = (reason, text) => {
+            if (this.warnedOf.has(reason))
+                return;
+            this.warnedOf.add(reason);
+            this.logger.warn(text);
+        };
     }
     call(method, path, request, options = {}) {
         const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || path.includes(":wait") ? "look" : "change";
@@ -62,7 +68,9 @@ export class Calls {
                         const overtime = this.habits.patient ? transfer + PAUSE_MOST : 0;
                         slowAt = now() + patience + wait + transfer;
                         const limit = Math.min(slowAt + 3 * node.roundTrip, until() + overtime) - now();
-                        return await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
+                        const answer = await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
+                        reportWarnings(request, answer, this.habits.warnOnce ?? this.warnOnce);
+                        return answer;
                     }
                     finally {
                         turns.end();
@@ -95,10 +103,6 @@ export class Calls {
         const body = request && JSON.stringify(request);
         if (body && body.length > BODY_MOST)
             throw invalid(`the request is too large: it has over ${BODY_MOST >> 20} MiB`);
-        if (!this.warnedOfExpiry && hasEarlyExpiry(request)) {
-            this.warnedOfExpiry = true;
-            this.logger.warn("fila: a task will expire before it is due, because ttl includes the delay; make ttl longer");
-        }
         return body;
     }
     async attempt(node, method, path, body, limit, onDoubt, signal) {

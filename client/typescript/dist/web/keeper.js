@@ -33,7 +33,8 @@ export class Keeper {
             warn: (text) => tell({ kind: "log", level: "warn", text }),
             error: (text) => tell({ kind: "log", level: "error", text }),
         };
-        this.calls = new Calls(cluster, transport, settings.timeout, logger, { patient: true });
+        const warnOnce = (reason, text) => tell({ kind: "warning", reason, text });
+        this.calls = new Calls(cluster, transport, settings.timeout, logger, { patient: true, warnOnce });
         this.settler = new Settler(this.calls, settings.queue, this.leases, this.stopping.signal);
         this.identity = {
             worker_id: `${host}-${process.pid}`, worker_info: { host, library: LIBRARY },

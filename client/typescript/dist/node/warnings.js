@@ -1,0 +1,13 @@
+"use strict";
+// Finds the warnings in a node's answer.
+Object.defineProperty(exports, "__esModule", { value: true });
+exports.reportWarnings = void 0;
+function reportWarnings(request, answer, warn) {
+    const report = (kind, name, { warning }) => warning && warn(warning.reason, `fila: ${kind} ${name}: ${warning.message} (${warning.reason}, logged only once)`);
+    report(answer.set ? "set" : "schedule", request?.name, answer);
+    for (const receipt of answer.receipts ?? (answer.results ?? [answer]).map((each) => each.receipt)) {
+        if (receipt)
+            report("task", receipt.task_id, receipt);
+    }
+}
+exports.reportWarnings = reportWarnings;
