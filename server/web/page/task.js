@@ -68,7 +68,7 @@ function failedStep(attempt) {
       trace && el("details", {}, el("summary", {}, "Stack trace"), el("pre", {class: "stack", tabindex: "0"}, trace)));
 }
 
-// Only the history knows more than the state.
+// Only the history knows the last attempt.
 function endDetails({attempt, lease_time: start, end_time: end, worker_id: worker, end_reason: reason}) {
   return [
     start && el("p", {}, `after ${between(start, end)} in attempt ${attempt}`, worker && [" at ", workerLink(worker)]),
