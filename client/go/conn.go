@@ -69,13 +69,9 @@ func (c *conn) Invoke(ctx context.Context, method string, request, response any,
 	alone := func() *Error {
 		return c.attempt(ctx, laneOf(wait, size), wait, size, method, request, response, options)
 	}
-	for pause := pauseMin; ; pause = min(pause*3/2, pauseMax) {
-		var failure *Error
-		if pause == pauseMin {
-			failure = c.sharing.attempt(ctx, request, response, size, options, alone)
-		} else {
-			failure = alone()
-		}
+	attempt := func() *Error { return c.sharing.attempt(ctx, request, response, size, options, alone) }
+	for pause := pauseMin; ; pause, attempt = min(pause*3/2, pauseMax), alone {
+		failure := attempt()
 		if failure == nil {
 			c.logWarnings(ctx, request, response)
 			return nil

@@ -34,12 +34,12 @@ type Enqueue struct {
 
 var errNextSkipped = errors.New("fila: a hook returned no error, but its next function did not finish")
 
-// aroundEnqueue calls send with the tasks as the hooks leave them.
+// aroundEnqueue calls send with the tasks as the hooks leave them. It changes call.Tasks, so that must not be the user's slice.
 func (c *Client) aroundEnqueue(ctx context.Context, call Enqueue, send func(context.Context, []Task) error) error {
 	if len(c.hooks) == 0 {
 		return send(ctx, call.Tasks)
 	}
-	call.Queue, call.Tasks = cmp.Or(call.Queue, "default"), slices.Clone(call.Tasks)
+	call.Queue = cmp.Or(call.Queue, "default")
 	for i := range call.Tasks {
 		call.Tasks[i].Headers = maps.Clone(call.Tasks[i].Headers)
 	}

@@ -36,7 +36,8 @@ func nackFor(task attempt, err error) *filapb.NackRequest {
 		delay := durationpb.New(possibleDelay(chosen.delay))
 		return &filapb.NackRequest{Reason: cutReason(chosen.reason), Delay: delay, Snooze: true, WholeGroup: chosen.wholeGroup}
 	}
-	request := &filapb.NackRequest{Reason: reasonOf(err), StackTrace: errorTrace(err), Reject: errors.As(err, new(*rejection))}
+	reason := reasonOf(err)
+	request := &filapb.NackRequest{Reason: reason, StackTrace: errorTrace(err, reason), Reject: errors.As(err, new(*rejection))}
 	if !request.Reject {
 		request.Delay = durationpb.New(retryDelay(err, int(task.Attempt)))
 		request.Backoff = !errors.As(err, new(*retryError)) // then the delay is only for nodes older than 0.5.0

@@ -27,16 +27,16 @@ func crashTrace(reason string) string {
 }
 
 // errorTrace returns what %+v prints for an error, or "" if that is no more than its reason.
-func errorTrace(err error) string {
+func errorTrace(err error, reason string) string {
 	defer func() { _ = recover() }() // a broken Format method must not change how the task is settled
 	switch wrapper := err.(type) {   // these would hide that method
 	case *rejection:
-		return errorTrace(wrapper.error)
+		return errorTrace(wrapper.error, reason)
 	case *retryError:
-		return errorTrace(wrapper.error)
+		return errorTrace(wrapper.error, reason)
 	}
 	text := fmt.Sprintf("%+v", err)
-	if text == reasonOf(err) || text == "" {
+	if text == reason || text == "" {
 		return ""
 	}
 	return cutMiddle(text)

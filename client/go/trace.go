@@ -11,14 +11,7 @@ import (
 // refuses them while it is being upgraded, and tasks matter more. Every call tries its contexts first, so tracing
 // resumes when the upgrade is over.
 func (c *conn) dropTraces(ctx context.Context, failure *Error, tasks ...*filapb.NewTask) (dropped bool) {
-	if !failure.refusesTraces() {
-		return false
-	}
-	for _, task := range tasks {
-		if task.GetTraceparent() != "" {
-			task.Traceparent, task.Tracestate, dropped = "", "", true
-		}
-	}
+	dropped = failure.refusesTraces() && clearTraces(tasks)
 	if dropped && !c.warnedOfTraces.Swap(true) {
 		c.logger.WarnContext(ctx, "fila: tasks are added without their trace contexts until all nodes are upgraded")
 	}
@@ -31,10 +24,16 @@ func (r *run) dropInvalidTraces(err error, request *filapb.CompleteAndEnqueueReq
 		return false
 	}
 	r.logger.Warn("fila: follow-up tasks are added without their trace contexts", "task", request.Lease.TaskId, "error", err)
-	for _, task := range tasksIn(request) {
-		task.Traceparent, task.Tracestate = "", ""
+	return clearTraces(tasksIn(request))
+}
+
+func clearTraces(tasks []*filapb.NewTask) (cleared bool) {
+	for _, task := range tasks {
+		if task.GetTraceparent() != "" || task.GetTracestate() != "" {
+			task.Traceparent, task.Tracestate, cleared = "", "", true
+		}
 	}
-	return true
+	return cleared
 }
 
 func (e *Error) refusesTraces() bool { return e.Metadata["feature"] == "traces" }
