@@ -36,6 +36,7 @@ WAIT_SECONDS = 20.0  # for one call that waits
 WAITS_MOST = 4000  # at a node at the same time; it allows 8,192 calls from one address
 POLL_SECONDS = 5.0  # between the calls of the other waits
 PAUSE_FIRST, PAUSE_MOST = 0.01, 0.5
+WARNINGS_APART_SECONDS = 10.0  # however many calls have to wait
 SLOWEST_BYTES_PER_SECOND = 8 << 10
 
 log = logging.getLogger("fila")
@@ -80,6 +81,7 @@ class Calls:
         self._route = Route(servers)
         self._batch_size = BatchSize(timeout)
         self._waits: Set[object] = set()
+        self._quiet_until = 0.0
 
     def call(self, request: Any, *, wait: float = 0.0, timeout: Optional[float] = None, own_ids: bool = False) -> Steps[Any]:
         """The response. `wait`: how long the node may take on purpose. `timeout`: if not the client's.
@@ -98,7 +100,7 @@ class Calls:
         yield from self.sets.check_support(request, timeout)
         kind = SharedTry if _fits_in_batch(request) else Try
         deadline = began + (self.timeout if timeout is None else timeout) + wait
-        patience, pause, maybe_done, warned = TRY_SECONDS, PAUSE_FIRST, False, False
+        patience, pause, maybe_done = TRY_SECONDS, PAUSE_FIRST, False
         upload = upload_seconds(request)
         while True:
             node = ""
@@ -122,10 +124,11 @@ class Calls:
                 maybe_done = not failure.verdict and (maybe_done or error.maybe_done)
                 seconds = max(error.retry_after or 0.0, pause * random.uniform(0.5, 1.0))
                 if not failure.retry or _clock.now() + seconds + LEAST_SECONDS > deadline:
-                    raise self._final(failure, maybe_done, _clock.now() - began) from None
-                if not warned and _clock.now() > began + wait + 1.0:
+                    only_reads = isinstance(request, (queue_pb2.WaitTaskRequest, set_pb2.GetSetRequest))
+                    raise self._final(failure, maybe_done and not only_reads, _clock.now() - began) from None
+                if _clock.now() > max(began + wait + 1.0, self._quiet_until):
+                    self._quiet_until = _clock.now() + WARNINGS_APART_SECONDS
                     log.warning("waiting for Fila's nodes: %s", error)
-                    warned = True
                 yield Pause(seconds)
                 pause = min(pause * 1.5, PAUSE_MOST)
                 if wait:  # only the rest. Even a node with too many waits answers a call that has none left

@@ -315,6 +315,19 @@ class Calls(unittest.TestCase):
         with self.assertRaises(TypeError):
             _steps.method_of(queue_pb2.ConsumeRequest())
 
+    def test_share_one_warning_while_they_have_to_wait(self):
+        with self.assertLogs("fila", "WARNING") as logs:
+            for _ in range(2):
+                self.cluster.answers = [status("UNAVAILABLE", "NO_LEADER", retry_after=1)] * 3
+                self.enqueue()
+        self.assertEqual(len(logs.output), 1)
+
+    def test_know_that_a_wait_has_no_effect(self):
+        self.cluster.answers = [status("UNAVAILABLE")] * 1000
+        with self.assertRaises(fila.Unavailable) as raised:
+            self.cluster.carry_out(self.calls.wait(fila.Receipt("mail", "a"), 5))
+        self.assertNotIn("taken effect", str(raised.exception))
+
     def test_know_that_a_lost_answer_may_mean_success(self):
         self.cluster.answers = [status("UNAVAILABLE")] + [status("UNAVAILABLE", "NO_LEADER")] * 1000
         with self.assertLogs("fila", "WARNING"), self.assertRaises(fila.Unavailable) as raised:

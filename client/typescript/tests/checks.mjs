@@ -348,6 +348,11 @@ export async function anErrorTellsOfAnEarlierTryThatMayHaveWorked() {
     assert.rejects(own.enqueue(1), {maybeDone: true, message: /may have taken effect/}));
 }
 
+export async function aFailedWaitHasNoEffect() {
+  const answers = [[403, refusal(7, "PERMISSION_DENIED")], [503, {code: 14, message: "lost its leader", details: []}]];
+  await withStandIn({}, () => answers.pop(), (own) => assert.rejects(own.wait("a"), {code: "PERMISSION_DENIED", maybeDone: false}));
+}
+
 export async function aNodeThatIsSetAsideIsTheReason() {
   await withStandIn({set_aside: true}, assert.fail, (own) =>
     assert.rejects(own.enqueue(1), {reason: "SET_ASIDE", maybeDone: false, message: /is set aside$/}));

@@ -56,7 +56,7 @@ class Calls {
         let began = (0, timers_js_1.now)(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
         const until = () => began + wait + timeout, unwatch = this.cluster.watch();
         const onDoubt = () => {
-            maybeDone = true;
+            maybeDone = !options.isPoll && !path.includes(":wait"); // a wait changes nothing
             options.onDoubt?.();
         };
         try {

@@ -46,7 +46,7 @@ export class Calls {
         let began = now(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
         const until = () => began + wait + timeout, unwatch = this.cluster.watch();
         const onDoubt = () => {
-            maybeDone = true;
+            maybeDone = !options.isPoll && !path.includes(":wait");
             options.onDoubt?.();
         };
         try {
