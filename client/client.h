@@ -87,6 +87,9 @@ struct Options {
   // Called when calls have been waiting for a second, once per wait, with a reason for people to read. Runs on a thread
   // of the library; the rules for callbacks apply.
   std::function<void(const std::string&)> on_wait = nullptr;
+  // Gets a line for people when a node warns that a task will not run as asked, once for each reason. The rules for
+  // callbacks apply. Null: the lines go to stderr.
+  std::function<void(const std::string&)> log = nullptr;
 };
 
 // Returns OK for "host:port" and "[IPv6]:port", otherwise INVALID_ARGUMENT with a message for people.

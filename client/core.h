@@ -20,6 +20,7 @@
 #include "client/enqueue_pipeline.h"
 #include "client/loop.h"
 #include "client/node.h"
+#include "client/warning_log.h"
 
 namespace fila::client {
 
@@ -71,6 +72,7 @@ class Core {
     std::string address;
     SteadyTime until;
   } credible;
+  WarningLog warnings{options.log};
   Gate gate;
   ClientClock clock;
   Loop loop;

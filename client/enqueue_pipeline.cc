@@ -291,7 +291,10 @@ void EnqueuePipeline::Dispatch(Lock& lock) {
   std::vector<EnqueueBacklog::Completion> completions = std::exchange(backlog_.completions(), {});
   lock.unlock();
   const EnqueuePipeline* const outer = std::exchange(dispatching, this);
-  for (EnqueueBacklog::Completion& completion : completions) std::move(completion.done)(std::move(completion.result));
+  for (EnqueueBacklog::Completion& completion : completions) {
+    if (completion.result.ok()) core_.warnings.Read(completion.result->receipt);
+    std::move(completion.done)(std::move(completion.result));
+  }
   dispatching = outer;
   completions.clear();
   lock.lock();

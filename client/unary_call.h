@@ -144,6 +144,7 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
     const uint64_t lamport = core_.ReadMetadata(node_, *context_);
     if (status.ok()) {
       node_->NoteAnswer();
+      core_.warnings.Read(request_, response_);
       return Finish(std::move(response_), lamport);
     }
     Failure failure = node_->Reconsider(Classify(status), token_version_);

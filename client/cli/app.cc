@@ -76,11 +76,12 @@ class CommandLine {
   }
 
   int Execute(Console& console) {
-    common_.on_wait = [&console](const std::string& why) {
+    common_.log = [&console](const std::string& line) {
       // Clear the line first: it may contain a progress bar.
-      console.err << absl::StrCat(console.err_is_terminal ? "\r\033[K" : "", "fila: waiting: ", Escape(why), "\n")
+      console.err << absl::StrCat(console.err_is_terminal ? "\r\033[K" : "", "fila: ", Escape(line), "\n")
                   << std::flush;
     };
+    common_.on_wait = [this](const std::string& why) { common_.log("waiting: " + why); };
     return invocation_.run(common_, console);
   }
   CLI::App& app() { return app_; }

@@ -107,6 +107,6 @@ def people_read_that_a_duplicate_will_not_run(stage, _):
     queue = Queue(stage.shared_node, stage.queue)
     queue.add(kept="x", gone="x")
     queue.cancel("gone")
-    for task, note in ("kept", "is ready\n"), ("gone", "was cancelled, so nothing will run"):
+    for task, note in ("kept", " was added before and is ready\n"), ("gone", ": Nothing was added: "):
         again = run(stage, queue.node.address, "enqueue", "--queue", queue.name, "--task-id", task, "x")
-        assert again.output().endswith(" duplicate\n") and f"task {task} was added before and {note}" in again.log()
+        assert again.output().endswith(" duplicate\n") and f"task {task}{note}" in again.log()

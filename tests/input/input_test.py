@@ -239,7 +239,8 @@ class OthersText(Case):
         nack = {"leases": [self.lease(self.NAME)], "reason": self.TEXT, "reject": True}
         NODES.call(f"queues/{self.queue}/tasks:nack", nack)
         again = ("enqueue", "--task-id", self.NAME, "--group", self.NAME, "--header", f"note={self.TEXT}", "--wait")
-        self.shows((*again, "--payload", ""), f"task {self.NAME_SHOWN} was added", f"for good: {self.TEXT_SHOWN}")
+        self.shows((*again, "--payload", ""), f"task {self.NAME_SHOWN}: Nothing was added",
+                   f"for good: {self.TEXT_SHOWN}")
         self.shows(("enqueue", "--file", self.TEXT), self.TEXT_SHOWN)
         self.shows(("task", "list", f"--{self.NAME}"), self.NAME_SHOWN)
 

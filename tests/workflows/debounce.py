@@ -54,7 +54,7 @@ class Debounce(Case):
         self.addCleanup(c.wait_ready)
         self.addCleanup(c.start, killed)
         wait_until("the window is over", lambda: not c.add("late", "plain", delay="3600s")["duplicate"])
-        self.assertIn("this repeat replaces nothing", self.add("late", "old"))
+        self.assertIn("(ID_OF_CANCELLED_TASK)", self.add("late", "old"))
         self.assertEqual(self.runs("late"), ["new"])
 
     def test_the_longest_delay_counts_from_the_first_task_of_a_series(self) -> None:

@@ -40,6 +40,33 @@ class Surprises(Case):
             self.assertIn("expire before", self.said(command.format("short") + " --delay 1h --ttl 1m x"))
             self.assertEqual(self.said(command.format("long") + " --delay 1m --ttl 1h x"), "")
 
+    def test_every_way_to_add_a_task_prints_the_warning_of_the_node_once(self):
+        c = self.cluster
+        c.fila("queue", "create", "brief", "--ttl", "1m")
+        c.add("saved", "a", delay="3600s", payload_text="x")
+        late = "--queue brief --delay 1h"
+        file = r'[schedules.filed]\nevery = "1d"\nqueue = "brief"\ndelay = "1h"'
+        for command, name in ((f"fila enqueue {late} --task-id one x", "task one"),
+                              (f"seq 50 | fila enqueue {late}", "task .*"),
+                              (f"fila set open brief {late}", "set brief"),
+                              (f"fila schedule create brief --every 1d {late}", "schedule brief"),
+                              ("fila schedule run brief", "task .*"),
+                              (f"printf '{file}' | fila apply -", "schedule filed"),
+                              ("fila task list --queue saved --json --payload | fila task import --queue brief",
+                               "task a")):
+            self.assertRegex(c.shell(f"{command} 2>&1 >/dev/null"), rf"\Afila: {name}: .*\(EXPIRES_BEFORE_DUE\)\n\Z")
+
+    def test_an_id_that_will_not_run_is_explained_once(self):
+        c = self.cluster
+        again = "enqueue --queue taken --task-id a x"
+        self.said(again)
+        c.shell("fila task list --queue taken --json --payload > taken.jsonl")
+        c.settle("nack", *c.lease("taken"), reject=True)
+        self.assertRegex(self.said(again), r"\Afila: task a: .*\(ID_OF_DEAD_TASK\)\n\Z")
+        self.said("task cancel --queue taken a")
+        self.assertRegex(self.said(again), r"\Afila: task a: .*\(ID_OF_CANCELLED_TASK\)\n\Z")
+        self.assertEqual(self.said(f"task import {c.folder}/taken.jsonl"), "", "its summary says it")
+
     def test_a_schedule_brings_a_deleted_queue_back(self):
         c = self.cluster
         c.fila("schedule", "create", "daily", "--every", "1d", "--queue", "reports", "x")

@@ -18,6 +18,7 @@ client::Options OptionsOf(const Common& common) {
   options.via = common.via;
   options.security = common.security;
   options.on_wait = common.on_wait;
+  options.log = common.log;
   return options;
 }
 

@@ -48,6 +48,7 @@ struct Common {
   client::Via via = client::Via::kLeader;
   std::shared_ptr<const client::Security> security = nullptr;  // null: no TLS and no token
   std::function<void(const std::string&)> on_wait = nullptr;   // see client::Options
+  std::function<void(const std::string&)> log = nullptr;       // the same
 };
 
 // What `enqueue`, `set open` and `schedule create` say of their tasks.

@@ -21,7 +21,6 @@
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/queues/caller_trace.h"
 #include "client/cli/queues/line_reader.h"
-#include "client/cli/queues/setting_notes.h"
 #include "client/cli/queues/task.h"
 #include "common/proto_time.h"
 #include "common/uuid.h"
@@ -65,8 +64,8 @@ std::string ReceiptLine(const Common& common, const client::Enqueued& enqueued) 
   return Print(json);
 }
 
-// Says what became of the task that a duplicate repeats. Empty if there is nothing to say.
-std::string DuplicateNote(const v1::Receipt& receipt, const TaskFields& fields) {
+// Says what became of the task that a duplicate repeats. Empty if there is none, or the node's warning has said it.
+std::string DuplicateNote(const v1::Receipt& receipt) {
   const auto note = [&receipt](const char* state) {
     return absl::StrCat("task ", Escape(receipt.task_id()), " was added before and ", state);
   };
@@ -80,10 +79,9 @@ std::string DuplicateNote(const v1::Receipt& receipt, const TaskFields& fields) 
     case v1::FIRST_TASK_STATE_DONE:
       return note("is done");
     case v1::FIRST_TASK_STATE_DEAD:
-      return note("is a dead letter, so nothing will run; use fila dlq redrive, or another --task-id");
+      return receipt.has_warning() ? "" : note("is a dead letter");
     case v1::FIRST_TASK_STATE_CANCELLED:
-      if (!fields.replace_key.empty()) return note("was replaced or cancelled; this repeat replaces nothing");
-      return note("was cancelled, so nothing will run; use another --task-id");
+      return receipt.has_warning() ? "" : note("was cancelled or replaced");
     default:
       return "";
   }
@@ -235,12 +233,6 @@ class OrderedSender {
     if (result.ok()) {
       absl::StrAppend(&receipts_, ReceiptLine(common_, *result), "\n");
       AdaptWindow(slot);
-      // These ids are new, so a duplicate is a retry of ours, and matters only if the task is gone.
-      const v1::FirstTaskState state = result->receipt.first_state();
-      if (state == v1::FIRST_TASK_STATE_DEAD || state == v1::FIRST_TASK_STATE_CANCELLED) {
-        progress_.Clear();
-        console_.err << "fila: " << DuplicateNote(result->receipt, settings_.task) << std::endl;
-      }
       return;
     }
     ++failed_;
@@ -425,7 +417,7 @@ int SendOne(const Common& common, const EnqueueSettings& settings, std::string p
   }
   client = nullptr;  // ends the call if it is unfinished; its status then says whether it was sent
   std::lock_guard lock(mutex);
-  if (const std::string note = result->ok() ? DuplicateNote((*result)->receipt, settings.task) : ""; !note.empty()) {
+  if (const std::string note = result->ok() ? DuplicateNote((*result)->receipt) : ""; !note.empty()) {
     console.err << "fila: " << note << std::endl;
   }
   if (result->ok() && settings.until == EnqueueSettings::Until::kEnded) return kExitDone;
@@ -502,7 +494,6 @@ int AwaitResult(const Common& common, const EnqueueSettings& settings, Console& 
 
 int RunEnqueue(const Common& common, const EnqueueSettings& settings, Console& console) {
   IgnoreSigpipe();
-  NoteEarlyExpiry(console, settings.task, settings.at);
   if (settings.source == EnqueueSettings::Source::kLines || settings.files.size() > 1) {
     return SendMany(common, settings, "", console);
   }

@@ -19,6 +19,7 @@
 #include "client/cli/queues/task.h"
 #include "client/cli/queues/task_choice.h"
 #include "client/failure.h"
+#include "client/warning_log.h"
 #include "common/proto_time.h"
 #include "nlohmann/json.hpp"
 
@@ -88,6 +89,11 @@ const Count* CountOf(const v1::Receipt& receipt) {
   return state == v1::FIRST_TASK_STATE_DEAD ? &kAlreadyDead : &kAlreadyThere;
 }
 
+client::Options WithoutLog(client::Options options) {
+  options.log = [](const std::string&) {};
+  return options;
+}
+
 // Sends one atomic batch at a time, so no task overtakes a refused one, and a repeat keeps the order. Batches start
 // with one task and double. After a refusal they start again, which finds the task that caused it.
 class Importer {
@@ -97,7 +103,8 @@ class Importer {
         console_(console),
         stopped_(stopped),
         progress_(console, "import", 0),
-        client_(OptionsOf(common)) {}
+        warnings_(common.log),
+        client_(WithoutLog(OptionsOf(common))) {}
 
   // Returns the exit code.
   int Run(JsonObjects& input, Format format) {
@@ -170,6 +177,7 @@ class Importer {
       if (!results.ok()) return results.status();
       for (const absl::StatusOr<client::Enqueued>& result : *results) {
         if (!result.ok()) return result.status();
+        if (!result->receipt.duplicate()) warnings_.Read(result->receipt);
         answers.push_back(CountOf(result->receipt));
       }
     }
@@ -235,6 +243,7 @@ class Importer {
   Console& console_;
   const std::atomic<bool>& stopped_;
   Progress progress_;
+  client::WarningLog warnings_;  // only for new tasks, because the summary explains the others
   client::Client client_;
   std::deque<Pending> pending_;
   size_t pending_bytes_ = 0;

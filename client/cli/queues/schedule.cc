@@ -5,7 +5,6 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
-#include "client/cli/queues/setting_notes.h"
 #include "common/proto_time.h"
 
 namespace fila::cli {
@@ -70,7 +69,6 @@ int RunScheduleCreate(const Common& common, const ScheduleSettings& settings, Co
   }
   const absl::StatusOr<std::string> payload = settings.payload == "-" ? ReadPayload("-", console) : settings.payload;
   if (!payload.ok()) return FailToRead(console, "-", payload.status());
-  NoteEarlyExpiry(console, settings.task);
   *schedule->mutable_task() = ToTask(settings.task, *payload);
   v1::MissedTicks missed = v1::MISSED_TICKS_UNSPECIFIED;
   std::ignore = v1::MissedTicks_Parse("MISSED_TICKS_" + absl::AsciiStrToUpper(settings.missed), &missed);

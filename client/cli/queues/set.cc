@@ -10,7 +10,6 @@
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/caller_trace.h"
-#include "client/cli/queues/setting_notes.h"
 #include "common/proto_time.h"
 
 namespace fila::cli {
@@ -65,7 +64,6 @@ Request ForSet(const SetSettings& settings) {
 int RunSetOpen(const Common& common, const SetSettings& settings, Console& console) {
   const absl::StatusOr<std::string> payload = settings.payload == "-" ? ReadPayload("-", console) : settings.payload;
   if (!payload.ok()) return FailToRead(console, "-", payload.status());
-  NoteEarlyExpiry(console, settings.task);
   auto request = ForSet<v1::OpenSetRequest>(settings);
   request.set_queue(settings.queue);
   *request.mutable_task() = ToTask(settings.task, *payload);

@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "absl/time/clock.h"
 #include "client/cli/base/output.h"
 #include "common/proto_time.h"
 #include "common/rate_text.h"
@@ -121,13 +120,6 @@ void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rat
 absl::Duration LongestRetryDelay(const v1::QueueSettings& settings) {
   const absl::Duration longest = std::max(FromProto(settings.retry_delay()), FromProto(settings.retry_delay_max()));
   return longest == absl::ZeroDuration() ? absl::Minutes(7) : longest;
-}
-
-void NoteEarlyExpiry(Console& console, const TaskFields& task, std::optional<absl::Time> due) {
-  absl::Duration delay = due ? *due - absl::Now() : task.delay;
-  if (task.max_delay > absl::ZeroDuration()) delay = std::min(delay, task.max_delay);
-  if (task.ttl == absl::ZeroDuration() || task.ttl > delay) return;
-  Note(console, "the task will expire before it is due, because --ttl includes the delay; make --ttl longer");
 }
 
 void NoteSchedules(const Common& common, Console& console, const std::string& queue) {

@@ -22,9 +22,6 @@ void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rat
 // The longest pause of the queue's backoff, without its jitter.
 absl::Duration LongestRetryDelay(const v1::QueueSettings& settings);
 
-// Writes a note to stderr if the task's ttl ends before its delay, or before `due`.
-void NoteEarlyExpiry(Console& console, const TaskFields& task, std::optional<absl::Time> due = std::nullopt);
-
 // Writes a note to stderr if a schedule will bring this deleted queue back, without its settings.
 void NoteSchedules(const Common& common, Console& console, const std::string& queue);
 
