@@ -79,6 +79,12 @@ class Case(unittest.TestCase):
         assert done.returncode == 0 or "need version" in done.stderr, done.stderr
         return done.returncode == 0
 
+    def said(self, words, code=0):
+        """Runs `fila`, and returns its stderr."""
+        done = self.cluster.run(*words.split())
+        self.assertEqual(done.returncode, code, done.stderr)
+        return done.stderr
+
     def assert_refused(self, reason, *call):
         with self.assertRaises(harness.cluster.Refused) as raised:
             self.cluster.call(*call)

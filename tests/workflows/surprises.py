@@ -6,11 +6,6 @@ from stage import Case
 
 
 class Surprises(Case):
-    def said(self, words, code=0):
-        done = self.cluster.run(*words.split())
-        self.assertEqual(done.returncode, code, done.stderr)
-        return done.stderr
-
     def test_draining_a_queue_names_what_stays_in_it(self):
         c = self.cluster
         drain = "work --queue mail --json --parallel 8 --count 0 --wait 1s"

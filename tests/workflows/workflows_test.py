@@ -12,6 +12,7 @@ from group_control import GroupControl  # noqa: F401
 from harness import main
 from history import Causes, History  # noqa: F401
 from insight import Insight  # noqa: F401
+from leftovers import Leftovers  # noqa: F401
 from limits import Limits  # noqa: F401
 from listings import Groups, Previews  # noqa: F401
 from sets import Sets, SetsAndFaults  # noqa: F401

@@ -9,6 +9,7 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/table.h"
+#include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/task.h"
 #include "client/cli/queues/task_choice.h"
 #include "nlohmann/json.hpp"
@@ -181,6 +182,12 @@ int RunDlqRedrive(const Common& common, const DlqSettings& settings, Console& co
       console.out << ", not dead " << sum.not_dead() << ", not found " << sum.not_found();
     }
     console.out << std::endl;
+  }
+  if (sum.redriven() > 0) {
+    Leftovers(common, console, settings.to_queue.empty() ? settings.tasks.queue : settings.to_queue)
+        .PausesOf(settings.tasks);
+  } else if (sum.not_dead() + sum.not_found() > 0) {
+    Leftovers(common, console, settings.tasks.queue).NotStarted(settings.tasks.task_ids);
   }
   return sum.redriven() == 0 ? kExitNothing : kExitDone;
 }

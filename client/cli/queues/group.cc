@@ -1,4 +1,5 @@
 // `fila group`: shows the groups of a queue, and limits or pauses one of them.
+#include <algorithm>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
@@ -7,6 +8,7 @@
 #include "client/cli/base/output.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
+#include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/setting_notes.h"
 #include "client/cli/queues/task.h"
 
@@ -88,6 +90,16 @@ int ChangeGroup(const Common& common, const GroupArguments& arguments, Console& 
   const std::string command =
       absl::StrCat("fila group update ", arguments.queue, " --group=", ShellWord(arguments.group));
   NoteRoundedRate(console, {.command = command}, request.settings().rate(), updated->settings().rate());
+  Leftovers left(common, console, arguments.queue);
+  const v1::GroupSettings& asked = request.settings();
+  left.LimitsOfQueue(asked);
+  if (asked.paused() || asked.rate().per_second() > 0) left.LeasedOfGroup(arguments.group);
+  const bool resumes =
+      asked.has_paused() ? !asked.paused() : std::ranges::count(request.update_mask().paths(), "paused") > 0;
+  if (resumes) {
+    left.PausedDeliveries("");
+    left.DelayedOfGroup(arguments.group);
+  }
   return exit_code;
 }
 

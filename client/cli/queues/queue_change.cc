@@ -2,6 +2,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/report.h"
+#include "client/cli/queues/leftovers.h"
+#include "client/cli/queues/notes.h"
 #include "client/cli/queues/setting_notes.h"
 #include "client/failure.h"
 #include "common/proto_time.h"
@@ -178,12 +180,10 @@ int RunQueuePause(const Common& common, const QueueChangeSettings& settings, Con
   request.set_enqueues(settings.enqueues);
   return Report<v1::PauseQueueResponse>(
       common, console, "queue pause", client.PauseQueue(std::move(request)), [&](const auto&) {
-        v1::GetQueueStatsRequest ask;
-        ask.set_queue(settings.queue);
-        const auto stats = client.GetQueueStats(std::move(ask));
-        const uint64_t leased = stats.ok() ? stats->leased() : 0;
+        const auto stats = StatsForNotes(client, settings.queue);
+        const uint64_t leased = stats ? stats->leased() : 0;
         if (leased == 0) return std::string("paused\n");
-        return absl::StrCat("paused; workers still have ", leased, leased == 1 ? " task\n" : " tasks\n");
+        return absl::StrCat("paused; workers still have ", NumberOf(leased, "task"), "\n");
       });
 }
 
@@ -193,17 +193,24 @@ int RunQueueResume(const Common& common, const QueueChangeSettings& settings, Co
   request.set_queue(settings.queue);
   request.set_deliveries(settings.deliveries);
   request.set_enqueues(settings.enqueues);
-  return Report<v1::ResumeQueueResponse>(common, console, "queue resume", client.ResumeQueue(std::move(request)),
-                                         [](const auto&) { return "resumed\n"; });
+  const int exit_code = Report<v1::ResumeQueueResponse>(
+      common, console, "queue resume", client.ResumeQueue(std::move(request)), [](const auto&) { return "resumed\n"; });
+  if (exit_code != kExitDone) return exit_code;
+  Leftovers left(common, console, settings.queue);
+  left.PausedEnqueues();
+  left.PausedDeliveries(std::nullopt);
+  return exit_code;
 }
 
 int RunQueuePurge(const Common& common, const QueueChangeSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
   v1::PurgeQueueRequest request;
   request.set_queue(settings.queue);
-  return Report<v1::PurgeQueueResponse>(
+  const int exit_code = Report<v1::PurgeQueueResponse>(
       common, console, "queue purge", client.PurgeQueue(std::move(request)),
       [](const auto& purged) { return "cancelled " + std::to_string(purged.cancelled()) + "\n"; });
+  if (exit_code == kExitDone) Leftovers(common, console, settings.queue).History();
+  return exit_code;
 }
 
 int RunQueueDelete(const Common& common, const QueueChangeSettings& settings, Console& console) {

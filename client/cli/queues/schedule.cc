@@ -5,6 +5,8 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
+#include "client/cli/queues/leftovers.h"
+#include "client/cli/queues/notes.h"
 #include "common/proto_time.h"
 
 namespace fila::cli {
@@ -55,6 +57,21 @@ Request Named(const ScheduleSettings& settings) {
   return request;
 }
 
+std::optional<v1::Schedule> ScheduleNamed(const Common& common, const std::string& name) {
+  return ScheduleForNotes(common, [&](const v1::ListedSchedule& listed) { return listed.schedule().name() == name; });
+}
+
+void NotePauses(const Common& common, Console& console, const std::optional<v1::Schedule>& schedule) {
+  if (!schedule) return;
+  Leftovers left(common, console, schedule->queue());
+  left.PausedEnqueues();
+  left.PausedDeliveries(schedule->task().group());
+}
+
+void NoteAddedTasks(const Common& common, Console& console, const std::optional<v1::Schedule>& schedule) {
+  if (schedule) Leftovers(common, console, schedule->queue()).TasksOfSchedule(schedule->name());
+}
+
 int RunScheduleCreate(const Common& common, const ScheduleSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
   v1::CreateScheduleRequest request;
@@ -75,9 +92,10 @@ int RunScheduleCreate(const Common& common, const ScheduleSettings& settings, Co
   schedule->set_missed(missed);
   if (settings.overlap == "skip") schedule->set_overlap(v1::OVERLAP_SKIP);
   request.set_replace(settings.replace);
-  return Report<v1::CreateScheduleResponse>(common, console, "schedule create",
-                                            client.CreateSchedule(std::move(request)),
-                                            NextOf<v1::CreateScheduleResponse>);
+  const int exit_code = Report<v1::CreateScheduleResponse>(
+      common, console, "schedule create", client.CreateSchedule(request), NextOf<v1::CreateScheduleResponse>);
+  if (exit_code == kExitDone) NotePauses(common, console, *schedule);
+  return exit_code;
 }
 
 int RunScheduleList(const Common& common, Console& console) {
@@ -101,30 +119,39 @@ int RunScheduleList(const Common& common, Console& console) {
 
 int RunSchedulePause(const Common& common, const ScheduleSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
-  return Report<v1::PauseScheduleResponse>(common, console, "schedule pause",
-                                           client.PauseSchedule(Named<v1::PauseScheduleRequest>(settings)),
-                                           [](const auto&) { return "paused\n"; });
+  const int exit_code = Report<v1::PauseScheduleResponse>(
+      common, console, "schedule pause", client.PauseSchedule(Named<v1::PauseScheduleRequest>(settings)),
+      [](const auto&) { return "paused\n"; });
+  if (exit_code == kExitDone) NoteAddedTasks(common, console, ScheduleNamed(common, settings.name));
+  return exit_code;
 }
 
 int RunScheduleResume(const Common& common, const ScheduleSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
-  return Report<v1::ResumeScheduleResponse>(common, console, "schedule resume",
-                                            client.ResumeSchedule(Named<v1::ResumeScheduleRequest>(settings)),
-                                            NextOf<v1::ResumeScheduleResponse>);
+  const int exit_code = Report<v1::ResumeScheduleResponse>(
+      common, console, "schedule resume", client.ResumeSchedule(Named<v1::ResumeScheduleRequest>(settings)),
+      NextOf<v1::ResumeScheduleResponse>);
+  if (exit_code == kExitDone) NotePauses(common, console, ScheduleNamed(common, settings.name));
+  return exit_code;
 }
 
 int RunScheduleRun(const Common& common, const ScheduleSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
-  return Report<v1::RunScheduleResponse>(
+  const int exit_code = Report<v1::RunScheduleResponse>(
       common, console, "schedule run", client.RunSchedule(Named<v1::RunScheduleRequest>(settings)),
       [](const auto& run) { return absl::StrCat("added task ", run.receipt().task_id(), "\n"); });
+  if (exit_code == kExitDone) NotePauses(common, console, ScheduleNamed(common, settings.name));
+  return exit_code;
 }
 
 int RunScheduleDelete(const Common& common, const ScheduleSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
-  return Report<v1::DeleteScheduleResponse>(common, console, "schedule delete",
-                                            client.DeleteSchedule(Named<v1::DeleteScheduleRequest>(settings)),
-                                            [](const auto&) { return "deleted\n"; });
+  const auto before = ScheduleNamed(common, settings.name);
+  const int exit_code = Report<v1::DeleteScheduleResponse>(
+      common, console, "schedule delete", client.DeleteSchedule(Named<v1::DeleteScheduleRequest>(settings)),
+      [](const auto&) { return "deleted\n"; });
+  if (exit_code == kExitDone) NoteAddedTasks(common, console, before);
+  return exit_code;
 }
 
 }  // namespace

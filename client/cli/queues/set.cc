@@ -10,6 +10,7 @@
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/caller_trace.h"
+#include "client/cli/queues/notes.h"
 #include "common/proto_time.h"
 
 namespace fila::cli {
@@ -77,6 +78,10 @@ int RunSetOpen(const Common& common, const SetSettings& settings, Console& conso
     trace.Stamp(request.mutable_task());
     opened = client.OpenSet(request);
   } while (trace.Refused(opened.status()));
+  if (opened.ok() && opened->set().state() == v1::SET_STATE_FINISHED) {
+    Note(console, "nothing was opened, because this set has finished; to free its name: fila set delete ",
+         settings.name);
+  }
   return Report<v1::OpenSetResponse>(common, console, "set open", opened, SetSummary<v1::OpenSetResponse>);
 }
 
@@ -128,9 +133,14 @@ int RunSetList(const Common& common, Console& console) {
 
 int RunSetDelete(const Common& common, const SetSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
-  return Report<v1::DeleteSetResponse>(common, console, "set delete",
-                                       client.DeleteSet(ForSet<v1::DeleteSetRequest>(settings)),
-                                       [](const auto&) { return "deleted\n"; });
+  const auto before = client::Client(OptionsForNotes(common)).GetSet(ForSet<v1::GetSetRequest>(settings));
+  const int exit_code = Report<v1::DeleteSetResponse>(common, console, "set delete",
+                                                      client.DeleteSet(ForSet<v1::DeleteSetRequest>(settings)),
+                                                      [](const auto&) { return "deleted\n"; });
+  if (exit_code != kExitDone || !before.ok() || before->set().pending() == 0) return exit_code;
+  Note(console, "its ", NumberOf(before->set().pending(), "pending member"),
+       " will still run, without a set; to stop tasks, see fila task cancel --help");
+  return exit_code;
 }
 
 }  // namespace

@@ -3,27 +3,17 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
-#include <ostream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/cli/base/output.h"
+#include "client/cli/queues/notes.h"
 #include "common/proto_time.h"
 #include "common/rate_text.h"
 
 namespace fila::cli {
 namespace {
-
-template <typename... Words>
-void Note(Console& console, const Words&... words) {
-  console.err << "fila: " << absl::StrCat(words...) << std::endl;
-}
-
-// "1 task", "2 tasks"
-std::string NumberOf(uint64_t number, const char* noun) {
-  return absl::StrCat(number, " ", noun, number == 1 ? "" : "s");
-}
 
 uint64_t UnfinishedIn(const v1::GetQueueStatsResponse& stats) {
   return stats.ready() + stats.leased() + stats.delayed();
@@ -123,20 +113,12 @@ absl::Duration LongestRetryDelay(const v1::QueueSettings& settings) {
 }
 
 void NoteSchedules(const Common& common, Console& console, const std::string& queue) {
-  client::Client client(OptionsForNotes(common));
-  v1::ListSchedulesRequest ask;
-  ask.set_page_size(kPageSize);
-  do {
-    const auto page = client.ListSchedules(ask);
-    if (!page.ok()) return;
-    for (const v1::ListedSchedule& listed : page->schedules()) {
-      const v1::Schedule& schedule = listed.schedule();
-      if (listed.paused() || (schedule.queue().empty() ? "default" : schedule.queue()) != queue) continue;
-      return Note(console, "schedule ", schedule.name(), " will create queue ", queue,
-                  " again, with the default settings; to see all schedules: fila schedule list");
-    }
-    ask.set_page_token(page->next_page_token());
-  } while (!ask.page_token().empty());
+  const auto schedule = ScheduleForNotes(common, [&](const v1::ListedSchedule& listed) {
+    return !listed.paused() && (listed.schedule().queue().empty() ? "default" : listed.schedule().queue()) == queue;
+  });
+  if (!schedule) return;
+  Note(console, "schedule ", schedule->name(), " will create queue ", queue,
+       " again, with the default settings; to see all schedules: fila schedule list");
 }
 
 UpdateNotes::UpdateNotes(const Common& common, v1::UpdateQueueRequest request)

@@ -16,6 +16,8 @@
 #include "client/cli/base/output.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
+#include "client/cli/queues/leftovers.h"
+#include "client/cli/queues/notes.h"
 #include "client/cli/queues/task_choice.h"
 #include "common/proto_time.h"
 #include "common/uuid.h"
@@ -159,11 +161,21 @@ int RunTaskRerun(const Common& common, const TaskSettings& settings, Console& co
   if (client::OutcomeUnknown(copy.status())) {
     return Fail(console, "task rerun", copy.status(), "repeat it with --new-id " + ShellWord(request.new_task_id()));
   }
-  if (!copy.ok()) return FailNamed(console, "task rerun", WithUpgradeHint(copy.status()));
-  return Report<v1::RerunTaskResponse>(common, console, "task rerun", copy, [](const auto& added) {
+  if (!copy.ok()) {
+    const int exit_code = FailNamed(console, "task rerun", WithUpgradeHint(copy.status()));
+    if (exit_code == kExitNothing) Leftovers(common, console, settings.queue).NotStarted({settings.task_id});
+    return exit_code;
+  }
+  const int exit_code = Report<v1::RerunTaskResponse>(common, console, "task rerun", copy, [](const auto& added) {
     return absl::StrCat(added.duplicate() ? "nothing added: the queue already has task " : "added task ",
                         Escape(added.task_id()), "\n");
   });
+  if (copy->duplicate() && !settings.new_task_id.empty()) {
+    Note(console, "to add another copy, change --new-id or leave it out");
+  } else {
+    Leftovers(common, console, settings.queue).PausesOf({.task_ids = {copy->task_id()}});
+  }
+  return exit_code;
 }
 
 }  // namespace

@@ -9,6 +9,8 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/table.h"
+#include "client/cli/queues/leftovers.h"
+#include "client/cli/queues/notes.h"
 #include "client/cli/queues/task.h"
 #include "client/cli/queues/task_choice.h"
 #include "common/cut_text.h"
@@ -56,16 +58,26 @@ std::vector<std::string> EndedRow(const v1::ListedTask& listed, const TasksSetti
 
 // An empty list must not look as if nothing had run.
 void NoteMissingHistory(client::Client& client, const std::string& queue, Console& console) {
-  v1::GetQueueStatsRequest request;
-  request.set_queue(queue);
-  const auto stats = client.GetQueueStats(std::move(request));
-  if (!stats.ok() || FromProto(stats->settings().keep_done()) != absl::ZeroDuration()) return;
+  const auto stats = StatsForNotes(client, queue);
+  if (!stats || FromProto(stats->settings().keep_done()) != absl::ZeroDuration()) return;
   console.err << "fila: this queue keeps no ended tasks; to keep them from now on: fila queue update " << stats->queue()
               << " --keep-done 7d" << std::endl;
 }
 
 nlohmann::ordered_json JsonOf(const v1::ListedTask& listed, const TasksSettings& settings) {
   return settings.with_payload ? ToJson(listed) : ToJson(listed.task());
+}
+
+void NoteWhatIsLeft(const Common& common, const TasksSettings& settings, Console& console, const std::string& command,
+                    uint64_t changed) {
+  const bool missed = changed < settings.task_ids.size();
+  if (command == "cancel" && !missed) return;
+  Leftovers left(common, console, settings.queue);
+  if (missed) left.QueueAmongIds(settings);
+  if (command == "erase") left.NotErased(settings);
+  if (command != "run" && command != "release") return;
+  if (missed && !settings.dry_run) left.NotStarted(settings.task_ids);
+  if (changed > 0 || command == "run") left.PausesOf(settings);
 }
 
 // Repeats the call until it has seen every task, and adds up the results of `count`.
@@ -92,7 +104,9 @@ int ChangeTasks(const Common& common, const TasksSettings& settings, Console& co
     const absl::StatusOr<Response> response = (client.*call)(request);
     if (!response.ok()) {
       if (changed > 0) console.err << "fila: task " << command << ": " << changed << " tasks are done, then:\n";
-      return FailNamed(console, "task " + command, WithUpgradeHint(response.status()));
+      const int exit_code = FailNamed(console, "task " + command, WithUpgradeHint(response.status()));
+      if (exit_code == kExitNothing) Leftovers(common, console, settings.queue).QueueAmongIds(settings);
+      return exit_code;
     }
     changed += ((*response).*count)();
     sum = *response;
@@ -107,6 +121,7 @@ int ChangeTasks(const Common& common, const TasksSettings& settings, Console& co
     if (named.size() > changed) console.out << "; not found or in another state: " << named.size() - changed;
     console.out << std::endl;
   }
+  NoteWhatIsLeft(common, settings, console, command, changed);
   return changed == 0 ? kExitNothing : kExitDone;
 }
 
