@@ -17,6 +17,7 @@ fila_layer(NAME fila_cli
     queues/worker.cc queues/task_choice.cc queues/import.cc queues/json_objects.cc queues/saved_task.cc
     queues/leftovers.cc queues/notes.cc
     settings/apply.cc settings/cluster_settings.cc settings/export.cc settings/keys.cc settings/settings_file.cc
+    settings/staying.cc
     work/left_behind.cc work/output_guard.cc work/parallel_printer.cc work/task_json.cc work/task_printer.cc
     work/work.cc
   LINK fila_client fila_journal fila_requests fila_store tomlplusplus::tomlplusplus

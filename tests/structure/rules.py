@@ -37,7 +37,7 @@ ARROWS = {
     "client/cli/bench": COMMAND,
     "client/cli/cluster": COMMAND,
     "client/cli/queues": COMMAND,
-    "client/cli/settings": COMMAND,
+    "client/cli/settings": {"client/cli/queues", *COMMAND},
     "client/cli/exec": COMMAND,
     "client/cli/post": {"client/cli/exec", *COMMAND},
     "client/cli/work": {"client/cli/exec", "client/cli/post", *COMMAND},

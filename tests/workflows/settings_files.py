@@ -4,6 +4,7 @@ import base64
 import re
 import tomllib
 
+from harness.cluster import caller
 from stage import Case, Cluster
 
 EVERYTHING = """
@@ -118,6 +119,50 @@ class SettingsFiles(Case):
         self.assertEqual(c.task_ids("other"), {"waiting"})
         self.assertEqual(self.apply("# nothing\n", "--prune").returncode, 2)
 
+    def test_what_stays_is_named_and_reset_spares_other_queues(self):
+        self.own_cluster()
+        self.assertEqual(self.apply(EVERYTHING).stderr + self.apply(EVERYTHING).stderr, "")
+        self.said("queue create other --rate 1")
+        self.said("schedule create extra --every 1d --queue mail.eu")
+        before = self.exported()
+        small = '[queues."mail.eu".groups.ana]\n[schedules.report]\ncron = "30 6 * * mon-fri"\nqueue = "mail.eu"\n'
+        for options in (), ("--dry-run",):
+            done = self.apply(small, *options)
+            self.assertEqual((done.returncode, done.stdout), (0, "nothing to change\n"))
+            for line in re.findall(r"(?m)^(?!every|cron|queue|payload|headers)\w+ = .*", EVERYTHING):
+                self.assertIn(line, done.stderr)
+            self.assertRegex(done.stderr, r"(?s)payload, headers, .*\[schedules.extra\].*--reset")
+            self.assertNotRegex(done.stderr, r"queues.other|binary")
+        self.apply(small, "--reset", "--dry-run")
+        self.assertEqual(self.exported(), before)
+        self.cluster.shell(self.apply(small, "--reset").stderr.rpartition(": ")[2])
+        before["queues"]["mail.eu"] = {"max_attempts": 20, "dedup_window": "10m"}
+        before["schedules"] = {"binary": before["schedules"]["binary"], **tomllib.loads(small)["schedules"]}
+        self.assertEqual(self.exported(), before)
+        for options in (), ("--reset",):
+            done = self.apply(small, *options)
+            self.assertEqual(done.stdout + done.stderr, "nothing to change\n")
+
+    def test_a_team_resets_its_queue_with_the_permission_for_that_queue(self):
+        self.cluster = self.enterContext(Cluster((1,)).guard("secret", caller("team", "secret", admin=["mail"])))
+        self.said("queue create mail --rate 1 --max-attempts 3")
+        done = self.apply("[queues.mail]", "--reset")
+        self.assertEqual(done.stdout, 'change [queues.mail]\n  - rate = "1 per second"\n')
+        self.assertIn("max_attempts and dedup_window", done.stderr)
+        self.assertEqual(self.apply('[queues.mail]\nmax_attempts = 3\ndedup_window = "10m"').stderr, "")
+
+    def test_a_change_gets_the_notes_of_queue_update(self):
+        for queue in "typed", "filed":
+            self.cluster.fill(queue, ana=3)
+            self.cluster.lease(queue, most=1)
+        notes = self.said("queue update typed --ttl 1h --time-limit 1h --max-tasks 2").replace("typed", "filed")
+        self.assertEqual(notes.count("\n"), 3)
+        text = '[queues.filed]\nttl = "1h"\ntime_limit = "1h"\nmax_tasks = 2\n'
+        self.assertEqual(self.apply(text, "--dry-run").stderr, notes)
+        self.assertEqual(self.apply(text).stderr, notes)
+        self.assertEqual(self.apply(text + "max_leased = 9").stderr, "")
+        self.assertIn("--ttl 0 --existing", self.apply("[queues.filed]", "--reset").stderr)
+
     def test_a_file_removes_no_task_from_a_history(self):
         c = self.cluster
         c.fila("queue", "create", "kept", "--keep-done", "30d")
@@ -134,11 +179,13 @@ class SettingsFiles(Case):
         text = "".join(f"[queues.big.groups.c{number}]\nmax_leased = {number + 1}\n" for number in range(1050))
         self.assertEqual(self.apply(text).returncode, 0)
         self.assertEqual(self.exported()["queues"]["big"]["groups"], tomllib.loads(text)["queues"]["big"]["groups"])
+        self.assertIn("stay in 1030 more groups", self.apply("[queues.big]").stderr)
 
     def test_a_mistake_names_its_line_and_nothing_is_changed(self):
         for table, line in (("queues.a", 'lease = "0.5s"'), ("queues.a", "lease = 30"), ("queues.a", "atempts = 3"),
                             ("queues.a", "max_attempts = 1001"), ("queues.a", "burst = 3"), ("queues.a", "ttl = 1d"),
                             ("queues.a", "paused = true"), ("queues.a", "max_tasks = -1"), ("queues.a", "rate = [1]"),
+                            ("queues.a", "dedup_window = 0"), ("queues.a", "burst = 0\nrate = 1"),
                             ("queues.a.groups.g", 'rate = "fast"'), ("schedules.s", 'cron = "61 * * * *"'),
                             ("queues.a", "[queues.Mail]"), ("queues.a", "[queues.mail.eu]"), ("queues.a", "[queue.b]"),
                             ("queues.a", "[schedules.s]"), ("schedules.s", 'time_zone = "Mars"\ncron = "@daily"'),

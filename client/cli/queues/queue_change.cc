@@ -115,14 +115,6 @@ void DeclareQueueSettings(Command command, QueueChangeSettings& to) {
       .Needs(per_group);
 }
 
-void NoteRoundedRates(Console& console, const std::string& queue, const v1::QueueSettings& asked,
-                      const v1::QueueSettings& applied) {
-  const std::string command = "fila queue update " + queue;
-  NoteRoundedRate(console, {.command = command}, asked.rate(), applied.rate());
-  NoteRoundedRate(console, {.command = command, .rate = "--rate-per-group", .burst = "--burst-per-group"},
-                  asked.rate_per_group(), applied.rate_per_group());
-}
-
 // An older node ignores these settings. If they are all that an update has, it refuses that as empty.
 template <typename Response>
 bool LacksHistory(const v1::QueueSettings& asked, const absl::StatusOr<Response>& response) {
@@ -158,14 +150,15 @@ int RunQueueUpdate(const Common& common, const QueueChangeSettings& settings, Co
   request.set_queue(settings.queue);
   FillSettings(settings, request.mutable_settings());
   request.set_apply_to_existing(settings.existing);
-  UpdateNotes notes(common, request);
+  client::Client for_notes(OptionsForNotes(common));
+  const auto before = StatsForNotes(for_notes, settings.queue);
   const auto updated = client.UpdateQueue(request);
   if (LacksHistory(request.settings(), updated)) return FailWithoutHistory(console, "queue update");
   const int exit_code = Report<v1::UpdateQueueResponse>(
       common, console, "queue update", updated, [](const auto& done) { return SettingsTable(done.settings()); });
   if (!updated.ok()) return exit_code;
-  NoteRoundedRates(console, settings.queue, request.settings(), updated->settings());
-  notes.Write(console);
+  NoteUpdate(for_notes, console, request, before ? std::optional(before->settings()) : std::nullopt,
+             updated->settings());
   if (!settings.existing || updated->applied_to_existing()) return exit_code;
   return Fail(console, "queue update",
               absl::FailedPreconditionError("the settings are saved, but not applied to the tasks in the queue: "

@@ -94,6 +94,30 @@ void NoteRate(Console& console, const RateOptions& options, const v1::Rate& aske
   }
 }
 
+void NoteOwnSettings(client::Client& client, Console& console, const std::string& queue,
+                     const v1::QueueSettings& before, const v1::QueueSettings& now) {
+  const bool new_rate = now.rate_per_group().per_second() != before.rate_per_group().per_second() ||
+                        now.rate_per_group().burst() != before.rate_per_group().burst();
+  const bool new_limit = now.max_leased_per_group() != before.max_leased_per_group();
+  if (!new_rate && !new_limit) return;
+  v1::ListGroupsRequest ask;
+  ask.set_queue(queue);
+  ask.set_max_groups(kPageSize);
+  ask.set_only_restricted(true);
+  const auto listed = client.ListGroups(ask);
+  if (!listed.ok()) return;
+  const auto note = [&](const char* option, bool (v1::GroupSettings::*has_own)() const) {
+    const auto own = [has_own](const v1::GroupSummary& group) { return (group.settings().*has_own)(); };
+    const auto number = static_cast<uint64_t>(std::count_if(listed->groups().begin(), listed->groups().end(), own));
+    if (number == 0) return;
+    Note(console, option, "-per-group does not apply to ", listed->total_groups() > kPageSize ? "at least " : "",
+         NumberOf(number, "group"), " with another ", option, " (fila group list ", queue,
+         " --restricted); to apply it: fila group reset ", queue, " GROUP ", option);
+  };
+  if (new_rate) note("--rate", &v1::GroupSettings::has_rate);
+  if (new_limit) note("--max-leased", &v1::GroupSettings::has_max_leased);
+}
+
 }  // namespace
 
 void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& applied) {
@@ -105,6 +129,14 @@ void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rat
        absl::StrFormat("%.2g%% %s", std::abs(percent), percent > 0 ? "more" : "less"), " than ", wanted,
        "; for the exact rate, run this once all nodes have version 0.4.0: ", options.command, " ", options.rate, " ",
        ShellWord(wanted), asked.burst() == 0 ? "" : absl::StrCat(" ", options.burst, " ", asked.burst()));
+}
+
+void NoteRoundedRates(Console& console, const std::string& queue, const v1::QueueSettings& asked,
+                      const v1::QueueSettings& applied) {
+  const std::string command = "fila queue update " + queue;
+  NoteRoundedRate(console, {.command = command}, asked.rate(), applied.rate());
+  NoteRoundedRate(console, {.command = command, .rate = "--rate-per-group", .burst = "--burst-per-group"},
+                  asked.rate_per_group(), applied.rate_per_group());
 }
 
 absl::Duration LongestRetryDelay(const v1::QueueSettings& settings) {
@@ -121,57 +153,24 @@ void NoteSchedules(const Common& common, Console& console, const std::string& qu
        " again, with the default settings; to see all schedules: fila schedule list");
 }
 
-UpdateNotes::UpdateNotes(const Common& common, v1::UpdateQueueRequest request)
-    : client_(OptionsForNotes(common)), request_(std::move(request)) {
-  if (const auto stats = Stats()) before_ = stats->settings();
-}
-
-void UpdateNotes::Write(Console& console) {
-  const v1::QueueSettings& asked = request_.settings();
-  const std::optional<v1::GetQueueStatsResponse> stats = Stats();
+void NoteUpdate(client::Client& client, Console& console, const v1::UpdateQueueRequest& request,
+                const std::optional<v1::QueueSettings>& before, const v1::QueueSettings& after) {
+  const v1::QueueSettings& asked = request.settings();
+  NoteRoundedRates(console, request.queue(), asked, after);
+  std::optional<v1::GetQueueStatsResponse> stats = StatsForNotes(client, request.queue());
   if (!stats) {
-    if (request_.apply_to_existing() || !(asked.has_default_ttl() || asked.has_dead_letter_retention())) return;
+    if (request.apply_to_existing() || !(asked.has_default_ttl() || asked.has_dead_letter_retention())) return;
     return Note(console, "--ttl and --dead-retention reach the tasks already in the queue only with --existing");
   }
-  if (!request_.apply_to_existing()) NoteExpiry(console, asked, before_, *stats);
+  *stats->mutable_settings() = after;
+  if (!request.apply_to_existing()) NoteExpiry(console, asked, before, *stats);
   NoteSize(console, asked, *stats);
-  if (!before_) return;
-  NotePast(console, *before_, *stats);
-  NoteRate(console, {}, asked.rate(), before_->rate(), *stats);
+  if (!before) return;
+  NotePast(console, *before, *stats);
+  NoteRate(console, {}, asked.rate(), before->rate(), *stats);
   NoteRate(console, {.rate = "--rate-per-group", .burst = "--burst-per-group"}, asked.rate_per_group(),
-           before_->rate_per_group(), *stats);
-  if (UnfinishedIn(*stats) > 0) NoteOwnSettings(console, stats->settings());
-}
-
-std::optional<v1::GetQueueStatsResponse> UpdateNotes::Stats() {
-  v1::GetQueueStatsRequest ask;
-  ask.set_queue(request_.queue());
-  auto stats = client_.GetQueueStats(std::move(ask));
-  if (!stats.ok()) return std::nullopt;
-  return *std::move(stats);
-}
-
-void UpdateNotes::NoteOwnSettings(Console& console, const v1::QueueSettings& now) {
-  const bool new_rate = now.rate_per_group().per_second() != before_->rate_per_group().per_second() ||
-                        now.rate_per_group().burst() != before_->rate_per_group().burst();
-  const bool new_limit = now.max_leased_per_group() != before_->max_leased_per_group();
-  if (!new_rate && !new_limit) return;
-  v1::ListGroupsRequest ask;
-  ask.set_queue(request_.queue());
-  ask.set_max_groups(kPageSize);
-  ask.set_only_restricted(true);
-  const auto listed = client_.ListGroups(ask);
-  if (!listed.ok()) return;
-  const auto note = [&](const char* option, bool (v1::GroupSettings::*has_own)() const) {
-    const auto own = [has_own](const v1::GroupSummary& group) { return (group.settings().*has_own)(); };
-    const auto number = static_cast<uint64_t>(std::count_if(listed->groups().begin(), listed->groups().end(), own));
-    if (number == 0) return;
-    Note(console, option, "-per-group does not apply to ", listed->total_groups() > kPageSize ? "at least " : "",
-         NumberOf(number, "group"), " with another ", option, " (fila group list ", request_.queue(),
-         " --restricted); to apply it: fila group reset ", request_.queue(), " GROUP ", option);
-  };
-  if (new_rate) note("--rate", &v1::GroupSettings::has_rate);
-  if (new_limit) note("--max-leased", &v1::GroupSettings::has_max_leased);
+           before->rate_per_group(), *stats);
+  if (UnfinishedIn(*stats) > 0) NoteOwnSettings(client, console, request.queue(), *before, after);
 }
 
 }  // namespace fila::cli

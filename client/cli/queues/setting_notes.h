@@ -18,6 +18,8 @@ struct RateOptions {
 
 // Writes a note to stderr if the nodes have rounded the rate.
 void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& applied);
+void NoteRoundedRates(Console& console, const std::string& queue, const v1::QueueSettings& asked,
+                      const v1::QueueSettings& applied);
 
 // The longest pause of the queue's backoff, without its jitter.
 absl::Duration LongestRetryDelay(const v1::QueueSettings& settings);
@@ -25,23 +27,10 @@ absl::Duration LongestRetryDelay(const v1::QueueSettings& settings);
 // Writes a note to stderr if a schedule will bring this deleted queue back, without its settings.
 void NoteSchedules(const Common& common, Console& console, const std::string& queue);
 
-// Notes on the tasks and groups that an update leaves alone. Construct it before the update is sent. Its own calls only
-// read, and give up soon: if one fails, there are fewer notes, but no error.
-class UpdateNotes {
- public:
-  UpdateNotes(const Common& common, v1::UpdateQueueRequest request);
-
-  // Writes the notes to stderr. Call this after the update has succeeded.
-  void Write(Console& console);
-
- private:
-  std::optional<v1::GetQueueStatsResponse> Stats();
-  void NoteOwnSettings(Console& console, const v1::QueueSettings& now);
-
-  client::Client client_;
-  const v1::UpdateQueueRequest request_;
-  std::optional<v1::QueueSettings> before_;
-};
+// Writes notes on the tasks and groups that an update leaves alone. `before` and `after` are all settings of the queue.
+// The update need not have been made.
+void NoteUpdate(client::Client& client, Console& console, const v1::UpdateQueueRequest& request,
+                const std::optional<v1::QueueSettings>& before, const v1::QueueSettings& after);
 
 }  // namespace fila::cli
 

@@ -1,5 +1,7 @@
 // `fila apply`: gives the cluster the settings of a file. It finds all changes before it makes the first.
+#include <algorithm>
 #include <functional>
+#include <optional>
 #include <ostream>
 #include <set>
 #include <vector>
@@ -8,8 +10,11 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
+#include "client/cli/queues/leftovers.h"
+#include "client/cli/queues/setting_notes.h"
 #include "client/cli/settings/cluster_settings.h"
 #include "client/cli/settings/settings_file.h"
+#include "client/cli/settings/staying.h"
 #include "common/text_file.h"
 #include "nlohmann/json.hpp"
 
@@ -21,30 +26,25 @@ constexpr size_t kSettingsFileBytesMax = size_t{64} << 20;
 struct ApplySettings {
   std::string path;
   bool dry_run = false;
+  bool reset = false;
   bool prune = false;
 };
 
 // One call, for one table of the file.
 struct TableChange {
-  struct Difference {
-    const SettingKey* key;
-    std::string from;  // as ValueOfKey
-    std::string to;
-  };
-
   std::string table;
   std::string action;  // "create", "change" or "delete"
-  std::vector<Difference> differences;
+  std::vector<KeyDifference> differences;
   std::function<absl::Status()> make;
+  std::function<void(const Common&, Console&)> note = nullptr;  // says what the call leaves alone
 };
 
 // Only for the settings that `counts` accepts.
-std::vector<TableChange::Difference> DifferencesOf(const google::protobuf::Message& from,
-                                                   const google::protobuf::Message& to,
-                                                   const std::function<bool(const SettingKey&)>& counts) {
-  std::vector<TableChange::Difference> differences;
+std::vector<KeyDifference> DifferencesOf(const google::protobuf::Message& from, const google::protobuf::Message& to,
+                                         const std::function<bool(const SettingKey&)>& counts) {
+  std::vector<KeyDifference> differences;
   for (const SettingKey& key : KeysOf(to)) {
-    TableChange::Difference one{.key = &key, .from = ValueOfKey(key, from), .to = ValueOfKey(key, to)};
+    KeyDifference one{.key = &key, .from = ValueOfKey(key, from), .to = ValueOfKey(key, to)};
     if (one.from != one.to && counts(key)) differences.push_back(std::move(one));
   }
   return differences;
@@ -55,17 +55,32 @@ bool NamesSetting(const FileTable<Settings>& table, const SettingKey& key) {
   return std::ranges::any_of(table.keys, [&](const auto& named) { return named.first->setting() == key.setting(); });
 }
 
-google::protobuf::FieldMask MaskOf(const std::vector<TableChange::Difference>& differences) {
+google::protobuf::FieldMask MaskOf(const std::vector<KeyDifference>& differences) {
   std::set<std::string> paths;
-  for (const TableChange::Difference& difference : differences) paths.insert(difference.key->setting());
+  for (const KeyDifference& difference : differences) paths.insert(difference.key->setting());
   google::protobuf::FieldMask mask;
   mask.mutable_paths()->Add(paths.begin(), paths.end());
   return mask;
 }
 
+// The notes of `fila queue update`, as if it had been given just the settings in the mask.
+void NoteQueueChange(const Common& common, Console& console, v1::UpdateQueueRequest request,
+                     const v1::QueueSettings& before, const v1::QueueSettings& stored) {
+  v1::QueueSettings after = before;
+  request.clear_settings();
+  for (const SettingKey& key : KeysOf(stored)) {
+    if (std::ranges::count(request.update_mask().paths(), key.setting()) == 0) continue;
+    CopyKey(key, stored, request.mutable_settings());
+    CopyKey(key, stored, &after);
+  }
+  client::Client client(OptionsForNotes(common));
+  NoteUpdate(client, console, request, before, after);
+}
+
 class ChangeFinder {
  public:
-  ChangeFinder(client::Client& client, bool prune) : client_(client), prune_(prune) {}
+  ChangeFinder(client::Client& client, const ApplySettings& settings)
+      : client_(client), prune_(settings.prune), reset_(settings.reset || settings.prune) {}
 
   absl::Status Find(SettingsFile file) {
     if (prune_) {
@@ -80,12 +95,11 @@ class ChangeFinder {
       FindOfQueue(name, queue);
       if (absl::Status status = FindOfGroups(name, queue.groups); !status.ok()) return status;
     }
-    return prune_ || !file.schedules.empty() ? FindOfSchedules(file) : absl::OkStatus();
+    return FindOfSchedules(file);
   }
 
   const std::vector<TableChange>& changes() const { return changes_; }
-  // Queues whose history the file would end, if it were pruned like other settings.
-  const std::vector<std::string>& spared() const { return spared_; }
+  const Staying& staying() const { return staying_; }
 
  private:
   // Needs only the permission for this queue.
@@ -99,13 +113,26 @@ class ChangeFinder {
     return absl::OkStatus();
   }
 
+  // Two defaults depend on the node, and only `monitor` can read them. Without that, the queue's values stand in.
+  v1::QueueSettings DefaultsFor(const FileQueue& wanted, const v1::QueueSettings& now) {
+    if (prune_ || (wanted.settings.has_max_attempts() && wanted.settings.has_dedup_window())) return now_.defaults;
+    if (!first_page_) {
+      v1::ListQueuesRequest request;
+      request.set_page_size(1);
+      first_page_ = client_.ListQueues(std::move(request));
+    }
+    if (first_page_->ok()) return (*first_page_)->default_settings();
+    staying_.Unchecked("values of max_attempts and dedup_window", first_page_->status());
+    return now;
+  }
+
   // An old file must not undo a longer history that somebody has asked for since.
   absl::Status CheckHistoryStays(const std::string& name, const FileQueue& wanted) {
     const auto now = now_.queues.find(name);
     if (now == now_.queues.end()) return absl::OkStatus();
     const v1::QueueSettings stored = AsStored(wanted.settings, now_.defaults).value();
     const auto named = [&wanted](const SettingKey& key) { return NamesSetting(wanted, key); };
-    for (const TableChange::Difference& difference : DifferencesOf(now->second, stored, named)) {
+    for (const KeyDifference& difference : DifferencesOf(now->second, stored, named)) {
       absl::StatusOr<bool> removes = false;
       if (difference.key->name == "keep_done_bytes") removes = KeepsMoreThan(name, stored.keep_done_bytes());
       if (difference.key->name == "keep_done") removes = KeepsOlderThan(name, stored.keep_done());
@@ -139,10 +166,10 @@ class ChangeFinder {
   }
 
   void FindOfQueue(const std::string& name, const FileQueue& wanted) {
-    const v1::QueueSettings stored = AsStored(wanted.settings, now_.defaults).value();
     const auto named = [&wanted](const SettingKey& key) { return NamesSetting(wanted, key); };
     const auto now = now_.queues.find(name);
     if (now == now_.queues.end()) {
+      const v1::QueueSettings stored = AsStored(wanted.settings, now_.defaults).value();
       v1::CreateQueueRequest request;
       request.set_queue(name);
       *request.mutable_settings() = wanted.settings;
@@ -153,38 +180,51 @@ class ChangeFinder {
            }});
       return;
     }
+    const v1::QueueSettings& before = now->second;
+    const v1::QueueSettings stored = AsStored(wanted.settings, DefaultsFor(wanted, before)).value();
     // A file must name these two to change them, because they can remove the tasks of the history.
-    auto differences = DifferencesOf(now->second, stored, [&](const SettingKey& key) {
-      const bool spares = !named(key) && key.name.starts_with("keep_done");
-      if (prune_ && spares && (spared_.empty() || spared_.back() != name)) spared_.push_back(name);
-      return named(key) || (prune_ && !spares);
-    });
+    const auto spared = [&](const SettingKey& key) { return !named(key) && key.name.starts_with("keep_done"); };
+    const auto changes = [&](const SettingKey& key) { return named(key) || (reset_ && !spared(key)); };
+    const auto stays = [&](const SettingKey& key) { return !changes(key) && !spared(key); };
+    staying_.History(name, DifferencesOf(before, stored, spared));
+    staying_.Keys(TableOfQueue(name), DifferencesOf(before, stored, stays));
+    auto differences = DifferencesOf(before, stored, changes);
     if (differences.empty()) return;
     v1::UpdateQueueRequest request;
     request.set_queue(name);
     *request.mutable_settings() = wanted.settings;
     *request.mutable_update_mask() = MaskOf(differences);
     changes_.push_back({TableOfQueue(name), "change", std::move(differences),
-                        [this, request] { return client_.UpdateQueue(request).status(); }});
+                        [this, request] { return client_.UpdateQueue(request).status(); },
+                        [request, before, stored](const Common& common, Console& console) {
+                          NoteQueueChange(common, console, request, before, stored);
+                        }});
   }
 
   absl::Status FindOfGroups(const std::string& queue, std::map<std::string, FileTable<v1::GroupSettings>> groups) {
-    if (groups.empty() && !prune_) return absl::OkStatus();
     auto now = ReadOwnGroupSettings(client_, queue);
+    if (!now.ok() && groups.empty() && !reset_) {
+      staying_.Unchecked("groups", now.status());
+      return absl::OkStatus();
+    }
     if (!now.ok()) return now.status();
     for (const auto& [name, settings] : *now) groups.try_emplace(name);
     for (const auto& group : groups) {
       const FileTable<v1::GroupSettings>& wanted = group.second;
-      auto differences = DifferencesOf((*now)[group.first], AsStored(wanted.settings).value(),
-                                       [&](const SettingKey& key) { return prune_ || NamesSetting(wanted, key); });
+      const std::string table = TableOfGroup(queue, group.first);
+      const v1::GroupSettings stored = AsStored(wanted.settings).value();
+      const auto changes = [&](const SettingKey& key) { return reset_ || NamesSetting(wanted, key); };
+      const auto stay = DifferencesOf((*now)[group.first], stored, std::not_fn(changes));
+      wanted.line == 0 ? staying_.Group(table, stay) : staying_.Keys(table, stay);
+      auto differences = DifferencesOf((*now)[group.first], stored, changes);
       if (differences.empty()) continue;
       v1::UpdateGroupRequest request;
       request.set_queue(queue);
       request.set_group(group.first);
       *request.mutable_settings() = wanted.settings;
       *request.mutable_update_mask() = MaskOf(differences);
-      changes_.push_back({TableOfGroup(queue, group.first), "change", std::move(differences),
-                          [this, request] { return client_.UpdateGroup(request).status(); }});
+      changes_.push_back(
+          {table, "change", std::move(differences), [this, request] { return client_.UpdateGroup(request).status(); }});
     }
     return absl::OkStatus();
   }
@@ -197,7 +237,7 @@ class ChangeFinder {
       const v1::Schedule before = exists ? now->at(name) : v1::Schedule();
       v1::CreateScheduleRequest request;
       request.set_replace(exists);
-      v1::Schedule& schedule = *request.mutable_schedule() = exists && !prune_ ? before : wanted.settings;
+      v1::Schedule& schedule = *request.mutable_schedule() = exists && !reset_ ? before : wanted.settings;
       if (wanted.settings.has_every()) schedule.clear_time_zone();
       for (const auto& [key, line] : wanted.keys) CopyKey(*key, wanted.settings, &schedule);
       const absl::StatusOr<v1::Schedule> stored = AsStored(schedule);
@@ -206,26 +246,39 @@ class ChangeFinder {
             absl::StrCat("[", TableOfSchedule(name), "] in line ", wanted.line,
                          " does not fit what the schedule has now: ", stored.status().message()));
       }
-      auto differences = DifferencesOf(before, *stored, [](const SettingKey&) { return true; });
+      const auto all = [](const SettingKey&) { return true; };
+      staying_.Keys(TableOfSchedule(name), DifferencesOf(*stored, AsStored(wanted.settings).value_or(*stored), all));
+      auto differences = DifferencesOf(before, *stored, all);
       if (differences.empty()) continue;
       changes_.push_back({TableOfSchedule(name), exists ? "change" : "create", std::move(differences),
                           [this, request] { return client_.CreateSchedule(request).status(); }});
     }
     for (const auto& [name, schedule] : *now) {
-      if (!prune_ || file.schedules.contains(name)) continue;
+      if (file.schedules.contains(name) || !(prune_ || file.queues.contains(schedule.queue()))) continue;
+      if (!reset_) {
+        staying_.Schedule(schedule);
+        continue;
+      }
       v1::DeleteScheduleRequest request;
       request.set_name(name);
-      changes_.push_back(
-          {TableOfSchedule(name), "delete", {}, [this, request] { return client_.DeleteSchedule(request).status(); }});
+      changes_.push_back({TableOfSchedule(name),
+                          "delete",
+                          {},
+                          [this, request] { return client_.DeleteSchedule(request).status(); },
+                          [request, queue = schedule.queue()](const Common& common, Console& console) {
+                            Leftovers(common, console, queue).TasksOfSchedule(request.name());
+                          }});
     }
     return absl::OkStatus();
   }
 
   client::Client& client_;
-  const bool prune_;
+  const bool prune_;  // the file stands for all queues and schedules
+  const bool reset_;  // a missing key stands for its default
   ClusterQueues now_;
+  std::optional<absl::StatusOr<v1::ListQueuesResponse>> first_page_;
   std::vector<TableChange> changes_;
-  std::vector<std::string> spared_;
+  Staying staying_;
 };
 
 void PrintChange(const TableChange& change, const Common& common, Console& console) {
@@ -259,21 +312,19 @@ int RunApply(const Common& common, const ApplySettings& settings, Console& conso
     return kExitWrongUse;
   }
   client::Client client(OptionsOf(common));
-  ChangeFinder finder(client, settings.prune);
+  ChangeFinder finder(client, settings);
   if (const absl::Status found = finder.Find(*std::move(file)); !found.ok())
     return Fail(console, "apply: nothing was changed", found);
   for (const TableChange& change : finder.changes()) {
     const absl::Status made = settings.dry_run ? absl::OkStatus() : change.make();
     if (!made.ok()) return Fail(console, absl::StrCat("apply: stopped at [", change.table, "]"), made, "run it again");
     PrintChange(change, common, console);
+    if (change.note) change.note(common, console);
   }
-  for (const std::string& queue : finder.spared()) {
-    console.err << "fila: --prune leaves the history of " << queue
-                << " alone; `fila queue update --keep-done 0` ends it" << std::endl;
+  if (common.format == Format::kPeople && (finder.changes().empty() || settings.dry_run)) {
+    console.out << (finder.changes().empty() ? "nothing to change" : "nothing was changed (--dry-run)") << std::endl;
   }
-  if (common.format == Format::kJson) return kExitDone;
-  if (finder.changes().empty()) console.out << "nothing to change" << std::endl;
-  if (!finder.changes().empty() && settings.dry_run) console.out << "nothing was changed (--dry-run)" << std::endl;
+  finder.staying().Write(console);
   return kExitDone;
 }
 
@@ -286,7 +337,10 @@ void DeclareApply(Command fila) {
       RunApply);
   apply.Text("file", to.path, "a TOML file as from fila export; - reads stdin", FileProblem).Type("FILE").Required();
   apply.Flag("--dry-run", to.dry_run, "change nothing, only show the difference");
-  apply.Flag("--prune", to.prune, "also reset the settings and delete the schedules that the file does not name");
+  apply.Flag("--reset", to.reset,
+             "in the file's queues and schedules, also reset the settings that it does not name, and delete other "
+             "schedules of these queues");
+  apply.Flag("--prune", to.prune, "as --reset, but for all queues and schedules of the cluster");
 }
 
 }  // namespace fila::cli

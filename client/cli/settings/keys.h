@@ -35,6 +35,12 @@ struct SettingKey {
   Type type;
 };
 
+struct KeyDifference {
+  const SettingKey* key;
+  std::string from;  // as ValueOfKey
+  std::string to;
+};
+
 // In the order of an export.
 std::span<const SettingKey> KeysOf(const google::protobuf::Message& message);
 
