@@ -2,7 +2,8 @@ fila_layer(NAME fila_cli
   SOURCES
     app.cc
     base/arguments.cc base/command.cc base/completion.cc base/interruptible_input.cc base/json.cc base/options.cc
-    base/output.cc base/progress.cc base/stop_signals.cc base/suggest.cc base/table.cc
+    base/output.cc base/progress.cc base/spellings.cc base/stop_signals.cc base/suggest.cc base/table.cc
+    base/unread_input.cc
     bench/bench.cc bench/bench_library.cc bench/bench_recorder.cc bench/bench_report.cc bench/bench_run.cc
     bench/bench_schedule.cc bench/bench_stubs.cc
     cluster/can_stop.cc cluster/cluster.cc cluster/events.cc cluster/health.cc cluster/inspect.cc cluster/members.cc

@@ -45,7 +45,8 @@ TEST_F(CliWordsTest, APayloadNeedsNoFlag) {
   EXPECT_EQ(Fila({"enqueue", "--task-id", "mine", "hello there"}).code, kExitDone);
   EXPECT_EQ(Payloads(), (std::vector<std::string>{"hello", "hello there"}));
   EXPECT_EQ(Fila({"enqueue", "hello", "there"}).err,
-            "fila: \"there\" is one argument too many; text with spaces needs quotes (fila enqueue --help)\n");
+            "fila: \"there\" is one argument too many; a queue needs --queue; text with spaces needs quotes (fila "
+            "enqueue --help)\n");
 }
 
 TEST_F(CliWordsTest, EachLineFromAPipeBecomesATask) {

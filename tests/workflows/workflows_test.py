@@ -17,6 +17,7 @@ from limits import Limits  # noqa: F401
 from listings import Groups, Previews  # noqa: F401
 from sets import Sets, SetsAndFaults  # noqa: F401
 from settings_files import SettingsFiles  # noqa: F401
+from spellings import Spellings  # noqa: F401
 from surprises import Surprises  # noqa: F401
 from waiting import Waiting  # noqa: F401
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/spellings.h"
 
 namespace fila::cli {
 namespace {
@@ -84,11 +85,12 @@ void TakeValue(const CLI::App& app, const CLI::Option& option, const std::string
   }
 }
 
-void TakeWord(const CLI::App& app, const std::string& word, Typed* typed) {
+void TakeWord(const CLI::App& app, std::string word, Typed* typed) {
   if (typed->awaiting != nullptr) {
     TakeValue(app, *std::exchange(typed->awaiting, nullptr), word, typed);
     return;
   }
+  word = ResolveAlias(*typed->command, word);
   if (absl::StartsWith(word, "--")) {
     const size_t equals = word.find('=');
     const CLI::Option* option = FindOption(typed->command, word.substr(0, equals));

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/base/completion.h"
+#include "client/cli/base/spellings.h"
 
 namespace fila::cli {
 
@@ -102,6 +103,7 @@ std::vector<std::string> MarkValues(const CLI::App& fila, const std::vector<std:
   bool only_values = false;
   bool value_next = false;
   for (std::string word : arguments) {
+    if (!value_next && !only_values) word = ResolveAlias(*command, word);
     const auto inner = command->get_subcommands([&](const CLI::App* one) { return one->get_name() == word; });
     if (std::exchange(value_next, false) || only_values || word == "++" || word.starts_with('[')) {
       word.insert(0, 1, kValueMark);

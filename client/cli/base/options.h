@@ -104,7 +104,7 @@ struct Command {
 };
 
 // The arguments in the reverse order that CLI11 takes, with marks on values that it would misread: all after "--",
-// empty ones as in "--group=", and "[a,b]", which it would split. Options remove the marks.
+// empty ones as in "--group=", and "[a,b]", which it would split. Options remove the marks. Resolves aliases.
 std::vector<std::string> MarkValues(const CLI::App& fila, const std::vector<std::string>& arguments);
 inline constexpr char kValueMark = '\0';  // no argument can contain it
 

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/spellings.h"
 
 namespace fila::cli {
 namespace {
@@ -43,29 +44,52 @@ std::string DescribeOption(const std::string& option, const CLI::App& app, const
       for (const std::string& known_name : known->get_lnames()) names.push_back("--" + known_name);
     }
   }
-  const std::string meant = Closest(name, names);
+  std::string meant = MeantBy(command, name);
+  if (meant.empty()) meant = Closest(name, names);
   const bool maybe_id = meant.empty() && command.get_option_no_throw("task-id") != nullptr;
   return absl::StrCat("there is no option \"", name, "\"", DidYouMean(meant),
                       maybe_id ? "; put -- before an id that starts with a dash" : "");
 }
 
+// The word is either a value without its option, or the rest of a text.
+std::string DescribeExtra(const std::string& word, const CLI::App& command) {
+  const auto lacks = [&](const char* name) {
+    const CLI::Option* option = command.get_option_no_throw(name);
+    return option != nullptr && option->count() == 0;
+  };
+  const auto has_text = [](const CLI::Option* option) {
+    return option->count() > 0 && option->get_items_expected_max() > 0 && option->get_name() != "--queue";
+  };
+  std::string what = absl::StrCat("\"", word, "\" is one argument too many");
+  if (lacks("--queue")) {
+    what += "; a queue needs --queue";
+  } else if (lacks("--state")) {
+    what += "; a state needs --state";
+  } else if (lacks("--exec")) {
+    what += "; a command needs --exec";
+  } else if (lacks("--task-id") && command.get_name() != "enqueue") {
+    what += "; a task needs --task-id";
+  } else if (command.get_parent()->get_parent() == nullptr && command.get_name() == "status") {
+    what += DidYouMean("fila queue stats");
+  }
+  return command.get_options(has_text).empty() ? what : what + "; text with spaces needs quotes";
+}
+
 // Explains a word that `command` does not know.
 std::string DescribeStray(const std::string& word, const CLI::App& app, const CLI::App& command) {
   if (IsOption(word)) return DescribeOption(word, app, command);
-  if (command.get_require_subcommand_min() == 0) {
-    return absl::StrCat("\"", word, "\" is one argument too many; text with spaces needs quotes");
-  }
+  if (command.get_require_subcommand_min() == 0) return DescribeExtra(word, command);
+  const std::string unknown = absl::StrCat("there is no command \"", word, "\"");
+  if (const std::string meant = MeantBy(command, word); !meant.empty()) return unknown + DidYouMean(meant);
   std::vector<std::string> names;
   for (const CLI::App* known : command.get_subcommands(nullptr)) names.push_back(known->get_name());
   // Prefer an exact match in a group, such as `fila dlq redrive` for `redrive`, to a command with a similar name.
   for (const CLI::App* group : app.get_subcommands(nullptr)) {
     for (const CLI::App* known : group->get_subcommands(nullptr)) {
-      if (known->get_name() != word) continue;
-      return absl::StrCat("there is no command \"", word, "\"",
-                          DidYouMean(absl::StrCat("fila ", group->get_name(), " ", word)));
+      if (known->get_name() == word) return unknown + DidYouMean(absl::StrCat("fila ", group->get_name(), " ", word));
     }
   }
-  return absl::StrCat("there is no command \"", word, "\"", DidYouMean(Closest(word, names)));
+  return unknown + DidYouMean(Closest(word, names));
 }
 
 }  // namespace

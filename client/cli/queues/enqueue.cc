@@ -19,9 +19,12 @@
 #include "client/cli/base/output.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/stop_signals.h"
+#include "client/cli/base/unread_input.h"
 #include "client/cli/queues/caller_trace.h"
 #include "client/cli/queues/line_reader.h"
+#include "client/cli/queues/notes.h"
 #include "client/cli/queues/task.h"
+#include "common/names.h"
 #include "common/proto_time.h"
 #include "common/uuid.h"
 #include "nlohmann/json.hpp"
@@ -492,6 +495,17 @@ int AwaitResult(const Common& common, const EnqueueSettings& settings, Console& 
   return kExitFailed;
 }
 
+// For command lines that work, but that people type for something else.
+void NoteMisreadings(const EnqueueSettings& settings, const Console& console) {
+  if (settings.source_id != 0 && settings.task_id.empty()) {
+    Note(console, "--id names the sender, as --header source=", settings.source_id, " does; a task's id is --task-id");
+  }
+  if (settings.queue.empty() && IsQueueName(settings.payload) && console.in_has_data && HasOwnUnreadInput()) {
+    Note(console, "stdin was not read, because ", Quoted(settings.payload),
+         " is the payload; to add its lines to that queue: fila enqueue --queue ", settings.payload);
+  }
+}
+
 int RunEnqueue(const Common& common, const EnqueueSettings& settings, Console& console) {
   IgnoreSigpipe();
   if (settings.source == EnqueueSettings::Source::kLines || settings.files.size() > 1) {
@@ -507,10 +521,13 @@ int RunEnqueue(const Common& common, const EnqueueSettings& settings, Console& c
     EnqueueSettings named = settings;
     if (named.task_id.empty()) named.task_id = MakeUuid();
     const int sent = SendOne(common, named, std::move(payload), console);
+    if (sent == kExitDone) NoteMisreadings(settings, console);
     return sent == kExitDone ? AwaitResult(common, named, console) : sent;
   }
-  if (settings.count == 1) return SendOne(common, settings, std::move(payload), console);
-  return SendMany(common, settings, payload, console);
+  if (settings.count != 1) return SendMany(common, settings, payload, console);
+  const int exit_code = SendOne(common, settings, std::move(payload), console);
+  if (exit_code == kExitDone) NoteMisreadings(settings, console);  // only now, so that a pipe has had time to fill
+  return exit_code;
 }
 
 }  // namespace
@@ -538,7 +555,12 @@ void DeclareEnqueue(Command fila) {
   auto& to = fila.New<EnqueueSettings>();
   const Command command = fila.Add("enqueue", "add tasks to a queue", to, RunEnqueue);
   command.Queue("--queue", to.queue, "queue [default]");
-  command.Number("--id", to.source_id, "a number that identifies the sender, stored in the header \"source\"", 0, kAny);
+  const auto take_sender = [&to](const std::string& text) {
+    const std::string problem = Store(text, NumberIn(text, 0, kAny), to.source_id);
+    return problem.empty() ? "" : problem + "; did you mean --task-id?";
+  };
+  command.Value("--id", "a number for the sender, stored in the header \"source\"; not the task's id", take_sender)
+      .Type("NUMBER");
   const Option payload = command.Text("--payload,payload", to.payload,
                                       "the payload; without it, or with -, each line of stdin becomes a task");
   command.Texts("--file", to.files, "add one task per file; - is all of stdin", FileProblem)

@@ -232,7 +232,7 @@ void DeclareTasks(Command task) {
   auto& to = task.New<TasksSettings>();
   const auto add = [&](const char* name, const char* help, Command::Runner<TasksSettings> run) {
     const Command command = task.Add(name, help, to, run);
-    command.Queue("--queue", to.queue, "queue [default]");
+    command.Queue(run == RunTaskList ? "--queue,queue" : "--queue", to.queue, "queue [default]");
     command.Text("--worker", to.worker_id, "only tasks that this worker has", NameProblem);
     DeclareFilter(command, to);
     return command;

@@ -1,0 +1,47 @@
+#include "client/cli/base/unread_input.h"
+
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <fstream>
+#include <sstream>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+
+namespace fila::cli {
+namespace {
+
+constexpr int kWrappersMax = 4;
+
+// Empty if it can't be read.
+std::string ProcessFile(pid_t process, const char* name) {
+  return (std::ostringstream() << std::ifstream(absl::StrCat("/proc/", process, "/", name)).rdbuf()).str();
+}
+
+// The process that has started this command, past wrappers such as `timeout`.
+pid_t CallingProcess() {
+  const std::string command = ProcessFile(getpid(), "cmdline");
+  pid_t caller = getppid();
+  for (int i = 0; i < kWrappersMax && ProcessFile(caller, "cmdline").ends_with(command); ++i) {
+    const std::string status = ProcessFile(caller, "status"), label = "\nPPid:";
+    const size_t at = status.find(label);
+    if (at == std::string::npos) break;
+    std::istringstream(status.substr(at + label.size())) >> caller;
+  }
+  return caller;
+}
+
+}  // namespace
+
+bool HasOwnUnreadInput() {
+  int bytes = 0;
+  if (ioctl(STDIN_FILENO, FIONREAD, &bytes) != 0 || bytes <= 0 || lseek(STDIN_FILENO, 0, SEEK_CUR) > 0) return false;
+  struct stat ours, theirs;
+  const bool known =
+      fstat(STDIN_FILENO, &ours) == 0 && stat(absl::StrCat("/proc/", CallingProcess(), "/fd/0").c_str(), &theirs) == 0;
+  return !known || ours.st_dev != theirs.st_dev || ours.st_ino != theirs.st_ino;
+}
+
+}  // namespace fila::cli
