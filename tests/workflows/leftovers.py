@@ -84,7 +84,8 @@ class Leftovers(Case):
         self.follow(self.said("group resume groups ana"))
         self.assertEqual(len(c.lease("groups")), 2)
         self.said("queue update groups --rate 5 --ordered-groups yes")
-        self.assertEqual(self.said("group update groups bob --rate 5 --max-leased 1"), "")
+        self.assertEqual(self.said("group update groups bob --rate 5 --burst 7 --max-leased 1"), "")
+        self.assertIn("add --burst 7", self.said("group update groups bob --rate 4"))
         self.assertRegex(self.said("group update groups bob --rate 0 --max-leased 2"), "--rate .*\n.*--ordered-groups")
 
     def test_a_stopped_schedule_names_its_tasks(self):
@@ -99,7 +100,9 @@ class Leftovers(Case):
         self.assertEqual(c.task_ids("ticks"), {"other"})
 
     def test_a_set_names_its_members_and_its_end(self):
-        self.said("set open album")
+        self.said("queue create albums")
+        self.said("set open album --queue albums")
+        self.assertIn("set album will create queue albums again", self.said("queue delete albums"))
         self.cluster.add("photos", "photo-1", set="album")
         self.assertIn("1 pending member will still run", self.said("set delete album"))
         self.assertEqual(self.said("set open empty") + self.said("set close empty"), "")

@@ -103,6 +103,15 @@ int ChangeGroup(const Common& common, const GroupArguments& arguments, Console& 
   return exit_code;
 }
 
+// Empty if the group has none, or it can't be read.
+v1::Rate ReadOwnRate(const Common& common, const GroupArguments& arguments) {
+  v1::ListGroupsRequest ask;
+  ask.set_queue(arguments.queue);
+  ask.set_group(arguments.group);
+  const auto listed = client::Client(OptionsForNotes(common)).ListGroups(std::move(ask));
+  return listed.ok() && !listed->groups().empty() ? listed->groups(0).settings().rate() : v1::Rate();
+}
+
 int RunGroupUpdate(const Common& common, const GroupArguments& arguments, Console& console) {
   v1::UpdateGroupRequest request;
   v1::GroupSettings& own = *request.mutable_settings();
@@ -111,7 +120,10 @@ int RunGroupUpdate(const Common& common, const GroupArguments& arguments, Consol
     own.mutable_rate()->set_burst(arguments.burst);
   }
   if (arguments.max_leased.has_value()) own.set_max_leased(*arguments.max_leased);
-  return ChangeGroup(common, arguments, console, "group update", std::move(request));
+  const v1::Rate before = own.rate().per_second() > 0 ? ReadOwnRate(common, arguments) : v1::Rate();
+  const int exit_code = ChangeGroup(common, arguments, console, "group update", request);
+  if (exit_code == kExitDone) NoteResetBurst(console, {}, own.rate(), before);
+  return exit_code;
 }
 
 int RunGroupPause(const Common& common, const GroupArguments& arguments, Console& console) {

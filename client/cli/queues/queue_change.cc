@@ -214,7 +214,9 @@ int RunQueueDelete(const Common& common, const QueueChangeSettings& settings, Co
   const auto deleted = client.DeleteQueue(std::move(request));
   const int exit_code = Report<v1::DeleteQueueResponse>(common, console, "queue delete", deleted,
                                                         [](const auto&) { return "deleted\n"; });
-  if (deleted.ok()) NoteSchedules(common, console, settings.queue);
+  if (!deleted.ok()) return exit_code;
+  NoteSchedules(common, console, settings.queue);
+  NoteSets(common, console, settings.queue);
   return exit_code;
 }
 

@@ -82,11 +82,7 @@ void NotePast(Console& console, const v1::QueueSettings& before, const v1::GetQu
 void NoteRate(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& before,
               const v1::GetQueueStatsResponse& stats) {
   if (asked.per_second() == 0) return;
-  const bool had_own_burst = before.burst() > std::max(1.0, before.per_second() / 10);
-  if (asked.burst() == 0 && had_own_burst) {
-    Note(console, options.rate, " also resets the burst, which was ", before.burst(), "; to keep it, add ",
-         options.burst, " ", before.burst());
-  }
+  NoteResetBurst(console, options, asked, before);
   const bool is_lower = before.per_second() == 0 || asked.per_second() < before.per_second();
   if (is_lower && stats.leased() > 0) {
     Note(console, options.rate, " does not slow the ", NumberOf(stats.leased(), "leased task"),
@@ -139,6 +135,14 @@ void NoteRoundedRates(Console& console, const std::string& queue, const v1::Queu
                   asked.rate_per_group(), applied.rate_per_group());
 }
 
+void NoteResetBurst(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& before) {
+  const bool had_own_burst = before.burst() > std::max(1.0, before.per_second() / 10);
+  if (asked.burst() == 0 && had_own_burst) {
+    Note(console, options.rate, " also resets the burst, which was ", before.burst(), "; to keep it, add ",
+         options.burst, " ", before.burst());
+  }
+}
+
 absl::Duration LongestRetryDelay(const v1::QueueSettings& settings) {
   const absl::Duration longest = std::max(FromProto(settings.retry_delay()), FromProto(settings.retry_delay_max()));
   return longest == absl::ZeroDuration() ? absl::Minutes(7) : longest;
@@ -151,6 +155,19 @@ void NoteSchedules(const Common& common, Console& console, const std::string& qu
   if (!schedule) return;
   Note(console, "schedule ", schedule->name(), " will create queue ", queue,
        " again, with the default settings; to see all schedules: fila schedule list");
+}
+
+void NoteSets(const Common& common, Console& console, const std::string& queue) {
+  client::Client client(OptionsForNotes(common));
+  v1::ListSetsRequest ask;
+  ask.set_page_size(kPageSize);
+  const auto page = client.ListSets(std::move(ask));
+  if (!page.ok()) return;
+  for (const v1::TaskSet& set : page->sets()) {
+    if (set.queue() != queue || set.state() == v1::SET_STATE_FINISHED) continue;
+    return Note(console, "set ", set.name(), " will create queue ", queue,
+                " again, for its follow-up task; to see all sets: fila set list");
+  }
 }
 
 void NoteUpdate(client::Client& client, Console& console, const v1::UpdateQueueRequest& request,

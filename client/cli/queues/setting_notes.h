@@ -21,11 +21,16 @@ void NoteRoundedRate(Console& console, const RateOptions& options, const v1::Rat
 void NoteRoundedRates(Console& console, const std::string& queue, const v1::QueueSettings& asked,
                       const v1::QueueSettings& applied);
 
+// Writes a note to stderr if a new rate has dropped the burst that was chosen before.
+void NoteResetBurst(Console& console, const RateOptions& options, const v1::Rate& asked, const v1::Rate& before);
+
 // The longest pause of the queue's backoff, without its jitter.
 absl::Duration LongestRetryDelay(const v1::QueueSettings& settings);
 
 // Writes a note to stderr if a schedule will bring this deleted queue back, without its settings.
 void NoteSchedules(const Common& common, Console& console, const std::string& queue);
+// The same for the first page of sets.
+void NoteSets(const Common& common, Console& console, const std::string& queue);
 
 // Writes notes on the tasks and groups that an update leaves alone. `before` and `after` are all settings of the queue.
 // The update need not have been made.
