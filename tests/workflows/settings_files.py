@@ -181,11 +181,16 @@ class SettingsFiles(Case):
         self.assertEqual(self.exported()["queues"]["big"]["groups"], tomllib.loads(text)["queues"]["big"]["groups"])
         self.assertIn("stay in 1030 more groups", self.apply("[queues.big]").stderr)
 
+    def test_a_zero_that_means_the_default_is_no_change_the_second_time(self):
+        self.cluster.fila("queue", "create", "zeros", "--dedup-window", "1h")
+        text = "[queues.zeros]\nmax_attempts = 5\ndedup_window = 0\nrate = 1\nburst = 0\nlease = 0\n"
+        self.assertIn('+ dedup_window = "10m"', self.apply(text).stdout)
+        self.assertEqual(self.apply(text).stdout, "nothing to change\n")
+
     def test_a_mistake_names_its_line_and_nothing_is_changed(self):
         for table, line in (("queues.a", 'lease = "0.5s"'), ("queues.a", "lease = 30"), ("queues.a", "atempts = 3"),
                             ("queues.a", "max_attempts = 1001"), ("queues.a", "burst = 3"), ("queues.a", "ttl = 1d"),
                             ("queues.a", "paused = true"), ("queues.a", "max_tasks = -1"), ("queues.a", "rate = [1]"),
-                            ("queues.a", "dedup_window = 0"), ("queues.a", "burst = 0\nrate = 1"),
                             ("queues.a.groups.g", 'rate = "fast"'), ("schedules.s", 'cron = "61 * * * *"'),
                             ("queues.a", "[queues.Mail]"), ("queues.a", "[queues.mail.eu]"), ("queues.a", "[queue.b]"),
                             ("queues.a", "[schedules.s]"), ("schedules.s", 'time_zone = "Mars"\ncron = "@daily"'),

@@ -115,7 +115,8 @@ class ChangeFinder {
 
   // Two defaults depend on the node, and only `monitor` can read them. Without that, the queue's values stand in.
   v1::QueueSettings DefaultsFor(const FileQueue& wanted, const v1::QueueSettings& now) {
-    if (prune_ || (wanted.settings.has_max_attempts() && wanted.settings.has_dedup_window())) return now_.defaults;
+    const bool has_window = FromProto(wanted.settings.dedup_window()) != absl::ZeroDuration();  // 0 means the default
+    if (prune_ || (wanted.settings.has_max_attempts() && has_window)) return now_.defaults;
     if (!first_page_) {
       v1::ListQueuesRequest request;
       request.set_page_size(1);

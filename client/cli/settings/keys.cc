@@ -157,11 +157,7 @@ std::string SetKey(const SettingKey& key, const std::string& text, Message* mess
   switch (key.type) {
     case KeyType::kDuration: {
       absl::Duration duration;
-      // A node would read a window of 0 as its default.
-      problem = Store(text,
-                      key.name == "dedup_window" ? DurationIn(text, absl::Seconds(1), kWeek)
-                                                 : DurationIn(text, absl::ZeroDuration(), kScheduleMax),
-                      duration);
+      problem = Store(text, DurationIn(text, absl::ZeroDuration(), kScheduleMax), duration);
       fields.MutableMessage(place, field)->CopyFrom(ToProto(duration));
       break;
     }
@@ -169,10 +165,8 @@ std::string SetKey(const SettingKey& key, const std::string& text, Message* mess
     case KeyType::kBurst:
     case KeyType::kSize: {
       uint64_t number = 0;
-      const bool burst = key.type == KeyType::kBurst;
-      const uint64_t most = burst ? kRateMax : narrow ? UINT32_MAX : kAny;
-      problem =
-          Store(text, key.type == KeyType::kSize ? SizeUpTo(text, most) : NumberIn(text, burst ? 1 : 0, most), number);
+      const uint64_t most = narrow ? UINT32_MAX : kAny;
+      problem = Store(text, key.type == KeyType::kSize ? SizeUpTo(text, most) : NumberIn(text, 0, most), number);
       narrow ? fields.SetUInt32(place, field, static_cast<uint32_t>(number)) : fields.SetUInt64(place, field, number);
       break;
     }
