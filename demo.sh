@@ -236,10 +236,10 @@ step_2() {
   explain "A producer puts a task in. The ACK comes when a majority has the task on disk (two-phase commit, Gray 1978:" \
     "server/algorithms/two_phase_commit.cc), with the Lamport time at which the answer was received."
   need_cluster
-  run 'fila enqueue --id 9000 --payload "hello world"'
+  run 'fila enqueue --header source=9000 --payload "hello world"'
   must_print '^ACK task_id=[0-9a-f-]{36} lamport=[0-9]+$'
   explain "In JSON the receipt says how many nodes had the task on disk: two of three at least."
-  run 'fila enqueue --id 9000 --payload "hello again" --json'
+  run 'fila enqueue --header source=9000 --payload "hello again" --json'
   must_print '"replicas_synced": *[23],'
   run 'fila queue stats --json'
   must_print '"ready": *2,'
@@ -249,8 +249,8 @@ step_3() {
   explain "A worker takes the tasks, the oldest first, and acknowledges each. An acknowledged task does not come again."
   need_cluster
   if ! fila queue stats --json 2>/dev/null | grep -q '"ready": *2,'; then
-    run 'fila enqueue --id 9000 --payload "hello world"'
-    run 'fila enqueue --id 9000 --payload "hello again"'
+    run 'fila enqueue --header source=9000 --payload "hello world"'
+    run 'fila enqueue --header source=9000 --payload "hello again"'
   fi
   run 'fila work --id 9001'
   must_print '^hello world$'
@@ -272,7 +272,7 @@ step_4() {
   must_log_anywhere 'election_start'
   must_log 2 'election_win id=2'
   must_log 1 'leader_announce_received leader=2'
-  run 'fila enqueue --id 9000 --payload "without node 3"'
+  run 'fila enqueue --header source=9000 --payload "without node 3"'
   must_print '^ACK task_id=[0-9a-f-]{36} lamport=[0-9]+$'
   run 'fila work --id 9001'
   must_print '^without node 3$'
@@ -417,7 +417,7 @@ step_8() {
     "(--direct: to no other) is not refused: it waits there, and is delivered to the next leader (server/replica/calls)."
   run "kill -9 \$(cat $data/3.pid) \$(cat $data/2.pid)"
   must_log 1 'leader_(disconnected|timeout) leader=3'
-  in_background "fila --direct --server $(server 1) enqueue --id 9000 --payload 'to whoever leads next'" "$work/waits"
+  in_background "fila --direct --server $(server 1) enqueue --header source=9000 --payload 'to whoever leads next'" "$work/waits"
   must_log 1 'mailbox_push calls=1'
   is_gone "$pid" && fail "the producer still waits, not: $(cat "$work/waits")"
   start_again
@@ -451,7 +451,7 @@ step_8() {
   must_go_by 3 1 ttl=2 2
   local n id
   for n in 1 2 3; do
-    run "fila --direct --server $(server 1) enqueue --id 9000 --payload 'around the cut, $n'"
+    run "fila --direct --server $(server 1) enqueue --header source=9000 --payload 'around the cut, $n'"
     must_print '^ACK task_id='
   done
   for ((id = 1; id <= nodes; id++)); do must_not_log "$id" 'epoch_start|election_win'; done
@@ -506,7 +506,7 @@ step_9() {
   busy=$pid
   must_log 1 'reply_cs to=3'
   for at in 1 3; do
-    enqueue="fila --direct --server $(server $at) enqueue --queue turns --id 90$at\$p --payload \$p/\$n"
+    enqueue="fila --direct --server $(server $at) enqueue --queue turns --header source=90$at\$p --payload \$p/\$n"
     in_background "for p in {1..5}; do for n in {1..$turns}; do $enqueue; done & done; wait" "$work/shell-$at"
     shells+=("$pid")
   done
