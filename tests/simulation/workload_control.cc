@@ -58,7 +58,7 @@ void Workload::MaybeShareKey(storage::v1::TaskToAdd* task) {
 }
 
 std::optional<Wish> Workload::EndALongRetry(const std::string& queue) {
-  const std::string task_id = profile().controls > 0 ? world_->oracle().LongDelayed(queue) : "";
+  const std::string task_id = world_->oracle().LongDelayed(queue);
   if (task_id.empty()) return std::nullopt;
   Wish wish{.kind = CallKind::kOperate, .queue = queue};
   wish.command.mutable_run()->set_queue(queue);
