@@ -36,8 +36,8 @@ namespace fila::queue {
 //    or retention can reach existing tasks; one command can add tasks to several queues; queues can keep their ended
 //    tasks; attempts have stack traces; a sweep searches fewer places at a time.
 // 8: a nack can ask for the queue's backoff, and a timeout gets it; a last attempt is not prefetched; an atomic
-//    command knows its repeats across its parts; a set refuses a duplicate that it would not wait for; a redrive forgets
-//    how often a task came back; a task knows that it was purged, or dropped as a dead letter.
+//    command knows its repeats across its parts; a set refuses a duplicate that it would not wait for; a redrive
+//    forgets how often a task came back; a task knows that it was purged, or dropped as a dead letter.
 inline constexpr uint32_t kApplyVersion = 8;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;

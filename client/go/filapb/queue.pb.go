@@ -450,7 +450,7 @@ func (*NewTask_DeliverAt) isNewTask_Schedule() {}
 // The call has succeeded, but probably won't do what its caller expects. Nodes older than 0.5.0 send none.
 type Warning struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// For programs, such as "EXPIRES_BEFORE_DUE". docs/QUEUES.md lists the reasons; later versions can add more.
+	// For programs, such as "EXPIRES_BEFORE_DUE". docs/reference/errors.md lists them; later versions can add more.
 	Reason string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	// For people: what will happen, and what to do. It does not name the task.
 	Message       string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`

@@ -84,8 +84,8 @@ class ReadySearch {
   }
 
  private:
-  // Goes through the tasks of all lanes in the order in which they were added, whatever holds them back. Returns whether
-  // no further one can have waited longer.
+  // Goes through the tasks of all lanes in the order in which they were added, whatever holds them back. Returns
+  // whether no further one can have waited longer.
   bool LookAtPlaces() {
     size_t left = kPlacesSeenMax;
     SequenceKey(RowKind::kLater, queue_.number, std::max(queue_.oldest, queue_.removed_below), &from_);
