@@ -21,13 +21,12 @@ std::optional<v1::Warning> WarningOf(storage::v1::WarningKind kind) {
                   "run. Use a new id.");
     case storage::v1::WARNING_KIND_ID_OF_DEAD_TASK:
       return make("ID_OF_DEAD_TASK",
-                  "Nothing was added: this id belongs to a dead letter, which will not run. Redrive it (fila dlq "
-                  "redrive), or use a new id.");
+                  "Nothing was added: this id belongs to a dead letter, which will not run. Use a new id; or, unless a "
+                  "set must wait for it, retry it with `fila dlq redrive`.");
     case storage::v1::WARNING_KIND_OPTIONS_IGNORED:
-      return make(
-          "OPTIONS_IGNORED",
-          "Nothing was changed: the task with this id keeps its own delay, priority, group, time limit, key and "
-          "set. To change them, cancel it, and add it with a new id.");
+      return make("OPTIONS_IGNORED",
+                  "Nothing was changed: the task with this id keeps its own options, such as its delay, ttl, priority "
+                  "and group. To change them, cancel it, and add it with a new id.");
     default:
       return std::nullopt;
   }

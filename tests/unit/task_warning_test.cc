@@ -28,6 +28,7 @@ class TaskWarning : public CustomerFixture {
 TEST_F(TaskWarning, ATtlEndsBeforeTheTaskIsDue) {
   EXPECT_EQ(Warned(Timed("a", 60, 60)), "EXPIRES_BEFORE_DUE");
   EXPECT_EQ(Warned(Timed("a", 60, 60)), "EXPIRES_BEFORE_DUE") << "the first answer may have been lost";
+  EXPECT_EQ(Warned(Timed("a", 60, 90)), "OPTIONS_IGNORED");
   EXPECT_EQ(Warned(Timed("b", 60, 61)), "");
   Configure([](auto* settings) { settings->set_default_ttl_us(30 * kSecondUs); });
   EXPECT_EQ(Warned(Timed("c", 60)), "EXPIRES_BEFORE_DUE");

@@ -108,3 +108,12 @@ class Leftovers(Case):
         self.assertEqual(self.said("set open empty") + self.said("set close empty"), "")
         self.follow(self.said("set open empty"))
         self.assertEqual(self.said("set open empty") + self.said("set delete empty"), "")
+        self.said("set open over")
+        self.said("set close over")
+        self.assertIn("its follow-up task was added", self.said("set delete over"))
+
+    def test_a_ttl_for_existing_tasks_can_end_during_their_delays(self):
+        self.cluster.add("reminders", "soon", delay="3600s")
+        self.assertIn("includes delays", self.said("queue update reminders --ttl 10m"))
+        self.assertIn("includes delays", self.said("queue update reminders --ttl 10m --existing"))
+        self.assertEqual(self.said("queue update reminders --ttl 0 --existing"), "")

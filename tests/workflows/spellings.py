@@ -60,4 +60,6 @@ class Spellings(Case):
         for command in "fila enqueue $x", "fila enqueue --queue q $x", "timeout 60 fila enqueue $x":
             loop = f"while read x; do {command}; echo $x; done"
             self.assertEqual(said(f"{loop} < list; cat list | {loop}"), "1\n2\n3\n" * 2)
-        self.assertEqual(said("mkfifo silent; fila enqueue mail <> silent"), "")
+        self.assertEqual(said("mkfifo silent; fila enqueue slow <> silent; true"), "")
+        self.cluster.fila("queue", "create", "slow")
+        self.assertIn("--queue slow", said("fila enqueue slow <> silent; true"))

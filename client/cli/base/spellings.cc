@@ -64,6 +64,7 @@ constexpr Spelling kHints[] = {
     {"", "configure config set edit", "update"},
     {"", "remove rm drop", "delete"},
     {"", "unpause", "resume"},
+    {"transfer", "--node", "--to"},
     {"", "-q", "--queue"},
     {"", "--parallelism --workers --threads", "--parallel"},
     {"", "--parallel --parallelism", "--concurrency"},

@@ -35,13 +35,13 @@ pid_t CallingProcess() {
 
 }  // namespace
 
-bool HasOwnUnreadInput() {
-  int bytes = 0;
-  if (ioctl(STDIN_FILENO, FIONREAD, &bytes) != 0 || bytes <= 0 || lseek(STDIN_FILENO, 0, SEEK_CUR) > 0) return false;
+UnreadInput OwnUnreadInput() {
   struct stat ours, theirs;
-  const bool known =
-      fstat(STDIN_FILENO, &ours) == 0 && stat(absl::StrCat("/proc/", CallingProcess(), "/fd/0").c_str(), &theirs) == 0;
-  return !known || ours.st_dev != theirs.st_dev || ours.st_ino != theirs.st_ino;
+  if (fstat(STDIN_FILENO, &ours) != 0 || lseek(STDIN_FILENO, 0, SEEK_CUR) > 0) return UnreadInput::kNone;
+  const bool known = stat(absl::StrCat("/proc/", CallingProcess(), "/fd/0").c_str(), &theirs) == 0;
+  if (known && ours.st_dev == theirs.st_dev && ours.st_ino == theirs.st_ino) return UnreadInput::kNone;
+  if (int bytes = 0; ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes > 0) return UnreadInput::kBytes;
+  return S_ISFIFO(ours.st_mode) ? UnreadInput::kEmptyPipe : UnreadInput::kNone;
 }
 
 }  // namespace fila::cli

@@ -4,9 +4,11 @@
 
 namespace fila::cli {
 
-// Whether bytes wait on a stdin that was redirected for just this command. One that it shares with its caller, as in a
+enum class UnreadInput { kNone, kEmptyPipe, kBytes };
+
+// What there is on a stdin that was redirected for just this command. One that it shares with its caller, as in a
 // `while read` loop, does not count. Neither reads nor waits.
-bool HasOwnUnreadInput();
+UnreadInput OwnUnreadInput();
 
 }  // namespace fila::cli
 

@@ -495,12 +495,21 @@ int AwaitResult(const Common& common, const EnqueueSettings& settings, Console& 
   return kExitFailed;
 }
 
+// An empty pipe may have a slow writer, or none. Then it counts only if a queue has that name.
+bool MeantAsQueue(const Common& common, const std::string& word) {
+  const UnreadInput input = OwnUnreadInput();
+  if (input != UnreadInput::kEmptyPipe) return input == UnreadInput::kBytes;
+  client::Client client(OptionsForNotes(common));
+  return StatsForNotes(client, word).has_value();
+}
+
 // For command lines that work, but that people type for something else.
-void NoteMisreadings(const EnqueueSettings& settings, const Console& console) {
+void NoteMisreadings(const Common& common, const EnqueueSettings& settings, const Console& console) {
   if (settings.source_id != 0 && settings.task_id.empty()) {
     Note(console, "--id names the sender, as --header source=", settings.source_id, " does; a task's id is --task-id");
   }
-  if (settings.queue.empty() && IsQueueName(settings.payload) && console.in_has_data && HasOwnUnreadInput()) {
+  if (settings.queue.empty() && IsQueueName(settings.payload) && console.in_has_data &&
+      MeantAsQueue(common, settings.payload)) {
     Note(console, "stdin was not read, because ", Quoted(settings.payload),
          " is the payload; to add its lines to that queue: fila enqueue --queue ", settings.payload);
   }
@@ -521,12 +530,12 @@ int RunEnqueue(const Common& common, const EnqueueSettings& settings, Console& c
     EnqueueSettings named = settings;
     if (named.task_id.empty()) named.task_id = MakeUuid();
     const int sent = SendOne(common, named, std::move(payload), console);
-    if (sent == kExitDone) NoteMisreadings(settings, console);
+    if (sent == kExitDone) NoteMisreadings(common, settings, console);
     return sent == kExitDone ? AwaitResult(common, named, console) : sent;
   }
   if (settings.count != 1) return SendMany(common, settings, payload, console);
   const int exit_code = SendOne(common, settings, std::move(payload), console);
-  if (exit_code == kExitDone) NoteMisreadings(settings, console);  // only now, so that a pipe has had time to fill
+  if (exit_code == kExitDone) NoteMisreadings(common, settings, console);  // by now, a pipe has had time to fill
   return exit_code;
 }
 

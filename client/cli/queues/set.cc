@@ -137,6 +137,10 @@ int RunSetDelete(const Common& common, const SetSettings& settings, Console& con
   const int exit_code = Report<v1::DeleteSetResponse>(common, console, "set delete",
                                                       client.DeleteSet(ForSet<v1::DeleteSetRequest>(settings)),
                                                       [](const auto&) { return "deleted\n"; });
+  if (exit_code == kExitDone && before.ok() && before->set().state() == v1::SET_STATE_FINISHED) {
+    Note(console, "it had finished, so its follow-up task was added; to see that: fila task get --queue ",
+         before->set().queue(), " ", before->set().task_id());
+  }
   if (exit_code != kExitDone || !before.ok() || before->set().pending() == 0) return exit_code;
   Note(console, "its ", NumberOf(before->set().pending(), "pending member"),
        " will still run, without a set; to stop tasks, see fila task cancel --help");

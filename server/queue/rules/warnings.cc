@@ -38,7 +38,8 @@ storage::v1::WarningKind WarningOfDuplicate(const Table& table, const TaskToAddV
   if (first.state == TaskState::kEnded) {
     return first.last_end == LeaseEnd::kCancelled ? storage::v1::WARNING_KIND_ID_OF_CANCELLED_TASK : kNoWarning;
   }
-  const bool differs = AsksForOtherTime(task, first, now_us) || HasOtherOptions(table, task, first);
+  const bool mends_ttl = WarningOfAdded(first) != kNoWarning && task.ttl_us > task.delay_us;
+  const bool differs = mends_ttl || AsksForOtherTime(task, first, now_us) || HasOtherOptions(table, task, first);
   return differs ? storage::v1::WARNING_KIND_OPTIONS_IGNORED : WarningOfAdded(first);
 }
 
