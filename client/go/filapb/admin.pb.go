@@ -2271,7 +2271,7 @@ type Task struct {
 	EndTime *timestamppb.Timestamp `protobuf:"bytes,22,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	// If it is in the history, and had a worker when it ended: when that worker got it.
 	LeaseTime *timestamppb.Timestamp `protobuf:"bytes,23,opt,name=lease_time,json=leaseTime,proto3" json:"lease_time,omitempty"`
-	// If it was cancelled: why, for people. Outside the history, it is empty for a task that a call has cancelled.
+	// If it was cancelled: why, for people. Outside the history, only if it was dropped or purged.
 	EndReason     string `protobuf:"bytes,24,opt,name=end_reason,json=endReason,proto3" json:"end_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
