@@ -15,6 +15,7 @@
 #include "client/cli/settings/cluster_settings.h"
 #include "client/cli/settings/settings_file.h"
 #include "client/cli/settings/staying.h"
+#include "common/proto_time.h"
 #include "common/text_file.h"
 #include "nlohmann/json.hpp"
 
