@@ -7,7 +7,7 @@
 
 namespace fila::client {
 
-void WarningLog::Write(const char* kind, const std::string& name, const v1::Warning& warning) {
+void WarningLog::Write(const char* kind, const std::string& name, const v1::TaskWarning& warning) {
   constexpr size_t kReasonsMax = 100;
   {
     std::lock_guard lock(mutex_);

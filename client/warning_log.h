@@ -42,7 +42,7 @@ class WarningLog {
   }
 
  private:
-  void Write(const char* kind, const std::string& name, const v1::Warning& warning);
+  void Write(const char* kind, const std::string& name, const v1::TaskWarning& warning);
 
   const std::function<void(const std::string&)> log_;
   std::mutex mutex_;

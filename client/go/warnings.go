@@ -8,7 +8,7 @@ import (
 
 // logWarnings logs the warnings in a node's answer, each reason once per client.
 func (c *conn) logWarnings(ctx context.Context, request, response any) {
-	log := func(kind, name string, warning *filapb.Warning) {
+	log := func(kind, name string, warning *filapb.TaskWarning) {
 		if warning == nil {
 			return
 		}

@@ -3,9 +3,9 @@
 namespace fila::api {
 
 // They name no value of the queue or the first task, because the permission `enqueue` does not show those.
-std::optional<v1::Warning> WarningOf(storage::v1::WarningKind kind) {
+std::optional<v1::TaskWarning> WarningOf(storage::v1::WarningKind kind) {
   const auto make = [](const char* reason, const char* message) {
-    v1::Warning warning;
+    v1::TaskWarning warning;
     warning.set_reason(reason);
     warning.set_message(message);
     return warning;

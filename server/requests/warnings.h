@@ -11,11 +11,11 @@
 namespace fila::api {
 
 // Empty also for a kind that only a newer leader knows.
-std::optional<v1::Warning> WarningOf(storage::v1::WarningKind kind);
+std::optional<v1::TaskWarning> WarningOf(storage::v1::WarningKind kind);
 
 template <typename Answer>
 void FillWarning(storage::v1::WarningKind kind, Answer* answer) {
-  if (std::optional<v1::Warning> warning = WarningOf(kind)) *answer->mutable_warning() = *std::move(warning);
+  if (std::optional<v1::TaskWarning> warning = WarningOf(kind)) *answer->mutable_warning() = *std::move(warning);
 }
 
 }  // namespace fila::api

@@ -31,7 +31,7 @@ def log_warnings(request: Any, response: Any, own_ids: bool) -> None:
             _log_once(f"task {receipt.task_id}", receipt.warning)
 
 
-def _log_once(subject: str, warning: Any) -> None:  # mypy takes the stubs' Warning for the built-in one
+def _log_once(subject: str, warning: queue_pb2.TaskWarning) -> None:
     mark = object()  # setdefault is atomic; a lock could stay held after a fork
     if warning.reason and _first.setdefault(warning.reason, mark) is mark:
         log.warning("%s: %s (%s, logged only once)", subject, warning.message, warning.reason)

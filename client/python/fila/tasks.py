@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
-from typing import Any, Callable, Container, Dict, Mapping, Optional, Sequence, Tuple, Union, cast
+from typing import Any, Callable, Container, Dict, Mapping, Optional, Sequence, Tuple, Union
 from uuid import UUID
 
 from google.protobuf import duration_pb2, timestamp_pb2
@@ -119,8 +119,7 @@ _FIRST_STATES = {number: name.rpartition("_")[2].lower() for name, number in que
 
 def receipt_of(queue: str, receipt: queue_pb2.Receipt, new_ids: Container[str]) -> Receipt:
     """`new_ids`: those that this call has made. Nobody else knows them, so no other call can have added their tasks."""
-    # mypy takes the stubs' Warning for the built-in one.
-    warning = cast(Any, receipt.warning).reason if receipt.HasField("warning") else ""
+    warning = receipt.warning.reason if receipt.HasField("warning") else ""
     if receipt.task_id in new_ids:
         return Receipt(queue, receipt.task_id, warning=warning)
     return Receipt(queue, receipt.task_id, receipt.duplicate, _FIRST_STATES.get(receipt.first_state, ""), warning)

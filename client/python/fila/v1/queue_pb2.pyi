@@ -439,8 +439,8 @@ class Receipt(_message.Message):
     index: int
     replicas_synced: int
     task_id: str
-    warning: Warning
-    def __init__(self, task_id: _Optional[str] = ..., epoch: _Optional[str] = ..., index: _Optional[int] = ..., replicas_synced: _Optional[int] = ..., duplicate: bool = ..., first_state: _Optional[_Union[FirstTaskState, str]] = ..., warning: _Optional[_Union[Warning, _Mapping]] = ...) -> None: ...
+    warning: TaskWarning
+    def __init__(self, task_id: _Optional[str] = ..., epoch: _Optional[str] = ..., index: _Optional[int] = ..., replicas_synced: _Optional[int] = ..., duplicate: bool = ..., first_state: _Optional[_Union[FirstTaskState, str]] = ..., warning: _Optional[_Union[TaskWarning, _Mapping]] = ...) -> None: ...
 
 class RevocableTask(_message.Message):
     __slots__ = ["key", "task_id"]
@@ -466,6 +466,14 @@ class RevokeResponse(_message.Message):
     more: bool
     def __init__(self, more: bool = ..., leased: bool = ...) -> None: ...
 
+class TaskWarning(_message.Message):
+    __slots__ = ["message", "reason"]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    message: str
+    reason: str
+    def __init__(self, reason: _Optional[str] = ..., message: _Optional[str] = ...) -> None: ...
+
 class WaitTaskRequest(_message.Message):
     __slots__ = ["queue", "task_id", "wait"]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
@@ -489,14 +497,6 @@ class WaitTaskResponse(_message.Message):
     result: bytes
     result_problem: str
     def __init__(self, end: _Optional[_Union[TaskEnd, str]] = ..., result: _Optional[bytes] = ..., reason: _Optional[str] = ..., result_problem: _Optional[str] = ..., replaced_by: _Optional[str] = ...) -> None: ...
-
-class Warning(_message.Message):
-    __slots__ = ["message", "reason"]
-    MESSAGE_FIELD_NUMBER: _ClassVar[int]
-    REASON_FIELD_NUMBER: _ClassVar[int]
-    message: str
-    reason: str
-    def __init__(self, reason: _Optional[str] = ..., message: _Optional[str] = ...) -> None: ...
 
 class WorkerInfo(_message.Message):
     __slots__ = ["host", "library"]

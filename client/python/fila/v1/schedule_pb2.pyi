@@ -32,8 +32,8 @@ class CreateScheduleResponse(_message.Message):
     WARNING_FIELD_NUMBER: _ClassVar[int]
     index: int
     next_time: _timestamp_pb2.Timestamp
-    warning: _queue_pb2.Warning
-    def __init__(self, next_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., index: _Optional[int] = ..., warning: _Optional[_Union[_queue_pb2.Warning, _Mapping]] = ...) -> None: ...
+    warning: _queue_pb2.TaskWarning
+    def __init__(self, next_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., index: _Optional[int] = ..., warning: _Optional[_Union[_queue_pb2.TaskWarning, _Mapping]] = ...) -> None: ...
 
 class DeleteScheduleRequest(_message.Message):
     __slots__ = ["name"]

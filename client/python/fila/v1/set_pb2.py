@@ -16,37 +16,37 @@ from fila.v1 import queue_pb2 as fila_dot_v1_dot_queue__pb2
 from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x11\x66ila/v1/set.proto\x12\x07\x66ila.v1\x1a\x13\x66ila/v1/admin.proto\x1a\x13\x66ila/v1/queue.proto\x1a\x1egoogle/protobuf/duration.proto\"\xe2\x01\n\x07TaskSet\x12\x0c\n\x04name\x18\x01 \x01(\t\x12 \n\x05state\x18\x02 \x01(\x0e\x32\x11.fila.v1.SetState\x12\x0f\n\x07pending\x18\x03 \x01(\x04\x12\x0c\n\x04\x64one\x18\x04 \x01(\x04\x12\x0e\n\x06\x66\x61iled\x18\x05 \x01(\x04\x12\r\n\x05queue\x18\x06 \x01(\t\x12\x0f\n\x07task_id\x18\x07 \x01(\t\x12\x30\n\rabandon_after\x18\x08 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0e\n\x06parent\x18\t \x01(\t\x12\x16\n\x0e\x63ount_redriven\x18\n \x01(\x08\"\x97\x01\n\x0eOpenSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\r\n\x05queue\x18\x02 \x01(\t\x12\x1e\n\x04task\x18\x03 \x01(\x0b\x32\x10.fila.v1.NewTask\x12\x30\n\rabandon_after\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x16\n\x0e\x63ount_redriven\x18\x05 \x01(\x08\"b\n\x0fOpenSetResponse\x12\x1d\n\x03set\x18\x01 \x01(\x0b\x32\x10.fila.v1.TaskSet\x12\r\n\x05index\x18\x02 \x01(\x04\x12!\n\x07warning\x18\x03 \x01(\x0b\x32\x10.fila.v1.Warning\"\x1f\n\x0f\x43loseSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"@\n\x10\x43loseSetResponse\x12\x1d\n\x03set\x18\x01 \x01(\x0b\x32\x10.fila.v1.TaskSet\x12\r\n\x05index\x18\x02 \x01(\x04\"L\n\rGetSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12-\n\x0b\x63onsistency\x18\x02 \x01(\x0e\x32\x18.fila.v1.ReadConsistency\">\n\x0eGetSetResponse\x12\x1d\n\x03set\x18\x01 \x01(\x0b\x32\x10.fila.v1.TaskSet\x12\r\n\x05index\x18\x02 \x01(\x04\"g\n\x0fListSetsRequest\x12\x11\n\tpage_size\x18\x01 \x01(\r\x12\x12\n\npage_token\x18\x02 \x01(\t\x12-\n\x0b\x63onsistency\x18\x03 \x01(\x0e\x32\x18.fila.v1.ReadConsistency\"Z\n\x10ListSetsResponse\x12\x1e\n\x04sets\x18\x01 \x03(\x0b\x32\x10.fila.v1.TaskSet\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\r\n\x05index\x18\x03 \x01(\x04\" \n\x10\x44\x65leteSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"\"\n\x11\x44\x65leteSetResponse\x12\r\n\x05index\x18\x01 \x01(\x04*g\n\x08SetState\x12\x19\n\x15SET_STATE_UNSPECIFIED\x10\x00\x12\x12\n\x0eSET_STATE_OPEN\x10\x01\x12\x14\n\x10SET_STATE_CLOSED\x10\x02\x12\x16\n\x12SET_STATE_FINISHED\x10\x03\x32\xcb\x02\n\nSetService\x12<\n\x07OpenSet\x12\x17.fila.v1.OpenSetRequest\x1a\x18.fila.v1.OpenSetResponse\x12?\n\x08\x43loseSet\x12\x18.fila.v1.CloseSetRequest\x1a\x19.fila.v1.CloseSetResponse\x12\x39\n\x06GetSet\x12\x16.fila.v1.GetSetRequest\x1a\x17.fila.v1.GetSetResponse\x12?\n\x08ListSets\x12\x18.fila.v1.ListSetsRequest\x1a\x19.fila.v1.ListSetsResponse\x12\x42\n\tDeleteSet\x12\x19.fila.v1.DeleteSetRequest\x1a\x1a.fila.v1.DeleteSetResponseb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x11\x66ila/v1/set.proto\x12\x07\x66ila.v1\x1a\x13\x66ila/v1/admin.proto\x1a\x13\x66ila/v1/queue.proto\x1a\x1egoogle/protobuf/duration.proto\"\xe2\x01\n\x07TaskSet\x12\x0c\n\x04name\x18\x01 \x01(\t\x12 \n\x05state\x18\x02 \x01(\x0e\x32\x11.fila.v1.SetState\x12\x0f\n\x07pending\x18\x03 \x01(\x04\x12\x0c\n\x04\x64one\x18\x04 \x01(\x04\x12\x0e\n\x06\x66\x61iled\x18\x05 \x01(\x04\x12\r\n\x05queue\x18\x06 \x01(\t\x12\x0f\n\x07task_id\x18\x07 \x01(\t\x12\x30\n\rabandon_after\x18\x08 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x0e\n\x06parent\x18\t \x01(\t\x12\x16\n\x0e\x63ount_redriven\x18\n \x01(\x08\"\x97\x01\n\x0eOpenSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\r\n\x05queue\x18\x02 \x01(\t\x12\x1e\n\x04task\x18\x03 \x01(\x0b\x32\x10.fila.v1.NewTask\x12\x30\n\rabandon_after\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x16\n\x0e\x63ount_redriven\x18\x05 \x01(\x08\"f\n\x0fOpenSetResponse\x12\x1d\n\x03set\x18\x01 \x01(\x0b\x32\x10.fila.v1.TaskSet\x12\r\n\x05index\x18\x02 \x01(\x04\x12%\n\x07warning\x18\x03 \x01(\x0b\x32\x14.fila.v1.TaskWarning\"\x1f\n\x0f\x43loseSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"@\n\x10\x43loseSetResponse\x12\x1d\n\x03set\x18\x01 \x01(\x0b\x32\x10.fila.v1.TaskSet\x12\r\n\x05index\x18\x02 \x01(\x04\"L\n\rGetSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\x12-\n\x0b\x63onsistency\x18\x02 \x01(\x0e\x32\x18.fila.v1.ReadConsistency\">\n\x0eGetSetResponse\x12\x1d\n\x03set\x18\x01 \x01(\x0b\x32\x10.fila.v1.TaskSet\x12\r\n\x05index\x18\x02 \x01(\x04\"g\n\x0fListSetsRequest\x12\x11\n\tpage_size\x18\x01 \x01(\r\x12\x12\n\npage_token\x18\x02 \x01(\t\x12-\n\x0b\x63onsistency\x18\x03 \x01(\x0e\x32\x18.fila.v1.ReadConsistency\"Z\n\x10ListSetsResponse\x12\x1e\n\x04sets\x18\x01 \x03(\x0b\x32\x10.fila.v1.TaskSet\x12\x17\n\x0fnext_page_token\x18\x02 \x01(\t\x12\r\n\x05index\x18\x03 \x01(\x04\" \n\x10\x44\x65leteSetRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"\"\n\x11\x44\x65leteSetResponse\x12\r\n\x05index\x18\x01 \x01(\x04*g\n\x08SetState\x12\x19\n\x15SET_STATE_UNSPECIFIED\x10\x00\x12\x12\n\x0eSET_STATE_OPEN\x10\x01\x12\x14\n\x10SET_STATE_CLOSED\x10\x02\x12\x16\n\x12SET_STATE_FINISHED\x10\x03\x32\xcb\x02\n\nSetService\x12<\n\x07OpenSet\x12\x17.fila.v1.OpenSetRequest\x1a\x18.fila.v1.OpenSetResponse\x12?\n\x08\x43loseSet\x12\x18.fila.v1.CloseSetRequest\x1a\x19.fila.v1.CloseSetResponse\x12\x39\n\x06GetSet\x12\x16.fila.v1.GetSetRequest\x1a\x17.fila.v1.GetSetResponse\x12?\n\x08ListSets\x12\x18.fila.v1.ListSetsRequest\x1a\x19.fila.v1.ListSetsResponse\x12\x42\n\tDeleteSet\x12\x19.fila.v1.DeleteSetRequest\x1a\x1a.fila.v1.DeleteSetResponseb\x06proto3')
 
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, globals())
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'fila.v1.set_pb2', globals())
 if _descriptor._USE_C_DESCRIPTORS == False:
 
   DESCRIPTOR._options = None
-  _SETSTATE._serialized_start=1095
-  _SETSTATE._serialized_end=1198
+  _SETSTATE._serialized_start=1099
+  _SETSTATE._serialized_end=1202
   _TASKSET._serialized_start=105
   _TASKSET._serialized_end=331
   _OPENSETREQUEST._serialized_start=334
   _OPENSETREQUEST._serialized_end=485
   _OPENSETRESPONSE._serialized_start=487
-  _OPENSETRESPONSE._serialized_end=585
-  _CLOSESETREQUEST._serialized_start=587
-  _CLOSESETREQUEST._serialized_end=618
-  _CLOSESETRESPONSE._serialized_start=620
-  _CLOSESETRESPONSE._serialized_end=684
-  _GETSETREQUEST._serialized_start=686
-  _GETSETREQUEST._serialized_end=762
-  _GETSETRESPONSE._serialized_start=764
-  _GETSETRESPONSE._serialized_end=826
-  _LISTSETSREQUEST._serialized_start=828
-  _LISTSETSREQUEST._serialized_end=931
-  _LISTSETSRESPONSE._serialized_start=933
-  _LISTSETSRESPONSE._serialized_end=1023
-  _DELETESETREQUEST._serialized_start=1025
-  _DELETESETREQUEST._serialized_end=1057
-  _DELETESETRESPONSE._serialized_start=1059
-  _DELETESETRESPONSE._serialized_end=1093
-  _SETSERVICE._serialized_start=1201
-  _SETSERVICE._serialized_end=1532
+  _OPENSETRESPONSE._serialized_end=589
+  _CLOSESETREQUEST._serialized_start=591
+  _CLOSESETREQUEST._serialized_end=622
+  _CLOSESETRESPONSE._serialized_start=624
+  _CLOSESETRESPONSE._serialized_end=688
+  _GETSETREQUEST._serialized_start=690
+  _GETSETREQUEST._serialized_end=766
+  _GETSETRESPONSE._serialized_start=768
+  _GETSETRESPONSE._serialized_end=830
+  _LISTSETSREQUEST._serialized_start=832
+  _LISTSETSREQUEST._serialized_end=935
+  _LISTSETSRESPONSE._serialized_start=937
+  _LISTSETSRESPONSE._serialized_end=1027
+  _DELETESETREQUEST._serialized_start=1029
+  _DELETESETREQUEST._serialized_end=1061
+  _DELETESETRESPONSE._serialized_start=1063
+  _DELETESETRESPONSE._serialized_end=1097
+  _SETSERVICE._serialized_start=1205
+  _SETSERVICE._serialized_end=1536
 # @@protoc_insertion_point(module_scope)

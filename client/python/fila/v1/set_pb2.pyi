@@ -96,8 +96,8 @@ class OpenSetResponse(_message.Message):
     WARNING_FIELD_NUMBER: _ClassVar[int]
     index: int
     set: TaskSet
-    warning: _queue_pb2.Warning
-    def __init__(self, set: _Optional[_Union[TaskSet, _Mapping]] = ..., index: _Optional[int] = ..., warning: _Optional[_Union[_queue_pb2.Warning, _Mapping]] = ...) -> None: ...
+    warning: _queue_pb2.TaskWarning
+    def __init__(self, set: _Optional[_Union[TaskSet, _Mapping]] = ..., index: _Optional[int] = ..., warning: _Optional[_Union[_queue_pb2.TaskWarning, _Mapping]] = ...) -> None: ...
 
 class TaskSet(_message.Message):
     __slots__ = ["abandon_after", "count_redriven", "done", "failed", "name", "parent", "pending", "queue", "state", "task_id"]
