@@ -9,7 +9,7 @@ fila_layer(NAME fila_queue
     machine/task_sweep.cc machine/task_temporary.cc machine/task_text.cc machine/task_turn.cc machine/task_update.cc
     rows/attempts.cc rows/kept_row.cc rows/queue_rows.cc rows/revocation_rows.cc
     rows/enqueue_parser.cc rows/group_row.cc rows/ledger.cc rows/lookup.cc rows/queue_cache.cc rows/row_bytes.cc
-    rows/row_keys.cc rows/rows.cc rows/shifted_row.cc rows/table_rules.cc rows/token_bucket.cc
+    rows/row_keys.cc rows/rows.cc rows/row_kinds.cc rows/table_rules.cc rows/token_bucket.cc
     rules/delivery_rules.cc rules/holdings.cc rules/lane_heads.cc rules/lane_index.cc rules/lease_deadlines.cc
     rules/rotation.cc rules/warnings.cc
     views/cause.cc views/history_views.cc views/revocation_views.cc views/task_details.cc

@@ -5,46 +5,23 @@
 #include <utility>
 
 #include "common/crc32c.h"
+#include "server/queue/rows/row_kinds.h"
 #include "server/queue/rows/rows.h"
 
 namespace fila::store {
 namespace {
 
-using queue::RowKind;
 using storage::v1::DigestGroup;
 using storage::v1::StateDigest;
 
 // With more groups, those of one kind are taken together, so that a digest fits into a log entry.
 constexpr int kGroupsMax = 10'000;
 
-// Whether the kind is followed by a queue's number.
-bool HasQueue(std::string_view key) {
-  if (key.size() < 1 + sizeof(uint32_t)) return false;
-  switch (static_cast<RowKind>(key.front())) {
-    case RowKind::kMeta:
-    case RowKind::kConfiguration:
-    case RowKind::kQueue:
-    case RowKind::kSchedule:
-    case RowKind::kTickDue:
-    case RowKind::kGroupDue:
-    case RowKind::kRestore:
-    case RowKind::kLeaseDue:
-    case RowKind::kDelayDue:
-    case RowKind::kExpiryDue:
-    case RowKind::kForgetDue:
-    case RowKind::kSet:
-    case RowKind::kSetNumber:
-    case RowKind::kFollowUp:
-    case RowKind::kRevocable:
-    case RowKind::kRevoked:
-    case RowKind::kRevokedRing:
-      return false;
-    default:
-      return true;
-  }
+std::string_view PrefixOf(std::string_view key) {
+  constexpr size_t kWithNumber = 1 + sizeof(uint32_t);
+  const bool has_number = key.size() >= kWithNumber && queue::TraitsOf(key.front()).key == queue::KeyStart::kNumber;
+  return key.substr(0, has_number ? kWithNumber : 1);
 }
-
-std::string_view PrefixOf(std::string_view key) { return key.substr(0, HasQueue(key) ? 1 + sizeof(uint32_t) : 1); }
 
 StateDigest ByKind(const StateDigest& digest) {
   StateDigest short_one;
@@ -94,46 +71,7 @@ std::string FirstDifference(const StateDigest& a, const StateDigest& b) {
   return in_b == b.groups().end() ? in_a->prefix() : std::min(in_a->prefix(), in_b->prefix());
 }
 
-std::string_view MeaningOf(std::string_view prefix) {
-  switch (static_cast<RowKind>(prefix.front())) {
-    case RowKind::kMeta:
-    case RowKind::kRestore:
-      return "counters";
-    case RowKind::kConfiguration:
-      return "members";
-    case RowKind::kQueue:
-    case RowKind::kQueueName:
-    case RowKind::kSettings:
-      return "queues";
-    case RowKind::kGroup:
-    case RowKind::kGroupDue:
-      return "groups";
-    case RowKind::kSchedule:
-    case RowKind::kTickDue:
-      return "schedules";
-    case RowKind::kSet:
-    case RowKind::kSetNumber:
-    case RowKind::kFollowUp:
-      return "sets";
-    case RowKind::kLeaseDue:
-    case RowKind::kRequest:
-    case RowKind::kRequestState:
-      return "leases";
-    case RowKind::kKept:
-    case RowKind::kKeptIndex:
-      return "ended tasks";
-    case RowKind::kRevocable:
-    case RowKind::kRevoked:
-    case RowKind::kRevokedRing:
-      return "revokes";
-    case RowKind::kOutcome:
-    case RowKind::kRefusal:
-    case RowKind::kForgetDue:
-      return "what is remembered of earlier calls";
-    default:
-      return "tasks";
-  }
-}
+std::string_view MeaningOf(std::string_view prefix) { return queue::TraitsOf(prefix.front()).meaning; }
 
 uint32_t QueueOf(std::string_view prefix) {
   queue::RowReader reader(prefix);

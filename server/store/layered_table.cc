@@ -8,6 +8,7 @@
 #include "common/invariant.h"
 #include "rocksdb/perf_context.h"
 #include "server/queue/rows/hash.h"
+#include "server/queue/rows/row_kinds.h"
 #include "server/queue/rows/rows.h"
 #include "server/queue/rows/table_rules.h"
 #include "server/store/file_kinds.h"

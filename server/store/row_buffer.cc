@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "server/queue/rows/rows.h"
+#include "server/queue/rows/row_kinds.h"
 
 namespace fila::store {
 namespace {

@@ -13,6 +13,7 @@
 
 #include "common/view_guard.h"
 #include "server/queue/rows/map_table.h"
+#include "server/queue/rows/row_kinds.h"
 #include "server/queue/rows/rows.h"
 #include "server/store/overlay_table.h"
 #include "tests/simulation/store_model.h"

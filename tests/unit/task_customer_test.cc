@@ -1,7 +1,7 @@
 // Snoozes, the rates and settings of groups, and keys in the task state.
 #include <gmock/gmock.h>
 
-#include "server/queue/rows/shifted_row.h"
+#include "server/queue/rows/row_kinds.h"
 #include "server/queue/views/demand.h"
 #include "tests/unit/customer_fixture.h"
 

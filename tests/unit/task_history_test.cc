@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/queue/rows/lookup.h"
-#include "server/queue/rows/shifted_row.h"
+#include "server/queue/rows/row_kinds.h"
 #include "tests/unit/history_rows.h"
 #include "tests/unit/machine_fixture.h"
 

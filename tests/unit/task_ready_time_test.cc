@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/queue/rows/shifted_row.h"
+#include "server/queue/rows/row_kinds.h"
 #include "server/queue/views/ready_times.h"
 #include "tests/unit/machine_fixture.h"
 

@@ -6,7 +6,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "server/queue/rows/shifted_row.h"
+#include "server/queue/rows/row_kinds.h"
 #include "server/queue/views/revocation_views.h"
 #include "tests/unit/machine_fixture.h"
 

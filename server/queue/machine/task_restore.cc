@@ -5,7 +5,7 @@
 
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/lookup.h"
-#include "server/queue/rows/shifted_row.h"
+#include "server/queue/rows/row_kinds.h"
 #include "server/queue/views/views.h"
 
 namespace fila::queue {
@@ -52,15 +52,8 @@ void TaskMachine::Restore(const storage::v1::RestoreCommand& command, storage::v
 
 // The members of this cluster are its own, and so is how far its log is applied.
 void TaskMachine::RestoreRow(std::string_view key, std::string_view value) {
-  switch (static_cast<RowKind>(key.front())) {
-    case RowKind::kMeta:
-      return restore_.set_counters(value.data(), value.size());
-    case RowKind::kConfiguration:
-    case RowKind::kRestore:
-      return;
-    default:
-      ledger_.Put(key, value);
-  }
+  if (key.front() == static_cast<char>(RowKind::kMeta)) restore_.set_counters(value.data(), value.size());
+  if (TraitsOf(key.front()).restored == Restored::kYes) ledger_.Put(key, value);
 }
 
 void TaskMachine::CompleteRestore() {

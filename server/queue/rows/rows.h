@@ -72,6 +72,7 @@
 
 namespace fila::queue {
 
+// Each needs a line in the table of row_kinds.cc.
 enum class RowKind : char {
   kMeta = 'M',
   kConfiguration = 'C',
@@ -116,69 +117,6 @@ enum class RowKind : char {
   kRevoked = 'v',
   kRevokedRing = 'o',
 };
-
-// Whether the state machine or a view scans rows of this kind. Others are only looked up by key, except by VisitTasks.
-constexpr bool IsScanned(char kind) {
-  switch (static_cast<RowKind>(kind)) {
-    case RowKind::kQueue:
-    case RowKind::kLine:
-    case RowKind::kReturned:
-    case RowKind::kRotation:
-    case RowKind::kLater:
-    case RowKind::kDead:
-    case RowKind::kSuspect:
-    case RowKind::kLaneName:
-    case RowKind::kTurn:
-    case RowKind::kLeaseDue:
-    case RowKind::kDelayDue:
-    case RowKind::kExpiryDue:
-    case RowKind::kForgetDue:
-    case RowKind::kSchedule:
-    case RowKind::kTickDue:
-    case RowKind::kSet:
-    case RowKind::kGroup:
-    case RowKind::kGroupDue:
-    case RowKind::kSweep:
-    case RowKind::kKept:
-    case RowKind::kKeptIndex:
-    case RowKind::kRevocable:
-      return true;
-    default:
-      return false;
-  }
-}
-
-// Whether rows of this kind are never overwritten. If such a row is deleted before it was written to disk, it need not
-// be written at all.
-constexpr bool IsPutOnce(char kind) {
-  switch (static_cast<RowKind>(kind)) {
-    case RowKind::kLine:
-    case RowKind::kReturned:
-    case RowKind::kRotation:
-    case RowKind::kLater:
-    case RowKind::kContent:
-    case RowKind::kDead:
-    case RowKind::kSuspect:
-    case RowKind::kLaneName:
-    case RowKind::kTurn:
-    case RowKind::kLeaseDue:
-    case RowKind::kDelayDue:
-    case RowKind::kForgetDue:
-    case RowKind::kRequest:
-    case RowKind::kSetNumber:
-    case RowKind::kFollowUp:
-    case RowKind::kGroupDue:
-    case RowKind::kReplaceable:
-    case RowKind::kSweep:
-    case RowKind::kStackTrace:
-    case RowKind::kKept:
-    case RowKind::kKeptIndex:
-    case RowKind::kRevocable:
-      return true;
-    default:
-      return false;
-  }
-}
 
 // How many of a task's newest attempts are remembered, and how much of a nack's reason. This keeps the row below 16 KB.
 inline constexpr size_t kAttemptsKeptMax = 20;

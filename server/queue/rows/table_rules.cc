@@ -3,7 +3,7 @@
 #include <string>
 
 #include "common/invariant.h"
-#include "server/queue/rows/rows.h"
+#include "server/queue/rows/row_kinds.h"
 
 namespace fila::queue {
 
