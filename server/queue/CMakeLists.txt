@@ -1,12 +1,12 @@
 fila_layer(NAME fila_queue
   SOURCES
-    machine/debouncer.cc machine/expiry_review.cc machine/group_gates.cc machine/history.cc machine/set_book.cc
-    machine/revoker.cc machine/snoozer.cc
-    machine/task_attempt.cc machine/task_budget.cc machine/task_cancel.cc machine/task_due.cc machine/task_enqueue.cc
-    machine/task_expiry.cc machine/task_group.cc
-    machine/task_lane.cc machine/task_lease.cc machine/task_limit.cc machine/task_machine.cc machine/task_queue.cc
-    machine/task_restore.cc machine/task_schedule.cc machine/task_set.cc machine/task_several.cc machine/task_suspect.cc
-    machine/task_sweep.cc machine/task_temporary.cc machine/task_text.cc machine/task_turn.cc machine/task_update.cc
+    machine/debouncer.cc machine/enqueuer.cc machine/expiry_review.cc machine/group_gates.cc machine/history.cc
+    machine/key_index.cc machine/lanes.cc machine/lease_book.cc machine/queue_book.cc machine/ready_hints.cc
+    machine/ready_index.cc machine/repeats.cc machine/restorer.cc machine/revoker.cc machine/schedules.cc
+    machine/set_book.cc machine/sweeper.cc machine/task_attempt.cc machine/task_budget.cc machine/task_cancel.cc
+    machine/task_due.cc machine/task_lease.cc machine/task_machine.cc machine/task_picker.cc
+    machine/task_picker_suspects.cc machine/task_picker_turns.cc machine/task_set.cc machine/task_states.cc
+    machine/task_update.cc
     rows/attempts.cc rows/kept_row.cc rows/queue_rows.cc rows/revocation_rows.cc
     rows/enqueue_parser.cc rows/group_row.cc rows/ledger.cc rows/lookup.cc rows/queue_cache.cc rows/row_bytes.cc
     rows/row_keys.cc rows/rows.cc rows/row_kinds.cc rows/table_rules.cc rows/token_bucket.cc

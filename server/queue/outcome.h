@@ -30,7 +30,7 @@ struct EntryResult {
   std::vector<storage::v1::CommandResult> results;
 };
 
-// Which tasks a worker can get: also suspects (task_suspect.cc), only others, or none.
+// Which tasks a worker can get: also suspects (task_picker.h), only others, or none.
 enum class Allowed : uint8_t { kAll, kOthers, kNothing };
 
 // How many tasks a queue can deliver.

@@ -46,9 +46,6 @@ ARROWS = {
 INTERFACES = {
     "server/node": {"server/metrics/instruments.h", "server/metrics/queue_choice.h", "server/metrics/reading.h", "server/metrics/task_rates.h", "server/metrics/task_times.h", "server/requests/backend.h", "server/transport/mesh.h", "server/transport/peer_events.h",
                     "server/transport/state_copy.h"},
-    # Some commands find their tasks as a listing does, and the views share the machine's limits.
-    "server/queue/machine": {"server/queue/views/views.h"},
-    "server/queue/views": {"server/queue/machine/task_machine.h"},
     # The handshake refuses nodes whose rules are too old.
     "server/transport": {"server/queue/apply_version.h"},
     # `fila apply` checks a file by the nodes' own rules.
@@ -150,6 +147,15 @@ def grpc_internals_in_one_place(tree):
         for number, line in enumerate(lines, 1):
             if "grpc::internal" in without_comment(line) and not path.startswith("server/api/method_table."):
                 yield f"{path}:{number}: grpc::internal belongs in server/api/method_table (ADR 24)"
+
+
+def task_states_in_one_place(tree):
+    count = r"(meta_\.task_count|row\.(ready|leased|delayed|dead))\b"
+    change = re.compile(rf"\brow(\.|->)state = |{count} [-+]?= |(\+\+|--)(\w+->)?{count}")
+    for path, lines in sources(tree, "server/queue/machine/"):
+        for number, line in enumerate(lines, 1):
+            if change.search(without_comment(line)) and not path.endswith("/task_states.cc"):
+                yield f"{path}:{number}: only TaskStates changes a task's state and the counts"
 
 
 def client_sees_public_protos_only(tree):
@@ -309,5 +315,5 @@ def translation_shows_the_same(tree):
 
 
 ALL = (arrows, purity, libraries_in_their_place, grpc_internals_in_one_place, client_sees_public_protos_only, no_sleeps_in_tests,
-       nothing_left_unfinished, proto_is_commented, headers_are_the_manual, files_hold_one_idea,
+       task_states_in_one_place, nothing_left_unfinished, proto_is_commented, headers_are_the_manual, files_hold_one_idea,
        comments_are_whole, documents_link_to_what_exists, algorithms_name_what_exists, metrics_are_documented, translation_shows_the_same)

@@ -21,8 +21,10 @@ RULES = (*rules.ALL, lists.every_suite_is_listed, lists.the_plain_run_needs_one_
 
 # What each rule must find: (rule, path, text with a violation, text without one).
 PLANTED = [
+    *((rules.task_states_in_one_place, "server/queue/machine/x.cc", change, "if (row.state == x) n = queue->row.ready;")
+      for change in ("row->state = x;", "--queue->row.ready;", "meta_.task_count -= n;")),
     (rules.arrows, "server/queue/rows/x.cc", '#include "server/queue/rules/holdings.h"', '#include "server/queue/outcome.h"'),
-    (rules.arrows, "server/queue/views/x.cc", '#include "server/queue/machine/snoozer.h"', '#include "server/queue/rows/rows.h"'),
+    (rules.arrows, "server/queue/views/x.cc", '#include "server/queue/machine/task_machine.h"', '#include "server/queue/rows/rows.h"'),
     (rules.arrows, "client/cli/base/x.cc", '#include "client/cli/work/turns.h"', '#include "client/client.h"'),
     (rules.arrows, "client/x.cc", '#include "client/cli/base/json.h"', '#include "client/client.h"'),
     (rules.arrows, "server/queue/x.cc", '#include "server/replica/replica.h"', '#include "common/ids.h"'),

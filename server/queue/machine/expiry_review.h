@@ -7,14 +7,19 @@
 #include <optional>
 #include <string>
 
-#include "server/queue/machine/machine_parts.h"
+#include "fila/storage/v1/command.pb.h"
+#include "server/queue/machine/applied_entry.h"
+#include "server/queue/machine/task_states.h"
+#include "server/queue/rows/queue_cache.h"
 
 namespace fila::queue {
 
 // Not thread-safe.
 class ExpiryReview {
  public:
-  explicit ExpiryReview(const MachineParts& machine) : machine_(machine) {}
+  ExpiryReview(const AppliedEntry& entry, const Ledger& ledger, const MetaRow& meta, QueueCache& queues,
+               TaskStates& states)
+      : entry_(entry), ledger_(ledger), meta_(meta), queues_(queues), states_(states) {}
 
   // Begins again for those of the two settings that `changed` has, and takes the first step.
   bool Begin(CachedQueue* queue, const storage::v1::QueueSettings& changed);
@@ -25,7 +30,11 @@ class ExpiryReview {
   // The task's new `expires_us`; nothing if the review leaves it alone.
   std::optional<int64_t> ExpiryOf(const CachedQueue& queue, const ExpiryReviewRow& review, const TaskRow& row);
 
-  MachineParts machine_;
+  const AppliedEntry& entry_;
+  const Ledger& ledger_;
+  const MetaRow& meta_;
+  QueueCache& queues_;
+  TaskStates& states_;
   std::string key_;
   std::string value_;
 };

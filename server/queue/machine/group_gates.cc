@@ -1,11 +1,11 @@
 #include "server/queue/machine/group_gates.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "common/invariant.h"
-#include "server/queue/apply_version.h"
 
 namespace fila::queue {
 namespace {
@@ -27,25 +27,25 @@ int64_t NextLookUs(const GroupRow& row) {
 }  // namespace
 
 bool GroupGates::Pass(CachedQueue* queue, uint32_t lane) {
-  if (lane == 0 || !machine_.rules->HasGates(*queue)) return true;
+  if (lane == 0 || !rules_.HasGates(*queue)) return true;
   std::string bytes;
-  const std::string_view group = machine_.rules->ReadLane(lane, &bytes).group;
+  const std::string_view group = rules_.ReadLane(lane, &bytes).group;
   if (group.empty()) return true;
-  GroupRow row = machine_.rules->ReadGroup(*queue, group);
+  GroupRow row = rules_.ReadGroup(*queue, group);
   if (row.closed()) return false;
-  if (machine_.rules->GroupRate(*queue, row).deliveries == 0) return true;
+  if (rules_.GroupRate(*queue, row).deliveries == 0) return true;
   Advance(*queue, &row);
-  if (!machine_.Planted(PlantedBug::kGroupRateIgnored)) row.bucket.Take();
+  if (!entry_.Planted(PlantedBug::kGroupRateIgnored)) row.bucket.Take();
   Store(queue, group, &row);
   if (row.closed()) MoveLanes(queue, group, row);
   return true;
 }
 
 void GroupGates::Refund(CachedQueue* queue, uint32_t lane, int64_t age_us) {
-  if (lane == 0 || queue->row.groups == 0 || machine_.Planted(PlantedBug::kRefundForgotten)) return;
+  if (lane == 0 || queue->row.groups == 0 || entry_.Planted(PlantedBug::kRefundForgotten)) return;
   std::string bytes;
-  const std::string_view group = machine_.rules->ReadLane(lane, &bytes).group;
-  GroupRow row = machine_.rules->ReadGroup(*queue, group);
+  const std::string_view group = rules_.ReadLane(lane, &bytes).group;
+  GroupRow row = rules_.ReadGroup(*queue, group);
   const bool was_closed = row.closed();
   Advance(*queue, &row);
   if (!row.exists || !row.bucket.Refunds(age_us)) return;
@@ -54,20 +54,12 @@ void GroupGates::Refund(CachedQueue* queue, uint32_t lane, int64_t age_us) {
   if (row.closed() != was_closed) MoveLanes(queue, group, row);
 }
 
-bool GroupGates::HasRate(const CachedQueue& queue, std::string_view group) {
-  if (group.empty()) return false;
-  const bool has_row = queue.row.groups != 0 && machine_.ledger->uncounted().Get(
-                                                    NameKey(RowKind::kGroup, queue.row.number, group, &key_), &value_);
-  return (has_row ? machine_.rules->GroupRate(queue, DecodeGroup(value_)) : machine_.rules->GroupRate(queue))
-             .deliveries != 0;
-}
-
 void GroupGates::Snooze(CachedQueue* queue, uint32_t lane, int64_t until_us) {
-  if (lane == 0 || until_us <= *machine_.now_us) return;
+  if (lane == 0 || until_us <= entry_.now_us) return;
   std::string bytes;
-  const std::string_view group = machine_.rules->ReadLane(lane, &bytes).group;
+  const std::string_view group = rules_.ReadLane(lane, &bytes).group;
   if (group.empty()) return;
-  GroupRow row = machine_.rules->ReadGroup(*queue, group);
+  GroupRow row = rules_.ReadGroup(*queue, group);
   if (row.snoozed_until_us >= until_us) return;
   row.snoozed_until_us = until_us;
   Advance(*queue, &row);
@@ -77,10 +69,10 @@ void GroupGates::Snooze(CachedQueue* queue, uint32_t lane, int64_t until_us) {
 
 void GroupGates::Configure(const storage::v1::ConfigureGroupCommand& command, storage::v1::QueueOutcome* outcome) {
   if (command.group().empty()) return;
-  CachedQueue* queue = machine_.queues->Find(command.queue());
+  CachedQueue* queue = queues_.Find(command.queue());
   outcome->set_status(queue == nullptr ? storage::v1::QUEUE_STATUS_NOT_FOUND : storage::v1::QUEUE_STATUS_OK);
   if (queue == nullptr) return;
-  GroupRow row = machine_.rules->ReadGroup(*queue, command.group());
+  GroupRow row = rules_.ReadGroup(*queue, command.group());
   storage::v1::GroupSettings* settings = outcome->mutable_group();
   const storage::v1::GroupSettings& rate = command.change_rate() ? command.settings() : row.settings;
   if (rate.has_deliveries_per_1000s()) {
@@ -99,13 +91,13 @@ void GroupGates::Configure(const storage::v1::ConfigureGroupCommand& command, st
 }
 
 void GroupGates::HandleDue() {
-  int64_t& due_us = machine_.meta->group_due_us;
-  if (due_us > *machine_.now_us) return;
-  const Work before = machine_.ledger->work();
+  int64_t& due_us = meta_.group_due_us;
+  if (due_us > entry_.now_us) return;
+  const Work before = ledger_.work();
   std::vector<std::string> keys;
   DueKey(RowKind::kGroupDue, std::exchange(due_us, kNever), 0, &key_);
-  machine_.ledger->Scan(key_, DueKey(RowKind::kGroupDue, kNever, 0, &value_), [&](std::string_view key, auto) {
-    if (DueTimeOf(key) > *machine_.now_us || keys.size() == kGroupsPerStepMax) {
+  ledger_.Scan(key_, DueKey(RowKind::kGroupDue, kNever, 0, &value_), [&](std::string_view key, auto) {
+    if (DueTimeOf(key) > entry_.now_us || keys.size() == kGroupsPerStepMax) {
       due_us = DueTimeOf(key);
       return false;
     }
@@ -113,13 +105,13 @@ void GroupGates::HandleDue() {
     return true;
   });
   for (const std::string_view key : keys) {
-    if ((machine_.ledger->work() - before).Reaches(kGroupStepBudget)) {
+    if ((ledger_.work() - before).Reaches(kGroupStepBudget)) {
       due_us = DueTimeOf(key);
       return;
     }
     const GroupName name = GroupOfDueKey(key);
-    CachedQueue* queue = machine_.queues->Find(name.queue);
-    GroupRow row = machine_.rules->ReadGroup(*queue, name.group);
+    CachedQueue* queue = queues_.Find(name.queue);
+    GroupRow row = rules_.ReadGroup(*queue, name.group);
     FILA_INVARIANT(row.look_us == DueTimeOf(key), "a due row outlived its group");
     Refresh(queue, name.group, &row);
   }
@@ -133,17 +125,17 @@ bool GroupGates::BeginReview(CachedQueue* queue) {
 bool GroupGates::Review(CachedQueue* queue) {
   const std::optional<std::string> from = std::exchange(queue->row.review_from, std::nullopt);
   if (!from.has_value()) return true;
-  machine_.queues->Touch(queue);
-  const Work before = machine_.ledger->work();
+  queues_.Touch(queue);
+  const Work before = ledger_.work();
   std::vector<std::pair<std::string, GroupRow>> groups;
   const size_t name_at = NameKey(RowKind::kGroup, queue->row.number + 1, "", &value_).size();
-  machine_.ledger->Scan(NameKey(RowKind::kGroup, queue->row.number, *from, &key_), value_, [&](auto key, auto value) {
+  ledger_.Scan(NameKey(RowKind::kGroup, queue->row.number, *from, &key_), value_, [&](auto key, auto value) {
     groups.emplace_back(key.substr(name_at), DecodeGroup(value));
     return groups.size() <= kGroupsPerStepMax;
   });
   size_t done = 0;
   for (auto& [group, row] : groups) {
-    if (done++ == kGroupsPerStepMax || (machine_.ledger->work() - before).Reaches(kGroupStepBudget)) {
+    if (done++ == kGroupsPerStepMax || (ledger_.work() - before).Reaches(kGroupStepBudget)) {
       queue->row.review_from = group;
       return false;
     }
@@ -154,34 +146,32 @@ bool GroupGates::Review(CachedQueue* queue) {
 
 void GroupGates::Advance(const CachedQueue& queue, GroupRow* row) const {
   if (queue.deleted()) *row = {.look_us = row->look_us, .exists = row->exists};
-  row->written_us = *machine_.now_us;
-  row->bucket = row->bucket.At(row->written_us, machine_.rules->GroupRate(queue, *row));
+  row->written_us = entry_.now_us;
+  row->bucket = row->bucket.At(row->written_us, rules_.GroupRate(queue, *row));
   if (row->snoozed_until_us <= row->written_us) row->snoozed_until_us = 0;
 }
 
 void GroupGates::Store(CachedQueue* queue, std::string_view group, GroupRow* row) {
-  machine_.queues->Touch(queue);
+  queues_.Touch(queue);
   const uint32_t number = queue->row.number;
   const int64_t look_us = NextLookUs(*row);
   const int64_t opens_us = row->stopped() ? 0 : row->next_us();
   if (opens_us != 0 && (queue->opens_us <= row->written_us || opens_us < queue->opens_us)) queue->opens_us = opens_us;
   // A look that comes too early plans the next one. So most deliveries leave the due row alone.
   if (row->look_us <= row->written_us || row->look_us > look_us) {
-    if (row->look_us != 0) machine_.ledger->Delete(GroupDueKey(row->look_us, {number, group}, &key_));
+    if (row->look_us != 0) ledger_.Delete(GroupDueKey(row->look_us, {number, group}, &key_));
     row->look_us = look_us;
     if (look_us != 0) {
-      machine_.ledger->Put(GroupDueKey(look_us, {number, group}, &key_), "");
-      machine_.meta->group_due_us = std::min(machine_.meta->group_due_us, look_us);
+      ledger_.Put(GroupDueKey(look_us, {number, group}, &key_), "");
+      meta_.group_due_us = std::min(meta_.group_due_us, look_us);
     }
   }
   NameKey(RowKind::kGroup, number, group, &key_);
   if (look_us != 0 || row->has_settings()) {
-    value_.clear();
-    Encode(*row, &value_);
-    machine_.ledger->Put(key_, value_);
+    ledger_.Put(key_, Encoded(*row, &value_));
     if (!row->exists) ++queue->row.groups;
   } else if (row->exists) {
-    machine_.ledger->Delete(key_);
+    ledger_.Delete(key_);
     if (--queue->row.groups == 0) queue->row.review_from.reset();
   }
 }
@@ -190,25 +180,26 @@ void GroupGates::Refresh(CachedQueue* queue, std::string_view group, GroupRow* r
   const bool was_closed = row->closed();
   Advance(*queue, row);
   Store(queue, group, row);
-  if (row->closed() != was_closed && !machine_.Planted(PlantedBug::kGroupNeverWoken)) MoveLanes(queue, group, *row);
+  if (row->closed() != was_closed && !entry_.Planted(PlantedBug::kGroupNeverWoken)) MoveLanes(queue, group, *row);
 }
 
 void GroupGates::MoveLanes(CachedQueue* queue, std::string_view group, const GroupRow& row) {
   const bool closed = row.closed();
   if (!closed) queue->row.suspect_search.blocked = 0;
   if (queue->row.laned == 0) return;
-  machine_.ledger->CountRows(kPriorityMax + 1);  // the names of the lanes, which some nodes have in memory
-  for (const uint32_t number : machine_.lanes->OfGroup(queue->row.lanes, group)) {
-    machine_.moves->EditLane(queue, number, [&](LaneRow* lane) {
-      const bool parked = lane->turn > kParked;
-      if (lane->turn != 0 && parked != closed) lane->turn = closed ? kParked : TurnOnWaking(queue->row, *lane);
+  ledger_.CountRows(kPriorityMax + 1);  // the names of the lanes, which some nodes have in memory
+  for (const uint32_t number : lane_index_.OfGroup(queue->row.lanes, group)) {
+    lanes_.Change(queue, number, [&](LaneRow* lane) {
+      if (lane->turn.is_none() || lane->turn.is_parked() == closed) return;
+      lane->turn = closed ? LaneTurn::Parked() : TurnOnWaking(queue->row, *lane);
     });
   }
 }
 
-uint64_t GroupGates::TurnOnWaking(const QueueRow& queue, const LaneRow& lane) const {
-  if (*machine_.apply_version < kApplyVersionOfKeptTurns) return 0;
-  return machine_.lanes->TurnAfterParking(lane, lane.priority == 0 && queue.plain_ready() > 0 ? queue.turn : kParked);
+LaneTurn GroupGates::TurnOnWaking(const QueueRow& queue, const LaneRow& lane) const {
+  if (entry_.version < kApplyVersionOfKeptTurns) return LaneTurn::Last();
+  return LaneTurn(
+      lane_index_.TurnAfterParking(lane, lane.priority == 0 && queue.plain_ready() > 0 ? queue.turn : kParked));
 }
 
 }  // namespace fila::queue

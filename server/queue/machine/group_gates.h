@@ -12,22 +12,32 @@
 #include <string>
 #include <string_view>
 
-#include "server/queue/machine/machine_parts.h"
+#include "fila/storage/v1/command.pb.h"
+#include "server/queue/machine/applied_entry.h"
+#include "server/queue/machine/lanes.h"
 #include "server/queue/rows/group_row.h"
+#include "server/queue/rows/queue_cache.h"
+#include "server/queue/rules/delivery_rules.h"
 
 namespace fila::queue {
 
 // Writes the rows of groups; DeliveryRules reads them. Not thread-safe.
 class GroupGates {
  public:
-  explicit GroupGates(const MachineParts& machine) : machine_(machine) {}
+  GroupGates(const AppliedEntry& entry, Ledger& ledger, MetaRow& meta, QueueCache& queues, LaneIndex& lane_index,
+             DeliveryRules& rules, Lanes& lanes)
+      : entry_(entry),
+        ledger_(ledger),
+        meta_(meta),
+        queues_(queues),
+        lane_index_(lane_index),
+        rules_(rules),
+        lanes_(lanes) {}
 
   // Counts a delivery from this lane. Returns false, and counts nothing, if its group is closed.
   bool Pass(CachedQueue* queue, uint32_t lane);
   // Takes such a delivery back, up to the burst.
   void Refund(CachedQueue* queue, uint32_t lane, int64_t age_us);
-  // Whether a rate limits this group. It reads without counting, so it can serve results.
-  bool HasRate(const CachedQueue& queue, std::string_view group);
   // Closes the group of this lane, if it has one, at least until then.
   void Snooze(CachedQueue* queue, uint32_t lane, int64_t until_us);
   void Configure(const storage::v1::ConfigureGroupCommand& command, storage::v1::QueueOutcome* outcome);
@@ -48,9 +58,15 @@ class GroupGates {
   void Refresh(CachedQueue* queue, std::string_view group, GroupRow* row);
   // Parks the lanes of a closed group, or wakes those of an open one.
   void MoveLanes(CachedQueue* queue, std::string_view group, const GroupRow& row);
-  uint64_t TurnOnWaking(const QueueRow& queue, const LaneRow& lane) const;
+  LaneTurn TurnOnWaking(const QueueRow& queue, const LaneRow& lane) const;
 
-  MachineParts machine_;
+  const AppliedEntry& entry_;
+  Ledger& ledger_;
+  MetaRow& meta_;
+  QueueCache& queues_;
+  LaneIndex& lane_index_;
+  DeliveryRules& rules_;
+  Lanes& lanes_;
   std::string key_;
   std::string value_;
 };

@@ -9,16 +9,19 @@
 #include <string>
 #include <string_view>
 
-#include "fila/storage/v1/queue.pb.h"
-#include "server/queue/machine/machine_parts.h"
+#include "fila/storage/v1/command.pb.h"
+#include "server/queue/machine/applied_entry.h"
 #include "server/queue/rows/kept_row.h"
+#include "server/queue/rows/queue_cache.h"
+#include "server/queue/rules/delivery_rules.h"
 
 namespace fila::queue {
 
 // Not thread-safe.
 class History {
  public:
-  explicit History(const MachineParts& machine) : machine_(machine) {}
+  History(const AppliedEntry& entry, Ledger& ledger, MetaRow& meta, QueueCache& queues, DeliveryRules& rules)
+      : entry_(entry), ledger_(ledger), meta_(meta), queues_(queues), rules_(rules) {}
 
   // Whether the queue keeps this task when it ends.
   bool Wants(const CachedQueue& queue, const TaskRow& row) const;
@@ -45,12 +48,16 @@ class History {
   // The row that recognises repeats of a task has its result too.
   void EraseResult(const CachedQueue& queue, const KeptRow& kept);
 
-  MachineParts machine_;
-  std::string key_;
-  std::string value_;
+  const AppliedEntry& entry_;
+  Ledger& ledger_;
+  MetaRow& meta_;
+  QueueCache& queues_;
+  DeliveryRules& rules_;
   std::string task_;
   std::string lane_;
   std::string content_;
+  std::string key_;
+  std::string value_;
 };
 
 }  // namespace fila::queue

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "server/queue/apply_version.h"
 #include "server/queue/rows/lookup.h"
 
 namespace fila::queue {
@@ -18,26 +17,18 @@ constexpr int64_t kLeasedRepeatedUs = 60'000'000;
 
 bool Revoker::Admit(const TaskName& task, std::span<const HeaderView> headers, TaskRow* row) {
   const auto header = std::ranges::find(headers, kRevokeKeyHeader, &HeaderView::name);
-  if (header == headers.end() || *machine_.apply_version < kApplyVersionOfRevocations) return false;
+  if (header == headers.end() || entry_.version < kApplyVersionOfRevocations) return false;
   const std::string_view name = header->value;
   if (name.size() > kRevokeNameBytesMax || name.find('/') == std::string_view::npos) return false;
   row->revoke_key = name;
-  const int64_t revoked_us = FindRevoked(machine_.ledger->table(), RevokedKey(name)).value_or(RevokedRow()).revoked_us;
+  const int64_t revoked_us = FindRevoked(ledger_.table(), RevokedKey(name)).value_or(RevokedRow()).revoked_us;
   Put(RevocableKey(name, Reached::kNo, task), {.revoked_us = revoked_us});
-  return revoked_us != 0 && *machine_.now_us - revoked_us <= kRevokedLatelyUs;
-}
-
-void Revoker::Forget(const TaskName& task, TaskRow* row) {
-  if (row->revoke_key.empty()) return;
-  const std::string key = RevocableKey(row->revoke_key, Reached::kNo, task);
-  const bool unreached = FindRevoked(machine_.ledger->table(), key).has_value();
-  machine_.ledger->Delete(unreached ? key : RevocableKey(row->revoke_key, Reached::kYes, task));
-  row->revoke_key.clear();
+  return revoked_us != 0 && entry_.now_us - revoked_us <= kRevokedLatelyUs;
 }
 
 void Revoker::Revoke(const storage::v1::RevokeCommand& command, storage::v1::RevokeOutcome* outcome) {
-  const Table& table = machine_.ledger->table();
-  const int64_t now_us = *machine_.now_us;
+  const Table& table = ledger_.table();
+  const int64_t now_us = entry_.now_us;
   uint64_t newest = FindRevoked(table, RevokedKey(command.scope())).value_or(RevokedRow()).number;
   const uint64_t newest_before = newest;
   size_t tasks_left = kRevokeTasksMax;
@@ -62,49 +53,49 @@ bool Revoker::RevokeTasks(const std::string& name, size_t* tasks_left) {
   if (*tasks_left == 0) return false;
   const std::string prefix = RevocablePrefix(name, Reached::kNo);
   std::vector<std::string> keys;
-  machine_.ledger->Scan(prefix, RevocablePrefix(name, Reached::kYes), [&](std::string_view key, std::string_view) {
+  ledger_.Scan(prefix, RevocablePrefix(name, Reached::kYes), [&](std::string_view key, std::string_view) {
     keys.emplace_back(key);
     return --*tasks_left > 0;
   });
   bool leased = false;
   for (const std::string_view key : keys) {
     const TaskName task = RevocableTaskIn(key.substr(prefix.size()));
-    machine_.ledger->Delete(key);
-    Put(RevocableKey(name, Reached::kYes, task), {.revoked_us = *machine_.now_us});
+    ledger_.Delete(key);
+    Put(RevocableKey(name, Reached::kYes, task), {.revoked_us = entry_.now_us});
     if (RevokeTask(task)) leased = true;
   }
   return leased;
 }
 
 bool Revoker::RevokeTask(const TaskName& task) {
-  CachedQueue* queue = machine_.queues->Find(task.queue);
+  CachedQueue* queue = queues_.Find(task.queue);
   std::string key;
   std::string bytes;
   TaskRow row;
-  if (!FindTask(machine_.ledger->table(), queue->row, task.task_id, &key, &bytes, &row)) return false;
+  if (!FindTask(ledger_.table(), queue->row, task.task_id, &key, &bytes, &row)) return false;
   if (row.state == TaskState::kDelayed) {
-    machine_.moves->LeaveState(queue, &row);
-    machine_.moves->ReturnToQueue(queue, task.task_id, &row, *machine_.now_us);
+    states_.Leave(queue, &row);
+    states_.ReturnToQueue(queue, task.task_id, &row, entry_.now_us);
   }
   return row.state == TaskState::kLeased;
 }
 
 void Revoker::EnterRing(std::string_view scope, const std::string& name, uint64_t number) {
-  Ledger& ledger = *machine_.ledger;
   const std::string slot = RevokedRingKey(scope, static_cast<uint32_t>(number % kRevokedKeysKept));
   std::string oldest;
-  if (ledger.Get(slot, &oldest)) {
+  if (ledger_.Get(slot, &oldest)) {
     const std::string key = RevokedKey(oldest);
     // It has a newer slot if it was revoked again.
-    if (FindRevoked(ledger.table(), key).value_or(RevokedRow()).number + kRevokedKeysKept == number) ledger.Delete(key);
+    if (FindRevoked(ledger_.table(), key).value_or(RevokedRow()).number + kRevokedKeysKept == number)
+      ledger_.Delete(key);
   }
-  ledger.Put(slot, name);
+  ledger_.Put(slot, name);
 }
 
 void Revoker::Put(const std::string& key, const RevokedRow& row) {
   std::string value;
   Encode(row, &value);
-  machine_.ledger->Put(key, value);
+  ledger_.Put(key, value);
 }
 
 }  // namespace fila::queue

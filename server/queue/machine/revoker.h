@@ -11,9 +11,11 @@
 #include <string>
 #include <string_view>
 
-#include "fila/storage/v1/revocation.pb.h"
-#include "server/queue/machine/machine_parts.h"
+#include "fila/storage/v1/command.pb.h"
+#include "server/queue/machine/applied_entry.h"
+#include "server/queue/machine/task_states.h"
 #include "server/queue/rows/enqueue_parser.h"
+#include "server/queue/rows/queue_cache.h"
 #include "server/queue/rows/revocation_rows.h"
 
 namespace fila::queue {
@@ -30,12 +32,11 @@ inline constexpr int64_t kRevokedLatelyUs = int64_t{3} * 3600 * 1'000'000;
 // Not thread-safe.
 class Revoker {
  public:
-  explicit Revoker(const MachineParts& machine) : machine_(machine) {}
+  Revoker(const AppliedEntry& entry, Ledger& ledger, QueueCache& queues, TaskStates& states)
+      : entry_(entry), ledger_(ledger), queues_(queues), states_(states) {}
 
   // For a new task, before its row is written. Returns whether it must be ready at once.
   bool Admit(const TaskName& task, std::span<const HeaderView> headers, TaskRow* row);
-  // For a task that ends.
-  void Forget(const TaskName& task, TaskRow* row);
   // A repeat only moves the time on.
   void Revoke(const storage::v1::RevokeCommand& command, storage::v1::RevokeOutcome* outcome);
 
@@ -47,7 +48,10 @@ class Revoker {
   void EnterRing(std::string_view scope, const std::string& name, uint64_t number);
   void Put(const std::string& key, const RevokedRow& row);
 
-  MachineParts machine_;
+  const AppliedEntry& entry_;
+  Ledger& ledger_;
+  QueueCache& queues_;
+  TaskStates& states_;
 };
 
 }  // namespace fila::queue

@@ -3,41 +3,49 @@
 // A set inside another is a member of it from the moment it is opened, and hands that on to its follow-up task. The
 // outer set must exist first, so there are no cycles. Finishing a set ends no member, so nothing cascades.
 // The outer set is not abandoned before the inner one has finished or is gone.
+//
+// One small command can finish a thousand sets. So the content of a follow-up task is written when its set is opened,
+// and the task refers to that row.
 #ifndef FILA_SERVER_QUEUE_MACHINE_SET_BOOK_H_
 #define FILA_SERVER_QUEUE_MACHINE_SET_BOOK_H_
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "fila/storage/v1/set.pb.h"
-#include "server/queue/machine/machine_parts.h"
+#include "fila/storage/v1/command.pb.h"
+#include "server/queue/machine/applied_entry.h"
 
 namespace fila::queue {
+
+// How long a set keeps its name after it has finished.
+inline constexpr int64_t kFinishedSetKeptUs = 600'000'000;
+// What a set tells its follow-up task: its name, and how many members are done and have failed.
+inline constexpr std::array<std::string_view, 3> kSetHeaders = {"fila-set", "fila-set-done", "fila-set-failed"};
 
 // Where a function takes the number of a set, that can be 0, or the set can be gone. Not thread-safe.
 class SetBook {
  public:
-  explicit SetBook(const MachineParts& machine) : machine_(machine) {}
+  SetBook(const AppliedEntry& entry, Ledger& ledger, MetaRow& meta) : entry_(entry), ledger_(ledger), meta_(meta) {}
 
   bool Find(std::string_view name, storage::v1::SetState* set);
+  bool FindUnfinished(std::string_view name, storage::v1::SetState* set);
   // The number of the set, if a duplicate that names it must be its member; else 0.
   uint64_t RequiredSet(std::string_view name);
   void Put(const storage::v1::SetState& set);
-  // Stores a new set.
-  void Open(storage::v1::SetState* set);
+
+  // Opens a set, or compares the definition with that of the set which has the name.
+  void Open(const storage::v1::ChangeSetCommand& command, storage::v1::SetOutcome* outcome);
+  // These two leave it to the caller to store the set. Finish it once its follow-up task is added.
+  void Close(storage::v1::SetState* set);
+  void Finish(storage::v1::SetState* set);
   // If it has not finished, it fails as a member of its parent.
   void Forget(storage::v1::SetState* set);
   // Forgets the set if its time has come.
   void Look(std::string_view name);
-  // Moves the set's due row to its `forget_us`.
-  void PlanLook(storage::v1::SetState* set);
-
-  // Call these before a set that has changed is stored: one that has not finished, or one that just has.
-  void HoldParent(storage::v1::SetState* set);
-  void ReleaseParent(storage::v1::SetState* set);
 
   // Counts a new member, and returns the set's number.
   uint64_t Join(storage::v1::SetState* set);
@@ -50,8 +58,16 @@ class SetBook {
 
  private:
   bool FindByNumber(uint64_t number, storage::v1::SetState* set);
+  // Moves the set's due row to its `forget_us`.
+  void PlanLook(storage::v1::SetState* set);
+  // Call these before a set that has changed is stored: one that has not finished, or one that just has.
+  void HoldParent(storage::v1::SetState* set);
+  void ReleaseParent(storage::v1::SetState* set);
+  void PutFollowUp(const storage::v1::SetState& set, storage::v1::EnqueueCommand follow_up);
 
-  MachineParts machine_;
+  const AppliedEntry& entry_;
+  Ledger& ledger_;
+  MetaRow& meta_;
   std::vector<std::string> emptied_;
   std::string key_;
   std::string value_;

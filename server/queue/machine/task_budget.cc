@@ -1,6 +1,5 @@
 // Rule 18: the work of an entry is bounded. Once it has used up its budget, it puts off its further commands, and the
 // leader proposes them again. A command that has begun is always done whole.
-#include <algorithm>
 #include <utility>
 
 #include "server/queue/machine/task_machine.h"
@@ -15,19 +14,19 @@ constexpr uint64_t kSmallCommandTasks = 16;
 }  // namespace
 
 bool TaskMachine::IsOverBudget(const Command& command, size_t bytes) {
-  if (apply_version_ < kApplyVersionOfBudgets) return false;
+  if (entry_.version < kApplyVersionOfBudgets) return false;
   // These must keep their order, and the size of the entry bounds their work.
   if (command.has_enqueue() || command.has_enqueue_several() || command.has_restore() || command.has_verify())
     return false;
   // The first one runs whatever came before it, so every entry makes progress.
-  if (!std::exchange(has_run_one_, true) || !(2 * work()).Reaches(budget_)) return false;
+  if (!std::exchange(has_run_one_, true) || !(2 * ledger_.work()).Reaches(budget_)) return false;
   const CachedQueue* queue = command.has_lease() ? queues_.Find(command.lease().queue()) : nullptr;
-  if (command.has_release() && apply_version_ >= kApplyVersionOfRefunds)
+  if (command.has_release() && entry_.version >= kApplyVersionOfRefunds)
     queue = queues_.Find(command.release().queue());
   // Closing or opening a group moves up to ten lanes, so such a command must begin in the first half of the budget.
   const bool moves_groups = command.nack().whole_group() || (queue != nullptr && rules_.HasGates(*queue));
-  if (!moves_groups && !work().Reaches(budget_)) return false;
-  if (work().Reaches(2 * budget_) || bytes > kSmallCommandBytes || command.has_revoke()) return true;
+  if (!moves_groups && !ledger_.work().Reaches(budget_)) return false;
+  if (ledger_.work().Reaches(2 * budget_) || bytes > kSmallCommandBytes || command.has_revoke()) return true;
   if (!command.has_lease()) return command.redrive().max_tasks() > kSmallCommandTasks;
   return queue != nullptr && std::min<uint64_t>(command.lease().max_tasks(), queue->row.ready) > kSmallCommandTasks;
 }

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/invariant.h"
 #include "server/queue/rows/content.h"
 
 namespace fila::queue {
@@ -135,6 +136,22 @@ PlacedTasks FindPlaced(const Table& table, uint32_t queue, const PlaceRange& ran
   std::sort(placed.tasks.begin(), placed.tasks.end(),
             [](const PlacedTask& a, const PlacedTask& b) { return a.sequence < b.sequence; });
   return placed;
+}
+
+storage::v1::TaskState StateOf(const TaskRow& row) {
+  switch (row.state) {
+    case TaskState::kReady:
+      return storage::v1::TASK_STATE_READY;
+    case TaskState::kLeased:
+      return storage::v1::TASK_STATE_LEASED;
+    case TaskState::kDelayed:
+      return storage::v1::TASK_STATE_DELAYED;
+    case TaskState::kEnded:
+      return row.last_end == LeaseEnd::kCancelled ? storage::v1::TASK_STATE_CANCELLED : storage::v1::TASK_STATE_ENDED;
+    case TaskState::kDead:
+      return storage::v1::TASK_STATE_DEAD;
+  }
+  FILA_INVARIANT(false, "a task is in no state");
 }
 
 }  // namespace fila::queue

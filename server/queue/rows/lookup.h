@@ -33,6 +33,8 @@ inline bool IsRemoved(const QueueRow& queue, const TaskRow& row) {
   return row.state != TaskState::kEnded && row.sequence < queue.removed_below;
 }
 
+storage::v1::TaskState StateOf(const TaskRow& row);
+
 // The id of the task at this place, if it has not ended; otherwise empty.
 std::string FindTaskId(const Table& table, uint32_t queue, uint64_t sequence);
 

@@ -54,6 +54,11 @@ int64_t LeaseDuration(const CachedQueue& queue, const Command& command) {
   return command.default_duration() && of_queue > 0 ? of_queue : command.lease_duration_us();
 }
 
+// For a new task that asks for `ttl_us`; 0: it never expires.
+inline int64_t TimeToLive(const CachedQueue& queue, int64_t ttl_us) {
+  return ttl_us > 0 ? ttl_us : queue.settings.default_ttl_us();
+}
+
 // How long an attempt of the task may take; 0: any time.
 inline int64_t TimeLimit(const CachedQueue& queue, const TaskRow& row) {
   return row.time_limit_us != 0 ? row.time_limit_us : queue.settings.time_limit_us();

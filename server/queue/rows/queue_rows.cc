@@ -175,7 +175,7 @@ void Encode(const LaneRow& row, std::string* out) {
   writer.Varint(row.ready);
   writer.Varint(row.ready == 0 ? 0 : row.ready_from);
   writer.Varint(row.busy);
-  writer.Varint(row.turn);
+  writer.Varint(row.turn.stored());
   if (rotates) {
     WriteRotation(row.rotation, &writer);
     writer.Byte(row.others_next ? 1 : 0);
@@ -196,7 +196,7 @@ LaneRow DecodeLane(std::string_view bytes) {
   row.ready_from = reader.Varint();
   if (row.ready == 0) row.ready_from = kNoSequence;
   row.busy = reader.Varint();
-  row.turn = reader.Varint();
+  row.turn = LaneTurn(reader.Varint());
   if ((lanes & kWithRotation) != 0) {
     row.rotation = ReadRotationRow(&reader);
     row.others_next = reader.Byte() != 0;

@@ -60,4 +60,12 @@ std::optional<RevokedRow> FindRevoked(const Table& table, std::string_view key) 
   return DecodeRevoked(bytes);
 }
 
+void ForgetRevocable(const TaskName& task, TaskRow* row, Ledger* ledger) {
+  if (row->revoke_key.empty()) return;
+  const std::string key = RevocableKey(row->revoke_key, Reached::kNo, task);
+  const bool unreached = FindRevoked(ledger->table(), key).has_value();
+  ledger->Delete(unreached ? key : RevocableKey(row->revoke_key, Reached::kYes, task));
+  row->revoke_key.clear();
+}
+
 }  // namespace fila::queue

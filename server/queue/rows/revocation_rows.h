@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/queue/rows/ledger.h"
 #include "server/queue/rows/rows.h"
 #include "server/queue/rows/table.h"
 
@@ -37,6 +38,9 @@ std::string RevokedKey(std::string_view name);
 std::string RevokedRingKey(std::string_view scope, uint32_t slot);
 
 std::optional<RevokedRow> FindRevoked(const Table& table, std::string_view key);
+
+// Takes a task that ends out of the index.
+void ForgetRevocable(const TaskName& task, TaskRow* row, Ledger* ledger);
 
 }  // namespace fila::queue
 

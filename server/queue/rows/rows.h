@@ -29,7 +29,7 @@
 //   G lane                   a lane: the tasks of a queue with one priority and group, if it is not 0 and none
 //   J lanes priority group   its number. `lanes` is a number for all lanes of a queue; a purge gives it a new one
 //   I lanes priority turn    a lane that can deliver a task; the lowest turn of the highest priority is next. Parked
-//                            lanes come last (lane_index.h)
+//                            lanes come last (lane_turn.h)
 //   g queue group            a group that has settings of its own, is snoozed, or has used some of its rate
 //   h look-time queue group  when such a group opens, or may be forgotten
 //   k queue key              the task that a new one with this key replaces
@@ -68,6 +68,7 @@
 #include "common/configuration.h"
 #include "common/ids.h"
 #include "server/queue/outcome.h"
+#include "server/queue/rows/lane_turn.h"
 #include "server/queue/rows/row_bytes.h"
 
 namespace fila::queue {
@@ -204,7 +205,7 @@ MetaRow DecodeMeta(std::string_view bytes);
 void Encode(const Configuration& row, std::string* out);
 Configuration DecodeConfiguration(std::string_view bytes);
 
-// How far dequeues have got with the suspects that are behind many blocked ones (task_suspect.cc).
+// How far dequeues have got with the suspects that are behind many blocked ones (task_picker_suspects.cc).
 struct SuspectSearch {
   std::string from;      // the key at which it goes on
   uint64_t blocked = 0;  // how many it has passed since anything happened that could free one
@@ -311,7 +312,7 @@ struct LaneRow {
   uint64_t ready_from = kNoSequence;  // none of them is below this
   uint64_t busy = 0;                  // tasks that are leased, will be retried later, or are suspects
   uint64_t suspects = 0;              // that are ready; `busy` counts them, not `ready`
-  uint64_t turn = 0;                  // 0: it has no row of kind kTurn
+  LaneTurn turn = {};
   std::string_view group;
   RotationRow rotation = {};  // `ready` counts these
   bool others_next = false;   // a suspect that must take turns got the last delivery that its rate allowed
@@ -480,6 +481,14 @@ struct RequestStateRow {
 };
 void Encode(const RequestStateRow& row, std::string* out);
 RequestStateRow DecodeRequestState(std::string_view bytes);
+
+// Overwrites *value with the encoded row, and returns a view of it.
+template <typename Row>
+std::string_view Encoded(const Row& row, std::string* value) {
+  value->clear();
+  Encode(row, value);
+  return *value;
+}
 
 }  // namespace fila::queue
 

@@ -138,4 +138,20 @@ Allowed DeliveryRules::AllowedFor(const CachedQueue& queue, std::string_view wor
   return trial->second.alone ? Allowed::kNothing : Allowed::kOthers;
 }
 
+bool DeliveryRules::HasRate(const CachedQueue& queue, std::string_view group) {
+  if (group.empty()) return false;
+  const bool has_row = queue.row.groups != 0 &&
+                       ledger_->uncounted().Get(NameKey(RowKind::kGroup, queue.row.number, group, &key_), &value_);
+  return (has_row ? GroupRate(queue, DecodeGroup(value_)) : GroupRate(queue)).deliveries != 0;
+}
+
+uint32_t DeliveryRules::PriorityOf(const TaskRow& row) {
+  std::string bytes;
+  return row.lane == 0 ? 0 : ReadLane(row.lane, &bytes).priority;
+}
+
+bool DeliveryRules::TakesTurns(const TaskRow& row) const {
+  return *apply_version_ >= kApplyVersionOfRotations && KeepsComingBack(row);
+}
+
 }  // namespace fila::queue

@@ -56,6 +56,7 @@ class DeliveryRules {
 
   // The lane must exist. The row has a view into `bytes`.
   LaneRow ReadLane(uint32_t number, std::string* bytes);
+  uint32_t PriorityOf(const TaskRow& row);
   // Whether the tasks of the lane's group are processed one at a time.
   bool IsOrdered(const CachedQueue& queue, const LaneRow& lane) const;
   // How many tasks of a group can be leased at a time; 0: any number.
@@ -65,6 +66,8 @@ class DeliveryRules {
   // The rate of each group, and that of one which may have its own.
   DeliveryRate GroupRate(const CachedQueue& queue) const;
   DeliveryRate GroupRate(const CachedQueue& queue, const GroupRow& group) const;
+  // Whether a rate limits this group. It reads without counting, so it can serve results.
+  bool HasRate(const CachedQueue& queue, std::string_view group);
   // Whether any group of the queue has a rate, a snooze or settings (group_gates.h).
   bool HasGates(const CachedQueue& queue) const { return queue.row.groups != 0 || GroupRate(queue).deliveries != 0; }
   GroupRow ReadGroup(const CachedQueue& queue, std::string_view group);
@@ -85,6 +88,8 @@ class DeliveryRules {
   // The next lane of the same group that has a higher priority and ready tasks; 0 if there is none.
   uint32_t LaneAhead(const LaneRow& lane);
 
+  // Whether this suspect and the other tasks are delivered in turns.
+  bool TakesTurns(const TaskRow& row) const;
   // Whether another suspect of the queue can be leased.
   bool HasRoomForTrial(const CachedQueue& queue) const;
   // Whether QueueRow::freed_worker still has tasks.

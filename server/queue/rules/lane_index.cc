@@ -126,7 +126,7 @@ uint64_t LaneIndex::FirstTurn(uint32_t lanes, uint32_t priority) {
 uint64_t LaneIndex::TurnAfterParking(const LaneRow& lane, uint64_t plain_turn) {
   const uint64_t front = std::min(plain_turn, FirstTurn(lane.lanes, lane.priority));
   if (front == kParked) return 0;
-  const uint64_t turn = lane.turn - kParked;
+  const uint64_t turn = lane.turn.number();
   // Further ahead, it would make the next search pass all turns that were taken meanwhile.
   if (turn <= front) return front - 1;
   return ledger_->uncounted().Get(TurnKey(lane.lanes, lane.priority, turn, &key_), &value_) ? 0 : turn;

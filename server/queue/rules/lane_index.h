@@ -18,10 +18,6 @@
 
 namespace fila::queue {
 
-// Turns above this are parked: their lanes wait until their group is open and below its limit. No dequeue reads past
-// them.
-inline constexpr uint64_t kParked = uint64_t{1} << 63;
-
 struct Turn {
   uint64_t turn = 0;
   uint32_t lane = 0;

@@ -50,7 +50,7 @@ storage::v1::WarningKind WarningOfPlanned(const storage::v1::EnqueueCommand& com
   TaskRow row;  // as if it were added at time 0
   row.state = TaskState::kDelayed;
   row.due_us = std::min(task.delay_us(), task.max_delay_us() > 0 ? task.max_delay_us() : kNever);
-  row.expires_us = task.ttl_us() > 0 || queue == nullptr ? task.ttl_us() : queue->settings.default_ttl_us();
+  row.expires_us = queue == nullptr ? task.ttl_us() : TimeToLive(*queue, task.ttl_us());
   return WarningOfAdded(row);
 }
 

@@ -37,7 +37,9 @@ class DeliveryView {
   DeliveryRules& rules() { return rules_; }
 
   // Whether a dequeue reaches the lane: it has a turn, or is parked and about to be woken.
-  bool HasTurn(const LaneRow& lane) const { return lane.turn != 0 && lane.turn < kParked + queue_->row.wake_before; }
+  bool HasTurn(const LaneRow& lane) const {
+    return lane.turn.is_waiting() || (lane.turn.is_parked() && lane.turn.number() < queue_->row.wake_before);
+  }
   // Visits such lanes, higher priorities first, until the visitor returns false. `room` is as from RoomInGroup. Returns
   // whether it has visited all.
   using TurnVisitor = std::function<bool(uint32_t number, const LaneRow& lane, std::optional<uint64_t> room)>;

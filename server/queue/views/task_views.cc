@@ -121,22 +121,6 @@ void FillProgress(const ProgressRow& row, storage::v1::Progress* progress) {
   progress->set_note(row.note.data(), row.note.size());
 }
 
-storage::v1::TaskState StateOf(const TaskRow& row) {
-  switch (row.state) {
-    case TaskState::kReady:
-      return storage::v1::TASK_STATE_READY;
-    case TaskState::kLeased:
-      return storage::v1::TASK_STATE_LEASED;
-    case TaskState::kDelayed:
-      return storage::v1::TASK_STATE_DELAYED;
-    case TaskState::kEnded:
-      return row.last_end == LeaseEnd::kCancelled ? storage::v1::TASK_STATE_CANCELLED : storage::v1::TASK_STATE_ENDED;
-    case TaskState::kDead:
-      return storage::v1::TASK_STATE_DEAD;
-  }
-  FILA_INVARIANT(false, "a task is in no state");
-}
-
 std::optional<storage::v1::TaskPage> ReadTask(const Table& table, std::string_view queue, std::string_view task_id) {
   const std::optional<QueueRow> of = FindQueue(table, queue);
   if (!of.has_value()) return std::nullopt;

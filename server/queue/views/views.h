@@ -12,14 +12,30 @@
 #include "fila/storage/v1/schedule.pb.h"
 #include "fila/storage/v1/set.pb.h"
 #include "fila/storage/v1/task.pb.h"
-#include "server/queue/machine/task_machine.h"
 #include "server/queue/outcome.h"
+#include "server/queue/rows/lookup.h"
 #include "server/queue/rows/rows.h"
 #include "server/queue/rows/table.h"
 
 namespace fila::queue {
 
 class ReadyTimesCache;
+
+// One queue's counts and settings.
+struct QueueCounts {
+  uint32_t number = 0;
+  uint64_t ready = 0;
+  uint64_t leased = 0;
+  uint64_t delayed = 0;
+  uint64_t dead = 0;
+  uint64_t bytes = 0;
+  uint64_t added = 0;
+  uint64_t kept = 0;
+  uint64_t kept_bytes = 0;
+  std::optional<int64_t> oldest_ready_enqueued_us;  // cluster time; of the task that is next in line
+  std::optional<int64_t> longest_ready_us = {};     // when the task that has been ready for longest became ready
+  storage::v1::QueueSettings settings;
+};
 
 // How far the log is applied; all zero if nothing was.
 AppliedState ReadApplied(const Table& table);
@@ -47,7 +63,6 @@ storage::v1::SchedulePage ReadDueSchedules(const Table& table, int64_t until_us,
 // Sets by name, starting at `from`.
 storage::v1::SetPage ReadSets(const Table& table, std::string_view from, int sets_max);
 
-storage::v1::TaskState StateOf(const TaskRow& row);
 void FillProgress(const ProgressRow& row, storage::v1::Progress* progress);
 
 // A task, for VisitTasks. The views are valid during the call only.

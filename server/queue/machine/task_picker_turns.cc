@@ -1,15 +1,15 @@
 // Chooses the next tasks of a queue that has lanes: by priority, and in turns (docs/TASK-RULES.md, Order).
 #include <algorithm>
 #include <span>
-#include <utility>
 
 #include "absl/container/node_hash_map.h"
-#include "server/queue/machine/task_machine.h"
+#include "server/queue/machine/task_picker.h"
+#include "server/queue/rules/rotation.h"
 
 namespace fila::queue {
 
 // A lane, or the tasks without one, while tasks are chosen.
-struct TaskMachine::LaneInTurn {
+struct TaskPicker::LaneInTurn {
   uint64_t turn = 0;
   uint64_t left = 0;             // how many may still be taken
   uint64_t* room = nullptr;      // the same for all lanes of its group, if there is a limit
@@ -19,7 +19,7 @@ struct TaskMachine::LaneInTurn {
 };
 
 // What one dequeue has chosen so far.
-struct TaskMachine::Choice {
+struct TaskPicker::Choice {
   size_t missing() const { return full.size() >= kParkingsMax ? 0 : tasks_max - found.size(); }
 
   size_t tasks_max = 0;
@@ -29,8 +29,8 @@ struct TaskMachine::Choice {
 };
 
 // Adds the lanes whose turn is next, from *turn on. Returns false if there are no more.
-bool TaskMachine::AddLanes(const CachedQueue& queue, uint32_t priority, uint64_t* turn, Choice* choice,
-                           std::vector<LaneInTurn>* lanes) {
+bool TaskPicker::AddLanes(const CachedQueue& queue, uint32_t priority, uint64_t* turn, Choice* choice,
+                          std::vector<LaneInTurn>* lanes) {
   const size_t lanes_max = choice->missing();
   const bool first = *turn == 0;
   const std::vector<Turn> turns = lane_index_.Next(queue.row.lanes, priority, *turn, lanes_max);
@@ -38,14 +38,14 @@ bool TaskMachine::AddLanes(const CachedQueue& queue, uint32_t priority, uint64_t
   std::string bytes;
   for (const Turn& next : turns) {
     *turn = next.turn + 1;
-    const LaneRow lane = ReadLane(next.lane, &bytes);
+    const LaneRow lane = rules_.ReadLane(next.lane, &bytes);
     LaneInTurn one{.turn = next.turn,
                    .left = lane.ready,
                    .cursor = {.lane = next.lane, .ready = lane.in_order(), .ready_from = lane.ready_from},
                    .rotation = lane.rotation};
     one.rotation.rests = !rules_.IsRotationNext(queue, lane);
     if (const std::optional<uint64_t> room = rules_.RoomInGroup(queue, next.lane, lane)) {
-      const bool can_park = !rules_.IsOrdered(queue, lane) || apply_version_ >= kApplyVersionOfParkedOrder;
+      const bool can_park = !rules_.IsOrdered(queue, lane) || entry_.version >= kApplyVersionOfParkedOrder;
       if (*room == 0 && can_park) choice->full.push_back(next.lane);
       one.room = &choice->room.try_emplace(std::string(lane.group), *room).first->second;
     }
@@ -62,7 +62,7 @@ bool TaskMachine::AddLanes(const CachedQueue& queue, uint32_t priority, uint64_t
 }
 
 // Takes the lane's next task, if it has one. `expected`: how many it is likely to deliver.
-void TaskMachine::TakeOne(LaneInTurn* lane, size_t expected, Choice* choice) {
+void TaskPicker::TakeOne(LaneInTurn* lane, size_t expected, Choice* choice) {
   if (lane->left == 0 || (lane->room != nullptr && *lane->room == 0)) return;
   --lane->left;
   if (lane->cursor.lane == 0) {
@@ -86,8 +86,8 @@ void TaskMachine::TakeOne(LaneInTurn* lane, size_t expected, Choice* choice) {
       {.sequence = row->sequence, .task_id = std::string(ready.task_id), .task_bytes = std::string(ready.task_row)});
 }
 
-std::vector<TaskMachine::Candidate> TaskMachine::FindByTurn(CachedQueue* queue, size_t tasks_max) {
-  if (!WakeLanes(queue)) return {};
+std::vector<Candidate> TaskPicker::FindByTurn(CachedQueue* queue, size_t tasks_max) {
+  if (!lanes_.Wake(queue)) return {};
   lane_heads_.Trim();
   Choice choice{.tasks_max = tasks_max};
   choice.found.reserve(tasks_max);
@@ -99,7 +99,7 @@ std::vector<TaskMachine::Candidate> TaskMachine::FindByTurn(CachedQueue* queue, 
     return choice.found.size() > taken;
   };
   for (uint32_t below = kPriorityMax + 1; below-- > 0 && choice.missing() > 0;) {
-    const uint32_t priority = Planted(PlantedBug::kPriorityIgnored) ? kPriorityMax - below : below;
+    const uint32_t priority = entry_.Planted(PlantedBug::kPriorityIgnored) ? kPriorityMax - below : below;
     // Usually there are enough lanes for one task each. Only those of busy groups deliver none.
     std::vector<LaneInTurn> lanes;
     uint64_t turn = 0;
@@ -111,7 +111,7 @@ std::vector<TaskMachine::Candidate> TaskMachine::FindByTurn(CachedQueue* queue, 
     while (choice.missing() > 0 && give_turns(lanes)) {
     }
   }
-  for (const uint32_t lane : choice.full) ParkLane(queue, lane);
+  for (const uint32_t lane : choice.full) lanes_.Park(queue, lane);
   return std::move(choice.found);
 }
 

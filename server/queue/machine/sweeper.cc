@@ -1,11 +1,10 @@
-// Deletes the rows of the tasks that a purge has removed, and of deleted queues. It goes in small steps, so that no
-// call has to wait for it. The same steps bring new settings to the groups, lanes and tasks of a large queue, and take
-// old tasks out of its history.
+#include "server/queue/machine/sweeper.h"
+
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "common/invariant.h"
-#include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/lookup.h"
 
 namespace fila::queue {
@@ -30,30 +29,30 @@ constexpr uint64_t kSweepSearchRows = 10;
 
 }  // namespace
 
-void TaskMachine::PlanSweep(uint32_t queue) {
-  if (apply_version_ < kApplyVersionOfSweepTurns) {
+void Sweeper::Plan(uint32_t queue) {
+  if (entry_.version < kApplyVersionOfSweepTurns) {
     if (std::ranges::count(meta_.sweeping, queue) == 0) meta_.sweeping.push_back(queue);
-  } else if (!ledger_.Get(NumberKey(RowKind::kSweep, queue, &key_), &value_)) {
-    ledger_.Put(key_, "");
+  } else if (!IsPlanned(queue)) {
+    ledger_.Put(NumberKey(RowKind::kSweep, queue, &key_), "");
     ++meta_.sweeps;
   }
 }
 
-int64_t TaskMachine::NextSweepUs() const {
+int64_t Sweeper::NextUs() const {
   if (meta_.sweeping.empty() && meta_.sweeps == 0) return kNever;
   return (meta_.applied.cluster_time_us / kSweepEveryUs + 1) * kSweepEveryUs;
 }
 
-void TaskMachine::Sweep() {
-  if (now_us_ < NextSweepUs()) return;
-  if (apply_version_ < kApplyVersionOfSweepTurns) {
+void Sweeper::Sweep() {
+  if (entry_.now_us < NextUs()) return;
+  if (entry_.version < kApplyVersionOfSweepTurns) {
     if (SweepQueue(meta_.sweeping.front())) meta_.sweeping.erase(meta_.sweeping.begin());
     return;
   }
-  for (const uint32_t queue : std::exchange(meta_.sweeping, {})) PlanSweep(queue);
+  for (const uint32_t queue : std::exchange(meta_.sweeping, {})) Plan(queue);
   // The queues take turns. Otherwise a set whose members were purged would wait for millions of other tasks.
-  const Work before = work();
-  for (uint64_t turns = meta_.sweeps; turns > 0 && !(work() - before).Reaches(kSweepBudget); --turns) {
+  const Work before = ledger_.work();
+  for (uint64_t turns = meta_.sweeps; turns > 0 && !(ledger_.work() - before).Reaches(kSweepBudget); --turns) {
     const uint32_t queue = NextToSweep();
     meta_.sweep_from = queue + 1;
     if (!SweepQueue(queue)) continue;
@@ -62,7 +61,7 @@ void TaskMachine::Sweep() {
   }
 }
 
-uint32_t TaskMachine::NextToSweep() {
+uint32_t Sweeper::NextToSweep() {
   uint32_t queue = kNoQueue;
   NumberKey(RowKind::kSweep, kLanesFrom, &end_key_);
   for (const uint32_t from : {meta_.sweep_from, kNoQueue}) {
@@ -76,56 +75,36 @@ uint32_t TaskMachine::NextToSweep() {
   return queue;
 }
 
-bool TaskMachine::SweepQueue(uint32_t number) {
+bool Sweeper::SweepQueue(uint32_t number) {
   CachedQueue* queue = queues_.Find(number);
   QueueRow& row = queue->row;
   queues_.Touch(queue);
   ledger_.CountRows(kSweepSearchRows);
-  const bool trimmed = history_.Trim(queue, kSweepTasks, work() + kSweepHistoryBudget);
-  const bool reviewed = gates_.Review(queue) && FreeLanes(queue) && expiry_review_.Step(queue) && trimmed;
+  const bool trimmed = history_.Trim(queue, kSweepTasks, ledger_.work() + kSweepHistoryBudget);
+  const bool reviewed = gates_.Review(queue) && lanes_.Free(queue) && expiry_review_.Step(queue) && trimmed;
   // A queue that is here only for a review must keep its `oldest`.
-  if (row.oldest > row.removed_below && !queue->deleted() && apply_version_ >= kApplyVersionOfGroupGates)
+  if (row.oldest > row.removed_below && !queue->deleted() && entry_.version >= kApplyVersionOfGroupGates)
     return reviewed;
-  const uint64_t divisor = apply_version_ >= kApplyVersionOfShortSweeps ? kShortSweepDivisor : 1;
+  const uint64_t divisor = entry_.version >= kApplyVersionOfShortSweeps ? kShortSweepDivisor : 1;
   const uint64_t part =
-      apply_version_ >= kApplyVersionOfLargeSweeps ? (row.removed_below - row.oldest) / kSweepPart / divisor : 0;
+      entry_.version >= kApplyVersionOfLargeSweeps ? (row.removed_below - row.oldest) / kSweepPart / divisor : 0;
   const uint64_t to =
       std::min(row.removed_below, row.oldest + std::clamp(part, kSweepPlacesMin / divisor, kSweepPlacesMax));
   const PlacedTasks placed = FindPlaced(ledger_.table(), row.number, {.from = row.oldest, .to = to}, kSweepTasks);
-  for (const PlacedTask& task : placed.tasks) DeleteRemoved(queue, task.task_id);
+  for (const PlacedTask& task : placed.tasks) states_.DeleteRemoved(queue, task.task_id);
   row.oldest = placed.next;
   if (row.oldest < row.removed_below || !reviewed) return false;
   if (queue->deleted()) queues_.Forget(queue);
   return true;
 }
 
-void TaskMachine::DeleteRemoved(CachedQueue* queue, std::string_view task_id) {
-  TaskRow task;
-  std::string bytes;
-  if (!FindRows(ledger_.table(), queue->row.number, task_id, &key_, &bytes, &task)) return;
-  QueueRow counts = queue->row;  // already without this task
-  LeaveState(queue, &task);
-  if (apply_version_ >= kApplyVersionOfNotedRemovals) task.removal = Removal::kPurged;
-  EndTask(queue, task_id, &task, LeaseEnd::kCancelled);
-  counts.history = queue->row.history;
-  queue->row = counts;
-  if (queue->ended.empty() || queue->ended.back() != task_id) return;
-  queue->ended.pop_back();
-  if (now_us_ < queue->ids_taken_until_us(queue->row.removed_us)) {
-    queue->removed.emplace_back(task_id);
-  } else {
-    ledger_.Delete(TaskKey(queue->row.number, task_id, &key_));
-  }
-}
+bool Sweeper::IsPlanned(uint32_t queue) { return ledger_.Get(NumberKey(RowKind::kSweep, queue, &key_), &value_); }
 
-// The ids of removed tasks are free when the dedup window ends, even if their rows are still there.
-void TaskMachine::FreeRemovedIds(CachedQueue* queue, const EnqueueView& command) {
-  const QueueRow& row = queue->row;
-  if (row.oldest >= row.removed_below || now_us_ < queue->ids_taken_until_us(row.removed_us)) return;
-  for (const TaskToAddView& task : command.tasks) {
-    TaskRow old;
-    const bool known = FindRows(ledger_.table(), row.number, task.task_id, &key_, &row_bytes_, &old);
-    if (known && IsRemoved(row, old)) DeleteRemoved(queue, task.task_id);
+void Sweeper::TrimHistories() {
+  constexpr Work kTrimBudget = {.rows = 16'000, .bytes = uint64_t{4} << 20};
+  const Work until = ledger_.work() + kTrimBudget;
+  for (CachedQueue* queue : queues_.changed()) {
+    if (!history_.Trim(queue, std::exchange(queue->history_credit, 0), until)) Plan(queue->row.number);
   }
 }
 

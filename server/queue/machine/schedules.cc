@@ -1,14 +1,13 @@
-// Schedules add tasks at regular times (docs/TASK-RULES.md). The leader's clock decides when; this makes sure that
-// each tick counts once.
-#include <algorithm>
-#include <utility>
+#include "server/queue/machine/schedules.h"
 
-#include "server/queue/machine/task_machine.h"
+#include <algorithm>
+
 #include "server/queue/rules/warnings.h"
 
 namespace fila::queue {
 namespace {
 
+using storage::v1::CommandResult;
 using storage::v1::ScheduleOutcome;
 using storage::v1::ScheduleState;
 
@@ -46,19 +45,19 @@ storage::v1::ScheduleProblem ProblemIn(const storage::v1::EnqueueOutcome& outcom
 
 }  // namespace
 
-void TaskMachine::ChangeSchedule(const storage::v1::ChangeScheduleCommand& command, CommandResult* result) {
-  if (!FindOutcome(kNoQueue, command.request_id(), CommandResult::kSchedule, result)) {
-    Change(command, result->mutable_schedule());
-    KeepOutcome(kNoQueue, command.request_id(), *result, &outcomes_);
+void Schedules::Change(const storage::v1::ChangeScheduleCommand& command, CommandResult* result) {
+  if (!repeats_.FindOutcome(nullptr, command.request_id(), CommandResult::kSchedule, result)) {
+    ChangeOnce(command, result->mutable_schedule());
+    repeats_.KeepOutcome(nullptr, command.request_id(), *result);
   }
   result->set_warning(WarningOfPlanned(command.create().enqueue(), &queues_));
 }
 
-void TaskMachine::Change(const storage::v1::ChangeScheduleCommand& command, ScheduleOutcome* outcome) {
-  outcome->set_index(index_);
+void Schedules::ChangeOnce(const storage::v1::ChangeScheduleCommand& command, ScheduleOutcome* outcome) {
+  outcome->set_index(entry_.index);
   outcome->set_status(storage::v1::SCHEDULE_STATUS_OK);
   ScheduleState state;
-  const bool known = FindSchedule(command.name(), &state);
+  const bool known = Find(command.name(), &state);
   if (command.has_create()) {
     if (known) return Redefine(command, &state, outcome);
     state.set_name(command.name());
@@ -78,13 +77,13 @@ void TaskMachine::Change(const storage::v1::ChangeScheduleCommand& command, Sche
   state.set_look_us(state.next_us());
   state.set_problem(storage::v1::SCHEDULE_PROBLEM_UNSPECIFIED);
   outcome->set_next_us(state.next_us());
-  PutSchedule(state);
+  Put(state);
 }
 
 // The schedule stays paused if it was, and goes on at the same times if these have not changed. So a script can define
 // it again and again.
-void TaskMachine::Redefine(const storage::v1::ChangeScheduleCommand& command, ScheduleState* state,
-                           ScheduleOutcome* outcome) {
+void Schedules::Redefine(const storage::v1::ChangeScheduleCommand& command, ScheduleState* state,
+                         ScheduleOutcome* outcome) {
   const storage::v1::Schedule before = state->schedule();
   if (!IsSame(before, command.create())) {
     if (command.replaces() != before.enqueue().queue()) {
@@ -101,19 +100,19 @@ void TaskMachine::Redefine(const storage::v1::ChangeScheduleCommand& command, Sc
       state->set_look_us(command.next_us());
       state->set_problem(storage::v1::SCHEDULE_PROBLEM_UNSPECIFIED);
     }
-    PutSchedule(*state);
+    Put(*state);
   }
   outcome->set_next_us(state->next_us());
 }
 
-void TaskMachine::Tick(const storage::v1::TickCommand& command, storage::v1::TickOutcome* outcome) {
-  const Work before = work();
+void Schedules::Tick(const storage::v1::TickCommand& command, storage::v1::TickOutcome* outcome) {
+  const Work before = ledger_.work();
   for (const storage::v1::Tick& tick : command.ticks()) {
     // The other schedules stay due, so the leader's next command has them.
-    if (apply_version_ >= kApplyVersionOfBudgets && (work() - before).Reaches(kTickBudget)) return;
+    if (entry_.version >= kApplyVersionOfBudgets && (ledger_.work() - before).Reaches(kTickBudget)) return;
     ScheduleState state;
-    const bool is_next = FindSchedule(tick.schedule(), &state) && state.number() == tick.number() && !state.paused() &&
-                         (state.next_us() == tick.seen_us() || Planted(PlantedBug::kTickDoneAgain));
+    const bool is_next = Find(tick.schedule(), &state) && state.number() == tick.number() && !state.paused() &&
+                         (state.next_us() == tick.seen_us() || entry_.Planted(PlantedBug::kTickDoneAgain));
     if (!is_next) continue;
     ledger_.Delete(DueKey(RowKind::kTickDue, state.look_us(), state.number(), &key_));
     state.set_problem(tick.problem());
@@ -123,12 +122,12 @@ void TaskMachine::Tick(const storage::v1::TickCommand& command, storage::v1::Tic
     const int64_t retry_us = tick.problem() == storage::v1::SCHEDULE_PROBLEM_TIME_ZONE ? kRetryTimeZoneUs : kRetryUs;
     state.set_look_us(state.problem() == storage::v1::SCHEDULE_PROBLEM_UNSPECIFIED ? state.next_us()
                                                                                    : tick.now_us() + retry_us);
-    PutSchedule(state);
+    Put(state);
   }
 }
 
 // Stops at a task that the queue refuses: it stays the next one.
-void TaskMachine::AddTasksOf(const storage::v1::Tick& tick, ScheduleState* state, storage::v1::TickOutcome* outcome) {
+void Schedules::AddTasksOf(const storage::v1::Tick& tick, ScheduleState* state, storage::v1::TickOutcome* outcome) {
   storage::v1::EnqueueCommand command = state->schedule().enqueue();
   command.clear_call();   // a queue remembers whose task it has refused, but this one may come again
   bool overlaps = false;  // no task ends during this command
@@ -136,22 +135,22 @@ void TaskMachine::AddTasksOf(const storage::v1::Tick& tick, ScheduleState* state
     // A node whose clock is behind resumed the schedule, so it returned to an earlier tick. But if the earlier clock
     // was far ahead, `last_us` is still to come.
     const bool had_it = task.time_us() <= state->last_us() && state->last_us() <= tick.now_us();
-    if (had_it && !Planted(PlantedBug::kTickDoneAgain)) continue;
+    if (had_it && !entry_.Planted(PlantedBug::kTickDoneAgain)) continue;
     overlaps = overlaps || WouldOverlap(state);
     if (overlaps) {
       state->set_skipped(state->skipped() + 1);
       continue;
     }
     command.mutable_tasks(0)->set_task_id(task.task_id());
-    ViewEnqueue(command, &enqueue_);
     storage::v1::EnqueueOutcome* added = outcome->add_added();
-    Enqueue(enqueue_, added);
+    enqueuer_.Enqueue(command, added);
     state->set_problem(ProblemIn(*added));
-    if (state->problem() != storage::v1::SCHEDULE_PROBLEM_UNSPECIFIED && !Planted(PlantedBug::kRefusedTickLost)) {
+    if (state->problem() != storage::v1::SCHEDULE_PROBLEM_UNSPECIFIED &&
+        !entry_.Planted(PlantedBug::kRefusedTickLost)) {
       return state->set_next_us(task.time_us());
     }
     state->set_last_us(task.time_us());
-    if (state->schedule().skip_overlap() && apply_version_ >= kApplyVersionOfSkippedTicks) {
+    if (state->schedule().skip_overlap() && entry_.version >= kApplyVersionOfSkippedTicks) {
       state->set_last_task_id(task.task_id());
       NoteKeyedTask(task.task_id(), state);
     }
@@ -160,21 +159,21 @@ void TaskMachine::AddTasksOf(const storage::v1::Tick& tick, ScheduleState* state
   }
 }
 
-bool TaskMachine::WouldOverlap(ScheduleState* state) {
-  if (!state->schedule().skip_overlap() || Planted(PlantedBug::kTicksOverlap)) return false;
+bool Schedules::WouldOverlap(ScheduleState* state) {
+  if (!state->schedule().skip_overlap() || entry_.Planted(PlantedBug::kTicksOverlap)) return false;
   if (IsUnderWay(*state, state->last_task_id())) return true;
   if (state->keyed_place() != 0) {
     const CachedQueue* queue = queues_.Find(state->schedule().enqueue().queue());
-    if (queue != nullptr && debouncer_.IsUnderWay(*queue, state->keyed_by(), state->keyed_place())) return true;
+    if (queue != nullptr && keys_.IsUnderWay(*queue, state->keyed_by(), state->keyed_place())) return true;
   }
   ForgetEndedRuns(state);
   return !state->run_task_ids().empty();
 }
 
-void TaskMachine::NoteRun(const EnqueueView& command) {
-  if (command.run_of.empty() || command.tasks.empty() || apply_version_ < kApplyVersionOfCountedRuns) return;
+void Schedules::NoteRun(const EnqueueView& command) {
+  if (command.run_of.empty() || command.tasks.empty() || entry_.version < kApplyVersionOfCountedRuns) return;
   ScheduleState state;
-  if (!FindSchedule(command.run_of, &state) || !state.schedule().skip_overlap()) return;
+  if (!Find(command.run_of, &state) || !state.schedule().skip_overlap()) return;
   const std::string_view task_id = command.tasks.front().task_id;
   auto* runs = state.mutable_run_task_ids();
   if (std::find(runs->begin(), runs->end(), task_id) != runs->end()) return;
@@ -182,38 +181,39 @@ void TaskMachine::NoteRun(const EnqueueView& command) {
   NoteKeyedTask(task_id, &state);
   ForgetEndedRuns(&state);
   if (runs->size() > kRunsKeptMax) runs->erase(runs->begin());
-  PutSchedule(state);
+  Put(state);
 }
 
 // Its id won't do, because a task that was replaced is soon forgotten.
-void TaskMachine::NoteKeyedTask(std::string_view task_id, ScheduleState* state) {
-  if (apply_version_ < kApplyVersionOfOutrunKeys) return;
+void Schedules::NoteKeyedTask(std::string_view task_id, ScheduleState* state) {
+  if (entry_.version < kApplyVersionOfOutrunKeys) return;
   const CachedQueue* queue = queues_.Find(state->schedule().enqueue().queue());
   TaskRow row;
-  if (queue == nullptr || !queue->row.had_keys || !FindTask(*queue, task_id, &row) || row.replace_key.empty()) return;
+  if (queue == nullptr || !queue->row.had_keys || !states_.Find(*queue, task_id, &row) || row.replace_key.empty())
+    return;
   state->set_keyed_place(row.sequence);
   state->set_keyed_by(row.replace_key);
 }
 
-void TaskMachine::ForgetEndedRuns(ScheduleState* state) {
+void Schedules::ForgetEndedRuns(ScheduleState* state) {
   auto* runs = state->mutable_run_task_ids();
   const auto ended = [&](const std::string& task_id) { return !IsUnderWay(*state, task_id); };
   runs->erase(std::remove_if(runs->begin(), runs->end(), ended), runs->end());
 }
 
-bool TaskMachine::IsUnderWay(const ScheduleState& state, std::string_view task_id) {
+bool Schedules::IsUnderWay(const ScheduleState& state, std::string_view task_id) {
   if (task_id.empty()) return false;
   const CachedQueue* queue = queues_.Find(state.schedule().enqueue().queue());
   TaskRow row;
-  return queue != nullptr && FindTask(*queue, task_id, &row) && row.state != TaskState::kEnded &&
+  return queue != nullptr && states_.Find(*queue, task_id, &row) && row.state != TaskState::kEnded &&
          row.state != TaskState::kDead;
 }
 
-bool TaskMachine::FindSchedule(std::string_view name, ScheduleState* state) {
+bool Schedules::Find(std::string_view name, ScheduleState* state) {
   return ledger_.Get(ScheduleKey(name, &key_), &value_) && state->ParseFromString(value_);
 }
 
-void TaskMachine::PutSchedule(const ScheduleState& state) {
+void Schedules::Put(const ScheduleState& state) {
   ledger_.Put(ScheduleKey(state.name(), &key_), state.SerializeAsString());
   if (!state.paused()) ledger_.Put(DueKey(RowKind::kTickDue, state.look_us(), state.number(), &key_), state.name());
 }

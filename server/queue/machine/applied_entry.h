@@ -1,0 +1,31 @@
+// What the parts of TaskMachine know about the entry that is being applied. Only TaskMachine changes it.
+#ifndef FILA_SERVER_QUEUE_MACHINE_APPLIED_ENTRY_H_
+#define FILA_SERVER_QUEUE_MACHINE_APPLIED_ENTRY_H_
+
+#include <cstdint>
+
+#include "common/ids.h"
+#include "common/planted_bug.h"
+#include "server/queue/apply_version.h"
+#include "server/queue/rows/rows.h"
+
+namespace fila::queue {
+
+// Whether Apply returns results, which include payloads. Only wanted if somebody waits for them.
+enum class Results { kNone, kWanted };
+
+struct AppliedEntry {
+  bool Planted(PlantedBug which) const { return IsPlanted(which, bug); }
+  bool IsTooLate(const TaskRow& row) const { return row.expires_us != 0 && row.expires_us <= now_us; }
+
+  LogIndex index = 0;
+  Epoch epoch = {};
+  int64_t now_us = 0;    // cluster time
+  uint32_t version = 0;  // of the rules (apply_version.h)
+  Results results = Results::kNone;
+  PlantedBug bug = PlantedBug::kNone;
+};
+
+}  // namespace fila::queue
+
+#endif  // FILA_SERVER_QUEUE_MACHINE_APPLIED_ENTRY_H_
