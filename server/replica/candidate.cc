@@ -113,7 +113,7 @@ void Replica::Impl::AddOwnPromise() {
     own.above.push_back({.hash = log_.At(index).hash, .faulty = log_.At(index).faulty});
   }
   candidacy()->promisers[options_.id] = {metadata_.incarnation, PromisedConfiguration(), voters_.committed().index,
-                                         OwnTime(), voters_.InLog()};
+                                         time_.OwnTime(), voters_.InLog()};
   candidacy()->promises.AddPage(options_.id, std::move(own), 0, 1);
 }
 
@@ -229,7 +229,7 @@ void Replica::Impl::Establish() {
     peer.timer = {};
     peer.other_history = false;
   }
-  SendBarrier(InitialClusterTime(won.promisers));
+  SendBarrier(time_.InitialClusterTime(won.promisers, LastStamp()));
   for (const auto& [id, base] : bases) ServeSync(id, base, base, log_.HashAt(base).value_or(0));
   SendHeartbeats(false);  // after SYNC, or the others would ask for it and get it twice
   Trace(absl::StrCat("epoch_adopted epoch=", ToString(epoch), " last_index=", leadership()->adopted_last_index));

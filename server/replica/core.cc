@@ -18,7 +18,6 @@ Replica::Impl::Impl(Options options, Recovered recovered)
            recovered.log, recovered.configs),
       applied_(recovered.applied),
       to_apply_(recovered.applied.index),
-      cristian_(options_.time_sync_interval, options_.heartbeat_timeout),
       bully_(options_.election_timeout),
       preemption_limit_(options_.handover_interval) {
   FILA_INVARIANT(metadata_.id == options_.id, "the disk must be this node's");
@@ -133,7 +132,7 @@ void Replica::Impl::Commit() {
 // Rules 8, 12 and 17: gets what this node lacks.
 void Replica::Impl::CatchUp() {
   ResolveDoubt();
-  SyncTime();
+  time_.AskWhenDue();
   AskForRepairs();
   ReplaceWrongState();
   RepairState();
@@ -229,9 +228,9 @@ void Replica::Impl::Receive(NodeId from, peer::v1::Envelope& envelope, Came came
     case Body::kForwardCancel:
       return calls_.OnForwardCancel(from, envelope.forward_cancel());
     case Body::kTimeRequest:
-      return OnTimeRequest(from, envelope.time_request());
+      return time_.OnRequest(from, envelope.time_request());
     case Body::kTimeReply:
-      return OnTimeReply(from, envelope.time_reply());
+      return time_.OnReply(from, envelope.time_reply(), metadata_.promised);
     case Body::kMailboxPush:
       return links_.OnMailboxPush(from, *envelope.mutable_mailbox_push());
     case Body::kMailboxDeliver:
@@ -296,7 +295,7 @@ absl::Time Replica::Impl::NextWake() const {
     sooner(yield_until_);
     if (leader() && leader()->epoch.node != options_.id) sooner(links_.monitor().SuspectedFrom(leader()->epoch.node));
     sooner(bully_.deadline());
-    if (leader() && leader()->serving) sooner(cristian_.next());
+    if (leader() && leader()->serving) sooner(time_.ask_at());
   }
   if (nomination()) sooner(nomination()->prevote.ask_at());
   if (candidacy()) {
@@ -318,7 +317,7 @@ absl::Time Replica::Impl::NextWake() const {
   if (departure_ && departure_->ticket != 0) sooner(departure_->until);
   sooner(send_commit_at_);
   if (Serving() && next_due_us_ != 0) {
-    sooner(std::max(clock_.MonotonicAt(next_due_us_), due_proposed_at_ + kDueAgainAfter));
+    sooner(std::max(time_.clock().MonotonicAt(next_due_us_), due_proposed_at_ + kDueAgainAfter));
   }
   return wake;
 }

@@ -18,13 +18,16 @@
 //   follower.cc       rules 8, 10, 12: SYNC, PREPARE, entries in doubt
 //   state_copy.cc     rule 8: copies the task state from another node if the log is no longer enough
 //   damaged_state.cc  decides when and from where a damaged task state is replaced
-//   time_sync.cc      rule 17: estimates the leader's clock, and continues it after a restart
 //   leader.cc         rules 8-11: two-phase commit, and the flow of entries to the followers
 //   applying.cc       rule 11: hands committed entries to the state machine
 //   journal_reads.cc  reads entries that are no longer in memory
 //   handover.cc       rules 15-16: leadership moves to another node while all are up
 //   status.cc         what people and tests see
 //   advice.cc         what is wrong with the nodes, and what an operator should do
+//
+// These parts stand alone, and see only what they are given:
+//
+//   time_sync.h       rule 17: estimates the leader's clock, and continues it after a restart
 //   links/            rule 19: sends messages to the other nodes; reports through LinkObserver
 //   calls/            client calls; they use this class through Protocol
 //
@@ -48,8 +51,6 @@
 #include "absl/time/time.h"
 #include "common/record.h"
 #include "server/algorithms/bully_election.h"
-#include "server/algorithms/cluster_clock.h"
-#include "server/algorithms/cristian_clock.h"
 #include "server/algorithms/epoch_promise.h"
 #include "server/algorithms/preemption_limit.h"
 #include "server/algorithms/prevote.h"
@@ -66,6 +67,7 @@
 #include "server/replica/pending_reads.h"
 #include "server/replica/replica.h"
 #include "server/replica/step_context.h"
+#include "server/replica/time_sync.h"
 #include "server/replica/voters.h"
 
 namespace fila::replica {
@@ -280,11 +282,10 @@ class Replica::Impl final : private Protocol, private LinkObserver {
 
   // election.cc
   size_t Quorum() const;
-  bool Following() const { return std::holds_alternative<Follower>(role_); }
-  bool Leading() const { return leadership() != nullptr; }
+  bool Following() const { return Follows(role_); }
+  bool Leading() const { return Leads(role_); }
   bool Serving() const { return Leading() && leader()->serving; }
-  // The leader that this node follows, or this node itself if it leads. Null if it knows none.
-  const KnownLeader* leader() const;
+  const KnownLeader* leader() const { return LeaderOf(role_); }
   // Each is null unless this node has that role.
   Nomination* nomination() { return std::get_if<Nomination>(&role_); }
   Candidacy* candidacy() { return std::get_if<Candidacy>(&role_); }
@@ -383,24 +384,6 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   bool AwaitsRepair() const;
   void RepairState();
 
-  // time_sync.cc
-  struct ClockOffset {
-    absl::Duration offset;  // cluster time minus the wall clock
-    absl::Duration error;
-  };
-  ReportedTime OwnTime() const;
-  void AddTime(peer::v1::Promise* promise) const;
-  ClockPair ReadClocks() const;
-  // Whether the wall clock's distance to cluster time is no longer the one in the metadata.
-  bool ClockMoved() const;
-  int64_t InitialClusterTime(const std::map<NodeId, Promiser>& promisers) const;
-  void SyncTime();
-  void OnTimeRequest(NodeId from, const peer::v1::TimeRequest& request);
-  void OnTimeReply(NodeId from, const peer::v1::TimeReply& reply);
-  // Empty if the error of this node's estimate of cluster time is unknown.
-  std::optional<ClockOffset> WallClockOffset(const Now& now) const;
-  int64_t LastStamp() const { return std::max(log_.last_cluster_time_us(), applied_.cluster_time_us); }
-
   // leader.cc
   void OnPrepareOk(NodeId from, const peer::v1::PrepareOk& ok);
   void NotePrepared(NodeId from, LogIndex last_index, uint64_t last_hash);
@@ -411,6 +394,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void ServeSync(NodeId to, LogIndex stage_base, LogIndex base, uint64_t base_hash);
   void SendSyncParts(NodeId to, LogIndex stage_base, uint64_t base_hash, const std::vector<Entry>& entries);
   std::vector<Entry> EntriesInMemory(LogIndex from, uint64_t bytes_max) const;
+  int64_t LastStamp() const { return std::max(log_.last_cluster_time_us(), applied_.cluster_time_us); }
   void SendBarrier(int64_t cluster_time_us);
   void AdvanceCommit();
   void StartServing();
@@ -426,7 +410,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   bool WindowOpen() const override;
   absl::Time NextBatchAt() const;
   uint32_t ReplicasSynced(LogIndex index) const override;
-  absl::Time AtClusterTime(int64_t cluster_us) const override { return clock_.MonotonicAt(cluster_us); }
+  absl::Time AtClusterTime(int64_t cluster_us) const override { return time_.clock().MonotonicAt(cluster_us); }
 
   // applying.cc
   void On(Applied& event);
@@ -530,9 +514,6 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   bool all_states_damaged_ = false;  // as last traced
 
   // Time, peers, elections.
-  ClusterClock clock_;
-  CristianClock cristian_;
-  Epoch cristian_epoch_;          // of the leader that it asks
   Addresses setting_;             // `peers`
   Addresses listed_;              // the same with what operators have introduced
   std::map<NodeId, Peer> peers_;  // all that this process has ever listed
@@ -543,7 +524,8 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   uint64_t prevote_attempt_ = options_.seed >> 32;
   PrevoteRequests prevote_requests_;
   uint64_t max_round_ = 0;
-  std::variant<Follower, Nomination, Candidacy, Leadership> role_;
+  Role role_;
+  TimeSync time_{&step_, &links_, &role_, &metadata_.clock};
   std::optional<Handover> handover_;
   std::optional<Departure> departure_;
   PreemptionLimit preemption_limit_;

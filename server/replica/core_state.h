@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -145,6 +146,18 @@ struct Leadership {
   bool put_off_traced = false;
   absl::Time proposed_at = absl::InfinitePast();  // of its last entry
 };
+
+using Role = std::variant<Follower, Nomination, Candidacy, Leadership>;
+
+inline bool Follows(const Role& role) { return std::holds_alternative<Follower>(role); }
+inline bool Leads(const Role& role) { return std::holds_alternative<Leadership>(role); }
+
+// The leader that the node follows, or the node itself if it leads. Null if it knows none.
+inline const KnownLeader* LeaderOf(const Role& role) {
+  if (const Leadership* leadership = std::get_if<Leadership>(&role)) return &leadership->leader;
+  const Follower* follower = std::get_if<Follower>(&role);
+  return follower != nullptr && follower->leader ? &*follower->leader : nullptr;
+}
 
 // A leader that is handing over. It takes no new calls in the meantime.
 struct Handover {

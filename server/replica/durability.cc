@@ -47,8 +47,8 @@ void Replica::Impl::RaisePromise(Epoch epoch) {
 }
 
 void Replica::Impl::Remember() {
-  if (!Formed() || (!clock_.known() && !claims_changed_)) return;
-  if (clock_.known()) metadata_.clock = ReadClocks();
+  if (!Formed() || (!time_.clock().known() && !claims_changed_)) return;
+  if (time_.clock().known()) metadata_.clock = time_.ReadClocks();
   Lineage committed = OwnLineage();
   committed.CutAfter(committed.commit);
   metadata_.lineage = EncodeLineage(committed);
@@ -67,7 +67,7 @@ void Replica::Impl::RememberWhenDue() {
   // Once the task state is flushed, the next process can't find out where this reign began.
   const std::vector<Reign>& reigns = log_.lineage().reigns;
   const bool new_reign = !reigns.empty() && reigns.back().first <= commit_ && reigns.back().epoch != remembered_reign_;
-  if (now_.monotonic >= remembered_at_ + interval || ClockMoved() || new_reign) Remember();
+  if (now_.monotonic >= remembered_at_ + interval || time_.ClockMoved() || new_reign) Remember();
 }
 
 void Replica::Impl::ReportSynced() {
@@ -120,7 +120,7 @@ void Replica::Impl::SendPromise(NodeId nominee, Epoch epoch) {
       ToWire(PromisedConfiguration(), promise.mutable_configuration());
       promise.mutable_configuration()->set_committed(voters_.InLog() && voters_.pending() == nullptr);
       WriteVoters(voters_.committed(), promise.mutable_voters());
-      AddTime(&promise);
+      time_.AddTime(&promise);
     }
     const LogIndex first = commit_ + 1 + LogIndex{page} * options_.limits.identities_per_page;
     for (LogIndex index = first; index <= std::min(last_index, first + options_.limits.identities_per_page - 1);

@@ -14,12 +14,6 @@ size_t Replica::Impl::Quorum() const {
   return Majority(log_.configurations().Committed(commit_).members.size());
 }
 
-const KnownLeader* Replica::Impl::leader() const {
-  if (Leading()) return &leadership()->leader;
-  const Follower* follower = std::get_if<Follower>(&role_);
-  return follower != nullptr && follower->leader ? &*follower->leader : nullptr;
-}
-
 bool Replica::Impl::LeaderAlive() const {
   if (!leader()) return false;
   if (leader()->epoch.node == options_.id) return true;

@@ -81,7 +81,7 @@ void Replica::Impl::OnPrepare(NodeId from, peer::v1::Prepare& prepare) {
   }
   // A leader sends an entry as soon as it has stamped it, so its clock shows at least this time.
   if (prepare.entries_size() > 0) {
-    clock_.Observe(prepare.entries(prepare.entries_size() - 1).cluster_time_us(), now_.monotonic);
+    time_.Observe(prepare.entries(prepare.entries_size() - 1).cluster_time_us());
   }
   if (epoch != accepted_) return AskForSyncSoon();
   ExtendBy(from, epoch, prepare.mutable_entries());

@@ -74,7 +74,7 @@ const char* Replica::Impl::WhyInvalid(NodeId from, const peer::v1::Handover& tok
   if (ApplyHangs()) return "state stands still";
   if (ReadHangs()) return "a read hangs";
   if (state_differs_) return "state differs";
-  const int64_t age_us = clock_.At(now_.monotonic) - token.cluster_time_us();
+  const int64_t age_us = time_.NowUs() - token.cluster_time_us();
   if (age_us > absl::ToInt64Microseconds(options_.election_timeout)) return "too old";
   return nullptr;
 }
@@ -210,7 +210,7 @@ void Replica::Impl::SendToken() {
   ToWire(leader()->epoch, token.mutable_epoch());
   token.set_last_index(log_.last_index());
   token.set_last_hash(log_.last_hash());
-  token.set_cluster_time_us(clock_.At(now_.monotonic));
+  token.set_cluster_time_us(time_.NowUs());
   token.set_reason(handover_->reason);
   Send(handover_->target, std::move(envelope));
   Trace(absl::StrCat("handover_sent target=", ToInt(handover_->target), " epoch=", ToString(leader()->epoch),

@@ -82,10 +82,10 @@ void Replica::Impl::SendHeartbeat(NodeId to, bool answer_now) {
   }
   heartbeat.set_leader(ToInt(ServingLeader()));
   if (Leading()) {
-    heartbeat.set_cluster_time_us(clock_.At(now_.monotonic));
+    heartbeat.set_cluster_time_us(time_.NowUs());
     peer.sent_commit = heartbeat.commit();
   }
-  if (const std::optional<ClockOffset> clock = WallClockOffset(now_)) {
+  if (const std::optional<ClockOffset> clock = time_.WallClockOffset(now_)) {
     heartbeat.set_clock_offset_us(absl::ToInt64Microseconds(clock->offset));
     heartbeat.set_clock_error_us(absl::ToInt64Microseconds(clock->error));
   }
@@ -202,7 +202,7 @@ void Replica::Impl::OnLeaderHeartbeat(NodeId from, const peer::v1::Heartbeat& he
     return;
   }
   HeardLeader(epoch, heartbeat.role() == peer::v1::ROLE_LEADER);
-  clock_.Observe(heartbeat.cluster_time_us(), now_.monotonic);
+  time_.Observe(heartbeat.cluster_time_us());
   OnCommitIndex(epoch, heartbeat.commit());
   if (accepted_ != epoch) AskForSyncSoon();
   RequestHandover(from, heartbeat);

@@ -38,7 +38,7 @@ void Replica::Impl::ForgetAddress(NodeId id) {
 // Cluster time orders the versions even if this leader has missed the previous one.
 void Replica::Impl::SetAddress(NodeId id, const std::string& address) {
   const KnownAddress* known = FindAddress(metadata_.addresses, id);
-  const auto time = static_cast<uint64_t>(std::max<int64_t>(clock_.At(now_.monotonic), 1));
+  const auto time = static_cast<uint64_t>(std::max<int64_t>(time_.NowUs(), 1));
   NoteAddress({.id = id, .address = address, .version = std::max(time, known == nullptr ? 0 : known->version + 1)});
 }
 

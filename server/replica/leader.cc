@@ -66,18 +66,18 @@ void Replica::Impl::NoteHigherPromise(Epoch promised) {
 }
 
 void Replica::Impl::SendBarrier(int64_t cluster_time_us) {
-  const absl::Duration inherited_error = clock_.ErrorAt(now_.monotonic);
+  const absl::Duration inherited_error = time_.clock().ErrorAt(now_.monotonic);
   const bool goes_back = step_.Planted(PlantedBug::kClusterTimeGoesBack);
-  clock_.Begin(goes_back ? absl::ToUnixMicros(now_.wall) : std::max(LastStamp(), cluster_time_us), now_.monotonic);
+  time_.BeginLeading(goes_back ? absl::ToUnixMicros(now_.wall) : std::max(LastStamp(), cluster_time_us));
   storage::v1::Barrier barrier;
   // If the error of this node's estimate is unknown, heartbeat_timeout is the limit.
   const absl::Duration error = std::min(inherited_error, options_.heartbeat_timeout);
-  barrier.set_lease_floor_us(clock_.At(now_.monotonic) + absl::ToInt64Microseconds(error));
+  barrier.set_lease_floor_us(time_.NowUs() + absl::ToInt64Microseconds(error));
   leadership()->barrier = Propose(EntryKind::kBarrier, barrier.SerializeAsString()).index;
 }
 
 LogPosition Replica::Impl::Propose(EntryKind kind, std::string body) {
-  int64_t stamp = clock_.At(now_.monotonic);
+  int64_t stamp = time_.NowUs();
   if (!step_.Planted(PlantedBug::kClusterTimeGoesBack)) stamp = std::max(stamp, LastStamp());
   Entry entry = MakeEntry({.index = log_.last_index() + 1,
                            .epoch = leader()->epoch,
@@ -106,7 +106,7 @@ std::string Replica::Impl::StartBatch() const {
 
 // Rule 18: the next batch handles what is due. If no entry is in progress, propose an empty batch for it.
 void Replica::Impl::ProposeWhenDue() {
-  if (!Admitting() || next_due_us_ == 0 || clock_.At(now_.monotonic) < next_due_us_) return;
+  if (!Admitting() || next_due_us_ == 0 || time_.NowUs() < next_due_us_) return;
   if (applied_.index != log_.last_index() || now_.monotonic < due_proposed_at_ + kDueAgainAfter) return;
   due_proposed_at_ = now_.monotonic;
   ProposeBatch(StartBatch());

@@ -102,7 +102,7 @@ std::optional<DiskClaim> Replica::Impl::UnmetClaim(const peer::v1::Heartbeat& he
 // majority that serves.
 bool Replica::Impl::Believes(const peer::v1::Heartbeat& witness, const DiskClaim& claim) const {
   if (claim.life == options_.seed || step_.Planted(PlantedBug::kOneWitnessSuffices)) return true;
-  if (step_.Planted(PlantedBug::kNoWitnessSuffices) && clock_.known()) return false;
+  if (step_.Planted(PlantedBug::kNoWitnessSuffices) && time_.clock().known()) return false;
   return InService() ? witness.leader() != 0 : !witness.set_aside();
 }
 

@@ -48,7 +48,7 @@ View Replica::Impl::view() const {
   view.mail_kept = links_.mail_kept();
   view.handed_over = handover_ && handover_->sent;
   view.lamport = lamport_.time();
-  view.clock = clock_;
+  view.clock = time_.clock();
   view.remembered_clocks = metadata_.clock;
   view.caught_up = lag_.caught_up();
   view.voters = voters_.committed();
@@ -135,7 +135,8 @@ void Replica::Impl::DescribeSelf(const Now& now, v1::Member* member) const {
   member->set_feature_level(kFeatureLevel);
   member->set_prepared_index(disk_.state().last_index);
   member->set_committed_index(commit_);
-  if (const std::optional<ClockOffset> clock = WallClockOffset(now)) SetClock(clock->offset, clock->error, member);
+  if (const std::optional<ClockOffset> clock = time_.WallClockOffset(now))
+    SetClock(clock->offset, clock->error, member);
   member->set_condition(OwnCondition());
 }
 
