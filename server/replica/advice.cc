@@ -30,7 +30,7 @@ std::string Replica::Impl::WipedCondition(NodeId id, bool old_copy) const {
 
 std::string Replica::Impl::OwnCondition() const {
   if (IsSetAside()) return WithChoice(metadata_.displaced ? kOtherHistory : kForkedData);
-  if (state_damaged_) return kStoreDamagedCondition;
+  if (copier_.state_damaged()) return kStoreDamagedCondition;
   if (!faulty_.empty()) return absl::StrCat(faulty_.size(), " damaged log entries");
   if (disk_low_) return "disk low";
   return voters_.HasId(options_.id) && !SelfIsMember() ? WipedCondition(options_.id, metadata_.WasOldCopy()) : "";

@@ -17,9 +17,8 @@ constexpr LogIndex kEntriesGatheredMax = 64;
 
 // Applies only what is on this node's own disk.
 void Replica::Impl::ApplyCommitted() {
-  if (disk_.state().accepted != accepted_ || reads_.IsPending(PendingRead::Purpose::kApply) || installing_) return;
-  if (state_differs_ && Following() && leader()) return;  // the copy must be newer
-  if (state_unusable_ || AwaitsRepair()) return;
+  if (disk_.state().accepted != accepted_ || reads_.IsPending(PendingRead::Purpose::kApply)) return;
+  if (copier_.BlocksApplying()) return;
   const LogIndex end = std::min(commit_, IntactThrough(disk_.state().last_index));
   if (GathersToApply(end)) return;
   while (to_apply_.last_given() < end && to_apply_.HasRoom(options_.limits)) {

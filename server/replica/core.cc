@@ -134,10 +134,9 @@ void Replica::Impl::CatchUp() {
   ResolveDoubt();
   time_.AskWhenDue();
   AskForRepairs();
-  ReplaceWrongState();
-  RepairState();
+  copier_.BeginIfNeeded(accepted_);
   UseCopy();
-  InstallWhenSynced();
+  copier_.InstallWhenSynced(disk_.synced_position());
 }
 
 // Rules 14 to 16.

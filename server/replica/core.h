@@ -16,8 +16,7 @@
 //   fetch.cc          rule 6: gets single entries from peers, to complete that log or to repair damage
 //   staging.cc        rules 7-8: keeps entries next to the log until they are complete, then adopts them
 //   follower.cc       rules 8, 10, 12: SYNC, PREPARE, entries in doubt
-//   state_copy.cc     rule 8: copies the task state from another node if the log is no longer enough
-//   damaged_state.cc  decides when and from where a damaged task state is replaced
+//   state_copy.cc     rule 8: continues the log after a task state that was copied from another node
 //   leader.cc         rules 8-11: two-phase commit, and the flow of entries to the followers
 //   applying.cc       rule 11: hands committed entries to the state machine
 //   journal_reads.cc  reads entries that are no longer in memory
@@ -27,6 +26,7 @@
 //
 // These parts stand alone, and see only what they are given:
 //
+//   state_copier.h    rule 8: copies a task state if this node's is too old, differs or is damaged
 //   time_sync.h       rule 17: estimates the leader's clock, and continues it after a restart
 //   links/            rule 19: sends messages to the other nodes; reports through LinkObserver
 //   calls/            client calls; they use this class through Protocol
@@ -66,6 +66,7 @@
 #include "server/replica/member_change.h"
 #include "server/replica/pending_reads.h"
 #include "server/replica/replica.h"
+#include "server/replica/state_copier.h"
 #include "server/replica/step_context.h"
 #include "server/replica/time_sync.h"
 #include "server/replica/voters.h"
@@ -125,7 +126,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   bool DiskHangs() const { return SyncDelay() >= options_.disk_patience; }
   bool ReadHangs() const { return reads_.Delay(now_.monotonic) >= options_.disk_patience; }
   bool ApplyHangs() const {
-    return state_unusable_ || to_apply_.StoodStillFor(options_.apply_patience, now_.monotonic);
+    return copier_.state_unusable() || to_apply_.StoodStillFor(options_.apply_patience, now_.monotonic);
   }
   // This node is still applying a backlog, for example after a restart.
   bool ApplyLags() const { return applied_.index + options_.limits.handover_lag < commit_; }
@@ -359,30 +360,17 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void On(StateCopied& event);
   void On(StateInstalled& event);
   void On(ReplaceState&);
+  void On(StateDamaged& event);
   void OfferState(NodeId to, LogIndex first_index);
   void OnStateOffer(NodeId from, const peer::v1::StateOffer& offer);
-  NodeId SourceOfCopy(NodeId leader);
-  void BeginCopy(NodeId leader);
-  void BeginCopyFrom(NodeId source);
-  // The copy on which the next staged entries can build; null if there is none.
-  const StateCopied::Copy* BaseCopy() const;
-  void ReplaceWrongState();
   // Uses the copy right away if it is not needed as the base of staged entries. Drops it if it is of no use.
   void UseCopy();
-  void DropCopy(const char* why);
   // Drops the log. The new one continues after the copy.
   void BeginLogAfterCopy();
-  void InstallWhenSynced();
   // A peer's journal no longer has entries that are missing or damaged here.
   void OnEntriesGone(NodeId from, LogIndex first_index);
   void Yield(const char* why);
   LogIndex WantedFrom() const;
-
-  // damaged_state.cc
-  void On(StateDamaged& event);
-  // Whether this node applies nothing, so that the copy that it needs will be newer than its own state.
-  bool AwaitsRepair() const;
-  void RepairState();
 
   // leader.cc
   void OnPrepareOk(NodeId from, const peer::v1::PrepareOk& ok);
@@ -509,9 +497,6 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   ApplyWindow to_apply_;
   PendingReads reads_;
   LagWatch lag_{std::max(absl::Seconds(1), 2 * options_.heartbeat_timeout)};
-  bool state_damaged_ = false;
-  bool state_unusable_ = false;      // implies state_damaged_
-  bool all_states_damaged_ = false;  // as last traced
 
   // Time, peers, elections.
   Addresses setting_;             // `peers`
@@ -542,12 +527,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   absl::Time progress_at_ = absl::InfinitePast();   // when the log or its commit index last moved
   absl::Time doubted_at_ = absl::InfinitePast();    // when this node last reported again what it has
   absl::Time repair_at_ = absl::InfinitePast();
-  std::optional<StateCopy> copy_;
-  uint64_t last_copy_ = 0;
-  size_t copies_failed_ = 0;  // in a row
-  absl::Time copy_not_before_ = absl::InfinitePast();
-  std::optional<Installation> installing_;
-  bool state_differs_ = false;                     // from that of the other nodes: it needs a copy
+  StateCopier copier_{&step_, &links_, &peers_, &role_, &metadata_, &log_, &to_apply_};
   absl::Time yield_until_ = absl::InfinitePast();  // let others lead until then: this log or task state is too old
 
   // Leading.

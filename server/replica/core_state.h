@@ -175,20 +175,6 @@ struct Departure {
   bool led = false;
 };
 
-// A copy of another node's task state, stored next to this node's own.
-struct StateCopy {
-  uint64_t request = 0;
-  NodeId source = kNoNode;
-  std::optional<StateCopied::Copy> copy;  // set once the copy is complete
-};
-
-// A copy that is about to replace this node's task state.
-struct Installation {
-  uint64_t request = 0;
-  uint64_t position = 0;  // the journal must be synced up to here first
-  bool begun = false;
-};
-
 }  // namespace fila::replica
 
 #endif  // FILA_SERVER_REPLICA_CORE_STATE_H_

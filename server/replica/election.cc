@@ -99,7 +99,7 @@ void Replica::Impl::StepDown(const char* why) {
 void Replica::Impl::RunElection() {
   if (nomination()) return RunPrevote();
   if (!Following() || leader() || !Formed() || !MayPromise() || departure_) return;
-  if (now_.monotonic < std::max(election_not_before_, yield_until_) || installing_) return;
+  if (now_.monotonic < std::max(election_not_before_, yield_until_) || copier_.installing()) return;
   if (DiskHangs() || ReadHangs() || ApplyHangs()) return;
   if (bully_.phase() == BullyElection::Phase::kIdle) {
     std::vector<NodeId> higher;
@@ -143,7 +143,7 @@ bool Replica::Impl::Electable(const peer::v1::Election& election) const {
   if (!MayPromise() || !QuorumConnected() || Returning() || departure_ || disk_low_ || ReadHangs()) return false;
   if (SyncDelay() >= options_.election_timeout) return false;  // it could not even promise in time
   // It could not answer anybody before its task state has caught up.
-  if (now_.monotonic < yield_until_ || installing_ || ApplyHangs() || (leader() && ApplyLags())) return false;
+  if (now_.monotonic < yield_until_ || copier_.installing() || ApplyHangs() || (leader() && ApplyLags())) return false;
   if (FromWire(election.accepted()) >= disk_.state().accepted) {
     return election.last_index() <= disk_.state().last_index + options_.max_election_lag;
   }

@@ -118,7 +118,7 @@ void Replica::Impl::AskForSync() {
     if (staging_ && staging_->epoch == leader()->epoch) {
       base = staging_->last_index();
       hash = staging_->last_hash();
-    } else if (const StateCopied::Copy* copy = BaseCopy(); copy != nullptr) {
+    } else if (const StateCopied::Copy* copy = copier_.ReadyBeyond(commit_); copy != nullptr) {
       base = copy->state.index;
       hash = copy->state.hash;
       request.set_stage_base(base);

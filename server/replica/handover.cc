@@ -45,8 +45,7 @@ void Replica::Impl::RequestHandover(NodeId from, const peer::v1::Heartbeat& hear
     return;
   request_handover_not_before_ = now_.monotonic + options_.heartbeat_interval / 2;  // skip extra ones, for reads
   const bool in_step = MayPromise() && disk_.state().accepted == leader()->epoch && faulty_.empty() && !disk_low_ &&
-                       !state_differs_ && !state_damaged_ && QuorumConnected() && !DiskHangs() && !ReadHangs() &&
-                       !ApplyHangs() &&
+                       !copier_.NeedsCopy() && QuorumConnected() && !DiskHangs() && !ReadHangs() && !ApplyHangs() &&
                        heartbeat.last_index() <= disk_.state().last_index + options_.limits.handover_lag &&
                        heartbeat.last_index() <= applied_.index + options_.limits.handover_lag;
   in_step_heartbeats_ = in_step ? in_step_heartbeats_ + 1 : 0;
@@ -73,7 +72,7 @@ const char* Replica::Impl::WhyInvalid(NodeId from, const peer::v1::Handover& tok
   if (applied_.index + options_.limits.handover_lag < token.last_index()) return "state too far behind";
   if (ApplyHangs()) return "state stands still";
   if (ReadHangs()) return "a read hangs";
-  if (state_differs_) return "state differs";
+  if (copier_.state_differs()) return "state differs";
   const int64_t age_us = time_.NowUs() - token.cluster_time_us();
   if (age_us > absl::ToInt64Microseconds(options_.election_timeout)) return "too old";
   return nullptr;
@@ -120,7 +119,7 @@ bool Replica::Impl::ReadyToLead(NodeId id) const {
   if (!CouldLead(id) || !links_.monitor().LinkUp(id, now_.monotonic)) return false;
   const peer::v1::Heartbeat& heartbeat = *peers_.at(id).heartbeat;
   if (!heartbeat.quorum_connected() || FromWire(heartbeat.promised()) > leader()->epoch) return false;
-  if ((heartbeat.disk_low() && !disk_low_) || (heartbeat.state_damaged() && !state_damaged_)) return false;
+  if ((heartbeat.disk_low() && !disk_low_) || (heartbeat.state_damaged() && !copier_.state_damaged())) return false;
   const LogIndex prepared = PreparedBy(id);
   return prepared >= leadership()->barrier && prepared + options_.limits.handover_lag >= log_.last_index() &&
          heartbeat.applied() + options_.limits.handover_lag >= log_.last_index();
@@ -156,12 +155,12 @@ Room Replica::Impl::RoomForTasks() const {
 // A leader whose disk is low takes no new tasks, even if a majority has room. So a node with room should lead. And a
 // leader with a wrong or damaged state can only get another one when it follows.
 void Replica::Impl::HandOverIfUnfit() {
-  if (!disk_low_ && !state_differs_ && !state_damaged_) return;
+  if (!disk_low_ && !copier_.NeedsCopy()) return;
   if (!Admitting() || departure_ || now_.monotonic < unfit_handover_not_before_) return;
   const NodeId target = HighestReady();
   if (target == kNoNode) return;
   const peer::v1::Heartbeat& other = *peers_.at(target).heartbeat;
-  const bool for_copy = state_differs_ || (state_damaged_ && !other.state_damaged());
+  const bool for_copy = copier_.state_differs() || (copier_.state_damaged() && !other.state_damaged());
   if (!for_copy && (!disk_low_ || other.disk_low())) return;
   unfit_handover_not_before_ = now_.monotonic + 10 * options_.election_timeout;  // if this handover fails
   BeginHandover({.target = target,

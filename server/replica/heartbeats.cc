@@ -90,7 +90,7 @@ void Replica::Impl::SendHeartbeat(NodeId to, bool answer_now) {
     heartbeat.set_clock_error_us(absl::ToInt64Microseconds(clock->error));
   }
   heartbeat.set_disk_low(disk_low_);
-  heartbeat.set_state_damaged(state_damaged_);
+  heartbeat.set_state_damaged(copier_.state_damaged());
   heartbeat.set_returning(Returning());
   heartbeat.set_apply_version(options_.apply_version);
   heartbeat.set_version(Version());

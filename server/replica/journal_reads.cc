@@ -29,7 +29,7 @@ void Replica::Impl::On(LogRead& event) {
   if (event.entries.empty() && !gone) NoteDamage(read.from);
   switch (read.purpose) {
     case PendingRead::Purpose::kApply:
-      if (installing_) return;  // the new task state may have these entries already
+      if (copier_.installing()) return;  // the new task state may have these entries already
       for (Entry& entry : event.entries) {
         const bool next = entry.header.index == to_apply_.last_given() + 1 && log_.Has(entry.header.index) &&
                           log_.At(entry.header.index).header == entry.header;

@@ -110,7 +110,7 @@ NodeFacts Replica::Impl::FactsOf(NodeId id, const storage::v1::ChangeMember& cha
                   .acquainted = ReachesDirectly(id, subject)};
   if (id == options_.id) {
     facts.linked = facts.counts = true;
-    facts.keeps_up = !departure_ && !(change.remove() && state_damaged_);
+    facts.keeps_up = !departure_ && !(change.remove() && copier_.state_damaged());
     facts.upgraded = options_.apply_version >= queue::kApplyVersionOfMemberChanges;
   }
   if (id == options_.id || !facts.listed) return facts;

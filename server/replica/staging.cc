@@ -37,9 +37,10 @@ void Replica::Impl::StageSync(NodeId from, peer::v1::Sync& sync) {
     StageEntryOf(entry);
   }
   // Installing a copy that this node has overtaken would take its task state back.
-  if (staging_->from == AdoptLog::Base::kState && (BaseCopy() == nullptr || to_apply_.last_given() >= staging_->base)) {
+  if (staging_->from == AdoptLog::Base::kState &&
+      (copier_.ReadyBeyond(commit_) == nullptr || to_apply_.last_given() >= staging_->base)) {
     staging_.reset();
-    DropCopy("no longer needed");
+    copier_.Drop("no longer needed");
     return AskForSyncSoon();
   }
   if (staging_->last_index() >= sync.adopted_last_index()) {
@@ -52,7 +53,7 @@ void Replica::Impl::StageSync(NodeId from, peer::v1::Sync& sync) {
 // Staged entries follow what this node knows to be committed, because all logs share that. If this node has copied a
 // task state that reaches further, they follow the copy.
 bool Replica::Impl::BeginStaging(const peer::v1::Sync& sync, const std::vector<Entry>& entries) {
-  const StateCopied::Copy* copy = BaseCopy();
+  const StateCopied::Copy* copy = copier_.ReadyBeyond(commit_);
   const LogIndex base = copy != nullptr ? copy->state.index : KeptThrough();
   const LogIndex entries_last = entries.empty() ? sync.base() : entries.back().header.index;
   if (sync.base() > base || entries_last < base) return false;
@@ -64,7 +65,7 @@ bool Replica::Impl::BeginStaging(const peer::v1::Sync& sync, const std::vector<E
   }
   if (theirs != base_hash) {
     Trace(absl::StrCat("sync_refused base=", base, " reason=\"another history\""));
-    if (copy != nullptr) DropCopy("another history");
+    if (copy != nullptr) copier_.Drop("another history");
     return false;
   }
   staging_ = Staging{.epoch = FromWire(sync.epoch()), .base = base, .base_hash = base_hash, .entries = {}};
@@ -120,7 +121,7 @@ void Replica::Impl::AdoptStaged() {
                           .commit = std::min(commit_, staged.base),
                           .from = staged.from});
   reads_.HoldUntilSynced(disk_.last_position());
-  if (staged.from == AdoptLog::Base::kState) installing_->position = disk_.last_position();
+  if (staged.from == AdoptLog::Base::kState) copier_.InstallAfter(disk_.last_position());
   progress_at_ = now_.monotonic;
   NoteConfiguration();
   calls_.ResubmitDropped();
