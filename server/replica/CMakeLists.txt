@@ -7,5 +7,5 @@ fila_layer(NAME fila_replica
     links/links.cc links/mailboxes.cc links/routing.cc
     damaged_state.cc member_change.cc membership.cc voters.cc
     disk_claims.cc old_copy.cc calls/heavy_calls.cc address_book.cc introductions.cc set_aside.cc advice.cc
-    rivals.cc recovery.cc state_copier.cc
+    rivals.cc recovery.cc state_copier.cc view.cc
   LINK fila_algorithms fila_queue)

@@ -2,23 +2,13 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "common/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/wire.h"
 
 namespace fila::replica {
 
-bool Replica::Impl::IsMember(NodeId id, Incarnation incarnation) const {
-  const Configuration* pending = voters_.pending();
-  return (pending != nullptr && pending->HasId(id) ? *pending : voters_.committed()).Has({id, incarnation});
-}
-
 bool Replica::Impl::CountsAs(Member member) const {
   return step_.Planted(PlantedBug::kIdsWithoutDisks) ? voters_.HasId(member.id) : voters_.Counts(member);
-}
-
-Configuration Replica::Impl::VotersIn(const peer::v1::Heartbeat& heartbeat) const {
-  return heartbeat.has_voters() ? ReadVoters(heartbeat.voters()) : FormationOf(metadata_);
 }
 
 bool Replica::Impl::MayPromise() const {
@@ -102,17 +92,8 @@ bool Replica::Impl::TakesPart(NodeId peer) const {
   return Reachable(peer) && peers_.at(peer).heartbeat;
 }
 
-bool Replica::Impl::Lists(NodeId node, NodeId other) const {
-  if (node == options_.id) return other == node || listed_.contains(other);
-  const auto peer = peers_.find(node);
-  if (peer == peers_.end() || !peer->second.heartbeat) return true;
-  const auto& listed = peer->second.heartbeat->listed();
-  return listed.empty() || std::find(listed.begin(), listed.end(), ToInt(other)) != listed.end();
-}
-
 bool Replica::Impl::ListsAllVoters() const {
-  return std::ranges::all_of(voters_.committed().members,
-                             [this](Member voter) { return Lists(options_.id, voter.id); });
+  return std::ranges::all_of(voters_.committed().members, [this](Member voter) { return Lists(voter.id); });
 }
 
 }  // namespace fila::replica

@@ -21,13 +21,14 @@
 //   applying.cc       rule 11: hands committed entries to the state machine
 //   journal_reads.cc  reads entries that are no longer in memory
 //   handover.cc       rules 15-16: leadership moves to another node while all are up
-//   status.cc         what people and tests see
-//   advice.cc         what is wrong with the nodes, and what an operator should do
+//   view.cc           what the rest of the node and tests see
 //
 // These parts stand alone, and see only what they are given:
 //
 //   state_copier.h    rule 8: copies a task state if this node's is too old, differs or is damaged
 //   time_sync.h       rule 17: estimates the leader's clock, and continues it after a restart
+//   status.h          the cluster status that people see
+//   advice.h          what is wrong with the nodes, and what an operator should do
 //   links/            rule 19: sends messages to the other nodes; reports through LinkObserver
 //   calls/            client calls; they use this class through Protocol
 //
@@ -151,9 +152,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
 
   // configuration.cc
   Member Self() const { return {options_.id, metadata_.incarnation}; }
-  // Whether the node, with this disk, is a voter or is about to become one.
-  bool IsMember(NodeId id, Incarnation incarnation) const;
-  bool SelfIsMember() const override { return IsMember(options_.id, metadata_.incarnation); }
+  bool SelfIsMember() const override { return voters_.IsMember(options_.id, metadata_.incarnation); }
   bool SoleVoter() const { return voters_.size() == 1 && voters_.HasId(options_.id); }
   // Up to here, the log's configurations are known to be committed. Unlike the commit index, this survives a restart.
   LogIndex ConfigurationCommit() const { return std::max(commit_, metadata_.configuration); }
@@ -161,7 +160,6 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   bool MayPromise() const;
   bool MayStand(NodeId peer) const { return voters_.HasId(peer) || step_.Planted(PlantedBug::kNonVoterGetsPromises); }
   bool CountsAs(Member member) const;
-  Configuration VotersIn(const peer::v1::Heartbeat& heartbeat) const;
   bool Counts(NodeId peer) const override { return CountsAs({peer, links_.disk(peer)}); }
   // Learns the voters from this node's log.
   void NoteConfiguration();
@@ -176,8 +174,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void UseDecisionWhenSynced();
   // Whether the peer's version and progress matter.
   bool TakesPart(NodeId peer) const;
-  // False if `node` is known to lack `other` in its `peers`.
-  bool Lists(NodeId node, NodeId other) const;
+  bool Lists(NodeId id) const { return id == options_.id || listed_.contains(id); }
   bool ListsAllVoters() const;
 
   // membership.cc
@@ -259,8 +256,6 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void SetAddress(NodeId id, const std::string& address);
   void NoteAddress(const KnownAddress& known);
   void ListPeers();
-  // Sorted, and with this node's own.
-  std::vector<NodeId> ListedIds() const;
   void AddAddresses(peer::v1::Heartbeat* heartbeat) const;
   void NoteAddresses(const peer::v1::Heartbeat& heartbeat);
 
@@ -438,21 +433,10 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void On(Leave& event);
   void RunDeparture();
 
-  // status.cc
+  // view.cc
   Standing standing() const override;
-  void DescribeSelf(const Now& now, v1::Member* member) const;
-  void DescribePeer(NodeId id, const Now& now, v1::Member* member) const;
-  v1::Membership MembershipOf(NodeId id, const Now& now) const;
   // The leader that this node's clients can use; kNoNode if there is none.
   NodeId ServingLeader() const;
-
-  // advice.cc
-  std::string WipedCondition(NodeId id, bool old_copy) const;
-  std::string OwnCondition() const;
-  std::string ConditionOf(NodeId id) const;
-  std::string ConditionWithoutLink(NodeId id) const;
-  void AddWarnings(v1::GetClusterStatusResponse* status) const;
-  void WarnOfOpenNodes(v1::GetClusterStatusResponse* status) const;
 
   StepContext step_;
   const Options& options_ = step_.options;

@@ -106,7 +106,9 @@ void Replica::Impl::SendHeartbeat(NodeId to, bool answer_now) {
 }
 
 void Replica::Impl::AddMembership(NodeId to, peer::v1::Heartbeat* heartbeat) const {
-  for (const NodeId id : ListedIds()) heartbeat->add_listed(ToInt(id));
+  heartbeat->add_listed(ToInt(options_.id));
+  for (const auto& [id, address] : listed_) heartbeat->add_listed(ToInt(id));
+  std::sort(heartbeat->mutable_listed()->begin(), heartbeat->mutable_listed()->end());
   AddAddresses(heartbeat);
   heartbeat->set_set_aside(IsSetAside());
   heartbeat->set_checks_callers(options_.checks_callers);
@@ -146,7 +148,8 @@ void Replica::Impl::OnHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbea
   // The peer's process is a new one, and no stream broke to show that.
   if (!links_.connected(from) && another) OnLost(from);
   if (!news) return;
-  if (heartbeat.old_copy() && !(peer.heartbeat && peer.heartbeat->old_copy()) && !IsMember(from, links_.disk(from))) {
+  if (heartbeat.old_copy() && !(peer.heartbeat && peer.heartbeat->old_copy()) &&
+      !voters_.IsMember(from, links_.disk(from))) {
     Trace(absl::StrCat("peer_has_old_copy node=", ToInt(from), " counted=false"));
   }
   if (heartbeat.set_aside() && !(peer.heartbeat && peer.heartbeat->set_aside())) peer.set_aside_at = now_.monotonic;

@@ -21,7 +21,7 @@ storage::v1::ConfigurationStatus Replica::Impl::Introduce(const storage::v1::Cha
       return storage::v1::CONFIGURATION_STATUS_UPGRADE_NEEDED;
     }
   }
-  if (!Lists(options_.id, id) && listed_.size() + 1 >= kAddressesMax) return storage::v1::CONFIGURATION_STATUS_TOO_MANY;
+  if (!Lists(id) && listed_.size() + 1 >= kAddressesMax) return storage::v1::CONFIGURATION_STATUS_TOO_MANY;
   const KnownAddress* known = FindAddress(metadata_.addresses, id);
   if (known != nullptr && known->address == change.address() && !IsOverruled(*known, setting_)) {
     return storage::v1::CONFIGURATION_STATUS_ALREADY_KNOWN;
@@ -63,13 +63,6 @@ void Replica::Impl::ListPeers() {
     links_.AddPeer(id);
     calls_.AddPeer(id);
   }
-}
-
-std::vector<NodeId> Replica::Impl::ListedIds() const {
-  std::vector<NodeId> ids = {options_.id};
-  for (const auto& [id, address] : listed_) ids.push_back(id);
-  std::ranges::sort(ids);
-  return ids;
 }
 
 // An address that this node's `peers` overrule is out of date, so no other node should learn it.

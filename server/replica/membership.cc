@@ -37,7 +37,7 @@ std::variant<NotYet, CallOutcome, LogPosition> Replica::Impl::ReplaceMember(cons
     if (answer && answer->refusal.empty() && answer->cluster_id.empty()) return NotYet{};
     return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE);
   }
-  if (IsMember(id, links_.disk(id))) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER);
+  if (voters_.IsMember(id, links_.disk(id))) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_ALREADY_MEMBER);
   if (replace.has_seen_index() && ChangedSince(id, replace.seen_index())) {
     return OutcomeOf(storage::v1::CONFIGURATION_STATUS_LATE_COPY);
   }
@@ -55,7 +55,7 @@ void Replica::Impl::ReadmitWiped() {
   if (options_.readmit_wiped != Readmit::kByLeader || !MayProposeConfig() || !CanSpareOne(voters_)) return;
   for (const auto& [id, peer] : peers_) {
     const bool formed = peer.heartbeat && peer.heartbeat->role() != peer::v1::ROLE_BLANK;
-    const bool wiped = voters_.HasId(id) && !IsMember(id, links_.disk(id));
+    const bool wiped = voters_.IsWiped(id, links_.disk(id));
     if (!formed || !wiped || peer.heartbeat->set_aside() || !links_.monitor().LinkUp(id, now_.monotonic)) continue;
     ProposeConfig(id, links_.disk(id));
     return;
@@ -105,7 +105,7 @@ bool Replica::Impl::ReachesDirectly(NodeId node, NodeId other) const {
 NodeFacts Replica::Impl::FactsOf(NodeId id, const storage::v1::ChangeMember& change) const {
   const NodeId subject{change.node_id()};
   NodeFacts facts{.id = id,
-                  .listed = Lists(options_.id, id),
+                  .listed = Lists(id),
                   .upgraded = change.upgraded() || metadata_.resized,
                   .acquainted = ReachesDirectly(id, subject)};
   if (id == options_.id) {

@@ -52,7 +52,7 @@ void Replica::Impl::NoteClaimIn(NodeId from, const peer::v1::Envelope& envelope,
   if (metadata_.claims.size() == known) return;
   std::erase_if(metadata_.claims, [&](const DiskClaim& old) {
     if (old.member.id != from || old.member == claim.member) return false;
-    return !IsMember(from, old.member.incarnation) && !voters_.committed().Has(old.member);
+    return !voters_.IsMember(from, old.member.incarnation) && !voters_.committed().Has(old.member);
   });
 }
 

@@ -55,7 +55,7 @@ void Replica::Impl::JudgeRivalsAgain() {
     return;
   }
   for (const auto& [id, peer] : peers_) {
-    if (peer.rival && IsRival(id)) Judge(id, peer::v1::Heartbeat(peer.rival->heartbeat));
+    if (IsRival(id)) Judge(id, peer::v1::Heartbeat(peer.rival->heartbeat));
   }
 }
 

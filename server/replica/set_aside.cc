@@ -30,7 +30,7 @@ std::optional<PeerAnswered> Replica::Impl::ClaimOnOwnId(NodeId id) const {
   const bool maybe_reinstalled = SoleVoter() && voters_.committed().index == 0 && !options_.restored;
   if (!peers_.contains(id) || !(voters_.HasId(id) || maybe_reinstalled)) return std::nullopt;
   const Peer& peer = peers_.at(id);
-  if (peer.rival && IsRival(id)) {
+  if (IsRival(id)) {
     return PeerAnswered{.peer = id, .cluster_id = metadata_.cluster_id, .voters = IdsOf(voters_.committed().members)};
   }
   return IsOfOtherCluster(peer) && std::ranges::count(peer.answer->voters, options_.id) > 0 ? peer.answer
@@ -98,7 +98,7 @@ bool Replica::Impl::IgnoresAsOutdated(NodeId from, const peer::v1::Envelope& env
   if (!envelope.has_heartbeat() || !Formed() || step_.Planted(PlantedBug::kOtherHistoryCounts)) return peer.outdated;
   const peer::v1::Heartbeat& heartbeat = envelope.heartbeat();
   const Member sender{from, Incarnation{envelope.incarnation()}};
-  const Configuration believed = VotersIn(heartbeat);
+  const Configuration believed = VotersIn(heartbeat, metadata_);
   peer.outdated = believed.index < voters_.committed().index && believed.members == std::vector{sender};
   if (peer.outdated && leader() && leader()->epoch.node == from) LoseLeader("leader_stepped_down");
   return peer.outdated;

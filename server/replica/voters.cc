@@ -18,6 +18,11 @@ const Configuration* Voters::pending() const {
   return newest.index > committed_.index && InLog() ? &newest : nullptr;
 }
 
+bool Voters::IsMember(NodeId id, Incarnation disk) const {
+  const Configuration* next = pending();
+  return (next != nullptr && next->HasId(id) ? *next : committed_).Has({id, disk});
+}
+
 bool Voters::Counts(Member member) const {
   const Configuration* next = pending();
   const bool replaced = next != nullptr && next->HasId(member.id) && !next->Has(member);

@@ -31,6 +31,10 @@ class Voters {
   bool InLog() const;
   // The configuration that follows committed() in the log, and is in doubt; null if there is none.
   const Configuration* pending() const;
+  // Whether the node, with this disk, is a voter or is about to become one.
+  bool IsMember(NodeId id, Incarnation disk) const;
+  // Whether the node is a voter, but with another disk than this one.
+  bool IsWiped(NodeId id, Incarnation disk) const { return HasId(id) && !IsMember(id, disk); }
   // Whether the disk counts in quorums: it is a voter, and pending() does not replace it (rule 14).
   bool Counts(Member member) const;
   // The disks that count. None if pending() can't be read, because it may replace any of them.

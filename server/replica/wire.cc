@@ -1,9 +1,11 @@
 #include "server/replica/wire.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/crc32c.h"
+#include "common/voters_proto.h"
 
 namespace fila::replica {
 
@@ -75,6 +77,15 @@ uint64_t FormationHashOf(const Metadata& metadata) {
     absl::StrAppend(&text, "/", ToInt(member.id), ":", ToInt(member.incarnation));
   }
   return FormationHash(text);
+}
+
+Configuration VotersIn(const peer::v1::Heartbeat& heartbeat, const Metadata& metadata) {
+  return heartbeat.has_voters() ? ReadVoters(heartbeat.voters()) : FormationOf(metadata);
+}
+
+bool MayList(const peer::v1::Heartbeat& heartbeat, NodeId node) {
+  const auto& listed = heartbeat.listed();
+  return listed.empty() || std::find(listed.begin(), listed.end(), ToInt(node)) != listed.end();
 }
 
 }  // namespace fila::replica

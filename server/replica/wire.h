@@ -33,6 +33,11 @@ uint64_t FormationHashOf(const Metadata& metadata);
 // The configuration of log index 0; no members while blank.
 Configuration FormationOf(const Metadata& metadata);
 
+// The voters, as the sender knows them. `metadata` is the receiver's.
+Configuration VotersIn(const peer::v1::Heartbeat& heartbeat, const Metadata& metadata);
+// False if the sender is known to lack `node` in its `peers`.
+bool MayList(const peer::v1::Heartbeat& heartbeat, NodeId node);
+
 }  // namespace fila::replica
 
 #endif  // FILA_SERVER_REPLICA_WIRE_H_

@@ -1,0 +1,26 @@
+// What is wrong with the nodes, and what an operator should do about it. tests/operating/mistakes_test.py follows
+// this advice. Pure.
+#ifndef FILA_SERVER_REPLICA_ADVICE_H_
+#define FILA_SERVER_REPLICA_ADVICE_H_
+
+#include <string>
+
+#include "common/ids.h"
+#include "fila/v1/cluster.pb.h"
+#include "server/replica/status_view.h"
+
+namespace fila::replica {
+
+// A condition is empty if nothing is known to be wrong.
+std::string OwnCondition(const StatusView& view);
+// For a peer that is reachable, and whose heartbeat this node has.
+std::string ConditionOf(const StatusView& view, NodeId id);
+// For any other peer.
+std::string ConditionWithoutLink(const StatusView& view, NodeId id);
+
+// Adds what is wrong with the cluster as a whole.
+void AddWarnings(const StatusView& view, v1::GetClusterStatusResponse* status);
+
+}  // namespace fila::replica
+
+#endif  // FILA_SERVER_REPLICA_ADVICE_H_

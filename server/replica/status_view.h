@@ -1,0 +1,63 @@
+// What status.h and advice.h can see of a Replica. Read-only, and valid until its next step.
+#ifndef FILA_SERVER_REPLICA_STATUS_VIEW_H_
+#define FILA_SERVER_REPLICA_STATUS_VIEW_H_
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "absl/time/time.h"
+#include "common/ids.h"
+#include "common/lineage.h"
+#include "common/record.h"
+#include "server/replica/address_book.h"
+#include "server/replica/core_state.h"
+#include "server/replica/links/links.h"
+#include "server/replica/options.h"
+#include "server/replica/replica.h"
+#include "server/replica/time_sync.h"
+#include "server/replica/voters.h"
+
+namespace fila::replica {
+
+// What this node has concluded about a peer's history (rule 21).
+struct PeerHistory {
+  bool rival = false;  // of this cluster, and still heard
+  bool other_cluster = false;
+  bool differs = false;        // one of those two, or it has failed to catch up with this leader for its hashes
+  bool claims_own_id = false;  // this node should take part in that other history
+};
+
+struct StatusView {
+  absl::Time now;  // monotonic
+
+  // This node.
+  View own;
+  const Options& options;
+  const Metadata& metadata;
+  Lineage lineage;
+  std::optional<ClockOffset> clock;
+  bool state_damaged = false;
+  size_t damaged_entries = 0;
+  bool disk_low = false;
+
+  // The cluster.
+  bool formed = false;
+  const std::string& formation_problem;
+  const Voters& voters;
+  const KnownLeader* leader = nullptr;  // unlike own.leader, also one that does not serve yet
+  bool too_few_voters = false;          // rule 23
+  NodeId recovery_source = kNoNode;
+
+  // The other nodes.
+  const Addresses& setting;  // `peers`
+  const Addresses& listed;   // the same with what operators have introduced
+  const Links& links;
+  const std::map<NodeId, Peer>& peers;
+  std::map<NodeId, PeerHistory> histories;  // of all those peers
+};
+
+}  // namespace fila::replica
+
+#endif  // FILA_SERVER_REPLICA_STATUS_VIEW_H_
