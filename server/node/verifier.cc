@@ -42,12 +42,14 @@ bool KnowsMore(const v1::ReplicaState& earlier, const v1::ReplicaState& later) {
          (later.condition() == v1::REPLICA_CONDITION_SAME && earlier.condition() == v1::REPLICA_CONDITION_REPAIRED);
 }
 
+bool AnyReplicaIs(const v1::VerifyReplicasResponse& comparison, v1::ReplicaCondition condition) {
+  return std::ranges::count(comparison.replicas(), condition, &v1::ReplicaState::condition) > 0;
+}
+
 // If the nodes that did not answer are needed for a majority, nobody knows which of the others are right.
 bool IsConclusive(const v1::VerifyReplicasResponse& comparison) {
-  const auto has = [&comparison](v1::ReplicaCondition condition) {
-    return std::ranges::count(comparison.replicas(), condition, &v1::ReplicaState::condition) > 0;
-  };
-  return has(v1::REPLICA_CONDITION_SAME) || has(v1::REPLICA_CONDITION_REPAIRED) ||
+  return AnyReplicaIs(comparison, v1::REPLICA_CONDITION_SAME) ||
+         AnyReplicaIs(comparison, v1::REPLICA_CONDITION_REPAIRED) ||
          std::ranges::all_of(comparison.replicas(), HasAnswered);
 }
 
@@ -263,9 +265,7 @@ absl::StatusOr<v1::VerifyReplicasResponse> Verifier::Verify(bool repair, absl::D
     calls_.Make(Serialize(std::move(command)), until - MonotonicNow());
   };
   std::map<uint32_t, std::string> wrong;  // nodes, and what differed
-  const bool majority = std::any_of(first->replicas().begin(), first->replicas().end(), [](const auto& replica) {
-    return replica.condition() == v1::REPLICA_CONDITION_SAME;
-  });
+  const bool majority = AnyReplicaIs(*first, v1::REPLICA_CONDITION_SAME);
   const bool some_intact = std::any_of(first->replicas().begin(), first->replicas().end(),
                                        [](const auto& replica) { return HasAnswered(replica) && !IsDamaged(replica); });
   for (const v1::ReplicaState& replica : first->replicas()) {

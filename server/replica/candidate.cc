@@ -47,14 +47,17 @@ void Replica::Impl::RunCandidacy() {
     // A replaced disk was put back.
     return Yield("disk_replaced");  // its next epoch would interrupt the election of the others
   }
-  if (!candidacy()->best && AwaitsLongerLog(candidacy()->promises.Best(options_.id))) return;
-  if (const NodeId best = candidacy()->promises.Best(options_.id); !candidacy()->best && LacksCommitted(best)) {
-    Trace(absl::StrCat("promise_refused from=", ToInt(best), " reason=\"another history\""));
-    if (best == options_.id) return Yield("other_voters");
-    candidacy()->promises.Remove(best);
-    return RunCandidacy();
+  if (!candidacy()->best) {
+    const NodeId best = candidacy()->promises.Best(options_.id);
+    if (AwaitsLongerLog(best)) return;
+    if (LacksCommitted(best)) {
+      Trace(absl::StrCat("promise_refused from=", ToInt(best), " reason=\"another history\""));
+      if (best == options_.id) return Yield("other_voters");
+      candidacy()->promises.Remove(best);
+      return RunCandidacy();
+    }
+    ChooseLog(best);
   }
-  ChooseLog();
   if (FirstMissing() != 0) return FetchMissing();
   Establish();
 }
@@ -182,11 +185,9 @@ bool Replica::Impl::PromisesSuffice() {
   return own.best || (unreadable ? own.promises.HasOneToSpare() : own.promises.HasQuorum());
 }
 
-// Rule 6: picks the log with the highest (accepted, last index), which need not be this node's own. The choice is
+// Rule 6: takes the log with the highest (accepted, last index), which need not be this node's own. The choice is
 // final: the promises of any majority are enough.
-void Replica::Impl::ChooseLog() {
-  if (candidacy()->best) return;
-  const NodeId best = candidacy()->promises.Best(options_.id);
+void Replica::Impl::ChooseLog(NodeId best) {
   const PromisedLog& log = candidacy()->promises.Log(best);
   candidacy()->best = best;
   candidacy()->give_up_at = now_.monotonic + 10 * options_.election_timeout;

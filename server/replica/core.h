@@ -316,7 +316,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   Configuration PromisedConfiguration() const;
   const Promiser* PromiserWithPendingConfig() const;
   bool PromisesSuffice();
-  void ChooseLog();
+  void ChooseLog(NodeId best);
   void Establish();
 
   // fetch.cc

@@ -24,8 +24,7 @@ void Replica::Impl::OnPrepareOk(NodeId from, const peer::v1::PrepareOk& ok) {
 // in memory, the entry is committed, so it can't differ.
 void Replica::Impl::NotePrepared(NodeId from, LogIndex last_index, uint64_t last_hash) {
   Peer& peer = peers_.at(from);
-  const bool differs = last_hash != 0 && log_.HashAt(last_index).value_or(last_hash) != last_hash;
-  if (differs || last_index > log_.last_index()) {
+  if (log_.Contradicts(last_index, last_hash) || last_index > log_.last_index()) {
     if (std::exchange(peer.other_history, true)) return;
     Trace(absl::StrCat("prepare_ok_refused from=", ToInt(from), " index=", last_index,
                        " epoch=", ToString(leader()->epoch), " reason=\"another history\""));

@@ -54,6 +54,8 @@ class Log {
   const Lineage& lineage() const { return lineage_; }
   // Empty if the index is past the end, or no longer in memory.
   std::optional<uint64_t> HashAt(LogIndex index) const;
+  // Whether this log is known to have another hash there. A `hash` of 0 is unknown, and contradicts nothing.
+  bool Contradicts(LogIndex index, uint64_t hash) const { return hash != 0 && HashAt(index).value_or(hash) != hash; }
 
   // The entry must have the next index, and last_hash() as its previous_hash.
   void Append(Entry entry);

@@ -22,8 +22,7 @@ bool Replica::Impl::LogsHaveParted(const Peer& peer, const peer::v1::Heartbeat& 
   const LogIndex end = heartbeat.last_index();
   const bool shared =
       FromWire(heartbeat.accepted()) == accepted_ || end <= std::min<LogIndex>(commit_, heartbeat.commit());
-  const uint64_t hash = heartbeat.last_hash();
-  return shared && end > 0 && hash != 0 && log_.HashAt(end).value_or(hash) != hash;
+  return shared && end > 0 && log_.Contradicts(end, heartbeat.last_hash());
 }
 
 void Replica::Impl::Judge(NodeId from, const peer::v1::Heartbeat& heartbeat) {
