@@ -7,12 +7,13 @@
 #include <string>
 #include <vector>
 
+#include "common/peer_list.h"
 #include "common/record.h"
 
 namespace fila::replica {
 
 // The metadata has little room. It keeps this many addresses, and as many notes that an address was forgotten.
-inline constexpr size_t kAddressesMax = 10;
+inline constexpr size_t kAddressesMax = kMembersMax;
 
 using Addresses = std::map<NodeId, std::string>;
 

@@ -13,6 +13,7 @@
 #include "common/configuration.h"
 #include "common/ids.h"
 #include "common/log_entry.h"
+#include "common/peer_answer.h"
 #include "fila/peer/v1/peer.pb.h"
 #include "server/queue/outcome.h"
 
@@ -47,13 +48,7 @@ struct PeerRefusedConnection {
 };
 
 // What a listed peer without a stream has said about itself (rule 21). Comes again and again while there is no stream.
-struct PeerAnswered {
-  NodeId peer;
-  bool silent = false;              // it no longer answers; the other fields are empty
-  std::string refusal = {};         // it does not talk to this node, for this reason; the other fields are empty
-  std::string cluster_id = {};      // empty: it is blank
-  std::vector<NodeId> voters = {};  // of that cluster
-};
+using PeerAnswered = PeerAnswer;
 
 // A client's command. The reply carries the same ticket.
 struct SubmitCommand {

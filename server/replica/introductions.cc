@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/peer_list.h"
 #include "server/replica/core.h"
 
 namespace fila::replica {
@@ -21,7 +22,7 @@ storage::v1::ConfigurationStatus Replica::Impl::Introduce(const storage::v1::Cha
       return storage::v1::CONFIGURATION_STATUS_UPGRADE_NEEDED;
     }
   }
-  if (!Lists(id) && listed_.size() + 1 >= kAddressesMax) return storage::v1::CONFIGURATION_STATUS_TOO_MANY;
+  if (!Lists(id) && listed_.size() + 1 >= kMembersMax) return storage::v1::CONFIGURATION_STATUS_TOO_MANY;
   const KnownAddress* known = FindAddress(metadata_.addresses, id);
   if (known != nullptr && known->address == change.address() && !IsOverruled(*known, setting_)) {
     return storage::v1::CONFIGURATION_STATUS_ALREADY_KNOWN;

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/host_port.h"
+#include "common/peer_list.h"
 #include "common/values.h"
 
 namespace fila {

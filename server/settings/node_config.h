@@ -18,8 +18,6 @@ namespace fila {
 inline constexpr uint32_t kPortBase = 50050;
 inline constexpr uint32_t kJsonPortBase = 7999;
 inline constexpr uint32_t kHttpPortBase = 8079;
-// Listed nodes, whether they vote or not: enough for five and their five successors.
-inline constexpr size_t kMembersMax = 10;
 inline constexpr uint32_t kMaxAttemptsMax = 1000;
 // A log entry contains at least one request, and must fit into a message between nodes (16 MiB) with room to spare.
 inline constexpr uint64_t kRequestBytesMax = uint64_t{8} << 20;

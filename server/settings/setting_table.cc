@@ -10,6 +10,7 @@
 #include "absl/strings/strip.h"
 #include "common/host_port.h"
 #include "common/number.h"
+#include "common/peer_list.h"
 #include "common/values.h"
 #include "server/settings/setting_kinds.h"
 
@@ -90,13 +91,13 @@ absl::Status SetHttpAdvertise(absl::string_view text, NodeConfig* config) {
 absl::StatusOr<std::vector<PeerConfig>> ParsePeers(absl::string_view text) {
   std::vector<PeerConfig> peers;
   for (const absl::string_view part : SplitAddresses(text)) {
-    const size_t colon = part.rfind(':');
+    const PeerParts given = SplitPeer(part);
     PeerConfig peer;
-    if (colon == absl::string_view::npos || !ParseNodeId(part.substr(colon + 1), &peer.id)) {
+    if (!given.address || !ParseNodeId(given.id, &peer.id)) {
       return absl::InvalidArgumentError(absl::StrCat("\"", part, "\" is not host:port:id with an id from 1 to ",
                                                      kNodeIdMax, ", such as 127.0.0.1:50051:1"));
     }
-    const absl::StatusOr<HostPort> address = ParseHostPort(part.substr(0, colon));
+    const absl::StatusOr<HostPort> address = ParseHostPort(*given.address);
     if (!address.ok()) {
       return absl::InvalidArgumentError(absl::StrCat(
           "\"", part, "\" is not host:port:id, such as 127.0.0.1:50051:1, with a port from 1 to ", kPortMax));

@@ -6,18 +6,12 @@
 #include <vector>
 
 #include "common/ids.h"
+#include "common/peer_answer.h"
 #include "fila/peer/v1/peer.pb.h"
 
 namespace fila::transport {
 
-// Only one of `silent`, `refusal`, and the last two fields together, is set.
-struct PeerAnswer {
-  NodeId peer = kNoNode;
-  bool silent = false;
-  std::string refusal = {};     // why it does not talk to this node, and what to do
-  std::string cluster_id = {};  // empty: it is blank
-  std::vector<NodeId> voters = {};
-};
+using fila::PeerAnswer;
 
 // Called on gRPC's threads; must not block. Thread-safe.
 class PeerEvents {

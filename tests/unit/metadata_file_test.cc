@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/crc32c.h"
-#include "server/settings/node_config.h"
+#include "common/peer_list.h"
 #include "tests/unit/journal_fixture.h"
 
 namespace fila::journal {

@@ -24,6 +24,7 @@
 #include "client/loop.h"
 #include "common/host_port.h"
 #include "common/ids.h"
+#include "common/peer_list.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
@@ -331,10 +332,10 @@ std::string AddNodes(const std::string& text, MembersSettings& to) {
   const std::vector<std::string> words = absl::StrSplit(text, absl::ByAnyChar(", "), absl::SkipEmpty());
   if (words.empty()) return Quoted(text) + " has no id";
   for (const std::string& word : words) {
-    const size_t colon = word.rfind(':');
-    const std::string number = word.substr(colon + 1);
-    const std::string address = colon == std::string::npos ? "" : word.substr(0, colon);
-    if (colon != std::string::npos && !ParseHostPort(address).ok()) {
+    const PeerParts given = SplitPeer(word);
+    const std::string number(given.id);
+    const std::string address(given.address.value_or(""));
+    if (given.address && !ParseHostPort(address).ok()) {
       return Quoted(word) + " is neither an id nor HOST:PORT:ID, such as 10.0.0.4:50051:4";
     }
     uint32_t id = 0;
