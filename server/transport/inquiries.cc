@@ -20,6 +20,7 @@ constexpr auto kInquiryTimeout = std::chrono::seconds(3);
 // Two questions this close together come from the same twin.
 constexpr auto kTwinMemory = std::chrono::seconds(10);
 
+// Part of the protocol, so never reword it: nodes of version 0.4.0 send this text, and look for it.
 constexpr char kHasNoPeers[] = "this node has no peers";
 
 PeerAnswer AnswerIn(const peer::v1::Hello& hello) {
