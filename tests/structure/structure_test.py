@@ -10,6 +10,7 @@ import sys
 sys.path.append(f"{sys.path[0]}/..")
 
 import anchors
+import classes
 import lists
 import rules
 import sharing
@@ -17,7 +18,12 @@ from harness import TOP, Failed, Skipped, run
 
 RULES = (*rules.ALL, lists.every_suite_is_listed, lists.the_plain_run_needs_one_build, lists.areas_are_documented,
          lists.short_tests_exist, lists.unlinted_files_exist, sharing.tests_use_the_harness,
-         anchors.links_lead_to_headings)
+         anchors.links_lead_to_headings, classes.classes_have_one_job)
+
+
+def class_with(methods, more="", name="X"):
+    return f"class {name} final : public Y<int> {{\n public:\n{more}\n" + "void F();\n" * methods + "};"
+
 
 # What each rule must find: (rule, path, text with a violation, text without one).
 PLANTED = [
@@ -55,6 +61,13 @@ PLANTED = [
     (rules.headers_are_the_manual, "common/x.h", "// X.\n#ifndef X_H\n", "// X.\n#ifndef FILA_COMMON_X_H_\n"),
     (rules.files_hold_one_idea, "common/x.cc", "\n" * rules.FILE_LINES_MAX, "\n"),
     (rules.files_hold_one_idea, "common/x.cc", "x" * (rules.COLUMNS_MAX + 1), "x" * rules.COLUMNS_MAX),
+    *((classes.classes_have_one_job, "server/x.cc", class_with(classes.METHODS_MAX, method), class_with(classes.METHODS_MAX, other))
+      for method, other in (("virtual std::vector<int> G(int a = {}) const = 0;", "std::function<void(int)> g_ = Make();"),
+                            ("char G() { return '}'; }", 'const char* g_ = "} G();";  // void G();'),
+                            ("bool operator<(const X&) const;", "X& operator=(const X&) = delete;"),
+                            ("X() : a_{1'000}, b_(2'000) {}", "struct Z { void G(); }; int a_ ABSL_GUARDED_BY(mutex_);"))),
+    *((classes.classes_have_one_job, path, class_with(most + 1, name=name), class_with(most, name=name))
+      for (path, name), most in classes.CEILINGS.items()),
     (rules.comments_are_whole, "common/x.h", "// - A task without an id\n// gets\n//   one here.", "// - A task without an id gets\n// - one."),
     (rules.comments_are_whole, "common/x.cc", "// --- Rows\n// -------", "// Rows.\n// - one"),
     (rules.documents_link_to_what_exists, "README.md", "[a](docs/ABSENT.md)", "[a](README.md) [b](https://a.b/c.md)"),
