@@ -35,12 +35,12 @@ class CauseCount {
   grpc::Status ReadPage() {
     // The ids carry this time, so that no task ages into a cause, or out of it.
     if (query_.now_us() == 0 && (query_.min_age_us() != 0 || query_.max_age_us() != 0)) {
-      const absl::StatusOr<QueueStatsPage> stats = backend_->GetQueue(query_.queue());
+      const absl::StatusOr<QueueStatsPage> stats = backend_->reads().GetQueue(query_.queue());
       if (!stats.ok()) return ReadError(stats.status(), query_.queue());
       query_.set_now_us(stats->cluster_time_us);
     }
     query_.set_max_tasks(static_cast<uint32_t>(std::min<uint64_t>(kPageSizeMax, tasks_max_ - response_->tasks())));
-    const absl::StatusOr<storage::v1::TaskPage> page = backend_->ListTasks(query_);
+    const absl::StatusOr<storage::v1::TaskPage> page = backend_->reads().ListTasks(query_);
     if (!page.ok()) return ReadError(page.status(), query_.queue());
     if (query_.from() == 0) {
       response_->set_index(page->index());

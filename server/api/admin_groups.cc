@@ -25,7 +25,7 @@ class GroupCount {
   bool has_more() const { return !next_.empty() && plan_.group().empty() && response_->next_page_token().empty(); }
 
   grpc::Status ReadPage() {
-    const absl::StatusOr<storage::v1::GroupPage> page = backend_->ListGroups(plan_.queue(), next_);
+    const absl::StatusOr<storage::v1::GroupPage> page = backend_->reads().ListGroups(plan_.queue(), next_);
     if (!page.ok()) return ReadError(page.status(), plan_.queue());
     if (response_->index() == 0) response_->set_index(page->index());
     next_ = page->next();

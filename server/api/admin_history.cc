@@ -21,7 +21,7 @@ absl::StatusOr<storage::v1::TaskPage> FindKept(Backend* backend, const WantedTas
   query.set_with_content(true);
   query.mutable_history()->set_number(wanted.number);
   query.mutable_history()->set_whole(true);
-  return backend->ListTasks(query);
+  return backend->reads().ListTasks(query);
 }
 
 bool HasEnded(const storage::v1::TaskDetails& task) {
@@ -88,7 +88,7 @@ grpc::ServerUnaryReactor* RerunTask(const Arrival& arrival, const v1::RerunTaskR
 
 absl::StatusOr<storage::v1::TaskPage> FindEvenKept(Backend* backend, const WantedTask& wanted) {
   if (wanted.number != 0) return FindKept(backend, wanted);
-  absl::StatusOr<storage::v1::TaskPage> known = backend->GetTask(wanted.queue, wanted.task_id);
+  absl::StatusOr<storage::v1::TaskPage> known = backend->reads().GetTask(wanted.queue, wanted.task_id);
   if (!known.ok() || (!known->tasks().empty() && !HasEnded(known->tasks(0)))) return known;
   absl::StatusOr<storage::v1::TaskPage> kept = FindKept(backend, wanted);
   if (!kept.ok() || known->tasks().empty()) return kept;
@@ -99,7 +99,7 @@ absl::StatusOr<storage::v1::TaskPage> FindEvenKept(Backend* backend, const Wante
 }
 
 Error NotEvenKept(Backend* backend, const std::string& queue, const std::string& task_id) {
-  const absl::StatusOr<QueueStatsPage> page = backend->GetQueue(queue);
+  const absl::StatusOr<QueueStatsPage> page = backend->reads().GetQueue(queue);
   const bool has_history = page.ok() && !page->queues.empty() && page->queues[0].settings.keep_done_us() > 0;
   return has_history ? TaskNotFoundOrKept(queue, task_id) : TaskNotFound(queue, task_id);
 }

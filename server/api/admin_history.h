@@ -16,7 +16,7 @@ struct WantedTask {
   uint64_t number = 0;  // in the history; 0: the newest task with the id
 };
 
-// As Backend::GetTask. The caller needs the permission `status`.
+// As LocalReads::GetTask. The caller needs the permission `status`.
 absl::StatusOr<storage::v1::TaskPage> FindEvenKept(Backend* backend, const WantedTask& wanted);
 
 // If that found nothing. It advises a history only to a queue that has none.

@@ -70,7 +70,7 @@ grpc::ServerUnaryReactor* EmptyQueue(const Arrival& arrival, const Request& requ
   return ReadCall::Start(
       arrival, v1::READ_CONSISTENCY_LINEARIZABLE,
       [backend = arrival.env->backend, &request, planned](std::string* command) {
-        const absl::StatusOr<QueueStatsPage> page = backend->GetQueue(request.queue());
+        const absl::StatusOr<QueueStatsPage> page = backend->reads().GetQueue(request.queue());
         if (!page.ok()) return ReadError(page.status(), request.queue());
         // Without a command, there can be no late copy that deletes the queue after all.
         const QueueStats& now = page->queues.front();

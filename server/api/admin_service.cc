@@ -42,7 +42,7 @@ void FillQueueStats(const QueueStats& stats, const Roster& roster, Message* mess
 }
 
 grpc::Status ReadQueue(const ApiEnv& env, const std::string& queue, Ids ids, v1::GetQueueStatsResponse* response) {
-  const absl::StatusOr<QueueStatsPage> page = env.backend->GetQueue(queue);
+  const absl::StatusOr<QueueStatsPage> page = env.backend->reads().GetQueue(queue);
   if (!page.ok()) return ReadError(page.status(), queue);
   if (page->queues.empty()) return ToGrpcStatus(QueueNotFound(queue));
   const std::shared_ptr<const Roster> roster = env.census->Look();
@@ -57,7 +57,7 @@ grpc::Status ReadQueue(const ApiEnv& env, const std::string& queue, Ids ids, v1:
 
 grpc::Status ReadQueues(const ApiEnv& env, const std::string& from, uint32_t queues_max,
                         v1::ListQueuesResponse* response) {
-  const absl::StatusOr<QueueStatsPage> page = env.backend->ListQueues(from, queues_max);
+  const absl::StatusOr<QueueStatsPage> page = env.backend->reads().ListQueues(from, queues_max);
   if (!page.ok()) return ReadError(page.status(), from);
   const std::shared_ptr<const Roster> roster = env.census->Look();
   for (const QueueStats& stats : page->queues) FillQueueStats(stats, *roster, response->add_queues());
@@ -107,7 +107,7 @@ std::string TokenOf(uint64_t next) { return next == 0 ? "" : absl::StrCat(next);
 
 grpc::Status ReadTasks(const ApiEnv& env, const storage::v1::TaskQuery& query, ListingShape shape,
                        grpc::ByteBuffer* bytes) {
-  absl::StatusOr<storage::v1::TaskPage> page = env.backend->ListTasks(query);
+  absl::StatusOr<storage::v1::TaskPage> page = env.backend->reads().ListTasks(query);
   if (!page.ok()) return ReadError(page.status(), query.queue());
   const WaitContext waiting = WaitContextOf(env, query.queue(), *page);
   v1::ListTasksResponse response;
@@ -175,7 +175,7 @@ grpc::ServerUnaryReactor* ChangeTasks(const Arrival& arrival, const Request& req
   return ReadCall::Start(
       arrival, v1::READ_CONSISTENCY_LINEARIZABLE,
       [backend = arrival.env->backend, query, &request, response](std::string* command) {
-        const absl::StatusOr<storage::v1::TaskPage> page = backend->ListTasks(query);
+        const absl::StatusOr<storage::v1::TaskPage> page = backend->reads().ListTasks(query);
         if (!page.ok()) return ReadError(page.status(), query.queue());
         response->set_next_page_token(TokenOf(page->next()));
         response->set_index(page->index());
@@ -219,20 +219,20 @@ void NextPart(const storage::v1::CommandResult& result, std::string* bytes) {
 // Finds the dead letters. Sets *command to redrive them, unless the caller only wants to count them.
 grpc::Status FindDead(ApiEnv* env, const storage::v1::TaskQuery& query, const v1::RedriveTasksRequest& request,
                       v1::RedriveTasksResponse* response, std::string* command) {
-  const absl::StatusOr<storage::v1::TaskPage> page = env->backend->ListTasks(query);
+  const absl::StatusOr<storage::v1::TaskPage> page = env->backend->reads().ListTasks(query);
   if (!page.ok()) return ReadError(page.status(), query.queue());
   response->set_next_page_token(TokenOf(page->next()));
   if (!request.dry_run()) {
     *command = RedriveFound(request, env->settings, *page);
     return grpc::Status::OK;
   }
-  const absl::StatusOr<QueueStatsPage> stats = env->backend->GetQueue(query.queue());
+  const absl::StatusOr<QueueStatsPage> stats = env->backend->reads().GetQueue(query.queue());
   if (!stats.ok()) return ReadError(stats.status(), query.queue());
   response->set_redriven(static_cast<uint64_t>(page->tasks_size()));
   if (!request.task_ids().empty() && IsEmpty(request.filter())) {
     storage::v1::TaskQuery named = query;
     named.clear_states();
-    const absl::StatusOr<storage::v1::TaskPage> known = env->backend->ListTasks(named);
+    const absl::StatusOr<storage::v1::TaskPage> known = env->backend->reads().ListTasks(named);
     if (!known.ok()) return ReadError(known.status(), query.queue());
     response->set_not_dead(static_cast<uint64_t>(known->tasks_size() - page->tasks_size()));
     response->set_not_found(static_cast<uint64_t>(query.task_ids_size() - known->tasks_size()));

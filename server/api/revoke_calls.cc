@@ -23,7 +23,7 @@ grpc::ServerUnaryReactor* Revoke(const Arrival& arrival, const v1::RevokeRequest
 grpc::ServerUnaryReactor* CheckRevoked(const Arrival& arrival, const v1::CheckRevokedRequest&,
                                        storage::v1::RevocationQuery&& query, v1::CheckRevokedResponse* response) {
   auto read = [backend = arrival.env->backend, query = std::move(query), response](std::string*) {
-    const absl::StatusOr<storage::v1::RevocationPage> page = backend->FindRevocations(query);
+    const absl::StatusOr<storage::v1::RevocationPage> page = backend->reads().FindRevocations(query);
     if (!page.ok()) return ReadError(page.status(), query.queue());
     for (int i = 0; i < page->revoked_us_size(); ++i) {
       if (page->revoked_us(i) == 0) continue;

@@ -15,7 +15,7 @@ struct StoredKind;
 
 template <>
 struct StoredKind<storage::v1::SchedulePage> {
-  static constexpr auto kRead = &Backend::ListSchedules;
+  static constexpr auto kRead = &LocalReads::ListSchedules;
   static constexpr auto kNotFound = &ScheduleNotFound;
   static auto& ItemsOf(storage::v1::SchedulePage* page) { return *page->mutable_schedules(); }
   static const std::string& QueueOf(const storage::v1::ScheduleState& of) { return of.schedule().enqueue().queue(); }
@@ -24,7 +24,7 @@ struct StoredKind<storage::v1::SchedulePage> {
 // A set belongs to the queue of its follow-up.
 template <>
 struct StoredKind<storage::v1::SetPage> {
-  static constexpr auto kRead = &Backend::ListSets;
+  static constexpr auto kRead = &LocalReads::ListSets;
   static constexpr auto kNotFound = &SetNotFound;
   static auto& ItemsOf(storage::v1::SetPage* page) { return *page->mutable_sets(); }
   static const std::string& QueueOf(const storage::v1::SetState& of) { return of.queue(); }
@@ -35,7 +35,7 @@ struct StoredKind<storage::v1::SetPage> {
 template <typename Page>
 grpc::Status Stored<Page>::Find(Backend* backend, const Permit& permit, const std::string& name, Page* found) {
   using Kind = StoredKind<Page>;
-  absl::StatusOr<Page> page = (backend->*Kind::kRead)(name, 1);
+  absl::StatusOr<Page> page = (backend->reads().*Kind::kRead)(name, 1);
   if (!page.ok()) return ReadError(page.status(), "");
   const auto& items = Kind::ItemsOf(&*page);
   if (items.empty() || items[0].name() != name) return ToGrpcStatus(Kind::kNotFound(name));
@@ -58,7 +58,8 @@ grpc::Status Stored<Page>::FindToChange(Backend* backend, const Permit& permit, 
 template <typename Page>
 grpc::Status Stored<Page>::List(Backend* backend, const Permit& permit, int size, Page* allowed, bool* more) {
   using Kind = StoredKind<Page>;
-  absl::StatusOr<Page> page = (backend->*Kind::kRead)(allowed->next(), *more ? static_cast<int>(kPageSizeMax) : size);
+  absl::StatusOr<Page> page =
+      (backend->reads().*Kind::kRead)(allowed->next(), *more ? static_cast<int>(kPageSizeMax) : size);
   if (!page.ok()) return ReadError(page.status(), "");
   if (!*more) allowed->set_index(page->index());
   *more = false;

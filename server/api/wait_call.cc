@@ -115,7 +115,7 @@ grpc::Status WaitCall::Read() {
   storage::v1::TaskQuery query;
   query.set_queue(queue_);
   query.add_task_ids(task_id_);
-  const absl::StatusOr<storage::v1::TaskPage> open = env_->backend->ListTasks(query);
+  const absl::StatusOr<storage::v1::TaskPage> open = env_->backend->reads().ListTasks(query);
   if (!open.ok()) return ReadError(open.status(), queue_);
   if (!open->tasks().empty()) {
     const storage::v1::TaskDetails& task = open->tasks(0);
@@ -125,13 +125,13 @@ grpc::Status WaitCall::Read() {
     // The page has only the last attempt. If the ttl ended, an earlier one may say more.
     const bool too_late = !task.attempts().empty() && task.attempts(0).end() == storage::v1::ATTEMPT_END_TOO_LATE;
     if (!too_late || task.attempt() == 0) return grpc::Status::OK;
-    const absl::StatusOr<storage::v1::TaskPage> whole = env_->backend->GetTask(queue_, task_id_);
+    const absl::StatusOr<storage::v1::TaskPage> whole = env_->backend->reads().GetTask(queue_, task_id_);
     if (whole.ok() && !whole->tasks().empty() && whole->tasks(0).state() == storage::v1::TASK_STATE_DEAD) {
       response_->set_reason(WhyDead(whole->tasks(0)));
     }
     return grpc::Status::OK;
   }
-  absl::StatusOr<storage::v1::TaskPage> ended = env_->backend->GetTask(queue_, task_id_);
+  absl::StatusOr<storage::v1::TaskPage> ended = env_->backend->reads().GetTask(queue_, task_id_);
   if (ended.ok() && ended->tasks().empty()) {
     if (Authorize(permit_.caller, security::Permission::kStatus, queue_))
       return ToGrpcStatus(TaskNotRemembered(queue_, task_id_));

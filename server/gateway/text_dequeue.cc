@@ -86,7 +86,7 @@ TextDequeue::Page TextDequeue::ReadPage(api::Backend* backend, uint64_t from) {
   query.set_with_content(true);
   query.set_from(from);
   query.set_max_tasks(from == 0 ? kFirstPageTasks : kLaterPageTasks);
-  const absl::StatusOr<storage::v1::TaskPage> read = backend->ListTasks(std::move(query));
+  const absl::StatusOr<storage::v1::TaskPage> read = backend->reads().ListTasks(std::move(query));
   if (!read.ok()) return {};  // this node may be behind; the next pass tries again
   std::vector<const storage::v1::TaskDetails*> texts;
   for (const storage::v1::TaskDetails& task : read->tasks()) {

@@ -20,38 +20,6 @@ constexpr uint64_t kCallBytes = 256;
 // A thread that has received or applied more than this has more to do, and leaves the round to the loop's thread.
 constexpr uint64_t kRoundHereBytesMax = 64 << 10;
 
-// `now_us`: cluster time, to compute ages. The time of the last entry would stand still while nothing is written.
-api::QueueStatsPage ToStats(store::QueuePage page, int64_t now_us) {
-  api::QueueStatsPage stats;
-  stats.next = std::move(page.next);
-  stats.index = page.index;
-  stats.cluster_time_us = now_us;
-  stats.oldest = std::move(page.oldest);
-  const auto since = [now_us](std::optional<int64_t> time_us) -> std::optional<absl::Duration> {
-    if (!time_us.has_value()) return std::nullopt;
-    return absl::Microseconds(std::max<int64_t>(now_us - *time_us, 0));
-  };
-  for (store::QueueView& view : page.queues) {
-    api::QueueStats queue;
-    queue.queue = std::move(view.queue);
-    queue.number = view.counts.number;
-    queue.ready = view.counts.ready;
-    queue.leased = view.counts.leased;
-    queue.delayed = view.counts.delayed;
-    queue.dead = view.counts.dead;
-    queue.bytes = view.counts.bytes;
-    queue.added = view.counts.added;
-    queue.kept = view.counts.kept;
-    queue.kept_bytes = view.counts.kept_bytes;
-    queue.demand = view.demand.At(now_us);
-    queue.oldest_age = since(view.counts.oldest_ready_enqueued_us);
-    queue.longest_wait = since(view.counts.longest_ready_us);
-    queue.settings = std::move(view.counts.settings);
-    stats.queues.push_back(std::move(queue));
-  }
-  return stats;
-}
-
 }  // namespace
 
 Node::Node(HousekeeperOptions housekeeping, replica::Options options, replica::Recovered recovered,
@@ -64,11 +32,12 @@ Node::Node(HousekeeperOptions housekeeping, replica::Options options, replica::R
       store_(store),
       states_(states),
       events_(options.id),
+      reads_(StoreReads::Of(store, [this] { return published_.ClusterTimeUs(MonotonicNow()); })),
       loop_(std::move(options), std::move(recovered), &inbox_, &published_, &events_, &instruments_),
       housekeeper_(std::move(housekeeping), store, journal,
                    [this](bool low) { inbox_.PushOwn(replica::DiskSpace{.low = low}); }),
       ticker_(
-          store, [this] { return leader().is_self; },
+          reads_.get(), [this] { return leader().is_self; },
           [this](std::string command, absl::Duration limit, api::Done done) {
             SubmitOwn(CommandClass::kNewWork, std::move(command), limit, std::move(done));
           }),
@@ -290,42 +259,6 @@ v1::GetClusterStatusResponse Node::ClusterStatus() const {
     }
   }
   return status;
-}
-
-int64_t Node::ClusterTimeUs(int64_t at_least_us) const {
-  return std::max(at_least_us, published_.ClusterTimeUs(MonotonicNow()));
-}
-
-absl::StatusOr<api::QueueStatsPage> Node::GetQueue(const std::string& queue) {
-  absl::StatusOr<store::QueuePage> page = store_->GetQueue(queue);
-  if (!page.ok()) return page.status();
-  const int64_t now_us = ClusterTimeUs(page->cluster_time_us);
-  return ToStats(*std::move(page), now_us);
-}
-
-absl::StatusOr<api::QueueStatsPage> Node::ListQueues(const std::string& from, uint32_t queues_max) {
-  return ReadQueuePage(from, queues_max, store::WithDemand::kRead);
-}
-
-absl::StatusOr<api::QueueStatsPage> Node::ReadQueuePage(const std::string& from, uint32_t queues_max,
-                                                        store::WithDemand demand) {
-  absl::StatusOr<store::QueuePage> page = store_->ListQueues(from, queues_max, demand);
-  if (!page.ok()) return page.status();
-  const int64_t now_us = ClusterTimeUs(page->cluster_time_us);
-  return ToStats(*std::move(page), now_us);
-}
-
-absl::StatusOr<storage::v1::TaskPage> Node::GetTask(const std::string& queue, const std::string& task_id) {
-  absl::StatusOr<storage::v1::TaskPage> page = store_->GetTask(queue, task_id);
-  if (page.ok()) page->set_cluster_time_us(ClusterTimeUs(page->cluster_time_us()));
-  return page;
-}
-
-absl::StatusOr<storage::v1::TaskPage> Node::ListTasks(storage::v1::TaskQuery query) {
-  if (query.now_us() == 0) query.set_now_us(ClusterTimeUs(0));
-  absl::StatusOr<storage::v1::TaskPage> page = store_->ListTasks(query);
-  if (page.ok()) page->set_cluster_time_us(ClusterTimeUs(page->cluster_time_us()));
-  return page;
 }
 
 // transport::PeerEvents

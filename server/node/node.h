@@ -35,6 +35,7 @@
 #include "server/node/published.h"
 #include "server/node/restorer.h"
 #include "server/node/state_transfer.h"
+#include "server/node/store_reads.h"
 #include "server/node/ticker.h"
 #include "server/node/verifier.h"
 #include "server/replica/replica.h"
@@ -117,31 +118,10 @@ class Node final : public api::Backend, public transport::PeerEvents {
   api::WatchBegun WatchEvents(api::EventScope scope, size_t recent_max, std::function<void()> wake) override {
     return events_.Watch(scope, recent_max, std::move(wake));
   }
-  absl::StatusOr<api::QueueStatsPage> GetQueue(const std::string& queue) override;
-  absl::StatusOr<api::QueueStatsPage> ListQueues(const std::string& from, uint32_t queues_max) override;
-  absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string& queue, const std::string& task_id) override;
-  absl::StatusOr<storage::v1::TaskPage> ListTasks(storage::v1::TaskQuery query) override;
+  api::LocalReads& reads() override { return *reads_; }
   absl::StatusOr<std::unique_ptr<api::SnapshotSource>> ReadSnapshot(const v1::CreateSnapshotRequest& request) override;
   absl::StatusOr<v1::VerifyReplicasResponse> VerifyReplicas(bool repair, absl::Duration limit) override {
     return verifier_.Verify(repair, limit);
-  }
-  absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& from, int schedules_max) override {
-    return store_->ListSchedules(from, schedules_max);
-  }
-  absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& queue, const std::string& from) override {
-    return store_->ListGroups(queue, from);
-  }
-  absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) override {
-    return store_->ListSets(from, sets_max);
-  }
-  absl::StatusOr<storage::v1::RevocationPage> FindRevocations(const storage::v1::RevocationQuery& query) override {
-    return store_->FindRevocations(query);
-  }
-  absl::StatusOr<HolderPage> ListHolders(const std::string& from) override { return store_->ListHolders(from); }
-  absl::StatusOr<LeasePage> ListLeases(const std::string& queue, const std::string& from) override {
-    absl::StatusOr<LeasePage> page = store_->ListLeases(queue, from);
-    if (page.ok()) page->cluster_time_us = ClusterTimeUs(page->cluster_time_us);
-    return page;
   }
 
   // transport::PeerEvents
@@ -159,8 +139,6 @@ class Node final : public api::Backend, public transport::PeerEvents {
   bool Resized() const override { return loop_.resized(); }
 
  private:
-  // This node's estimate of the current cluster time, but at least `at_least_us`, the time of the last entry.
-  int64_t ClusterTimeUs(int64_t at_least_us) const;
   Ticket SubmitOwn(CommandClass command_class, std::string command, absl::Duration remaining, api::Done done);
   // Fills in the ticket and the deadline.
   Ticket SubmitForClient(replica::SubmitCommand call, absl::Duration remaining, api::Done done);
@@ -178,8 +156,6 @@ class Node final : public api::Backend, public transport::PeerEvents {
   void NoteUpgrade();
   void StartJournal();
   void Count(const queue::TaskCounts& counts);
-  absl::StatusOr<api::QueueStatsPage> ReadQueuePage(const std::string& from, uint32_t queues_max,
-                                                    store::WithDemand demand);
   metrics::QueuesReading ReadQueues(const metrics::WorkersOf& workers_of);
 
   const std::string data_dir_;
@@ -197,6 +173,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   EventHub events_;
   Inbox inbox_;
   Published published_;
+  const std::unique_ptr<StoreReads> reads_;
   Loop loop_;
   std::atomic<Ticket> last_ticket_{0};
   std::atomic<bool> drop_logged_{false};

@@ -105,10 +105,10 @@ metrics::Reading Node::Read(const metrics::WorkersOf& workers_of) {
 metrics::QueuesReading Node::ReadQueues(const metrics::WorkersOf& workers_of) {
   metrics::QueueChoice choice;
   const uint64_t reading = times_.BeginReading();
-  const store::WithDemand demand = workers_of ? store::WithDemand::kRead : store::WithDemand::kLeftOut;
+  const WithDemand demand = workers_of ? WithDemand::kRead : WithDemand::kLeftOut;
   std::string from;
   do {
-    absl::StatusOr<api::QueueStatsPage> page = ReadQueuePage(from, kQueuesPerReadMax, demand);
+    absl::StatusOr<api::QueueStatsPage> page = reads_->ReadQueuePage(from, kQueuesPerReadMax, demand);
     if (!page.ok()) {
       if (page.status().GetPayload(kUnreadableQueue).has_value()) choice.AddUnreadable();
       from = std::string(page.status().GetPayload(kQueueAfterUnreadable).value_or(absl::Cord()));

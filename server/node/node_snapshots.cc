@@ -79,7 +79,7 @@ void Node::NoteRestoreState() {
   restored_ = state != queue::RestoreState::kNone;
   half_restored_ = state == queue::RestoreState::kIncomplete;
   if (!restoring_ || restorer_ != nullptr || half_restored_) return;
-  const absl::StatusOr<store::QueuePage> page = store_->ListQueues("", 1, store::WithDemand::kLeftOut);
+  const absl::StatusOr<api::QueueStatsPage> page = reads_->ReadQueuePage("", 1, WithDemand::kLeftOut);
   if (state == queue::RestoreState::kComplete || (page.ok() && !page->queues.empty())) restoring_ = false;
 }
 

@@ -19,8 +19,8 @@ constexpr absl::Duration kCommandTime = absl::Seconds(5);
 
 }  // namespace
 
-Ticker::Ticker(store::Store* store, std::function<bool()> leads, OwnCalls::Submit submit)
-    : store_(store), leads_(std::move(leads)), calls_(std::move(submit)) {}
+Ticker::Ticker(StoreReads* reads, std::function<bool()> leads, OwnCalls::Submit submit)
+    : reads_(reads), leads_(std::move(leads)), calls_(std::move(submit)) {}
 
 void Ticker::Start() {
   thread_ = std::thread([this] { Run(); });
@@ -55,11 +55,11 @@ absl::Duration Ticker::Tick() {
 
 absl::StatusOr<storage::v1::SchedulePage> Ticker::FindDue(absl::Time now) {
   absl::StatusOr<storage::v1::SchedulePage> due =
-      store_->DueSchedules(absl::ToUnixMicros(now), schedules::kSchedulesPerCommandMax);
+      reads_->DueSchedules(absl::ToUnixMicros(now), schedules::kSchedulesPerCommandMax);
   if (!due.ok() || !due->schedules().empty() || MonotonicNow() < check_at_) return due;
   std::string from;
   do {
-    absl::StatusOr<storage::v1::SchedulePage> page = store_->ListSchedules(from, schedules::kSchedulesPerCommandMax);
+    absl::StatusOr<storage::v1::SchedulePage> page = reads_->ListSchedules(from, schedules::kSchedulesPerCommandMax);
     if (!page.ok()) return page.status();
     for (storage::v1::ScheduleState& schedule : *page->mutable_schedules()) {
       if (schedules::IsAhead(schedule, now)) due->add_schedules()->Swap(&schedule);

@@ -8,14 +8,14 @@
 
 #include "absl/time/time.h"
 #include "server/node/own_calls.h"
-#include "server/store/store.h"
+#include "server/node/store_reads.h"
 
 namespace fila::node {
 
 class Ticker {
  public:
-  // `store` outlives this. `leads` and `submit` are called on the thread.
-  Ticker(store::Store* store, std::function<bool()> leads, OwnCalls::Submit submit);
+  // `reads` outlives this. `leads` and `submit` are called on the thread.
+  Ticker(StoreReads* reads, std::function<bool()> leads, OwnCalls::Submit submit);
   ~Ticker() { Stop(); }
   Ticker(const Ticker&) = delete;
   Ticker& operator=(const Ticker&) = delete;
@@ -31,7 +31,7 @@ class Ticker {
   // Returns the schedules that are due. Now and then, also those that ticked by a wrong clock.
   absl::StatusOr<storage::v1::SchedulePage> FindDue(absl::Time now);
 
-  store::Store* const store_;
+  StoreReads* const reads_;
   const std::function<bool()> leads_;
   OwnCalls calls_;
   absl::Time check_at_ = absl::InfinitePast();  // monotonic

@@ -312,7 +312,7 @@ std::string Verifier::Describe(std::string_view prefix) {
   if (number == 0) return what;
   std::string from;
   do {
-    const absl::StatusOr<api::QueueStatsPage> page = node_->ListQueues(from, 1'000);
+    const absl::StatusOr<api::QueueStatsPage> page = node_->reads().ListQueues(from, 1'000);
     if (!page.ok()) return absl::StrCat(what, " of queue number ", number);
     for (const api::QueueStats& queue : page->queues) {
       if (queue.number == number) return absl::StrCat(what, " of queue ", Quoted(queue.queue));

@@ -14,12 +14,9 @@
 #include "absl/time/time.h"
 #include "common/call.h"
 #include "common/ids.h"
-#include "common/lease_pages.h"
 #include "fila/storage/v1/command.pb.h"
-#include "fila/storage/v1/schedule.pb.h"
-#include "fila/storage/v1/set.pb.h"
-#include "fila/storage/v1/task.pb.h"
 #include "fila/v1/cluster.pb.h"
+#include "server/requests/local_reads.h"
 
 namespace fila::api {
 
@@ -38,32 +35,6 @@ struct LeaderHint {
   Epoch epoch;
   bool is_self = false;         // this node is the leader
   std::string cluster_id = {};  // of this node; empty while it belongs to none
-};
-
-// A queue's counts and settings in this node's task state.
-struct QueueStats {
-  std::string queue;
-  uint32_t number = 0;  // no other queue ever has it
-  uint64_t ready = 0;
-  uint64_t leased = 0;
-  uint64_t delayed = 0;
-  uint64_t dead = 0;
-  uint64_t bytes = 0;
-  uint64_t added = 0;                               // ever
-  std::optional<absl::Duration> oldest_age;         // of the oldest ready task
-  std::optional<absl::Duration> longest_wait = {};  // since a task became ready
-  storage::v1::QueueSettings settings;
-  uint64_t demand = 0;  // for autoscalers
-  uint64_t kept = 0;    // ended tasks in its history
-  uint64_t kept_bytes = 0;
-};
-
-struct QueueStatsPage {
-  std::vector<QueueStats> queues;
-  std::string next;  // the queue that the next page starts with; empty on the last page
-  LogIndex index = 0;
-  int64_t cluster_time_us = 0;
-  storage::v1::TaskDetails oldest = {};  // only from GetQueue: the id, state and holds of the oldest waiting task
 };
 
 // Number of logged events that a node keeps.
@@ -156,30 +127,13 @@ class Backend {
   // node's threads, so it must not block or call Take.
   virtual WatchBegun WatchEvents(EventScope scope, size_t recent_max, std::function<void()> wake) = 0;
 
-  // The rest reads the local state, and blocks on the disk. NOT_FOUND: there is no such queue.
-  virtual absl::StatusOr<QueueStatsPage> GetQueue(const std::string& queue) = 0;
-  virtual absl::StatusOr<QueueStatsPage> ListQueues(const std::string& from, uint32_t queues_max) = 0;
-  // Returns one task, or none if the queue does not have it.
-  virtual absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string& queue, const std::string& task_id) = 0;
+  // The rest reads the local state, and blocks on the disk.
+  virtual LocalReads& reads() = 0;
   // FAILED_PRECONDITION: the cluster is itself being restored. NOT_FOUND: for a local one, this node has no log.
   virtual absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadSnapshot(const v1::CreateSnapshotRequest& request) = 0;
   // Compares the nodes' task states, and repairs them if asked to. Blocks for up to `limit`. RESOURCE_EXHAUSTED:
   // another call does that. FAILED_PRECONDITION: the cluster is being restored. Another error: no leader.
   virtual absl::StatusOr<v1::VerifyReplicasResponse> VerifyReplicas(bool repair, absl::Duration limit) = 0;
-  // Returns schedules by name, starting at `from`.
-  virtual absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& from, int schedules_max) = 0;
-  // The same for sets.
-  virtual absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) = 0;
-  // Returns a page of groups by name, starting at `from`.
-  virtual absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& queue, const std::string& from) = 0;
-  // Returns tasks that have not ended, or those of the history, with ages at the current cluster time.
-  virtual absl::StatusOr<storage::v1::TaskPage> ListTasks(storage::v1::TaskQuery query) = 0;
-  // Returns when each task was revoked.
-  virtual absl::StatusOr<storage::v1::RevocationPage> FindRevocations(const storage::v1::RevocationQuery& query) = 0;
-  // Returns a page of the workers that hold leases. See server/queue/views/lease_views.h.
-  virtual absl::StatusOr<HolderPage> ListHolders(const std::string& from) = 0;
-  // Returns a page of leases. An empty `queue` means all queues.
-  virtual absl::StatusOr<LeasePage> ListLeases(const std::string& queue, const std::string& from) = 0;
 };
 
 }  // namespace fila::api

@@ -78,7 +78,7 @@ Roster WorkerCensus::Count() {
 bool WorkerCensus::ReadHolders(std::vector<LeaseHolder>* holders) {
   std::string from;
   for (int pages = 0; pages < kHolderPagesMax; ++pages) {
-    absl::StatusOr<HolderPage> page = backend_->ListHolders(from);
+    absl::StatusOr<HolderPage> page = backend_->reads().ListHolders(from);
     if (!page.ok()) return false;  // the store logs why
     std::ranges::move(page->holders, std::back_inserter(*holders));
     from = std::move(page->next);

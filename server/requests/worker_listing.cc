@@ -94,7 +94,7 @@ absl::Status FillHeldTasks(Backend* backend, const Roster& roster, const WorkerQ
   }
   std::string from;
   for (int pages = 0; pages < kLeasePagesMax && !lacking.empty(); ++pages) {
-    absl::StatusOr<LeasePage> page = backend->ListLeases(query.queue, from);
+    absl::StatusOr<LeasePage> page = backend->reads().ListLeases(query.queue, from);
     if (!page.ok()) return page.status();
     for (const HeldLease& lease : page->leases) {
       const auto holder = lacking.find(roster.KeyOfHolder(lease.queue, lease.worker_id));

@@ -52,34 +52,8 @@ class LiveStore final : public Store {
     return Use(this)->Apply(entries, results, hints);
   }
   absl::Status Flush() override { return Use(this)->Flush(); }
-  absl::StatusOr<QueuePage> GetQueue(const std::string& queue) override { return Use(this)->GetQueue(queue); }
-  absl::StatusOr<QueuePage> ListQueues(const std::string& from, uint32_t queues_max, WithDemand demand) override {
-    return Use(this)->ListQueues(from, queues_max, demand);
-  }
-  absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string& queue, const std::string& task_id) override {
-    return Use(this)->GetTask(queue, task_id);
-  }
-  absl::StatusOr<storage::v1::TaskPage> ListTasks(const storage::v1::TaskQuery& query) override {
-    return Use(this)->ListTasks(query);
-  }
-  absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& from, int schedules_max) override {
-    return Use(this)->ListSchedules(from, schedules_max);
-  }
-  absl::StatusOr<storage::v1::SchedulePage> DueSchedules(int64_t until_us, int schedules_max) override {
-    return Use(this)->DueSchedules(until_us, schedules_max);
-  }
-  absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& queue, const std::string& from) override {
-    return Use(this)->ListGroups(queue, from);
-  }
-  absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) override {
-    return Use(this)->ListSets(from, sets_max);
-  }
-  absl::StatusOr<storage::v1::RevocationPage> FindRevocations(const storage::v1::RevocationQuery& query) override {
-    return Use(this)->FindRevocations(query);
-  }
-  absl::StatusOr<HolderPage> ListHolders(const std::string& from) override { return Use(this)->ListHolders(from); }
-  absl::StatusOr<LeasePage> ListLeases(const std::string& queue, const std::string& from) override {
-    return Use(this)->ListLeases(queue, from);
+  absl::Status WithLock(const std::function<absl::Status(LockedStore*)>& read) override {
+    return Use(this)->WithLock(read);
   }
   absl::StatusOr<storage::v1::StateDigest> Digest(const std::atomic<bool>& stopping) override {
     return Use(this)->Digest(stopping);

@@ -30,19 +30,7 @@ class LostStore final : public Store {
     return why_;
   }
   absl::Status Flush() override { return why_; }
-  absl::StatusOr<QueuePage> GetQueue(const std::string&) override { return why_; }
-  absl::StatusOr<QueuePage> ListQueues(const std::string&, uint32_t, WithDemand) override { return why_; }
-  absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string&, const std::string&) override { return why_; }
-  absl::StatusOr<storage::v1::TaskPage> ListTasks(const storage::v1::TaskQuery&) override { return why_; }
-  absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string&, int) override { return why_; }
-  absl::StatusOr<storage::v1::SchedulePage> DueSchedules(int64_t, int) override { return why_; }
-  absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string&, const std::string&) override { return why_; }
-  absl::StatusOr<storage::v1::SetPage> ListSets(const std::string&, int) override { return why_; }
-  absl::StatusOr<storage::v1::RevocationPage> FindRevocations(const storage::v1::RevocationQuery&) override {
-    return why_;
-  }
-  absl::StatusOr<HolderPage> ListHolders(const std::string&) override { return why_; }
-  absl::StatusOr<LeasePage> ListLeases(const std::string&, const std::string&) override { return why_; }
+  absl::Status WithLock(const std::function<absl::Status(LockedStore*)>&) override { return why_; }
   absl::Status VisitTasks(const queue::TaskVisitor&) override { return why_; }
   absl::StatusOr<storage::v1::StateDigest> Digest(const std::atomic<bool>&) override { return why_; }
   absl::StatusOr<std::unique_ptr<StateReader>> CopyState() override { return why_; }

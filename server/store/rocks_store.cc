@@ -13,20 +13,14 @@
 #include "common/other_format.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/db.h"
-#include "server/queue/rows/lookup.h"
 #include "server/queue/rows/rows.h"
-#include "server/queue/views/group_views.h"
-#include "server/queue/views/holds.h"
-#include "server/queue/views/lease_views.h"
 #include "server/queue/views/ready_times_cache.h"
-#include "server/queue/views/revocation_views.h"
 #include "server/queue/views/views.h"
 #include "server/store/digest.h"
 #include "server/store/file_check.h"
 #include "server/store/format_version.h"
 #include "server/store/garbage.h"
 #include "server/store/layered_table.h"
-#include "server/store/queue_view.h"
 #include "server/store/raw_store.h"
 #include "server/store/read_failure.h"
 #include "server/store/rocks_errors.h"
@@ -79,22 +73,9 @@ class RocksStore final : public Store {
   absl::Status Apply(const std::vector<ToApply>& entries, std::vector<queue::EntryResult>* results,
                      queue::Hints* hints) override;
   absl::Status Flush() override;
-  absl::StatusOr<QueuePage> GetQueue(const std::string& queue) override;
-  absl::StatusOr<QueuePage> ListQueues(const std::string& from, uint32_t queues_max, WithDemand demand) override;
-  absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string& queue, const std::string& task_id) override;
-  absl::StatusOr<storage::v1::TaskPage> ListTasks(const storage::v1::TaskQuery& query) override;
-  absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& from, int schedules_max) override;
-  absl::StatusOr<storage::v1::SchedulePage> DueSchedules(int64_t until_us, int schedules_max) override;
-  absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& queue, const std::string& from) override;
-  absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& from, int sets_max) override;
-  absl::StatusOr<storage::v1::RevocationPage> FindRevocations(const storage::v1::RevocationQuery& query) override {
-    return ReadPage("revocations", [&] { return queue::ReadRevocations(table_, query); });
-  }
-  absl::StatusOr<HolderPage> ListHolders(const std::string& from) override {
-    return ReadPage("holders", [&] { return queue::ReadHolders(table_, machine_.holdings(), from); });
-  }
-  absl::StatusOr<LeasePage> ListLeases(const std::string& queue, const std::string& from) override {
-    return ReadPage("leases", [&] { return queue::ReadLeases(table_, queue, from); });
+  absl::Status WithLock(const std::function<absl::Status(LockedStore*)>& read) override {
+    Locked locked(this);
+    return read(&locked);
   }
   uint64_t task_count() const override { return task_count_.load(std::memory_order_relaxed); }
   uint32_t kept_version() const override { return kept_version_.load(std::memory_order_relaxed); }
@@ -114,12 +95,11 @@ class RocksStore final : public Store {
     return ReadStateAhead(db_.get(), tail);
   }
   std::string restored_id() override {
-    const std::unique_lock<std::mutex> lock = Lock();
     std::string key, value;
     storage::v1::StoredRestore restore;
     // The row was read when the store was opened.
-    View("restore", "", [&] {
-      if (table_.Get(queue::KindKey(queue::RowKind::kRestore, &key), &value)) {
+    Read({"restore"}, [&](const ViewedState& state) {
+      if (state.table.Get(queue::KindKey(queue::RowKind::kRestore, &key), &value)) {
         std::ignore = restore.ParseFromString(value);
       }
     }).IgnoreError();
@@ -144,28 +124,29 @@ class RocksStore final : public Store {
   void WriteFormat();
 
  private:
+  class Locked final : public LockedStore {
+   public:
+    explicit Locked(RocksStore* store) : store_(store), lock_(store->Lock()) {}
+
+    absl::Status Read(const ViewName& name, const View& view) override;
+    void GiveWay() override {
+      lock_.unlock();
+      lock_ = store_->Lock();
+    }
+
+   private:
+    RocksStore* const store_;
+    std::unique_lock<std::mutex> lock_;
+  };
+
   // Makes threads take turns, so that a reader can get the lock between two applied batches.
   std::unique_lock<std::mutex> Lock() {
     const std::lock_guard<std::mutex> turn(turn_);
     return std::unique_lock<std::mutex>(mutex_);
   }
-  // Runs a view of `table_`, and logs its failure. `queue`: the one that it reads, if any. The caller holds the lock,
-  // but this can give it up for a moment, and run the view again.
-  absl::Status View(const char* name, const std::string& queue, const std::function<void()>& view);
-  // The same for a view that returns a page. This takes the lock.
-  template <typename Read>
-  absl::StatusOr<std::invoke_result_t<Read>> ReadPage(const char* name, const Read& read) {
-    const std::unique_lock<std::mutex> lock = Lock();
-    std::invoke_result_t<Read> page;
-    const absl::Status status = View(name, "", [&] { page = read(); });
-    if (!status.ok()) return status;
-    return page;
-  }
   // Nothing is applied, read or written after this. The caller holds the lock.
   void Fail(absl::Status failure);
   absl::StatusOr<std::vector<queue::QueueRow>> ReadQueueRows();
-  // As much as fits the budget.
-  absl::StatusOr<storage::v1::TaskPage> ListSomeTasks(const storage::v1::TaskQuery& query);
   void Publish();
   // Hands the buffer to the spiller, unless that is busy. The caller holds the lock.
   void SpillIfFull();
@@ -343,10 +324,9 @@ absl::StatusOr<std::vector<queue::QueueRow>> RocksStore::ReadQueueRows() {
   while (!from.empty()) {
     const size_t most = queues.size() + kQueuesPerLock;
     std::string next;
-    const std::unique_lock<std::mutex> lock = Lock();
-    const absl::Status status = View("space", "", [&] {
+    const absl::Status status = Read({"space"}, [&](const ViewedState& state) {
       queues.resize(most - kQueuesPerLock);
-      table_.Scan(from, end, [&](std::string_view key, std::string_view row) {
+      state.table.Scan(from, end, [&](std::string_view key, std::string_view row) {
         if (queues.size() == most) next = key;
         if (next.empty()) queues.push_back(queue::DecodeQueue(row));
         return next.empty();
@@ -431,137 +411,29 @@ void RocksStore::SpillLoop() {
   }
 }
 
-absl::Status NoQueue(const std::string& queue) {
-  return absl::NotFoundError(absl::StrCat("no queue named \"", queue, "\""));
-}
-
-absl::Status RocksStore::View(const char* name, const std::string& queue, const std::function<void()>& view) {
+absl::Status RocksStore::Locked::Read(const ViewName& name, const View& view) {
   constexpr int kTriesMax = 1000;
+  const LayeredTable& table = store_->table_;
+  const auto run = [&] {
+    view({.table = table, .holdings = store_->machine_.holdings(), .ready_times = &store_->ready_times_});
+  };
   absl::Status status;
   for (int tries = 0;; ++tries) {
-    if (!failed_.ok()) return failed_;
+    if (!store_->failed_.ok()) return store_->failed_;
     bool done = true;
-    const auto try_view = [&] { done = table_.TryView(view); };
+    const auto try_view = [&] { done = table.TryView(run); };
     const absl::Status ran =
-        GuardView([&] { status = alarm_.Note(tries < kTriesMax ? TryReading(try_view) : TryReading(view)); });
-    table_.Rest();
+        GuardView([&] { status = store_->alarm_.Note(tries < kTriesMax ? TryReading(try_view) : TryReading(run)); });
+    table.Rest();
     status.Update(ran);
     if (done) break;
-    mutex_.unlock();
-    Lock().release();
+    GiveWay();
   }
   if (status.ok()) return status;
-  LogFailedView(name, queue, status);
+  const std::string queue(name.queue);
+  LogFailedView(name.view, queue, status);
   if (!queue.empty()) status.SetPayload(kUnreadableQueue, absl::Cord(queue));
   return status;
-}
-
-absl::StatusOr<QueuePage> RocksStore::GetQueue(const std::string& queue) {
-  const std::unique_lock<std::mutex> lock = Lock();
-  QueuePage page;
-  std::optional<QueueView> view;
-  const absl::Status status = View("queue", queue, [&] {
-    page = StartPage(table_);
-    view = ReadQueueView(table_, machine_.holdings(), queue, WithDemand::kRead, nullptr);
-    page.oldest = queue::ReadOldestWaiting(table_, machine_.holdings(), queue);
-  });
-  if (!status.ok()) return status;
-  if (!view.has_value()) return NoQueue(queue);
-  page.queues.push_back(*std::move(view));
-  return page;
-}
-
-// A page ends before a queue that can't be read. The page that starts there fails, and says where to go on.
-absl::StatusOr<QueuePage> RocksStore::ListQueues(const std::string& from, uint32_t queues_max, WithDemand demand) {
-  std::unique_lock<std::mutex> lock = Lock();
-  QueuePage page;
-  std::vector<std::string> names;
-  absl::Status status = View("queues", "", [&] {
-    page = StartPage(table_);
-    names = queue::FindQueueNames(table_, from, size_t{queues_max} + 1);
-  });
-  if (!status.ok()) return status;
-  queue::Meter meter(std::as_const(table_));
-  size_t next = 0;
-  for (; next < std::min<size_t>(names.size(), queues_max); ++next) {
-    if (meter.work().Reaches(queue::kBudget)) {  // entries are applied in between
-      lock.unlock();
-      lock = Lock();
-      meter.Reset();
-    }
-    std::optional<QueueView> view;
-    status = View("queue", names[next],
-                  [&] { view = ReadQueueView(meter, machine_.holdings(), names[next], demand, &ready_times_); });
-    if (!status.ok()) break;
-    if (view.has_value()) page.queues.push_back(*std::move(view));
-  }
-  if (!status.ok() && next == 0) {
-    if (names.size() > 1) status.SetPayload(kQueueAfterUnreadable, absl::Cord(names[1]));
-    return status;
-  }
-  if (next < names.size()) page.next = names[next];
-  return page;
-}
-
-absl::StatusOr<storage::v1::TaskPage> RocksStore::GetTask(const std::string& queue, const std::string& task_id) {
-  const std::unique_lock<std::mutex> lock = Lock();
-  std::optional<storage::v1::TaskPage> page;
-  const absl::Status status = View("task", queue, [&] {
-    page = queue::ReadTask(table_, queue, task_id);
-    if (page.has_value()) queue::AddHolds(table_, machine_.holdings(), queue, queue::kHoldersNamedMax, &*page);
-  });
-  if (!status.ok()) return status;
-  if (!page.has_value()) return NoQueue(queue);
-  return *std::move(page);
-}
-
-// Entries are applied between the parts.
-absl::StatusOr<storage::v1::TaskPage> RocksStore::ListTasks(const storage::v1::TaskQuery& query) {
-  absl::StatusOr<storage::v1::TaskPage> page = ListSomeTasks(query);
-  while (page.ok() && page->ids_left() > 0) {
-    storage::v1::TaskQuery rest = query;
-    rest.mutable_task_ids()->DeleteSubrange(0, query.task_ids_size() - static_cast<int>(page->ids_left()));
-    absl::StatusOr<storage::v1::TaskPage> part = ListSomeTasks(rest);
-    if (!part.ok()) return part;
-    page->clear_ids_left();
-    page->MergeFrom(*part);
-  }
-  return page;
-}
-
-absl::StatusOr<storage::v1::TaskPage> RocksStore::ListSomeTasks(const storage::v1::TaskQuery& query) {
-  const std::unique_lock<std::mutex> lock = Lock();
-  std::optional<storage::v1::TaskPage> page;
-  const absl::Status status = View("tasks", query.queue(), [&] {
-    page = queue::ReadTasks(table_, query);
-    if (!page.has_value() || !query.with_holds() || !query.task_ids().empty()) return;
-    queue::AddHolds(table_, machine_.holdings(), query.queue(), queue::kHoldersListedMax, &*page);
-  });
-  if (!status.ok()) return status;
-  if (!page.has_value()) return NoQueue(query.queue());
-  return *std::move(page);
-}
-
-absl::StatusOr<storage::v1::GroupPage> RocksStore::ListGroups(const std::string& queue, const std::string& from) {
-  const std::unique_lock<std::mutex> lock = Lock();
-  std::optional<storage::v1::GroupPage> page;
-  const absl::Status status =
-      View("groups", queue, [&] { page = queue::ReadGroups(table_, machine_.holdings(), queue, from); });
-  if (!status.ok()) return status;
-  if (!page.has_value()) return NoQueue(queue);
-  return *std::move(page);
-}
-
-absl::StatusOr<storage::v1::SchedulePage> RocksStore::ListSchedules(const std::string& from, int schedules_max) {
-  return ReadPage("schedules", [&] { return queue::ReadSchedules(table_, from, schedules_max); });
-}
-
-absl::StatusOr<storage::v1::SchedulePage> RocksStore::DueSchedules(int64_t until_us, int schedules_max) {
-  return ReadPage("ticks", [&] { return queue::ReadDueSchedules(table_, until_us, schedules_max); });
-}
-
-absl::StatusOr<storage::v1::SetPage> RocksStore::ListSets(const std::string& from, int sets_max) {
-  return ReadPage("sets", [&] { return queue::ReadSets(table_, from, sets_max); });
 }
 
 absl::Status RocksStore::VisitTasks(const queue::TaskVisitor& visit) {

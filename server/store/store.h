@@ -8,17 +8,18 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/configuration.h"
-#include "common/lease_pages.h"
 #include "common/log_entry.h"
 #include "fila/storage/v1/task.pb.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/outcome.h"
-#include "server/queue/views/demand.h"
+#include "server/queue/rows/table.h"
+#include "server/queue/rules/holdings.h"
 #include "server/queue/views/views.h"
 #include "server/store/damage.h"
 #include "server/store/state_copy.h"
@@ -43,22 +44,31 @@ struct LogTail {
   std::function<absl::StatusOr<std::vector<Entry>>(LogIndex from, LogIndex to)> read;
 };
 
-struct QueueView {
-  std::string queue;
-  queue::QueueCounts counts;
-  queue::Demand demand = {};
+// What a view reads. Valid only while the view runs.
+struct ViewedState {
+  const queue::Table& table;
+  const queue::Holdings& holdings;
+  queue::ReadyTimesCache* ready_times = nullptr;
 };
 
-// A queue's demand can take a search of its groups. With kLeftOut, it is only the number of leased tasks.
-enum class WithDemand : uint8_t { kRead, kLeftOut };
+// Reads a consistent state, and must not use the store. It can be cut short at any row and run again, so it assigns its
+// results and never adds to them.
+using View = std::function<void(const ViewedState& state)>;
 
-// A page of queues, and the log index of their state.
-struct QueuePage {
-  std::vector<QueueView> queues;  // sorted by name
-  std::string next;               // the next page starts at this name; empty at the end
-  LogIndex index = 0;
-  int64_t cluster_time_us = 0;           // of the entry at `index`
-  storage::v1::TaskDetails oldest = {};  // only from GetQueue: as from queue::ReadOldestWaiting
+// Names a view in the log, if it fails.
+struct ViewName {
+  const char* view;
+  std::string_view queue = {};  // the one that it reads, if any; a failure has it as the payload kUnreadableQueue
+};
+
+// A store while one thread has its lock, so that no entry is applied.
+class LockedStore {
+ public:
+  virtual ~LockedStore() = default;
+  // Runs a view, and logs its failure. Gives way before it runs the view again.
+  virtual absl::Status Read(const ViewName& name, const View& view) = 0;
+  // Gives up the lock for a moment. Later views can see a newer state.
+  virtual void GiveWay() = 0;
 };
 
 // How hard to try to free disk space. kLight, for a busy node, leaves small amounts alone.
@@ -93,39 +103,13 @@ class Store {
   // Writes memory to disk, so that a restart replays fewer entries. Any thread.
   virtual absl::Status Flush() = 0;
 
-  // These read a consistent state, on any thread. Only a list that passes the budget (queue/meter.h) is read in parts,
-  // and its later parts can be newer. NOT_FOUND: no such queue.
-  virtual absl::StatusOr<QueuePage> GetQueue(const std::string& queue) = 0;
-  virtual absl::StatusOr<QueuePage> ListQueues(const std::string& from, uint32_t queues_max, WithDemand demand) = 0;
-  // A page with one task, or with none if the queue has no such task.
-  virtual absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string& queue, const std::string& task_id) = 0;
-  virtual absl::StatusOr<storage::v1::TaskPage> ListTasks(const storage::v1::TaskQuery& query) = 0;
-  // As ReadSchedules and ReadDueSchedules.
-  virtual absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& /*from*/, int /*schedules_max*/) {
-    return absl::UnimplementedError("this store has no schedules");
+  // Runs a view, and logs its failure. Any thread.
+  absl::Status Read(const ViewName& name, const View& view) {
+    return WithLock([&](LockedStore* locked) { return locked->Read(name, view); });
   }
-  virtual absl::StatusOr<storage::v1::SchedulePage> DueSchedules(int64_t /*until_us*/, int /*schedules_max*/) {
-    return absl::UnimplementedError("this store has no schedules");
-  }
-  // As ReadGroups. NOT_FOUND: there is no such queue.
-  virtual absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& /*queue*/, const std::string& /*from*/) {
-    return absl::UnimplementedError("this store has no groups");
-  }
-  // As ReadSets.
-  virtual absl::StatusOr<storage::v1::SetPage> ListSets(const std::string& /*from*/, int /*sets_max*/) {
-    return absl::UnimplementedError("this store has no sets");
-  }
-  // As ReadRevocations.
-  virtual absl::StatusOr<storage::v1::RevocationPage> FindRevocations(const storage::v1::RevocationQuery& /*query*/) {
-    return absl::UnimplementedError("this store has no revocations");
-  }
-  // As ReadHolders and ReadLeases.
-  virtual absl::StatusOr<HolderPage> ListHolders(const std::string& /*from*/) {
-    return absl::UnimplementedError("this store lists no leases");
-  }
-  virtual absl::StatusOr<LeasePage> ListLeases(const std::string& /*queue*/, const std::string& /*from*/) {
-    return absl::UnimplementedError("this store lists no leases");
-  }
+  // For a list of many views. `read` must give way whenever it reaches the budget (queue/rows/meter.h).
+  virtual absl::Status WithLock(const std::function<absl::Status(LockedStore*)>& read) = 0;
+
   virtual uint64_t task_count() const = 0;  // tasks that have not ended
   // All later batches are applied with at least this version.
   virtual uint32_t kept_version() const { return 0; }

@@ -115,7 +115,7 @@ TEST_F(StoreFiles, AfterAFailedReadNothingIsAppliedAnsweredOrWritten) {
   ASSERT_TRUE(FlipMiddleByte(LargestTable(directory_)));
   EXPECT_TRUE(absl::IsDataLoss(Apply(make::LeaseUpTo(5))));
   EXPECT_TRUE(store_->damage().unusable());
-  EXPECT_TRUE(absl::IsDataLoss(store_->GetQueue("q").status()));
+  EXPECT_TRUE(absl::IsDataLoss(store_->Read({"queue"}, [](const store::ViewedState&) {})));
   EXPECT_TRUE(absl::IsDataLoss(store_->Flush()));
   ASSERT_TRUE(Open().ok());
   EXPECT_EQ(store_->applied(), flushed);

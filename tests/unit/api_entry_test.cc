@@ -52,7 +52,7 @@ void ListAll(const SchedulePage& page, v1::ListSchedulesResponse* response) {
 grpc::ServerUnaryReactor* ListCarelessly(const Arrival& arrival, const v1::ListSchedulesRequest&, NoPlan&&,
                                          v1::ListSchedulesResponse* response) {
   ++careless_runs;
-  ListAll(*arrival.env->backend->ListSchedules("", 10), response);
+  ListAll(*arrival.env->backend->reads().ListSchedules("", 10), response);
   return FinishAtOnce(arrival.context, arrival.env->backend, 0, grpc::Status::OK);
 }
 

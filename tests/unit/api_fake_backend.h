@@ -22,7 +22,7 @@
 namespace fila::api {
 
 // Thread-safe.
-class FakeBackend : public Backend {
+class FakeBackend : public Backend, public LocalReads {
  public:
   struct Asked {
     CommandClass command_class = CommandClass::kNewWork;
@@ -121,6 +121,7 @@ class FakeBackend : public Backend {
     response.set_cluster_id("test");
     return response;
   }
+  LocalReads& reads() override { return *this; }
   absl::StatusOr<QueueStatsPage> GetQueue(const std::string& queue) override {
     std::lock_guard lock(mutex_);
     const auto found = queues_.find(queue);

@@ -169,15 +169,8 @@ class ChunkRecorder final : public store::Store {
     flushes += 1;
     return absl::OkStatus();
   }
-  absl::StatusOr<store::QueuePage> GetQueue(const std::string&) override { return absl::NotFoundError(""); }
-  absl::StatusOr<store::QueuePage> ListQueues(const std::string&, uint32_t, store::WithDemand) override {
-    return store::QueuePage();
-  }
-  absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string&, const std::string&) override {
-    return absl::NotFoundError("");
-  }
-  absl::StatusOr<storage::v1::TaskPage> ListTasks(const storage::v1::TaskQuery&) override {
-    return absl::NotFoundError("");
+  absl::Status WithLock(const std::function<absl::Status(store::LockedStore*)>&) override {
+    return absl::UnimplementedError("");
   }
   uint64_t task_count() const override { return 0; }
   absl::Status VisitTasks(const queue::TaskVisitor&) override { return absl::OkStatus(); }

@@ -14,8 +14,12 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/node/storage.h"
+#include "server/queue/machine/task_machine.h"
+#include "server/queue/rows/map_table.h"
+#include "tests/unit/machine_helper.h"
 
 namespace fila::node {
 namespace {
@@ -60,6 +64,36 @@ class FakeJournal final : public journal::Journal {
   std::vector<Entry> entries_;
 };
 
+// What reads find in a FakeStore. A test fills it before the node starts.
+class PreparedRows final : public store::LockedStore {
+ public:
+  absl::Status Read(const store::ViewName&, const store::View& view) override {
+    std::lock_guard lock(mutex_);
+    view({.table = table_, .holdings = machine_.holdings()});
+    return absl::OkStatus();
+  }
+  void GiveWay() override { gave_way += 1; }
+
+  void Apply(int64_t time_us, const std::vector<storage::v1::Command>& commands) {
+    machine_.Apply(log_.Batch(time_us, commands), queue::Results::kNone);
+  }
+  // Adds queues with one task each, named like "00001". The last one has the oldest task.
+  void AddQueues(size_t first, size_t last) {
+    for (size_t number = last; number >= first; --number) {
+      const std::string name = absl::StrCat(absl::Dec(number, absl::kZeroPad5));
+      Apply(machine_.applied().cluster_time_us + 1, {queue::testing::Enqueue({"t"}, name)});
+    }
+  }
+
+  int gave_way = 0;
+
+ private:
+  std::mutex mutex_;  // the ticker reads too
+  queue::MapTable table_;
+  queue::TaskMachine machine_{&table_};
+  queue::testing::Log log_;
+};
+
 // Accepts every enqueue, but never has a task to lease.
 class FakeStore final : public store::Store {
  public:
@@ -83,36 +117,7 @@ class FakeStore final : public store::Store {
     flushes += 1;
     return absl::OkStatus();
   }
-  absl::StatusOr<store::QueuePage> GetQueue(const std::string& queue) override {
-    if (queue != "q") return absl::NotFoundError("no such queue");
-    store::QueuePage page;
-    page.cluster_time_us = 1'700'000'005'000'000;
-    page.index = 7;
-    page.queues.push_back(
-        {.queue = "q",
-         .counts = {.ready = 1, .leased = 2, .delayed = 3, .oldest_ready_enqueued_us = 1'700'000'002'000'000}});
-    return page;
-  }
-  // There are `queues` queues, named "1", "2" and so on. The last one has the oldest task.
-  absl::StatusOr<store::QueuePage> ListQueues(const std::string& from, uint32_t queues_max,
-                                              store::WithDemand) override {
-    store::QueuePage page;
-    for (int number = from.empty() ? 1 : std::stoi(from); number <= queues; ++number) {
-      if (page.queues.size() == queues_max) {
-        page.next = std::to_string(number);
-        break;
-      }
-      page.queues.push_back({.queue = std::to_string(number),
-                             .counts = {.ready = 1, .oldest_ready_enqueued_us = 0, .longest_ready_us = -number}});
-    }
-    return page;
-  }
-  absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string&, const std::string&) override {
-    return absl::NotFoundError("");
-  }
-  absl::StatusOr<storage::v1::TaskPage> ListTasks(const storage::v1::TaskQuery&) override {
-    return absl::NotFoundError("");
-  }
+  absl::Status WithLock(const std::function<absl::Status(store::LockedStore*)>& read) override { return read(&rows); }
   uint64_t task_count() const override { return 0; }
   uint32_t kept_version() const override { return kept; }
   queue::RestoreState restore_state() const override { return restore; }
@@ -121,7 +126,7 @@ class FakeStore final : public store::Store {
   std::atomic<queue::RestoreState> restore{queue::RestoreState::kNone};
   uint32_t kept = 0;
   int flushes = 0;
-  int queues = 1;
+  PreparedRows rows;
 
  private:
   static queue::EntryResult ResultsOf(const Entry& entry) {
@@ -298,18 +303,32 @@ TEST_F(NodeTest, AtAStopACallThatWaitsForTheJournalEndsWithAnUnknownOutcome) {
 }
 
 TEST_F(NodeTest, QueueCountsComeFromTheStore) {
-  const absl::StatusOr<api::QueueStatsPage> page = node_->GetQueue("q");
+  store_.rows.Apply(1'700'000'002'000'000, {queue::testing::Enqueue({"a", "b", "c"})});
+  store_.rows.Apply(1'700'000'005'000'000, {queue::testing::LeaseUpTo(2)});
+  const absl::StatusOr<api::QueueStatsPage> page = node_->reads().GetQueue("q");
   ASSERT_TRUE(page.ok());
   ASSERT_EQ(page->queues.size(), 1u);
   EXPECT_EQ(page->queues[0].leased, 2u);
   EXPECT_EQ(page->queues[0].oldest_age, absl::Seconds(3));
-  EXPECT_EQ(page->index, 7u);
+  EXPECT_EQ(page->index, 2u);
   node_->Start(&mesh_, [] {});
   std::future<CallOutcome> first = Enqueue();
   ASSERT_TRUE(Comes(&first));
-  EXPECT_GT(node_->GetQueue("q")->queues[0].oldest_age, absl::Hours(24)) << "cluster time advances without entries";
-  EXPECT_EQ(node_->GetQueue("p").status().code(), absl::StatusCode::kNotFound);
-  EXPECT_TRUE(node_->ListQueues("", 10).ok());
+  EXPECT_GT(node_->reads().GetQueue("q")->queues[0].oldest_age, absl::Hours(24))
+      << "cluster time advances without entries";
+  EXPECT_EQ(node_->reads().GetQueue("p").status().code(), absl::StatusCode::kNotFound);
+  EXPECT_TRUE(node_->reads().ListQueues("", 10).ok());
+}
+
+TEST_F(NodeTest, AListOfQueuesGivesWayOnlyAtTheBudget) {
+  std::vector<storage::v1::TaskToAdd> tasks;
+  for (int i = 0; i < 100; ++i) tasks.emplace_back(queue::testing::Task(absl::StrCat(i))).set_group(absl::StrCat(i));
+  for (int i = 0; i < 100; ++i) store_.rows.Apply(1, {queue::testing::EnqueueTasks(tasks, absl::StrCat(i))});
+  EXPECT_EQ(node_->reads().ListQueues("", 10).value().queues.size(), 10u);
+  EXPECT_EQ(store_.rows.gave_way, 0);
+  EXPECT_EQ(node_->reads().ListQueues("", 100).value().queues.size(), 100u);
+  EXPECT_GT(store_.rows.gave_way, 0);
+  EXPECT_LT(store_.rows.gave_way, 10);
 }
 
 TEST_F(NodeTest, AReadingDescribesTheNode) {
@@ -331,16 +350,16 @@ TEST_F(NodeTest, AReadingDescribesTheNode) {
 }
 
 TEST_F(NodeTest, OnlySomeQueuesHaveTheirOwnMetricsAndTheOthersAreCounted) {
-  store_.queues = static_cast<int>(metrics::kQueuesShownMax);
+  store_.rows.AddQueues(51, 50 + metrics::kQueuesShownMax);
   EXPECT_EQ(node_->Read().queues.shown.size(), metrics::kQueuesShownMax);
   EXPECT_EQ(node_->Read().queues.hidden, 0u);
-  store_.queues = 250;
+  store_.rows.AddQueues(1, 50);
   const metrics::QueuesReading some = node_->Read().queues;
   EXPECT_EQ(some.shown.size(), metrics::kQueuesShownMax);
-  EXPECT_EQ(some.shown.back().queue, "200");
+  EXPECT_EQ(some.shown.back().queue, "00200");
   EXPECT_EQ(some.hidden, 50u);
   EXPECT_GT(some.oldest_age, some.shown.back().oldest_age) << "the oldest task can be in one of the others";
-  store_.queues = 1'000'000;
+  store_.rows.AddQueues(251, metrics::kQueuesCountedMax + 1'000);
   EXPECT_EQ(node_->Read().queues.hidden, metrics::kQueuesCountedMax - metrics::kQueuesShownMax);
 }
 

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "rocksdb/db.h"
+#include "server/node/store_reads.h"
 #include "server/queue/rows/map_table.h"
 #include "server/store/manifest_guard.h"
 #include "server/store/rocks_options.h"
@@ -72,6 +73,10 @@ class StoreTest : public ::testing::Test {
     EXPECT_TRUE(status.ok()) << status;
     return made;
   }
+  // Without `now_us`, ages count up to the last entry.
+  std::unique_ptr<node::StoreReads> reads(int64_t now_us = 0) {
+    return node::StoreReads::Of(store_.get(), [now_us] { return now_us; });
+  }
   void SetFormat(char version) {
     store_.reset();
     std::unique_ptr<rocksdb::DB> db;
@@ -105,14 +110,14 @@ TEST_F(StoreTest, ListsThatPassTheBudgetAreWhole) {
   }
   EXPECT_EQ(store_->Flush(), absl::OkStatus());
   EXPECT_GT(queue::ReadTasks(*store_->RowsOnDisk(), query).value().ids_left(), 20U);
-  const storage::v1::TaskPage tasks = store_->ListTasks(query).value();
+  const storage::v1::TaskPage tasks = reads()->ListTasks(query).value();
   ASSERT_EQ(tasks.tasks_size(), 40);
   for (int i = 0; i < 40; ++i) EXPECT_EQ(tasks.tasks(i).task_id(), query.task_ids(i));
 
   std::vector<storage::v1::TaskToAdd> grouped;
   for (int i = 0; i < 100; ++i) grouped.emplace_back(Task(std::to_string(i))).set_group(std::to_string(i));
   for (int i = 100; i < 200; ++i) Apply({log_.Batch(kStartUs, {EnqueueTasks(grouped, std::to_string(i))})});
-  const QueuePage queues = store_->ListQueues("", 100, WithDemand::kRead).value();
+  const api::QueueStatsPage queues = reads()->ListQueues("", 100).value();
   EXPECT_THAT(queues.queues, SizeIs(100));
   EXPECT_EQ(queues.next, "q");
 }
@@ -187,27 +192,27 @@ TEST_F(StoreTest, AStoreReportsThatItIsBehindBeforeApplyingBlocks) {
 
 TEST_F(StoreTest, ANewStoreIsEmpty) {
   EXPECT_EQ(store_->applied(), queue::AppliedState());
-  EXPECT_EQ(store_->GetQueue("q").status().code(), absl::StatusCode::kNotFound);
+  EXPECT_EQ(reads()->GetQueue("q").status().code(), absl::StatusCode::kNotFound);
   Reopen();
   EXPECT_EQ(store_->applied(), queue::AppliedState());
 }
 
 TEST_F(StoreTest, QueuesAreReadWithTheIndexTheyReflect) {
   Apply({log_.Batch(kStartUs, {Enqueue({"a"}, "one"), Enqueue({"a", "b"}, "two"), Enqueue({"a"}, "three")})});
-  const absl::StatusOr<QueuePage> two = store_->GetQueue("two");
+  const absl::StatusOr<api::QueueStatsPage> two = reads()->GetQueue("two");
   ASSERT_TRUE(two.ok());
   EXPECT_EQ(two->index, 1U);
   EXPECT_EQ(two->cluster_time_us, kStartUs);
-  EXPECT_EQ(two->queues[0].counts.ready, 2U);
-  EXPECT_EQ(two->queues[0].counts.oldest_ready_enqueued_us, kStartUs);
+  EXPECT_EQ(two->queues[0].ready, 2U);
+  EXPECT_EQ(reads(kStartUs + 10)->GetQueue("two")->queues[0].oldest_age, absl::Microseconds(10));
 
-  absl::StatusOr<QueuePage> page = store_->ListQueues("", 2, WithDemand::kRead);
+  absl::StatusOr<api::QueueStatsPage> page = reads()->ListQueues("", 2);
   ASSERT_TRUE(page.ok());
   ASSERT_THAT(page->queues, SizeIs(2));
   EXPECT_EQ(page->queues[0].queue, "one");
   EXPECT_EQ(page->queues[1].queue, "three");
   EXPECT_EQ(page->next, "two");
-  page = store_->ListQueues(page->next, 2, WithDemand::kRead);
+  page = reads()->ListQueues(page->next, 2);
   ASSERT_THAT(page->queues, SizeIs(1));
   EXPECT_EQ(page->next, "");
 }
@@ -287,12 +292,12 @@ TEST_F(StoreTest, MoreQueuesAndGroupsMakeNoMoreFiles) {
 
 TEST_F(StoreTest, AListOfQueuesFollowsTheOldestTask) {
   const auto oldest = [this] {
-    return store_->ListQueues("", 1, WithDemand::kLeftOut).value().queues.at(0).counts.longest_ready_us;
+    return reads(kStartUs + 10)->ReadQueuePage("", 1, node::WithDemand::kLeftOut).value().queues.at(0).longest_wait;
   };
   Apply({log_.Batch(kStartUs, {Enqueue({"a"})})});
-  EXPECT_EQ(oldest(), kStartUs);
+  EXPECT_EQ(oldest(), absl::Microseconds(10));
   Apply({log_.Batch(kStartUs + 1, {Enqueue({"b"}), LeaseUpTo(1)})});
-  EXPECT_EQ(oldest(), kStartUs + 1);
+  EXPECT_EQ(oldest(), absl::Microseconds(9));
 }
 
 TEST_F(StoreTest, ForgottenTasksLeaveTheDisk) {
@@ -354,9 +359,9 @@ TEST_F(StoreTest, ReadersSeeWholeBatchesWhileEntriesAreApplied) {
   std::atomic<int> pages = 0;
   std::thread reader([&] {
     while (!stop) {
-      const absl::StatusOr<QueuePage> page = store_->GetQueue("q");
+      const absl::StatusOr<api::QueueStatsPage> page = reads()->GetQueue("q");
       if (!page.ok()) continue;
-      EXPECT_EQ(page->queues[0].counts.ready, page->index);
+      EXPECT_EQ(page->queues[0].ready, page->index);
       EXPECT_GE(store_->applied().index, 1U);
       ++pages;
     }

@@ -1,0 +1,34 @@
+// Answers reads by running the views of server/queue/views on a store. Thread-safe.
+#ifndef FILA_SERVER_NODE_STORE_READS_H_
+#define FILA_SERVER_NODE_STORE_READS_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "server/requests/local_reads.h"
+#include "server/store/store.h"
+
+namespace fila::node {
+
+// A queue's demand can take a search of its groups. With kLeftOut, it is only the number of leased tasks.
+enum class WithDemand : uint8_t { kRead, kLeftOut };
+
+// Adds the reads that only the node itself uses.
+class StoreReads : public api::LocalReads {
+ public:
+  // `store` outlives the result. `now_us` estimates the current cluster time; it never runs under the store's lock.
+  static std::unique_ptr<StoreReads> Of(store::Store* store, std::function<int64_t()> now_us);
+
+  // As ListQueues.
+  virtual absl::StatusOr<api::QueueStatsPage> ReadQueuePage(const std::string& from, uint32_t queues_max,
+                                                            WithDemand demand) = 0;
+  // As queue::ReadDueSchedules.
+  virtual absl::StatusOr<storage::v1::SchedulePage> DueSchedules(int64_t until_us, int schedules_max) = 0;
+};
+
+}  // namespace fila::node
+
+#endif  // FILA_SERVER_NODE_STORE_READS_H_
