@@ -86,13 +86,15 @@ EntryService::BytesHandler EntryService::RefusalOfLarge(const Door& door) {
   };
 }
 
+void EntryService::LogDenied(Arrival* arrival, std::optional<std::string_view> queue) {
+  arrival->permit.address = CallerAddress(*arrival->context);
+  arrival->permit.LogDenied(queue);
+}
+
 QueueCheck EntryService::CheckOfOwnQueues(Arrival* arrival) {
   return [arrival, logged = false](std::string_view queue) mutable {
     Refusal denied = arrival->permit.Check(queue);
-    if (denied && !std::exchange(logged, true)) {
-      arrival->permit.address = CallerAddress(*arrival->context);
-      arrival->permit.LogDenied(queue);
-    }
+    if (denied && !std::exchange(logged, true)) LogDenied(arrival, queue);
     return denied;
   };
 }

@@ -148,6 +148,8 @@ class EntryService final : public MethodTable {
   static BytesHandler RefusalOfLarge(const Door& door);
   // Reads the call's metadata. Refuses unknown callers, and calls whose deadline is too near.
   static Refusal Arrive(const Door& door, Context* context, Arrival* arrival);
+  // As Permit::LogDenied. Looks up the caller's address first, which Arrive does only for audited calls.
+  static void LogDenied(Arrival* arrival, std::optional<std::string_view> queue);
   // For a batch whose tasks name their queues. It logs the first one that is denied.
   static QueueCheck CheckOfOwnQueues(Arrival* arrival);
 
@@ -185,8 +187,7 @@ class EntryService final : public MethodTable {
     Refusal denied = permit.Check(queue);
     if (!denied) denied = AuthorizeTargets(permit.caller, request);
     if (denied) {
-      permit.address = CallerAddress(*context);
-      permit.LogDenied(queue);
+      LogDenied(arrival, queue);
       return denied;
     }
     if constexpr (std::is_base_of_v<google::protobuf::Message, Request>) {

@@ -37,9 +37,15 @@ Refusal CopyTaskIds(const google::protobuf::RepeatedPtrField<std::string>& from,
 }
 
 template <typename Request>
-Refusal CheckNamedTask(const Request& request, std::string* queue) {
+Refusal CheckQueueAndTaskId(const Request& request) {
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
   if (!IsTaskId(request.task_id())) return BadTaskId("task_id");
+  return std::nullopt;
+}
+
+template <typename Request>
+Refusal CheckNamedTask(const Request& request, std::string* queue) {
+  if (Refusal refusal = CheckQueueAndTaskId(request)) return refusal;
   *queue = QueueOrDefault(request.queue());
   return CheckConsistency(request.consistency());
 }
@@ -103,8 +109,7 @@ Refusal CheckGetTaskStatus(const v1::GetTaskStatusRequest& request, std::string*
 }
 
 Refusal PlanRerun(const v1::RerunTaskRequest& request, const ApiSettings& settings, std::string* new_task_id) {
-  if (Refusal refusal = CheckQueue(request.queue())) return refusal;
-  if (!IsTaskId(request.task_id())) return BadTaskId("task_id");
+  if (Refusal refusal = CheckQueueAndTaskId(request)) return refusal;
   *new_task_id = request.new_task_id().empty() ? MakeUuid() : request.new_task_id();
   if (!IsTaskId(*new_task_id)) return BadTaskId("new_task_id");
   return Require(kHistory, settings);

@@ -40,25 +40,22 @@ const std::string& QueueOrDefault(const std::string& queue) {
   return queue.empty() ? kName : queue;
 }
 
-Refusal CheckSetName(const std::string& name, const std::string& field) {
+Refusal CheckName(const std::string& name, const std::string& field, std::string_view reason) {
   if (IsQueueName(name)) return std::nullopt;
-  return BadField(field, "SET_INVALID", kNameRule);
+  return BadField(field, reason, kNameRule);
+}
+
+Refusal CheckSetName(const std::string& name, const std::string& field) {
+  return CheckName(name, field, "SET_INVALID");
 }
 
 Refusal CheckScheduleName(const std::string& name, const std::string& field) {
-  if (IsQueueName(name)) return std::nullopt;
-  return BadField(field, "SCHEDULE_INVALID", kNameRule);
+  return CheckName(name, field, "SCHEDULE_INVALID");
 }
 
-Refusal CheckChannelName(const std::string& name) {
-  if (IsQueueName(name)) return std::nullopt;
-  return BadField("channel", "CHANNEL_INVALID", kNameRule);
-}
+Refusal CheckChannelName(const std::string& name) { return CheckName(name, "channel", "CHANNEL_INVALID"); }
 
-Refusal CheckScopeName(const std::string& name) {
-  if (IsQueueName(name)) return std::nullopt;
-  return BadField("scope", "SCOPE_INVALID", kNameRule);
-}
+Refusal CheckScopeName(const std::string& name) { return CheckName(name, "scope", "SCOPE_INVALID"); }
 
 bool IsTaskId(std::string_view task_id) {
   return !task_id.empty() && task_id.size() <= kTaskIdBytesMax && IsPrintable(task_id);

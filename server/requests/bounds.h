@@ -30,6 +30,7 @@ Error BadOwnQueue(std::string field);
 const std::string& QueueOrDefault(const std::string& queue);
 
 // Checks the name of a set, schedule, channel or scope. It follows the rules for queues, but can't be empty.
+Refusal CheckName(const std::string& name, const std::string& field, std::string_view reason);
 Refusal CheckSetName(const std::string& name, const std::string& field);
 Refusal CheckScheduleName(const std::string& name, const std::string& field);
 Refusal CheckChannelName(const std::string& name);

@@ -23,6 +23,13 @@ std::string Cut(std::string_view text, size_t bytes_max) {
   return std::string(text.substr(0, end)) + "...";
 }
 
+Error MissingTask(std::string_view queue, std::string_view task_id, std::string message) {
+  Error error{.code = StatusCode::NOT_FOUND, .reason = "TASK_NOT_FOUND", .message = std::move(message)};
+  error.metadata.emplace_back("queue", queue);
+  error.metadata.emplace_back("task_id", task_id);
+  return error;
+}
+
 }  // namespace
 
 Error BadField(std::string field, std::string_view reason, std::string rule) {
@@ -259,41 +266,37 @@ Error QueueFull() {
 }
 
 Error TaskNotRemembered(std::string_view queue, std::string_view task_id) {
-  Error error = TaskNotFound(queue, task_id);
-  error.message =
+  return MissingTask(
+      queue, task_id,
       absl::StrCat("The queue ", Quoted({queue.data(), queue.size()}),
                    " has no task with this task_id. The task may have ended before the dedup window. If the "
-                   "queue keeps ended tasks (--keep-done), waiting for those needs the permission `status`.");
-  return error;
+                   "queue keeps ended tasks (--keep-done), waiting for those needs the permission `status`."));
 }
 
 Error TaskNotFoundOrKept(std::string_view queue, std::string_view task_id) {
-  Error error = TaskNotFound(queue, task_id);
-  error.message = absl::StrCat("The queue ", Quoted({queue.data(), queue.size()}),
-                               " has no such task. The task may have ended before its history begins, or been erased.");
-  return error;
+  return MissingTask(
+      queue, task_id,
+      absl::StrCat("The queue ", Quoted({queue.data(), queue.size()}),
+                   " has no such task. The task may have ended before its history begins, or been erased."));
 }
 
 Error TaskNotKept(std::string_view queue, std::string_view task_id) {
-  Error error = TaskNotFound(queue, task_id);
-  error.reason = "TASK_NOT_KEPT";
-  error.message = absl::StrCat("The history of the queue ", Quoted({queue.data(), queue.size()}),
+  Error error =
+      MissingTask(queue, task_id,
+                  absl::StrCat("The history of the queue ", Quoted({queue.data(), queue.size()}),
                                " has no such task with its payload. It has only tasks that ended while the queue had "
-                               "keep_done. For a dead letter, use `fila dlq redrive`.");
+                               "keep_done. For a dead letter, use `fila dlq redrive`."));
+  error.reason = "TASK_NOT_KEPT";
   return error;
 }
 
 Error TaskNotFound(std::string_view queue, std::string_view task_id) {
-  Error error{
-      .code = StatusCode::NOT_FOUND,
-      .reason = "TASK_NOT_FOUND",
-      .message = absl::StrCat("The queue ", Quoted({queue.data(), queue.size()}),
-                              " has no task with this task_id. The task may have ended: a queue forgets it after its "
-                              "dedup window, unless it keeps ended tasks, as after: fila queue update ",
-                              absl::string_view(queue.data(), queue.size()), " --keep-done 7d")};
-  error.metadata.emplace_back("queue", queue);
-  error.metadata.emplace_back("task_id", task_id);
-  return error;
+  return MissingTask(
+      queue, task_id,
+      absl::StrCat("The queue ", Quoted({queue.data(), queue.size()}),
+                   " has no task with this task_id. The task may have ended: a queue forgets it after its "
+                   "dedup window, unless it keeps ended tasks, as after: fila queue update ",
+                   absl::string_view(queue.data(), queue.size()), " --keep-done 7d"));
 }
 
 Error NoSuchNode(uint32_t node_id) {

@@ -208,13 +208,13 @@ void FillTask(const std::string& queue, const storage::v1::TaskDetails& details,
     const int64_t age_us = std::max<int64_t>(cluster_time_us - details.enqueued_us(), 0);
     *task->mutable_age() = ToProto(absl::Microseconds(age_us));
   }
-  if (details.replaced_by().empty()) task->set_end_reason(WhyCancelled(details));
+  if (details.replaced_by().empty() || details.has_kept()) task->set_end_reason(WhyCancelled(details));
   if (!details.has_kept()) return;
   const storage::v1::KeptDetails& kept = details.kept();
   task->set_history_number(kept.number());
   *task->mutable_end_time() = ToProto(absl::FromUnixMicros(kept.ended_us()));
   if (kept.leased_us() != 0) *task->mutable_lease_time() = ToProto(absl::FromUnixMicros(kept.leased_us()));
-  task->set_end_reason(WhyCancelled(details) + (kept.content_lost() ? "; its payload was not kept" : ""));
+  if (kept.content_lost()) task->mutable_end_reason()->append("; its payload was not kept");
 }
 
 std::string WhyCancelled(const storage::v1::TaskDetails& task) {
