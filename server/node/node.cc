@@ -142,16 +142,8 @@ bool Node::RefusedForRestore(api::Done* done) {
 }
 
 Ticket Node::SubmitOwn(CommandClass command_class, std::string command, absl::Duration remaining, api::Done done) {
-  const Ticket ticket = ++last_ticket_;
-  Submit(Lane::kUpdates, kCallBytes + command.size(),
-         replica::SubmitCommand{.ticket = ticket,
-                                .command_class = command_class,
-                                .command = std::move(command),
-                                .deadline = MonotonicNow() + remaining,
-                                .lamport = published_.lamport(),
-                                .stays = true},
-         std::move(done));
-  return ticket;
+  return SubmitInLane(Lane::kUpdates, {.command_class = command_class, .command = std::move(command), .stays = true},
+                      remaining, std::move(done));
 }
 
 Ticket Node::SubmitCommand(CommandClass command_class, std::string command, absl::Duration remaining, uint64_t lamport,
@@ -168,9 +160,13 @@ Ticket Node::SubmitToStay(CommandClass command_class, std::string command, absl:
 }
 
 Ticket Node::SubmitForClient(replica::SubmitCommand call, absl::Duration remaining, api::Done done) {
-  const Ticket ticket = ++last_ticket_;
-  if (RefusedForRestore(&done)) return ticket;
+  if (RefusedForRestore(&done)) return ++last_ticket_;
   const Lane lane = call.command_class == CommandClass::kFollowUp ? Lane::kUpdates : Lane::kCalls;
+  return SubmitInLane(lane, std::move(call), remaining, std::move(done));
+}
+
+Ticket Node::SubmitInLane(Lane lane, replica::SubmitCommand call, absl::Duration remaining, api::Done done) {
+  const Ticket ticket = ++last_ticket_;
   const uint64_t bytes = kCallBytes + call.command.size();
   call.ticket = ticket;
   call.deadline = MonotonicNow() + remaining;

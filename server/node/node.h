@@ -140,8 +140,9 @@ class Node final : public api::Backend, public transport::PeerEvents {
 
  private:
   Ticket SubmitOwn(CommandClass command_class, std::string command, absl::Duration remaining, api::Done done);
-  // Fills in the ticket and the deadline.
   Ticket SubmitForClient(replica::SubmitCommand call, absl::Duration remaining, api::Done done);
+  // Fills in the ticket and the deadline.
+  Ticket SubmitInLane(Lane lane, replica::SubmitCommand call, absl::Duration remaining, api::Done done);
   void Submit(Lane lane, uint64_t bytes, replica::Event event, api::Done done);
   // Whether the call must wait until a snapshot is restored. If so, refuses it.
   bool RefusedForRestore(api::Done* done);
