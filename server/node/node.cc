@@ -284,13 +284,7 @@ void Node::OnPeerRejected(NodeId peer, const std::string& reason) {
   LOG(WARNING) << "peer_rejected peer=" << ToInt(peer) << " reason=" << Quoted(reason);
 }
 
-void Node::OnPeerAnswered(const transport::PeerAnswer& answer) {
-  inbox_.PushOwn(replica::PeerAnswered{.peer = answer.peer,
-                                       .silent = answer.silent,
-                                       .refusal = answer.refusal,
-                                       .cluster_id = answer.cluster_id,
-                                       .voters = answer.voters});
-}
+void Node::OnPeerAnswered(const PeerAnswer& answer) { inbox_.PushOwn(answer); }
 
 void Node::OnTwin(NodeId id, const std::string& advice) { published_.NoteTwin(id, advice, MonotonicNow()); }
 

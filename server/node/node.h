@@ -131,7 +131,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   void OnPeerRefusedConnection(NodeId peer) override;
   void OnPeerRejected(NodeId peer, const std::string& reason) override;
   void OnPeerTooOld(NodeId peer, const std::string& advice) override { published_.SetRefusal(peer, advice); }
-  void OnPeerAnswered(const transport::PeerAnswer& answer) override;
+  void OnPeerAnswered(const PeerAnswer& answer) override;
   void OnTwin(NodeId id, const std::string& advice) override;
   bool IsVoter(NodeId id, Incarnation disk) const override { return published_.IsVoter({id, disk}); }
   std::string ClusterId() const override;

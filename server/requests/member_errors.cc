@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "common/peer_list.h"
 #include "common/save_first.h"
 
 namespace fila::api {
@@ -56,7 +57,7 @@ constexpr ChangeAdvice kChangeAdvice[] = {
      "Another machine votes as node {id}, and works; nothing was done. Give the new node another id, or first stop the "
      "old one."},
     {storage::v1::CONFIGURATION_STATUS_TOO_MANY, "TOO_MANY_NODES",
-     "The leader already lists 10 nodes; nothing was done. First remove one with `fila cluster remove-member`, and "
+     "The leader already lists {most} nodes; nothing was done. First remove one with `fila cluster remove-member`, and "
      "take it out of `peers`."},
     {storage::v1::CONFIGURATION_STATUS_VOTERS_MISSING, "CANNOT_RECOVER",
      "A recovery needs all voters, but {nodes} {are} missing; nothing was done. Start {them} without --restore. If a "
@@ -81,6 +82,7 @@ Error Explain(const ChangeAdvice& advice, const storage::v1::ChangeMember& chang
                                                            {"{are}", one ? "is" : "are"},
                                                            {"{them}", one ? "it" : "them"},
                                                            {"{Changing}", change.remove() ? "Removing" : "Adding"},
+                                                           {"{most}", absl::StrCat(kMembersMax)},
                                                            {"{version}", version},
                                                            {"{Compare}", kCompareSides}}),
               .metadata = {{"node_id", id}}};

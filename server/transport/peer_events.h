@@ -11,8 +11,6 @@
 
 namespace fila::transport {
 
-using fila::PeerAnswer;
-
 // Called on gRPC's threads; must not block. Thread-safe.
 class PeerEvents {
  public:
