@@ -1,14 +1,14 @@
 #include "server/requests/queue_changes.h"
 
 #include <algorithm>
-#include <array>
+#include <cstdint>
 #include <optional>
-#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "common/history_bytes.h"
-#include "common/proto_time.h"
+#include "common/proto_fields.h"
 #include "common/uuid.h"
 #include "server/requests/bounds.h"
 #include "server/requests/rate_plan.h"
@@ -17,71 +17,61 @@ namespace fila::api {
 namespace {
 
 using storage::v1::Command;
+using Public = v1::QueueSettings;
+using Stored = storage::v1::QueueSettings;
 
 constexpr uint32_t kMaxAttemptsMax = 1000;
 constexpr absl::Duration kDedupWindowMax = absl::Hours(7 * 24);
 
-// Copies a duration that is 0 or from `least` to `most`. Returns false if it is not.
-bool CopySpan(const google::protobuf::Duration& from, absl::Duration least, absl::Duration most, int64_t* to_us) {
-  const std::optional<absl::Duration> span = ToDuration(from);
-  if (!span || *span > most || (*span < least && *span != absl::ZeroDuration())) return false;
-  *to_us = ToMicrosUp(*span);
-  return true;
+// The values that a setting can have besides 0. By default, any number, and any duration that a delay can have.
+struct SettingRange {
+  absl::Duration shortest = absl::ZeroDuration();
+  absl::Duration longest = kDelayMax;
+  uint64_t most = UINT64_MAX;
+  Error (*error)(std::string field) = BadDelay;
+};
+
+// A setting of a queue. A plain one is a duration, which is stored in microseconds, or a number or a switch.
+struct Setting {
+  const ProtoField* field() const { return Public::descriptor()->FindFieldByNumber(public_number); }
+  const ProtoField* stored_field() const { return Stored::descriptor()->FindFieldByNumber(stored_number); }
+  std::string name() const { return std::string(field()->name()); }
+
+  int public_number = 0;
+  int stored_number = 0;
+  SettingRange range;
+  const Feature* feature = nullptr;                 // every value but 0 needs it
+  uint64_t (*reset)(const ApiSettings&) = nullptr;  // the value of an absent setting, if that is not 0
+  bool zero_is_absent = false;                      // only for a duration
+  uint64_t stored_as_zero = 0;                      // the value that a stored 0 stands for
+  // For a setting that is not plain: `copy` checks and stores it, and `fill` is the way back.
+  Refusal (*copy)(const Public& from, const ApiSettings& settings, Stored* to) = nullptr;
+  void (*fill)(const Stored& from, Public* to) = nullptr;
+};
+
+Error BadQueueLease(std::string field) {
+  return BadField(std::move(field), "LEASE_DURATION_OUT_OF_RANGE",
+                  "must be from 1s to 12 hours (43200s); 0 means the node's default");
 }
 
-Refusal CopyLeaseDuration(const v1::QueueSettings& from, const ApiSettings&, storage::v1::QueueSettings* to) {
-  int64_t us = 0;
-  if (!CopySpan(from.lease_duration(), kLeaseDurationMin, kLeaseDurationMax, &us)) {
-    return BadField("settings.lease_duration", "LEASE_DURATION_OUT_OF_RANGE",
-                    "must be from 1s to 12 hours (43200s); 0 means the node's default");
-  }
-  to->set_lease_duration_us(us);
-  return std::nullopt;
+Error BadMaxAttempts(std::string field) {
+  return BadField(std::move(field), "MAX_ATTEMPTS_OUT_OF_RANGE", "must be 1-1,000; 0 means no limit");
 }
 
-Refusal CopyMaxAttempts(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
-  if (from.max_attempts() > kMaxAttemptsMax) {
-    return BadField("settings.max_attempts", "MAX_ATTEMPTS_OUT_OF_RANGE", "must be 1-1,000; 0 means no limit");
-  }
-  to->set_max_attempts(from.has_max_attempts() ? from.max_attempts() : settings.max_attempts);
-  return std::nullopt;
+Error BadDedupWindow(std::string field) {
+  return BadField(std::move(field), "DEDUP_WINDOW_OUT_OF_RANGE", "must be from 1s to 7 days (604800s)");
 }
 
-Refusal CopyRetryDelay(const v1::QueueSettings& from, const ApiSettings&, storage::v1::QueueSettings* to) {
-  const std::optional<int64_t> us = ToDelay(from.retry_delay());
-  if (!us) return BadDelay("settings.retry_delay");
-  to->set_retry_delay_us(*us);
-  return std::nullopt;
-}
-
-Refusal CopyRetryDelayMax(const v1::QueueSettings& from, const ApiSettings&, storage::v1::QueueSettings* to) {
-  const std::optional<int64_t> us = ToDelay(from.retry_delay_max());
-  if (!us) return BadDelay("settings.retry_delay_max");
-  to->set_retry_delay_max_us(*us);
-  return std::nullopt;
-}
-
-Refusal CopyDedupWindow(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
-  int64_t us = absl::ToInt64Microseconds(settings.dedup_window);
-  if (!IsZero(from.dedup_window()) && !CopySpan(from.dedup_window(), absl::Seconds(1), kDedupWindowMax, &us)) {
-    return BadField("settings.dedup_window", "DEDUP_WINDOW_OUT_OF_RANGE", "must be from 1s to 7 days (604800s)");
-  }
-  to->set_dedup_window_us(us);
-  return std::nullopt;
-}
-
-Refusal BadTtl(std::string field) {
+Error BadTtl(std::string field) {
   return BadField(std::move(field), "TTL_OUT_OF_RANGE", "must be from 1s to 366 days (31622400s); 0 means never");
 }
 
-Refusal CopyDefaultTtl(const v1::QueueSettings& from, const ApiSettings&, storage::v1::QueueSettings* to) {
-  int64_t us = 0;
-  if (!CopySpan(from.default_ttl(), absl::Seconds(1), kTtlMax, &us)) return BadTtl("settings.default_ttl");
-  to->set_default_ttl_us(us);
-  return std::nullopt;
+Error BadKeepDone(std::string field) {
+  return BadField(std::move(field), "KEEP_DONE_OUT_OF_RANGE",
+                  "must be from 1s to 366 days (31622400s); 0 means no history");
 }
 
-Refusal CopyExpiredTasks(const v1::QueueSettings& from, const ApiSettings&, storage::v1::QueueSettings* to) {
+Refusal CopyExpiredTasks(const Public& from, const ApiSettings&, Stored* to) {
   if (!v1::ExpiredTasks_IsValid(from.expired_tasks())) {
     return BadField("settings.expired_tasks", "EXPIRED_TASKS_INVALID",
                     "must be EXPIRED_TASKS_DEAD (1) or EXPIRED_TASKS_DROP (2)");
@@ -90,36 +80,11 @@ Refusal CopyExpiredTasks(const v1::QueueSettings& from, const ApiSettings&, stor
   return std::nullopt;
 }
 
-Refusal CopyOrderedGroups(const v1::QueueSettings& from, const ApiSettings&, storage::v1::QueueSettings* to) {
-  to->set_ordered_groups(from.ordered_groups());
-  return std::nullopt;
+void FillExpiredTasks(const Stored& from, Public* to) {
+  to->set_expired_tasks(from.drop_expired() ? v1::EXPIRED_TASKS_DROP : v1::EXPIRED_TASKS_DEAD);
 }
 
-Refusal CopyDeadRetention(const v1::QueueSettings& from, const ApiSettings&, storage::v1::QueueSettings* to) {
-  int64_t us = 0;
-  if (!CopySpan(from.dead_letter_retention(), absl::Seconds(1), kTtlMax, &us)) {
-    return BadTtl("settings.dead_letter_retention");
-  }
-  to->set_dead_retention_us(us);
-  return std::nullopt;
-}
-
-Refusal CopyMaxTasks(const v1::QueueSettings& from, const ApiSettings&, storage::v1::QueueSettings* to) {
-  to->set_max_tasks(from.max_tasks());
-  return std::nullopt;
-}
-
-Refusal CopyMaxBytes(const v1::QueueSettings& from, const ApiSettings&, storage::v1::QueueSettings* to) {
-  to->set_max_bytes(from.max_bytes());
-  return std::nullopt;
-}
-
-Refusal CopyMaxLeased(const v1::QueueSettings& from, const ApiSettings&, storage::v1::QueueSettings* to) {
-  to->set_max_leased(from.max_leased());
-  return std::nullopt;
-}
-
-Refusal CopyRate(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
+Refusal CopyRate(const Public& from, const ApiSettings& settings, Stored* to) {
   storage::v1::GroupSettings rate;
   if (Refusal refusal = PlanRate(from.rate(), "settings.rate", settings, &rate)) return refusal;
   to->set_deliveries_per_1000s(rate.deliveries_per_1000s());
@@ -128,103 +93,137 @@ Refusal CopyRate(const v1::QueueSettings& from, const ApiSettings& settings, sto
   return std::nullopt;
 }
 
-// An older member would store even a 0, so this leaves it out. Only an update needs one: see AddReset.
-Refusal CopyGroupRate(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
+Refusal CopyGroupRate(const Public& from, const ApiSettings& settings, Stored* to) {
   storage::v1::GroupSettings each;
   if (Refusal refusal = PlanGroupRate(from.rate_per_group(), "settings.rate_per_group", settings, &each))
     return refusal;
-  if (each.deliveries_per_1000s() == 0) return std::nullopt;
   to->set_group_deliveries_per_1000s(each.deliveries_per_1000s());
   to->set_group_burst(each.burst());
   if (each.has_rate_detail()) *to->mutable_group_rate_detail() = each.rate_detail();
-  return Require(kGroupRates, settings);
-}
-
-// These two leave a 0 out as well.
-Refusal CopyKeepDone(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
-  int64_t us = 0;
-  if (!CopySpan(from.keep_done(), absl::Seconds(1), kTtlMax, &us)) {
-    return BadField("settings.keep_done", "KEEP_DONE_OUT_OF_RANGE",
-                    "must be from 1s to 366 days (31622400s); 0 means no history");
-  }
-  if (us == 0) return std::nullopt;
-  to->set_keep_done_us(us);
-  return Require(kHistory, settings);
-}
-
-Refusal CopyKeepDoneBytes(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
-  if (from.keep_done_bytes() == 0 || from.keep_done_bytes() == kHistoryBytesDefault) return std::nullopt;
-  to->set_keep_done_bytes(from.keep_done_bytes());
-  return Require(kHistory, settings);
-}
-
-// For an update: adds the 0 that the setting's `copy` has left out, if any.
-Refusal AddReset(std::string_view setting, const ApiSettings& settings, storage::v1::QueueSettings* to) {
-  storage::v1::QueueSettings reset;
-  if (setting == "rate_per_group" && !to->has_group_deliveries_per_1000s()) {
-    reset.set_group_deliveries_per_1000s(0);
-    reset.set_group_burst(0);
-  }
-  if (setting == "keep_done" && !to->has_keep_done_us()) reset.set_keep_done_us(0);
-  if (setting == "keep_done_bytes" && !to->has_keep_done_bytes()) reset.set_keep_done_bytes(0);
-  if (reset.ByteSizeLong() == 0) return std::nullopt;
-  if (Refusal refusal = Require(reset.has_group_burst() ? kGroupRates : kHistory, settings)) {
-    // No queue has such a setting before the upgrade.
-    return refusal->code == grpc::StatusCode::UNAVAILABLE ? refusal : std::nullopt;
-  }
-  to->MergeFrom(reset);
   return std::nullopt;
 }
 
-Refusal CopyQueueTimeLimit(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
+// It has the rules of a task's own limit.
+Refusal CopyQueueTimeLimit(const Public& from, const ApiSettings& settings, Stored* to) {
   int64_t us = 0;
   if (Refusal refusal = CopyTimeLimit(from.time_limit(), settings, "settings.time_limit", &us)) return refusal;
-  // An older member would store even a 0, which the others leave out. No queue has a limit while there is one.
-  if (!Require(kTimeLimits, settings).has_value()) to->set_time_limit_us(us);
+  to->set_time_limit_us(us);
   return std::nullopt;
 }
 
-Refusal CopyGroupLimit(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to) {
-  const Refusal too_old = Require(kGroupLimits, settings);
-  // As with the time limit, an older member must not get even a 0.
-  if (!too_old) to->set_max_leased_per_group(from.max_leased_per_group());
-  return from.max_leased_per_group() > 0 ? too_old : std::nullopt;
+// In the order in which they are checked, and in which errors list them.
+constexpr Setting kSettings[] = {
+    {.public_number = Public::kLeaseDurationFieldNumber,
+     .stored_number = Stored::kLeaseDurationUsFieldNumber,
+     .range = {.shortest = kLeaseDurationMin, .longest = kLeaseDurationMax, .error = BadQueueLease}},
+    {.public_number = Public::kMaxAttemptsFieldNumber,
+     .stored_number = Stored::kMaxAttemptsFieldNumber,
+     .range = {.most = kMaxAttemptsMax, .error = BadMaxAttempts},
+     .reset = [](const ApiSettings& node) { return uint64_t{node.max_attempts}; }},
+    {.public_number = Public::kRetryDelayFieldNumber, .stored_number = Stored::kRetryDelayUsFieldNumber},
+    {.public_number = Public::kRetryDelayMaxFieldNumber, .stored_number = Stored::kRetryDelayMaxUsFieldNumber},
+    {.public_number = Public::kDedupWindowFieldNumber,
+     .stored_number = Stored::kDedupWindowUsFieldNumber,
+     .range = {.shortest = absl::Seconds(1), .longest = kDedupWindowMax, .error = BadDedupWindow},
+     .reset = [](const ApiSettings& node) { return static_cast<uint64_t>(node.dedup_window / absl::Microseconds(1)); },
+     .zero_is_absent = true},
+    {.public_number = Public::kDefaultTtlFieldNumber,
+     .stored_number = Stored::kDefaultTtlUsFieldNumber,
+     .range = {.shortest = absl::Seconds(1), .longest = kTtlMax, .error = BadTtl}},
+    {.public_number = Public::kExpiredTasksFieldNumber,
+     .stored_number = Stored::kDropExpiredFieldNumber,
+     .copy = CopyExpiredTasks,
+     .fill = FillExpiredTasks},
+    {.public_number = Public::kOrderedGroupsFieldNumber, .stored_number = Stored::kOrderedGroupsFieldNumber},
+    {.public_number = Public::kDeadLetterRetentionFieldNumber,
+     .stored_number = Stored::kDeadRetentionUsFieldNumber,
+     .range = {.shortest = absl::Seconds(1), .longest = kTtlMax, .error = BadTtl}},
+    {.public_number = Public::kMaxTasksFieldNumber, .stored_number = Stored::kMaxTasksFieldNumber},
+    {.public_number = Public::kMaxBytesFieldNumber, .stored_number = Stored::kMaxBytesFieldNumber},
+    {.public_number = Public::kMaxLeasedFieldNumber, .stored_number = Stored::kMaxLeasedFieldNumber},
+    {.public_number = Public::kRateFieldNumber,
+     .stored_number = Stored::kDeliveriesPer1000SFieldNumber,
+     .copy = CopyRate,
+     .fill = [](const Stored& from, Public* to) { FillRate(RateOf(from), to->mutable_rate()); }},
+    {.public_number = Public::kTimeLimitFieldNumber,
+     .stored_number = Stored::kTimeLimitUsFieldNumber,
+     .feature = &kTimeLimits,
+     .copy = CopyQueueTimeLimit},
+    {.public_number = Public::kMaxLeasedPerGroupFieldNumber,
+     .stored_number = Stored::kMaxLeasedPerGroupFieldNumber,
+     .feature = &kGroupLimits},
+    {.public_number = Public::kRatePerGroupFieldNumber,
+     .stored_number = Stored::kGroupDeliveriesPer1000SFieldNumber,
+     .feature = &kGroupRates,
+     .copy = CopyGroupRate,
+     .fill = [](const Stored& from, Public* to) { FillRate(RatePerGroupOf(from), to->mutable_rate_per_group()); }},
+    {.public_number = Public::kKeepDoneFieldNumber,
+     .stored_number = Stored::kKeepDoneUsFieldNumber,
+     .range = {.shortest = absl::Seconds(1), .longest = kTtlMax, .error = BadKeepDone},
+     .feature = &kHistory},
+    {.public_number = Public::kKeepDoneBytesFieldNumber,
+     .stored_number = Stored::kKeepDoneBytesFieldNumber,
+     .feature = &kHistory,
+     .stored_as_zero = kHistoryBytesDefault},
+};
+
+bool IsGiven(const Setting& setting, const Public& from) {
+  if (setting.zero_is_absent) return !IsZero(DurationField(from, setting.field()));
+  return Public::GetReflection()->HasField(from, setting.field());
 }
 
-// A setting of a queue. `copy` checks its value, or takes the default if it is absent.
-struct Setting {
-  std::string_view name;
-  bool (*is_set)(const v1::QueueSettings&);
-  Refusal (*copy)(const v1::QueueSettings& from, const ApiSettings& settings, storage::v1::QueueSettings* to);
-};
+// Empty if it is out of range.
+std::optional<uint64_t> PlainValueOf(const Setting& setting, const Public& from) {
+  const SettingRange& range = setting.range;
+  if (!IsDurationField(setting.field())) {
+    const uint64_t number = NumberField(from, setting.field());
+    return number <= range.most ? std::optional(number) : std::nullopt;
+  }
+  const std::optional<absl::Duration> span = ToDuration(DurationField(from, setting.field()));
+  if (!span || *span > range.longest || (*span < range.shortest && *span != absl::ZeroDuration())) return std::nullopt;
+  return static_cast<uint64_t>(ToMicrosUp(*span));
+}
 
-constexpr std::array kSettings = {
-    Setting{"lease_duration", [](const v1::QueueSettings& s) { return s.has_lease_duration(); }, CopyLeaseDuration},
-    Setting{"max_attempts", [](const v1::QueueSettings& s) { return s.has_max_attempts(); }, CopyMaxAttempts},
-    Setting{"retry_delay", [](const v1::QueueSettings& s) { return s.has_retry_delay(); }, CopyRetryDelay},
-    Setting{"retry_delay_max", [](const v1::QueueSettings& s) { return s.has_retry_delay_max(); }, CopyRetryDelayMax},
-    Setting{"dedup_window", [](const v1::QueueSettings& s) { return !IsZero(s.dedup_window()); }, CopyDedupWindow},
-    Setting{"default_ttl", [](const v1::QueueSettings& s) { return s.has_default_ttl(); }, CopyDefaultTtl},
-    Setting{"expired_tasks", [](const v1::QueueSettings& s) { return s.expired_tasks() != 0; }, CopyExpiredTasks},
-    Setting{"ordered_groups", [](const v1::QueueSettings& s) { return s.has_ordered_groups(); }, CopyOrderedGroups},
-    Setting{"dead_letter_retention", [](const v1::QueueSettings& s) { return s.has_dead_letter_retention(); },
-            CopyDeadRetention},
-    Setting{"max_tasks", [](const v1::QueueSettings& s) { return s.has_max_tasks(); }, CopyMaxTasks},
-    Setting{"max_bytes", [](const v1::QueueSettings& s) { return s.has_max_bytes(); }, CopyMaxBytes},
-    Setting{"max_leased", [](const v1::QueueSettings& s) { return s.has_max_leased(); }, CopyMaxLeased},
-    Setting{"rate", [](const v1::QueueSettings& s) { return s.has_rate(); }, CopyRate},
-    Setting{"time_limit", [](const v1::QueueSettings& s) { return s.has_time_limit(); }, CopyQueueTimeLimit},
-    Setting{"max_leased_per_group", [](const v1::QueueSettings& s) { return s.has_max_leased_per_group(); },
-            CopyGroupLimit},
-    Setting{"rate_per_group", [](const v1::QueueSettings& s) { return s.has_rate_per_group(); }, CopyGroupRate},
-    Setting{"keep_done", [](const v1::QueueSettings& s) { return s.has_keep_done(); }, CopyKeepDone},
-    Setting{"keep_done_bytes", [](const v1::QueueSettings& s) { return s.has_keep_done_bytes(); }, CopyKeepDoneBytes},
-};
+// Checks the value, or takes the default if it is absent.
+Refusal CopySetting(const Setting& setting, const Public& from, const ApiSettings& settings, Stored* to) {
+  if (setting.copy != nullptr) return setting.copy(from, settings, to);
+  std::optional<uint64_t> value = PlainValueOf(setting, from);
+  if (!value) return setting.range.error("settings." + setting.name());
+  if (setting.reset != nullptr && !IsGiven(setting, from)) value = setting.reset(settings);
+  SetNumberField(to, setting.stored_field(), *value == setting.stored_as_zero ? 0 : *value);
+  return std::nullopt;
+}
+
+void FillSetting(const Setting& setting, const Stored& from, Public* to) {
+  if (setting.fill != nullptr) return setting.fill(from, to);
+  const uint64_t stored = NumberField(from, setting.stored_field());
+  const uint64_t value = stored == 0 ? setting.stored_as_zero : stored;
+  if (!IsDurationField(setting.field())) return SetNumberField(to, setting.field(), value);
+  SetDurationField(to, setting.field(), absl::Microseconds(static_cast<int64_t>(value)));
+}
+
+// A member that lacks the setting's feature would store even a 0, which the others leave out. So the command has a 0
+// only where it can undo another value: in an update, after the upgrade.
+Refusal AddSetting(const Setting& setting, const Public& from, const ApiSettings& settings,
+                   storage::v1::ConfigureQueueCommand* command) {
+  Stored* const all = command->mutable_settings();  // an update is not empty just because its 0 is left out
+  Stored one;
+  if (Refusal refusal = CopySetting(setting, from, settings, &one)) return refusal;
+  if (setting.feature != nullptr) {
+    const bool zero = NumberField(one, setting.stored_field()) == 0;
+    if (zero && command->create()) return std::nullopt;
+    if (Refusal refusal = Require(*setting.feature, settings)) {
+      const bool may_be_upgraded = refusal->code == grpc::StatusCode::UNAVAILABLE;
+      return !zero || may_be_upgraded ? refusal : std::nullopt;
+    }
+  }
+  all->MergeFrom(one);
+  return std::nullopt;
+}
 
 std::string SettingNames() {
   std::string names;
-  for (const Setting& setting : kSettings)
-    absl::StrAppend(&names, names.empty() ? "" : ", ", std::string(setting.name));
+  for (const Setting& setting : kSettings) absl::StrAppend(&names, names.empty() ? "" : ", ", setting.name());
   return names;
 }
 
@@ -267,14 +266,11 @@ Refusal PlanQueueChange(const v1::CreateQueueRequest& request, const ApiSettings
   if (Refusal refusal = CheckNamedQueue(request.queue())) return refusal;
   Command made;
   storage::v1::ConfigureQueueCommand* configure = made.mutable_configure_queue();
-  for (const Setting& setting : kSettings) {
-    if (Refusal refusal = setting.copy(request.settings(), settings, configure->mutable_settings())) return refusal;
-  }
-  // A member that has not been heard from yet may be an older one.
-  if (configure->settings().time_limit_us() == 0) configure->mutable_settings()->clear_time_limit_us();
-  if (configure->settings().max_leased_per_group() == 0) configure->mutable_settings()->clear_max_leased_per_group();
-  configure->set_queue(request.queue());
   configure->set_create(true);
+  for (const Setting& setting : kSettings) {
+    if (Refusal refusal = AddSetting(setting, request.settings(), settings, configure)) return refusal;
+  }
+  configure->set_queue(request.queue());
   configure->set_call(static_cast<uint32_t>(RandomNumber()));
   *command = made.SerializeAsString();
   return std::nullopt;
@@ -284,17 +280,16 @@ Refusal PlanQueueChange(const v1::UpdateQueueRequest& request, const ApiSettings
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
   const std::vector<std::string> paths = PathsOf(request.update_mask());
   for (const std::string& path : paths) {
-    const bool known = std::any_of(kSettings.begin(), kSettings.end(), [&](const auto& s) { return s.name == path; });
+    const bool known = std::ranges::count(kSettings, path, &Setting::name) > 0;
     if (!known) return BadField("update_mask", "UPDATE_MASK_INVALID", absl::StrCat("must name ", SettingNames()));
   }
   Command made;
   storage::v1::ConfigureQueueCommand* configure = made.mutable_configure_queue();
   for (const Setting& setting : kSettings) {
-    const bool chosen = paths.empty() ? setting.is_set(request.settings())
-                                      : std::find(paths.begin(), paths.end(), setting.name) != paths.end();
+    const bool chosen =
+        paths.empty() ? IsGiven(setting, request.settings()) : std::ranges::count(paths, setting.name()) > 0;
     if (!chosen) continue;
-    if (Refusal refusal = setting.copy(request.settings(), settings, configure->mutable_settings())) return refusal;
-    if (Refusal refusal = AddReset(setting.name, settings, configure->mutable_settings())) return refusal;
+    if (Refusal refusal = AddSetting(setting, request.settings(), settings, configure)) return refusal;
   }
   if (!configure->has_settings()) {
     return BadField("settings", "SETTINGS_EMPTY", absl::StrCat("must have at least one of ", SettingNames()));
@@ -362,30 +357,14 @@ Refusal PlanQueueChange(const v1::DeleteQueueRequest& request, storage::v1::Comm
 }
 
 void FillSettings(const storage::v1::QueueSettings& from, v1::QueueSettings* to) {
-  *to->mutable_lease_duration() = ToProto(absl::Microseconds(from.lease_duration_us()));
-  to->set_max_attempts(from.max_attempts());
-  *to->mutable_retry_delay() = ToProto(absl::Microseconds(from.retry_delay_us()));
-  *to->mutable_retry_delay_max() = ToProto(absl::Microseconds(from.retry_delay_max_us()));
-  *to->mutable_dedup_window() = ToProto(absl::Microseconds(from.dedup_window_us()));
-  *to->mutable_default_ttl() = ToProto(absl::Microseconds(from.default_ttl_us()));
-  to->set_expired_tasks(from.drop_expired() ? v1::EXPIRED_TASKS_DROP : v1::EXPIRED_TASKS_DEAD);
-  to->set_ordered_groups(from.ordered_groups());
-  *to->mutable_dead_letter_retention() = ToProto(absl::Microseconds(from.dead_retention_us()));
-  to->set_max_tasks(from.max_tasks());
-  to->set_max_bytes(from.max_bytes());
-  to->set_max_leased(from.max_leased());
-  FillRate(RateOf(from), to->mutable_rate());
-  FillRate(RatePerGroupOf(from), to->mutable_rate_per_group());
-  to->set_max_leased_per_group(from.max_leased_per_group());
-  *to->mutable_time_limit() = ToProto(absl::Microseconds(from.time_limit_us()));
-  *to->mutable_keep_done() = ToProto(absl::Microseconds(from.keep_done_us()));
-  to->set_keep_done_bytes(HistoryBytesMax(from));
+  for (const Setting& setting : kSettings) FillSetting(setting, from, to);
 }
 
 void FillDefaultSettings(const ApiSettings& settings, v1::QueueSettings* to) {
   storage::v1::QueueSettings defaults;
-  defaults.set_dedup_window_us(absl::ToInt64Microseconds(settings.dedup_window));
-  defaults.set_max_attempts(settings.max_attempts);
+  for (const Setting& setting : kSettings) {
+    if (setting.reset != nullptr) SetNumberField(&defaults, setting.stored_field(), setting.reset(settings));
+  }
   FillSettings(defaults, to);
 }
 
