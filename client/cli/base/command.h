@@ -96,11 +96,6 @@ absl::Status CheckMember(const Common& common, const std::string& address, const
 
 v1::NewTask ToTask(const TaskFields& fields, std::string payload);
 
-// The settings of a queue, for people.
-std::string SettingsTable(const v1::QueueSettings& settings);
-// Such as "5 per second, 10 at once", or "no limit".
-std::string RateText(const v1::Rate& rate);
-
 // The start of a task's payload, for a table.
 std::string PreviewCell(const v1::ListedTask& listed);
 

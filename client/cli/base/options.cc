@@ -19,6 +19,12 @@ Option Option::Excludes(Option other) const { return {option->excludes(other.opt
 Option Option::Needs(Option other) const { return {option->needs(other.option)}; }
 bool Option::given() const { return option->count() > 0; }
 
+std::string NumberType(uint64_t least, uint64_t most) {
+  return most == kAny ? "NUMBER" : absl::StrCat(least, "-", most);
+}
+
+std::string RateType(double least) { return absl::StrCat("NUMBER:FLOAT in [", least, " - ", double{kRateMax}, "]"); }
+
 Command Command::Add(const std::string& name, const std::string& help, decltype(Invocation::run) run) const {
   CLI::App* command = app->add_subcommand(name, help);
   return {command->callback([to = invocation, run = std::move(run)] { to->run = run; }), invocation};
@@ -91,10 +97,9 @@ Option Command::Duration(const std::string& name, absl::Duration& to, const std:
       .Type("DURATION");
 }
 
-Option Command::Rate(std::optional<double>& to, const std::string& help, double least, const std::string& name) const {
-  constexpr double kMost = kRateMax;
-  return Value(name, help, [&to, least](const auto& text) { return Store(text, RateIn(text, least, kMost), to); })
-      .Type(absl::StrCat("NUMBER:FLOAT in [", least, " - ", kMost, "]"));
+Option Command::Rate(std::optional<double>& to, const std::string& help, double least) const {
+  const auto take = [&to, least](const auto& text) { return Store(text, RateIn(text, least, kRateMax), to); };
+  return Value("--rate", help, take).Type(RateType(least));
 }
 
 std::vector<std::string> MarkValues(const CLI::App& fila, const std::vector<std::string>& arguments) {

@@ -42,6 +42,10 @@ struct Option {
   CLI::Option* option;
 };
 
+// For Option::Type.
+std::string NumberType(uint64_t least, uint64_t most);
+std::string RateType(double least);
+
 // What parsing has found out.
 struct Invocation {
   std::function<int(const Common&, Console&)> run;
@@ -89,15 +93,14 @@ struct Command {
   Option Number(const std::string& name, Whole& to, const std::string& help, uint64_t least, uint64_t most) const {
     return Value(name, help,
                  [&to, least, most](const auto& text) { return Store(text, NumberIn(text, least, most), to); })
-        .Type(most == kAny ? "NUMBER" : std::to_string(least) + "-" + std::to_string(most));
+        .Type(NumberType(least, most));
   }
   template <typename Whole>
   Option Size(const std::string& name, Whole& to, const std::string& help, uint64_t most) const {
     return Value(name, help, [&to, most](const auto& text) { return Store(text, SizeUpTo(text, most), to); })
-        .Type(most == kAny ? "NUMBER" : "0-" + std::to_string(most));
+        .Type(NumberType(0, most));
   }
-  Option Rate(std::optional<double>& to, const std::string& help, double least,
-              const std::string& name = "--rate") const;
+  Option Rate(std::optional<double>& to, const std::string& help, double least) const;
 
   CLI::App* app;
   Invocation* invocation;

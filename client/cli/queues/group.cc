@@ -9,6 +9,7 @@
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
+#include "client/cli/queues/queue_keys.h"
 #include "client/cli/queues/setting_notes.h"
 #include "client/cli/queues/task.h"
 

@@ -5,11 +5,8 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/table.h"
-#include "client/cli/queues/setting_notes.h"
+#include "client/cli/queues/queue_keys.h"
 #include "client/cli/queues/task.h"
-#include "common/proto_time.h"
-#include "common/rate_text.h"
-#include "common/values.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
@@ -26,14 +23,6 @@ std::string PausedIn(const Counts& counts) {
   if (counts.deliveries_paused() && counts.enqueues_paused()) return "all";
   return counts.deliveries_paused() ? "deliveries" : counts.enqueues_paused() ? "enqueues" : "-";
 }
-
-// A setting of 0 is shown as `zero`.
-std::string Shown(const google::protobuf::Duration& duration, const std::string& zero) {
-  const absl::Duration shown = FromProto(duration);
-  return shown == absl::ZeroDuration() ? zero : absl::FormatDuration(shown);
-}
-
-std::string Limit(uint64_t most) { return most == 0 ? "no limit" : absl::StrCat(most); }
 
 template <typename Counts>
 std::vector<std::string> Row(const Counts& counts) {
@@ -96,41 +85,6 @@ int RunQueueStats(const Common& common, const std::string& queue, Console& conso
 }
 
 }  // namespace
-
-std::string RateText(const v1::Rate& rate) {
-  if (rate.per_second() == 0) return "no limit";
-  return absl::StrCat(RateInWords(rate.per_second()), ", ", rate.burst(), " at once");
-}
-
-std::string SettingsTable(const v1::QueueSettings& settings) {
-  absl::Duration first = FromProto(settings.retry_delay());
-  const absl::Duration longest = LongestRetryDelay(settings);
-  if (first == absl::ZeroDuration()) first = std::min(absl::Milliseconds(100), longest);
-  const std::string retry =
-      Shown(ToProto(first), "") + (longest > first ? ", doubling up to " + Shown(ToProto(longest), "") : "");
-  std::string leased = Limit(settings.max_leased());
-  if (const uint32_t most = settings.max_leased_per_group(); most > 0) {
-    leased = absl::StrCat(settings.max_leased() == 0 ? "" : leased + ", and ", most, " per group");
-  }
-  std::string history = Shown(settings.keep_done(), "");
-  history = history.empty() ? "none" : absl::StrCat(history, ", up to ", FormatSize(settings.keep_done_bytes()));
-  return Table({{"lease", Shown(settings.lease_duration(), "as the node says (lease_default)")},
-                {"max attempts", Limit(settings.max_attempts())},
-                {"time limit", Shown(settings.time_limit(), "none")},
-                {"retry after", retry},
-                {"dedup window", Shown(settings.dedup_window(), "0s")},
-                {"ttl", Shown(settings.default_ttl(), "none")},
-                {"expired tasks", settings.expired_tasks() == v1::EXPIRED_TASKS_DROP ? "dropped" : "dead letters"},
-                {"groups", settings.ordered_groups() ? "in order, one task at a time" : "take turns"},
-                {"dead letters", Shown(settings.dead_letter_retention(), "kept")},
-                {"max tasks", Limit(settings.max_tasks())},
-                {"max bytes", Limit(settings.max_bytes())},
-                {"max leased", leased},
-                {"rate", RateText(settings.rate())},
-                {"group rate", RateText(settings.rate_per_group())},
-                {"history", history}},
-               Numbers::kLeft);
-}
 
 void DeclareQueue(Command fila) {
   auto& name = fila.New<std::string>();
