@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/base/output.h"
+#include "client/cli/base/pages.h"
 #include "client/cli/base/table.h"
 #include "client/cli/cluster/nodes.h"
 #include "common/lineage.h"
@@ -103,13 +104,11 @@ void CountTasksOf(const Common& common, Side& side) {
   v1::ListQueuesRequest request;
   request.set_page_size(kQueuesPerCount);
   uint64_t tasks = 0;
-  do {
-    const auto page = client.ListLocalQueues(request);
+  for (const auto& page : Pages(client, &client::Client::ListLocalQueues, request)) {
     if (!page.ok()) return;
     for (const v1::QueueSummary& queue : page->queues()) tasks += TasksOf(queue);
     side.tasks_exact = page->index() >= SelfIn(node.status).prepared_index();
-    request.set_page_token(page->next_page_token());
-  } while (!request.page_token().empty());
+  }
   side.tasks = tasks;
 }
 

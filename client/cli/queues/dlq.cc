@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/pages.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/task.h"
@@ -59,10 +60,9 @@ v1::RedriveTasksRequest RequestOf(const DlqSettings& settings) {
   return request;
 }
 
-// Makes a call, and waits until its tasks are ready.
-absl::Status Redrive(client::Client& client, const DlqSettings& settings, const v1::RedriveTasksRequest& request,
-                     v1::RedriveTasksResponse* sum) {
-  const auto redriven = client.RedriveTasks(request);
+// Counts the answer of one call, and waits until its tasks are ready.
+absl::Status AwaitRedriven(const absl::StatusOr<v1::RedriveTasksResponse>& redriven, const DlqSettings& settings,
+                           v1::RedriveTasksResponse* sum) {
   if (!redriven.ok()) return redriven.status();
   Add(*redriven, sum);
   const bool more = !redriven->next_page_token().empty();
@@ -79,7 +79,7 @@ absl::Status RedriveNamed(client::Client& client, const DlqSettings& settings, v
   for (auto at = task_ids.begin(); at != task_ids.end();) {
     v1::RedriveTasksRequest request = RequestOf(settings);
     for (size_t i = 0; i < kTasksPerCall && at != task_ids.end(); ++i, ++at) request.add_task_ids(*at);
-    if (const absl::Status status = Redrive(client, settings, request, sum); !status.ok()) return status;
+    if (absl::Status status = AwaitRedriven(client.RedriveTasks(request), settings, sum); !status.ok()) return status;
   }
   return absl::OkStatus();
 }
@@ -88,10 +88,9 @@ absl::Status RedriveNamed(client::Client& client, const DlqSettings& settings, v
 absl::Status RedriveFound(client::Client& client, const DlqSettings& settings, v1::RedriveTasksResponse* sum) {
   v1::RedriveTasksRequest request = RequestOf(settings);
   if (!request.has_filter()) request.mutable_filter();  // so that there are pages
-  do {
-    if (const absl::Status status = Redrive(client, settings, request, sum); !status.ok()) return status;
-    request.set_page_token(sum->next_page_token());
-  } while (!request.page_token().empty());
+  for (const auto& page : Pages(client, &client::Client::RedriveTasks, request)) {
+    if (absl::Status status = AwaitRedriven(page, settings, sum); !status.ok()) return status;
+  }
   return absl::OkStatus();
 }
 
@@ -102,10 +101,8 @@ int RunDlqList(const Common& common, const DlqSettings& settings, Console& conso
   request.set_queue(settings.tasks.queue);
   *request.mutable_filter() = FilterOf(settings.tasks);
   if (settings.tasks.cause.empty()) request.mutable_filter()->add_states(v1::TASK_STATE_DEAD);
-  request.set_page_size(kPageSize);
   request.set_with_preview(common.format == Format::kPeople);
-  do {
-    const auto page = client.ListTasks(request);
+  for (const auto& page : Pages(client, &client::Client::ListTasks, request)) {
     if (!page.ok()) return FailNamed(console, "dlq list", WithUpgradeHint(page.status()));
     for (const v1::ListedTask& listed : page->tasks()) {
       if (common.format == Format::kJson) {
@@ -114,8 +111,7 @@ int RunDlqList(const Common& common, const DlqSettings& settings, Console& conso
         rows.push_back(Row(listed));
       }
     }
-    request.set_page_token(page->next_page_token());
-  } while (!request.page_token().empty());
+  }
   if (common.format == Format::kPeople) {
     console.out << (rows.size() == 1 ? std::string("no dead letters\n") : SparseTable(std::move(rows), 1));
   }

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_join.h"
 #include "client/cli/base/output.h"
+#include "client/cli/base/pages.h"
 #include "client/cli/queues/notes.h"
 #include "common/names.h"
 #include "common/proto_time.h"
@@ -168,16 +169,14 @@ std::vector<std::string> Leftovers::Find(const v1::TaskFilter& filter, const std
   v1::ListTasksRequest ask;
   ask.set_queue(queue_);
   *ask.mutable_filter() = filter;
-  ask.set_page_size(kPageSize);
   std::vector<std::string> ids;
-  for (int pages = 0; pages < kSearchedPagesMax && ids.size() <= kNamedMax; ++pages) {
-    const auto page = client_.ListTasks(ask);
+  int pages = 0;
+  for (const auto& page : Pages(client_, &client::Client::ListTasks, ask)) {
     if (!page.ok()) break;
     for (const v1::ListedTask& listed : page->tasks()) {
       if (listed.task().task_id().starts_with(id_prefix)) ids.push_back(listed.task().task_id());
     }
-    if (page->next_page_token().empty()) break;
-    ask.set_page_token(page->next_page_token());
+    if (++pages == kSearchedPagesMax || ids.size() > kNamedMax) break;
   }
   return ids;
 }

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "client/cli/base/pages.h"
+
 namespace fila::cli {
 
 std::string NumberOf(uint64_t number, const char* noun) {
@@ -19,16 +21,12 @@ std::optional<v1::GetQueueStatsResponse> StatsForNotes(client::Client& client, c
 std::optional<v1::Schedule> ScheduleForNotes(const Common& common,
                                              const std::function<bool(const v1::ListedSchedule&)>& matches) {
   client::Client client(OptionsForNotes(common));
-  v1::ListSchedulesRequest ask;
-  ask.set_page_size(kPageSize);
-  do {
-    const auto page = client.ListSchedules(ask);
+  for (const auto& page : Pages(client, &client::Client::ListSchedules)) {
     if (!page.ok()) break;
     for (const v1::ListedSchedule& listed : page->schedules()) {
       if (matches(listed)) return listed.schedule();
     }
-    ask.set_page_token(page->next_page_token());
-  } while (!ask.page_token().empty());
+  }
   return std::nullopt;
 }
 

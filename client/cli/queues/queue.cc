@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/pages.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/queue_keys.h"
 #include "client/cli/queues/task.h"
@@ -40,17 +41,13 @@ std::vector<std::string> Row(const Counts& counts) {
 int RunQueueList(const Common& common, Console& console) {
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {Headings()};
-  v1::ListQueuesRequest request;
-  request.set_page_size(kPageSize);
-  do {
-    const auto page = client.ListQueues(request);
+  for (const auto& page : Pages(client, &client::Client::ListQueues)) {
     if (!page.ok()) return Fail(console, "queue list", page.status());
     for (const v1::QueueSummary& queue : page->queues()) {
       if (common.format == Format::kJson) console.out << Print(ToJson(queue)) << '\n';
       rows.push_back(Row(queue));
     }
-    request.set_page_token(page->next_page_token());
-  } while (!request.page_token().empty());
+  }
   if (common.format == Format::kPeople) console.out << Table(rows);
   console.out.flush();
   return kExitDone;

@@ -3,6 +3,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/pages.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
@@ -101,17 +102,13 @@ int RunScheduleCreate(const Common& common, const ScheduleSettings& settings, Co
 int RunScheduleList(const Common& common, Console& console) {
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {{"schedule", "when", "queue", "next", "tasks", "problem"}};
-  v1::ListSchedulesRequest request;
-  request.set_page_size(kPageSize);
-  do {
-    const auto page = client.ListSchedules(request);
+  for (const auto& page : Pages(client, &client::Client::ListSchedules)) {
     if (!page.ok()) return Fail(console, "schedule list", page.status());
     for (const v1::ListedSchedule& schedule : page->schedules()) {
       if (common.format == Format::kJson) console.out << Print(ToJson(schedule)) << '\n';
       rows.push_back(Row(schedule));
     }
-    request.set_page_token(page->next_page_token());
-  } while (!request.page_token().empty());
+  }
   if (common.format == Format::kPeople) console.out << Table(rows, Numbers::kLeft);
   console.out.flush();
   return kExitDone;

@@ -7,6 +7,7 @@
 #include "absl/time/clock.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
+#include "client/cli/base/pages.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/caller_trace.h"
@@ -114,18 +115,14 @@ int RunSetWait(const Common& common, const SetSettings& settings, Console& conso
 int RunSetList(const Common& common, Console& console) {
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {{"set", "state", "pending", "done", "failed", "queue", "parent"}};
-  v1::ListSetsRequest request;
-  request.set_page_size(kPageSize);
-  do {
-    const auto page = client.ListSets(request);
+  for (const auto& page : Pages(client, &client::Client::ListSets)) {
     if (!page.ok()) return Fail(console, "set list", page.status());
     for (const v1::TaskSet& set : page->sets()) {
       if (common.format == Format::kJson) console.out << Print(ToJson(set)) << '\n';
       rows.push_back({set.name(), SetStateOf(set), absl::StrCat(set.pending()), absl::StrCat(set.done()),
                       absl::StrCat(set.failed()), set.queue(), set.parent().empty() ? "-" : set.parent()});
     }
-    request.set_page_token(page->next_page_token());
-  } while (!request.page_token().empty());
+  }
   if (common.format == Format::kPeople) console.out << SparseTable(std::move(rows), 1);
   console.out.flush();
   return kExitDone;

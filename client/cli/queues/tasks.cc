@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/pages.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/notes.h"
@@ -128,14 +129,10 @@ int ChangeTasks(const Common& common, const TasksSettings& settings, Console& co
 absl::StatusOr<std::vector<std::string>> QueuesToList(client::Client& client, const TasksSettings& settings) {
   if (!settings.all_queues) return std::vector{settings.queue};
   std::vector<std::string> names;
-  v1::ListQueuesRequest request;
-  request.set_page_size(kPageSize);
-  do {
-    const auto page = client.ListQueues(request);
+  for (const auto& page : Pages(client, &client::Client::ListQueues)) {
     if (!page.ok()) return page.status();
     for (const v1::QueueSummary& queue : page->queues()) names.push_back(queue.queue());
-    request.set_page_token(page->next_page_token());
-  } while (!request.page_token().empty());
+  }
   return names;
 }
 
@@ -149,15 +146,17 @@ absl::StatusOr<bool> ListQueue(client::Client& client, const std::string& queue,
   if (!settings.task_ids.empty()) request.set_task_id(settings.task_ids.front());
   request.set_with_payload(settings.with_payload);
   request.set_with_preview(format == Format::kPeople && !settings.with_payload);
-  do {
-    request.set_page_size(static_cast<uint32_t>(std::min<uint64_t>(left, kPageSize)));
-    const auto page = client.ListTasks(request);
+  const auto page_size = [&left] { return static_cast<uint32_t>(std::min<uint64_t>(left, kPageSize)); };
+  request.set_page_size(page_size());
+  Pages pages(client, &client::Client::ListTasks, request);
+  for (const auto& page : pages) {
     if (!page.ok()) return page.status();
     for (const v1::ListedTask& listed : page->tasks()) show(listed);
     left -= static_cast<uint64_t>(page->tasks_size());
-    request.set_page_token(page->next_page_token());
-  } while (left > 0 && !request.page_token().empty());
-  return !request.page_token().empty();
+    if (left == 0) return !page->next_page_token().empty();
+    pages.request().set_page_size(page_size());
+  }
+  return false;
 }
 
 int RunTaskList(const Common& common, const TasksSettings& settings, Console& console) {

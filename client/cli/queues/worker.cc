@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
+#include "client/cli/base/pages.h"
 #include "client/cli/base/table.h"
 #include "common/cut_text.h"
 #include "nlohmann/json.hpp"
@@ -98,9 +99,7 @@ int RunWorkerList(const Common& common, const WorkerListSettings& settings, Cons
   std::string missing;
   v1::ListWorkersRequest request;
   request.set_queue(settings.queue);
-  request.set_page_size(kPageSize);
-  do {
-    const auto page = client.ListWorkers(request);
+  for (const auto& page : Pages(client, &client::Client::ListWorkers, request)) {
     if (!page.ok()) return Fail(console, "worker list", page.status());
     for (const v1::WorkerSummary& worker : page->workers()) {
       if (common.format == Format::kJson) console.out << Print(ToJson(worker)) << '\n';
@@ -108,8 +107,7 @@ int RunWorkerList(const Common& common, const WorkerListSettings& settings, Cons
       totals.Add(worker);
     }
     if (missing.empty()) missing = absl::StrJoin(page->missing_nodes(), ", node ");
-    request.set_page_token(page->next_page_token());
-  } while (!request.page_token().empty());
+  }
   if (common.format == Format::kPeople) console.out << DescribeWorkers(settings, std::move(rows), totals);
   console.out.flush();
   if (!missing.empty()) {

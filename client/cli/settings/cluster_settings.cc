@@ -1,24 +1,21 @@
 #include "client/cli/settings/cluster_settings.h"
 
 #include "client/cli/base/command.h"
+#include "client/cli/base/pages.h"
 #include "client/cli/settings/keys.h"
 
 namespace fila::cli {
 
 absl::StatusOr<ClusterQueues> ReadAllQueues(client::Client& client) {
   ClusterQueues all;
-  v1::ListQueuesRequest request;
-  request.set_page_size(kPageSize);
-  do {
-    const auto page = client.ListQueues(request);
+  for (const auto& page : Pages(client, &client::Client::ListQueues)) {
     if (!page.ok()) return page.status();
     if (!page->has_default_settings()) return NodeTooOldForFiles();
     all.defaults = page->default_settings();
     for (const v1::QueueSummary& queue : page->queues()) {
       if (!queue.temporary()) all.queues[queue.queue()] = queue.settings();
     }
-    request.set_page_token(page->next_page_token());
-  } while (!request.page_token().empty());
+  }
   return all;
 }
 
@@ -30,29 +27,23 @@ absl::StatusOr<std::map<std::string, v1::GroupSettings>> ReadOwnGroupSettings(cl
   request.set_max_groups(kPageSize);
   request.set_only_restricted(true);
   request.set_by_name(true);
-  do {
-    const auto page = client.ListGroups(request);
+  for (const auto& page : Pages(client, &client::Client::ListGroups, request)) {
     if (absl::IsNotFound(page.status())) break;
     if (!page.ok()) return page.status();
     if (page->total_groups() != 0) return NodeTooOldForFiles();  // it has ignored by_name
     for (const v1::GroupSummary& group : page->groups()) {
       if (group.settings().has_rate() || group.settings().has_max_leased()) all[group.group()] = group.settings();
     }
-    request.set_page_token(page->next_page_token());
-  } while (!request.page_token().empty());
+  }
   return all;
 }
 
 absl::StatusOr<std::map<std::string, v1::Schedule>> ReadAllSchedules(client::Client& client) {
   std::map<std::string, v1::Schedule> all;
-  v1::ListSchedulesRequest request;
-  request.set_page_size(kPageSize);
-  do {
-    const auto page = client.ListSchedules(request);
+  for (const auto& page : Pages(client, &client::Client::ListSchedules)) {
     if (!page.ok()) return page.status();
     for (const v1::ListedSchedule& listed : page->schedules()) all[listed.schedule().name()] = listed.schedule();
-    request.set_page_token(page->next_page_token());
-  } while (!request.page_token().empty());
+  }
   return all;
 }
 

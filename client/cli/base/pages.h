@@ -1,0 +1,60 @@
+// The pages of a listing, as in `for (const auto& page : Pages(client, &client::Client::ListQueues))`.
+#ifndef FILA_CLIENT_CLI_BASE_PAGES_H_
+#define FILA_CLIENT_CLI_BASE_PAGES_H_
+
+#include <iterator>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "client/cli/base/command.h"
+#include "client/client.h"
+
+namespace fila::cli {
+
+// Asks for a page only when the loop comes to it. An error is the last page. For one loop, on one thread.
+template <typename Request, typename Response>
+class Pages {
+ public:
+  struct Iterator {
+    const absl::StatusOr<Response>& operator*() const { return pages->page_; }
+    void operator++() { ended = !pages->Turn(); }
+    bool operator==(std::default_sentinel_t) const { return ended; }
+
+    Pages* pages;
+    bool ended = false;
+  };
+
+  // A page_size of 0 becomes kPageSize.
+  Pages(client::Client& client, absl::StatusOr<Response> (client::Client::*call)(Request), Request request = {})
+      : client_(client), call_(call), request_(std::move(request)) {
+    if constexpr (requires { request_.page_size(); }) {
+      if (request_.page_size() == 0) request_.set_page_size(kPageSize);
+    }
+  }
+
+  Iterator begin() {
+    page_ = (client_.*call_)(request_);
+    return {this};
+  }
+  std::default_sentinel_t end() const { return {}; }
+
+  // The request for the next page.
+  Request& request() { return request_; }
+
+ private:
+  bool Turn() {
+    if (!page_.ok() || page_->next_page_token().empty()) return false;
+    request_.set_page_token(page_->next_page_token());
+    page_ = (client_.*call_)(request_);
+    return true;
+  }
+
+  client::Client& client_;
+  absl::StatusOr<Response> (client::Client::*const call_)(Request);
+  Request request_;
+  absl::StatusOr<Response> page_;
+};
+
+}  // namespace fila::cli
+
+#endif  // FILA_CLIENT_CLI_BASE_PAGES_H_
