@@ -88,12 +88,11 @@ class ChangeFinder {
       absl::StatusOr<ClusterQueues> all = ReadAllQueues(client_);
       if (!all.ok()) return all.status();
       now_ = *std::move(all);
-      for (const auto& [name, settings] : now_.queues) file.queues.try_emplace(name);
+      for (const auto& [name, queue] : now_.queues) file.queues.try_emplace(name);
     }
     for (const auto& [name, queue] : file.queues) {
       if (absl::Status status = prune_ ? absl::OkStatus() : ReadQueue(name); !status.ok()) return status;
-      if (absl::Status status = CheckHistoryStays(name, queue); !status.ok()) return status;
-      FindOfQueue(name, queue);
+      if (absl::Status status = FindOfQueue(name, queue); !status.ok()) return status;
       if (absl::Status status = FindOfGroups(name, queue.groups); !status.ok()) return status;
     }
     return FindOfSchedules(file);
@@ -110,7 +109,7 @@ class ChangeFinder {
     const auto stats = client_.GetQueueStats(std::move(request));
     if (!stats.ok()) return absl::IsNotFound(stats.status()) ? absl::OkStatus() : stats.status();
     if (!stats->settings().has_keep_done()) return NodeTooOldForFiles();
-    if (!stats->temporary()) now_.queues[name] = stats->settings();
+    if (!stats->temporary()) now_.queues[name] = {stats->settings(), stats->kept_bytes()};
     return absl::OkStatus();
   }
 
@@ -129,14 +128,12 @@ class ChangeFinder {
   }
 
   // An old file must not undo a longer history that somebody has asked for since.
-  absl::Status CheckHistoryStays(const std::string& name, const FileQueue& wanted) {
-    const auto now = now_.queues.find(name);
-    if (now == now_.queues.end()) return absl::OkStatus();
-    const v1::QueueSettings stored = AsStored(wanted.settings, now_.defaults).value();
-    const auto named = [&wanted](const SettingKey& key) { return NamesSetting(wanted, key); };
-    for (const KeyDifference& difference : DifferencesOf(now->second, stored, named)) {
+  absl::Status CheckHistoryStays(const std::string& name, const std::vector<KeyDifference>& differences,
+                                 const v1::QueueSettings& stored) {
+    const uint64_t kept_bytes = now_.queues.at(name).kept_bytes;
+    for (const KeyDifference& difference : differences) {
       absl::StatusOr<bool> removes = false;
-      if (difference.key->name == "keep_done_bytes") removes = KeepsMoreThan(name, stored.keep_done_bytes());
+      if (difference.key->name == "keep_done_bytes") removes = kept_bytes > stored.keep_done_bytes();
       if (difference.key->name == "keep_done") removes = KeepsOlderThan(name, stored.keep_done());
       if (!removes.ok()) return removes.status();
       if (!*removes) continue;
@@ -145,14 +142,6 @@ class ChangeFinder {
                                                         "; if you want that, set it with `fila queue update` first"));
     }
     return absl::OkStatus();
-  }
-
-  absl::StatusOr<bool> KeepsMoreThan(const std::string& queue, uint64_t bytes) {
-    v1::GetQueueStatsRequest request;
-    request.set_queue(queue);
-    const auto stats = client_.GetQueueStats(std::move(request));
-    if (!stats.ok()) return stats.status();
-    return stats->kept_bytes() > bytes;
   }
 
   absl::StatusOr<bool> KeepsOlderThan(const std::string& queue, const google::protobuf::Duration& age) {
@@ -167,7 +156,7 @@ class ChangeFinder {
     return !page->tasks().empty();
   }
 
-  void FindOfQueue(const std::string& name, const FileQueue& wanted) {
+  absl::Status FindOfQueue(const std::string& name, const FileQueue& wanted) {
     const auto named = [&wanted](const SettingKey& key) { return NamesSetting(wanted, key); };
     const auto now = now_.queues.find(name);
     if (now == now_.queues.end()) {
@@ -180,9 +169,9 @@ class ChangeFinder {
              const auto created = client_.CreateQueue(request);
              return created.ok() && !created->settings().has_keep_done() ? NodeTooOldForFiles() : created.status();
            }});
-      return;
+      return absl::OkStatus();
     }
-    const v1::QueueSettings& before = now->second;
+    const v1::QueueSettings& before = now->second.settings;
     const v1::QueueSettings stored = AsStored(wanted.settings, DefaultsFor(wanted, before)).value();
     // A file must name these two to change them, because they can remove the tasks of the history.
     const auto spared = [&](const SettingKey& key) { return !named(key) && key.name.starts_with("keep_done"); };
@@ -191,7 +180,8 @@ class ChangeFinder {
     staying_.History(name, DifferencesOf(before, stored, spared));
     staying_.Keys(TableOfQueue(name), DifferencesOf(before, stored, stays));
     auto differences = DifferencesOf(before, stored, changes);
-    if (differences.empty()) return;
+    if (differences.empty()) return absl::OkStatus();
+    if (absl::Status status = CheckHistoryStays(name, differences, stored); !status.ok()) return status;
     v1::UpdateQueueRequest request;
     request.set_queue(name);
     *request.mutable_settings() = wanted.settings;
@@ -201,6 +191,7 @@ class ChangeFinder {
                         [request, before, stored](const Common& common, Console& console) {
                           NoteQueueChange(common, console, request, before, stored);
                         }});
+    return absl::OkStatus();
   }
 
   absl::Status FindOfGroups(const std::string& queue, std::map<std::string, FileTable<v1::GroupSettings>> groups) {

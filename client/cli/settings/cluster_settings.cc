@@ -13,7 +13,7 @@ absl::StatusOr<ClusterQueues> ReadAllQueues(client::Client& client) {
     if (!page->has_default_settings()) return NodeTooOldForFiles();
     all.defaults = page->default_settings();
     for (const v1::QueueSummary& queue : page->queues()) {
-      if (!queue.temporary()) all.queues[queue.queue()] = queue.settings();
+      if (!queue.temporary()) all.queues[queue.queue()] = {queue.settings(), queue.kept_bytes()};
     }
   }
   return all;

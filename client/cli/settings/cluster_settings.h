@@ -2,6 +2,7 @@
 #ifndef FILA_CLIENT_CLI_SETTINGS_CLUSTER_SETTINGS_H_
 #define FILA_CLIENT_CLI_SETTINGS_CLUSTER_SETTINGS_H_
 
+#include <cstdint>
 #include <map>
 #include <string>
 
@@ -11,7 +12,12 @@
 namespace fila::cli {
 
 struct ClusterQueues {
-  std::map<std::string, v1::QueueSettings> queues;  // without temporary ones
+  struct Queue {
+    v1::QueueSettings settings;
+    uint64_t kept_bytes = 0;  // the size of its history
+  };
+
+  std::map<std::string, Queue> queues;  // without temporary ones
   v1::QueueSettings defaults;
 };
 absl::StatusOr<ClusterQueues> ReadAllQueues(client::Client& client);

@@ -21,8 +21,8 @@ absl::StatusOr<std::string> ExportedFile(client::Client& client) {
   std::string file = "# Queues, groups and schedules of Fila, for `fila apply`.\n";
   const auto queues = ReadAllQueues(client);
   if (!queues.ok()) return queues.status();
-  for (const auto& [queue, settings] : queues->queues) {
-    AppendTable(TableOfQueue(queue), settings, &file);
+  for (const auto& [queue, now] : queues->queues) {
+    AppendTable(TableOfQueue(queue), now.settings, &file);
     const auto groups = ReadOwnGroupSettings(client, queue);
     if (!groups.ok()) return groups.status();
     for (const auto& [group, own] : *groups) AppendTable(TableOfGroup(queue, group), own, &file);
