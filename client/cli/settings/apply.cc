@@ -333,7 +333,7 @@ void DeclareApply(Command fila) {
   apply.Flag("--reset", to.reset,
              "in the file's queues and schedules, also reset the settings that it does not name, and delete other "
              "schedules of these queues");
-  apply.Flag("--prune", to.prune, "as --reset, but for all queues and schedules of the cluster");
+  apply.Flag("--prune", to.prune, "like --reset, but for all queues and schedules of the cluster");
 }
 
 }  // namespace fila::cli
