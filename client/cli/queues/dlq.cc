@@ -218,8 +218,7 @@ void DeclareDlq(Command fila) {
   cancel.Flag("--all", to.tasks.all, "all dead letters, if nothing else says which");
   cancel.Flag("--dry-run", to.tasks.dry_run, "change nothing, only count");
   cancel.Check([&to](const Console&) {
-    const bool chosen = to.tasks.all || !to.tasks.task_ids.empty() || HasFilter(to.tasks);
-    return chosen ? "" : "cancel: say which dead letters: use --cause, another filter, or --all";
+    return SaysWhichTasks(to.tasks) ? "" : "cancel: say which dead letters: use --cause, another filter, or --all";
   });
 }
 

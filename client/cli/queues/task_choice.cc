@@ -56,6 +56,10 @@ v1::TaskFilter FilterOf(const TasksSettings& settings) {
   return filter;
 }
 
+bool SaysWhichTasks(const TasksSettings& settings) {
+  return settings.all || !settings.task_ids.empty() || FilterOf(settings).ByteSizeLong() > 0;
+}
+
 bool ChoosesEnded(const TasksSettings& settings) { return std::ranges::any_of(settings.states, IsEndedState); }
 
 std::string ChoiceOfTasksProblem(const TasksSettings& settings, bool ended) {

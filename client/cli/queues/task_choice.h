@@ -44,6 +44,8 @@ struct TasksSettings {
 };
 
 v1::TaskFilter FilterOf(const TasksSettings& settings);
+// Whether the options say which tasks: by id, by a filter, or with --all.
+bool SaysWhichTasks(const TasksSettings& settings);
 // Whether the states are those of the history.
 bool ChoosesEnded(const TasksSettings& settings);
 // What is wrong with the combination of the options, or nothing. `ended`: the command reads the history.

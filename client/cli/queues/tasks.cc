@@ -253,9 +253,8 @@ void DeclareTasks(Command task) {
     command.Flag("--all", to.all, "all tasks, if nothing else says which");
     command.Flag("--dry-run", to.dry_run, "change nothing, only count");
     command.Check([&to, name, run](const Console&) {
-      const bool chosen = to.all || !to.task_ids.empty() || FilterOf(to).ByteSizeLong() > 0;
-      return chosen ? ChoiceOfTasksProblem(to, run == RunTaskErase)
-                    : absl::StrCat(name, ": say which tasks: name them, filter them, or use --all");
+      return SaysWhichTasks(to) ? ChoiceOfTasksProblem(to, run == RunTaskErase)
+                                : absl::StrCat(name, ": say which tasks: name them, filter them, or use --all");
     });
     return command;
   };
