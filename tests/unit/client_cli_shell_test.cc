@@ -72,7 +72,7 @@ TEST(WhatWentWrong, IsTheMessageOfAStackWhereverItStands) {
       {"reading ana\n\x1b[31mcp: cannot create 'x'\x1b[0m\n", "cp: cannot create 'x'"},
       {"", ""},
   };
-  for (const auto& [written, reason] : cases) EXPECT_EQ(WhatWentWrong(written, 200), reason) << written;
+  for (const auto& [written, reason] : cases) EXPECT_EQ(WhatWentWrong(written, 200).reason, reason) << written;
 }
 
 class ShellTest : public ::testing::Test {

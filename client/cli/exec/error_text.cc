@@ -86,9 +86,9 @@ bool LooksLikeError(const std::string& line) {
 }
 
 // Without the commands that `set -x` shows, and the frame around a group of Python's exceptions.
-ErrorLines LinesWithMessages(std::string_view written) {
+ErrorLines LinesWithMessages(const ErrorLines& all) {
   ErrorLines lines;
-  for (const std::string& line : CleanLines(written)) {
+  for (const std::string& line : all) {
     const absl::string_view text = absl::StripLeadingAsciiWhitespace(line);
     if (StartsWithOneOf(text, {"+ ", "++ ", "+-"})) continue;
     lines.emplace_back(line.starts_with(' ') && absl::StartsWith(text, "| ") ? text.substr(2) : line);
@@ -142,6 +142,20 @@ std::string MessageAboveStack(const ErrorLines& lines) {
   return Paragraph(first, stack) + (cause == lines.end() ? "" : " | " + Paragraph(cause, cause + 1));
 }
 
+// Empty if no line looks like an error.
+std::string MessageOfError(const ErrorLines& lines) {
+  std::string message = MessageOfMarkedTrace(lines);
+  if (message.empty()) message = MessageAboveStack(lines);
+  if (!message.empty()) return message;
+  const auto error = FindLastLine(lines.begin(), lines.end(), LooksLikeError);
+  if (error == lines.end()) return "";
+  message = std::string(absl::StripAsciiWhitespace(*error));
+  if (error + 1 != lines.end()) absl::StrAppend(&message, " | ", absl::StripAsciiWhitespace(lines.back()));
+  return message;
+}
+
+std::string TraceOfLines(const ErrorLines& lines) { return CutMiddle(absl::StrJoin(lines, "\n"), kStackTraceBytesMax); }
+
 }  // namespace
 
 std::string LastLines(std::string_view written, size_t bytes_max) {
@@ -164,20 +178,13 @@ std::string LastLines(std::string_view written, size_t bytes_max) {
   return lines;
 }
 
-std::string WhatWentWrong(std::string_view written, size_t bytes_max) {
-  const ErrorLines lines = LinesWithMessages(written);
-  std::string message = MessageOfMarkedTrace(lines);
-  if (message.empty()) message = MessageAboveStack(lines);
-  if (!message.empty()) return std::string(CutText(message, bytes_max));
-  const auto error = FindLastLine(lines.begin(), lines.end(), LooksLikeError);
-  if (error == lines.end()) return LastLines(written, bytes_max);
-  message = std::string(absl::StripAsciiWhitespace(*error));
-  if (error + 1 != lines.end()) absl::StrAppend(&message, " | ", absl::StripAsciiWhitespace(lines.back()));
-  return std::string(CutText(message, bytes_max));
+WrittenError WhatWentWrong(std::string_view written, size_t bytes_max) {
+  const ErrorLines lines = CleanLines(written);
+  const std::string message = MessageOfError(LinesWithMessages(lines));
+  return {.reason = message.empty() ? LastLines(written, bytes_max) : std::string(CutText(message, bytes_max)),
+          .stack_trace = TraceOfLines(lines)};
 }
 
-std::string AsStackTrace(std::string_view written) {
-  return CutMiddle(absl::StrJoin(CleanLines(written), "\n"), kStackTraceBytesMax);
-}
+std::string AsStackTrace(std::string_view written) { return TraceOfLines(CleanLines(written)); }
 
 }  // namespace fila::cli

@@ -281,13 +281,13 @@ CommandEnd Shell::Run(std::string_view input, const Variables& variables, const 
             .output_lost = relay.output_lost(),
             .snooze = StartOfFile(pipes.snooze)};
   }
-  const std::string errors = WhatWentWrong(relay.errors(), kReasonBytes);
+  const auto [errors, stack_trace] = WhatWentWrong(relay.errors(), kReasonBytes);
   return {.problem = absl::StrCat(exited ? "exited with " : "was killed by signal ", number, errors.empty() ? "" : ": ",
                                   errors),
           .started = !exited || (number != kCanNotRun && number != kNotFound),
           .rejects = exited && number == kExitReject,
           .output_lost = relay.output_lost(),
-          .errors = AsStackTrace(relay.errors())};
+          .errors = stack_trace};
 }
 
 }  // namespace fila::cli
