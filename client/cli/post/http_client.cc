@@ -18,10 +18,6 @@ constexpr absl::Duration kProbeLinger = absl::Milliseconds(100);
 // Checking the end of quicker answers would double the connections, for a very small chance.
 constexpr absl::Duration kQuickAnswerMax = absl::Milliseconds(20);
 
-bool AsksToClose(const HttpFields& fields) {
-  return std::any_of(fields.begin(), fields.end(), [](const auto& field) { return field.first == "connection"; });
-}
-
 }  // namespace
 
 HttpClient::HttpClient(HttpOptions options)
@@ -41,20 +37,14 @@ HttpAnswer HttpClient::Post(const HttpRequest& request, const std::stop_token& s
   const auto now = steady_clock::now();
   if (!answer.problem.empty()) {
     if (!answer.sent || stop.stop_requested()) return answer;
-    if (options_.url.tls && answer.status == 0 && !held.used) {
-      if (held.connection->RefusedCertificate()) return {.problem = answer.problem};
-      // If sending fails first, libcurl does not read the server's reason.
-      HttpConnection silent(options_);
-      const std::string problem = silent.Probe(request.connect_time_max, kProbeLinger, stop);
-      if (silent.RefusedCertificate()) return {.problem = problem};
-    }
+    if (std::string why = WhyCertificateRefused(held, request, answer, stop); !why.empty()) return {.problem = why};
     broke_ = true;
   } else if (answer.unmarked_time > kQuickAnswerMax) {
     if (const std::string why = WhyGone(*answer.unmarked_time, stop); !why.empty()) {
       answer.problem = "it went away during an answer of unknown length: " + why;
       broke_ = true;
     }
-  } else if (now < held.opened + kConnectionAgeMax && !AsksToClose(request.fields) && answer.declined.empty()) {
+  } else if (now < held.opened + kConnectionAgeMax && options_.keep_alive && answer.declined.empty()) {
     held.used = true;
     held.idle_until = now + kIdleTimeMax;
     const std::lock_guard lock(mutex_);
@@ -67,6 +57,17 @@ std::string HttpClient::Probe(const std::stop_token& stop, absl::Duration connec
   std::string problem = HttpConnection(options_).Probe(connect_time_max, kProbeLinger, stop);
   broke_ = !problem.empty();
   return problem;
+}
+
+// Empty if the request failed for another reason. A server that refuses our certificate has not seen the request.
+std::string HttpClient::WhyCertificateRefused(const Held& held, const HttpRequest& request, const HttpAnswer& failed,
+                                              const std::stop_token& stop) const {
+  if (!options_.url.tls || failed.status != 0 || held.used) return "";
+  if (held.connection->RefusedCertificate()) return failed.problem;
+  // If sending fails first, libcurl does not read the server's reason.
+  HttpConnection silent(options_);
+  const std::string problem = silent.Probe(request.connect_time_max, kProbeLinger, stop);
+  return silent.RefusedCertificate() ? problem : "";
 }
 
 // Takes only a small share of the answer's time. A server that is too busy to accept a connection is still there.

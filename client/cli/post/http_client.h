@@ -35,6 +35,8 @@ class HttpClient {
   };
 
   Held Take();
+  std::string WhyCertificateRefused(const Held& held, const HttpRequest& request, const HttpAnswer& failed,
+                                    const std::stop_token& stop) const;
   std::string WhyGone(absl::Duration answer_time, const std::stop_token& stop) const;
   void CloseIdle(const std::stop_token& stop);
 

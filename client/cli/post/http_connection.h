@@ -35,6 +35,7 @@ struct HttpOptions {
   std::optional<Authorities> authorities;
   std::shared_ptr<const client::Security> identity;  // has the client's certificate; can be null
   size_t body_bytes_max = 0;                         // more of an answer's content is discarded
+  bool keep_alive = true;                            // false if requests have "Connection: close"
 };
 
 struct HttpRequest {

@@ -1,5 +1,6 @@
 #include "client/cli/post/post_settings.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
@@ -103,6 +104,8 @@ absl::StatusOr<HttpOptions> HttpOptionsOf(const PostSettings& settings) {
   const absl::StatusOr<HttpUrl> url = ReadEndpointUrl(*settings.url);
   if (!url.ok()) return OfOption("--post", url.status());
   HttpOptions http{.url = *url};
+  const auto asks_to_close = [](const auto& field) { return field.first == "connection"; };  // it has no other value
+  http.keep_alive = std::ranges::none_of(settings.webhook.fields, asks_to_close);
   if (settings.proxy == kProxyOfEnvironment) {
     http.proxy.reset();
   } else if (settings.proxy) {
