@@ -10,7 +10,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "common/invariant.h"
 
 namespace fila::cli {
@@ -356,13 +355,9 @@ std::string HttpConnection::Describe(CURLcode code) const {
     case CURLE_OPERATION_TIMEDOUT:
       return exchange_.handshake_began ? "the TLS handshake timed out" : "connecting timed out";
     case CURLE_PEER_FAILED_VERIFICATION:
-      return absl::StrCat("its certificate is not trusted: ",
-                          absl::StrContains(error, "match") ? "hostname mismatch"
-                                                            : absl::StripPrefix(error, "SSL certificate problem: "),
-                          absl::StrContains(error, "issuer") || absl::StrContains(error, "self")
-                              ? " (give its authority with --post-ca)"
-                              : "");
-    case CURLE_SSL_CONNECT_ERROR:
+      return "its certificate is not trusted: " +
+             WhyUntrusted(std::max(Info<long>(CURLINFO_SSL_VERIFYRESULT), Info<long>(CURLINFO_PROXY_SSL_VERIFYRESULT)));
+    case CURLE_SSL_CONNECT_ERROR:  // libcurl passes OpenSSL's reason on only as text
       return absl::StrCat("the TLS handshake failed: ",
                           absl::StrContains(error, "wrong version number") ? "it may speak only http://" : error);
     case CURLE_UNSUPPORTED_PROTOCOL:

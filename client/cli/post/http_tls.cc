@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509.h>
 #include <unistd.h>
 
 #include <array>
@@ -83,6 +84,21 @@ void Authorities::Apply(void* ssl_context) const {
   SSL_CTX_set1_verify_cert_store(context, store_.get());
   // Many servers end a body of unknown length without TLS's close_notify.
   SSL_CTX_set_options(context, SSL_OP_IGNORE_UNEXPECTED_EOF);
+}
+
+std::string WhyUntrusted(long verify_result) {
+  switch (verify_result) {
+    case X509_V_OK:
+    case X509_V_ERR_UNSPECIFIED:  // libcurl checks the name itself, and then records no verdict
+      return "hostname mismatch";
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+      return absl::StrCat(X509_verify_cert_error_string(verify_result), " (give its authority with --post-ca)");
+    default:
+      return X509_verify_cert_error_string(verify_result);
+  }
 }
 
 bool HasAgreedProtocol(const void* ssl) {

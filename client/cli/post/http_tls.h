@@ -32,6 +32,9 @@ enum class TlsRefusal { kNone, kOurCertificate, kOurProtocols };
 // Sets `refusal` when the connection of this SSL_CTX reads such an alert. It must outlive the connection.
 void WatchForRefusal(void* ssl_context, TlsRefusal& refusal);
 
+// Why libcurl has refused a certificate, for people. `verify_result` is OpenSSL's verdict on its chain.
+std::string WhyUntrusted(long verify_result);
+
 // Whether the server of this SSL has chosen one of the application protocols that we offered.
 bool HasAgreedProtocol(const void* ssl);
 
