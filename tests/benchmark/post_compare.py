@@ -14,7 +14,7 @@ sys.path.append(f"{sys.path[0]}/..")
 
 from harness import FILA, output_of  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
-from post.endpoints import build_receiver, new_secret, program  # noqa: E402
+from features.post.endpoints import build_receiver, new_secret, program  # noqa: E402
 
 CURL_SHARE = 30  # curl gets this many times fewer tasks, to keep the run short
 

@@ -4,7 +4,7 @@
     import sys
     import unittest
 
-    sys.path.append(f"{sys.path[0]}/..")  # the folder tests/
+    sys.path.append(f"{sys.path[0]}/../..")  # the folder tests/, from tests/features/mail
 
     from harness import main, wait_until
     from harness.cluster import Cluster  # this also puts the clone's package `fila` on the path

@@ -12,3 +12,5 @@ add_dependencies(upgrade_tests filad fila)
 
 # What users wrote against the C++ library in each release.
 add_subdirectory(programs)
+
+add_subdirectory(migration)

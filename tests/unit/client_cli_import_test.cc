@@ -1,4 +1,4 @@
-// How `fila task import` reads its input. tests/commands/import_test.py has what it does to a cluster.
+// How `fila task import` reads its input. tests/features/commands/import_test.py has what it does to a cluster.
 #include <gtest/gtest.h>
 
 #include <sstream>

@@ -1,4 +1,7 @@
-"""Pydantic's models as payloads and results. everyday_test.py runs this with version 1, tests/frameworks with 2."""
+"""Pydantic's models as payloads and results.
+
+everyday_test.py runs this with version 1, tests/features/frameworks with 2.
+"""
 
 import datetime
 import decimal

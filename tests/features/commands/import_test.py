@@ -1,0 +1,143 @@
+#!/usr/bin/python3
+"""`fila task import`, and the manual's way from a backup into a working cluster."""
+
+import base64
+import json
+import signal
+import subprocess
+import sys
+import unittest
+from datetime import datetime
+
+sys.path.append(f"{sys.path[0]}/../..")
+
+from harness import FILA, FILAD, PATIENCE_SECONDS, free_ports, main, manual, wait_until
+from harness.cluster import Cluster, own_environment
+
+PAST = "2020-01-01T00:00:00Z"
+
+
+def saved(task_id, payload="hello", state="READY", **fields):
+    return {"task": {"queue": "mail", "task_id": task_id, "state": f"TASK_STATE_{state}", **fields}, "payload": payload}
+
+
+def lines(*tasks):
+    return "".join(json.dumps(task) + "\n" for task in tasks)
+
+
+class Import(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(Cluster((1,)))
+
+    def check(self, text, *flags, code=0, **counts):
+        """Imports from stdin, and compares the counts that are not zero. Returns stderr."""
+        done = subprocess.run([FILA, "task", "import", "--json", *flags], env=self.cluster.environment, check=False,
+                              input=text, text=True, capture_output=True, timeout=PATIENCE_SECONDS)
+        found = {name: count for name, count in json.loads(done.stdout).items() if count}
+        self.assertEqual((done.returncode, found), (code, counts), done.stderr)
+        return done.stderr
+
+    def tasks(self, queue="mail", cluster=None):
+        listed = (cluster or self.cluster).json("task", "list", "--queue", queue, "--payload", "--limit", "0")
+        return {one["task"]["task_id"]: one | one["task"] for one in listed}
+
+    def follow_the_manual(self):
+        """Returns what the import prints."""
+        port = str(free_ports(1))
+        start, health, listing, put_back = (
+            command.replace("50151", port).replace("10.0.0.2:50051", self.cluster.servers)
+            for command in manual.commands("docs/OPERATING.md", "Put saved tasks back"))
+        spare = self.enterContext(subprocess.Popen([FILAD, *start.split()[1:]], cwd=self.cluster.folder,
+                                                   env=own_environment(), stderr=subprocess.DEVNULL))
+        self.addCleanup(spare.kill)
+        wait_until("the spare node is ready", lambda: self.cluster.run(*health.split()[1:]).returncode == 0)
+        self.cluster.shell(listing)
+        return self.cluster.shell(put_back)
+
+    def test_the_manual_puts_saved_tasks_back(self):
+        stray = self.enterContext(Cluster((1,)))
+        stray.call("queues/mail/tasks", {
+            "task_id": "rich", "payload": base64.b64encode(bytes(range(256))).decode(), "headers": {"to": "zoë"},
+            "priority": 3, "group": "shop", "time_limit": "70s", "delay": "3600s", "ttl": "7200s"})
+        stray.call("queues/mail/tasks", {"task_id": "empty"})
+        stray.fila("enqueue", "--queue", "mail", "--count", "150", "hello")
+        stray.call("sets", {"name": "album", "queue": "mail", "task": {}})
+        stray.call("sets/album:close", {})
+        stray.fila("queue", "create", "bad", "--max-attempts", "1")
+        stray.fila("enqueue", "--queue", "bad", "hello")
+        stray.run("work", "--queue", "bad", "--exec", "false")
+        for cluster in stray, self.cluster:
+            for name in "finished", "shared":
+                cluster.fila("enqueue", "--task-id", name, "hello")
+        self.cluster.fila("work")
+        stray.fila("cluster", "snapshot", "--local", self.cluster.folder / "stray-tasks")
+
+        self.assertEqual(self.follow_the_manual(), "added: 153\nalready there: 1\nalready done or cancelled here: 1\n"
+                                                   "skipped, dead: 1 (--include-dead runs them again)\n")
+        before, after = self.tasks(cluster=stray), self.tasks()
+        for name in "task_id", "state", "payload", "payload_base64", "headers", "priority", "group", "time_limit":
+            self.assertEqual(*([task.get(name) for task in side.values()] for side in (before, after)), name)
+        for name in "due_time", "expire_time":
+            self.assertAlmostEqual(*(datetime.fromisoformat(side["rich"][name]).timestamp()
+                                     for side in (before, after)), delta=30)
+        self.check("", self.cluster.folder / "tasks.jsonl", already_there=154, already_ended=1, skipped_dead=1)
+
+    def test_only_unfinished_tasks_run_by_default(self):
+        later = "2200-01-01T00:00:00Z"
+        text = lines(saved("leased", state="LEASED", due_time=later), saved("dead", state="DEAD", expire_time=later),
+                     saved("late", expire_time=PAST), saved("done", state="ACKED"), saved("gone", state="CANCELLED"),
+                     saved("due", "\0" * 2**20, state="DELAYED", due_time="2020-01-01 00:00:00+0100"))
+        self.check(text, added=2, skipped_dead=1, skipped_expired=1, skipped_ended=2)
+        self.check(text, "--include-dead", added=2, already_there=2, skipped_ended=2)
+        self.assertEqual({name: (task["state"], task.get("expire_time")) for name, task in self.tasks().items()},
+                         dict.fromkeys(["leased", "due", "dead", "late"], ("TASK_STATE_READY", None)))
+
+    def test_the_tasks_of_the_cluster_are_kept(self):
+        self.cluster.fila("enqueue", "--queue", "mail", "--task-id", "new", "--replace-key", "page", "newer")
+        said = self.check(lines(saved("a"), saved("old", replace_key="page"), saved("new"), saved("b")),
+                          code=1, added=3, added_without_replace_key=1, conflicts=1)
+        self.assertIn("line 3: not added: queue mail has a task new with another payload", said)
+        self.assertEqual(list(self.tasks()), ["new", "a", "old", "b"])
+        self.check(lines(saved("wanted", replace_key="page")), "--keep-replace-keys", added=1)
+        self.assertNotIn("new", self.tasks())
+
+    def test_a_task_joins_its_set_if_that_is_open(self):
+        self.cluster.call("sets", {"name": "open"})
+        self.check(lines(saved("a"), saved("b", set="gone"), saved("c", set="open")), added=3, added_without_set=1)
+        self.assertEqual([(name, task["set"]) for name, task in self.tasks().items()],
+                         [("a", ""), ("b", ""), ("c", "open")])
+
+    def test_a_mistake_stops_the_import_at_its_line(self):
+        self.cluster.fila("enqueue", "--task-id", "a", "hello")
+        mistakes = {'no "payload"': self.cluster.json("task", "list")[0], "GROUP_INVALID": saved("c", group="\n"),
+                    "HTTP API": self.cluster.call("queues/default/tasks")["tasks"][0]}
+        for number, (words, bad) in enumerate(mistakes.items()):
+            text = lines(saved("a"), saved("b")) + "\n" + lines(bad, saved("d"))
+            said = self.check(text, "--queue", str(number), code=1, added=2, stopped_at_line=4)
+            self.assertRegex(said, f"line 4: .*{words}")
+        self.assertEqual({task["task_id"] for task in self.cluster.json("task", "list", "--all-queues")}, {"a", "b"})
+        self.check("\r\n", code=3)
+
+    def test_no_task_overtakes_one_that_does_not_fit(self):
+        self.cluster.fila("queue", "create", "mail", "--max-bytes", "500")
+        text = lines(saved("a"), saved("large", "x" * 499), saved("b"))
+        file = self.cluster.folder / "tasks"
+        file.write_text(text)
+        self.assertIn("stopped at line", self.cluster.run("task", "import", "--timeout", "1s", file).stderr)
+        self.cluster.fila("queue", "update", "mail", "--max-bytes", "0")
+        self.cluster.fila("task", "import", text=text)
+        self.assertEqual(list(self.tasks()), ["a", "large", "b"])
+
+    def test_a_pipe_is_imported_as_it_arrives_until_a_signal(self):
+        self.cluster.fila("queue", "create", "mail")
+        with subprocess.Popen([FILA, "task", "import", "-"], env=self.cluster.environment, text=True,
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+            print(lines(saved("a")), end="", file=process.stdin, flush=True)
+            wait_until("the task is added", self.tasks)
+            process.send_signal(signal.SIGINT)
+            self.assertEqual(process.wait(PATIENCE_SECONDS), 130)
+            self.assertIn("added: 1\nfila: stopped by a signal at line 2", process.stdout.read())
+
+
+if __name__ == "__main__":
+    main(jobs=4)

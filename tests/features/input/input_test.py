@@ -1,0 +1,285 @@
+#!/usr/bin/python3
+"""Gives `fila` and `filad` input as people send it, far too much of it, and text that a terminal would obey."""
+
+import base64
+import json
+import resource
+import subprocess
+import sys
+import unittest
+import uuid
+
+sys.path.append(f"{sys.path[0]}/../..")
+
+from harness import PATIENCE_SECONDS, PROGRAMS, free_ports, main
+from harness.cluster import Cluster, caller
+
+MEMORY_BYTES_MAX = 3 << 30  # of address space; the huge file has twice as much
+ENCODINGS = ("utf-8", "utf-16-le", "utf-16-be")
+NODES = Cluster()
+
+
+def setUpModule():
+    unittest.enterModuleContext(NODES)
+
+
+def run(program, *arguments, data=b""):
+    """Under a cap on memory and time."""
+    def cap():
+        resource.setrlimit(resource.RLIMIT_AS, (MEMORY_BYTES_MAX, MEMORY_BYTES_MAX))
+    stdin = {"input": data} if isinstance(data, bytes) else {"stdin": data}
+    ran = subprocess.run([PROGRAMS / program, *arguments], env={"FILA_SERVERS": NODES.servers},
+                         capture_output=True, timeout=PATIENCE_SECONDS, preexec_fn=cap, check=False, **stdin)
+    return ran.returncode, ran.stdout.decode(), ran.stderr.decode()
+
+
+def saved(data):
+    path = NODES.folder / uuid.uuid4().hex
+    path.write_bytes(data)
+    return path
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.queue = uuid.uuid4().hex
+        self.fila("queue", "create", self.queue)
+
+    def fila(self, *arguments, data=b""):
+        code, out, err = run("fila", *arguments, data=data)
+        self.assertEqual(code, 0, err)
+        return out
+
+    def refused(self, cause, *command, data=b""):
+        code, _, err = run(*command, data=data)
+        self.assertIn(code, (1, 2), err)
+        self.assertIn(cause, err)
+
+    def tasks(self, *flags):
+        listed = self.fila("task", "list", "--queue", self.queue, "--json", *flags)
+        return [json.loads(line) for line in listed.split("\n") if line]
+
+    def enqueued(self, data, *flags):
+        """The payloads, and what `fila` said."""
+        self.setUp()
+        err = run("fila", "enqueue", "--queue", self.queue, *flags, data=data)[2]
+        return [base64.b64decode(task["payload_base64"]) if "payload_base64" in task else task["payload"].encode()
+                for task in self.tasks("--payload")], err
+
+
+class WindowsFiles(Case):
+    def test_are_lists(self):
+        lines = ["a.jpg", "ação \u0a05\u0100\u0a05 😀", "last"]  # in UTF-16, the bytes of a newline are in there
+        meant = ([line.encode() for line in lines], "")
+        self.assertEqual(self.enqueued("\r\n".join(lines).encode()), meant)
+        for encoding in ENCODINGS:
+            self.assertEqual(self.enqueued(("\ufeff" + "\r\n".join(lines) + "\r\n").encode(encoding)), meant)
+            self.assertEqual(self.enqueued("\n".join(lines).encode(encoding), "--text"), meant)
+            self.assertEqual(self.enqueued("\ufeff".encode(encoding)), ([], ""))
+        self.refused("UTF-32", "fila", "enqueue", data="a\n".encode("utf-32"))
+        self.refused("line 1: is UTF-16", "fila", "enqueue", data=b"\xff\xfe\x00\xd8\n\0")
+
+    def test_differ_from_other_input_which_keeps_its_bytes(self):
+        payloads, said = self.enqueued(b"a\r\nb\nc\r\n")
+        self.assertEqual((payloads, said.count("carriage return")), ([b"a\r", b"b", b"c\r"], 1))
+        self.assertEqual(self.enqueued(b"a\r\nb\n", "--text"), ([b"a", b"b"], ""))
+        self.assertEqual(self.enqueued(b"\xef\xbb\xbfa\r\n", "--raw"), ([b"\xef\xbb\xbfa\r"], ""))
+        self.assertEqual(self.enqueued(b"\xef\xbb\xbfa\r\n", "--file", "-"), ([b"\xef\xbb\xbfa\r\n"], ""))
+        self.assertEqual(self.enqueued("a\r\n".encode("utf-16"), "--file", "-", "--text"), ([b"a\n"], ""))
+        self.assertIn("UTF-16", self.enqueued("ab\n".encode("utf-16-le"))[1])
+
+    def test_are_settings(self):
+        for encoding in ENCODINGS:
+            file = saved('\ufeff# ação\r\ndedup_window = "1 day"\r\n'.encode(encoding))
+            self.assertIn('dedup_window = "24h"', run("filad", "--print-config", "--config", file)[1])
+        self.refused("Windows-1252", "filad", "--print-config", "--config", saved("# ação\r\n".encode("cp1252")))
+
+    def test_are_auth_and_token_files(self):
+        auth = saved(caller("a", "secret", enqueue=["*"]).replace("\n", "\r\n").encode("utf-16"))
+        with Cluster((1,), ("--auth_file", auth), {"FILA_CLIENT_TOKEN_FILE": str(saved(b"secret"))}) as node:
+            enqueue = ("enqueue", "x", "--server", node.servers, "--token-file")
+            for encoding in ENCODINGS:
+                self.fila(*enqueue, saved("\ufeffsecret\r\n".encode(encoding)))
+            self.refused("UNAUTHENTICATED", "fila", *enqueue, saved(b"other"))
+
+
+class BlankLines(Case):
+    LINES = ("", "a", " \t", " b ", "")
+
+    def test_are_tasks_with_one_warning(self) -> None:
+        warning = "fila: enqueue: line {} is blank, and becomes a task; --skip-blank skips such lines\n"
+        self.assertEqual(self.enqueued(b"a\n \n\n"), ([b"a", b" ", b""], warning.format(2)))
+        for encoding in ENCODINGS:
+            self.assertEqual(self.enqueued(("\ufeff" + "\r\n".join(self.LINES) + "\r\n").encode(encoding)),
+                             ([line.encode() for line in self.LINES], warning.format(1)))
+        receipts = self.fila("enqueue", "--queue", self.queue, "--json", data=b"\n\n")
+        self.assertEqual(len([json.loads(line) for line in receipts.splitlines()]), 2)
+
+    def test_can_be_skipped(self) -> None:
+        windows = "\ufeff" + "\r\n".join(self.LINES) + "\r\n "
+        for data in "\n".join(self.LINES).encode(), *(windows.encode(encoding) for encoding in ENCODINGS):
+            self.assertEqual(self.enqueued(data, "--skip-blank"), ([b"a", b" b "], ""))
+        self.assertEqual(self.enqueued(windows.encode(), "--skip-blank", "--raw"), ([b"a\r", b" b \r"], ""))
+        self.assertEqual(self.fila("enqueue", "--skip-blank", data=b"\n\n"), "")
+
+    def test_count_in_line_numbers(self) -> None:
+        payloads, said = self.enqueued(b"\n" + b"x" * (2 << 20) + b"\n\n" + b"x" * (5 << 20) + b"\na\n", "--skip-blank")
+        self.assertEqual(payloads, [b"a"])
+        self.assertRegex(said, r"line 2: payload.*\n.*line 4: the line is over.*\n.*2 of 3 tasks failed")
+
+    def test_mean_nothing_in_other_payloads(self) -> None:
+        for source, payload in (("--payload", ""), b""), (("--file", "-"), b"\n\n"), (("--file", saved(b" ")), b" "):
+            self.assertEqual(self.enqueued(b"\n\n", *source), ([payload], ""))
+            self.refused("is for lines of stdin", "fila", "enqueue", "--skip-blank", *source)
+
+
+class TooMuch(Case):
+    def test_is_refused_without_reading_it(self):
+        huge = saved(b"")
+        with huge.open("wb") as file:
+            file.truncate(2 * MEMORY_BYTES_MAX)
+        node = ("filad", "--port", str(free_ports(1)), "--data_dir", NODES.folder / "never")
+        for path in (huge, "/dev/zero"):
+            self.refused("8 MiB", "fila", "enqueue", "--file", path)
+            self.refused("4MiB", "fila", "status", "--token-file", path)
+            self.refused("4MiB", "fila", "status", "--tls-ca", path)
+            self.refused("1MiB", *node, "--config", path)
+            self.refused("larger than 4194304", *node, "--auth_file", path)
+            for cause, *command in (("8 MiB", "enqueue", "--file", "-"), ("256 MiB", "enqueue", "-"),
+                                    ("8 MiB", "schedule", "create", "s", "--every", "1h", "-")):
+                with open(path, "rb") as stdin:
+                    self.refused(cause, "fila", *command, data=stdin)
+        for flag in ("--config", "--auth_file"):
+            self.refused("16 levels", *node, flag, saved(("a." * 100_000 + "a = 1").encode("utf-16")))
+        self.refused("4096", "fila", "status", "--token-file", saved(b"a" * 4097))
+
+    def test_does_not_stop_the_other_tasks(self):
+        payloads, said = self.enqueued(b"a\n" + b"x" * (5 << 20) + b"\nb\n")
+        self.assertEqual(payloads, [b"a", b"b"])
+        self.assertIn("line 2: the line is over 4 MiB", said)
+        self.assertEqual(self.enqueued(b"", "--file", saved(b"a"), "/dev/zero", saved(b"b"))[0], [b"a", b"b"])
+
+
+class Selections(Case):
+    def test_are_only_what_was_named(self):
+        odd = ["--all", "-x", "--", "++", "[a,b]", "[]", "{}", "a b", "--json", "list"]
+        for name in ("a", "b"):
+            self.fila("enqueue", "x", "--queue", self.queue, "--task-id", name)
+        for number, name in enumerate(odd * 3):
+            self.fila("enqueue", "x", "--queue", self.queue, f"--task-id={name}")
+            forms = (["--", name], [f"--task-id={name}"], ["--task-id", "none", "--", name])
+            out = self.fila("task", "cancel", "--queue", self.queue, "--dry-run", *forms[number // len(odd)])
+            self.assertRegex(out, r"^would be cancelled: 1\b", name)
+        self.fila("task", "cancel", "--queue", self.queue, "--", *odd)
+        self.assertEqual([task["task_id"] for task in self.tasks()], ["a", "b"])
+
+    def test_take_groups_as_they_are(self):
+        for group in ("a", "a b", "--all"):
+            self.fila("enqueue", "x", "--queue", self.queue, "--group", group)
+        for group in ("a b", "--all"):
+            self.assertEqual(self.fila("task", "cancel", "--queue", self.queue, "--group", group), "cancelled: 1\n")
+        cancel = ("fila", "task", "cancel", "--queue", self.queue)
+        self.refused("must not be empty", *cancel, "--group=", "a")
+        self.refused("twice", *cancel, "--header", "k=1", "--header", "k=2")
+        self.refused("say which", *cancel, "--")
+        self.refused("lower-case", "fila", "queue", "purge", "--", "--queue=" + self.queue)
+        self.assertEqual(len(self.tasks()), 1)
+
+
+class Values(Case):
+    def test_reach_the_queue(self):
+        shown = self.fila("queue", "update", self.queue, "--max-bytes", "1.5 MB", "--rate", "30/min", "--ttl", "1h 30m")
+        for meant in ("1500000", "0.5 per second", "1h30m"):
+            self.assertIn(meant, shown)
+
+    def test_of_schedules_mean_the_same_on_all_nodes(self):
+        create = ("schedule", "create", self.queue, "x", "--replace", "--cron", "0 6 L 1 ?", "--time-zone")
+        for zone, time in (("asia/tokyo", "01-30 21:00"), ("+05:30", "01-31 00:30"), ("utc", "01-31 06:00")):
+            self.assertIn(time, self.fila(*create, zone))
+        for zone, cause in (("localtime", "each node"), ("/etc/localtime", "each node"), ("/dev/zero", "path")):
+            self.refused(cause, "fila", *create, zone)
+
+
+class OthersText(Case):
+    """All output goes to pipes here."""
+
+    NAME = "a\u202a\u202e\u2066\u2069\u2028\u2029b"  # nodes accept no control characters in names
+    TEXT = "c\x1b[2J\x7f\x85\x9b\r\n\t\u202ed"
+    NAME_SHOWN = r"a\xe2\x80\xaa\xe2\x80\xae\xe2\x81\xa6\xe2\x81\xa9\xe2\x80\xa8\xe2\x80\xa9b"
+    TEXT_SHOWN = r"c\x1b[2J\x7f\xc2\x85\xc2\x9b\r\n\t\xe2\x80\xaed"
+
+    def on_queue(self, *arguments):
+        return run("fila", *arguments, "--queue", self.queue)
+
+    def assert_escaped(self, printed, *shown):
+        self.assertNotRegex(printed, "[\0-\t\v-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+        for text in shown:
+            self.assertIn(text, printed)
+
+    def shows(self, arguments, *shown):
+        with self.subTest(arguments):
+            self.assert_escaped("".join(self.on_queue(*arguments)[1:]), *shown)
+
+    def lease(self, name):
+        """Adds a task whose id, group and worker are `name`."""
+        NODES.call(f"queues/{self.queue}/tasks", {"task_id": name, "group": name, "headers": {"note": self.TEXT}})
+        task, = NODES.call(f"queues/{self.queue}/tasks:dequeue", {"worker_id": name, "lease_duration": "600s"})["tasks"]
+        return {"task_id": name, "lease_token": task["lease_token"]}
+
+    def test_is_escaped_in_tables(self):
+        lease = self.lease(self.NAME)
+        NODES.call(f"queues/{self.queue}/tasks", {"payload_text": self.TEXT})
+        self.shows(("task", "list", "--payload"), self.NAME_SHOWN, self.TEXT_SHOWN)
+        for command in ("task", "list"), ("worker", "list"), ("worker", "list", "--tasks"), ("group", "list"):
+            self.shows(command, self.NAME_SHOWN)
+        NODES.call(f"queues/{self.queue}/tasks:nack", {"leases": [lease], "reason": self.TEXT, "reject": True})
+        self.shows(("dlq", "list"), self.NAME_SHOWN, self.TEXT_SHOWN)
+        self.shows(("task", "get", self.NAME), self.NAME_SHOWN, f"note={self.TEXT_SHOWN}", f": {self.TEXT_SHOWN}")
+
+    def test_is_escaped_in_messages(self):
+        nack = {"leases": [self.lease(self.NAME)], "reason": self.TEXT, "reject": True}
+        NODES.call(f"queues/{self.queue}/tasks:nack", nack)
+        again = ("enqueue", "--task-id", self.NAME, "--group", self.NAME, "--header", f"note={self.TEXT}", "--wait")
+        self.shows((*again, "--payload", ""), f"task {self.NAME_SHOWN}: Nothing was added",
+                   f"for good: {self.TEXT_SHOWN}")
+        self.shows(("enqueue", "--file", self.TEXT), self.TEXT_SHOWN)
+        self.shows(("task", "list", f"--{self.NAME}"), self.NAME_SHOWN)
+
+    def test_is_escaped_in_what_a_worker_says(self):
+        task_id = self.NAME + "'\\n"
+        self.on_queue("enqueue", "--task-id", task_id, "--group", self.NAME, "x")
+        self.shows(("work", "--exec", f"echo 'group 0s: {self.NAME}' >$FILA_SNOOZE"),
+                   f"task {self.NAME_SHOWN}", f"group {self.NAME_SHOWN}", f": {self.NAME_SHOWN}\n")
+        self.on_queue("queue", "update", "--max-attempts", "1")
+        own, _, said = self.on_queue("work", "--exec", f"echo '{self.NAME}' >&2; false")[2].partition("\n")
+        self.assertEqual(own, self.NAME)
+        self.assert_escaped(said, f"task {self.NAME_SHOWN}", f": {self.NAME_SHOWN}\n")
+        NODES.shell(said.partition("to bring it back: ")[2])
+        self.assertEqual([(task["task_id"], task["state"]) for task in self.tasks()], [(task_id, "TASK_STATE_READY")])
+
+    def test_is_escaped_in_the_log(self):
+        with Cluster((1,)).guard("secret", caller("ops", "secret", enqueue=["*"], admin=["*"])) as node:
+            node.fila("enqueue", "--task-id", self.NAME, "x")
+            node.fila("group", "pause", "default", self.NAME)
+            node.fila("task", "cancel", "--task-id", self.NAME)
+            self.assert_escaped(node.log(1), f'group="{self.NAME_SHOWN}"', f'task_ids="{self.NAME_SHOWN}"')
+
+    def test_stays_as_it_is_where_it_is_data(self):
+        add = ("enqueue", "--task-id", self.NAME, self.TEXT)
+        self.assertIn(f"ACK task_id={self.NAME} ", self.on_queue(*add)[1])
+        self.assertIn(self.NAME, self.on_queue("task", "list", "--json")[1])
+        self.assertEqual(self.tasks("--payload")[0]["payload"], self.TEXT)
+        self.assertTrue(self.on_queue("task", "get", self.NAME)[1].endswith(f"\n\n{self.TEXT}\n"))
+        self.assertEqual(self.on_queue("work", "--exec", "cat")[1], self.TEXT)
+        self.assertEqual(self.on_queue(*add, "--wait")[1], self.TEXT)
+        self.on_queue("enqueue", self.TEXT)
+        self.assertEqual(self.on_queue("work")[1], f"{self.TEXT}\nack sent\n")
+
+    def test_stays_as_it_is_if_it_is_ordinary(self):
+        ordinary = "ação 漢字 שלום\u200f می\u200cروم 👩\u200d🚀 ❤\ufe0f 1\u202f000 ‧ a\\b"
+        self.lease(ordinary)
+        for command in ("task", "list"), ("group", "list"), ("worker", "list"):
+            self.shows(command, ordinary)
+
+
+if __name__ == "__main__":
+    main()
