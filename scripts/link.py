@@ -10,36 +10,20 @@ is healed. Ctrl-Z makes it fall silent instead (nothing breaks and nothing arriv
 With ADDRESS, it listens there instead of on 127.0.0.1.
 """
 
-import asyncio
 import sys
+import time
 
-CHUNK_BYTES = 64 << 10
+sys.dont_write_bytecode = True  # removing the Debian package would leave it behind
+sys.path.insert(0, f"{sys.path[0]}/../client/sandbox")
 
-
-async def copy(reader, writer):
-    """Until either end is gone; then both are."""
-    try:
-        while data := await reader.read(CHUNK_BYTES):
-            writer.write(data)
-            await writer.drain()
-    except OSError:
-        pass  # reset by one of the two
-    finally:
-        writer.close()
+from proxy import Proxy
 
 
-async def carry(address, port, host, host_port):
-    async def on_connection(reader, writer):
-        try:
-            far_reader, far_writer = await asyncio.open_connection(host, host_port)
-        except OSError:
-            writer.transport.abort()  # nobody listens there
-            return
-        await asyncio.gather(copy(reader, far_writer), copy(far_reader, writer))
-
-    server = await asyncio.start_server(on_connection, address, port)
-    print(f"carries {address}:{port} to {host}:{host_port}; Ctrl-C cuts it", flush=True)
-    await server.serve_forever()
+def carry(address, target):
+    Proxy(target).listen(address)
+    print(f"carries {address} to {target}; Ctrl-C cuts it", flush=True)
+    while True:
+        time.sleep(1)  # not for ever: if another thread takes the signal, Python does not wake this one
 
 
 def main(arguments):
@@ -52,7 +36,7 @@ def main(arguments):
         print(__doc__, file=sys.stderr)
         return 2
     try:
-        asyncio.run(carry(address or "127.0.0.1", port, host, host_port))
+        carry(f"{address or '127.0.0.1'}:{port}", f"{host}:{host_port}")
     except KeyboardInterrupt:
         print("cut")
     except OSError as error:

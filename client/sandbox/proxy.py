@@ -1,4 +1,4 @@
-"""A TCP proxy that stands for a network. The sandbox puts it between nodes, and the tests also in front of them."""
+"""A TCP proxy that stands for a network. The sandbox, scripts/link.py and the tests all use this one."""
 
 import contextlib
 import queue
@@ -35,7 +35,8 @@ class Proxy:
 
     def listen(self, address: str, port_of: Callable[[str], str] = str) -> str:
         """Connections to this address go to `port_of(target)`. Returns the address; port 0 becomes a free one."""
-        listener = socket.create_server(endpoint(address))
+        host, port = endpoint(address)
+        listener = socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET)
         self._listeners.append(listener)
         in_background(self._accept, listener, port_of)
         return "{}:{}".format(*listener.getsockname())
@@ -70,15 +71,25 @@ class Proxy:
                 self._connect(listener.accept()[0], port_of)
 
     def _connect(self, near: socket.socket, port_of: Callable[[str], str]) -> None:
-        with self._lock, contextlib.suppress(OSError):
+        with self._lock:
             if self._target and time.monotonic() >= self._back_at:
-                far = socket.create_connection(endpoint(port_of(self._target)))
-                self._sockets |= {near, far}
-                in_background(self._carry, near, far)
+                self._sockets.add(near)
+                in_background(self._dial, near, port_of(self._target))
                 return
         near.close()
 
+    def _dial(self, near: socket.socket, target: str) -> None:
+        """Looking up or reaching another machine can take long, and must not hold up later connections."""
+        with near, contextlib.suppress(OSError), socket.create_connection(endpoint(target)) as far:
+            self._carry(near, far)
+        with self._lock:
+            self._sockets.discard(near)
+
     def _carry(self, near: socket.socket, far: socket.socket) -> None:
+        with self._lock:
+            if near not in self._sockets:  # lead_to has broken it meanwhile
+                return
+            self._sockets.add(far)
         threads = []
         for source, sink in (near, far), (far, near):
             pieces: Pieces = queue.SimpleQueue()
@@ -87,9 +98,7 @@ class Proxy:
         for thread in threads:
             thread.join()
         with self._lock:
-            self._sockets -= {near, far}
-        near.close()
-        far.close()
+            self._sockets.discard(far)
 
     def _read(self, source: socket.socket, pieces: Pieces, is_upload: bool) -> None:
         with contextlib.suppress(OSError):
