@@ -11,11 +11,12 @@ foreach(part client common services messages flags)
   install(TARGETS fila_${part} EXPORT fila-targets
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/fila INCLUDES DESTINATION ${HEADERS})
 endforeach()
-# The public interface is client.h, worker.h, security.h, event_reader.h and snapshot.h of client/, and the generated
-# fila/v1/*.h. The others are internal, but 0.2.0 installed them, so they stay (tests/releases/programs/*/headers.txt).
-foreach(folder client common)
-  file(GLOB headers ${PROJECT_SOURCE_DIR}/${folder}/*.h)
-  install(FILES ${headers} DESTINATION ${HEADERS}/${folder})
+set(HEADER_LIST ${CMAKE_CURRENT_LIST_DIR}/installed_headers.txt)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${HEADER_LIST})
+file(STRINGS ${HEADER_LIST} headers REGEX "^[^#]")
+foreach(header ${headers})
+  get_filename_component(folder ${header} DIRECTORY)
+  install(FILES ${PROJECT_SOURCE_DIR}/${header} DESTINATION ${HEADERS}/${folder})
 endforeach()
 install(DIRECTORY ${PROJECT_BINARY_DIR}/protos/generated/ DESTINATION ${HEADERS} FILES_MATCHING PATTERN *.h)
 

@@ -1,4 +1,4 @@
-"""Rules, like those of rules.py, that keep the lists of suites and of unlinted files true."""
+"""Rules, like those of rules.py, that keep the lists of suites, unlinted files and installed headers true."""
 
 import fnmatch
 import re
@@ -6,6 +6,7 @@ import re
 SUITES = "tests/suites.txt"
 UNLINTED = "tests/structure/unlinted.txt"
 SHORT = "tests/integration/short.txt"
+HEADERS = "client/installed_headers.txt"
 
 
 def entries(tree, path):
@@ -55,3 +56,15 @@ def short_tests_exist(tree):
 def unlinted_files_exist(tree):
     yield from (f"{UNLINTED}: there is no {path}; if it has moved, change its line"
                 for path in entries(tree, UNLINTED) if path not in tree)
+
+
+def only_promised_headers_are_installed(tree):
+    """Those that a release installed or the manual offers, all that they include, and no others."""
+    header = r"((?:client|common|server)/[\w/]+\.h)"
+    listed = entries(tree, HEADERS)
+    sources = [(path, f"^fila/{header}$") for path in fnmatch.filter(tree, "tests/releases/programs/*/headers.txt")]
+    sources += [("docs/CPP.md", rf"^\| \[`{header}`"), *((path, f'^#include "{header}"') for path in listed)]
+    needed = {name: path for path, pattern in sources for name in re.findall(pattern, tree.get(path, ""), re.MULTILINE)}
+    yield from (f"{HEADERS} lacks {name}, which {path} names" for name, path in needed.items() if name not in listed)
+    yield from (f"{HEADERS}: nothing needs {name}" for name in listed if name not in needed)
+    yield from (f"{HEADERS}: there is no {name}" for name in listed if name not in tree)

@@ -18,14 +18,14 @@ from harness import TOP, Failed, Skipped, run
 
 RULES = (*rules.ALL, lists.every_suite_is_listed, lists.the_plain_run_needs_one_build, lists.areas_are_documented,
          lists.short_tests_exist, lists.unlinted_files_exist, sharing.tests_use_the_harness,
-         anchors.links_lead_to_headings, classes.classes_have_one_job)
+         anchors.links_lead_to_headings, lists.only_promised_headers_are_installed, classes.classes_have_one_job)
 
 
 def class_with(methods, more="", name="X"):
     return f"class {name} final : public Y<int> {{\n public:\n{more}\n" + "void F();\n" * methods + "};"
 
 
-# What each rule must find: (rule, path, text with a violation, text without one).
+# What each rule must find: (rule, path, text with a violation, text without one[, other files]).
 PLANTED = [
     *((rules.task_states_in_one_place, "server/queue/machine/x.cc", change, "if (row.state == x) n = queue->row.ready;")
       for change in ("row->state = x;", "--queue->row.ready;", "meta_.task_count -= n;")),
@@ -88,6 +88,12 @@ PLANTED = [
     (lists.areas_are_documented, "tests/suites.txt", "x wep ci waits - true", ""),
     (lists.short_tests_exist, "tests/integration/short.txt", "Absent.*", "# Absent.*"),
     (lists.unlinted_files_exist, "tests/structure/unlinted.txt", "common/absent.h", "# common/absent.h"),
+    *((lists.only_promised_headers_are_installed, *case,
+       {lists.HEADERS: "client/a.h", "client/a.h": "", "common/b.h": "", "docs/CPP.md": "| [`client/a.h`]"}) for case in (
+        ("tests/releases/programs/x/headers.txt", "fila/common/b.h", "fila/client/a.h\nfila/fila/v1/queue.pb.h"),
+        ("client/a.h", '#include "common/b.h"', '#include "absl/time/time.h"'),
+        (lists.HEADERS, "client/a.h\ncommon/b.h", "client/a.h"),
+        (lists.HEADERS, "# client/a.h", "client/a.h"))),
     *((sharing.tests_use_the_harness, path, bad, good) for path, bad, good in (
         ("tests/x/x.py", "def wait_until(what):", "def wait_until_empty():"),
         ("client/python/tests/x.py", "def _free_port():", "port = free_ports(1)"),
@@ -148,12 +154,12 @@ def alert_rules(_):
     return output_of([tool("promtool"), "check", "rules", "docker/alerts.yml"])
 
 
-def planted(rule, path, bad, good):
+def planted(rule, path, bad, good, others=()):
     def test(_):
         problems = []
-        if not list(rule({path: bad})):
+        if not list(rule(dict(others) | {path: bad})):
             problems.append(f"missed in {path}: {bad[:80]!r}")
-        problems += [f"found without cause: {found}" for found in rule({path: good})]
+        problems += [f"found without cause: {found}" for found in rule(dict(others) | {path: good})]
         return problems
     return test
 
