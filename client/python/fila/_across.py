@@ -23,10 +23,9 @@ def _split(pairs: object) -> Tuple[List[str], List[object]]:
         raise _arguments.wrong_type("tasks", "a list of pairs of a queue and a payload", pairs)
     queues, tasks = [], []
     for position, pair in enumerate(pairs):
-        if not isinstance(pair, (tuple, list)) or len(pair) != 2:
-            raise _arguments.wrong_type(f"tasks[{position}]", "a pair of a queue and a payload", pair)
-        queues.append(_arguments.text(f"the queue of tasks[{position}]", pair[0]) or "default")
-        tasks.append(pair[1])
+        queue, task = _arguments.queue_and_payload("tasks", position, pair)
+        queues.append(_arguments.text(f"the queue of tasks[{position}]", queue) or "default")
+        tasks.append(task)
     return queues, tasks
 
 

@@ -9,7 +9,7 @@ import numbers
 import operator
 import re
 from datetime import timedelta
-from typing import Any, Dict
+from typing import Any, Dict, Sequence
 from uuid import UUID
 
 from fila.errors import Invalid
@@ -39,6 +39,13 @@ def text(name: str, value: object) -> str:
         return (value if isinstance(value, bytes) else value.encode()).decode()
     except UnicodeError:
         raise invalid(name, "must be valid Unicode") from None
+
+
+def queue_and_payload(name: str, position: int, value: object) -> Sequence[Any]:
+    """An item of the list `name`."""
+    if not isinstance(value, (tuple, list)) or len(value) != 2:
+        raise wrong_type(f"{name}[{position}]", "a pair of a queue and a payload", value)
+    return value
 
 
 def label(name: str, value: object) -> str:

@@ -181,10 +181,9 @@ def encode_follow_ups(then: Any) -> List[queue_pb2.EnqueueRequest]:
     if len(pairs) > FOLLOW_UPS_MOST:
         raise ValueError(f"there are too many: {len(pairs)}, and the limit is {FOLLOW_UPS_MOST}")
     for position, pair in enumerate(pairs):
-        if not isinstance(pair, (tuple, list)) or len(pair) != 2:
-            raise _arguments.wrong_type(f"then[{position}]", "a pair of a queue and a payload", pair)
+        queue, task = _arguments.queue_and_payload("then", position, pair)
         try:
-            request = queue_pb2.EnqueueRequest(queue=_arguments.queue_name(pair[0]), task=new_task(pair[1]).message())
+            request = queue_pb2.EnqueueRequest(queue=_arguments.queue_name(queue), task=new_task(task).message())
             _arguments.check_ranges(request.task)
         except (TypeError, ValueError) as error:
             raise ValueError(f"then[{position}]: {error}") from None
