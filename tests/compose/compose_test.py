@@ -210,7 +210,7 @@ def lease_from_before_a_pause_is_stale(cluster):
             return json.loads(out), error
 
         early, let_early_go = worker("early", cluster.server(leader))
-        freeze(early)
+        freeze(early.pid)
         docker("pause", cluster.container(f"node{leader}"))
         stack.callback(lambda: early.send_signal(signal.SIGCONT))
         late, let_late_go = worker("late", others)

@@ -35,11 +35,15 @@ def wait_for_stop(event):
     wait_until("the program is told to stop", event.is_set, math.inf)
 
 
-def freeze(process):
-    """Sends SIGSTOP to a child, and waits for the effect: its threads go on until one of them has taken the signal."""
-    process.send_signal(signal.SIGSTOP)
-    wait_until(f"process {process.pid} is frozen",
-               lambda: os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT))
+def freeze(pid):
+    """Sends SIGSTOP to any process, and waits for the effect: its threads go on until they have taken the signal."""
+    def is_frozen():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # a thread has just ended
+            return all("\nState:\tT" in path.read_text() for path in pathlib.Path(f"/proc/{pid}").glob("task/*/status"))
+        return False
+
+    os.kill(pid, signal.SIGSTOP)
+    wait_until(f"process {pid} is frozen", is_frozen)
 
 
 def http(url, body=None, *, method=None, headers=None, token=None, **connection_options):

@@ -182,7 +182,7 @@ class Cluster(fila.testing.Cluster):
     def kill(self, node, number=signal.SIGKILL):
         """Sends a signal. After SIGKILL, it waits until the node is gone, and after SIGSTOP until it is frozen."""
         if number == signal.SIGSTOP:
-            freeze(self.processes[node])
+            freeze(self.processes[node].pid)
             return
         self.processes[node].send_signal(number)
         if number == signal.SIGKILL:

@@ -15,7 +15,7 @@ import unittest
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
 
-from harness import PATIENCE_SECONDS, main, wait_until
+from harness import PATIENCE_SECONDS, freeze, main, wait_until
 from harness.cluster import Cluster
 
 from celery_stage import Shop
@@ -51,7 +51,7 @@ class Case(unittest.TestCase):
         shop.send("record", "before")
         shop.wait_until_empty()
         hung, = shop.processes(KEEPER)
-        os.kill(hung, signal.SIGSTOP)
+        freeze(hung)
         shop.send("record", "after")
         shop.wait_for("after")
         self.assertIn("hangs, so it is replaced", shop.log())
