@@ -76,9 +76,9 @@ endfunction()
 
 # What the thread sanitizer can't see in gRPC's libraries; in every program that uses them.
 if(CMAKE_CXX_FLAGS_DEBUG MATCHES "-fsanitize=thread")
-  add_library(fila_tsan_grpc STATIC tests/support/tsan_grpc.cc)
-  target_link_libraries(fila_tsan_grpc PRIVATE fila_flags gRPC::grpc++)
-  target_link_options(fila_tsan_grpc INTERFACE LINKER:--undefined=grpc_call_start_batch)
+  add_library(fila_tsan_hooks STATIC tests/support/tsan_hooks.cc)
+  target_link_libraries(fila_tsan_hooks PRIVATE fila_flags gRPC::grpc++)
+  target_link_options(fila_tsan_hooks INTERFACE LINKER:--undefined=grpc_call_start_batch)
   # The sanitizer does not know Asio's fences; the mutex of an io_context orders its handlers without them.
   target_compile_definitions(fila_flags INTERFACE BOOST_ASIO_DISABLE_FENCED_BLOCK)
   # The preset hides the sanitizer from all headers. But libstdc++ must know of it, or shared_ptr reads its two counts as one
@@ -102,7 +102,7 @@ else()
   set_source_files_properties(common/crc32c.cc common/log_entry.cc DIRECTORY common PROPERTIES HEADER_FILE_ONLY ON)
 endif()
 add_subdirectory(client)
-if(PROJECT_IS_TOP_LEVEL AND NOT TARGET fila_tsan_grpc)
+if(PROJECT_IS_TOP_LEVEL AND NOT TARGET fila_tsan_hooks)
   include(client/install.cmake)
 endif()
 if(FILA_TESTS AND FILA_PROGRAMS)

@@ -63,5 +63,5 @@ target_link_libraries(fila_messages PUBLIC protobuf::libprotobuf)
 set_target_properties(fila_messages PROPERTIES UNITY_BUILD_MODE GROUP)
 
 add_library(fila_services STATIC ${SERVICES} ${SERVICES_THIRD})
-target_link_libraries(fila_services PUBLIC fila_messages $<TARGET_NAME_IF_EXISTS:fila_tsan_grpc> gRPC::grpc++)
+target_link_libraries(fila_services PUBLIC fila_messages $<TARGET_NAME_IF_EXISTS:fila_tsan_hooks> gRPC::grpc++)
 add_dependencies(fila_services fila_messages)
