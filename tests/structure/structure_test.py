@@ -10,6 +10,7 @@ import sys
 sys.path.append(f"{sys.path[0]}/..")
 
 import anchors
+import circles
 import classes
 import lists
 import rules
@@ -18,7 +19,8 @@ from harness import TOP, Failed, Skipped, run
 
 RULES = (*rules.ALL, lists.every_suite_is_listed, lists.the_plain_run_needs_one_build, lists.areas_are_documented,
          lists.short_tests_exist, lists.unlinted_files_exist, sharing.tests_use_the_harness,
-         anchors.links_lead_to_headings, lists.only_promised_headers_are_installed, classes.classes_have_one_job)
+         anchors.links_lead_to_headings, lists.only_promised_headers_are_installed, circles.typescript_has_no_import_circle,
+         classes.classes_have_one_job)
 
 
 def class_with(methods, more="", name="X"):
@@ -94,6 +96,9 @@ PLANTED = [
         ("client/a.h", '#include "common/b.h"', '#include "absl/time/time.h"'),
         (lists.HEADERS, "client/a.h\ncommon/b.h", "client/a.h"),
         (lists.HEADERS, "# client/a.h", "client/a.h"))),
+    *((circles.typescript_has_no_import_circle, "client/typescript/src/a.ts", bad, bad.replace("./b", "./d"),
+       {"client/typescript/src/b.ts": 'import {c} from "./c.js";', "client/typescript/src/c.ts": 'import "./a.js";'})
+      for bad in ('import type {B} from "./b.js";', 'export * from "./b.js";', 'let b: import("./b.js").B;')),
     *((sharing.tests_use_the_harness, path, bad, good) for path, bad, good in (
         ("tests/x/x.py", "def wait_until(what):", "def wait_until_empty():"),
         ("client/python/tests/x.py", "def _free_port():", "port = free_ports(1)"),

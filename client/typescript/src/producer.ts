@@ -4,11 +4,12 @@ import {Batches, isReceipt} from "./batches.js";
 import {Calls, Logger} from "./calls.js";
 import {Cluster} from "./cluster.js";
 import {BatchError} from "./errors.js";
+import {aroundEnqueue, Hook} from "./hooks.js";
 import {checked, FLAG, limitArguments, Rule, tagOf, TEXT, timeFrom} from "./options.js";
 import {Queue, QueueOptions} from "./queue.js";
 import {Schedules} from "./schedules.js";
 import {Sets} from "./sets.js";
-import {aroundEnqueue, checkedTask, Hook, listOf, NewTask, Receipt} from "./tasks.js";
+import {checkedTask, listOf, NewTask, Receipt} from "./tasks.js";
 import {Transport} from "./transport.js";
 
 const HOOK_METHODS = ["aroundEnqueue", "aroundHandler"];

@@ -1,13 +1,13 @@
 // One queue, with the types of its payloads and results.
 
-import type {Producer} from "./producer.js";
+import type {Calls} from "./calls.js";
 import {contentIn, dateIn, decode, durationOf, encode, exact, Format, nameOf, wordIn} from "./encoding.js";
 import {hasReason, NotDone, ResultLost, TaskFailed} from "./errors.js";
 import {checked, limitArguments, oneOf} from "./options.js";
 import {QueueSettings, settingsIn, updateOf} from "./settings.js";
 import {copyOf, Label, labelOf, listOf, NewTask, Receipt, State, TaskOptions} from "./tasks.js";
 import {jitter, now, sleep} from "./timers.js";
-import {waitFor} from "./waits.js";
+import {waitFor, WaitOptions} from "./waits.js";
 
 const prepared = new WeakSet<object>();  // by Queue.task(); as a payload, such a task would lose its options
 
@@ -19,13 +19,6 @@ const CALL_IDS = 1000;
 export interface QueueOptions {
   /** Default: "json". */
   format?: Format;
-}
-
-export interface WaitOptions {
-  /** Milliseconds until it throws NotDone. Default: no limit. */
-  timeout?: number;
-  /** Ends the wait, which then throws the signal's reason. */
-  signal?: AbortSignal;
 }
 
 /** A handler's report. */
@@ -83,13 +76,23 @@ interface StatusMessage extends Ending {
 
 type StatsMessage = Record<"ready" | "leased" | "delayed" | "dead", string> & {settings: Record<string, unknown>};
 
+/** What a queue uses of its client. */
+interface Owner {
+  /** @internal */
+  readonly calls: Calls;
+  /** @internal */
+  waits: number;
+  enqueue(task: NewTask): Promise<Receipt>;
+  enqueueMany(tasks: Iterable<NewTask>): Promise<Receipt[]>;
+}
+
 export class Queue<Data = unknown, Result = unknown> {
   readonly name: string;
   readonly format: Format;
   private readonly path: string;
 
   /** @internal */
-  constructor(protected readonly client: Producer, name: string, options?: QueueOptions) {
+  constructor(protected readonly client: Owner, name: string, options?: QueueOptions) {
     const {format = "json"} = checked("a queue", options, {format: oneOf("json", "text", "bytes")});
     [this.name, this.format, this.path] = [nameOf("queue", name), format, `queues/${name}`];
   }

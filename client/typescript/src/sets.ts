@@ -3,11 +3,11 @@
 import {CallOptions, Calls, listAll, remove} from "./calls.js";
 import {durationOf, nameOf, wordIn} from "./encoding.js";
 import {NotDone} from "./errors.js";
+import {aroundEnqueue, Hook} from "./hooks.js";
 import {checked, FLAG, limitArguments, TIME} from "./options.js";
-import type {WaitOptions} from "./queue.js";
-import {aroundEnqueue, checkedTask, Hook, messageOf, NewTask} from "./tasks.js";
+import {checkedTask, messageOf, NewTask} from "./tasks.js";
 import {now, sleep} from "./timers.js";
-import {waitFor} from "./waits.js";
+import {waitFor, WaitOptions} from "./waits.js";
 
 const POLL_FIRST = 20, POLL_MOST = 1000;
 

@@ -2,11 +2,17 @@
 
 import {NotDone} from "./errors.js";
 import {checked, SIGNAL, TIME} from "./options.js";
-import type {WaitOptions} from "./queue.js";
 import {deadline, now} from "./timers.js";
 
 const LAST_ANSWER = 200;  // the node ends the wait at the timeout, and its answer has to come back
 const FIRST_ANSWER = 1000;  // even a timeout of 0 connects and asks once
+
+export interface WaitOptions {
+  /** Milliseconds until it throws NotDone. Default: no limit. */
+  timeout?: number;
+  /** Ends the wait, which then throws the signal's reason. */
+  signal?: AbortSignal;
+}
 
 /** `wait` gets the time at which it should give up by itself. */
 export async function waitFor<Value>(what: string, options: WaitOptions | undefined,

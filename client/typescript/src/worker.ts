@@ -3,18 +3,18 @@
 import {AsyncResource} from "node:async_hooks";
 
 import {Attempt, Surroundings} from "./attempt.js";
+import type {Calls} from "./calls.js";
 import {closed} from "./cluster.js";
 import type {Handler} from "./delivery.js";
 import {Format, millisecondsIn} from "./encoding.js";
 import {FilaError, shareAmongCopies} from "./errors.js";
-import type {Client} from "./index.js";
+import {around, aroundEnqueue, Hook} from "./hooks.js";
 import {startKeeper} from "./keeper_link.js";
-import {Batch, Outcome, sharedCells, sharedNow, ToKeeper, ToWorker} from "./keeper_messages.js";
+import {Batch, Connection, Outcome, sharedCells, sharedNow, ToKeeper, ToWorker} from "./keeper_messages.js";
 import {nextTick} from "./node_clock.js";
 import {checked, countFrom, FUNCTION, limitArguments, SIGNAL, timeFrom} from "./options.js";
 import {stopPatience, Wanted} from "./policy.js";
 import {Reserve, Waiting} from "./reserve.js";
-import {around, aroundEnqueue} from "./tasks.js";
 import {after, cancel, clock, now, Timer} from "./timers.js";
 
 const SLICE = 5;  // after beginning handlers for so long, it lets timers, signals and messages in
@@ -48,6 +48,15 @@ export class WorkerStuck extends Error {
   override name = "WorkerStuck";
 }
 shareAmongCopies({WorkerStuck});
+
+/** What a worker uses of its client. */
+interface Owner {
+  readonly calls: Calls;
+  readonly connection: Connection;
+  readonly hooks: readonly Hook[];
+  readonly isClosed: boolean;
+  readonly workers: Set<Worker>;
+}
 
 interface Running {
   attempt: Attempt;
@@ -87,7 +96,7 @@ export class Worker {
   private end: () => void = () => undefined;
 
   /** @internal */
-  constructor(private readonly client: Client, {name, format}: {name: string; format: Format},
+  constructor(private readonly client: Owner, {name, format}: {name: string; format: Format},
               private readonly handler: Handler<unknown, unknown>, private readonly options: WorkerOptions) {
     if (typeof handler !== "function" || /Generator/.test(handler.constructor.name)) throw new TypeError("the handler must be a function, and no generator");
     this.options = checked("a worker", options, OPTIONS);

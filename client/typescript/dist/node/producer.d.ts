@@ -1,8 +1,9 @@
 import { Logger } from "./calls.js";
+import { Hook } from "./hooks.js";
 import { Queue, QueueOptions } from "./queue.js";
 import { Schedules } from "./schedules.js";
 import { Sets } from "./sets.js";
-import { Hook, NewTask, Receipt } from "./tasks.js";
+import { NewTask, Receipt } from "./tasks.js";
 export interface ProducerOptions {
     /** The nodes' HTTP addresses, such as "10.0.0.1:8080,10.0.0.2:8080", or a proxy's URL. */
     servers?: string | readonly string[];

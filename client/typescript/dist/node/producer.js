@@ -6,6 +6,7 @@ const batches_js_1 = require("./batches.js");
 const calls_js_1 = require("./calls.js");
 const cluster_js_1 = require("./cluster.js");
 const errors_js_1 = require("./errors.js");
+const hooks_js_1 = require("./hooks.js");
 const options_js_1 = require("./options.js");
 const queue_js_1 = require("./queue.js");
 const schedules_js_1 = require("./schedules.js");
@@ -32,7 +33,7 @@ class Producer {
     async enqueue(task) {
         (0, tasks_js_1.checkedTask)(task);
         const add = () => this.batches.add(task);
-        return this.calls.track(this.hooks.length ? (0, tasks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, [task], add) : add());
+        return this.calls.track(this.hooks.length ? (0, hooks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, [task], add) : add());
     }
     /**
      * Adds any number of tasks from Queue.task(), to any queues. If some are refused, it adds the others, and throws a
@@ -41,7 +42,7 @@ class Producer {
     async enqueueMany(tasks, options) {
         const { atomic } = (0, options_js_1.checked)("client.enqueueMany", options, { atomic: options_js_1.FLAG });
         const all = (0, tasks_js_1.listOf)(tasks, tasks_js_1.checkedTask);
-        return this.calls.track((0, tasks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, all, async () => {
+        return this.calls.track((0, hooks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, all, async () => {
             if (atomic)
                 return this.batches.addAtomically(all);
             const outcomes = await this.batches.addMany(all);

@@ -1,16 +1,10 @@
-import type { Producer } from "./producer.js";
 import { Format } from "./encoding.js";
 import { QueueSettings } from "./settings.js";
 import { Label, NewTask, Receipt, State, TaskOptions } from "./tasks.js";
+import { WaitOptions } from "./waits.js";
 export interface QueueOptions {
     /** Default: "json". */
     format?: Format;
-}
-export interface WaitOptions {
-    /** Milliseconds until it throws NotDone. Default: no limit. */
-    timeout?: number;
-    /** Ends the wait, which then throws the signal's reason. */
-    signal?: AbortSignal;
 }
 /** A handler's report. */
 export interface Progress {
@@ -45,8 +39,13 @@ export interface QueueStats {
     dead: number;
     settings: QueueSettings;
 }
+/** What a queue uses of its client. */
+interface Owner {
+    enqueue(task: NewTask): Promise<Receipt>;
+    enqueueMany(tasks: Iterable<NewTask>): Promise<Receipt[]>;
+}
 export declare class Queue<Data = unknown, Result = unknown> {
-    protected readonly client: Producer;
+    protected readonly client: Owner;
     readonly name: string;
     readonly format: Format;
     private readonly path;
@@ -74,3 +73,4 @@ export declare class Queue<Data = unknown, Result = unknown> {
     private idOf;
     private resultIn;
 }
+export {};

@@ -1,5 +1,5 @@
-import type { WaitOptions } from "./queue.js";
 import { NewTask } from "./tasks.js";
+import { WaitOptions } from "./waits.js";
 export interface TaskSet {
     name: string;
     state: "open" | "closed" | "finished";

@@ -5,6 +5,7 @@ exports.Sets = void 0;
 const calls_js_1 = require("./calls.js");
 const encoding_js_1 = require("./encoding.js");
 const errors_js_1 = require("./errors.js");
+const hooks_js_1 = require("./hooks.js");
 const options_js_1 = require("./options.js");
 const tasks_js_1 = require("./tasks.js");
 const timers_js_1 = require("./timers.js");
@@ -19,7 +20,7 @@ class Sets {
     /** Tasks join it with the option `set`. If the follow-up has that option too, this set is inside that one. A repeat has no effect. */
     async open(name, followUp, options) {
         const { abandonAfter, countRedriven } = (0, options_js_1.checked)("a set", options, { abandonAfter: options_js_1.TIME, countRedriven: options_js_1.FLAG });
-        return this.calls.track((0, tasks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, [(0, tasks_js_1.checkedTask)(followUp)], () => this.ask("POST", "sets", {
+        return this.calls.track((0, hooks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, [(0, tasks_js_1.checkedTask)(followUp)], () => this.ask("POST", "sets", {
             name: (0, encoding_js_1.nameOf)("set", name), queue: followUp.queue, task: (0, tasks_js_1.messageOf)(followUp), count_redriven: countRedriven,
             abandon_after: abandonAfter === undefined ? undefined : (0, encoding_js_1.durationOf)("abandonAfter", abandonAfter),
         })));

@@ -7,13 +7,13 @@ const attempt_js_1 = require("./attempt.js");
 const cluster_js_1 = require("./cluster.js");
 const encoding_js_1 = require("./encoding.js");
 const errors_js_1 = require("./errors.js");
+const hooks_js_1 = require("./hooks.js");
 const keeper_link_js_1 = require("./keeper_link.js");
 const keeper_messages_js_1 = require("./keeper_messages.js");
 const node_clock_js_1 = require("./node_clock.js");
 const options_js_1 = require("./options.js");
 const policy_js_1 = require("./policy.js");
 const reserve_js_1 = require("./reserve.js");
-const tasks_js_1 = require("./tasks.js");
 const timers_js_1 = require("./timers.js");
 const SLICE = 5; // after beginning handlers for so long, it lets timers, signals and messages in
 const BLOCKING = 100; // a handler that takes so long to its first await blocks the event loop
@@ -242,11 +242,11 @@ class Worker {
         const inner = async () => {
             const value = await this.handler(attempt), next = attempt.takeNext();
             if (next.length)
-                await (0, tasks_js_1.aroundEnqueue)(hooks, this.surroundings.logger, next, async () => undefined);
+                await (0, hooks_js_1.aroundEnqueue)(hooks, this.surroundings.logger, next, async () => undefined);
             return value;
         };
         attempt.readPayload();
-        return (0, tasks_js_1.around)(hooks.filter((hook) => hook.aroundHandler).map((hook) => (next) => hook.aroundHandler?.(attempt, next)), inner);
+        return (0, hooks_js_1.around)(hooks.filter((hook) => hook.aroundHandler).map((hook) => (next) => hook.aroundHandler?.(attempt, next)), inner);
     }
     finish(running, decide) {
         (0, timers_js_1.cancel)(running.timer);

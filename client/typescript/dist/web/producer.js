@@ -2,11 +2,12 @@ import { Batches, isReceipt } from "./batches.js";
 import { Calls } from "./calls.js";
 import { Cluster } from "./cluster.js";
 import { BatchError } from "./errors.js";
+import { aroundEnqueue } from "./hooks.js";
 import { checked, FLAG, limitArguments, tagOf, TEXT, timeFrom } from "./options.js";
 import { Queue } from "./queue.js";
 import { Schedules } from "./schedules.js";
 import { Sets } from "./sets.js";
-import { aroundEnqueue, checkedTask, listOf } from "./tasks.js";
+import { checkedTask, listOf } from "./tasks.js";
 const HOOK_METHODS = ["aroundEnqueue", "aroundHandler"];
 export class Producer {
     constructor(urls, transport, habits, options) {

@@ -1,8 +1,9 @@
 import { listAll, remove } from "./calls.js";
 import { durationOf, nameOf, wordIn } from "./encoding.js";
 import { NotDone } from "./errors.js";
+import { aroundEnqueue } from "./hooks.js";
 import { checked, FLAG, limitArguments, TIME } from "./options.js";
-import { aroundEnqueue, checkedTask, messageOf } from "./tasks.js";
+import { checkedTask, messageOf } from "./tasks.js";
 import { now, sleep } from "./timers.js";
 import { waitFor } from "./waits.js";
 const POLL_FIRST = 20, POLL_MOST = 1000;
