@@ -115,7 +115,10 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
 
     def _try_again(self, request: Any) -> None:
         if self._consumer.controller.blueprint.state == bootsteps.RUN:
-            self._consumer.controller._process_task(request)
+            try:
+                request.execute_using_pool(self._pool)  # it still has its place; process_task would take another
+            except TaskRevokedError:
+                self._free_place()
 
     def _verdict(self, request: Any, *, in_pool: bool) -> _Verdict:
         delivery, channel, tag = delivery_of(request), request.message.channel, request.message.delivery_tag
