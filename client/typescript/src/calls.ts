@@ -58,7 +58,7 @@ export class Calls {
 
   /** `path` follows /v1/. Throws a FilaError. */
   call<Response>(method: string, path: string, request?: object, options: CallOptions = {}): Promise<Response> {
-    const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || path.includes(":wait") ? "look" : "change";
+    const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";
     const answer = this.repeat<Response>(this.turns[kind], method, path, request, options);
     return kind === "change" ? this.track(answer) : answer;
   }
@@ -81,19 +81,15 @@ export class Calls {
     let began = now(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
     const until = () => began + wait + timeout, unwatch = this.cluster.watch();
     const onDoubt = () => {
-      maybeDone = !options.isPoll && !path.includes(":wait");  // a wait changes nothing
+      maybeDone = !options.isPoll && !isWait(path);  // a wait changes nothing
       options.onDoubt?.();
     };
     try {
       for (let pause = PAUSE_FIRST; ; pause = Math.min(pause * 1.5, PAUSE_MOST)) {
         let slowAt = Infinity;
         try {
-          signal?.throwIfAborted();
-          await this.cluster.choose(until(), signal);
-          const queuedAt = now();
-          await turns.begin(options.isPoll ? Infinity : until() - queuedAt, signal);
-          if (options.isPoll && this.cluster.isReachable) began += now() - queuedAt;
-          try {
+          return await this.inTurn(turns, until(), options, async (queuedFor) => {
+            if (options.isPoll && this.cluster.isReachable) began += queuedFor;
             const node = await this.cluster.choose(until(), signal);
             signal?.throwIfAborted();
             if (options.onTry) body = this.bodyFor(options.onTry());
@@ -104,9 +100,7 @@ export class Calls {
             const answer = await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
             reportWarnings(request, answer as Answer, this.habits.warnOnce ?? this.warnOnce);
             return answer as Response;
-          } finally {
-            turns.end();
-          }
+          });
         } catch (error) {
           signal?.throwIfAborted();
           if (!(error instanceof FilaError)) throw error;
@@ -124,6 +118,19 @@ export class Calls {
       }
     } finally {
       unwatch();
+    }
+  }
+
+  /** Waits until there is a node to call, and then for a turn. `run` gets the length of the second wait. */
+  private async inTurn<Value>(turns: Turns, until: number, {signal, isPoll}: CallOptions, run: (queuedFor: number) => Promise<Value>): Promise<Value> {
+    signal?.throwIfAborted();
+    await this.cluster.choose(until, signal);
+    const queuedAt = now();
+    await turns.begin(isPoll ? Infinity : until - queuedAt, signal);
+    try {
+      return await run(now() - queuedAt);
+    } finally {
+      turns.end();
     }
   }
 
@@ -168,6 +175,9 @@ export class Calls {
     this.logger.warn(`fila: calls have to wait: ${error.message}`);
   }
 }
+
+/** By its path, because that is all that Client.call gets from the user. */
+const isWait = (path: string) => path.includes(":wait");
 
 /** The list that a node's answer has, unlike the JSON of some other service behind the same proxy. */
 const listIn = (path: string) => /tasks:dequeue/.test(path) ? "tasks" : /tasks:(batch|ack|nack|extend)$/.test(path) ? "results" : undefined;

@@ -47,6 +47,8 @@ export declare class Calls {
     /** Until each change that has begun so far has its outcome. */
     flush(): Promise<void>;
     private repeat;
+    /** Waits until there is a node to call, and then for a turn. `run` gets the length of the second wait. */
+    private inTurn;
     private bodyFor;
     private attempt;
     private warn;

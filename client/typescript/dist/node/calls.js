@@ -36,7 +36,7 @@ class Calls {
     }
     /** `path` follows /v1/. Throws a FilaError. */
     call(method, path, request, options = {}) {
-        const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || path.includes(":wait") ? "look" : "change";
+        const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";
         const answer = this.repeat(this.turns[kind], method, path, request, options);
         return kind === "change" ? this.track(answer) : answer;
     }
@@ -56,20 +56,16 @@ class Calls {
         let began = (0, timers_js_1.now)(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
         const until = () => began + wait + timeout, unwatch = this.cluster.watch();
         const onDoubt = () => {
-            maybeDone = !options.isPoll && !path.includes(":wait"); // a wait changes nothing
+            maybeDone = !options.isPoll && !isWait(path); // a wait changes nothing
             options.onDoubt?.();
         };
         try {
             for (let pause = PAUSE_FIRST;; pause = Math.min(pause * 1.5, PAUSE_MOST)) {
                 let slowAt = Infinity;
                 try {
-                    signal?.throwIfAborted();
-                    await this.cluster.choose(until(), signal);
-                    const queuedAt = (0, timers_js_1.now)();
-                    await turns.begin(options.isPoll ? Infinity : until() - queuedAt, signal);
-                    if (options.isPoll && this.cluster.isReachable)
-                        began += (0, timers_js_1.now)() - queuedAt;
-                    try {
+                    return await this.inTurn(turns, until(), options, async (queuedFor) => {
+                        if (options.isPoll && this.cluster.isReachable)
+                            began += queuedFor;
                         const node = await this.cluster.choose(until(), signal);
                         signal?.throwIfAborted();
                         if (options.onTry)
@@ -81,10 +77,7 @@ class Calls {
                         const answer = await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
                         (0, warnings_js_1.reportWarnings)(request, answer, this.habits.warnOnce ?? this.warnOnce);
                         return answer;
-                    }
-                    finally {
-                        turns.end();
-                    }
+                    });
                 }
                 catch (error) {
                     signal?.throwIfAborted();
@@ -108,6 +101,19 @@ class Calls {
         }
         finally {
             unwatch();
+        }
+    }
+    /** Waits until there is a node to call, and then for a turn. `run` gets the length of the second wait. */
+    async inTurn(turns, until, { signal, isPoll }, run) {
+        signal?.throwIfAborted();
+        await this.cluster.choose(until, signal);
+        const queuedAt = (0, timers_js_1.now)();
+        await turns.begin(isPoll ? Infinity : until - queuedAt, signal);
+        try {
+            return await run((0, timers_js_1.now)() - queuedAt);
+        }
+        finally {
+            turns.end();
         }
     }
     bodyFor(request) {
@@ -157,6 +163,8 @@ class Calls {
     }
 }
 exports.Calls = Calls;
+/** By its path, because that is all that Client.call gets from the user. */
+const isWait = (path) => path.includes(":wait");
 /** The list that a node's answer has, unlike the JSON of some other service behind the same proxy. */
 const listIn = (path) => /tasks:dequeue/.test(path) ? "tasks" : /tasks:(batch|ack|nack|extend)$/.test(path) ? "results" : undefined;
 /** A later try would be cut off, which turns a clear refusal into an unknown outcome. */

@@ -28,7 +28,7 @@ export class Calls {
         };
     }
     call(method, path, request, options = {}) {
-        const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || path.includes(":wait") ? "look" : "change";
+        const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";
         const answer = this.repeat(this.turns[kind], method, path, request, options);
         return kind === "change" ? this.track(answer) : answer;
     }
@@ -46,20 +46,16 @@ export class Calls {
         let began = now(), body = this.bodyFor(request), patience = TRY_TIMEOUT, maybeDone = false;
         const until = () => began + wait + timeout, unwatch = this.cluster.watch();
         const onDoubt = () => {
-            maybeDone = !options.isPoll && !path.includes(":wait");
+            maybeDone = !options.isPoll && !isWait(path);
             options.onDoubt?.();
         };
         try {
             for (let pause = PAUSE_FIRST;; pause = Math.min(pause * 1.5, PAUSE_MOST)) {
                 let slowAt = Infinity;
                 try {
-                    signal?.throwIfAborted();
-                    await this.cluster.choose(until(), signal);
-                    const queuedAt = now();
-                    await turns.begin(options.isPoll ? Infinity : until() - queuedAt, signal);
-                    if (options.isPoll && this.cluster.isReachable)
-                        began += now() - queuedAt;
-                    try {
+                    return await this.inTurn(turns, until(), options, async (queuedFor) => {
+                        if (options.isPoll && this.cluster.isReachable)
+                            began += queuedFor;
                         const node = await this.cluster.choose(until(), signal);
                         signal?.throwIfAborted();
                         if (options.onTry)
@@ -71,10 +67,7 @@ export class Calls {
                         const answer = await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
                         reportWarnings(request, answer, this.habits.warnOnce ?? this.warnOnce);
                         return answer;
-                    }
-                    finally {
-                        turns.end();
-                    }
+                    });
                 }
                 catch (error) {
                     signal?.throwIfAborted();
@@ -97,6 +90,18 @@ export class Calls {
         }
         finally {
             unwatch();
+        }
+    }
+    async inTurn(turns, until, { signal, isPoll }, run) {
+        signal?.throwIfAborted();
+        await this.cluster.choose(until, signal);
+        const queuedAt = now();
+        await turns.begin(isPoll ? Infinity : until - queuedAt, signal);
+        try {
+            return await run(now() - queuedAt);
+        }
+        finally {
+            turns.end();
         }
     }
     bodyFor(request) {
@@ -145,6 +150,7 @@ export class Calls {
         this.logger.warn(`fila: calls have to wait: ${error.message}`);
     }
 }
+const isWait = (path) => path.includes(":wait");
 const listIn = (path) => /tasks:dequeue/.test(path) ? "tasks" : /tasks:(batch|ack|nack|extend)$/.test(path) ? "results" : undefined;
 export const timeForRepeats = (timeout) => timeout - Math.min(timeout / 5, LAST_TRY);
 export function final(error, maybeDone, milliseconds) {
