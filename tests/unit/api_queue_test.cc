@@ -345,6 +345,7 @@ TEST_F(ApiQueue, LeaseUpdatesReturnOneResultPerLease) {
 }
 
 TEST_F(ApiQueue, AHalfRestoredStateIsNotShown) {
+  backend_.answer_at_once = [](const auto&) { return CallOutcome{.end = CallEnd::kDone}; };
   backend_.AddQueue({.queue = "default", .ready = 3});
   v1::GetQueueStatsRequest request;
   request.set_consistency(v1::READ_CONSISTENCY_LOCAL);
@@ -354,6 +355,11 @@ TEST_F(ApiQueue, AHalfRestoredStateIsNotShown) {
     v1::GetQueueStatsResponse response;
     const grpc::Status status = v1::AdminService::NewStub(channel_)->GetQueueStats(&context, request, &response);
     EXPECT_EQ(ReasonOf(status), restoring ? "RESTORING" : "");
+    grpc::ClientContext waiting;
+    v1::WaitTaskRequest wait;
+    wait.set_task_id("in-a-later-part");
+    v1::WaitTaskResponse ended;
+    EXPECT_EQ(ReasonOf(stub_->WaitTask(&waiting, wait, &ended)), restoring ? "RESTORING" : "TASK_NOT_FOUND");
   }
 }
 
