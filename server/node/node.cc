@@ -180,7 +180,8 @@ Ticket Node::SubmitDequeue(storage::v1::LeaseCommand lease, absl::Duration wait,
   if (RefusedForRestore(&done)) return ++last_ticket_;
   const absl::Time now = MonotonicNow();
   const Ticket ticket = ++last_ticket_;
-  Submit(Lane::kCalls, kCallBytes + lease.ByteSizeLong(),
+  const uint64_t bytes = kCallBytes + lease.ByteSizeLong();
+  Submit(Lane::kCalls, bytes,
          replica::SubmitDequeue{.ticket = ticket,
                                 .lease = std::move(lease),
                                 .wait_until = now + wait,
