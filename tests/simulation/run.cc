@@ -131,16 +131,25 @@ class Run {
     world_.Note(kNoNode, [] { return "a permanent partial partition begins"; });
     nemesis_.CutPermanently();
     const size_t before = clients_.history().size();
-    Within(kLivenessMax, "every node serves its clients", [this, before] { return AllServedSince(before); });
+    // A few slow clients that prefer the leader may not call a node at all. So near the end, they turn to such nodes.
+    const Micros aim_from = world_.now() + kLivenessMax * 3 / 4;
+    Within(kLivenessMax, "every node serves its clients", [this, before, aim_from] {
+      const NodeId unserved = UnservedSince(before);
+      if (world_.now() >= aim_from) workload_.CallOnly(unserved);
+      return unserved == kNoNode;
+    });
   }
 
-  bool AllServedSince(size_t calls_before) {
+  NodeId UnservedSince(size_t calls_before) {
     std::set<NodeId> served;
     const std::vector<Call>& calls = clients_.history();
     for (size_t i = calls_before; i < calls.size(); ++i) {
       if (calls[i].ending == Ending::kDone) served.insert(calls[i].node);
     }
-    return served.size() == world_.Present().size();
+    for (const Node* node : world_.Present()) {
+      if (!served.contains(node->id())) return node->id();
+    }
+    return kNoNode;
   }
 
   bool Converged() {

@@ -69,6 +69,7 @@ void Workload::Act(int client) {
 std::string Workload::AnyQueue() { return kQueues[random().Below(2)]; }
 
 NodeId Workload::ChooseNode() {
+  if (only_node_ != kNoNode) return only_node_;
   if (profile().prefer_leader && random().Chance(0.7)) {
     if (const Node* leader = world_->Leader(); leader != nullptr) return leader->id();
   }

@@ -21,6 +21,8 @@ class Workload : public Clients::Listener {
   void Start();
   // From now on, clients only process tasks, until the oracle knows of no open one.
   void StartDrain() { draining_ = true; }
+  // With kNoNode, clients choose their nodes again.
+  void CallOnly(NodeId node) { only_node_ = node; }
 
   void OnEnded(const Call& call) override;
 
@@ -95,6 +97,7 @@ class Workload : public Clients::Listener {
   std::vector<KnownTask> known_tasks_;  // that a client tried to enqueue
   int large_tasks_ = 0;
   bool draining_ = false;
+  NodeId only_node_ = kNoNode;
   std::map<uint64_t, uint64_t> ticks_before_;  // the drain, by the schedule's number
 };
 
