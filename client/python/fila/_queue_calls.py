@@ -53,7 +53,8 @@ def _encoded(name: str, kind: str, value: Any) -> Any:
     if kind == "float":
         return duration_option(name, value)
     if kind == "int":
-        return _count(name, value, 64 if name in ("max_tasks", "max_bytes", "keep_done_bytes") else 32)
+        field = admin_pb2.DESCRIPTOR.message_types_by_name["QueueSettings"].fields_by_name[name]
+        return _count(name, value, 64 if field.type == field.TYPE_UINT64 else 32)
     if kind == "bool":
         if not isinstance(value, bool):
             raise _arguments.wrong_type(name, "a bool", value)

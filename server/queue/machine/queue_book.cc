@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/proto_fields.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/looks.h"
 #include "server/queue/rows/token_bucket.h"
@@ -20,16 +21,11 @@ constexpr size_t kCallsKeptMax = 8;
 
 // The settings that came after `burst` are only stored if they are not 0, so that older queues keep their bytes.
 void LeaveOutNoLimit(QueueSettings* settings) {
-  using Field = google::protobuf::FieldDescriptor;
-  const google::protobuf::Reflection& of = *QueueSettings::GetReflection();
-  std::vector<const Field*> fields;
-  of.ListFields(*settings, &fields);
-  for (const Field* field : fields) {
-    const bool is_zero = (field->cpp_type() == Field::CPPTYPE_INT64 && of.GetInt64(*settings, field) == 0) ||
-                         (field->cpp_type() == Field::CPPTYPE_UINT64 && of.GetUInt64(*settings, field) == 0) ||
-                         (field->cpp_type() == Field::CPPTYPE_UINT32 && of.GetUInt32(*settings, field) == 0) ||
-                         (field->cpp_type() == Field::CPPTYPE_BOOL && !of.GetBool(*settings, field));
-    if (is_zero && field->number() > QueueSettings::kBurstFieldNumber) of.ClearField(settings, field);
+  std::vector<const ProtoField*> fields;
+  QueueSettings::GetReflection()->ListFields(*settings, &fields);
+  for (const ProtoField* field : fields) {
+    if (field->number() <= QueueSettings::kBurstFieldNumber || field->message_type() != nullptr) continue;
+    if (NumberField(*settings, field) == 0) QueueSettings::GetReflection()->ClearField(settings, field);
   }
 }
 
