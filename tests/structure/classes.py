@@ -7,8 +7,6 @@ from rules import sources
 METHODS_MAX = 70
 # The classes that are larger, by file and name. Lower a ceiling when its class shrinks; add none.
 CEILINGS = {
-    ("server/node/node.h", "Node"): 74,
-    ("server/queue/machine/task_machine.h", "TaskMachine"): 181,
     ("server/replica/calls/client_calls.h", "ClientCalls"): 101,
     ("server/replica/core.h", "Replica::Impl"): 260,
 }

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "server/queue/rules/rotation.h"
 #include "server/queue/views/demand.h"
 #include "server/queue/views/holds.h"
 #include "tests/unit/customer_fixture.h"

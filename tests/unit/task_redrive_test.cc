@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "server/queue/rules/rotation.h"
 #include "tests/unit/customer_fixture.h"
 
 namespace fila::queue::testing {

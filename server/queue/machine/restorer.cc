@@ -12,7 +12,7 @@ namespace {
 bool HasRows(const Ledger& ledger, RowKind kind) {
   std::string key;
   std::string unused;
-  ledger.Get(KindKey(RowKind::kMeta, &key), &unused);  // every release counts this read as work
+  ledger.Get(KindKey(RowKind::kMeta, &key), &unused);  // older nodes count this read as work
   bool found = false;
   ledger.Scan(KindKey(kind, &key), std::string(1, static_cast<char>(kind) + 1), [&found](auto, auto) {
     found = true;

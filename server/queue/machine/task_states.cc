@@ -75,8 +75,8 @@ void TaskStates::Add(CachedQueue* queue, const TaskToAddView& task, std::span<co
                      int64_t due_us) {
   const TraceView trace = TraceOf(task, entry_.version);
   row->lane = lanes_.For(queue, task.priority, task.group);
-  row->in_line =
-      due_us <= entry_.now_us && row->lane == 0 && row->replace_key.empty();  // its place may be behind the head
+  // A task with a key can inherit a place behind the head of the line.
+  row->in_line = due_us <= entry_.now_us && row->lane == 0 && row->replace_key.empty();
   row->apart = row->content_bytes > kLineContentBytesMax || row->follow_up_of != 0;
   if (row->apart) {
     value_.clear();
@@ -179,7 +179,7 @@ void TaskStates::DeleteRemoved(CachedQueue* queue, std::string_view task_id) {
   std::string bytes;
   if (!FindRows(ledger_.table(), queue->row.number, task_id, &key_, &bytes, &task)) return;
   QueueRow counts = queue->row;  // already without this task
-  ++meta_.task_count;            // the same
+  ++meta_.task_count;            // so is this count, and End lowers it
   Leave(queue, &task);
   if (entry_.version >= kApplyVersionOfNotedRemovals) task.removal = Removal::kPurged;
   End(queue, task_id, &task, LeaseEnd::kCancelled);
