@@ -7,13 +7,15 @@
 //                  15  lane (0, "bolt")     [20]
 //              parked  lane (0, "cargo")    [4] [6]
 //
-// This queue delivers 41, 57, then 5, 1, 20, then 3, 10, then 2, 11, and so on.
+// [n] is a task with its place, which counts tasks as they are added. Unless a rotation has just delivered, this queue
+// delivers 41, 57, then 5, 1, 20, then 3, 10, then 2, 11, and so on.
 //
-// - The line has the tasks without priority and group. Each other pair of these has a lane.
+// - The line has the tasks without priority and group. All others are in the lane of their priority and group.
 // - The highest priority comes first, and within it the lowest turn. After each delivery, that lane or the line gets a
 //   new turn, behind all others.
-// - A lane is parked while its group is closed or at its limit, so that no dequeue has to read past it.
-// - Tasks that keep coming back wait in a rotation, which alternates with the other tasks of its lane (rotation.h).
+// - A lane is parked while its group is paused, snoozed, or at its rate or limit. No dequeue reads past it.
+// - Tasks that keep coming back wait in a rotation, first in, first out. It alternates with the other tasks of its
+//   lane (rotation.h).
 // - Suspects may have killed their worker. They wait apart, and a dequeue gets one at most (task_picker_suspects.cc).
 #ifndef FILA_SERVER_QUEUE_MACHINE_TASK_PICKER_H_
 #define FILA_SERVER_QUEUE_MACHINE_TASK_PICKER_H_

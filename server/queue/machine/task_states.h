@@ -2,11 +2,18 @@
 //
 // The life of a task (rule 17 of docs/PROTOCOL.md, and rule 18 of docs/TASK-RULES.md):
 //
-//     Enqueue ──> ready ──Lease──> leased ──Ack──> ended ──window──> forgotten
-//        │        ^ ^ ^──Nack, Release,──┘ │ │
-//        │        │ │    expired lease     │ │ Nack with a delay
-//        └──────> │ delayed <──────────────┘ │ Nack or expired lease,
-//                 └──Redrive── dead <────────┘ at the queue's max_attempts
+//   from             event                                          to
+//   (new)            Enqueue                                        ready or delayed
+//   delayed          its time comes, Run, Revoke                    ready
+//   ready            Lease                                          leased
+//   leased           Ack                                            ended
+//   leased           Release, a snooze, a failed attempt            ready or delayed
+//   leased           a reject, a failed last attempt                dead
+//   ready, delayed   its ttl ends                                   dead, or ended with drop_expired
+//   ready, delayed   a newer task has its key (debouncer.h)         ended
+//   dead             Redrive                                        ready or delayed
+//   dead             its retention ends                             ended
+//   ended            the dedup window ends                          (forgotten)
 //
 // A task keeps its place: when it returns, it is ahead of all tasks that were enqueued after it, unless it waits as a
 // suspect (task_picker.h) or keeps coming back (rotation.h). Each lease is an attempt, unless Release or a snooze
