@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Shows Fila in ten steps on real processes, and checks at each what must be seen: a presentation that is also the
-# end-to-end test. `./demo.sh --help` has the options; docs/DEMO.md has the same steps in Docker.
+# end-to-end test. `./demo.sh --help` has the options; docs/learn/demo.md has the same steps in Docker.
 set -u
 top=$(dirname "$(realpath "${BASH_SOURCE[0]}" 2>/dev/null || echo "$0")")
 # shellcheck source=scripts/packages.sh
@@ -18,7 +18,7 @@ usage() {
   cat <<'HELP'
 usage: ./demo.sh [--pause] [STEP…]
 
-Runs the ten steps of docs/DEMO.md, or just the named ones. It starts three nodes of its own on free ports, and does not
+Runs the ten steps of docs/learn/demo.md, or just the named ones. It starts three nodes of its own on free ports, and does not
 touch those of ./run-local.sh. Builds what is missing first.
 
 Each step prints the commands, their output, and the nodes' log lines that belong to it. If something expected does not

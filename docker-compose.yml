@@ -97,7 +97,7 @@ services:
     deploy: {replicas: 0}
     command: [--version]  # podman-compose 1.6 starts one anyway
 
-  # A throwaway cluster that you can break from a web page: `docker compose up sandbox`. See docs/SANDBOX.md.
+  # A throwaway cluster that you can break from a web page: `docker compose up sandbox`. See docs/learn/sandbox.md.
   sandbox:
     extends: {file: docker/node.yml, service: sandbox}
     profiles: [sandbox]

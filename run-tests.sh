@@ -116,7 +116,7 @@ install_packages() {
     fila_install_offered "${fila_format_packages[@]}" "${fila_browser_packages[@]}" && fila_unpack_servers &>"$logs/servers.log"
 }
 
-# Prints how long this run should take, if docs/DEVELOPING.md gives it a budget.
+# Prints how long this run should take, if docs/internals/developing.md gives it a budget.
 budget() {
   [[ -z $seeds ]] || return 0
   case $run in

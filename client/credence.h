@@ -1,4 +1,5 @@
-// Decides which node to believe when the given addresses disagree. Pure. The rules are in docs/CLIENTS.md.
+// Decides which node to believe when the given addresses disagree. Pure.
+// The rules are in docs/internals/client-failover.md.
 #ifndef FILA_CLIENT_CREDENCE_H_
 #define FILA_CLIENT_CREDENCE_H_
 

@@ -1,4 +1,5 @@
-// What a client knows about its cluster's voters, and which answers it believes. The rules are in docs/CLIENTS.md.
+// What a client knows about its cluster's voters, and which answers it believes.
+// The rules are in docs/internals/client-failover.md.
 #ifndef FILA_CLIENT_ROSTER_H_
 #define FILA_CLIENT_ROSTER_H_
 

@@ -1,5 +1,5 @@
 # Alert rules for nodes that Prometheus scrapes in jobs whose names start with "fila", or with the label app="fila", as in
-# Kubernetes. Several clusters must differ in the label job, namespace or cluster. docs/METRICS.md tells what to do about each metric.
+# Kubernetes. Several clusters must differ in the label job, namespace or cluster. docs/reference/metrics.md tells what to do about each metric.
 groups:
   - name: fila
     rules:

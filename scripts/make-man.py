@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the man pages of fila and filad, from their --help and from docs/CLI.md and docs/OPERATING.md.
+"""Writes the man pages of fila and filad, from their --help and from docs/guide/cli.md and docs/operate/servers.md.
 
 usage: scripts/make-man.py PROGRAMS DIRECTORY     PROGRAMS has fila and filad; needs pandoc
 """
@@ -81,12 +81,12 @@ def main():
     fila, filad = help_of(PROGRAMS / "fila"), help_of(PROGRAMS / "filad")
     pages = ", ".join(f"**fila-{command}**(1)" for command in fila.commands)
     write(directory, "fila", 1, fila.purpose[0].lower() + fila.purpose[1:].rstrip("."),
-          [f"# SYNOPSIS\n\n**{plain(fila.usage)}**", document("docs/CLI.md"), f"# OPTIONS\n\n{options(fila)}",
+          [f"# SYNOPSIS\n\n**{plain(fila.usage)}**", document("docs/guide/cli.md"), f"# OPTIONS\n\n{options(fila)}",
            f"# SEE ALSO\n\n{pages}, **filad**(8); the documents named here are in {plain(DOCUMENTS)}"])
     for command in fila.commands:
         command_page(directory, command)
     write(directory, "filad", 8, "a node of Fila, the replicated task queue",
-          [f"# SYNOPSIS\n\n**{plain(filad.usage)}**", document("docs/OPERATING.md", "The service"),
+          [f"# SYNOPSIS\n\n**{plain(filad.usage)}**", document("docs/operate/servers.md", "The service"),
            f"# OPTIONS\n\n{options(filad)}", "\n\n".join(plain(line) for line in filad.footer),
            f"# SEE ALSO\n\n**fila**(1), **systemctl**(1); the documents named here are in {plain(DOCUMENTS)}"])
 

@@ -28,7 +28,7 @@ WORK = [
     ("payments", 5, '[ "$FILA_ATTEMPT" -gt 1 ] || ! grep -q 7 || { echo "bank.example: HTTP 503" >&2; exit 1; }'),
     ("thumbnails", 8, "sleep 0.05"),
 ]
-# The other pictures of docs/WEB-PAGE.md: name, address, a text that the view must show, and height.
+# The other pictures of docs/guide/web-page.md: name, address, a text that the view must show, and height.
 TOUR = [
     ("queues", "queues", "exports", 340),
     ("queue", "queues/exports?state=ready", "ana-stock", 1000),

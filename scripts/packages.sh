@@ -6,7 +6,7 @@ fila_advise_docker() {
   cat >&2 <<TEXT
 $1. Use Docker, in a clone of Fila (see docker/README.md):
   docker compose up -d --wait    starts three nodes
-  docker compose up sandbox      starts a cluster that you can break from a web page; docs/DEMO.md has the demonstration
+  docker compose up sandbox      starts a cluster that you can break from a web page; docs/learn/demo.md has the demonstration
 TEXT
 }
 
@@ -158,6 +158,6 @@ Or install these yourself:
              jemalloc, prometheus-cpp, OpenSSL, libsystemd, libcurl 7.88 or later, zlib, Brotli and Zstandard, each with its
              headers; the time zone database
   for tests  GoogleTest, Python 3 with grpcio, curl, git, openssl, xz, and Node with TypeScript
-docs/DEVELOPING.md lists the versions that were tried.
+docs/internals/developing.md lists the versions that were tried.
 TEXT
 }

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// This file decides which node to believe when the given addresses disagree. The rules are in docs/CLIENTS.md.
+// This file decides which node to believe when the given addresses disagree.
+// The rules are in docs/internals/client-failover.md.
 
 const (
 	comparisonWait = 500 * time.Millisecond

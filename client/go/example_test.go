@@ -283,7 +283,7 @@ func TestTheTutorialShowsTestedCode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, tested := read("../../docs/GO.md"), read("example_test.go")
+	page, tested := read("../../docs/clients/go.md"), read("example_test.go")
 	for _, path := range programs {
 		if !strings.Contains(page, "```go\n"+read(path)+"```") {
 			t.Errorf("the tutorial does not show all of %s", path)

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// As docs/GO.md says it, with a repository on this machine behind the URL. Then it runs the page's producer and
+// As docs/clients/go.md says it, with a repository on this machine behind the URL. Then it runs the page's producer and
 // worker.
 func TestThePackageInstallsFromAGitURL(t *testing.T) {
 	const host = "git.fila.test"

@@ -10,7 +10,7 @@ import (
 type clusterStatus = filapb.GetClusterStatusResponse
 
 // roster is what a client knows about its cluster's voters. It never goes back to older ones. The rules are in
-// docs/CLIENTS.md.
+// docs/internals/client-failover.md.
 type roster struct {
 	clusterID string            // empty until a given address has reported one
 	index     uint64            // of the last change to the members

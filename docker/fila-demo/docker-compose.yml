@@ -1,4 +1,4 @@
-# The cluster of docs/DEMO.md. It has its own data and ports, so it can run beside the one at the top of the repository.
+# The cluster of docs/learn/demo.md. It has its own data and ports, so it can run beside the one at the top of the repository.
 
 x-settings: &settings
   FILA_ALLOW_INSECURE_BIND: "true"

@@ -1,4 +1,4 @@
-// An endpoint for `fila work --post`, without dependencies. docs/WEBHOOKS.md shows how to run it.
+// An endpoint for `fila work --post`, without dependencies. docs/clients/webhooks.md shows how to run it.
 /* eslint-env node */
 import {createHmac, timingSafeEqual} from "node:crypto";
 import {createServer} from "node:http";

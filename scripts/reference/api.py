@@ -17,14 +17,14 @@ INTRODUCTION = """
 # API reference
 
 Every call and field of the package `fila.v1`, from [its protos](../../protos/fila/v1). Start with the guide to
-[gRPC](../API.md) or to [HTTP](../HTTP.md). Other pages have [an example of each call](grpcurl.md), the
-[errors](errors.md), and [terms](../GLOSSARY.md) such as *epoch*, *log index* and *cluster time*.
+[gRPC](../clients/grpc.md) or to [HTTP](../clients/http.md). Other pages have [an example of each call](grpcurl.md), the
+[errors](errors.md), and [terms](glossary.md) such as *epoch*, *log index* and *cluster time*.
 
 Over HTTP, write a duration in seconds (`"60s"`), and bytes in base64; for a payload, `payload_text` works too.
 If a route's body is only one field of the request, the other fields go into the query, as in `?replace=true`.
 
-Permissions apply only if the nodes have an [auth file](../SECURITY.md). `admin` for a queue includes `monitor` for it.
-Nodes [log who made](../OPERATING.md#who-did-that) the calls that are marked as *audited*.
+Permissions apply only if the nodes have an [auth file](../operate/security.md). `admin` for a queue includes `monitor` for it.
+Nodes [log who made](../operate/monitoring.md#who-did-that) the calls that are marked as *audited*.
 """
 RULE = re.compile(r'\{"fila\.v1\.(?P<method>[\w.]+)",\s+(?:std::nullopt|(?:\w+::)*k(?P<permission>\w+)),'
                   r'\s+(?:\w+::)*(?P<scope>\w+),\s+(?P<audit>\w+)'

@@ -18,7 +18,7 @@ PACKAGE = TOP / "client/python/fila"
 INTRODUCTION = """
 # Python reference
 
-Every public class and function of the package. Start with the [guide](../PYTHON.md). `import fila` gives you the names
+Every public class and function of the package. Start with the [guide](../clients/python.md). `import fila` gives you the names
 of the first row; import the other modules yourself. `fila.v1` has the [messages of the API](api.md).
 """
 ALIASES = {"Seconds": "tasks", "Label": "tasks", "Servers": "_settings", "File": "_settings", "Handler": "_worker",

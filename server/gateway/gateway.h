@@ -1,5 +1,5 @@
-// The legacy JSON gateway (docs/LEGACY.md). Clients send one JSON object per line over plain TCP. The reply goes to a
-// new connection to the address that the request names, or back on the same connection if it names none.
+// The legacy JSON gateway (docs/clients/legacy.md). Clients send one JSON object per line over plain TCP. The reply
+// goes to a new connection to the address that the request names, or back on the same connection if it names none.
 //
 // One thread reads, parses, connects and writes. It only translates; the node does the work. Everything has a limit:
 // connections, in total and per address; the length and time of a line; buffers; and the time of every call, reply and

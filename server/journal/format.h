@@ -1,4 +1,4 @@
-// Converts segment headers and frames to bytes and back. docs/JOURNAL.md describes the format. No I/O.
+// Converts segment headers and frames to bytes and back. docs/internals/journal.md describes the format. No I/O.
 //
 // A frame is the group of records that one sync makes durable. Its *table* has the identities of all its records. Each
 // frame has two copies of the table, one before the bodies and one after them, so that damage in one place never hides

@@ -1,9 +1,9 @@
 // The journal stores the replicated log and the node's metadata on disk, with group commit.
 //
-// It consists of append-only segments with checksummed records; docs/JOURNAL.md describes the format. One thread writes
-// and syncs. All records that arrive during a sync share the next one. How the journal handles failures is part of the
-// protocol (rule 0): it never retries a failed sync, it distinguishes damaged records from missing ones, and it syncs
-// data that a killed process left in the page cache before the node relies on it.
+// It consists of append-only segments with checksummed records; docs/internals/journal.md describes the format. One
+// thread writes and syncs. All records that arrive during a sync share the next one. How the journal handles failures
+// is part of the protocol (rule 0): it never retries a failed sync, it distinguishes damaged records from missing ones,
+// and it syncs data that a killed process left in the page cache before the node relies on it.
 #ifndef FILA_SERVER_JOURNAL_JOURNAL_H_
 #define FILA_SERVER_JOURNAL_JOURNAL_H_
 

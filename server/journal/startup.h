@@ -1,4 +1,5 @@
-// The steps of a start (docs/JOURNAL.md, "Start"), in order: ReadLog, MakeDurable, OpenWriter. All block on the disk.
+// The steps of a start (docs/internals/journal.md, "Start"), in order: ReadLog, MakeDurable, OpenWriter.
+// All block on the disk.
 #ifndef FILA_SERVER_JOURNAL_STARTUP_H_
 #define FILA_SERVER_JOURNAL_STARTUP_H_
 

@@ -1,4 +1,5 @@
-// All metrics of a node. docs/METRICS.md explains what to do about each. tests/structure checks that the two match.
+// All metrics of a node. docs/reference/metrics.md explains what to do about each.
+// tests/structure checks that the two match.
 //
 // Names end in their base unit (seconds, bytes, entries, …), and counters in _total.
 #ifndef FILA_SERVER_METRICS_CATALOG_H_

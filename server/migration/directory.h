@@ -1,4 +1,4 @@
-// Brings the data directory of an older release to today's formats (docs/JOURNAL.md, "Migration").
+// Brings the data directory of an older release to today's formats (docs/internals/journal.md, "Migration").
 #ifndef FILA_SERVER_MIGRATION_DIRECTORY_H_
 #define FILA_SERVER_MIGRATION_DIRECTORY_H_
 

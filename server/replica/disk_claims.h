@@ -9,7 +9,7 @@
 
 namespace fila::replica {
 
-// A cut can take at most two synced frames from a journal (docs/JOURNAL.md), of 4096 records each.
+// A cut can take at most two synced frames from a journal (docs/internals/journal.md), of 4096 records each.
 inline constexpr LogIndex kEntriesCutMax = 8192;
 
 // Adds `claim` to `claims`, and returns whether it was news. Keeps two claims for each disk: from its newest process,

@@ -1,7 +1,7 @@
 // The whole protocol of one node, as a function of time and input: Effects Replica::Step(now, event).
 //
 // It uses no clock, thread, socket, disk, log or random source, so the node and the simulator run the same code.
-// Comments cite the rules of docs/PROTOCOL.md by number.
+// Comments cite the rules of docs/internals/protocol.md by number.
 //
 // Threads: one at a time. Carry out all Effects of a step, in the order of their fields, before those of the next.
 #ifndef FILA_SERVER_REPLICA_REPLICA_H_

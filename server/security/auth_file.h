@@ -1,4 +1,5 @@
-// The file of --auth_file: callers, how each is recognized, and their permissions. docs/SECURITY.md has an example.
+// The file of --auth_file: callers, how each is recognized, and their permissions.
+// docs/operate/security.md has an example.
 #ifndef FILA_SERVER_SECURITY_AUTH_FILE_H_
 #define FILA_SERVER_SECURITY_AUTH_FILE_H_
 

@@ -1,5 +1,5 @@
 // A node's applied task state in RocksDB. RocksDB's write-ahead log is off; after a crash, the journal is replayed from
-// the flushed index (docs/ARCHITECTURE.md, Storage).
+// the flushed index (docs/internals/architecture.md, Storage).
 #ifndef FILA_SERVER_STORE_STORE_H_
 #define FILA_SERVER_STORE_STORE_H_
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Callers behind HAProxy go through faults, with the configuration in docs/LOAD-BALANCERS.md.
+"""Callers behind HAProxy go through faults, with the configuration in docs/operate/load-balancers.md.
 
 A test is named Balancer/SETUP.Story. The setups are tcp, http and kubernetes.
 """
@@ -94,7 +94,7 @@ def all_are_served_during(fault, node, nodes, crowd_on):
 
 
 def a_rolling_restart_fails_no_http_call(order, nodes, crowd_on):
-    """By the steps in docs/OPERATING.md, which don't wait for the balancer."""
+    """By the steps in docs/operate/servers.md, which don't wait for the balancer."""
     crowd = crowd_on(order[0])
     nodes.use(*nodes.ids)
     for node in order:

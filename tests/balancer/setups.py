@@ -8,7 +8,7 @@ import yaml
 from harness import TOP
 from harness.manual import block
 
-PAGE = "docs/LOAD-BALANCERS.md"
+PAGE = "docs/operate/load-balancers.md"
 
 
 def tcp():

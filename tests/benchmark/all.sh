@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures the figures of docs/PERFORMANCE.md, except Celery's, and draws its charts. README.md says what it needs.
+# Measures the figures of docs/operate/performance.md, except Celery's, and draws its charts. README.md says what it needs.
 set -u
 cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../.." || exit 1
 # shellcheck source=scripts/packages.sh
@@ -24,8 +24,8 @@ on_cluster() (
 )
 
 fila_build_for_tests release filad fila bench_floor integration_tests >&2 || exit 1
-measure $here/ratios.py --rounds 3 --seconds 3 --stored 3000000 --listed 1000000 --chart docs/compare.svg
-measure $here/service.py --chart docs/service.svg
+measure $here/ratios.py --rounds 3 --seconds 3 --stored 3000000 --listed 1000000 --chart docs/pictures/compare.svg
+measure $here/service.py --chart docs/pictures/service.svg
 measure $here/history.py
 measure on_cluster $here/group_rate.py --concurrency 1 --beside nothing ungrouped --handler-ms 0 10 --prefetch default
 measure $here/applications/run.py

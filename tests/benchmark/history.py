@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measures what a page of a history costs, and a node's memory, with few and with many kept tasks.
 
-It starts its own node, and prints a table in Markdown. docs/PERFORMANCE.md has the method.
+It starts its own node, and prints a table in Markdown. docs/operate/performance.md has the method.
 """
 
 import argparse

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measures each workload against its reference in the same run, and prints a table in Markdown.
 
-It starts its own nodes, and needs Go and a machine that does nothing else. docs/PERFORMANCE.md has the method.
+It starts its own nodes, and needs Go and a machine that does nothing else. docs/operate/performance.md has the method.
 """
 
 import argparse

@@ -1,5 +1,5 @@
-// No entry and no view does work in proportion to the state (docs/TASK-RULES.md, rule 18). For each shape of state and
-// each setting, this changes the setting, runs every kind of command and every view, and counts.
+// No entry and no view does work in proportion to the state (docs/internals/task-rules.md, rule 18). For each shape of
+// state and each setting, this changes the setting, runs every kind of command and every view, and counts.
 //
 // New commands and settings join by themselves. Add a new view to RunViews, and a new way to be large to states.cc.
 // The choices are the same in every run. For others, use --gtest_shuffle, which prints its seed.

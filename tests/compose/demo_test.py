@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Types the commands of docs/DEMO.md into terminals, and waits for each piece of code in the column "see".
+"""Types the commands of docs/learn/demo.md into terminals, and waits for each piece of code in the column "see".
 
 The suite `structure` checks that ROTEIRO has the same commands and outputs. Needs a build and Docker.
 """
@@ -17,7 +17,7 @@ from cluster import BUILD_SECONDS_MAX, NODES_MAX, Images
 from harness import TOP, http, named, run
 from harness.manual import block
 
-DEMO = "docs/DEMO.md"
+DEMO = "docs/learn/demo.md"
 ROWS = [[cell.strip() for cell in line.split("|")[1:-1]] for line in (TOP / DEMO).read_text().splitlines()
         if line.startswith("| ") and not line.startswith("| in ")]
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Kills the code of docs/RECIPES.md at every step, on a real node. transcript_test.py runs the page's commands."""
+"""Kills the code of docs/guide/recipes.md at every step, on a real node. transcript_test.py runs the page's commands."""
 
 import contextlib
 import itertools
@@ -47,7 +47,7 @@ client.run(once)
 class Recipes(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster((1,), environment={"PYTHONPATH": str(TOP / "client/python")}))
-        page = (TOP / "docs/RECIPES.md").read_text()
+        page = (TOP / "docs/guide/recipes.md").read_text()
         for name, code in re.findall(r"^```python\n# (\w+\.py)\n(.*?)^```", page, re.M | re.S):
             (self.cluster.folder / name).write_text(code)
         self.cluster.shell(f"{sys.executable} database.py && fila queue create points")

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The quick start of docs/SECURITY.md, as it is written there: certificates by the script, an auth file, three nodes, calls,
+# The quick start of docs/operate/security.md, as it is written there: certificates by the script, an auth file, three nodes, calls,
 # a revocation; only ports and the token's hash are put in.
 #
 # usage: security_test.sh     needs a build (./run-local.sh or ./run-tests.sh makes one); prints gtest's words
@@ -17,7 +17,7 @@ script_is_test Documents.TheQuickStartOfSecurityWorks
 block() {
   awk -v wanted="$1" '/^## /{here = ($0 == "## Quick start")}
     here && /^```/{open = !open; if (open) number++; next}
-    open && number == wanted' "$top/docs/SECURITY.md"
+    open && number == wanted' "$top/docs/operate/security.md"
 }
 
 command -v openssl >/dev/null || skip 'openssl is not at hand'

@@ -28,13 +28,13 @@ sys.path.append(f"{sys.path[0]}/..")
 
 from harness import TOP, Failed, Skipped, local_base_port, run
 
-DOCUMENTS = {"README.md": ("Transcript.Readme", ()), "docs/QUEUES.md": ("Transcript.Queues", ()),
-             "docs/PYTHON.md": ("Transcript.Python", ()), "docs/TRACING.md": ("Transcript.Tracing", ()),
+DOCUMENTS = {"README.md": ("Transcript.Readme", ()), "docs/guide/tasks.md": ("Transcript.Queues", ()),
+             "docs/clients/python.md": ("Transcript.Python", ()), "docs/guide/tracing.md": ("Transcript.Tracing", ()),
              "docs/reference/grpcurl.md": ("Transcript.EveryCallWithGrpcurl", ("grpcurl", "ghz")),
-             "docs/TUTORIAL.md": ("Transcript.Tutorial", ()), "docs/RECIPES.md": ("Transcript.Recipes", ()),
-             "docs/HISTORY.md": ("Transcript.History", ()), "docs/SETTINGS-IN-GIT.md": ("Transcript.SettingsInGit", ()),
-             "docs/HTTP.md": ("Transcript.HttpWithCurl", ("curl",))}
-START_THEIR_OWN_CLUSTER = ("README.md", "docs/TUTORIAL.md")
+             "docs/tutorial.md": ("Transcript.Tutorial", ()), "docs/guide/recipes.md": ("Transcript.Recipes", ()),
+             "docs/guide/history.md": ("Transcript.History", ()), "docs/operate/settings-in-git.md": ("Transcript.SettingsInGit", ()),
+             "docs/clients/http.md": ("Transcript.HttpWithCurl", ("curl",))}
+START_THEIR_OWN_CLUSTER = ("README.md", "docs/tutorial.md")
 SECONDS_MAX = 120  # ends a document that hangs
 PORT_SHOWN = 50051
 MARK = "\001"
@@ -131,7 +131,7 @@ def check(document):
 
 
 def tutorial_builds_the_album():
-    page = (TOP / "docs/TUTORIAL.md").read_text()
+    page = (TOP / "docs/tutorial.md").read_text()
     _, *functions, _ = (TOP / "examples/album/album.py").read_text().split("\n\n\n")
     assert functions
     for function in functions:

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Causes the symptoms of docs/TROUBLESHOOTING.md on real nodes, and checks that its commands print what it shows."""
+"""Causes the symptoms of docs/operate/troubleshooting.md on real nodes, and checks that its commands print what it shows."""
 
 import sys
 import unittest
@@ -11,7 +11,7 @@ from harness.cluster import Cluster
 from harness.manual import section
 from transcript_test import pattern, steps
 
-PAGE = "docs/TROUBLESHOOTING.md"
+PAGE = "docs/operate/troubleshooting.md"
 
 
 class Troubleshooting(unittest.TestCase):

@@ -128,7 +128,7 @@ class Script {
     written_.ends.push_back(End());
   }
 
-  // Changes 4 or 8 bytes of the head table. The checksum is as docs/JOURNAL.md describes it.
+  // Changes 4 or 8 bytes of the head table. The checksum is as docs/internals/journal.md describes it.
   void ForgeField(size_t number) {
     EndFrame();
     written_.forged = true;

@@ -1,5 +1,5 @@
 // Hostile clients can only take up a limited number of connections and descriptors, and limited memory. The calls of
-// other clients still succeed (docs/SECURITY.md).
+// other clients still succeed (docs/operate/security.md).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sys/resource.h>

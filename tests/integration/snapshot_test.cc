@@ -70,7 +70,7 @@ RunResult SaveInShell(const Cluster& cluster, const std::string& script) {
                                   ":$PATH; export FILA_SERVERS=", cluster.addresses(), "; ", script)});
 }
 
-// The steps under "The majority is lost" in docs/OPERATING.md.
+// The steps under "The majority is lost" in docs/operate/recovery.md.
 TEST(Snapshot, TheSurvivorGivesAllItsTasksWhetherItRunsOrNot) {
   Cluster old(3);
   old.set_flags({"--preempt=false", "--heartbeat_timeout", "10s", "--election_timeout", "20s"});

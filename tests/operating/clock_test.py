@@ -74,7 +74,7 @@ class WrongClock(unittest.TestCase):
     def test_clocks_are_corrected_as_the_manual_says_and_then_all_nodes_crash(self):
         cluster = self.start_with_tasks(-3 * HOUR)
         cluster.set_clocks(0)
-        status = commands("docs/OPERATING.md", "A clock was wrong")[-1]
+        status = commands("docs/operate/recovery.md", "A clock was wrong")[-1]
 
         def offsets():
             members = json.loads(cluster.shell(f"{status} --json").splitlines()[0])["members"]

@@ -79,7 +79,7 @@ class LargeTasks(unittest.TestCase):
         wait_until("a stream is cut off", lambda: "slow_callers_cut" in self.cluster.log(1))
         pages = [self.admin.ListTasks.future(admin_pb2.ListTasksRequest(with_payload=True), timeout=PATIENCE_SECONDS)
                  for _ in range(20)]
-        look, = commands("docs/OPERATING.md", "A node needs much memory")
+        look, = commands("docs/operate/recovery.md", "A node needs much memory")
         self.assertRegex(self.cluster.shell(look.replace("journalctl -u fila", "cat 1.log")),
                          "slow_callers_cut count=[1-9]")
         for stream in deaf:

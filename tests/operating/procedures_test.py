@@ -13,7 +13,7 @@ from harness import FILA, TOP, main, wait_until
 from harness.cluster import Cluster, caller
 from harness.manual import Producer, commands
 
-MANUAL = "docs/OPERATING.md"
+MANUAL = "docs/operate/servers.md"
 
 
 def client_of(cluster, *flags):
@@ -33,7 +33,7 @@ class Procedures(unittest.TestCase):
 
     def test_a_cluster_is_measured_and_left_empty(self):
         cluster = self.enterContext(Cluster())
-        bench, = commands("docs/PERFORMANCE.md", "Size a cluster")
+        bench, = commands("docs/operate/performance.md", "Size a cluster")
         self.assertRegex(cluster.shell(re.sub(r"--duration \S+", "--duration 1s", bench)), r"throughput +[1-9]")
         wait_until("no task is left", lambda: cluster.metric(3, "fila_tasks") == 0)
 
@@ -60,7 +60,7 @@ class Procedures(unittest.TestCase):
         cluster = self.enterContext(Cluster())
         script, pki = TOP / "scripts/make-certificates.sh", f"{cluster.folder}/pki"
         cluster.shell(f"{script} ca pki && for id in 1 2 3; do {script} node pki $id 127.0.0.1; done")
-        check, = commands("docs/SECURITY.md", "Turn on TLS in a running cluster")
+        check, = commands("docs/operate/security.md", "Turn on TLS in a running cluster")
 
         def restart(node, *kinds):
             cluster.stop(node)

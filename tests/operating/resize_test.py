@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Follows "Add and remove nodes" in docs/OPERATING.md on real nodes, with its commands and settings."""
+"""Follows "Add and remove nodes" in docs/operate/servers.md on real nodes, with its commands and settings."""
 
 import contextlib
 import json

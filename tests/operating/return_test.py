@@ -50,7 +50,7 @@ class Return(unittest.TestCase):
         cluster.start(2)
         cluster.start(1)
         wait_until("it only lacks its vote", lambda: "can't vote" in cluster.get(2, "/readyz"))
-        status, replace, verify = commands("docs/OPERATING.md", "A node came back with old data")
+        status, replace, verify = commands("docs/operate/recovery.md", "A node came back with old data")
         wait_until("the status says why", lambda: CONDITION in cluster.shell(status))
         cluster.shell(replace.replace("ID", "2"))
         cluster.wait_ready()

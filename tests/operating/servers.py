@@ -1,4 +1,4 @@
-"""Stands in for the servers of docs/OPERATING.md: each has a settings file, a data directory and a service."""
+"""Stands in for the servers of docs/operate/servers.md: each has a settings file, a data directory and a service."""
 
 import re
 import shutil
@@ -8,7 +8,7 @@ from harness import TOP
 from harness.cluster import Cluster
 from harness.manual import block
 
-MANUAL = "docs/OPERATING.md"
+MANUAL = "docs/operate/servers.md"
 
 
 class Servers(Cluster):

@@ -30,7 +30,7 @@ class CanStop(unittest.TestCase):
     def test_it_waits_until_a_node_with_a_new_disk_votes(self) -> None:
         cluster = self.enterContext(Cluster())
         cluster.environment["FILA_SERVERS"] = cluster.address(2)
-        check, = commands("docs/OPERATING.md", "Stop, restart, upgrade")
+        check, = commands("docs/operate/servers.md", "Stop, restart, upgrade")
         self.assertEqual(cluster.shell(check.replace("ID", "3")),
                          "node 3 can stop: 2 of 3 nodes would go on, and a majority is 2\n")
         cluster.fila("cluster", "transfer", "--to", "3")

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Builds the project of docs/CPP.md outside the tree, and runs its producer and worker on a real node.
+"""Builds the project of docs/clients/cpp.md outside the tree, and runs its producer and worker on a real node.
 
 usage: library_test.py BUILD_DIRECTORY [--compile]
 
@@ -26,9 +26,9 @@ SERVER_PACKAGES = ("RocksDB", "glog", "CLI11", "nlohmann_json", "tomlplusplus", 
 
 
 def page_shows_the_example():
-    shown = re.findall(r"^```(?:cmake|cpp)\n(.*?)^```$", (TOP / "docs/CPP.md").read_text(), re.M | re.S)
+    shown = re.findall(r"^```(?:cmake|cpp)\n(.*?)^```$", (TOP / "docs/clients/cpp.md").read_text(), re.M | re.S)
     for name, code in zip(FILES, shown, strict=True):
-        assert code == (EXAMPLE / name).read_text(), f"docs/CPP.md differs from examples/cpp/{name}"
+        assert code == (EXAMPLE / name).read_text(), f"docs/clients/cpp.md differs from examples/cpp/{name}"
 
 
 def configure(folder, get_fila, *options):

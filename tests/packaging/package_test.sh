@@ -98,7 +98,7 @@ PurgingLeavesNothing() {
 
 TheArchiveInstallsAsTheManualSays() {
   local commands
-  commands=$(awk '/^## / { here = /from the archive/ } /^```/ { code = !code; next } here && code' "$top/docs/OPERATING.md")
+  commands=$(awk '/^## / { here = /from the archive/ } /^```/ { code = !code; next } here && code' "$top/docs/operate/servers.md")
   inside bash -ec "cp -r /packages/download /tmp; cd /tmp/download; ${commands//sudo /}"
   is ActiveState active
   [[ $(service ExecStart) == */opt/fila/bin/filad* ]]

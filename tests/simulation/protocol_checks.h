@@ -1,5 +1,5 @@
-// Checks the invariants of docs/PROTOCOL.md against the disk and the messages of every node. A broken invariant throws
-// a Violation with its name. The checks are cheap, so all of them run in every simulated step.
+// Checks the invariants of docs/internals/protocol.md against the disk and the messages of every node. A broken
+// invariant throws a Violation with its name. The checks are cheap, so all of them run in every simulated step.
 #ifndef FILA_TESTS_SIMULATION_PROTOCOL_CHECKS_H_
 #define FILA_TESTS_SIMULATION_PROTOCOL_CHECKS_H_
 

@@ -42,8 +42,8 @@ def the_plain_run_needs_one_build(tree):
 
 def areas_are_documented(tree):
     for area in sorted({row.split()[1] for row in entries(tree, SUITES)}):
-        if f"\n| `{area}` |" not in tree.get("docs/DEVELOPING.md", ""):
-            yield f"docs/DEVELOPING.md does not say which change needs the area {area}"
+        if f"\n| `{area}` |" not in tree.get("docs/internals/developing.md", ""):
+            yield f"docs/internals/developing.md does not say which change needs the area {area}"
 
 
 def short_tests_exist(tree):
@@ -63,7 +63,7 @@ def only_promised_headers_are_installed(tree):
     header = r"((?:client|common|server)/[\w/]+\.h)"
     listed = entries(tree, HEADERS)
     sources = [(path, f"^fila/{header}$") for path in fnmatch.filter(tree, "tests/releases/programs/*/headers.txt")]
-    sources += [("docs/CPP.md", rf"^\| \[`{header}`"), *((path, f'^#include "{header}"') for path in listed)]
+    sources += [("docs/clients/cpp.md", rf"^\| \[`{header}`"), *((path, f'^#include "{header}"') for path in listed)]
     needed = {name: path for path, pattern in sources for name in re.findall(pattern, tree.get(path, ""), re.MULTILINE)}
     yield from (f"{HEADERS} lacks {name}, which {path} names" for name, path in needed.items() if name not in listed)
     yield from (f"{HEADERS}: nothing needs {name}" for name in listed if name not in needed)

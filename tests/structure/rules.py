@@ -248,14 +248,14 @@ def documents_link_to_what_exists(tree):
                 yield f"{path}: {link} is not there"
 
 
-# The folders of the tests in the table of docs/ALGORITHMS.md.
+# The folders of the tests in the table of docs/internals/algorithms.md.
 TEST_FOLDERS = {"unit": "tests/unit/", "stories": "tests/scenario/", "processes": "tests/integration/",
                 "checker": "tests/simulation/"}
 
 
 def algorithms_name_what_exists(tree):
-    """The files, tests, planted bugs and events in docs/ALGORITHMS.md exist, and no algorithm or bug is left out."""
-    document = tree.get("docs/ALGORITHMS.md")
+    """The files, tests, planted bugs and events in docs/internals/algorithms.md exist, and no algorithm or bug is left out."""
+    document = tree.get("docs/internals/algorithms.md")
     if document is None:
         return
 
@@ -277,26 +277,26 @@ def algorithms_name_what_exists(tree):
                 for suite, _, test in (name.partition(".") for name in ticked(suites)):
                     if not re.search(rf"^TEST(_F|_P)?\({suite}, {test}", text_below(folder), re.MULTILINE):
                         absent.append(f"{suite}.{test or '*'} in {folder}")
-    yield from (f"docs/ALGORITHMS.md: {name} is not there" for name in absent)
+    yield from (f"docs/internals/algorithms.md: {name} is not there" for name in absent)
     expected = bugs | {path for path in tree if re.fullmatch(r"server/algorithms/\w+\.h", path)}
-    yield from (f"docs/ALGORITHMS.md: {name} is left out" for name in sorted(expected - set(ticked(document))))
+    yield from (f"docs/internals/algorithms.md: {name} is left out" for name in sorted(expected - set(ticked(document))))
 
 
 def metrics_are_documented(tree):
-    """docs/METRICS.md has the metrics, types and labels of the catalog, in the same order. Alert rules use no others."""
+    """docs/reference/metrics.md has the metrics, types and labels of the catalog, in the same order. Alert rules use no others."""
     catalog = tree.get("server/metrics/catalog.cc")
     if catalog is None:
         return
     declared = [(name, kind.lower(), re.findall(r'"(\w+)"', labels))
                 for name, kind, labels in re.findall(r'Metric\("(fila_\w+)",\s*Type::k(\w+),\s*\{([^}]*)\}', catalog)]
-    rows = [[cell.strip() for cell in line.strip("|").split("|")] for line in tree.get("docs/METRICS.md", "").split("\n")
+    rows = [[cell.strip() for cell in line.strip("|").split("|")] for line in tree.get("docs/reference/metrics.md", "").split("\n")
             if line.startswith("| `fila_")]
     documented = [(row[0].strip("`"), row[1], re.findall(r"`(\w+)`", row[2])) for row in rows]
-    yield from (f"docs/METRICS.md: {metric} is not as the catalog has it" for metric in documented if metric not in declared)
-    yield from (f"docs/METRICS.md: {metric} is left out" for metric in declared if metric not in documented)
+    yield from (f"docs/reference/metrics.md: {metric} is not as the catalog has it" for metric in documented if metric not in declared)
+    yield from (f"docs/reference/metrics.md: {metric} is left out" for metric in declared if metric not in documented)
     if sorted(documented) == sorted(declared) and documented != declared:
-        yield "docs/METRICS.md: its rows are in another order than the catalog's"
-    yield from (f"docs/METRICS.md: {row[0]} has no meaning or nothing to do" for row in rows if len(row) < 5 or "" in row[3:5])
+        yield "docs/reference/metrics.md: its rows are in another order than the catalog's"
+    yield from (f"docs/reference/metrics.md: {row[0]} has no meaning or nothing to do" for row in rows if len(row) < 5 or "" in row[3:5])
     names = {name for name, _, _ in declared}
     for used in re.findall(r"\bfila_[a-z_]+", tree.get("docker/alerts.yml", "")):
         if used not in names and re.sub(r"_(bucket|sum|count)$", "", used) not in names:
@@ -308,10 +308,10 @@ def translation_shows_the_same(tree):
     def shown(path):
         return [re.findall(r"`([^`]+)`", line) for line in tree.get(path, "").split("\n") if line.startswith("|")]
 
-    one, other = shown("docs/DEMO.md"), shown("docs/pt-BR/ROTEIRO.md")
+    one, other = shown("docs/learn/demo.md"), shown("docs/learn/roteiro.md")
     if len(one) != len(other):
-        yield f"docs/pt-BR/ROTEIRO.md: {len(other)} rows, where docs/DEMO.md has {len(one)}"
-    yield from (f"docs/pt-BR/ROTEIRO.md: {b}, where docs/DEMO.md has {a}" for a, b in zip(one, other) if a != b)
+        yield f"docs/learn/roteiro.md: {len(other)} rows, where docs/learn/demo.md has {len(one)}"
+    yield from (f"docs/learn/roteiro.md: {b}, where docs/learn/demo.md has {a}" for a, b in zip(one, other) if a != b)
 
 
 ALL = (arrows, purity, libraries_in_their_place, grpc_internals_in_one_place, client_sees_public_protos_only, no_sleeps_in_tests,

@@ -76,11 +76,11 @@ PLANTED = [
     (rules.documents_link_to_what_exists, "common/x.cc", "// docs/ABSENT.md", "// docs"),
     (anchors.links_lead_to_headings, "docs/X.md", "# A `b`?\n[a](X.md#a)", "# A `b`?\n[a](X.md#a-b)"),
     (anchors.links_lead_to_headings, "docs/X.md", "# A\n```\n# a\n```\n[a](#a-1)", "# A\n# a\n[a](#a-1)"),
-    *((rules.algorithms_name_what_exists, "docs/ALGORITHMS.md", f"| a | b | c | d | e | f |\n{bad}", "")
+    *((rules.algorithms_name_what_exists, "docs/internals/algorithms.md", f"| a | b | c | d | e | f |\n{bad}", "")
       for bad in ("| A | p | `server/absent.h` | unit: – | – | – |", "| A | p | – | unit: `Absent` | – | – |",
                   "| A | p | – | unit: – | `absent` | – |", "| A | p | – | unit: – | – | `absent_event` |")),
     (rules.metrics_are_documented, "server/metrics/catalog.cc", 'Metric("fila_a", Type::kGauge, {}, "A.", F),', ""),
-    (rules.translation_shows_the_same, "docs/pt-BR/ROTEIRO.md", "| B | `fila absent` |", "> `fila`"),
+    (rules.translation_shows_the_same, "docs/learn/roteiro.md", "| B | `fila absent` |", "> `fila`"),
     (lists.every_suite_is_listed, "tests/x/x_test.py", "#!/usr/bin/python3", '"""A module of a suite."""'),
     (lists.every_suite_is_listed, "tests/x/CMakeLists.txt", "fila_test(NAME x_tests SOURCES x.cc)", "add_library(x x.cc)"),
     (lists.every_suite_is_listed, "tests/suites.txt", "x web quick waits - tests/x/absent_test.sh", "x web quick waits - true"),
@@ -91,7 +91,7 @@ PLANTED = [
     (lists.short_tests_exist, "tests/integration/short.txt", "Absent.*", "# Absent.*"),
     (lists.unlinted_files_exist, "tests/structure/unlinted.txt", "common/absent.h", "# common/absent.h"),
     *((lists.only_promised_headers_are_installed, *case,
-       {lists.HEADERS: "client/a.h", "client/a.h": "", "common/b.h": "", "docs/CPP.md": "| [`client/a.h`]"}) for case in (
+       {lists.HEADERS: "client/a.h", "client/a.h": "", "common/b.h": "", "docs/clients/cpp.md": "| [`client/a.h`]"}) for case in (
         ("tests/releases/programs/x/headers.txt", "fila/common/b.h", "fila/client/a.h\nfila/fila/v1/queue.pb.h"),
         ("client/a.h", '#include "common/b.h"', '#include "absl/time/time.h"'),
         (lists.HEADERS, "client/a.h\ncommon/b.h", "client/a.h"),

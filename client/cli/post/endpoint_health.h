@@ -1,5 +1,5 @@
 // Tells an endpoint that is down or overloaded from tasks that crash it, by how different tasks fare. It decides when
-// to slow down, and which failures use an attempt (docs/WEBHOOKS.md). Pure.
+// to slow down, and which failures use an attempt (docs/clients/webhooks.md). Pure.
 //
 // A *row* is the failures since a task last got through. While the worker is slow, each *turn* sends one task, the
 // *probe*. A *suspect* is a task whose request has broken, or found nobody, twice. Turns come after growing pauses,

@@ -1,4 +1,4 @@
-// `fila work --post`: sends a task to an HTTP endpoint, and turns the answer into a verdict (docs/WEBHOOKS.md).
+// `fila work --post`: sends a task to an HTTP endpoint, and turns the answer into a verdict (docs/clients/webhooks.md).
 #ifndef FILA_CLIENT_CLI_POST_TASK_POSTER_H_
 #define FILA_CLIENT_CLI_POST_TASK_POSTER_H_
 

@@ -1,4 +1,4 @@
-// The headers that a task is posted with, signed as Standard Webhooks specifies (docs/WEBHOOKS.md). Pure.
+// The headers that a task is posted with, signed as Standard Webhooks specifies (docs/clients/webhooks.md). Pure.
 #ifndef FILA_CLIENT_CLI_POST_WEBHOOK_H_
 #define FILA_CLIENT_CLI_POST_WEBHOOK_H_
 

@@ -1,4 +1,4 @@
-// The keys of a settings file (docs/SETTINGS-IN-GIT.md).
+// The keys of a settings file (docs/operate/settings-in-git.md).
 #ifndef FILA_CLIENT_CLI_SETTINGS_KEYS_H_
 #define FILA_CLIENT_CLI_SETTINGS_KEYS_H_
 

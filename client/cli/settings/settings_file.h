@@ -1,4 +1,4 @@
-// Reads a settings file (docs/SETTINGS-IN-GIT.md), and checks it by the nodes' own rules.
+// Reads a settings file (docs/operate/settings-in-git.md), and checks it by the nodes' own rules.
 #ifndef FILA_CLIENT_CLI_SETTINGS_SETTINGS_FILE_H_
 #define FILA_CLIENT_CLI_SETTINGS_SETTINGS_FILE_H_
 

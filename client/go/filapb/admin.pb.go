@@ -156,7 +156,7 @@ const (
 	WaitKind_WAIT_KIND_DELAY WaitKind = 8
 	// It has failed, and waits for its retry.
 	WaitKind_WAIT_KIND_RETRY WaitKind = 9
-	// It is held back by a rule for suspects: tasks that may have killed their workers (docs/QUEUES.md).
+	// It is held back by a rule for suspects: tasks that may have killed their workers (docs/guide/retries.md).
 	WaitKind_WAIT_KIND_SUSPECT WaitKind = 10
 	// Tasks with a higher priority come first.
 	WaitKind_WAIT_KIND_PRIORITY WaitKind = 11

@@ -263,8 +263,8 @@ type NewTask struct {
 	// FAILED_PRECONDITION (SET_NOT_OPEN). A duplicate never joins: if its first task still has to run and is no member,
 	// it gets ALREADY_EXISTS (TASK_OUTSIDE_SET).
 	Set string `protobuf:"bytes,10,opt,name=set,proto3" json:"set,omitempty"`
-	// The W3C trace context of the caller, for the worker (docs/TRACING.md). A repeat can have another one; the task keeps
-	// the first. Not allowed in a schedule.
+	// The W3C trace context of the caller, for the worker (docs/guide/tracing.md). A repeat can have another one; the
+	// task keeps the first. Not allowed in a schedule.
 	Traceparent string `protobuf:"bytes,11,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
 	// The rest of that context. Needs a traceparent. Beyond 512 bytes, whole entries are dropped.
 	Tracestate string `protobuf:"bytes,12,opt,name=tracestate,proto3" json:"tracestate,omitempty"`

@@ -108,7 +108,7 @@ type QueueServiceClient interface {
 	// Returns tasks to the queue, now or after a delay. Returns one status per lease, in order. If this was the last
 	// attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,
 	// but not delivered until AdminService.RedriveTasks returns it to the queue. The same happens when the lease of the
-	// last attempt expires, unless another task may have killed its worker (docs/QUEUES.md).
+	// last attempt expires, unless another task may have killed its worker (docs/guide/retries.md).
 	Nack(ctx context.Context, in *NackRequest, opts ...grpc.CallOption) (*NackResponse, error)
 	// Extends leases to lease_duration from now, but not past their time limits. Returns one status per lease, in order.
 	ExtendLease(ctx context.Context, in *ExtendLeaseRequest, opts ...grpc.CallOption) (*ExtendLeaseResponse, error)
@@ -314,7 +314,7 @@ type QueueServiceServer interface {
 	// Returns tasks to the queue, now or after a delay. Returns one status per lease, in order. If this was the last
 	// attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,
 	// but not delivered until AdminService.RedriveTasks returns it to the queue. The same happens when the lease of the
-	// last attempt expires, unless another task may have killed its worker (docs/QUEUES.md).
+	// last attempt expires, unless another task may have killed its worker (docs/guide/retries.md).
 	Nack(context.Context, *NackRequest) (*NackResponse, error)
 	// Extends leases to lease_duration from now, but not past their time limits. Returns one status per lease, in order.
 	ExtendLease(context.Context, *ExtendLeaseRequest) (*ExtendLeaseResponse, error)

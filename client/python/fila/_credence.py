@@ -1,4 +1,4 @@
-"""Which node to believe when the given addresses disagree. The rules are in docs/CLIENTS.md."""
+"""Which node to believe when the given addresses disagree. The rules are in docs/internals/client-failover.md."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a client knows about its cluster's voters, and which answers it believes. The rules are in docs/CLIENTS.md.
+"""What a client knows about its cluster's voters, and which answers it believes (docs/internals/client-failover.md).
 
 Once a cluster's members have changed, the given addresses may all be gone. So the clients of a process share what they
 learn, and a Celery worker shares it with its other processes.

@@ -1,4 +1,4 @@
-"""Queues and their settings. docs/QUEUES.md explains each setting."""
+"""Queues and their settings. docs/guide/queues.md explains each setting."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-// Which node to believe when the given addresses disagree (docs/CLIENTS.md). Pure.
+// Which node to believe when the given addresses disagree (docs/internals/client-failover.md). Pure.
 
 /** The parts of a GetClusterStatusResponse that matter here. Nodes of older releases lack some. */
 export interface NodeStatus {

@@ -1,4 +1,4 @@
-// A queue's settings. docs/QUEUES.md explains each.
+// A queue's settings. docs/guide/queues.md explains each.
 
 import {countOf, durationOf, exact, millisecondsIn} from "./encoding.js";
 import {checked, CHECKED_LATER, valuesOf} from "./options.js";

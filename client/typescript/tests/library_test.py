@@ -55,7 +55,7 @@ for check in re.findall(r"export async function (\w+)", "".join((HERE / name).re
 
 class Guide(unittest.TestCase):
     def test_compiles_and_prints_what_it_says(self):
-        blocks = re.findall(r"^```ts\n(.*?)^```$", (TOP / "docs/TYPESCRIPT.md").read_text(), re.M | re.S)
+        blocks = re.findall(r"^```ts\n(.*?)^```$", (TOP / "docs/clients/typescript.md").read_text(), re.M | re.S)
         self.assertLessEqual(blocks[0].count("\n"), 10)
         wrong = blocks[0].replace("const receipt", "// @ts-expect-error\nmail.enqueue({too: 1});\nconst receipt")
         for number, block in enumerate([*blocks, wrong]):

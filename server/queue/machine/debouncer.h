@@ -1,4 +1,4 @@
-// A task with a key replaces the one with that key that was never delivered (docs/TASK-RULES.md, Keys).
+// A task with a key replaces the one with that key that was never delivered (docs/internals/task-rules.md, Keys).
 //
 // It inherits the place and the enqueue time. So a busy key moves up in its queue like any task, and max_delay counts
 // from the first task of the series.

@@ -59,7 +59,7 @@ class Enqueuer {
 
   void Enqueue(const EnqueueView& command, storage::v1::EnqueueOutcome* outcome);
   void Enqueue(const storage::v1::EnqueueCommand& command, storage::v1::EnqueueOutcome* outcome);
-  // Each task by itself, or all or none (docs/TASK-RULES.md, Several queues).
+  // Each task by itself, or all or none (docs/internals/task-rules.md, Several queues).
   void EnqueueSeveral(const storage::v1::EnqueueSeveralCommand& command, storage::v1::EnqueueOutcome* outcome);
   // Checks one part of a command that adds all its tasks or none. Adds nothing, but counts the part in `loads`.
   bool Refuses(const storage::v1::EnqueueCommand& part, Loads* loads, storage::v1::EnqueueOutcome* outcome);

@@ -1,4 +1,4 @@
-// Rates, pauses and snoozes of groups, and their own limits (docs/TASK-RULES.md, Groups).
+// Rates, pauses and snoozes of groups, and their own limits (docs/internals/task-rules.md, Groups).
 //
 // Each of the first three closes a group. Its lanes are then parked, so its tasks stay ready and in order, and no
 // dequeue reads past them. A due row says when to open it. All lanes of a group wake in the same step, so none of its

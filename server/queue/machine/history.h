@@ -1,4 +1,5 @@
-// Keeps the ended tasks of the queues that ask for it, until they are too old or too many (docs/TASK-RULES.md).
+// Keeps the ended tasks of the queues that ask for it, until they are too old or too many
+// (docs/internals/task-rules.md).
 //
 // Long content and attempts stay in their rows, so keeping a task copies little. The oldest tasks go at the end of the
 // entry that adds new ones, and in sweeps if that is not enough. A row of kind kForgetDue wakes an idle queue for that.

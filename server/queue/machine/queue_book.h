@@ -1,8 +1,8 @@
-// Creates, changes, empties and deletes queues (docs/TASK-RULES.md, Operators).
+// Creates, changes, empties and deletes queues (docs/internals/task-rules.md, Operators).
 //
-// Temporary queues delete themselves (docs/TASK-RULES.md). One that has been empty for a while becomes dormant: it
-// has no name that a call could use, but still recognises repeated enqueues and acks. The next queue with its name
-// takes over what it remembers. Otherwise it is forgotten after its dedup window.
+// Temporary queues delete themselves (docs/internals/task-rules.md). One that has been empty for a while becomes
+// dormant: it has no name that a call could use, but still recognises repeated enqueues and acks. The next queue with
+// its name takes over what it remembers. Otherwise it is forgotten after its dedup window.
 #ifndef FILA_SERVER_QUEUE_MACHINE_QUEUE_BOOK_H_
 #define FILA_SERVER_QUEUE_MACHINE_QUEUE_BOOK_H_
 

@@ -1,5 +1,5 @@
-// Restores a snapshot, part by part (docs/PROTOCOL.md). Its rows are those of a task state, so they go straight
-// into the table. The counters come last: until then, nothing else looks at the rows.
+// Restores a snapshot, part by part (docs/internals/protocol.md). Its rows are those of a task state, so they go
+// straight into the table. The counters come last: until then, nothing else looks at the rows.
 #ifndef FILA_SERVER_QUEUE_MACHINE_RESTORER_H_
 #define FILA_SERVER_QUEUE_MACHINE_RESTORER_H_
 

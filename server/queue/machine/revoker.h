@@ -1,4 +1,4 @@
-// Revokes tasks by a key of their producer's, in whatever queue they are (docs/TASK-RULES.md, Revokes).
+// Revokes tasks by a key of their producer's, in whatever queue they are (docs/internals/task-rules.md, Revokes).
 //
 // An index leads from a key to its unfinished tasks, and notes which of them are revoked. So that note lasts exactly as
 // long as its task. Each scope also has a ring of its newest revoked keys, for tasks that are not in the index yet.

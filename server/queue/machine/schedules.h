@@ -1,5 +1,5 @@
-// Schedules add tasks at regular times (docs/TASK-RULES.md). The leader's clock decides when; this makes sure that
-// each tick counts once.
+// Schedules add tasks at regular times (docs/internals/task-rules.md). The leader's clock decides when; this makes sure
+// that each tick counts once.
 #ifndef FILA_SERVER_QUEUE_MACHINE_SCHEDULES_H_
 #define FILA_SERVER_QUEUE_MACHINE_SCHEDULES_H_
 

@@ -1,4 +1,4 @@
-// Keeps the sets and counts their members (docs/TASK-RULES.md, Sets). Their commands are in task_set.cc.
+// Keeps the sets and counts their members (docs/internals/task-rules.md, Sets). Their commands are in task_set.cc.
 //
 // A set inside another is a member of it from the moment it is opened, and hands that on to its follow-up task. The
 // outer set must exist first, so there are no cycles. Finishing a set ends no member, so nothing cascades.

@@ -1,4 +1,4 @@
-// Operators cancel tasks, or run delayed ones at once (docs/TASK-RULES.md, Operators).
+// Operators cancel tasks, or run delayed ones at once (docs/internals/task-rules.md, Operators).
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/lookup.h"
 

@@ -1,4 +1,4 @@
-// Answers "which tasks are next?" (docs/TASK-RULES.md, Order).
+// Answers "which tasks are next?" (docs/internals/task-rules.md, Order).
 //
 //                turn  who                  in order, by place   its rotation
 //   priority 9     12  lane (9, no group)   [41] [57]

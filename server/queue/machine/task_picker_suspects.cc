@@ -1,5 +1,5 @@
 // Rule 18: a task whose lease ended without a word from its worker may have killed that worker. It is a suspect, and
-// must not take other tasks with it (docs/QUEUES.md):
+// must not take other tasks with it (docs/guide/retries.md):
 // - A worker holds one suspect of a queue at a time. Other tasks pass the suspects that wait.
 // - For its last attempt, a task whose lease expired has a worker to itself. One worker at a time gets no new tasks,
 //   so that it becomes free for that.

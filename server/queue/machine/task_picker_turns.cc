@@ -1,4 +1,4 @@
-// Chooses the next tasks of a queue that has lanes: by priority, and in turns (docs/TASK-RULES.md, Order).
+// Chooses the next tasks of a queue that has lanes: by priority, and in turns (docs/internals/task-rules.md, Order).
 #include <algorithm>
 #include <span>
 

@@ -1,4 +1,4 @@
-// Sets count their members, and add a follow-up task when the last one has ended (docs/TASK-RULES.md, Sets).
+// Sets count their members, and add a follow-up task when the last one has ended (docs/internals/task-rules.md, Sets).
 //
 // A member can end in the middle of any command. So that only changes the set's counts, and FinishSets adds the
 // follow-up tasks when the command is over.

@@ -1,6 +1,6 @@
 // Owns the rows of tasks. No other class changes a task's state, or how many tasks a queue has in each.
 //
-// The life of a task (rule 17 of docs/PROTOCOL.md, and rule 18 of docs/TASK-RULES.md):
+// The life of a task (rule 17 of docs/internals/protocol.md, and rule 18 of docs/internals/task-rules.md):
 //
 //   from             event                                          to
 //   (new)            Enqueue                                        ready or delayed

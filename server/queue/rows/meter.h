@@ -1,4 +1,4 @@
-// Counts the work of a log entry or a view, so that it can stop at a budget (docs/TASK-RULES.md, rule 18).
+// Counts the work of a log entry or a view, so that it can stop at a budget (docs/internals/task-rules.md, rule 18).
 #ifndef FILA_SERVER_QUEUE_ROWS_METER_H_
 #define FILA_SERVER_QUEUE_ROWS_METER_H_
 

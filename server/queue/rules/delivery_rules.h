@@ -1,5 +1,6 @@
-// The rules that keep a ready task from a worker: pauses, limits, ordered groups and suspects (docs/TASK-RULES.md).
-// TaskMachine decides deliveries by them, and views explain by the same rules why a task waits (holds.h).
+// The rules that keep a ready task from a worker: pauses, limits, ordered groups and suspects
+// (docs/internals/task-rules.md). TaskMachine decides deliveries by them, and views explain by the same rules why a
+// task waits (holds.h).
 #ifndef FILA_SERVER_QUEUE_RULES_DELIVERY_RULES_H_
 #define FILA_SERVER_QUEUE_RULES_DELIVERY_RULES_H_
 

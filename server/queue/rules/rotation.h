@@ -1,4 +1,4 @@
-// Keeps tasks that fail or snooze again and again from starving the others (docs/TASK-RULES.md, Order).
+// Keeps tasks that fail or snooze again and again from starving the others (docs/internals/task-rules.md, Order).
 //
 // A task keeps its place the first time it comes back. After that it joins the rotation of its lane, at the end. The
 // rotation and the lane's other ready tasks deliver in turns, so neither can hold up the other, however many tasks it

@@ -1,4 +1,4 @@
-// Finds the tasks that are confirmed, but will not run as their callers asked (docs/QUEUES.md, Warnings). Pure.
+// Finds the tasks that are confirmed, but will not run as their callers asked (docs/guide/tasks.md, Warnings). Pure.
 //
 // Warnings are never stored, and their reads must not count as work. So they need no apply version.
 #ifndef FILA_SERVER_QUEUE_RULES_WARNINGS_H_

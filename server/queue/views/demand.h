@@ -1,4 +1,4 @@
-// How many tasks of a queue could keep workers busy: the number for autoscalers (docs/QUEUES.md). Pure.
+// How many tasks of a queue could keep workers busy: the number for autoscalers (docs/operate/autoscaling.md). Pure.
 #ifndef FILA_SERVER_QUEUE_VIEWS_DEMAND_H_
 #define FILA_SERVER_QUEUE_VIEWS_DEMAND_H_
 

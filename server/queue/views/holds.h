@@ -1,7 +1,7 @@
 // Says what keeps a waiting task from being delivered, by the rules that decide deliveries (delivery_rules.h). Pure.
 //
 // If a dequeue gets nothing, every ready task of its queue has a hold. A dequeue of one task never gets one that has a
-// hold for its worker. The simulator checks both (docs/PROTOCOL.md, invariant 21).
+// hold for its worker. The simulator checks both (docs/internals/protocol.md, invariant 21).
 #ifndef FILA_SERVER_QUEUE_VIEWS_HOLDS_H_
 #define FILA_SERVER_QUEUE_VIEWS_HOLDS_H_
 

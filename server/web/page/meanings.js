@@ -1,4 +1,4 @@
-// What the nodes' messages and events mean, and which algorithm and rule they belong to (docs/PROTOCOL.md).
+// What the nodes' messages and events mean, and which algorithm and rule they belong to (docs/internals/protocol.md).
 
 import {t} from "./translation.js";
 

@@ -46,7 +46,7 @@ class Import(unittest.TestCase):
         port = str(free_ports(1))
         start, health, listing, put_back = (
             command.replace("50151", port).replace("10.0.0.2:50051", self.cluster.servers)
-            for command in manual.commands("docs/OPERATING.md", "Put saved tasks back"))
+            for command in manual.commands("docs/operate/backups.md", "Put saved tasks back"))
         spare = self.enterContext(subprocess.Popen([FILAD, *start.split()[1:]], cwd=self.cluster.folder,
                                                    env=own_environment(), stderr=subprocess.DEVNULL))
         self.addCleanup(spare.kill)

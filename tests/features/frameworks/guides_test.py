@@ -1,4 +1,4 @@
-"""Follows docs/DJANGO.md and docs/FASTAPI.md. frameworks_test.py runs this in its container."""
+"""Follows docs/clients/django.md and docs/clients/fastapi.md. frameworks_test.py runs this in its container."""
 
 import contextlib
 import os
@@ -62,14 +62,14 @@ class Guides(unittest.TestCase):
         self.assertEqual(client.wait(ticked, PATIENCE_SECONDS).json()["value"], "Welcome, ana!")
 
     def test_django(self):
-        self.follow_django((TOP / "docs/DJANGO.md").read_text())
+        self.follow_django((TOP / "docs/clients/django.md").read_text())
 
     def test_django_with_the_backport(self):
         self.options["env"]["PYTHONPATH"] = os.environ["PYTHONPATH"].replace("/opt/django", "/opt/backport")
-        self.follow_django((TOP / "docs/DJANGO.md").read_text().replace("django.tasks", "django_tasks"))
+        self.follow_django((TOP / "docs/clients/django.md").read_text().replace("django.tasks", "django_tasks"))
 
     def test_fastapi(self):
-        self.assertEqual(self.follow((TOP / "docs/FASTAPI.md").read_text()), 4)
+        self.assertEqual(self.follow((TOP / "docs/clients/fastapi.md").read_text()), 4)
         self.start("python3 -m uvicorn app:app --log-level=warning")
         self.start("python3 worker.py")
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""How `fila work --post` connects: reuse, TLS, proxies, and libcurl itself (docs/WEBHOOKS.md)."""
+"""How `fila work --post` connects: reuse, TLS, proxies, and libcurl itself (docs/clients/webhooks.md)."""
 
 import contextlib
 import pathlib

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""`fila work --post` while its endpoint is down, overloaded, or crashed by a task (docs/WEBHOOKS.md)."""
+"""`fila work --post` while its endpoint is down, overloaded, or crashed by a task (docs/clients/webhooks.md)."""
 
 import collections
 import socket

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""`fila work --post` between a real node and real endpoints (docs/WEBHOOKS.md)."""
+"""`fila work --post` between a real node and real endpoints (docs/clients/webhooks.md)."""
 
 import base64
 import gzip

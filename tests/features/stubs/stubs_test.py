@@ -115,7 +115,7 @@ def the_idioms_for_colliding_names_work():
 
 
 def the_retry_rules_hold_for_hopeless_calls():
-    rules = re.findall(r"^\| (.*) \| the outcome is unknown \|", (TOP / "docs/API.md").read_text(), re.M)
+    rules = re.findall(r"^\| (.*) \| the outcome is unknown \|", (TOP / "docs/clients/grpc.md").read_text(), re.M)
     repeated = set(re.findall("`([A-Z_]+)`", rules[0]))
     assert set(re.findall(r"Code\.([A-Z_]+)", (TOP / "examples/java/Connection.java").read_text())) == repeated
     ruby = re.search(r"OUTCOME_UNKNOWN = .*", (TOP / "examples/ruby/connection.rb").read_text())[0]

@@ -1,4 +1,4 @@
-/* Rule 20 of docs/PROTOCOL.md, for the model checker Spin. model_test.py runs it.
+/* Rule 20 of docs/internals/protocol.md, for the model checker Spin. model_test.py runs it.
  *
  * Each epoch has one leader with one log. Leaders are elected, propose, commit and learn of committed CONFIGs in any
  * order: epoch 2 can be elected with late promises after epoch 3 has committed, while epoch 1 still goes on.

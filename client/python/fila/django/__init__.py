@@ -1,4 +1,4 @@
-"""Makes Fila a backend for django.tasks, or for its backport django-tasks. docs/DJANGO.md is the guide.
+"""Makes Fila a backend for django.tasks, or for its backport django-tasks. docs/clients/django.md is the guide.
 
     INSTALLED_APPS = [..., "fila.django"]
     TASKS = {"default": {"BACKEND": "fila.django.Backend"}}

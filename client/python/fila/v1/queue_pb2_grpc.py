@@ -174,7 +174,7 @@ class QueueServiceServicer(object):
         """Returns tasks to the queue, now or after a delay. Returns one status per lease, in order. If this was the last
         attempt that the queue allows (max_attempts, 20 by default), the task becomes a dead letter instead: it is kept,
         but not delivered until AdminService.RedriveTasks returns it to the queue. The same happens when the lease of the
-        last attempt expires, unless another task may have killed its worker (docs/QUEUES.md).
+        last attempt expires, unless another task may have killed its worker (docs/guide/retries.md).
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

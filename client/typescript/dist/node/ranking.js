@@ -1,5 +1,5 @@
 "use strict";
-// Which node to believe when the given addresses disagree (docs/CLIENTS.md). Pure.
+// Which node to believe when the given addresses disagree (docs/internals/client-failover.md). Pure.
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.worthOf = exports.compare = exports.needsLeaderAgainst = exports.isWaryOf = exports.waitAfter = exports.knowsLeaderOfSeveral = exports.indexOf = void 0;
 const WAIT = 500;
