@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/history_bytes.h"
 #include "common/proto_fields.h"
+#include "common/proto_time.h"
 #include "common/uuid.h"
 #include "server/requests/bounds.h"
 #include "server/requests/rate_plan.h"
@@ -39,14 +40,14 @@ struct Setting {
 
   int public_number = 0;
   int stored_number = 0;
+  void (&fill)(const Stored& from, Public* to);  // without reflection, because a list fills 1,000 queues
   SettingRange range;
   const Feature* feature = nullptr;                 // every value but 0 needs it
   uint64_t (*reset)(const ApiSettings&) = nullptr;  // the value of an absent setting, if that is not 0
   bool zero_is_absent = false;                      // only for a duration
   uint64_t stored_as_zero = 0;                      // the value that a stored 0 stands for
-  // For a setting that is not plain: `copy` checks and stores it, and `fill` is the way back.
+  // Checks and stores a setting that is not plain.
   Refusal (*copy)(const Public& from, const ApiSettings& settings, Stored* to) = nullptr;
-  void (*fill)(const Stored& from, Public* to) = nullptr;
 };
 
 Error BadQueueLease(std::string field) {
@@ -111,58 +112,95 @@ Refusal CopyQueueTimeLimit(const Public& from, const ApiSettings& settings, Stor
   return std::nullopt;
 }
 
+template <auto kGet, auto kMutable>
+void FillDuration(const Stored& from, Public* to) {
+  *(to->*kMutable)() = ToProto(absl::Microseconds((from.*kGet)()));
+}
+
+template <auto kGet, auto kSet>
+void FillNumber(const Stored& from, Public* to) {
+  (to->*kSet)((from.*kGet)());
+}
+
+void FillQueueRate(const Stored& from, Public* to) { FillRate(RateOf(from), to->mutable_rate()); }
+
+void FillRatePerGroup(const Stored& from, Public* to) { FillRate(RatePerGroupOf(from), to->mutable_rate_per_group()); }
+
+void FillHistoryBytes(const Stored& from, Public* to) { to->set_keep_done_bytes(HistoryBytesMax(from)); }
+
 // In the order in which they are checked, and in which errors list them.
 constexpr Setting kSettings[] = {
     {.public_number = Public::kLeaseDurationFieldNumber,
      .stored_number = Stored::kLeaseDurationUsFieldNumber,
+     .fill = FillDuration<&Stored::lease_duration_us, &Public::mutable_lease_duration>,
      .range = {.shortest = kLeaseDurationMin, .longest = kLeaseDurationMax, .error = BadQueueLease}},
     {.public_number = Public::kMaxAttemptsFieldNumber,
      .stored_number = Stored::kMaxAttemptsFieldNumber,
+     .fill = FillNumber<&Stored::max_attempts, &Public::set_max_attempts>,
      .range = {.most = kMaxAttemptsMax, .error = BadMaxAttempts},
      .reset = [](const ApiSettings& node) { return uint64_t{node.max_attempts}; }},
-    {.public_number = Public::kRetryDelayFieldNumber, .stored_number = Stored::kRetryDelayUsFieldNumber},
-    {.public_number = Public::kRetryDelayMaxFieldNumber, .stored_number = Stored::kRetryDelayMaxUsFieldNumber},
+    {.public_number = Public::kRetryDelayFieldNumber,
+     .stored_number = Stored::kRetryDelayUsFieldNumber,
+     .fill = FillDuration<&Stored::retry_delay_us, &Public::mutable_retry_delay>},
+    {.public_number = Public::kRetryDelayMaxFieldNumber,
+     .stored_number = Stored::kRetryDelayMaxUsFieldNumber,
+     .fill = FillDuration<&Stored::retry_delay_max_us, &Public::mutable_retry_delay_max>},
     {.public_number = Public::kDedupWindowFieldNumber,
      .stored_number = Stored::kDedupWindowUsFieldNumber,
+     .fill = FillDuration<&Stored::dedup_window_us, &Public::mutable_dedup_window>,
      .range = {.shortest = absl::Seconds(1), .longest = kDedupWindowMax, .error = BadDedupWindow},
      .reset = [](const ApiSettings& node) { return static_cast<uint64_t>(node.dedup_window / absl::Microseconds(1)); },
      .zero_is_absent = true},
     {.public_number = Public::kDefaultTtlFieldNumber,
      .stored_number = Stored::kDefaultTtlUsFieldNumber,
+     .fill = FillDuration<&Stored::default_ttl_us, &Public::mutable_default_ttl>,
      .range = {.shortest = absl::Seconds(1), .longest = kTtlMax, .error = BadTtl}},
     {.public_number = Public::kExpiredTasksFieldNumber,
      .stored_number = Stored::kDropExpiredFieldNumber,
-     .copy = CopyExpiredTasks,
-     .fill = FillExpiredTasks},
-    {.public_number = Public::kOrderedGroupsFieldNumber, .stored_number = Stored::kOrderedGroupsFieldNumber},
+     .fill = FillExpiredTasks,
+     .copy = CopyExpiredTasks},
+    {.public_number = Public::kOrderedGroupsFieldNumber,
+     .stored_number = Stored::kOrderedGroupsFieldNumber,
+     .fill = FillNumber<&Stored::ordered_groups, &Public::set_ordered_groups>},
     {.public_number = Public::kDeadLetterRetentionFieldNumber,
      .stored_number = Stored::kDeadRetentionUsFieldNumber,
+     .fill = FillDuration<&Stored::dead_retention_us, &Public::mutable_dead_letter_retention>,
      .range = {.shortest = absl::Seconds(1), .longest = kTtlMax, .error = BadTtl}},
-    {.public_number = Public::kMaxTasksFieldNumber, .stored_number = Stored::kMaxTasksFieldNumber},
-    {.public_number = Public::kMaxBytesFieldNumber, .stored_number = Stored::kMaxBytesFieldNumber},
-    {.public_number = Public::kMaxLeasedFieldNumber, .stored_number = Stored::kMaxLeasedFieldNumber},
+    {.public_number = Public::kMaxTasksFieldNumber,
+     .stored_number = Stored::kMaxTasksFieldNumber,
+     .fill = FillNumber<&Stored::max_tasks, &Public::set_max_tasks>},
+    {.public_number = Public::kMaxBytesFieldNumber,
+     .stored_number = Stored::kMaxBytesFieldNumber,
+     .fill = FillNumber<&Stored::max_bytes, &Public::set_max_bytes>},
+    {.public_number = Public::kMaxLeasedFieldNumber,
+     .stored_number = Stored::kMaxLeasedFieldNumber,
+     .fill = FillNumber<&Stored::max_leased, &Public::set_max_leased>},
     {.public_number = Public::kRateFieldNumber,
      .stored_number = Stored::kDeliveriesPer1000SFieldNumber,
-     .copy = CopyRate,
-     .fill = [](const Stored& from, Public* to) { FillRate(RateOf(from), to->mutable_rate()); }},
+     .fill = FillQueueRate,
+     .copy = CopyRate},
     {.public_number = Public::kTimeLimitFieldNumber,
      .stored_number = Stored::kTimeLimitUsFieldNumber,
+     .fill = FillDuration<&Stored::time_limit_us, &Public::mutable_time_limit>,
      .feature = &kTimeLimits,
      .copy = CopyQueueTimeLimit},
     {.public_number = Public::kMaxLeasedPerGroupFieldNumber,
      .stored_number = Stored::kMaxLeasedPerGroupFieldNumber,
+     .fill = FillNumber<&Stored::max_leased_per_group, &Public::set_max_leased_per_group>,
      .feature = &kGroupLimits},
     {.public_number = Public::kRatePerGroupFieldNumber,
      .stored_number = Stored::kGroupDeliveriesPer1000SFieldNumber,
+     .fill = FillRatePerGroup,
      .feature = &kGroupRates,
-     .copy = CopyGroupRate,
-     .fill = [](const Stored& from, Public* to) { FillRate(RatePerGroupOf(from), to->mutable_rate_per_group()); }},
+     .copy = CopyGroupRate},
     {.public_number = Public::kKeepDoneFieldNumber,
      .stored_number = Stored::kKeepDoneUsFieldNumber,
+     .fill = FillDuration<&Stored::keep_done_us, &Public::mutable_keep_done>,
      .range = {.shortest = absl::Seconds(1), .longest = kTtlMax, .error = BadKeepDone},
      .feature = &kHistory},
     {.public_number = Public::kKeepDoneBytesFieldNumber,
      .stored_number = Stored::kKeepDoneBytesFieldNumber,
+     .fill = FillHistoryBytes,
      .feature = &kHistory,
      .stored_as_zero = kHistoryBytesDefault},
 };
@@ -192,14 +230,6 @@ Refusal CopySetting(const Setting& setting, const Public& from, const ApiSetting
   if (setting.reset != nullptr && !IsGiven(setting, from)) value = setting.reset(settings);
   SetNumberField(to, setting.stored_field(), *value == setting.stored_as_zero ? 0 : *value);
   return std::nullopt;
-}
-
-void FillSetting(const Setting& setting, const Stored& from, Public* to) {
-  if (setting.fill != nullptr) return setting.fill(from, to);
-  const uint64_t stored = NumberField(from, setting.stored_field());
-  const uint64_t value = stored == 0 ? setting.stored_as_zero : stored;
-  if (!IsDurationField(setting.field())) return SetNumberField(to, setting.field(), value);
-  SetDurationField(to, setting.field(), absl::Microseconds(static_cast<int64_t>(value)));
 }
 
 // A member that lacks the setting's feature would store even a 0, which the others leave out. So the command has a 0
@@ -357,7 +387,7 @@ Refusal PlanQueueChange(const v1::DeleteQueueRequest& request, storage::v1::Comm
 }
 
 void FillSettings(const storage::v1::QueueSettings& from, v1::QueueSettings* to) {
-  for (const Setting& setting : kSettings) FillSetting(setting, from, to);
+  for (const Setting& setting : kSettings) setting.fill(from, to);
 }
 
 void FillDefaultSettings(const ApiSettings& settings, v1::QueueSettings* to) {
