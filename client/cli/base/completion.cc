@@ -15,7 +15,7 @@ namespace fila::cli {
 namespace {
 
 constexpr absl::Duration kPatience = absl::Seconds(1);  // a user waits for Tab no longer
-constexpr uint32_t kNamesMax = 1000;
+constexpr uint32_t kCompletionsMax = 1000;
 
 constexpr std::string_view kBash = R"(# Completion of fila for bash.
 _fila() {
@@ -152,7 +152,7 @@ std::vector<Candidate> AskForNames(Expected::Names names, const Common& common) 
   client::Client client(OptionsOf(common));
   if (names == Expected::Names::kQueues) {
     v1::ListQueuesRequest request;
-    request.set_page_size(kNamesMax);
+    request.set_page_size(kCompletionsMax);
     request.set_consistency(v1::READ_CONSISTENCY_LOCAL);
     const auto page = client.ListQueues(std::move(request));
     if (!page.ok()) return found;
@@ -161,7 +161,7 @@ std::vector<Candidate> AskForNames(Expected::Names names, const Common& common) 
     }
   } else if (names == Expected::Names::kSchedules) {
     v1::ListSchedulesRequest request;
-    request.set_page_size(kNamesMax);
+    request.set_page_size(kCompletionsMax);
     request.set_consistency(v1::READ_CONSISTENCY_LOCAL);
     const auto page = client.ListSchedules(std::move(request));
     if (!page.ok()) return found;
@@ -170,7 +170,7 @@ std::vector<Candidate> AskForNames(Expected::Names names, const Common& common) 
     }
   } else if (names == Expected::Names::kSets) {
     v1::ListSetsRequest request;
-    request.set_page_size(kNamesMax);
+    request.set_page_size(kCompletionsMax);
     request.set_consistency(v1::READ_CONSISTENCY_LOCAL);
     const auto page = client.ListSets(std::move(request));
     if (!page.ok()) return found;

@@ -221,7 +221,7 @@ std::string PercentileChart(const LatencyHistogram& latencies) {
                x, labels, y, {{"", "one", path}});
 }
 
-std::string Table(const std::string& title, const BenchRows& rows) {
+std::string HtmlTable(const std::string& title, const BenchRows& rows) {
   std::string html = absl::StrCat("<section>\n<h2>", title, "</h2>\n<table>\n");
   for (const auto& [name, value] : rows) {
     absl::StrAppend(&html, "<tr><th scope=\"row\">", ForHtml(name), "</th><td>", ForHtml(value), "</td></tr>\n");
@@ -240,7 +240,7 @@ std::string ToHtml(const BenchReport& report, const BenchFigures& figures) {
   }
   html += "<div class=\"cards\">\n";
   if (figures.messages > 0) absl::StrAppend(&html, TimeCharts(figures), PercentileChart(figures.latencies));
-  absl::StrAppend(&html, Table("Results", report.results), Table("Settings", report.settings));
+  absl::StrAppend(&html, HtmlTable("Results", report.results), HtmlTable("Settings", report.settings));
   return html + "</div>\n</main>\n</body>\n</html>\n";
 }
 

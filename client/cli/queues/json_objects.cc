@@ -13,7 +13,7 @@ namespace fila::cli {
 namespace {
 
 constexpr size_t kObjectBytesMax = size_t{64} << 20;  // a payload has up to 8 MiB, and an escaped byte takes six
-constexpr std::streamsize kDecodedBytesMax = 4 << 10;
+constexpr std::streamsize kDecodedPieceBytes = 4 << 10;
 constexpr size_t kCharacterBytesMax = 4;
 // With the bytes of a byte-order mark: files that were joined have several.
 constexpr std::string_view kSeparators = " \t\r\n,\xef\xbb\xbf";
@@ -25,9 +25,9 @@ constexpr char kCutShort[] = "the input ends too early; was it cut short?";
 bool JsonObjects::ReadPiece() {
   try {
     if (in_.sgetc() == traits_type::eof()) return false;
-    std::array<char, kDecodedBytesMax> piece{};
+    std::array<char, kDecodedPieceBytes> piece{};
     const std::streamsize size =
-        in_.sgetn(piece.data(), std::clamp<std::streamsize>(in_.in_avail(), 1, kDecodedBytesMax));
+        in_.sgetn(piece.data(), std::clamp<std::streamsize>(in_.in_avail(), 1, kDecodedPieceBytes));
     undecoded_.append(piece.data(), static_cast<size_t>(size));
     return true;
   } catch (const std::ios_base::failure&) {
