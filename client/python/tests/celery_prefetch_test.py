@@ -12,6 +12,7 @@ import os
 import random
 import signal
 import sys
+import threading
 import unittest
 from typing import Any
 from unittest import mock
@@ -125,10 +126,11 @@ class Quick(Case):
 
     def test_no_lease_runs_while_the_keeper_starts(self) -> None:
         def start_keeper(**options: Any) -> Any:
-            leased.append(stage.stats().leased)
+            if threading.current_thread() is own_thread:  # the tests beside this one start keepers too
+                leased.append(stage.stats().leased)
             return start(**options)
 
-        stage, start, leased = self.stage(), spawn.keeper, []
+        stage, start, leased, own_thread = self.stage(), spawn.keeper, [], threading.current_thread()
         stage.send("record", "waiting")
         with mock.patch.object(spawn, "keeper", start_keeper), stage.app.connection_for_read() as connection:
             self.assertIsNotNone(connection.default_channel.basic_get("plain"))
