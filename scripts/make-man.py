@@ -27,11 +27,27 @@ def options(command):
                      for option in command.options)
 
 
-def linked(link):
-    """What a page says in place of a link. Names of documents are in capitals."""
-    if not link[1].isupper():
-        return link[1]
-    return "filad(8)" if link[1] == "OPERATING" else f"{link[1]}.md"
+def linked(link, source):
+    """What a man page says in place of a link in the document `source`: its text, and its path from DOCUMENTS."""
+    text, target = link[1], link[2]
+    if "://" not in target:
+        page = target.partition("#")[0]
+        if not page:
+            return text
+        target = os.path.relpath(os.path.join(os.path.dirname(source), page), "docs")
+    return f"{text} ({plain(target)})"
+
+
+def listed(table):
+    """A table as a list of definitions. With more than two columns, each cell gets its column's heading."""
+    headings, _, *rows = ([cell.strip() for cell in re.split(r"(?<!\\)\|", line)[1:-1]]
+                          for line in table[0].splitlines())
+    items = [f"*{headings[0]}:*\n"] if headings[0] else []
+    for term, *cells in rows:
+        if len(cells) > 1:
+            cells = [f"{heading}: {cell}" if heading else cell for heading, cell in zip(headings[1:], cells) if cell]
+        items.append(f"{term}\n:   {'; '.join(cells)}\n")
+    return "\n".join(items)
 
 
 def document(path, first="DESCRIPTION"):
@@ -42,9 +58,8 @@ def document(path, first="DESCRIPTION"):
     parts = re.split(r"(^```.*?^```$)", text, flags=re.MULTILINE | re.DOTALL)
     for i in range(0, len(parts), 2):
         part = re.sub(r"^## ", "# ", parts[i], flags=re.MULTILINE)
-        part = re.sub(r"\[([^\]]*)\]\([^)]*\)", linked, part)
-        part = re.sub(r"^\|.*\| \|\n\|[-|]+\n", "", part, flags=re.MULTILINE)  # a heading without text
-        part = re.sub(r"^\| (.*?) \| (.*) \|$", r"\1\n:   \2\n", part, flags=re.MULTILINE)
+        part = re.sub(r"\[([^\]]*)\]\(([^)]*)\)", lambda link: linked(link, path), part)
+        part = re.sub(r"(^\|.*\|\n)+", listed, part, flags=re.MULTILINE)
         parts[i] = re.sub(r"`([^`]+)`", lambda code: f"**{plain(code[1])}**", part)
     return "".join(parts)
 

@@ -1,5 +1,5 @@
 # Workers for the queue "mail", as many as it needs, with KEDA 2.18 or later. Apply it in the namespace of fila.yaml.
-# docs/operate/servers.md, "Scale workers with KEDA", says what to change.
+# docs/operate/autoscaling.md, "Scale workers with KEDA", says what to change.
 
 # Without `replicas`: KEDA sets them.
 apiVersion: apps/v1
