@@ -28,12 +28,11 @@ sys.path.append(f"{sys.path[0]}/..")
 
 from harness import TOP, Failed, Skipped, local_base_port, run
 
-DOCUMENTS = {"README.md": ("Transcript.Readme", ()), "docs/guide/tasks.md": ("Transcript.Queues", ()),
-             "docs/clients/python.md": ("Transcript.Python", ()), "docs/guide/tracing.md": ("Transcript.Tracing", ()),
-             "docs/reference/grpcurl.md": ("Transcript.EveryCallWithGrpcurl", ("grpcurl", "ghz")),
-             "docs/tutorial.md": ("Transcript.Tutorial", ()), "docs/guide/recipes.md": ("Transcript.Recipes", ()),
-             "docs/guide/history.md": ("Transcript.History", ()), "docs/operate/settings-in-git.md": ("Transcript.SettingsInGit", ()),
-             "docs/clients/http.md": ("Transcript.HttpWithCurl", ("curl",))}
+GUIDES = ("tasks", "ordering", "retries", "queues", "rate-limits", "debounce", "workflows", "schedules", "history", "workers",
+          "cli", "recipes", "tracing")
+DOCUMENTS = ("README.md", "docs/tutorial.md", *(f"docs/guide/{name}.md" for name in GUIDES), "docs/clients/python.md",
+             "docs/clients/http.md", "docs/operate/settings-in-git.md", "docs/reference/grpcurl.md")
+OPTIONAL_TOOLS = {"docs/reference/grpcurl.md": ("grpcurl", "ghz"), "docs/clients/http.md": ("curl",)}
 START_THEIR_OWN_CLUSTER = ("README.md", "docs/tutorial.md")
 SECONDS_MAX = 120  # ends a document that hangs
 PORT_SHOWN = 50051
@@ -119,8 +118,13 @@ def play_in_a_clone(document, found):
             subprocess.run(command + ["--stop"], stdout=subprocess.DEVNULL, check=False)
 
 
+def name_of(document):
+    """Transcript.RateLimits for docs/guide/rate-limits.md."""
+    return "Transcript." + pathlib.Path(document).stem.title().replace("-", "")
+
+
 def check(document):
-    missing = [tool for tool in DOCUMENTS[document][1] if shutil.which(tool) is None]
+    missing = [tool for tool in OPTIONAL_TOOLS.get(document, ()) if shutil.which(tool) is None]
     shown = steps((TOP / document).read_text())
     assert shown, "it shows no command"
     found = [step for step in shown if step[0].split()[0] not in missing]
@@ -142,6 +146,7 @@ if __name__ == "__main__":
     # Debian's own Python has grpcio; another one on PATH may not.
     os.environ["PATH"] = os.pathsep.join(["/usr/bin", os.environ["PATH"], str(TOP / ".cache/bin")])
     os.environ["PYTHONDONTWRITEBYTECODE"] = "1"
-    transcripts = {name: functools.partial(check, document) for document, (name, _) in DOCUMENTS.items()}
+    transcripts = {name_of(document): functools.partial(check, document) for document in DOCUMENTS}
+    assert len(transcripts) == len(DOCUMENTS), "two documents have the same name"
     sys.exit(run(transcripts | {"Transcript.TutorialBuildsTheAlbum": tutorial_builds_the_album},
-                 patterns=[DOCUMENTS.get(word, [word])[0] for word in sys.argv[1:]]))
+                 patterns=[name_of(word) if word in DOCUMENTS else word for word in sys.argv[1:]]))
