@@ -11,7 +11,7 @@ from harness.haproxy import HAProxy
 from stage import Node
 
 FOLLOWER, LEADER = 1, 3
-PORTS_IN_MANUAL = {"grpc": 50051, "http": 8080, "legacy": 8000}  # of the balancer and of node 1
+PORTS_IN_MANUAL = {"grpc": 50051, "http": 8080, "legacy": 8000}  # of the balancer and of each node
 
 
 class Balanced:
@@ -38,8 +38,8 @@ class Balanced:
         own = {f":{port}": self.front[section] for section, port in PORTS_IN_MANUAL.items()}
         for node in self.ids:
             ports = self.cluster.port(node), self.cluster.http_port(node), self._json_ports[node]
-            for first, port in zip(PORTS_IN_MANUAL.values(), ports):
-                own[f"10.0.0.{node}:{first + node - 1}"] = f"127.0.0.1:{port}"
+            for in_manual, port in zip(PORTS_IN_MANUAL.values(), ports):
+                own[f"10.0.0.{node}:{in_manual}"] = f"127.0.0.1:{port}"
         return re.sub(r"\S*:\d+", lambda address: own[address[0]], configuration)
 
     def call(self, path, body=None):

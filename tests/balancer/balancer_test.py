@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Callers behind HAProxy go through faults, with the configuration in docs/operate/load-balancers.md.
+"""Callers behind HAProxy go through faults, with the configurations in the manual (see setups.py).
 
 A test is named Balancer/SETUP.Story. The setups are tcp, http and kubernetes.
 """

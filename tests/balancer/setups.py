@@ -12,9 +12,13 @@ PAGE = "docs/operate/load-balancers.md"
 
 
 def tcp():
-    settings = tomllib.loads(block(PAGE, "Set up the nodes", "toml"))
-    return (block(PAGE, "HAProxy in TCP mode", "haproxy"),
-            {f"FILA_{name.upper()}": str(value) for name, value in settings.items()})
+    """That of the production guide, with PAGE's changes for legacy clients and nodes without TLS. It needs no root."""
+    guide = (TOP / "docs/operate/production.md").read_text()
+    settings = tomllib.loads(re.search(r"(?ms)^stop_delay.*?(?=^EOF)", guide)[0])
+    configuration = re.search(r"(?ms)^global$.*?(?=^EOF)", guide)[0]
+    configuration = re.sub(r" check-ssl .*| +(user|group) haproxy\n", "", configuration)
+    legacy = "listen legacy" + configuration.partition("listen http")[2].replace(":8080", ":8000")
+    return configuration + legacy, {f"FILA_{name.upper()}": str(value) for name, value in settings.items()}
 
 
 def http():

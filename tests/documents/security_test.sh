@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The quick start of docs/operate/security.md, as it is written there: certificates by the script, an auth file, three nodes, calls,
+# The examples of docs/operate/security.md, as they are written there: certificates by the script, an auth file, three nodes, calls,
 # a revocation; only ports and the token's hash are put in.
 #
 # usage: security_test.sh     needs a build (./run-local.sh or ./run-tests.sh makes one); prints gtest's words
@@ -11,12 +11,11 @@ readonly seconds_max=30
 pids=()
 
 clean_up() { ((${#pids[@]} == 0)) || { kill "${pids[@]}" && wait "${pids[@]}"; } 2>/dev/null; }
-script_is_test Documents.TheQuickStartOfSecurityWorks
+script_is_test Documents.TheExamplesOfSecurityWork
 
-# block N: the Nth fenced block of the quick start.
+# block N: the Nth fenced block of the page.
 block() {
-  awk -v wanted="$1" '/^## /{here = ($0 == "## Quick start")}
-    here && /^```/{open = !open; if (open) number++; next}
+  awk -v wanted="$1" '/^```/{open = !open; if (open) number++; next}
     open && number == wanted' "$top/docs/operate/security.md"
 }
 
@@ -24,12 +23,12 @@ command -v openssl >/dev/null || skip 'openssl is not at hand'
 cd "$work" || fail "no directory"
 ln -s "$top/scripts" scripts
 export PATH=$top/build/release/bin:$PATH
-bash -eu -c "$(block 1)" >certificates.log 2>&1 || fail "certificates: $(cat certificates.log)"
+bash -eu -c "$(block 2)" >certificates.log 2>&1 || fail "certificates: $(cat certificates.log)"
 openssl verify -CAfile pki/ca.pem pki/node-1.pem pki/client-ops.pem >verify.log 2>&1 || fail "$(cat verify.log)"
 if scripts/make-certificates.sh client pki ops >again.log 2>&1; then fail "a certificate was overwritten"; fi
 openssl rand -hex 32 >billing.token
 hash=$(tr -d '\n' <billing.token | sha256sum | cut -d ' ' -f 1)
-block 2 | sed "s/sha256:7f3a…/sha256:$hash/" >auth.toml
+block 1 | sed "s/sha256:7f3a…/sha256:$hash/" >auth.toml
 grep -q "$hash" auth.toml || fail "the auth file of the document has no token's hash to replace"
 
 port=$(base_port)
