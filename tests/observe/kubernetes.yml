@@ -14,7 +14,9 @@ tests:
         eval_time: 3m
         exp_alerts:
           - exp_labels: {severity: warning, job: kubernetes-pods, app: fila, namespace: jobs, instance: a2}
-            exp_annotations: {summary: "a2 does not answer; one more, and a cluster of three stops"}
+            exp_annotations:
+              summary: "a2 does not answer; one more, and a cluster of three stops"
+              runbook: "docs/operate/troubleshooting.md#a-node-is-down-or-cut-off"
   - name: a pending pod is missed by all others, unlike one with a cut link
     interval: 1m
     input_series:
@@ -27,7 +29,9 @@ tests:
         eval_time: 3m
         exp_alerts:
           - exp_labels: {severity: warning, job: kubernetes-pods, namespace: jobs, peer: "2"}
-            exp_annotations: {summary: "node 2 does not answer; one more, and a cluster of three stops"}
+            exp_annotations:
+              summary: "node 2 does not answer; one more, and a cluster of three stops"
+              runbook: "docs/operate/troubleshooting.md#a-node-is-down-or-cut-off"
   - name: a cluster whose pods are all down has no leader, even beside one that has
     interval: 1m
     input_series:

@@ -13,7 +13,6 @@ from harness import TOP, main, wait_until
 from harness.cluster import FILAD, Cluster, Refused
 from harness.manual import commands
 from mistakes_test import ALL, Mistakes, add, lose, start_alone, wait_for_status
-from servers import MANUAL
 
 
 def wait_for_sides(cluster, *wanted):
@@ -122,7 +121,7 @@ class OneHistory(Mistakes):
         self.assertIn("needs all voters", cluster.run("cluster", "recover").stderr)
         cluster.start(3)
         wait_for_status(cluster, "node 1 has all that the others have")
-        cluster.shell(" && ".join(commands(MANUAL, "Snapshots of machines")))
+        cluster.shell(" && ".join(commands("docs/operate/backups.md", "Snapshots of machines")))
         self.assertIn("needs no recovery", cluster.fila("cluster", "recover"))
         cluster.kill(1)
         self.assertEqual(cluster.task_ids("default"), {"kept", "before-1", "before-2", "before-3"})

@@ -14,7 +14,7 @@ from adviser import Operator
 from harness import TOP, main, wait_until
 from harness.cluster import Cluster, Refused, caller
 from harness.manual import steps
-from servers import MANUAL, Servers
+from servers import Servers
 
 ALL = (1, 2, 3)
 TWIN = 9  # a further machine
@@ -127,7 +127,7 @@ class WrongDisk(Mistakes):
         servers.install(1)
         servers.on([1], ["sudo systemctl restart fila"])
         self.assert_is_set_aside(servers, 1)
-        servers.on([1], sum(steps(MANUAL, "A node is set aside"), []))
+        servers.on([1], sum(steps("docs/operate/recovery.md", "A node is set aside"), []))
         wait_until("all know that it votes", lambda: "wiped" not in str([servers.view(node) for node in ALL]))
         self.assertEqual(self.assert_heals(servers, {"kept"}), [])
 

@@ -13,20 +13,27 @@ from harness import FILA, TOP, main, wait_until
 from harness.cluster import Cluster, caller
 from harness.manual import Producer, commands
 
-MANUAL = "docs/operate/servers.md"
-
 
 def client_of(cluster, *flags):
     return [FILA, "--server", cluster.servers, *flags]
 
 
 class Procedures(unittest.TestCase):
+    def test_every_alert_names_a_section_of_the_manual(self):
+        _, *alerts = (TOP / "docker/alerts.yml").read_text().split("- alert: ")
+        self.assertTrue(alerts)
+        for alert in alerts:
+            with self.subTest(alert.split()[0]):
+                (page, anchor), = re.findall(r'runbook: "(.+)#(.+)"', alert)
+                headings = re.findall(r"^#+ (.+)", (TOP / page).read_text().lower(), re.M)
+                self.assertIn(anchor, [re.sub(r"[^\w -]", "", heading).replace(" ", "-") for heading in headings])
+
     def test_the_log_says_who_purged_a_queue(self):
         cluster = self.enterContext(Cluster((1,)).guard("of-dana", caller("dana", "of-dana", admin=["*"])))
         cluster.shell("fila queue create mail && fila queue purge mail && ! fila enqueue x")
         cluster.shell("! FILA_CLIENT_TOKEN_FILE= fila queue delete mail")
         changes, refusals = (cluster.shell(command.replace("journalctl -u fila", "cat 1.log"))
-                             for command in commands(MANUAL, "Who did that?"))
+                             for command in commands("docs/operate/monitoring.md", "Who did that?"))
         self.assertRegex(changes, r'audit method=PurgeQueue caller="dana" address="127.0.0.1" queue="mail"\n$')
         self.assertRegex(refusals, r'call_denied address="127.0.0.1" caller="dana" method=Enqueue\w* queue="default"')
         self.assertIn('login_refused address="127.0.0.1" port=grpc reason="a token is needed"', refusals)
@@ -40,7 +47,7 @@ class Procedures(unittest.TestCase):
     def test_a_queue_moves_to_another_cluster(self):
         old, new = self.enterContext(Cluster((1,))), self.enterContext(Cluster((1,)))
         old.environment |= {"OLD": old.address(1), "NEW": new.address(1)}
-        create, close, look = commands(MANUAL, "Split queues over several clusters")
+        create, close, look = commands("docs/operate/servers.md", "Split queues over several clusters")
         with Producer(client_of(old), "mail", "old") as forgotten:
             forgotten.wait_for_more()
             old.shell(create)

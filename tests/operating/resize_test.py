@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Follows "Add and remove nodes" in docs/operate/servers.md on real nodes, with its commands and settings."""
+"""Follows docs/operate/membership.md on real nodes, with its commands and settings."""
 
 import contextlib
 import json
@@ -12,7 +12,7 @@ sys.path.append(f"{sys.path[0]}/..")
 from harness import FILA, free_address, main, wait_until
 from harness.cluster import Cluster
 from harness.manual import Producer, steps
-from servers import MANUAL, Servers
+from servers import Servers
 
 OLD = (1, 2, 3)
 RESTART = ["fila cluster can-stop --node ID && sudo systemctl restart fila"]
@@ -20,7 +20,7 @@ START = ["sudo systemctl start fila"]
 
 
 def procedure(heading: str) -> list[list[str]]:
-    return steps(MANUAL, heading, start=r"sudo |fila |scripts/|peers = |id = ")
+    return steps("docs/operate/membership.md", heading, start=r"sudo |fila |scripts/|peers = |id = ")
 
 
 def listing(*ids: int) -> list[str]:
