@@ -74,7 +74,7 @@ enum class Via {
 };
 
 struct Options {
-  std::vector<std::string> servers = {};       // host:port; one is enough, the client learns the others
+  std::vector<std::string> servers = {};       // host:port; list all nodes, in case one is down
   absl::Duration timeout = absl::Seconds(30);  // for each call, retries included
   // Time to reach a known leader. After that, calls go to another node, which forwards them.
   absl::Duration leader_patience = absl::Milliseconds(500);

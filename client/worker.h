@@ -65,7 +65,7 @@ struct Verdict {
   };
   Kind kind = Kind::kAck;
   std::string reason = {};                 // for a nack: why it failed, for people; empty: the worker fills it in
-  absl::Duration delay = kAutomaticDelay;  // for a nack; any other value is exact
+  absl::Duration delay = kAutomaticDelay;  // for a nack; the queue's retry_delay can make it longer
   bool reject = false;                     // for a nack: the task can never succeed, so make it a dead letter
   std::string result = {};                 // for an ack: what the task produced, up to 64 KiB
   // For an ack: up to 1,000 next tasks. They are added if and only if this one ends. If one of them can never be added,

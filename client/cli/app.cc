@@ -24,7 +24,8 @@ class CommandLine {
     app_.require_subcommand(1)->fallthrough();
     app_.set_version_flag("--version", std::string("fila ") + Version());
     const Command fila{&app_, &invocation_};
-    fila.Value("--server", "nodes to connect to, as host:port,host:port,...; one is enough; or set FILA_SERVERS",
+    fila.Value("--server",
+               "nodes to connect to, as host:port,host:port,...; list all, in case one is down; or set FILA_SERVERS",
                [this](const std::string& text) { return AddServers(text, common_.servers); })
         .Repeated()
         .option->default_str(kDefaultServer);

@@ -27,7 +27,7 @@ const (
 	callsOfTimeout   = 6
 )
 
-// Task is a task to add. docs/clients/grpc.md has the limits of all fields.
+// Task is a task to add. docs/reference/limits.md has the limits of all fields.
 type Task struct {
 	// Unique in the queue. Adding the same task again has no effect, until 10 minutes after it has finished. Default: a
 	// new UUID that sorts by time. Choose it yourself if you may have to repeat a failed Enqueue.

@@ -35,7 +35,7 @@ class Client:
     def __init__(self, servers: _settings.Servers = None, *, timeout: float = 30.0, tls_ca: _settings.File = None,
                  tls_cert: _settings.File = None, tls_key: _settings.File = None, token_file: _settings.File = None,
                  hooks: Sequence[Hook] = ()) -> None:
-        """One server is enough, the client learns the others. What is not given comes from FILA_SERVERS (otherwise, the nodes
+        """List all nodes as servers, in case one is down. What is not given comes from FILA_SERVERS (otherwise, the nodes
         of ./run-local.sh), FILA_CLIENT_TLS_CA, FILA_CLIENT_TLS_CERT, FILA_CLIENT_TLS_KEY and FILA_CLIENT_TOKEN_FILE.
         Hooks run around its enqueues and the handlers of its workers."""
         self._begin(_settings.Settings.of(servers, timeout, tls_ca, tls_cert, tls_key, token_file), _hooked.checked(hooks))
