@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Creates an authority and certificates, to try TLS or for a small cluster. `--help` lists the commands, and
-# docs/operate/security.md explains the files.
+# docs/operate/security.md shows how to use the files.
 set -euo pipefail
 
 usage() {

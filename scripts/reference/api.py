@@ -23,7 +23,8 @@ Every call and field of the package `fila.v1`, from [its protos](../../protos/fi
 Over HTTP, write a duration in seconds (`"60s"`), and bytes in base64; for a payload, `payload_text` works too.
 If a route's body is only one field of the request, the other fields go into the query, as in `?replace=true`.
 
-Permissions apply only if the nodes have an [auth file](../operate/security.md). `admin` for a queue includes `monitor` for it.
+Permissions apply only if the nodes have an [auth file](../operate/security.md#callers-and-permissions).
+`admin` for a queue includes `monitor` for it.
 Nodes [log who made](../operate/monitoring.md#who-did-that) the calls that are marked as *audited*.
 """
 RULE = re.compile(r'\{"fila\.v1\.(?P<method>[\w.]+)",\s+(?:std::nullopt|(?:\w+::)*k(?P<permission>\w+)),'
@@ -31,7 +32,8 @@ RULE = re.compile(r'\{"fila\.v1\.(?P<method>[\w.]+)",\s+(?:std::nullopt|(?:\w+::
                   r'(?:,\s+"(?P<verb>\w+)",\s+"(?P<path>\S+)")?(?:,\s+"(?P<body>\S+)")?\}')
 SCOPES = {"kQueue": "the {}", "kLaterQueue": "the {}", "kEachQueue": "each {}", "kAllQueues": "all queues",
           "kQueueOrAll": "the queue, or for all queues if the request names none"}
-SUBJECTS = {"BroadcastService": "channel", "ScheduleService": "schedule's queue", "SetService": "follow-up's queue"}
+SUBJECTS = {"BroadcastService": "channel", "ScheduleService": "schedule's queue", "SetService": "follow-up's queue",
+            "QueueService.Revoke": "scope"}
 
 
 @dataclasses.dataclass
@@ -72,7 +74,7 @@ def route(rule: re.Match[str]) -> str:
 
 
 def permission(rule: re.Match[str], service: str) -> str:
-    scope = SCOPES[rule["scope"]].format(SUBJECTS.get(service, "queue"))
+    scope = SCOPES[rule["scope"]].format(SUBJECTS.get(rule["method"]) or SUBJECTS.get(service, "queue"))
     needed = f"`{rule['permission'].lower()}` for {scope}" if rule["permission"] else "any known caller"
     return needed + ("; audited" if rule["audit"] == "kAudited" else "")
 
@@ -98,7 +100,8 @@ class Page:
         def mark(found: re.Match[str]) -> str:
             word = found[0]
             if found["page"]:
-                return f"[{found['page']}](../{found['page']}.md)"
+                title = found["page"].rpartition("/")[2].replace("-", " ").capitalize()
+                return f"[{title}](../{found['page']}.md)"
             if word in self.headings and re.search("[a-z][A-Z]", word):
                 return link_to(word)
             return f"`{word}`" if word.isidentifier() and re.search("_|^[A-Z]{7,}$", word) else word

@@ -1,4 +1,4 @@
-"""Queues and their settings. docs/guide/queues.md explains each setting."""
+"""Queues and their settings. docs/guide/queues.md is the guide."""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Calls every method of the API as every kind of caller, over gRPC and HTTP, on a real node. Needs a build.
 
-What each method needs is written here again, from docs/operate/security.md, so that a wrong row of the node's table fails.
+What each method needs is written here again, by the rules of docs/operate/security.md,
+so that a wrong row of the node's table fails.
 """
 
 import collections
