@@ -93,11 +93,14 @@ def produce(servers: str, began: float, seconds: int, per_second: int) -> Sample
         took[window_of(began)].append(time.time() - planned)
 
     with fila.Client(servers) as client, concurrent.futures.ThreadPoolExecutor(8) as pool:
-        started = []
+        started: collections.deque[concurrent.futures.Future[None]] = collections.deque()
         for number in range(seconds * CALLS_PER_SECOND):
             planned = began + number / CALLS_PER_SECOND
             time.sleep(max(0.0, planned - time.time()))
             started.append(pool.submit(add, next(batches), planned))
+            # If finished calls piled up, Python's garbage collector would stop this process for ever longer.
+            while started and started[0].done():
+                started.popleft().result()
         for call in started:
             call.result()
     return took
@@ -137,6 +140,11 @@ def memory_mib(pid: int) -> float:
     return int(re.findall(r"VmRSS:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[0]) / 1024
 
 
+def processor_seconds(pids: list[int]) -> float:
+    fields = (pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split() for pid in pids)
+    return sum(int(each[11]) + int(each[12]) for each in fields) / os.sysconf("SC_CLK_TCK")
+
+
 def disk_mib(folder: pathlib.Path) -> float:
     """Files come and go meanwhile."""
     return int(harness.output_of("du", "-sk", folder, check=False).split()[0]) / 1024
@@ -148,22 +156,26 @@ def p99_ms(samples: list[float]) -> float:
 
 def measure(cluster: harness.cluster.Cluster, seconds: int, per_second: int) -> list[Series]:
     windows = range(seconds // WINDOW_SECONDS)
-    memory, disk = [], []
+    nodes = [process.pid for process in cluster.processes.values()]
+    memory, disk, used = [], [], [processor_seconds(nodes)]
     with concurrent.futures.ProcessPoolExecutor(3, multiprocessing.get_context("spawn")) as pool:
         began = time.time() + 3
         producer = pool.submit(produce, cluster.servers, began, seconds, per_second)
         workers = [pool.submit(work, cluster.servers, began, seconds) for _ in range(2)]
         for window in windows:
             time.sleep(max(0.0, began + (window + 1) * WINDOW_SECONDS - time.time()))
-            memory.append(max(memory_mib(process.pid) for process in cluster.processes.values()))
+            memory.append(max(map(memory_mib, nodes)))
+            used.append(processor_seconds(nodes))
             disk.append(max(disk_mib(cluster.folder / str(node)) for node in cluster.ids))
         took = producer.result()
         done, waited = zip(*(worker.result() for worker in workers))
     finished = [sum(each[w] for each in done) / WINDOW_SECONDS for w in windows]
     waits = [p99_ms(waited[0][w] + waited[1][w]) for w in windows]
+    load = [100 * (after - before) / WINDOW_SECONDS for before, after in itertools.pairwise(used)]
     return [Series("finished tasks per second", finished, 0.95, 2),
             Series("enqueue, p99 in ms", [p99_ms(took[w]) for w in windows], 0, 1.5),
             Series("a small customer's wait, p99 in ms", waits, 0, 1.5),
+            Series("all nodes' load, in % of a core", load, 0, 1.15),
             Series("a node's memory in MiB", memory, 0, 1.15),
             Series("a node's disk in MiB", disk, 0, 1.35)]  # the journal comes and goes in files of 64 MiB
 
