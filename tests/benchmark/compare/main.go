@@ -60,8 +60,8 @@ var contenders = []contender{
 	{"fila-grpc", "Fila %s, plain gRPC", "synced to disk on a majority", startFila},
 	{"fila-library", "Fila %s, C++ library", "synced to disk on a majority", startFilaLibrary},
 	{"rabbitmq", "RabbitMQ %s, quorum queue", "synced to disk on a majority; acks are not confirmed", startRabbitmq},
-	{"nats-syncs", "NATS %s JetStream, sync_interval: always", "synced to disk on a majority", startNatsAlways},
-	{"nats-defaults", "NATS %s JetStream, default settings", "in memory on a majority; synced every 2 minutes", startNatsDefault},
+	{"nats-syncs", "NATS %s JetStream, sync_interval: always", "synced to disk on a majority; acks are not confirmed", startNatsAlways},
+	{"nats-defaults", "NATS %s JetStream, default settings", "in memory on a majority; synced every 2 minutes; acks are not confirmed", startNatsDefault},
 }
 
 var loads []load

@@ -29,7 +29,7 @@ var measurementLength time.Duration
 type queue interface {
 	// enqueue returns once the system has confirmed the task. Many callers use it at the same time.
 	enqueue(ctx context.Context, payload []byte) error
-	// work takes and acknowledges tasks until ctx ends. It calls done for each after the system has confirmed the ack.
+	// work takes and acknowledges tasks until ctx ends. It calls done for each after its ack, which only Fila confirms.
 	work(ctx context.Context, done func(payload []byte)) error
 	close()
 }

@@ -121,7 +121,7 @@ func (q *natsQueue) enqueue(ctx context.Context, payload []byte) error {
 	return err
 }
 
-// work asks for an answer to each ack. It comes once a majority has the ack.
+// work asks for no answer to its acks, which is the cheapest way. A work queue allows no ack that covers several tasks.
 func (q *natsQueue) work(ctx context.Context, done func([]byte)) error {
 	consumer, err := q.js.CreateConsumer(ctx, q.name, jetstream.ConsumerConfig{Durable: "worker", AckPolicy: jetstream.AckExplicitPolicy,
 		MaxAckPending: q.tasks})
@@ -131,13 +131,11 @@ func (q *natsQueue) work(ctx context.Context, done func([]byte)) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	consuming, err := consumer.Consume(func(task jetstream.Msg) {
-		go func() {
-			if err := task.DoubleAck(ctx); err != nil {
-				fail(err)
-				return
-			}
-			done(task.Data())
-		}()
+		if err := task.Ack(); err != nil {
+			fail(err)
+			return
+		}
+		done(task.Data())
 	})
 	if err != nil {
 		return err
