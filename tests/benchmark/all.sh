@@ -23,7 +23,7 @@ on_cluster() (
   ./run-local.sh --no-build --detach "${place[@]}" >&2 && FILA_SERVERS=127.0.0.1:$port "$@"
 )
 
-fila_build_for_tests release filad fila bench_floor integration_tests >&2 || exit 1
+fila_build_for_tests release filad fila bench_floor >&2 || exit 1
 measure $here/ratios.py --rounds 3 --seconds 3 --stored 3000000 --listed 1000000 --chart docs/pictures/compare.svg
 measure $here/service.py --chart docs/pictures/service.svg
 measure $here/history.py
@@ -33,5 +33,5 @@ measure $here/typescript.py
 measure $here/post_compare.py
 measure $here/memory.py
 measure $here/waiting.py
-measure build/release/bin/integration_tests '--gtest_filter=FailoverTiming.*'
+measure $here/failover.py
 exit "$failed"

@@ -107,14 +107,14 @@ class Round:
         return floor_of(self.setup, self.number, round_trip_ms, tasks_per_message, in_progress, payload_bytes)
 
     @functools.cache
-    def backlog(self, kind: str) -> Backlog:
-        tasks = self.setup.backlog
+    def backlog(self, kind: str, *filling: str, times: int = 1) -> Backlog:
+        tasks = times * self.setup.backlog
         groups = ("--groups", tasks // TASKS_OF_GROUP)
         options = {"plain": (), "priorities": ("--priorities", 10)}.get(kind, groups)
         settings = {"ordered": ("--ordered-groups", "yes"), "rates": ("--rate-per-group", 20, "--burst-per-group", 1)}
         with self.cluster() as cluster:
             cluster.fila("queue", "create", "bulk", *settings.get(kind, ()))
-            return Backlog(bulk(cluster, tasks, *options), bulk(cluster, tasks, "--drain"))
+            return Backlog(bulk(cluster, tasks, *options, *filling), bulk(cluster, tasks, "--drain"))
 
     @functools.cache
     def command_line(self, *options: str) -> Backlog:

@@ -7,6 +7,7 @@ from .figures import Load, Round, Speed
 
 KIB = 1 << 10
 NATS = ("nats-defaults", "NATS without syncs")
+AT_RANDOM = "--random-groups"
 RABBITMQ = ("rabbitmq", "RabbitMQ")
 
 
@@ -42,6 +43,17 @@ def p99(ours: Speed, theirs: Speed) -> Found:
 def drain(kind: str, what: str, target: float) -> Row:
     return Row(f"{kind}-drain", f"draining {what}", "plain tasks", target,
                lambda r: Found(r.backlog(kind).drain, r.backlog("plain").drain))
+
+
+def drain_random(kind: str, what: str) -> Row:
+    return Row(f"random-{kind}-drain", f"draining {what}, filled at random", "plain tasks", None,
+               lambda r: Found(r.backlog(kind, AT_RANDOM).drain, r.backlog("plain").drain))
+
+
+def tenfold(step: str, what: str) -> Row:
+    return Row(f"tenfold-{step}", f"{what} random groups, ten times the backlog", "the usual backlog", None,
+               lambda r: Found(getattr(r.backlog("groups", AT_RANDOM, times=10), step),
+                               getattr(r.backlog("groups", AT_RANDOM), step)))
 
 
 def large(name: str, size: str, payload_bytes: int) -> Row:
@@ -86,6 +98,12 @@ ROWS = [
     drain("groups", "unordered groups", 0.6),
     drain("rates", "groups with a rate", 0.5),
     drain("priorities", "ten priorities", 0.8),
+    drain_random("groups", "unordered groups"),
+    drain_random("rates", "groups with a rate"),
+    Row("random-groups-add", "adding to random groups", "plain tasks", None,
+        lambda r: Found(r.backlog("groups", AT_RANDOM).add, r.backlog("plain").add)),
+    tenfold("add", "adding to"),
+    tenfold("drain", "draining"),
     Row("ordered-add", "adding to ordered groups", "plain tasks", 0.8,
         lambda r: Found(r.backlog("ordered").add, r.backlog("plain").add)),
     Row("random-ids", "one node, adding random ids to a large store", "an empty store", 0.8,

@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	mathrand "math/rand/v2"
 	"os"
 	"strconv"
 	"time"
@@ -30,6 +31,7 @@ var (
 	tasks        = flag.Int("tasks", 60000, "number of tasks")
 	drain        = flag.Bool("drain", false, "take and acknowledge the tasks instead of adding them")
 	groups       = flag.Int("groups", 0, "spread the tasks over this many groups")
+	randomGroups = flag.Bool("random-groups", false, "choose each task's group at random instead of in turn")
 	priorities   = flag.Int("priorities", 1, "spread the tasks over this many priorities")
 	randomIDs    = flag.Bool("random-ids", false, "give each task a random id")
 	payloadBytes = flag.Int("payload-bytes", 256, "size of each payload")
@@ -61,6 +63,13 @@ func run() error {
 	return nil
 }
 
+func groupOf(task int) int {
+	if *randomGroups {
+		return mathrand.IntN(*groups)
+	}
+	return task % *groups
+}
+
 // makeTasks returns the tasks with the numbers from `first` up to, but without, `end`.
 func makeTasks(first, end int) []*fila.NewTask {
 	payloads := make([]byte, (end-first)**payloadBytes)
@@ -70,7 +79,7 @@ func makeTasks(first, end int) []*fila.NewTask {
 		task := &fila.NewTask{Payload: payloads[:*payloadBytes], Priority: uint32(number % max(1, *priorities))}
 		payloads = payloads[*payloadBytes:]
 		if *groups > 0 {
-			task.Group = "group-" + strconv.Itoa(number%*groups)
+			task.Group = "group-" + strconv.Itoa(groupOf(number))
 		}
 		if *randomIDs {
 			task.TaskId = rand.Text()
