@@ -21,7 +21,7 @@ type Rate struct {
 	Burst     int // how many can come at once; 0: as many as in a tenth of a second
 }
 
-// QueueSettings are explained in docs/guide/queues.md. Unless it says otherwise, 0 means no limit.
+// QueueSettings are listed in docs/reference/api.md. Unless it says otherwise, 0 means no limit.
 type QueueSettings struct {
 	LeaseDuration time.Duration // for workers that ask for none; 0: the node's default
 	MaxAttempts   int           // after these, a task is a dead letter

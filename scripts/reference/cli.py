@@ -10,8 +10,8 @@ PAGE = "cli.md"
 INTRODUCTION = """
 # Reference of the `fila` command
 
-Every command and option, as `--help` prints them. The [guide](../guide/cli.md) explains the output, the exit codes, and how
-to write [durations, sizes, rates and times](../guide/cli.md#values).
+Every command and option, as `--help` prints them. The [guide](../guide/cli.md) explains the output, the exit codes,
+and how to write [durations, sizes, rates and times](../guide/cli.md#values).
 
 In a usage line, arguments in brackets are optional. If an option has the name of an argument, give either one:
 `fila queue stats mail` is the same as `fila queue stats --queue mail`. An option with `...` can be repeated.

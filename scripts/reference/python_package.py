@@ -18,8 +18,9 @@ PACKAGE = TOP / "client/python/fila"
 INTRODUCTION = """
 # Python reference
 
-Every public class and function of the package. Start with the [guide](../clients/python.md). `import fila` gives you the names
-of the first row; import the other modules yourself. `fila.v1` has the [messages of the API](api.md).
+Every public class and function of the package. Start with the [guide](../clients/python.md). `import fila` gives
+you the names of the first row; import the other modules yourself.
+`fila.v1` has the [messages of the API](api.md).
 """
 ALIASES = {"Seconds": "tasks", "Label": "tasks", "Servers": "_settings", "File": "_settings", "Handler": "_worker",
            "Edit": "hooks"}

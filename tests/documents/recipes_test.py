@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Kills the code of docs/guide/recipes.md at every step, on a real node. transcript_test.py runs the page's commands."""
+"""Kills the code of docs/guide/recipes.md at every step, on a real node. transcript_test.py runs its commands."""
 
 import contextlib
 import itertools

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Causes the symptoms of docs/operate/troubleshooting.md on real nodes, and checks that its commands print what it shows."""
+"""Causes the symptoms of docs/operate/troubleshooting.md on real nodes, and checks what its commands print."""
 
 import sys
 import unittest

@@ -151,7 +151,8 @@ class Scripts(unittest.TestCase):
 
     def test_make_the_certificates_with_which_the_security_guide_begins(self):
         for folder, manual in zip((UNPACKED, MANUALS[1]), MANUALS):
-            commands = re.search(r"^```bash\n(.*?)^```", (manual / "docs/operate/security.md").read_text(), re.M | re.S)[1]
+            page = (manual / "docs/operate/security.md").read_text()
+            commands = re.search(r"^```bash\n(.*?)^```", page, re.M | re.S)[1]
             pki = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
             run("bash", "-ec", commands.replace(" pki", f" {pki}"), cwd=folder)
             run("openssl", "verify", "-CAfile", pki / "ca.pem", pki / "node-3.pem", pki / "client-ops.pem")

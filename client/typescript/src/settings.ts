@@ -1,4 +1,4 @@
-// A queue's settings. docs/guide/queues.md explains each.
+// A queue's settings. docs/reference/api.md explains each.
 
 import {countOf, durationOf, exact, millisecondsIn} from "./encoding.js";
 import {checked, CHECKED_LATER, valuesOf} from "./options.js";

@@ -1,5 +1,5 @@
-// The one rule that says which failures have the same cause (docs/guide/history.md). Only views use it, so it can
-// change without a new apply version.
+// The one rule that says which failures have the same cause (docs/internals/task-rules.md, Causes). Only views use it,
+// so it can change without a new apply version.
 //
 // Two reasons have the same cause if their words are the same, apart from ids, numbers and addresses. Statuses and exit
 // codes count as words. In doubt, a number is a status: an action on a cause must not reach other failures.

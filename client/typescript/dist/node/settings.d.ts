@@ -8,7 +8,7 @@ export interface Rate {
 export interface QueueSettings {
     /** After these, a task is a dead letter. */
     maxAttempts: number;
-    /** For workers that ask for none, which this package's never do. */
+    /** For workers that don't set their own. */
     leaseDuration: number;
     /** A failed task waits at least this long. */
     retryDelay: number;

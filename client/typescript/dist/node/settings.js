@@ -1,5 +1,5 @@
 "use strict";
-// A queue's settings. docs/guide/queues.md explains each.
+// A queue's settings. docs/reference/api.md explains each.
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.settingsIn = exports.updateOf = void 0;
 const encoding_js_1 = require("./encoding.js");
