@@ -24,7 +24,7 @@ SECONDS = 4  # of load; the fault comes after the first
 
 def longest_gap_ms(cluster, fault, per_second):
     def stored():
-        return cluster.client.stats("bench").ready
+        return cluster.client.get_queue("bench").ready
 
     wait_until("the last node leads", lambda: cluster.leader() == 3)
     cluster.fila("queue", "create", "bench")
