@@ -16,12 +16,13 @@ class Rate:
 
 @dataclass(frozen=True)
 class QueueSettings:
-    """Times are in seconds. Unless it says otherwise, 0 means no limit."""
+    """Times are in seconds. Unless it says otherwise, 0 means no limit. A new queue does not get this class's
+    defaults, but the node's: normally 20 attempts, and a dedup window of 10 minutes."""
 
     lease_duration: float = 0.0  # for workers that ask for none; 0: the node's default
     max_attempts: int = 0  # after these, a task is a dead letter
     retry_delay: float = 0.0  # a failed task waits at least this long
-    retry_delay_max: float = 0.0  # retry_delay doubles up to this; 0: it stays the same
+    retry_delay_max: float = 0.0  # the delay doubles up to this; 0: up to 7 minutes, or not at all with a retry_delay
     dedup_window: float = 0.0  # how long the id and result of a finished task are remembered
     default_ttl: float = 0.0  # for tasks without a ttl
     drop_expired: bool = False  # tasks whose ttl has ended are dropped, instead of becoming dead letters
