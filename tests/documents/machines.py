@@ -35,6 +35,8 @@ class Machine:
                   mount -t overlay files -o lowerdir=/,upperdir=changes,workdir=work root
                   mount -t proc proc root/proc; mount --rbind /dev root/dev; mount -t tmpfs -o mode=755 run root/run
                   mkdir -p root{stand_ins.SHARED}; mount --bind {shared} root{stand_ins.SHARED}""")
+        for service in "fila", "prometheus":  # a new machine has none of this system's data; the overlay only hides it
+            shell(f"rm -rf {self.root}/var/lib/{service}")
         self._first = subprocess.Popen(["unshare", "--net", "--root", self.root, "sh", "-c", "echo; exec sleep 1d"],
                                        stdout=subprocess.PIPE)
         assert self._first.stdout.readline(), f"{address} did not start"

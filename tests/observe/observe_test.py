@@ -30,7 +30,8 @@ class Observed(Cluster):
         (self.folder / "prometheus.yml").write_text(config)
         shutil.copy(TOP / "docker/alerts.yml", self.folder)
         stack.callback(stack.enter_context(subprocess.Popen(
-            ["prometheus", "--config.file=prometheus.yml", f"--web.listen-address={self.prometheus}"],
+            ["prometheus", "--config.file=prometheus.yml", f"--web.listen-address={self.prometheus}",
+             "--storage.tsdb.path=series"],
             cwd=self.folder, stderr=subprocess.DEVNULL)).kill)
         wait_until("Prometheus answers", self.has_started)
         return self
