@@ -19,15 +19,6 @@ def client_of(cluster, *flags):
 
 
 class Procedures(unittest.TestCase):
-    def test_every_alert_names_a_section_of_the_manual(self):
-        _, *alerts = (TOP / "docker/alerts.yml").read_text().split("- alert: ")
-        self.assertTrue(alerts)
-        for alert in alerts:
-            with self.subTest(alert.split()[0]):
-                (page, anchor), = re.findall(r'runbook: "(.+)#(.+)"', alert)
-                headings = re.findall(r"^#+ (.+)", (TOP / page).read_text().lower(), re.M)
-                self.assertIn(anchor, [re.sub(r"[^\w -]", "", heading).replace(" ", "-") for heading in headings])
-
     def test_the_log_says_who_purged_a_queue(self):
         cluster = self.enterContext(Cluster((1,)).guard("of-dana", caller("dana", "of-dana", admin=["*"])))
         cluster.shell("fila queue create mail && fila queue purge mail && ! fila enqueue x")

@@ -1,8 +1,10 @@
-"""A rule, like those of rules.py, for links to a part of a page."""
+"""Rules, like those of rules.py, for links to a part of a page."""
 
 import collections
 import os
 import re
+
+ALERTS = "docker/alerts.yml"
 
 
 def without_code_blocks(text):
@@ -23,3 +25,13 @@ def links_lead_to_headings(tree):
             page = os.path.normpath(os.path.join(os.path.dirname(path), link)) if link else path
             if page in pages and anchor not in pages[page]:
                 yield f"{path}: {page} has no heading #{anchor}"
+
+
+def alerts_name_their_runbooks(tree):
+    _, *alerts = tree[ALERTS].split("- alert: ")
+    if not alerts:
+        yield f"{ALERTS}: it has no alert"
+    for alert in alerts:
+        runbook = re.search(r'runbook: "(.+)#(.+)"', alert)
+        if not runbook or runbook[2] not in anchors_of(tree.get(runbook[1], "")):
+            yield f"{ALERTS}: {alert.split()[0]} names no section of the manual as its runbook"

@@ -20,7 +20,7 @@ from harness import TOP, Failed, Skipped, run
 RULES = (*rules.ALL, lists.every_suite_is_listed, lists.the_plain_run_needs_one_build, lists.areas_are_documented,
          lists.short_tests_exist, lists.unlinted_files_exist, sharing.tests_use_the_harness,
          anchors.links_lead_to_headings, lists.only_promised_headers_are_installed, circles.typescript_has_no_import_circle,
-         classes.classes_have_one_job)
+         anchors.alerts_name_their_runbooks, classes.classes_have_one_job)
 
 
 def class_with(methods, more="", name="X"):
@@ -76,6 +76,8 @@ PLANTED = [
     (rules.documents_link_to_what_exists, "common/x.cc", "// docs/ABSENT.md", "// docs"),
     (anchors.links_lead_to_headings, "docs/X.md", "# A `b`?\n[a](X.md#a)", "# A `b`?\n[a](X.md#a-b)"),
     (anchors.links_lead_to_headings, "docs/X.md", "# A\n```\n# a\n```\n[a](#a-1)", "# A\n# a\n[a](#a-1)"),
+    *((anchors.alerts_name_their_runbooks, anchors.ALERTS, bad, '- alert: A\n runbook: "X.md#a"', {"X.md": "# A"})
+      for bad in ("", "- alert: A", '- alert: A\n runbook: "X.md#b"', '- alert: A\n runbook: "Y.md#a"')),
     *((rules.algorithms_name_what_exists, "docs/internals/algorithms.md", f"| a | b | c | d | e | f |\n{bad}", "")
       for bad in ("| A | p | `server/absent.h` | unit: – | – | – |", "| A | p | – | unit: `Absent` | – | – |",
                   "| A | p | – | unit: – | `absent` | – |", "| A | p | – | unit: – | – | `absent_event` |")),
