@@ -9,7 +9,6 @@ import argparse
 import concurrent.futures
 import pathlib
 import signal
-import statistics
 import sys
 import tempfile
 
@@ -17,6 +16,7 @@ sys.path.append(f"{sys.path[0]}/..")
 
 from harness import TOP, wait_until
 from harness.cluster import Cluster
+from ratios import with_spread
 
 FAULTS = {"is stopped": signal.SIGTERM, "is killed": signal.SIGKILL, "hangs": signal.SIGSTOP}
 SECONDS = 4  # of load; the fault comes after the first
@@ -53,7 +53,7 @@ def main():
             with (tempfile.TemporaryDirectory(dir=TOP / "build") as folder,  # on a disk, where a sync costs something
                   Cluster(folder=pathlib.Path(folder), handover_seconds=None) as cluster):
                 gaps.append(longest_gap_ms(cluster, fault, options.per_second))
-        print(f"| {name} | {statistics.median(gaps):,.0f} ms ({min(gaps):,.0f}–{max(gaps):,.0f}) |", flush=True)
+        print(f"| {name} | {with_spread(gaps, ' ms')} |", flush=True)
 
 
 if __name__ == "__main__":

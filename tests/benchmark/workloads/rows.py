@@ -40,14 +40,10 @@ def p99(ours: Speed, theirs: Speed) -> Found:
     return Found(ours.p99_ms, theirs.p99_ms, ours)
 
 
-def drain(kind: str, what: str, target: float) -> Row:
-    return Row(f"{kind}-drain", f"draining {what}", "plain tasks", target,
-               lambda r: Found(r.backlog(kind).drain, r.backlog("plain").drain))
-
-
-def drain_random(kind: str, what: str) -> Row:
-    return Row(f"random-{kind}-drain", f"draining {what}, filled at random", "plain tasks", None,
-               lambda r: Found(r.backlog(kind, AT_RANDOM).drain, r.backlog("plain").drain))
+def drain(kind: str, what: str, target: Optional[float] = None, at_random: bool = False) -> Row:
+    name, filling = (f"random-{kind}", [AT_RANDOM]) if at_random else (kind, [])
+    return Row(f"{name}-drain", f"draining {what}", "plain tasks", target,
+               lambda r: Found(r.backlog(kind, *filling).drain, r.backlog("plain").drain))
 
 
 def tenfold(step: str, what: str) -> Row:
@@ -98,8 +94,8 @@ ROWS = [
     drain("groups", "unordered groups", 0.6),
     drain("rates", "groups with a rate", 0.5),
     drain("priorities", "ten priorities", 0.8),
-    drain_random("groups", "unordered groups"),
-    drain_random("rates", "groups with a rate"),
+    drain("groups", "unordered groups, filled at random", at_random=True),
+    drain("rates", "groups with a rate, filled at random", at_random=True),
     Row("random-groups-add", "adding to random groups", "plain tasks", None,
         lambda r: Found(r.backlog("groups", AT_RANDOM).add, r.backlog("plain").add)),
     tenfold("add", "adding to"),
