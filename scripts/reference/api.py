@@ -25,7 +25,7 @@ If a route's body is only one field of the request, the other fields go into the
 
 Permissions apply only if the nodes have an [auth file](../operate/security.md#callers-and-permissions).
 `admin` for a queue includes `monitor` for it.
-Nodes [log who made](../operate/monitoring.md#who-did-that) the calls that are marked as *audited*.
+Nodes [log who made](../operate/monitoring.md#the-audit-log) the calls that are marked as *audited*.
 """
 RULE = re.compile(r'\{"fila\.v1\.(?P<method>[\w.]+)",\s+(?:std::nullopt|(?:\w+::)*k(?P<permission>\w+)),'
                   r'\s+(?:\w+::)*(?P<scope>\w+),\s+(?P<audit>\w+)'

@@ -24,7 +24,7 @@ class Procedures(unittest.TestCase):
         cluster.shell("fila queue create mail && fila queue purge mail && ! fila enqueue x")
         cluster.shell("! FILA_CLIENT_TOKEN_FILE= fila queue delete mail")
         changes, refusals = (cluster.shell(command.replace("journalctl -u fila", "cat 1.log"))
-                             for command in commands("docs/operate/monitoring.md", "Who did that?"))
+                             for command in commands("docs/operate/monitoring.md", "The audit log"))
         self.assertRegex(changes, r'audit method=PurgeQueue caller="dana" address="127.0.0.1" queue="mail"\n$')
         self.assertRegex(refusals, r'call_denied address="127.0.0.1" caller="dana" method=Enqueue\w* queue="default"')
         self.assertIn('login_refused address="127.0.0.1" port=grpc reason="a token is needed"', refusals)
