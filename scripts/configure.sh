@@ -5,8 +5,10 @@
 fila_version() { sed -n 's/^project(fila VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt; }
 
 # True if build/PRESET is configured, and for this place: a tree may have been moved, or copied with what was built in it.
+# A configuration that fails or is interrupted leaves the old build.ninja, but not its rules.
 fila_configured() {
-  [[ -f build/$1/build.ninja ]] && grep -qsxF "CMAKE_HOME_DIRECTORY:INTERNAL=$PWD" "build/$1/CMakeCache.txt"
+  [[ -f build/$1/build.ninja && -f build/$1/CMakeFiles/rules.ninja ]] &&
+    grep -qsxF "CMAKE_HOME_DIRECTORY:INTERNAL=$PWD" "build/$1/CMakeCache.txt"
 }
 
 # True if warnings are errors: in CI, and on its system, where they are known not to occur. Equal flags let both share a cache.

@@ -94,6 +94,19 @@ class Systems(unittest.TestCase):
             self.write(f"sys/fs/cgroup/{file}", limit)
             self.assertEqual(self.jobs(16, 64), jobs, (group, limit))
 
+    def test_a_build_recovers_from_a_failed_configuration(self):
+        shutil.copy(TOP / "CMakePresets.json", self.top)
+        self.write("CMakeLists.txt", """cmake_minimum_required(VERSION 3.25)
+            project(x NONE)
+            if(FILA_TESTS)
+              include(library.cmake)
+            endif()
+            add_custom_target(program touch built)""")
+        output_of("bash", "-c", """source scripts/packages.sh && source scripts/configure.sh &&
+            fila_configure release && ! fila_build_for_tests release program &&
+            touch library.cmake && fila_build_for_tests release program""", cwd=self.top)
+        self.assertTrue((self.top / "build/release/built").exists())
+
     def test_git_for_windows_changes_no_file(self):
         clone = self.enterContext(tempfile.TemporaryDirectory())
         for command in ["init"], ["add", "--force", "."], ["checkout-index", "--all", f"--prefix={clone}/"]:
