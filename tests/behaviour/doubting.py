@@ -42,6 +42,7 @@ def old_images_of_removed_voters_get_no_task(stage: Stage, client: Library) -> N
     last.says("real", {1: last.address}, 1, configuration_index=7)
     for image in follower, leader:
         image.says("real", voters, 3, epoch="9.3").awake = last.has_answered
+        image.status.members[0].reachable = False  # nodes with different histories refuse each other's links
     client.enqueue(servers([last, follower, leader]), stage.queue, "echo")
     assert not follower.calls and not leader.calls
 
