@@ -144,6 +144,7 @@ struct Leadership {
   std::optional<absl::Time> superseded_at = std::nullopt;
   std::optional<peer::v1::HandoverReason> handed_over = std::nullopt;  // set if leadership came by a HANDOVER
   bool put_off_traced = false;
+  bool owes_entry = false;                        // to part its log from a rival's (rule 21)
   absl::Time proposed_at = absl::InfinitePast();  // of its last entry
 };
 

@@ -86,6 +86,7 @@ LogPosition Replica::Impl::Propose(EntryKind kind, std::string body) {
                           std::move(body));
   MarkIfResized(entry);
   leadership()->proposed_at = now_.monotonic;
+  leadership()->owes_entry = false;
   log_.Append(entry);
   WriteToJournal(AppendEntry{.entry = std::move(entry), .commit = commit_});
   return {.index = log_.last_index(), .hash = log_.last_hash()};
@@ -103,9 +104,10 @@ std::string Replica::Impl::StartBatch() const {
   return batch.SerializeAsString();
 }
 
-// Rule 18: the next batch handles what is due. If no entry is in progress, propose an empty batch for it.
+// Rules 18 and 21: the next batch handles what is due. If no entry is in progress, propose an empty batch for it.
 void Replica::Impl::ProposeWhenDue() {
-  if (!Admitting() || next_due_us_ == 0 || time_.NowUs() < next_due_us_) return;
+  if (!Admitting()) return;
+  if (!leadership()->owes_entry && (next_due_us_ == 0 || time_.NowUs() < next_due_us_)) return;
   if (applied_.index != log_.last_index() || now_.monotonic < due_proposed_at_ + kDueAgainAfter) return;
   due_proposed_at_ = now_.monotonic;
   ProposeBatch(StartBatch());

@@ -32,7 +32,8 @@ void Replica::Impl::Judge(NodeId from, const peer::v1::Heartbeat& heartbeat) {
   peer.lineage = DecodeLineage(heartbeat.lineage());
   if (HasForgottenVoters(heartbeat)) AdmitForgottenVoters(from, heartbeat);
   const std::optional<DiskClaim> claim = UnmetClaim(heartbeat);
-  const bool refused = LogsHaveParted(peer, heartbeat) || (claim && !Believes(heartbeat, *claim));
+  const bool parted = LogsHaveParted(peer, heartbeat);
+  const bool refused = parted || (claim && !Believes(heartbeat, *claim));
   if (!refused && (heartbeat.refused_life() == 0 || heartbeat.refused_life() != options_.seed)) {
     if (claim) AdmitOldCopy(from, *claim);
     return peer.rival.reset();
@@ -40,6 +41,9 @@ void Replica::Impl::Judge(NodeId from, const peer::v1::Heartbeat& heartbeat) {
   if (!peer.rival) {
     Trace(absl::StrCat("peer_has_other_history node=", ToInt(from)));
     heartbeat_at_ = now_.monotonic;
+    remembered_at_ = absl::InfinitePast();  // a crash must not lose the commit index that shows the difference
+    // Only the accused see a claim. One more entry parts the logs, which every voter sees.
+    if (Leading() && !parted) leadership()->owes_entry = true;
   }
   peer.rival = Rival{.heartbeat = heartbeat, .refused = refused};
   peer.heartbeat.reset();

@@ -64,6 +64,27 @@ class TwoHistories(Mistakes):
             cluster.call("cluster:replace", {"node_id": 3, "recover": True}, node=3)
         self.assert_keeps(cluster, 1, {"kept", "production"}, saved=set("abc"))
 
+    def test_an_idle_cluster_sets_aside_a_disk_that_ran_in_a_smaller_staging(self):
+        cluster, staging = self.three(), Cluster()
+        self.addCleanup(staging.close)
+        wait_until("node 3 leads", lambda: cluster.view(3)["leader_id"] == 3)
+        cluster.fila("cluster", "verify")
+        cluster.shell(f"cp -a --sparse=always 2 3 {staging.folder}")
+        for node in 2, 3:
+            staging.start(node)
+        add(staging, "staged", node=2)
+        for node in 2, 3:
+            staging.stop(node)
+        cluster.stop(2)
+        cluster.shell(f"rm -r 2 && mv {staging.folder}/2 2")
+        cluster.start(2)
+        wait_for_sides(cluster, ([1, 3], "serves", 1), ([2], "set aside", 2))
+        for node in ALL:
+            cluster.kill(node)
+        cluster.start_all()
+        wait_for_sides(cluster, ([1, 3], "serves", 1), ([2], "set aside", 2))
+        self.assert_keeps(cluster, 1, {"kept"}, saved={"staged"})
+
     def test_the_operator_can_choose_the_node_that_two_rolled_back_ones_have_set_aside(self):
         cluster = self.copied()
         add(cluster, "newer", "newest")

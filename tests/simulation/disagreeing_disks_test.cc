@@ -60,17 +60,35 @@ class DiskStory {
     site_.StartWith(staged);
     for (int turn = 0; turn < 2; ++turn) {
       if ((!idle || turn > 0) && random().Chance(0.5)) site_.Restart(site_.nodes());
-      site_.Run(kAWhile);
-      for (const Node* node : sound) Demand(node->view().member, "a sound voter keeps its vote");
-      for (const auto& [id, image] : staged) {
-        const Node& node = site_.world().node(id);
-        Demand(node.view().set_aside && HasCommitsOf(node, image), "a disk from staging is set aside, with its data");
-      }
+      DemandSetAside(staged);
     }
     site_.AddTasks(1);
     FollowAdvice();
     Demand(HasCommitsOf(*site_.Leader(), production), "production has lost nothing");
     return idle ? "idle" : "gone on";
+  }
+
+  // Staging ran on a bare majority of the disks, so it has no claim against the other followers.
+  std::string OnlySomeVotersAreAccused() {
+    const NodeId leader = site_.Leader()->id();
+    std::vector<Node*> followers = Shuffled();
+    std::erase(followers, site_.Leader());
+    Images copies = site_.CopyDisks();
+    for (size_t i = 0; i < size() / 2; ++i) copies.erase(followers[i]->id());
+    const Images staged = RunInStaging(copies, size(), random().Next());
+    Demand(!staged.empty(), "copies of one moment elect a leader");
+    const auto& wrong = *staged.find(followers.back()->id());
+    const LogModel& log = wrong.second.disk.durable();
+    const auto accuses_leader = [&](const DiskClaim& claim) {
+      return claim.member.id == leader && claim.accepted == log.accepted();
+    };
+    if (std::ranges::none_of(log.metadata().claims, accuses_leader)) return "no witness";
+    site_.StartWith({wrong});
+    DemandSetAside({wrong});
+    site_.Restart(random().Chance(0.5) ? site_.nodes() : std::vector{random().Pick(site_.nodes())});
+    DemandSetAside({wrong});
+    site_.AddTasks(1);
+    return FollowAdvice();
   }
 
   // To the followers, this looks exactly as if they were older copies, which the leader can't know.
@@ -164,6 +182,16 @@ class DiskStory {
     return nodes;
   }
 
+  void DemandSetAside(const Images& staged) {
+    site_.Run(kAWhile);
+    for (const Node* node : site_.nodes())
+      Demand(staged.contains(node->id()) || node->view().member, "a sound voter keeps its vote");
+    for (const auto& [id, image] : staged) {
+      const Node& node = site_.world().node(id);
+      Demand(node.view().set_aside && HasCommitsOf(node, image), "a disk from staging is set aside, with its data");
+    }
+  }
+
   Images SnapshotsInTurn() {
     Images images;
     for (const Node* node : Shuffled()) {
@@ -254,7 +282,7 @@ class DiskStory {
 
 using DiskPlot = std::string (DiskStory::*)();
 
-// The five stories together get as many seeds as the mix.
+// Each story gets a fifth of the seeds of the mix.
 void ExpectOutcomes(DiskPlot story, const std::set<std::string>& wanted) {
   const uint64_t seeds = flags().seeds == 1 ? 1 : std::max(kSeedsForEachOutcome, flags().seeds / 5);
   std::set<std::string> seen;
@@ -281,6 +309,10 @@ bool Catches(DiskPlot story, PlantedBug bug, const std::string& demand) {
 
 TEST(DisagreeingDisks, AMajorityThatServesGoesOn) {
   ExpectOutcomes(&DiskStory::MinorityGetsDisksFromStaging, {"idle", "gone on"});
+}
+
+TEST(DisagreeingDisks, AnIdleLeaderShowsItsRivalToAllVoters) {
+  ExpectOutcomes(&DiskStory::OnlySomeVotersAreAccused, {"gave up a side"});
 }
 
 TEST(DisagreeingDisks, AnOlderCopyElectsNobodyAgainstAVoterThatItHears) {
