@@ -234,6 +234,15 @@ plain_flags() {
   done
 }
 
+# Nodes wait for a backup that is missing, so they would report a typo only after --clean has deleted their data.
+check_backup() {
+  local file
+  file=$(plain_flags "${node_flags[@]}" | sed -n '/^__restore$/{n;p}' | tail -n 1)
+  [[ -n $file ]] || return 0
+  [[ $build == no || $file == /* ]] || file=$top/$file  # after a build, the nodes start there
+  [[ -f $file && -r $file ]] || wrong "can't read the backup $file, so nothing was deleted"
+}
+
 # Ends the script if process $2 was not started as node $1 of this cluster: with the same port, peers and NODE FLAGS.
 check_alike() {
   local flags side_flags running wanted
@@ -432,6 +441,7 @@ run_sandbox() {
 
 parse "$@"
 if [[ $clean == yes ]]; then
+  [[ $detach == no ]] || check_backup
   stop_all
   clean_data
   [[ $detach == yes ]] || exit 0

@@ -132,6 +132,18 @@ def run_local_cleans_up_after_a_killed_node(_):
         check(not pid_file.exists(), "--stop must forget the node")
 
 
+def run_local_keeps_its_data_if_the_backup_is_missing(_):
+    with contextlib.closing(Node()) as node:
+        node.wait_for_report("READY=1")
+        for flags in ["--restore", "my bakup"], ["--restore=my bakup"], ["--restore", "."]:
+            # The port is in use, so that not even a faulty script leaves nodes behind.
+            ran = subprocess.run([TOP / "run-local.sh", "--no-build", "--data-dir", node.folder, "--clean", "--detach",
+                                  "--base-port", node.address(1).split(":")[-1], "--", *flags],
+                                 capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False)
+            check((node.folder / "1/LOCK").exists(), f"{flags} must delete nothing")
+            check(ran.returncode == 2 and "can't read the backup" in ran.stderr, f"it must say why: {ran}")
+
+
 def systemd_hears_how_the_node_is(node):
     """Last, because it stops the node."""
     node.kill(1, signal.SIGTERM)
@@ -141,7 +153,8 @@ def systemd_hears_how_the_node_is(node):
 
 
 TESTS = (bash_completes_on_tab, zsh_completes_on_tab, fish_completes, a_shell_never_waits_for_the_cluster,
-         run_local_cleans_up_after_a_killed_node, systemd_hears_how_the_node_is)
+         run_local_cleans_up_after_a_killed_node, run_local_keeps_its_data_if_the_backup_is_missing,
+         systemd_hears_how_the_node_is)
 
 if __name__ == "__main__":
     with contextlib.closing(Node()) as shared:
