@@ -43,6 +43,17 @@ void Lineage::CutAfter(LogIndex index) {
   commit = std::min(commit, index);
 }
 
+bool Lineage::LearnMarks(const Lineage& other) {
+  bool learned = false;
+  for (Reign& reign : reigns) {
+    if (reign.mark != 0) continue;
+    const auto same = std::ranges::find(other.reigns, reign.epoch, &Reign::epoch);
+    if (same != other.reigns.end()) reign.mark = same->mark;
+    learned = learned || reign.mark != 0;
+  }
+  return learned;
+}
+
 bool IsOlder(const Lineage& one, const Lineage& other) {
   return std::tie(one.accepted, one.last_index, one.commit) < std::tie(other.accepted, other.last_index, other.commit);
 }

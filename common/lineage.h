@@ -35,6 +35,8 @@ struct Lineage {
   // The log now ends with this entry. Those since the previous end may be unknown.
   void Extend(Epoch epoch, LogIndex index, uint32_t mark);
   void CutAfter(LogIndex index);
+  // Takes the marks that it lacks from a log of the same history. Returns whether it got one.
+  bool LearnMarks(const Lineage& other);
 
   friend bool operator==(const Lineage&, const Lineage&) = default;
 };

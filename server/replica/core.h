@@ -469,7 +469,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   Epoch reported_epoch_;
   bool report_again_ = false;  // the leader may have missed the last PREPARE_OK
   absl::Time appended_at_ = absl::InfinitePast();
-  absl::Time remembered_at_;
+  absl::Time remembered_at_;  // InfinitePast: remember at once
   uint64_t remembered_position_ = 0;
   Epoch remembered_reign_;                       // the newest in the lineage that this process has written down
   bool claims_changed_ = false;                  // since they were remembered

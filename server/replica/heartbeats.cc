@@ -208,6 +208,9 @@ void Replica::Impl::OnLeaderHeartbeat(NodeId from, const peer::v1::Heartbeat& he
   time_.Observe(heartbeat.cluster_time_us());
   OnCommitIndex(epoch, heartbeat.commit());
   if (accepted_ != epoch) AskForSyncSoon();
+  // Rule 21: a node that has copied the task state may never have seen a BARRIER.
+  const std::optional<Lineage>& lineage = peers_.at(from).lineage;
+  if (lineage && lineage->accepted == accepted_ && log_.LearnMarks(*lineage)) remembered_at_ = absl::InfinitePast();
   RequestHandover(from, heartbeat);
 }
 

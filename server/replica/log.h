@@ -52,6 +52,7 @@ class Log {
   const Configurations& configurations() const { return configurations_; }
   // Without `accepted`. Its commit index is the one that the previous process wrote down.
   const Lineage& lineage() const { return lineage_; }
+  bool LearnMarks(const Lineage& other) { return lineage_.LearnMarks(other); }
   // Empty if the index is past the end, or no longer in memory.
   std::optional<uint64_t> HashAt(LogIndex index) const;
   // Whether this log is known to have another hash there. A `hash` of 0 is unknown, and contradicts nothing.

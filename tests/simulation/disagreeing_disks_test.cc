@@ -3,12 +3,14 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/lineage.h"
 #include "tests/simulation/seeds.h"
 #include "tests/simulation/site.h"
 
@@ -243,6 +245,10 @@ class DiskStory {
       site_.Run(kAWhile);
       if (IsHealthy()) break;
       FollowStatusOf(site_.Leader() != nullptr ? *site_.Leader() : *random().Pick(site_.nodes()), done);
+    }
+    for (const Node* node : site_.nodes()) {
+      const std::optional<Lineage> lineage = DecodeLineage(node->status().lineage());
+      Demand(lineage && lineage->reigns.back().mark != 0, "each node can tell its epoch from one in staging");
     }
     site_.AddTasks(1);
     for (const char* step : {"gave up a side", "recovered", "admitted"}) {

@@ -49,6 +49,17 @@ TEST(Lineage, AReignThatIsKnownOnlyInPartFitsTheWholeOne) {
   EXPECT_EQ(BothWays(whole, upgraded), Kinship::kOneHistory);
 }
 
+TEST(Lineage, ALearnedMarkTellsHistoriesWithOneEpochApart) {
+  const Lineage leader = AfterReign({}, 1, 10, 100);
+  const Lineage staging = AfterReign({}, 1, 20, 200);
+  Lineage copied = AfterReign({}, 1, 10, 0);
+  EXPECT_FALSE(copied.LearnMarks(AfterReign({}, 2, 10)));
+  EXPECT_TRUE(copied.LearnMarks(leader));
+  EXPECT_FALSE(copied.LearnMarks(staging));
+  EXPECT_EQ(BothWays(copied, leader), Kinship::kOneHistory);
+  EXPECT_EQ(BothWays(copied, staging), Kinship::kTwoHistories);
+}
+
 TEST(Lineage, SaysNothingAboutALogFromTooManyLeadersAgo) {
   const Lineage first = AfterReign({}, 1, 10);
   Lineage later = first;
