@@ -30,7 +30,7 @@ def no_command_needs_a_certain_shell():
     """PowerShell would also split a word at a comma, and one like -f.x at the dot."""
     assert len(ROWS) > 10
     for _, typed, _ in ROWS:
-        assert re.fullmatch(r'Ctrl-C|`docker compose( [\w.][\w.:-]*| -[\w-]+| "[\w ]+")+`[^`]*', typed), typed
+        assert re.fullmatch(r'Ctrl-C|`docker compose( [\w.][\w.:=-]*| -[\w-]+| "[\w ]+")+`[^`]*', typed), typed
 
 
 def follow(row, terminals, start):
