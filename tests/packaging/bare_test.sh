@@ -43,7 +43,11 @@ TheTestsPassWithoutRoot() {
 }
 
 TheLintersPass() {
-  with_scripts 'fila_install eslint flake8 python3-mypy shellcheck' && inside ./run-tests.sh --built build/release lint
+  with_scripts 'fila_install eslint flake8 python3-mypy shellcheck' || return
+  inside ./run-tests.sh --built build/release lint
+  # Exactly one skip is due: this tsc can't reproduce the committed package.
+  (($? == 77)) && [[ $(inside grep -c SKIPPED build/test-logs/lint.log) == 1 ]] &&
+    inside grep -q 'the source passes' build/test-logs/lint.log
 }
 
 # Debian builds its grpcio differently in each release.
