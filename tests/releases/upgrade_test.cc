@@ -710,7 +710,7 @@ TEST(From0eaba79, ItRefusesCausesAndTheHistoryWaitsForTheLastNode) {
   cluster.ExpectSameStates();
 }
 
-// The release does not set itself aside, so the nominee must refuse its log.
+// The release does not set itself aside, so node 3 must refuse its log: by its heartbeat, or else by its promise.
 TEST(From0eaba79, ItsImageFromBeforeTheGrowthErasesNothing) {
   Cluster cluster(3);
   cluster.set_program(1, Release("RELEASE_0eaba79").filad);
@@ -736,7 +736,8 @@ TEST(From0eaba79, ItsImageFromBeforeTheGrowthErasesNothing) {
   cluster.KillAll();
   for (int round = std::stoi(status.epoch()); round >= 0; --round) run_alone();
   for (const int id : {3, 1}) cluster.Start(id);
-  EXPECT_TRUE(WaitUntil(kPatience, [&] { return cluster.log(3).find("promise_refused from=1") != std::string::npos; }));
+  const auto logs = [&](const char* event) { return cluster.log(3).find(event) != std::string::npos; };
+  EXPECT_TRUE(WaitUntil(kPatience, [&] { return logs("other_history node=1") || logs("promise_refused from=1"); }));
   cluster.Start(2);
   EXPECT_EQ(Fila(cluster, {"task", "get", "kept"}).exit_code, 0);
 }
