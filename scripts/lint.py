@@ -170,12 +170,13 @@ def typescript(_: list[pathlib.Path]) -> str:
 
 def outdated_typescript(built: str) -> str:
     """The compiled package is committed, so that npm can install it without a compiler."""
-    if not subprocess.check_output(["tsc", "--version"], text=True).startswith("Version 4.8."):
-        raise Skipped("the source passes, but only the tsc 4.8 of Debian 12 can reproduce client/typescript/dist")
     own, top = (pathlib.Path(folder, "package.json").read_text() for folder in ("client/typescript", "."))
-    found = problems_of(["diff", "--recursive", "--brief", built, "client/typescript/dist"])
     if top.replace("client/typescript/", "") != own:
-        found += "package.json differs from client/typescript/package.json\n"
+        found = "package.json differs from client/typescript/package.json\n"
+    elif subprocess.check_output(["tsc", "--version"], text=True).startswith("Version 4.8."):
+        found = problems_of(["diff", "--recursive", "--brief", built, "client/typescript/dist"])
+    else:
+        raise Skipped("the source passes, but only the tsc 4.8 of Debian 12 can reproduce client/typescript/dist")
     return found and found + "run client/typescript/build.sh --update, with the tsc of Debian 12\n"
 
 
