@@ -29,6 +29,16 @@ bool HasCommitsOf(const Node& node, const Image& image) {
   return node.disk().durable().HashAt(log.commit()) == log.HashAt(log.commit());
 }
 
+// The nodes that, by this disk's claims, have followed its last leader.
+std::set<NodeId> AccusedBy(const Image& image) {
+  const LogModel& log = image.disk.durable();
+  std::set<NodeId> accused;
+  for (const DiskClaim& claim : log.metadata().claims) {
+    if (claim.accepted == log.accepted()) accused.insert(claim.member.id);
+  }
+  return accused;
+}
+
 // A cluster that has served for a while. Each story returns how it ended.
 class DiskStory {
  public:
@@ -53,11 +63,7 @@ class DiskStory {
     site_.Run(kAWhile);
     const Image production = sound.front()->CopyDisk();
     // Without claims, only the longer log shows that the copies have run.
-    const auto accuses = [](const auto& one) {
-      const LogModel& log = one.second.disk.durable();
-      return std::ranges::any_of(log.metadata().claims,
-                                 [&](const DiskClaim& claim) { return claim.accepted == log.accepted(); });
-    };
+    const auto accuses = [](const auto& one) { return !AccusedBy(one.second).empty(); };
     if (idle && !std::ranges::all_of(staged, accuses)) return "no witness";
     site_.StartWith(staged);
     for (int turn = 0; turn < 2; ++turn) {
@@ -80,11 +86,7 @@ class DiskStory {
     const Images staged = RunInStaging(copies, size(), random().Next());
     Demand(!staged.empty(), "copies of one moment elect a leader");
     const auto& wrong = *staged.find(followers.back()->id());
-    const LogModel& log = wrong.second.disk.durable();
-    const auto accuses_leader = [&](const DiskClaim& claim) {
-      return claim.member.id == leader && claim.accepted == log.accepted();
-    };
-    if (std::ranges::none_of(log.metadata().claims, accuses_leader)) return "no witness";
+    if (!AccusedBy(wrong.second).contains(leader)) return "no witness";
     site_.StartWith({wrong});
     DemandSetAside({wrong});
     site_.Restart(random().Chance(0.5) ? site_.nodes() : std::vector{random().Pick(site_.nodes())});
