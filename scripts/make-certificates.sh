@@ -8,15 +8,15 @@ usage() {
 usage: scripts/make-certificates.sh ca DIR
        scripts/make-certificates.sh node DIR ID HOST[,HOST…]
        scripts/make-certificates.sh client DIR NAME
-       scripts/make-certificates.sh revoke DIR NAME
+       scripts/make-certificates.sh revoke DIR (NAME | FILE)
 
 ca      creates an authority: DIR/ca.pem, which everybody may have, and DIR/ca.key, which only you may have
 node    creates DIR/node-ID.pem and .key for one node, valid for the names or addresses HOST and the URI
         spiffe://fila/node/ID. Use them for --tls_cert, --tls_key and --peer_tls_*
 client  creates DIR/client-NAME.pem and .key for `fila --tls-cert` and `--tls-key`; in an auth file, its name is
         spiffe://fila/client/NAME
-revoke  revokes the certificate NAME, which is node-ID or client-NAME: copy the new DIR/ca.pem to the nodes, and they
-        reject it within seconds
+revoke  revokes the current certificate NAME, which is node-ID or client-NAME, or the one in FILE, such as an old one
+        that you moved away: copy the new DIR/ca.pem to the nodes, and they reject it within seconds
 
 Certificates are valid for 365 days (set FILA_CERTIFICATE_DAYS to change this), the authority for ten years. The script
 overwrites nothing: to renew a certificate, move the old files away first.
@@ -100,18 +100,23 @@ case $command in
     issue "client-$3" "$3" "URI:spiffe://fila/client/$3"
     ;;
   revoke)
-    (($# == 3)) || fail "revoke takes a directory and the certificate's name (see --help)"
+    (($# == 3)) || fail "revoke takes a directory and the certificate's name or file (see --help)"
     need_ca
-    [[ -r $dir/$3.pem ]] || fail "there is no $dir/$3.pem"
+    certificate=$dir/$3.pem
+    [[ -r $certificate ]] || certificate=$3
+    [[ -r $certificate ]] || fail "there is no $dir/$3.pem, and no file $3"
+    # openssl would put any certificate on the list, to no effect.
+    issuer=$(openssl x509 -noout -issuer_hash -in "$certificate" 2>/dev/null) || fail "$certificate is not a certificate"
+    [[ $issuer == "$(openssl x509 -noout -subject_hash -in "$dir/ca.pem")" ]] || fail "$dir/ca.pem did not issue $certificate"
     touch "$dir/revoked.txt"
     printf '%s\n' '[ca]' 'default_ca=fila' '[fila]' "database=$dir/revoked.txt" "default_md=sha256" \
       "default_crl_days=$ca_days" >"$scratch/config"
-    run openssl ca -config "$scratch/config" -cert "$dir/ca.pem" -keyfile "$dir/ca.key" -revoke "$dir/$3.pem"
+    run openssl ca -config "$scratch/config" -cert "$dir/ca.pem" -keyfile "$dir/ca.key" -revoke "$certificate"
     run openssl ca -config "$scratch/config" -cert "$dir/ca.pem" -keyfile "$dir/ca.key" -gencrl -out "$scratch/list"
     { run openssl x509 -in "$dir/ca.pem" -out "$scratch/ca"; cat "$scratch/ca" "$scratch/list"; } >"$dir/ca.pem.new"
     chmod 644 "$dir/ca.pem.new"
     mv "$dir/ca.pem.new" "$dir/ca.pem"
-    echo "revoked $dir/$3.pem; $dir/ca.pem says so"
+    echo "revoked $certificate; $dir/ca.pem says so"
     ;;
   *) fail "there is no command \"$command\" (see --help)" ;;
 esac

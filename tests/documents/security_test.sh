@@ -67,6 +67,15 @@ billing enqueue --queue mail-7 --payload x >billing.log 2>&1 || fail "billing: $
 if billing enqueue --queue other --payload x >billing.log 2>&1; then fail "billing may enqueue where it has no right"; fi
 grep -q PERMISSION_DENIED billing.log || fail "billing: $(cat billing.log)"
 
+# A renewed certificate has taken the old one's name, so the old one is revoked by its file.
+mkdir old && mv pki/client-billing.* old
+scripts/make-certificates.sh client pki billing >>certificates.log 2>&1 || fail "$(tail -n 1 certificates.log)"
+scripts/make-certificates.sh ca other >>certificates.log 2>&1 || fail "$(tail -n 1 certificates.log)"
+if scripts/make-certificates.sh revoke other old/client-billing.pem >again.log 2>&1; then fail "the wrong CA revoked it"; fi
+scripts/make-certificates.sh revoke pki old/client-billing.pem >>certificates.log 2>&1 || fail "$(tail -n 1 certificates.log)"
+openssl verify -crl_check -CAfile pki/ca.pem old/client-billing.pem >verify.log 2>&1
+grep -q 'certificate revoked' verify.log || fail "the old certificate: $(cat verify.log)"
+
 scripts/make-certificates.sh revoke pki client-ops >>certificates.log 2>&1 || fail "$(tail -n 1 certificates.log)"
 revoked=$SECONDS
 while ops enqueue --payload late >ops.log 2>&1; do
