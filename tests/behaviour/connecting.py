@@ -136,7 +136,7 @@ def a_name_gets_a_new_address(stage, client, leave):
     stage.figure("the producer found the new address", busy.go_on()[0], 10)
 
 
-@scenario(without={"fila": "it waits for one task per process"})
+@scenario(without={"fila": "it waits for one task per process"}, heavy=True)
 def thousands_of_waits_hold_up_nothing(stage, client):
     # More threads of Python starve the machine when they wake together.
     node, waits = stage.node(), 2000 if stage.queue.startswith("python-") else 5000
