@@ -1,7 +1,9 @@
 #include "client/lease_keeper.h"
 
 #include <algorithm>
+#include <future>
 
+#include "client/work/pending_calls.h"
 #include "client/worker_info.h"
 #include "common/proto_time.h"
 
@@ -25,7 +27,11 @@ SteadyTime ReportDue(SteadyTime pause_ends, SteadyTime limit_at, SteadyTime exte
 }
 
 LeaseKeeper::LeaseKeeper(Client& client, const WorkerOptions& options)
-    : client_(client), options_(options), extender_([this] { Extend(); }), watcher_([this] { WatchDeadlines(); }) {}
+    : client_(client),
+      options_(options),
+      extension_(std::make_shared<PendingCalls>()),
+      extender_([this] { Extend(); }),
+      watcher_([this] { WatchDeadlines(); }) {}
 
 LeaseKeeper::~LeaseKeeper() {
   {
@@ -33,6 +39,7 @@ LeaseKeeper::~LeaseKeeper() {
     stopping_ = true;
     changed_.notify_all();
   }
+  extension_->GiveUp(absl::CancelledError("the worker has ended"));
   extender_.join();
   watcher_.join();
 }
@@ -41,6 +48,10 @@ LeaseKeeper::~LeaseKeeper() {
 // an extension whose answer is on its way.
 SteadyTime LeaseKeeper::LostAt(SteadyTime confirmed, absl::Duration duration) {
   return Later(confirmed, duration * 4 / 3);
+}
+
+SteadyTime LeaseKeeper::EndOf(const Lease& lease) const {
+  return std::min(lease.limit_at, lease.lost_at - absl::ToChronoNanoseconds(duration_ / 3));
 }
 
 void LeaseKeeper::CheckAt(SteadyTime when) {
@@ -137,9 +148,22 @@ Interruption LeaseKeeper::End(const v1::LeasedTask& task) {
   return lease->second.over;
 }
 
-void LeaseKeeper::Remove(const v1::LeasedTask& task) {
+bool LeaseKeeper::Remove(const v1::LeasedTask& task) {
   const Lock lock(mutex_);
-  leases_.erase(KeyOf(task));
+  return leases_.erase(KeyOf(task)) > 0;
+}
+
+void LeaseKeeper::RemoveEnded() {
+  const SteadyTime now = std::chrono::steady_clock::now();
+  const Lock lock(mutex_);
+  std::erase_if(leases_, [this, now](const auto& each) { return EndOf(each.second) <= now; });
+}
+
+SteadyTime LeaseKeeper::LastEnd() {
+  const Lock lock(mutex_);
+  SteadyTime last = SteadyTime::min();
+  for (const auto& [key, lease] : leases_) last = std::max(last, EndOf(lease));
+  return last;
 }
 
 size_t LeaseKeeper::size() {
@@ -162,8 +186,14 @@ void LeaseKeeper::Extend() {
     }
     if (std::exchange(reports_due_, SteadyTime::max()) != SteadyTime::max()) next_report_ = now + kReportPause;
     for (const v1::ExtendLeaseRequest& request : LeasesToExtend()) {
+      if (stopping_) return;
+      std::promise<absl::StatusOr<v1::ExtendLeaseResponse>> promise;
+      auto answer = promise.get_future();
+      auto done = extension_->Add<v1::ExtendLeaseResponse>(
+          [promise = std::move(promise)](auto given) mutable { promise.set_value(std::move(given)); });
       lock.unlock();
-      const absl::StatusOr<v1::ExtendLeaseResponse> response = client_.ExtendLease(request);
+      client_.ExtendLeaseAsync(request, std::move(done));
+      const absl::StatusOr<v1::ExtendLeaseResponse> response = answer.get();
       lock.lock();
       if (response.ok()) OnExtended(request, *response);
     }

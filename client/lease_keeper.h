@@ -5,6 +5,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <stop_token>
@@ -47,7 +48,12 @@ class LeaseKeeper {
   SteadyTime OverAt(const v1::LeasedTask& task);
   // Returns why the attempt is over, if it is. After this, only a StopHandlers that has begun can reach its token.
   Interruption End(const v1::LeasedTask& task);
-  void Remove(const v1::LeasedTask& task);
+  // Returns whether it still had the lease.
+  bool Remove(const v1::LeasedTask& task);
+  // Removes the leases for which a verdict would come too late.
+  void RemoveEnded();
+  // When the last lease ends, unless it is extended; min: there is none.
+  SteadyTime LastEnd();
   size_t size();
   // How long an extension lasts.
   absl::Duration duration();
@@ -70,6 +76,7 @@ class LeaseKeeper {
 
   static Key KeyOf(const v1::LeasedTask& task) { return {task.task_id(), task.lease_token()}; }
   static SteadyTime LostAt(SteadyTime confirmed, absl::Duration duration);
+  SteadyTime EndOf(const Lease& lease) const;
   void CheckAt(SteadyTime when);
   void Lose(Lease& lease, SteadyTime now);
   void Extend();
@@ -89,6 +96,7 @@ class LeaseKeeper {
   SteadyTime next_report_ = {};                 // the end of the pause after the last reports
   SteadyTime reports_due_ = SteadyTime::max();  // when to send the new ones
   bool stopping_ = false;
+  const std::shared_ptr<PendingCalls> extension_;  // the destructor does not wait for its answer
   // Two threads, because an extension can wait for a long time.
   std::thread extender_;
   std::thread watcher_;

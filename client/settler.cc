@@ -101,6 +101,7 @@ void Settler::Nack(v1::LeasedTask task, Verdict verdict) {
   const absl::Duration delay = std::clamp(verdict.delay, absl::ZeroDuration(), kNackDelayMax);
   if (verdict.kind == Verdict::Kind::kNotBegun) {
     request.set_not_begun(true);
+    leases_.Remove(task);
   } else if (verdict.kind == Verdict::Kind::kSnooze) {
     request.set_snooze(true);
     request.set_whole_group(verdict.whole_group);

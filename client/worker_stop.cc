@@ -19,6 +19,8 @@ namespace {
 constexpr absl::Duration kCleanUpTime = absl::Seconds(1);
 // How often the watchdog looks at the handlers. Waking it for each task would cost more.
 constexpr absl::Duration kWatchPeriod = absl::Seconds(1);
+// How long a stopping worker waits for calls that no verdict depends on. It outlasts an election.
+constexpr absl::Duration kTidyUpTime = absl::Seconds(5);
 
 }  // namespace
 
@@ -84,14 +86,18 @@ void Worker::WatchHandlers() {
   }
 }
 
-// After the last handler.
+// After the last handler. The only leases left are those of verdicts, which can count until these leases end.
 void Worker::WatchSettlements() {
   Lock lock(mutex_);
   const TimePoint began = std::chrono::steady_clock::now();
+  TimePoint useful_until = Later(began, kTidyUpTime);
+  leases_->RemoveEnded();
   while (!Ended()) {
+    useful_until = std::max(useful_until, leases_->LastEnd());
     const absl::Duration grace_left =
         grace_ends_ == TimePoint::max() ? absl::InfiniteDuration() : absl::FromChrono(grace_ends_ - began);
-    const TimePoint until = Later(began, StopPatience(hurried_ ? absl::ZeroDuration() : grace_left));
+    const TimePoint until =
+        std::min(useful_until, Later(began, StopPatience(hurried_ ? absl::ZeroDuration() : grace_left)));
     if (std::chrono::steady_clock::now() < until) {
       watchdog_wake_.wait_until(lock, until);
       continue;

@@ -1,13 +1,14 @@
 """Scenarios: how a worker ends, because it is stopped or because it can't work."""
 
 import re
+import signal
 import time
 
 import clients
 from failing import LAST_WORDS
 from queues import Queue
 from scenarios import scenario
-from stage import wait_until
+from stage import Stage, wait_until
 
 KILLS_COMMANDS = {"fila": "it kills a command that does not stop, so none can hold a place"}
 
@@ -42,10 +43,10 @@ def after_its_grace_period_a_worker_returns_its_tasks(stage, client):
         assert "the worker was stopped" in attempt["reason"] and attempt.get("progress") == LAST_WORDS, attempt
 
 
-def stop_in_an_outage(stage, client, grace):
+def stop_in_an_outage(stage, client, grace, lease=3600):
     queue = Queue(stage.node(), stage.queue)
     queue.add(begun="sleep 4")
-    worker = client.worker(queue.node.address, queue.name, lease=3600, grace=grace)
+    worker = client.worker(queue.node.address, queue.name, lease=lease, grace=grace)
     wait_until("the handler begins", lambda: worker.attempts("begun"))
     queue.node.kill()
     worker.terminate()
@@ -66,6 +67,38 @@ def a_stopped_worker_reports_an_ack_that_it_could_not_deliver(stage, client):
     began = time.monotonic()
     assert worker.process.finish() != 0 and "may run again" in worker.process.log()
     stage.figure("the worker ends", time.monotonic() - began, 9)
+
+
+@scenario()
+def an_outage_does_not_hold_up_the_stop_of_an_idle_worker(stage: Stage, client: clients.Library) -> None:
+    queue = Queue(stage.node(), stage.queue)
+    worker = client.worker(queue.node.address, queue.name, grace=3600)
+    wait_until("the worker waits for tasks", lambda: queue.node.call("workers").get("workers"))
+    queue.node.kill()
+    worker.terminate()
+    assert worker.process.finish() == 0
+
+
+@scenario()
+def a_stopped_worker_waits_neither_for_lost_leases_nor_for_its_reserve(stage: Stage, client: clients.Library) -> None:
+    queue = Queue(stage.node(), stage.queue)
+    queue.add(begun="hang 1", waiting="hang 1")
+    worker = client.worker(queue.node.address, queue.name, prefetch=1, lease=4, grace=3600)
+    wait_until("the handler begins", lambda: worker.attempts("begun"))
+    queue.node.kill(signal.SIGSTOP)
+    worker.terminate()
+    wait_until("the lease is lost", lambda: worker.stopped("begun"))
+    began = time.monotonic()
+    assert worker.process.finish() == 0
+    stage.figure("the worker ends", time.monotonic() - began, 8)
+
+
+@scenario()
+def a_stopped_worker_gives_up_an_ack_when_its_lease_ends(stage: Stage, client: clients.Library) -> None:
+    _, worker = stop_in_an_outage(stage, client, grace=3600, lease=15)
+    began = time.monotonic()
+    assert worker.process.finish() != 0 and "may run again" in worker.process.log()
+    stage.figure("the worker ends", time.monotonic() - began, 17)
 
 
 @scenario()

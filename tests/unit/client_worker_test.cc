@@ -259,7 +259,7 @@ TEST_F(WorkerTest, KeepsTryingToReturnTasksUntilHurry) {
           std::unique_lock lock(cluster_.mutex);
           begun = true;
           cluster_.changed.notify_all();
-          cluster_.changed.wait(lock, [&] { return cluster_.refused_returns > 0; });
+          cluster_.changed.wait(lock, [&] { return cluster_.refused_returns >= 20; });
           return Verdict{};
         },
         nullptr);

@@ -196,7 +196,7 @@ class TaskHandler {
     if (worker.left_leased() > 0) {
       console_.err << "fila: work: " << worker.left_leased()
                    << " tasks could not be returned; other workers get them when their leases expire" << std::endl;
-      Count(kExitFailed);
+      if (!stopped) Count(kExitFailed);
     }
     if (unusable_) {
       console_.err << "fila: work: stopped, because " << Escape(unusable_reason_) << "; its task was returned"

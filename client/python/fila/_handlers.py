@@ -99,6 +99,7 @@ class Handlers:
     def __init__(self, worker: Worker, on_begin: Callable[[], None], on_stuck: Callable[[WorkerStuck], None]) -> None:
         self.unfinished: Set[Attempt] = set()  # their handlers have not returned
         self.epilogues: Set[Attempt] = set()  # they have ended, and keep their places until Task._epilogue has run
+        self.reporting = 0  # epilogues that have been started, and have not ended
         self.cancelled_coroutines = 0  # by interrupt()
         self._worker = worker
         self._on_begin = on_begin
@@ -153,7 +154,9 @@ class Handlers:
             attempt.inbox.put(run)
         else:
             threading.Thread(target=run, name=f"fila-{self._worker.queue}-epilogue", daemon=True).start()
+        self.reporting += 1
         await ended.wait()
+        self.reporting -= 1
         self.epilogues.discard(attempt)
         if attempt.inbox:
             self._free_thread()

@@ -15,6 +15,7 @@ DEQUEUE_TASKS = 1000
 URGENT_SECONDS = 0.05
 SHORT_WORK_SECONDS = 0.02
 SHORTEST_LEASE, USUAL_LEASE = 1.0, 30.0
+TIDY_UP_SECONDS = 5.0  # for the calls of a stopping worker that no verdict depends on; it outlasts an election
 REPEAT, RETURN, RETRY, REJECT = "repeat", "return", "retry", "reject"
 
 

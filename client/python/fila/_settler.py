@@ -6,7 +6,7 @@ import asyncio
 import logging
 import random
 from collections import deque
-from typing import Any, Awaitable, Callable, Container, Deque, List, Optional, Set, Tuple, TypeVar
+from typing import Any, Awaitable, Callable, Container, Deque, Dict, List, Optional, Set, Tuple, TypeVar
 
 from fila import _calls, _clock, _policy
 from fila._steps import Steps
@@ -33,7 +33,7 @@ class Settler:
     def __init__(self, carry_out: CarryOut, calls: _calls.Calls, queue: str, held: Container[Task],
                  can_wait: Callable[[], bool]) -> None:
         self.stopping = False
-        self.unconfirmed = 0  # tasks that are done, and whose calls have not ended
+        self.unconfirmed: Dict[Task, bool] = {}  # verdicts whose calls have not ended, and whether each is an ack
         self._carry_out = carry_out
         self._calls = calls
         self._queue = queue
@@ -41,15 +41,14 @@ class Settler:
         self._acks = _Acks(queue, self.call, can_wait)
 
     async def settle(self, task: Task, settlement: Settlement) -> None:
+        self.unconfirmed[task] = not isinstance(settlement, queue_pb2.NackRequest)
         if isinstance(settlement, queue_pb2.NackRequest):
             status = await self._return(task, settlement)
+        elif isinstance(settlement, queue_pb2.AckRequest):
+            status = await self._acks.add(settlement.leases[0])
         else:
-            self.unconfirmed += 1
-            if isinstance(settlement, queue_pb2.AckRequest):
-                status = await self._acks.add(settlement.leases[0])
-            else:
-                status = await self._complete(task, settlement)
-            self.unconfirmed -= 1
+            status = await self._complete(task, settlement)
+        del self.unconfirmed[task]
         task._accepted = status in (queue_pb2.ACK_STATUS_OK, queue_pb2.ACK_STATUS_ALREADY_DONE)
         if not task._accepted:
             log.warning("task %s was handled, but another worker may get it too: %s", task.id,

@@ -89,6 +89,17 @@ class Keepers(Case):
 
         self.assertEqual(asyncio.run(calls()), (("other", 0), "cancelled"))
 
+    def test_wait_at_their_stop_only_for_verdicts_that_can_count(self) -> None:
+        async def stop() -> None:
+            own = keeper.Keeper(Broker.of(f"fila://{CLUSTER.servers}?timeout=3600", {}, None, None), "", None)
+            for verdict, facts in ((link.UNBEGUN, {"seconds": 3600}), (link.ACK, {"seconds": 3600, "lost": True}),
+                                   (link.ACK, {"seconds": 3600, "time_limit": 0.1}), (link.ACK, {"seconds": 0.1})):
+                own._leases.settle(own._leases.hold(Lease("queue", "task", 1, 1, 0.0, **facts)), verdict)
+            await asyncio.wait_for(own._stop(link.UNBEGUN, 0.01, 3600), PATIENCE_SECONDS)  # nothing sends the verdicts
+
+        with self.assertLogs("fila.celery"):
+            asyncio.run(stop())
+
     def test_keep_nothing_of_ended_tasks(self):
         """In this process, with the test as the worker. The last tasks time out before they are settled."""
         verdicts = [link.ACK, link.REJECT, link.REQUEUE] * 50

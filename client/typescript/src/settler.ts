@@ -7,7 +7,7 @@ import {durationOf, forPeople} from "./encoding.js";
 import {FilaError, hasReason} from "./errors.js";
 import {Nack, NEXT_REFUSED, Outcome, Report, Ticket} from "./keeper_messages.js";
 import {afterRefusal} from "./policy.js";
-import {after, cancel} from "./timers.js";
+import {after, cancel, now} from "./timers.js";
 
 export const CALL_LEASES = 1000;
 const ACK_CALLS = 2;  // at the same time; more would only be smaller
@@ -15,6 +15,7 @@ const ACK_CHARACTERS = 512 << 10;
 const OTHER_CALLS = 16;  // each takes a connection
 const UNSETTLED_MOST = 5000;
 const CALL_TIMEOUT = 5000;
+const TIDY_UP = 5000;  // for the calls of a stopping worker that no verdict depends on; it outlasts an election
 const REFUSED_DELAY = 10_000;
 const NEWER_FIELDS = ["stack_trace", "backoff", "prefetch"];
 
@@ -24,6 +25,7 @@ export interface Lease extends Ticket {
   beginBy: number;
   due: number;  // for its next extension
   until: number;
+  limitAt: number;
   isSettling: boolean;
   progress?: Report;
 }
@@ -52,7 +54,7 @@ export class Settler {
   private otherCalls = 0;
   private returns = 0;  // of groups or unbegun tasks, which later tasks must not overtake
   private waiters: (() => void)[] = [];
-  private readonly unconfirmed = new Set<Lease>();  // done, and not answered yet
+  private readonly unconfirmed = new Map<Lease, "done" | "failed">();  // verdicts that are not answered yet
   private readonly givenUp = new AbortController();
 
   constructor(private readonly calls: Calls, private readonly queue: string, private readonly leases: Map<string, Lease>,
@@ -65,7 +67,7 @@ export class Settler {
     const unbegun: Lease[] = [];
     for (const outcome of outcomes) {
       const [lease] = this.claim([outcome.token]);
-      if (lease && outcome.kind === "done") this.unconfirmed.add(lease);
+      if (lease && (outcome.kind === "done" || outcome.kind === "failed")) this.unconfirmed.set(lease, outcome.kind);
       if (outcome.kind === "failed") this.addFailure(lease, outcome);
       else if (!lease) continue;
       else if (outcome.kind === "unbegun") unbegun.push(lease);
@@ -83,15 +85,22 @@ export class Settler {
     while (!this.stopping.aborted && (this.returns || this.acks.length + this.others.length >= UNSETTLED_MOST)) await this.change();
   }
 
-  /** Until all is settled, but no longer than `patience`. Returns how many acks no node has confirmed. */
+  /**
+   * Until all is settled, but no longer than `patience`. A verdict can count only while its lease lasts. Returns how many acks it
+   * has waited for in vain.
+   */
   async finish(patience: number): Promise<number> {
-    const timer = after(patience, () => {
-      this.calls.logger.error(`fila: no node has answered, so tasks of queue ${this.queue} may stay leased`);
+    const began = now(), endOf = (lease: Lease) => Math.min(lease.until, lease.limitAt, began + patience);
+    const check = () => {
+      const left = [...this.unconfirmed.keys()].reduce((last, lease) => Math.max(last, endOf(lease)), began) - now();
+      if (left > 0) return void (timer = after(left, check));
+      this.calls.logger.warn(`fila: no node has answered, so tasks of queue ${this.queue} may stay leased`);
       this.givenUp.abort();
-    });
+    };
+    let timer = after(Math.min(patience, TIDY_UP), check);
     while (this.ackCalls || this.otherCalls) await this.change();
     cancel(timer);
-    return this.unconfirmed.size;
+    return [...this.unconfirmed].filter(([lease, kind]) => kind === "done" && endOf(lease) > began).length;
   }
 
   private claim(tokens: string[]): Lease[] {

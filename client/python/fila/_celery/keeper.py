@@ -16,7 +16,7 @@ import pickle
 import socket
 from typing import Any, Dict, List, Optional, Set, Tuple
 
-from fila import _clock, _roster, _settings, aio
+from fila import _clock, _policy, _roster, _settings, aio
 from fila._celery import leftovers, link, overdue
 from fila._celery.broker import Broker
 from fila._celery.health import BEAT
@@ -68,14 +68,15 @@ class Keeper:
             while (message := await _receive(reader))[0] != link.CLOSE:
                 self._obey(*message)
                 self._note_activity()
-            await self._stop(link.UNBEGUN, *message[1:])
+            await self._stop(link.UNBEGUN, _policy.TIDY_UP_SECONDS, *message[1:])
         except (EOFError, OSError):
             # A nack would use up the attempts of all tasks beside the one that kills the worker. After expired leases,
             # the cluster keeps them apart.
-            await self._stop(ABANDON if self._broker.count_requeues else link.REQUEUE)
+            await self._stop(ABANDON if self._broker.count_requeues else link.REQUEUE, math.inf)
 
-    async def _stop(self, verdict: str, ack_seconds: float = 0.0) -> None:
-        until = _clock.now() + ack_seconds
+    async def _stop(self, verdict: str, tidy_up_seconds: float, ack_seconds: float = 0.0) -> None:
+        """Beyond `tidy_up_seconds`, it waits only for the verdicts of tasks that have begun, while their leases last."""
+        began, timeout = now(), self._broker.settings.timeout
         self._window.shed(lambda _: True)
         for queue in list(self._fetchers):
             self._cancel(queue)
@@ -84,16 +85,16 @@ class Keeper:
             is_spared = verdict == link.REQUEUE and lease.ticket and not lease.ticket.is_used()
             self._window.settle(tag, link.UNBEGUN if is_spared else verdict, "its Celery worker has died")
         returning = self._start(self._all_returned())
-        await asyncio.wait([returning], timeout=self._broker.settings.timeout)
-        if self._acks_left():
-            await asyncio.wait([returning], timeout=until - _clock.now())
-        if acks := self._acks_left():
+        patience = {link.ACK: max(timeout, ack_seconds), link.REJECT: timeout, link.REQUEUE: timeout}
+        until = began + min(timeout, tidy_up_seconds)
+        while not returning.done() and now() < until:
+            await asyncio.wait([returning], timeout=until - now())
+            until = max((min(lease.ends_at, began + patience.get(lease.verdict, 0.0)) for lease in self._leases.held),
+                        default=began)
+        if acks := sum(lease.verdict == link.ACK for lease in self._leases.held):
             log.error("could not deliver the acks of %d tasks, because no node answers; they may run again", acks)
         if others := len(self._leases.held) - acks:
             log.warning("no node answers, so %d tasks return only when their leases end", others)
-
-    def _acks_left(self) -> int:
-        return sum(lease.verdict == link.ACK for lease in self._leases.held)
 
     async def _flush(self, request_id: str) -> None:
         with contextlib.suppress(asyncio.TimeoutError):  # the verdicts are still repeated
