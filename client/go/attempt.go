@@ -94,7 +94,7 @@ func (r *run) call(ctx context.Context, task attempt, ended chan<- outcome) {
 	}()
 	d := &Delivery{
 		Queue: task.Queue, ID: task.TaskId, Payload: task.Payload, Headers: task.Headers, Attempt: int(task.Attempt),
-		EnqueuedAt: task.EnqueueTime.AsTime(), Set: task.Set, reports: task.reports,
+		EnqueuedAt: task.EnqueueTime.AsTime(), Set: task.Set, reports: task.reports, followUps: &followUpList{},
 		Traceparent: task.Traceparent, Tracestate: task.Tracestate, Deferred: task.Deferred, Snoozes: int(task.Snoozes),
 		Group: task.Group, Priority: int(task.GetPriority()), LastAttempt: task.LastAttempt,
 	}

@@ -1,10 +1,13 @@
 package fila
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"sync"
 	"time"
 )
 
@@ -105,13 +108,35 @@ type Delivery struct {
 	// If this attempt fails, the task becomes a dead letter. Never true with nodes older than 0.5.0.
 	LastAttempt bool
 
-	followUps []Enqueue
+	followUps *followUpList
 	reports   *reports
 }
 
 // Then adds a task to a queue if and only if this one gets done: both happen, or neither. So a pipeline neither loses nor
 // repeats a step. Up to 1,000 tasks can follow, with 4 MiB in total. If one of them can never be added, this task
 // becomes a dead letter at once.
+//
+// Then copies the payload and the headers. Any goroutine can call it, until the handler returns.
 func (d *Delivery) Then(queue string, task Task) {
-	d.followUps = append(d.followUps, Enqueue{Queue: queue, Tasks: []Task{task}, FollowUp: true})
+	if d.followUps == nil { // a test has made this Delivery
+		return
+	}
+	task.Payload, task.Headers = bytes.Clone(task.Payload), maps.Clone(task.Headers)
+	d.followUps.mutex.Lock()
+	defer d.followUps.mutex.Unlock()
+	d.followUps.calls = append(d.followUps.calls, Enqueue{Queue: queue, Tasks: []Task{task}, FollowUp: true})
+}
+
+// followUpList is shared by all copies of a Delivery.
+type followUpList struct {
+	mutex sync.Mutex
+	calls []Enqueue
+}
+
+// take empties the list.
+func (l *followUpList) take() (calls []Enqueue) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	calls, l.calls = l.calls, nil
+	return calls
 }

@@ -1,6 +1,7 @@
 package fila
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -66,8 +67,9 @@ func (c *Client) aroundEnqueue(ctx context.Context, call Enqueue, send func(cont
 // runHandler runs the handler inside the hooks, and returns its result and its follow-up tasks.
 func (r *run) runHandler(ctx context.Context, task *Delivery) (result []byte, followUps []*filapb.EnqueueRequest, err error) {
 	next := func(ctx context.Context) (err error) {
-		task.followUps = nil // a hook may call this twice
+		task.followUps.take() // a hook may call this twice
 		if result, err = r.Handler(ctx, task); err == nil {
+			result = bytes.Clone(result) // the next handler can reuse its buffer before the ack is sent
 			followUps, err = r.Client.followUpsOf(ctx, task)
 		}
 		return err
@@ -98,10 +100,14 @@ func observe(inner func(context.Context) error, hook func(next func(context.Cont
 
 // followUpsOf returns the requests for the tasks of Delivery.Then.
 func (c *Client) followUpsOf(ctx context.Context, done *Delivery) ([]*filapb.EnqueueRequest, error) {
-	requests := make([]*filapb.EnqueueRequest, len(done.followUps))
-	for i, call := range done.followUps {
+	calls := done.followUps.take()
+	requests := make([]*filapb.EnqueueRequest, len(calls))
+	for i, call := range calls {
 		err := c.aroundEnqueue(ctx, call, func(_ context.Context, tasks []Task) error {
 			task := tasks[0]
+			if len(c.hooks) > 0 { // a hook can put in a buffer of its own, and reuse it after next
+				task.Payload, task.Headers = bytes.Clone(task.Payload), maps.Clone(task.Headers)
+			}
 			if task.Traceparent == "" {
 				task.Traceparent, task.Tracestate = done.Traceparent, done.Tracestate
 			}
