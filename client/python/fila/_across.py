@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Callable, Dict, List, Sequence, Tuple, Union
+from typing import Any, Callable, Dict, List, Sequence, Tuple, Union, cast
 
 from fila import _arguments, _clock, _hooked
 from fila._batches import BATCH_TASKS, PAUSE_SECONDS, Batches, BatchSize, Item
@@ -17,15 +17,15 @@ from fila.v1 import queue_pb2
 OWN_QUEUES = "-"
 
 
-def _split(pairs: object) -> Tuple[List[str], List[object]]:
-    """The queues and the tasks."""
+def _split(pairs: object, encode: Callable[[int, object], object]) -> Tuple[List[str], List[object]]:
+    """The queues and the tasks. Each is encoded before the next is read, because a generator may reuse its objects."""
     if isinstance(pairs, (str, bytes, Mapping)) or not isinstance(pairs, Iterable):
         raise _arguments.wrong_type("tasks", "a list of pairs of a queue and a payload", pairs)
     queues, tasks = [], []
     for position, pair in enumerate(pairs):
         queue, task = _arguments.queue_and_payload("tasks", position, pair)
         queues.append(_arguments.text(f"the queue of tasks[{position}]", queue) or "default")
-        tasks.append(task)
+        tasks.append(encode(position, task))
     return queues, tasks
 
 
@@ -41,7 +41,7 @@ class Across(Batches):
     def __init__(self, call: Callable[[Any], Steps[Any]], pairs: object, size: BatchSize, timeout: float, set: str,
                  traces: TraceFallback) -> None:
         super().__init__(call, "", size, timeout, set, traces)
-        self._queues, self._tasks = _split(pairs)
+        self._queues, self._tasks = _split(pairs, super()._encode)
         self._held: Dict[str, List[Item]] = {}
         self._deadlines: Dict[str, float] = {}  # of the queues that have taken nothing since they refused a task
         self._pause = PAUSE_SECONDS
@@ -84,7 +84,7 @@ class Across(Batches):
             _arguments.queue_name(self._queues[position])
         except Invalid as error:
             return error
-        return super()._encode(position, task)
+        return cast(queue_pb2.NewTask, task)  # _split has encoded it
 
     def _refusal_at(self, position: int, error: Error) -> Error:
         if not str(error).startswith("tasks["):

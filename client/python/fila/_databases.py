@@ -19,7 +19,7 @@ from typing import Any, Awaitable, Callable, cast
 
 from fila._contexts import unshare_locals
 from fila._handlers import is_async
-from fila._worker import Worker
+from fila._worker import Worker, taken_over
 from fila.tasks import Task
 
 _caches = threading.local()  # by alias
@@ -40,7 +40,7 @@ def cleaned(plain: Worker, add_hooks: Callable[[Worker], Worker]) -> Worker:
 
     def on_thread(task: Task) -> object:
         """A decorator can hide an `async def`."""
-        value = plain.handler(task)
+        value = taken_over(plain.handler(task))
         return cleaner.around_async(lambda: value) if inspect.isawaitable(value) else value
 
     hooked = add_hooks(replace(plain, handler=on_loop if is_async(plain.handler) else on_thread))
@@ -118,6 +118,6 @@ class _Cleaner:
             value = begin()
             while inspect.isawaitable(value):
                 value = await value
-            return value
+            return taken_over(value)
         finally:
             await self._asgiref.sync_to_async(clean, thread_sensitive=True)()

@@ -19,7 +19,7 @@ from typing import Any, Callable, Optional, Set, Tuple
 from fila import _clock
 from fila._policy import URGENT_SECONDS
 from fila._threads import new_queue
-from fila._worker import Worker
+from fila._worker import Worker, taken_over
 from fila.errors import WorkerStuck
 from fila.tasks import Task
 
@@ -300,7 +300,7 @@ def _abandon(coroutine: "asyncio.Task[Outcome]") -> None:
 def _call(attempt: Attempt, handler: Callable[[Task], object]) -> Outcome:
     began = _clock.now()
     try:
-        return handler(attempt.task), None
+        return taken_over(handler(attempt.task)), None
     except BaseException as error:  # sys.exit() too ends the task, not the thread
         return None, error
     finally:
@@ -313,7 +313,7 @@ async def _await(attempt: Attempt, handler: Callable[[], Any]) -> Outcome:
         value = handler()
         while inspect.isawaitable(value):
             value = await value
-        return value, None
+        return value if value is UNBEGUN else taken_over(value), None
     except GeneratorExit:
         raise
     except BaseException as error:  # a cancel too, so that its traceback is forgotten like any other

@@ -12,11 +12,10 @@ from dataclasses import replace
 from typing import Any, Callable, ContextManager, Coroutine, Dict, Generator, Iterator, Sequence, Tuple
 
 from fila._handlers import is_async
-from fila._reasons import text_of
 from fila._steps import Steps, T
-from fila._worker import FOLLOW_UPS_REFUSED, EncodedFollowUps, Worker, encode_follow_ups
+from fila._worker import Encoded, Worker, taken_over
 from fila.hooks import Edit, Enqueue, Hook
-from fila.tasks import Done, Reject, Task
+from fila.tasks import Reject, Task
 from fila.v1 import queue_pb2
 
 log = logging.getLogger("fila")
@@ -109,16 +108,15 @@ def worker(hooks: Sequence[Hook], plain: Worker) -> Worker:
 
 def _with_follow_ups(hooks: Sequence[Hook], value: object) -> object:
     """What a handler has returned, after the hooks have seen its follow-up tasks."""
-    if not isinstance(value, Done):
+    value = taken_over(value)
+    if not isinstance(value, Encoded):
         return value
-    try:
-        requests = encode_follow_ups(value.then)
-    except Exception as error:
-        raise Reject(FOLLOW_UPS_REFUSED + text_of(error)) from None
-    for request in requests:
+    if value.refusal:
+        raise Reject(value.refusal)
+    for request in value.following:
         with _around_enqueue(hooks, Enqueue(request.queue, follow_up=True)) as edit:
             edit(request.task)
-    return Done(value.result, EncodedFollowUps(requests))
+    return value
 
 
 async def _within(context: contextvars.Context, coroutine: Coroutine[Any, Any, object]) -> object:

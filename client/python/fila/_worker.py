@@ -11,7 +11,7 @@ import sys
 import types
 from dataclasses import dataclass, replace
 from datetime import datetime, timezone
-from typing import Any, Callable, List, Optional, Union
+from typing import Any, Callable, List, Optional, Sequence, Union
 
 from fila import _arguments, _clock
 from fila._encoding import encode
@@ -141,23 +141,49 @@ def lease_with_progress(task: Task) -> queue_pb2.LeaseRef:
     return lease
 
 
-def after_success(task: Task, value: object) -> Settlement:
-    """The request for a task whose handler returned `value`. The work is done, so it never asks for another attempt."""
-    done = value if isinstance(value, Done) else Done(value)
-    lease = lease_of(task)
+@dataclass
+class Encoded:
+    """What a handler has returned, safe from the program's later changes."""
+
+    result: bytes = b""
+    result_problem: str = ""
+    following: Sequence[queue_pb2.EnqueueRequest] = ()
+    refusal: str = ""  # why its follow-up tasks can't be added
+
+
+def encoded(value: object) -> Encoded:
+    if isinstance(value, Encoded):
+        return value
+    own = Encoded()
     try:
-        result = encode(done.result, "the result")
+        result = encode(value.result if isinstance(value, Done) else value, "the result")
     except Exception as error:  # encoding runs the program's own code
-        lease.result_problem = cut(text_of(error) or type(error).__name__)
+        own.result_problem = cut(text_of(error) or type(error).__name__)
     else:
         if len(result) > RESULT_BYTES:
-            lease.result_problem = f"the result is too large: it has {len(result)} bytes, and the limit is {RESULT_BYTES}"
+            own.result_problem = f"the result is too large: it has {len(result)} bytes, and the limit is {RESULT_BYTES}"
         else:
-            lease.result = result
+            own.result = result
     try:
-        following = encode_follow_ups(done.then)
+        own.following = _encode_follow_ups(value.then) if isinstance(value, Done) else ()
     except Exception as error:
-        return follow_ups_refused(task, error)
+        own.refusal = FOLLOW_UPS_REFUSED + text_of(error)
+    return own
+
+
+def taken_over(value: object) -> object:
+    """Call it as soon as a handler returns, because the next one may reuse its objects. Code that has yet to run stays."""
+    if value is None or inspect.isawaitable(value) or inspect.isgenerator(value) or inspect.isasyncgen(value):
+        return value
+    return encoded(value)
+
+
+def after_success(task: Task, value: object) -> Settlement:
+    """The request for a task whose handler returned `value`. The work is done, so it never asks for another attempt."""
+    done, lease = encoded(value), lease_of(task)
+    if done.refusal:
+        return _rejected(task, done.refusal)
+    lease.result, lease.result_problem, following = done.result, done.result_problem, done.following
     if not following:
         return queue_pb2.AckRequest(queue=task.queue, leases=[lease])
     for each in following:
@@ -169,18 +195,14 @@ def after_success(task: Task, value: object) -> Settlement:
     return request
 
 
-class EncodedFollowUps(List[Any]):
-    """As Done.then, after hooks have seen them."""
-
-
-def encode_follow_ups(then: Any) -> List[queue_pb2.EnqueueRequest]:
-    if isinstance(then, EncodedFollowUps):
-        return then
+def _encode_follow_ups(then: Any) -> List[queue_pb2.EnqueueRequest]:
+    """Each is encoded before the next is read, because a generator may reuse its objects."""
     following: List[queue_pb2.EnqueueRequest] = []
-    pairs = list(then or ())
-    if len(pairs) > FOLLOW_UPS_MOST:
-        raise ValueError(f"there are too many: {len(pairs)}, and the limit is {FOLLOW_UPS_MOST}")
+    pairs = iter(then or ())
     for position, pair in enumerate(pairs):
+        if position == FOLLOW_UPS_MOST:
+            count = position + 1 + sum(1 for _ in pairs)
+            raise ValueError(f"there are too many: {count}, and the limit is {FOLLOW_UPS_MOST}")
         queue, task = _arguments.queue_and_payload("then", position, pair)
         try:
             request = queue_pb2.EnqueueRequest(queue=_arguments.queue_name(queue), task=new_task(task).message())

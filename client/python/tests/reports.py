@@ -4,14 +4,16 @@ import asyncio
 import contextvars
 import os
 import subprocess
+import threading
 import unittest
-from typing import Any, Callable, Optional
+from collections import UserDict
+from typing import Any, Callable, Iterator, Optional, Tuple
 from unittest import mock
 
 import fila
 import fila.testing
 from fila import _worker
-from fila.v1 import admin_pb2
+from fila.v1 import admin_pb2, queue_pb2
 from harness import FILAD, PATIENCE_SECONDS
 
 
@@ -102,6 +104,33 @@ class Reports(unittest.TestCase):
         with self.assertLogs("fila", "WARNING"):
             self.assertEqual(self.results("traced", lambda task: fila.Done("done", then)), ["done"])
         self.assertEqual(self.client.get_queue("next").ready, 2)
+
+    def test_a_result_is_safe_from_later_changes(self) -> None:
+        async def on_loop(task: fila.Task) -> object:
+            result = ["right"]
+            asyncio.get_running_loop().call_soon(result.clear)
+            return result
+
+        class ThreadsOwn(UserDict):
+            def __getitem__(self, key: str) -> bool:
+                return self.data[key] == threading.get_ident()
+
+        self.assertEqual(self.results("changed", on_loop), ['["right"]'])
+        self.assertEqual(self.results("threads", lambda _: ThreadsOwn(own=threading.get_ident())), ['{"own":true}'])
+
+    def test_a_generator_of_tasks_can_reuse_its_objects(self) -> None:
+        def pairs(queue: str) -> Iterator[Tuple[str, object]]:
+            row = {}
+            for row["n"] in "12":
+                yield queue, fila.NewTask(row, headers=row)
+
+        self.client.enqueue_many("many", (task for _, task in pairs("")))
+        self.client.enqueue_across(pairs("across"))
+        self.results("first", lambda _: fila.Done(then=pairs("then")))
+        for queue in "many", "across", "then":
+            tasks = self.client.call(queue_pb2.DequeueRequest(queue=queue, max_tasks=2)).tasks
+            self.assertEqual([(each.payload, each.headers["n"]) for each in tasks],
+                             [(b'{"n":"1"}', "1"), (b'{"n":"2"}', "2")], queue)
 
     def test_any_host_name_gives_an_id_that_tells_workers_apart(self) -> None:
         def own_id(task: fila.Task) -> str:
