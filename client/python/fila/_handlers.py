@@ -109,6 +109,8 @@ class Handlers:
         self._waiting: "queue.Queue[Optional[Attempt]]" = new_queue()
         self._threads = 0
         self._busy_threads = 0
+        self._logs: "queue.Queue[Optional[Action]]" = new_queue()
+        self._log_threads = 0
         self._left_behind: Set[Attempt] = set()
         self._in_place: Set[Attempt] = set()  # they hang too, but keep their places
         self._stopping = False
@@ -140,18 +142,21 @@ class Handlers:
             attempt.end((None, asyncio.CancelledError()))
 
     async def run_epilogue(self, attempt: Attempt, error: Optional[BaseException]) -> None:
-        """On the handler's thread if that waits for it, or else on a new one. One that only logs an ack or a retry
-        needs none."""
+        """On the handler's thread if that waits for it, and never on the event loop: even a log can use a database.
+        Those that only log an ack or a retry come in numbers, so they share a few threads."""
         def run() -> None:
             call_epilogue(attempt.task, error)
             with contextlib.suppress(RuntimeError):  # the worker did not wait
                 self._loop.call_soon_threadsafe(ended.set)
 
-        if attempt not in self.epilogues and attempt.task._accepted and not attempt.task._dead:
-            return call_epilogue(attempt.task, error)
         ended = asyncio.Event()
         if attempt.inbox:
             attempt.inbox.put(run)
+        elif attempt not in self.epilogues and attempt.task._accepted and not attempt.task._dead:
+            if self._log_threads <= min(self.reporting, self._worker.concurrency - 1):
+                threading.Thread(target=self._write_logs, name=f"fila-{self._worker.queue}-log", daemon=True).start()
+                self._log_threads += 1
+            self._logs.put(run)
         else:
             threading.Thread(target=run, name=f"fila-{self._worker.queue}-epilogue", daemon=True).start()
         self.reporting += 1
@@ -174,6 +179,8 @@ class Handlers:
                 attempt.inbox.put(lambda: None)
         for _ in range(self._threads):
             self._waiting.put(None)
+        for _ in range(self._log_threads):
+            self._logs.put(None)
         coroutines = [attempt.coroutine for attempt in self.unfinished if attempt.coroutine]
         if coroutines:
             for coroutine in (await asyncio.wait(coroutines, timeout=CLEAN_UP_SECONDS))[1]:
@@ -225,6 +232,11 @@ class Handlers:
         attempt.end(outcome)
         if self._in_place and len(self._left_behind) < LEFT_BEHIND_MOST + self._worker.concurrency:
             self._leave_behind(self._in_place.pop())
+
+    def _write_logs(self) -> None:
+        while write := self._logs.get():
+            write()
+            del write  # an idle thread keeps nothing of a task
 
     def _work(self) -> None:
         while self._call_next():

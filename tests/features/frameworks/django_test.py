@@ -5,8 +5,10 @@ import contextlib
 import hashlib
 import importlib
 import json
+import logging
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -238,12 +240,29 @@ class Options(Case):
             client.set_schedule("report", "default", payload, every=3600)
             self.assertEqual(client.list_schedules()[0].task.priority, priority, payload)
 
-    def test_an_old_backport_is_refused_at_the_start(self):
-        (self.folder / "django_tasks").mkdir()
-        (self.folder / "django_tasks/__init__.py").write_text('__version__ = "0.9.0"')
-        program = f"import django, sys; sys.path.insert(0, '{self.folder}'); django.setup()"
-        self.start([sys.executable, "-c", program], apps=["django_tasks", "fila.django"]).wait(PATIENCE_SECONDS)
-        self.assertIn("needs django-tasks 0.12 or later, but 0.9.0", (self.folder / "log").read_text())
+    def test_an_old_backport_works_with_a_warning(self) -> None:
+        if api.__name__ != "django_tasks":
+            return
+        old = shutil.copytree(api.__path__[0], self.folder / "django_tasks")
+        for file in old.rglob("*.py"):
+            file.write_text(file.read_text().replace("SUCCESSFUL", "SUCCEEDED") + '__version__ = "0.10.0"')
+        program = (f"import django, sys; sys.path.insert(0, '{self.folder}'); django.setup(); import shop.tasks; "
+                   f"print(shop.tasks.echo.get_result('{shop.echo.enqueue().id}').status)")
+        self.run_tasks()
+        self.start([sys.executable, "-c", program]).wait(PATIENCE_SECONDS)
+        self.assertRegex((self.folder / "log").read_text(), "0.12 or later, but 0.10.0 is installed\nSUCCEEDED")
+
+    def test_the_log_of_a_finished_task_can_use_the_database(self) -> None:
+        logger, handler, lines = logging.getLogger(api.__name__), logging.Handler(), []
+        handler.emit = lambda record: lines.append((notes.count(), record.getMessage()))
+        self.addCleanup(logger.setLevel, logger.level)
+        self.addCleanup(logger.removeHandler, handler)
+        logger.setLevel(logging.INFO)
+        logger.addHandler(handler)
+        with self.working(concurrency=2):
+            for result in [shop.echo.enqueue() for _ in range(5)]:
+                ended(result)
+        self.assertEqual(sum("SUCCESSFUL" in line for _, line in lines), 5)
 
     def test_mistakes_get_one_clear_line(self):
         with with_tasks(SERVER="a"), self.assertRaisesRegex(ImproperlyConfigured, "unknown option 'SERVER'"):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 import importlib.util
+import logging
 import re
 
 from django.conf import settings
@@ -19,7 +20,7 @@ def _package() -> str:
         raise ImproperlyConfigured("fila.django's tasks need Django 6, or the package django-tasks")
     version = getattr(importlib.import_module("django_tasks"), "__version__", "0")
     if [int(number) for number in re.findall(r"\d+", version)[:2]] < [0, 12]:
-        raise ImproperlyConfigured(f"fila.django needs django-tasks 0.12 or later, but {version} is installed")
+        logging.getLogger("fila").warning("fila.django is made for django-tasks 0.12 or later, but %s is installed", version)
     return "django_tasks"
 
 

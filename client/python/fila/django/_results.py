@@ -48,6 +48,12 @@ def new_result(task: Any, result_id: str, record: Record, **facts: Any) -> Any:
     return update(result, **facts)
 
 
+def status_named(name: str) -> Any:
+    """django-tasks before 0.12 has another word for success."""
+    is_old = name == "SUCCESSFUL" and not hasattr(base.TaskResultStatus, name)
+    return base.TaskResultStatus("SUCCEEDED" if is_old else name)
+
+
 def update(result: Any, **facts: Any) -> Any:
     for name, value in facts.items():
         object.__setattr__(result, name, value)
@@ -97,7 +103,7 @@ def result_of(task: Any, found: admin_pb2.GetTaskResponse, result_id: str, recor
         errors.append(base.TaskError(exception_class_path=_FAILED, traceback=why or "cancelled"))
     finished_at = record.get("finished_at") or time_in(found.task, "end_time") or next(iter(ends), None)
     return new_result(
-        task, result_id, record, status=base.TaskResultStatus(status), errors=errors,
+        task, result_id, record, status=status_named(status), errors=errors,
         enqueued_at=moment(time_in(found.task, "enqueue_time")),
         started_at=moment(starts[0]) if starts else None, last_attempted_at=moment(starts[-1]) if starts else None,
         finished_at=moment(finished_at) if status in ("SUCCESSFUL", "FAILED") else None,

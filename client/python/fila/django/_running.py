@@ -122,7 +122,7 @@ class _Attempt:
         is_final = delivery._dead if delivery._accepted else delivery.last_attempt
         found = self._look_up() if is_final or not delivery._accepted else None
         if found and not delivery._accepted:
-            if found.status == "SUCCESSFUL" or (found.is_finished and found.attempts > delivery.attempt):
+            if found.is_finished and (found.status != "FAILED" or found.attempts > delivery.attempt):
                 return  # the attempt that has ended the task announces that
             is_final = found.is_finished
         if not isinstance(error, Later):
@@ -137,7 +137,7 @@ class _Attempt:
                        finished_at=((found and found.finished_at) or timezone.now()) if is_final else None)
 
     def _send(self, status: str, **facts: Any) -> None:
-        _results.update(self._result, status=base.TaskResultStatus(status), **facts)
+        _results.update(self._result, status=_results.status_named(status), **facts)
         signals.task_finished.send_robust(type(self._backend), task_result=self._result)
 
     def _look_up(self) -> Any:
