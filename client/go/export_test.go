@@ -2,14 +2,14 @@ package fila
 
 import "time"
 
-// Gathered returns how many enqueues wait for the next batch. It also keeps the requests ahead from growing stale.
+// Gathered returns how many enqueues wait for the next batch.
 func (c *Client) Gathered(queue string) int {
 	s := c.conn.sharing
 	s.mutex.Lock()
 	l := s.lines[queue]
-	for _, batch := range l.sent {
-		batch.sentAt = time.Now().Add(time.Hour)
-	}
 	s.mutex.Unlock()
 	return s.waiting(l)
 }
+
+// GatherPatiently makes batches wait for the requests ahead, however slow the machine is. Call it before any enqueue.
+func (c *Client) GatherPatiently() { c.conn.sharing.gather = time.Hour }

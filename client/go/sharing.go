@@ -17,19 +17,20 @@ import (
 
 const (
 	sharedBytesMax = 128 << 10
-	staleAfter     = 100 * time.Millisecond // no new caller waits for an older request, which may be stuck
+	gatherMax      = 4 * time.Millisecond
 )
 
 // sharing lets concurrent enqueues for one queue share a request. Python's _sharing.py has the same rules.
 //
-// While two tasks or more are on their way, further ones gather in a batch. It leaves when the others are answered, or
-// when it is full. So there is no timer, and one or two callers never wait.
+// While two tasks or more are on their way, further ones gather in a batch. It leaves when the others are answered, when it
+// is full, or after gatherMax. So one or two callers never wait, and a distant cluster costs nobody a second round trip.
 //
 // Only a call's first attempt is shared. A caller that gets no receipt goes on alone, and so gets the errors of Enqueue.
 type sharing struct {
-	conn  *conn
-	mutex sync.Mutex       // guards the lines and their batches
-	lines map[string]*line // by queue, while it has tasks
+	conn   *conn
+	gather time.Duration    // gatherMax, except in tests
+	mutex  sync.Mutex       // guards the lines and their batches
+	lines  map[string]*line // by queue, while it has tasks
 }
 
 type line struct {
@@ -42,8 +43,8 @@ type line struct {
 type sharedBatch struct {
 	members  []*member
 	bytes    int
-	deadline time.Time // the latest
-	sentAt   time.Time
+	deadline time.Time          // the latest
+	timer    *time.Timer        // nil if it never had to wait
 	cancel   context.CancelFunc // nil until it is sent
 	ended    chan struct{}
 	asleep   sync.WaitGroup // its callers, until they run again
@@ -124,8 +125,18 @@ func (s *sharing) join(queue string, own *member, size int, deadline time.Time) 
 			return l, l.take(), true
 		}
 		s.sendNext(l)
+	} else if batch.timer == nil {
+		batch.timer = time.AfterFunc(s.gather, func() { s.sendIfWaiting(l, batch) })
 	}
 	return l, batch, false
+}
+
+func (s *sharing) sendIfWaiting(l *line, batch *sharedBatch) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if l.next == batch {
+		s.sendNext(l)
+	}
 }
 
 // leave reports whether the task was sent. If not, it never will be.
@@ -198,16 +209,17 @@ func (s *sharing) release(l *line, batch *sharedBatch, failure *Error) {
 func (l *line) isBusy() bool {
 	tasks := 0
 	for _, batch := range l.sent[max(len(l.sent)-2, 0):] {
-		if time.Since(batch.sentAt) < staleAfter {
-			tasks += len(batch.members)
-		}
+		tasks += len(batch.members)
 	}
 	return tasks > 1
 }
 
 func (l *line) take() *sharedBatch {
 	batch := l.next
-	batch.sentAt, l.sent, l.next = time.Now(), append(l.sent, batch), nil
+	l.sent, l.next = append(l.sent, batch), nil
+	if batch.timer != nil {
+		batch.timer.Stop()
+	}
 	return batch
 }
 

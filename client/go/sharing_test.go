@@ -26,6 +26,7 @@ func startJam(t *testing.T, after func(string, any) error) jam {
 	n, arrived, gate := startNode(t), make(chan bool, 2), make(chan bool)
 	j := jam{n, t, dial(t, fila.Config{}, n), sync.OnceFunc(func() { close(gate) })}
 	t.Cleanup(j.open)
+	j.client.GatherPatiently()
 	n.on(func(_ string, request any) error {
 		single, _ := request.(*filapb.EnqueueRequest)
 		switch single.GetTask().GetTaskId() {
@@ -130,11 +131,30 @@ func TestALostAnswerToASharedRequestAddsNothingTwice(t *testing.T) {
 	j.until(t, "both were repeated", func() bool { return len(j.tasks) == 3 && j.calls["Enqueue"] == 4 })
 }
 
+func TestNoCallerWaitsForTheAnswersOfOthers(t *testing.T) {
+	n := startNode(t)
+	n.on(nil, func(method string, _ any) error {
+		if method == "Enqueue" || method == "EnqueueBatch" {
+			<-t.Context().Done()
+		}
+		return nil
+	})
+	client := dial(t, fila.Config{}, n)
+	for range 16 {
+		go client.Enqueue(t.Context(), "mail", fila.Task{})
+	}
+	n.until(t, "all tasks have arrived", func() bool { return len(n.tasks) == 16 })
+	if n.count("Enqueue") > 2 {
+		t.Error("the first calls had to time out")
+	}
+}
+
 func TestManyGoroutinesAndSlotsNeedFewCalls(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // or the counts would depend on the machine's load
 	n := startNode(t)
 	n.on(func(string, any) error { time.Sleep(time.Millisecond); return nil }, nil) // as a disk
 	client := dial(t, fila.Config{}, n)
+	client.GatherPatiently()
 	var callers sync.WaitGroup
 	for range 20 {
 		callers.Add(1)

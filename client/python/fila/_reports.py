@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import sys
-from typing import Callable, List
+from queue import Empty
+from typing import Callable, List, Sequence, Tuple
 
 from fila._steps import Cancel, T
 from fila._threads import new_queue, threads_are_real
 
 Start = Callable[[Callable[[T], None]], Cancel]
+Alarm = Tuple[float, Callable[[], None]]  # what to do after so many seconds of a wait; it may come after its end
 
 
 def may_be_in_greenlet() -> bool:
@@ -19,14 +21,20 @@ def may_be_in_greenlet() -> bool:
     return bool(monkey and threads_are_real() and monkey.is_module_patched("socket"))
 
 
-def block_for_report(start: Start[T]) -> T:
-    return _block_greenlet(start) if may_be_in_greenlet() else block_thread(start)
+def block_for_report(start: Start[T], alarms: Sequence[Alarm] = ()) -> T:
+    """`start` can still add an alarm."""
+    return _block_greenlet(start, alarms) if may_be_in_greenlet() else block_thread(start, alarms)
 
 
-def block_thread(start: Start[T]) -> T:
+def block_thread(start: Start[T], alarms: Sequence[Alarm] = ()) -> T:
     outcomes = new_queue()
     cancel = start(outcomes.put)
     try:
+        for seconds, ring in alarms:
+            with contextlib.suppress(Empty):
+                early: T = outcomes.get(timeout=seconds)
+                return early
+            ring()
         outcome: T = outcomes.get()
         return outcome
     except BaseException:
@@ -34,7 +42,7 @@ def block_thread(start: Start[T]) -> T:
         raise
 
 
-def _block_greenlet(start: Start[T]) -> T:
+def _block_greenlet(start: Start[T], alarms: Sequence[Alarm]) -> T:
     outcomes: List[T] = []
     signal, ended = sys.modules["gevent"].get_hub().loop.async_(), sys.modules["gevent.hub"].Waiter()
     signal.start(ended.switch, None)
@@ -45,6 +53,8 @@ def _block_greenlet(start: Start[T]) -> T:
 
     cancel = start(report)
     try:
+        for alarm in alarms:
+            sys.modules["gevent"].spawn_later(*alarm)
         ended.get()
         return outcomes[0]
     except BaseException:

@@ -1,7 +1,8 @@
 """Lets concurrent enqueues for one queue share a request. client/go/sharing.go has the same rules.
 
-While two tasks or more are on their way, further ones gather in a batch. It leaves when the others are answered, or
-when it is full. So there is no timer, and one or two callers never wait.
+While two tasks or more are on their way, further ones gather in a batch. It leaves when the others are answered, when it
+is full, or after GATHER_SECONDS. So one or two callers never wait, and a distant cluster costs nobody a second round
+trip. The first caller of a batch keeps its time.
 
 Only a call's first try is shared. A caller that gets no receipt goes on alone, and so gets the errors of Enqueue.
 """
@@ -19,7 +20,7 @@ import threading
 from typing import Callable, Dict, List, Optional, Tuple
 
 from fila import _clock
-from fila._reports import await_report, block_for_report
+from fila._reports import Alarm, await_report, block_for_report
 from fila._steps import Answer, Cancel, Outcome, SharedTry, Try
 from fila._wire import Wire, rest_of
 from fila.errors import Failure, Unavailable
@@ -27,8 +28,7 @@ from fila.v1 import queue_pb2
 
 BATCH_TASKS = 128  # beyond that, it is faster to fill the next batch while the node works
 BATCH_BYTES = 128 << 10
-STALE_SECONDS = 0.1  # no new caller waits for an older request, which may be stuck
-SLACK_SECONDS = 0.01  # deadlines that are this close count as equal
+GATHER_SECONDS = 0.004
 
 Loop = Optional[asyncio.AbstractEventLoop]  # None for threads
 Key = Tuple[Wire, Loop, str, str, str]  # with the node, its cluster and the queue
@@ -42,10 +42,11 @@ def call(wire: Wire, step: Try) -> Outcome:
     """As wire.call()."""
     began, key = _clock.now(), (wire, None, step.node, step.cluster, step.request.queue)
     with _lock:
-        own = _line(key).go_ahead(began + step.timeout)
+        own = _line(key).go_ahead()
     outcome: Optional[Outcome] = None
     if not own:
-        outcome = block_for_report(functools.partial(_join, key, step))
+        alarms: List[Alarm] = []
+        outcome = block_for_report(functools.partial(_join, key, step, alarms), alarms)
         return outcome or wire.call(rest_of(step, began))
     try:
         outcome = wire.call(step)  # faster than wire.start()
@@ -58,13 +59,17 @@ async def call_on_loop(wire: Wire, step: Try) -> Outcome:
     """The same for a coroutine. It shares only with those of its own event loop."""
     began, loop = _clock.now(), asyncio.get_running_loop()
     ended: asyncio.Future[Optional[Outcome]] = loop.create_future()
-    leave = _join((wire, loop, step.node, step.cluster, step.request.queue), step,
+    alarms: List[Alarm] = []
+    leave = _join((wire, loop, step.node, step.cluster, step.request.queue), step, alarms,
                   lambda outcome: None if ended.done() else ended.set_result(outcome))
+    timer = loop.call_later(*alarms[0]) if alarms else None
     try:
         outcome = await ended
     except asyncio.CancelledError:
         leave()
         raise
+    if timer:
+        timer.cancel()
     if outcome:
         return outcome
     alone: Outcome = await await_report(functools.partial(wire.start, rest_of(step, began)))
@@ -75,9 +80,12 @@ def _line(key: Key) -> _Line:
     return _lines.get(key) or _lines.setdefault(key, _Line(key))
 
 
-def _join(key: Key, step: Try, member: Member) -> Cancel:
+def _join(key: Key, step: Try, alarms: List[Alarm], member: Member) -> Cancel:
+    """Adds to `alarms` if the caller has to keep the time."""
     with _lock:
         batch, is_due = _line(key).add(step, member)
+        if not is_due and len(batch.members) == 1:
+            alarms.append((GATHER_SECONDS, functools.partial(batch.line.send_if_waiting, batch)))
     if is_due:
         batch.send()
     return lambda: batch.leave(member)
@@ -91,22 +99,28 @@ class _Line:
         self._sent: List[_Batch] = []  # and not answered, oldest first
         self._next = _Batch(self)
 
-    def go_ahead(self, deadline: float) -> Optional[_Batch]:
+    def go_ahead(self) -> Optional[_Batch]:
         """Counts a task that its caller sends itself, unless it has to wait."""
-        if self._next.members:
-            return None
-        self._next.deadline = deadline
-        return None if self._is_busy() else self._take()
+        return None if self._next.members or self._is_busy() else self._take()
 
     def add(self, step: Try, member: Member) -> Tuple[_Batch, bool]:
         """Returns the member's batch, and whether to send it now."""
         batch = self._next
+        if not batch.members:  # earlier ones may have left
+            batch.bytes, batch.deadline = 0, math.inf
         batch.members[member] = step.request
         batch.bytes += step.request.ByteSize()
         batch.deadline = min(batch.deadline, _clock.now() + step.timeout)
         if batch.bytes < BATCH_BYTES and len(batch.members) < BATCH_TASKS and self._is_busy():
             return batch, False
         return self._take(), True
+
+    def send_if_waiting(self, batch: _Batch) -> None:
+        with _lock:
+            if batch is not self._next or not batch.members:
+                return
+            self._take()
+        batch.send()
 
     def release(self, batch: _Batch, outcome: Optional[Outcome]) -> None:
         """If the node has failed, that ends the try of those that wait too. They can then look for another one."""
@@ -125,16 +139,10 @@ class _Line:
             due.send()
 
     def _is_busy(self) -> bool:
-        """The next batch has no timer, so it waits only for requests that end by its own deadline."""
-        stale, deadline, tasks = _clock.now() - STALE_SECONDS, self._next.deadline + SLACK_SECONDS, 0
-        for batch in self._sent[-2:]:
-            if batch.sent_at > stale and batch.deadline <= deadline:
-                tasks += len(batch.members) or 1
-        return tasks > 1
+        return len(self._sent) > 1 or any(len(batch.members) > 1 for batch in self._sent)
 
     def _take(self) -> _Batch:
         batch, self._next = self._next, _Batch(self)
-        batch.sent_at = _clock.now()
         self._sent.append(batch)
         return batch
 
@@ -147,11 +155,12 @@ class _Batch:
         self.members: Dict[Member, queue_pb2.EnqueueRequest] = {}
         self.bytes = 0
         self.deadline = math.inf  # the earliest; callers with more time then go on alone
-        self.sent_at = 0.0
         self._cancel: Optional[Cancel] = None
 
     def leave(self, member: Member) -> None:
         self.members.pop(member, None)
+        if not self.line.key[1]:  # a thread takes its alarm with it
+            self.line.send_if_waiting(self)
         cancel = self._cancel
         if cancel and not self.members:
             self.line.release(self, None)

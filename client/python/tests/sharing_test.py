@@ -3,10 +3,12 @@
 
 import asyncio
 import concurrent.futures
+import functools
 import itertools
 import sys
 import threading
 import unittest
+from typing import Any
 from unittest import mock
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
@@ -17,15 +19,20 @@ from harness.cluster import Cluster
 import fila.aio
 from fila import _sharing, errors
 from fila._steps import Answer, SharedTry
+from fila._wire import Wire
 from fila.v1 import queue_pb2
+
+
+def gathering_for(seconds: float) -> Any:
+    return mock.patch("fila._sharing.GATHER_SECONDS", seconds)
 
 
 class Rules(unittest.IsolatedAsyncioTestCase):
     """The test is the wire, and the time stands still."""
 
     def setUp(self):
-        self.sent, self.reports, self.cancelled, self.calls, self.now = [], {}, [], {}, 0.0
-        self.enterContext(mock.patch("fila._clock.now", lambda: self.now))
+        self.sent, self.reports, self.cancelled, self.calls = [], {}, [], {}
+        self.enterContext(gathering_for(3600))
         self.enterContext(mock.patch.dict(_sharing._lines, clear=True))
 
     def start(self, step, report):
@@ -38,10 +45,10 @@ class Rules(unittest.IsolatedAsyncioTestCase):
         for _ in range(5):
             await asyncio.sleep(0)
 
-    async def add(self, ids, timeout=10, queue="mail", size=1):
+    async def add(self, ids, queue="mail", size=1):
         for each in ids:
             request = queue_pb2.EnqueueRequest(queue=queue, task={"task_id": each, "payload": bytes(size)})
-            self.calls[each] = asyncio.ensure_future(_sharing.call_on_loop(self, SharedTry("a:1", request, timeout)))
+            self.calls[each] = asyncio.ensure_future(_sharing.call_on_loop(self, SharedTry("a:1", request, 10)))
         await self.turns()
 
     async def answer(self, *requests, refused="", failure=None):
@@ -70,12 +77,19 @@ class Rules(unittest.IsolatedAsyncioTestCase):
         await self.add("abcde", size=_sharing.BATCH_BYTES // 2)
         self.assertEqual(self.sent, ["a", "b", "cd"])
 
-    async def test_nobody_waits_beyond_a_deadline_or_for_a_stale_request(self):
-        await self.add("ab")
-        await self.add("c", timeout=1)
-        self.now += 1
-        await self.add("d")
-        self.assertEqual(self.sent, list("abcd"))
+    async def test_coroutines_do_not_wait_for_slow_answers(self) -> None:
+        with gathering_for(0):
+            await self.add("abcd")
+            await self.add("e")
+        self.assertEqual(self.sent, ["a", "b", "cd", "e"])
+
+    def test_threads_do_not_wait_for_slow_answers(self) -> None:
+        self.call = functools.partial(Wire.call, self)
+        with gathering_for(0.001):
+            for each in "abcdef":
+                step = SharedTry("a:1", queue_pb2.EnqueueRequest(task={"task_id": each}), 10)
+                threading.Thread(target=_sharing.call, args=(self, step), daemon=True).start()
+            wait_until("all are sent", lambda: sorted("".join(self.sent)) == list("abcdef"))
 
     async def test_cancel_drops_an_unsent_task_and_only_the_last_ends_a_request(self):
         await self.add("abcde")
@@ -100,6 +114,7 @@ class OnANode(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(ids=(1,), flags=("--max_payload_bytes", "2048")))
         cls.client = cls.cluster.client
+        cls.enterClassContext(gathering_for(0.1))  # or the counts would depend on the machine's load
 
     def calls_during(self, work):
         before = self.cluster.metric(1, "fila_batch_calls_sum")
