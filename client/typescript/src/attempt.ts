@@ -1,9 +1,10 @@
 // One call of a handler, and what its end means for the task.
 
 import type {Logger} from "./calls.js";
-import {Reject, Retry, Snooze, Task} from "./delivery.js";
+import {mistakes, Reject, Retry, Snooze, Task} from "./delivery.js";
 import {Content, contentField, contentIn, decode, durationOf, encode, Format, forPeople} from "./encoding.js";
 import {Leased, Nack, NEXT_REFUSED, Outcome, Report} from "./keeper_messages.js";
+import type {Complain} from "./options.js";
 import {retryDelay} from "./policy.js";
 import {stackOf, summaryOf} from "./reasons.js";
 import {checkedTask, messageOf, NewTask} from "./tasks.js";
@@ -20,7 +21,7 @@ export interface Surroundings {
   queue: string;
   format: Format;
   logger: Logger;
-  hasWarnedOfProgress?: boolean;
+  complain: Complain;
   backoff?(attempt: number, error: unknown): number;
   report(token: string, progress: Report): void;
 }
@@ -43,6 +44,7 @@ export class Attempt implements Task {
   readonly #leased: Leased;
   readonly #around: Surroundings;
   readonly #next: NewTask[] = [];
+  #result: Record<string, string> = {};
   #controller?: AbortController;
   #report?: Report;
   #reportedAt = -Infinity;
@@ -95,7 +97,7 @@ export class Attempt implements Task {
 
   readonly addNext = (...tasks: NewTask[]): void => {
     if (this.#isOver) throw new TypeError("addNext() comes too late: the handler has ended");
-    this.#next.push(...tasks.map(checkedTask));
+    this.#next.push(...tasks.map((task) => checkedTask(task, this.#around.complain)));
   };
 
   /** Call this before the handler. */
@@ -107,8 +109,9 @@ export class Attempt implements Task {
     }
   }
 
-  /** Call this after the handler. */
-  takeNext(): NewTask[] {
+  /** Call this as soon as the handler has returned, because the program can change the value later. Returns the next tasks. */
+  takeOver(value: unknown): NewTask[] {
+    this.#result = this.resultOf(value);
     this.#isOver = true;
     return this.#next;
   }
@@ -118,7 +121,7 @@ export class Attempt implements Task {
   }
 
   /** The work is done, so it never asks for another attempt. */
-  succeeded(value: unknown): Outcome {
+  succeeded(): Outcome {
     let next: object[];
     try {
       if (this.#next.length > NEXT_MOST) throw new RangeError(`there are ${this.#next.length}, and the limit is ${NEXT_MOST}`);
@@ -127,10 +130,14 @@ export class Attempt implements Task {
     } catch (error) {
       return this.failed(new Reject(NEXT_REFUSED + (error as Error).message));
     }
-    return {kind: "done", token: this.#leased.lease_token, progress: this.#report, result: this.resultOf(value), next};
+    const problem = this.#result.result_problem;
+    if (problem) this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
+    return {kind: "done", token: this.#leased.lease_token, progress: this.#report, result: this.#result, next};
   }
 
   failed(error: unknown): Outcome {
+    const mistake = mistakes.get(error as object);
+    if (mistake) this.#around.complain(mistake);
     const chosen = error instanceof Snooze || error instanceof Retry || error instanceof Reject;
     const reason = forPeople(chosen && error.message ? String(error.message) : summaryOf(error), REASON_MOST);
     if (error instanceof Snooze) {
@@ -150,8 +157,7 @@ export class Attempt implements Task {
 
   /** A wrong report must not fail the work. */
   private warnOfProgress(): void {
-    if (!this.#around.hasWarnedOfProgress) this.#around.logger.warn("fila: task.progress() takes two numbers and a note, and leaves out anything else");
-    this.#around.hasWarnedOfProgress = true;
+    this.#around.complain("task.progress() takes two numbers and a note, and leaves out anything else");
   }
 
   private resultOf(value: unknown): Record<string, string> {
@@ -164,7 +170,6 @@ export class Attempt implements Task {
     } catch (error) {
       problem = forPeople(`the result can't be encoded: ${summaryOf(error)}`, 200);
     }
-    this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
     return {result_problem: problem};
   }
 

@@ -39,6 +39,8 @@ export interface CallOptions {
 }
 
 export class Calls {
+  /** When a node last answered a poll. */
+  polledAt = -Infinity;
   private warnedAt = -Infinity;
   private readonly warnedOf = new Set<string>();
   // Apart, so that polling holds up no other call. Those who make long waits limit them themselves.
@@ -55,6 +57,9 @@ export class Calls {
     this.warnedOf.add(reason);
     this.logger.warn(text);
   };
+
+  /** For the program's mistakes that don't stop a call. */
+  readonly complain = (problem: string): void => this.warnOnce(problem, `fila: ${problem} (logged only once)`);
 
   /** `path` follows /v1/. Throws a FilaError. */
   call<Response>(method: string, path: string, request?: object, options: CallOptions = {}): Promise<Response> {
@@ -98,6 +103,7 @@ export class Calls {
             slowAt = now() + patience + wait + transfer;
             const limit = Math.min(slowAt + 3 * node.roundTrip, until() + overtime) - now();
             const answer = await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
+            if (options.isPoll) this.polledAt = now();
             reportWarnings(request, answer as Answer, this.habits.warnOnce ?? this.warnOnce);
             return answer as Response;
           });

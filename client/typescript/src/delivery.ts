@@ -7,6 +7,9 @@ import type {NewTask} from "./tasks.js";
 
 const TIMESTAMP_LEAST = 1e12;
 
+/** @internal What was wrong with the arguments of a Retry, Snooze or Reject. The worker that gets it has the logger. */
+export const mistakes = new WeakMap<object, string>();
+
 /** A task that a worker has. Its lease is extended for as long as the handler runs. */
 export interface Task<Data = unknown> {
   readonly queue: string;
@@ -50,8 +53,8 @@ export class Retry extends Error {
   override name = "Retry";
 
   constructor(readonly delay: number, reason = "", options?: {cause?: unknown}) {
-    super(reason, optionsOf("Retry", {delay, reason, options}));
-    checkedArguments("Retry", [...arguments], 3);
+    super(reason, withCause(options));
+    check(this, [...arguments], 3);
   }
 }
 
@@ -62,8 +65,8 @@ export class Snooze extends Error {
   readonly wholeGroup: boolean;
 
   constructor(readonly delay: number, reason = "", options?: {wholeGroup?: boolean; cause?: unknown}) {
-    super(reason, optionsOf("Snooze", {delay, reason, options}, {wholeGroup: FLAG}));
-    checkedArguments("Snooze", [...arguments], 3);
+    super(reason, withCause(options));
+    check(this, [...arguments], 3, {wholeGroup: FLAG});
     if (delay > TIMESTAMP_LEAST && delay < Infinity) throw new RangeError("Snooze takes milliseconds from now, not a timestamp");
     this.wholeGroup = options?.wholeGroup ?? false;
   }
@@ -74,15 +77,22 @@ export class Reject extends Error {
   override name = "Reject";
 
   constructor(reason?: string, options?: {cause?: unknown}) {
-    super(reason, optionsOf("Reject", {options}));
-    checkedArguments("Reject", [...arguments], 2);
+    super(reason, withCause(options));
+    check(this, [...arguments], 2);
   }
 }
 
 shareAmongCopies({Retry, Snooze, Reject});
 
-/** A missing delay, or NaN, means the queue's backoff. An error in the place of the options is the cause. */
-function optionsOf(name: string, {delay, reason, options}: Record<string, unknown>, rules: Record<string, Rule> = {}): {cause?: unknown} {
-  if (typeof (delay ?? 0) !== "number" || isPlain(reason)) throw new TypeError(`${name} takes a number of milliseconds, a reason, and then options`);
-  return tagOf(options) === "Error" || options instanceof Error ? {cause: options} : checked(name, options as object, {...rules, cause: CHECKED_LATER});
+/** An error in the place of the options is the cause. */
+function withCause(options?: {cause?: unknown}): {cause?: unknown} | undefined {
+  return tagOf(options) === "Error" || options instanceof Error ? {cause: options} : options;
+}
+
+/** The options are the last of `most` arguments. A delay that is no number means the queue's backoff. */
+function check(error: Error, given: unknown[], most: number, rules: Record<string, Rule> = {}): void {
+  const note = (problem: string) => mistakes.set(error, problem), [delay, reason] = error instanceof Reject ? [] : given;
+  checkedArguments(error.name, given, most, note);
+  checked(error.name, withCause(given[most - 1] as object), {...rules, cause: CHECKED_LATER}, note);
+  if (typeof (delay ?? 0) !== "number" || isPlain(reason)) note(`${error.name} takes a number of milliseconds, a reason, and then options`);
 }

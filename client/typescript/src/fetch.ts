@@ -1,8 +1,8 @@
 // The entry "fila/fetch": a producer that needs only fetch, for serverless and edge runtimes.
 
 import {FilaError, unavailable} from "./errors.js";
-import {checked, checkedArguments, FUNCTION} from "./options.js";
-import {Producer, PRODUCER_OPTIONS, ProducerOptions} from "./producer.js";
+import {FUNCTION} from "./options.js";
+import {clientOptions, Producer, PRODUCER_OPTIONS, ProducerOptions} from "./producer.js";
 import {Answer, checkedToken, headersOf, Transport, urlsOf} from "./transport.js";
 
 export * from "./common.js";
@@ -16,11 +16,10 @@ export interface ClientOptions extends ProducerOptions {
 
 /** Adds tasks and reads their results. It uses only the addresses that you give, and does nothing between calls. */
 export class Client extends Producer {
-  constructor(options: ClientOptions) {
-    checkedArguments("Client", [...arguments], 1);
-    options = checked("a client", options, {...PRODUCER_OPTIONS, fetch: FUNCTION});
+  constructor(...given: [options: ClientOptions]) {
+    const [options, problems] = clientOptions<ClientOptions>(given, {...PRODUCER_OPTIONS, fetch: FUNCTION});
     const urls = urlsOf(options.servers ?? [], false);
-    super(urls, transportOf(options.fetch, checkedToken(options.token ?? "")), {discover: false, lasting: false}, options);
+    super(urls, transportOf(options.fetch, checkedToken(options.token ?? "")), {discover: false, lasting: false}, options, problems);
   }
 }
 

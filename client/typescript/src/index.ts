@@ -3,8 +3,8 @@
 import type {Handler} from "./delivery.js";
 import type {Connection} from "./keeper_messages.js";
 import {NodeTransport} from "./node_transport.js";
-import {checked, CHECKED_LATER, checkedArguments, FLAG, limitArguments} from "./options.js";
-import {Producer, PRODUCER_OPTIONS, ProducerOptions} from "./producer.js";
+import {CHECKED_LATER, FLAG, limitArguments} from "./options.js";
+import {clientOptions, Producer, PRODUCER_OPTIONS, ProducerOptions} from "./producer.js";
 import {Queue as PlainQueue, QueueOptions} from "./queue.js";
 import {urlsOf} from "./transport.js";
 import {Worker, WorkerOptions} from "./worker.js";
@@ -43,11 +43,11 @@ export class Client extends Producer {
   /** @internal */
   isClosed = false;
 
-  constructor(options: ClientOptions = {}) {
-    checkedArguments("Client", [...arguments], 1);
-    options = checked("a client", options, CLIENT_OPTIONS);
+  constructor(...given: [options?: ClientOptions]) {
+    const [options, problems] = clientOptions<ClientOptions>(given, CLIENT_OPTIONS);
+    if (options.token !== undefined && options.tokenFile) problems.push("a client with both token and tokenFile sends token");
     const connection = connectionOf(options);
-    super(connection.urls, new NodeTransport(connection.files), {discover: connection.discover, lasting: true}, options);
+    super(connection.urls, new NodeTransport(connection.files), {discover: connection.discover, lasting: true}, options, problems);
     this.connection = connection;
   }
 
@@ -62,7 +62,7 @@ export class Client extends Producer {
     return super.close();
   }
 }
-limitArguments(Client.prototype, {queue: 2, close: 0});
+limitArguments(Client.prototype, {queue: 2, close: 0}, (client) => client.calls);
 
 export class Queue<Data = unknown, Result = unknown> extends PlainQueue<Data, Result> {
   /** Starts a worker, which runs until it is stopped. The handler's return value is the task's result. */
@@ -71,10 +71,9 @@ export class Queue<Data = unknown, Result = unknown> extends PlainQueue<Data, Re
     return new Worker(client, this, handler as Handler<unknown, unknown>, options);
   }
 }
-limitArguments(Queue.prototype, {work: 2});
+limitArguments(Queue.prototype, {work: 2}, (queue) => queue["client"].calls);
 
 function connectionOf(options: ClientOptions): Connection {
-  if (options.token !== undefined && options.tokenFile) throw new TypeError("a client takes either token or tokenFile");
   const env = process.env;
   const {
     tlsCa = env.FILA_CLIENT_TLS_CA, tlsCert = env.FILA_CLIENT_TLS_CERT, tlsKey = env.FILA_CLIENT_TLS_KEY, token,

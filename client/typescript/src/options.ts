@@ -1,13 +1,16 @@
-// An option or argument is obeyed or refused. A mistyped one, or one of another library, must not be ignored.
+// No option or argument is ignored in silence. What any release has accepted gets a warning, and the rest is refused.
 
-/** A test for a value, and what an error says that it must be. */
-export type Rule = readonly [(value: unknown) => boolean, string];
+/** A test for a value, and what it must be. A `tolerated` value that fails is used all the same, with a warning. */
+export type Rule = readonly [holds: (value: unknown) => boolean, wanted: string, tolerated?: boolean];
+/** Logs each problem once. */
+export type Complain = (problem: string) => void;
 
+export const tolerated = ([holds, wanted]: Rule): Rule => [holds, wanted, true];
 export const CHECKED_LATER: Rule = [() => true, ""];
 export const TEXT: Rule = [(value) => typeof value === "string", "a string"];
-export const FLAG: Rule = [(value) => typeof value === "boolean", "true or false"];
+export const FLAG: Rule = tolerated([(value) => typeof value === "boolean", "true or false"]);
 export const FUNCTION: Rule = [(value) => typeof value === "function", "a function"];
-export const SIGNAL: Rule = [(value) => typeof Object(value).addEventListener === "function" && "aborted" in Object(value), "an AbortSignal"];
+export const SIGNAL: Rule = [(value) => typeof Object(value).addEventListener === "function", "an AbortSignal"];
 export const TIME: Rule = [(value) => typeof value === "number" && !Number.isNaN(value), "a number of milliseconds"];
 
 export const oneOf = (...words: string[]): Rule => [(value) => words.includes(value as string), `one of "${words.join('", "')}"`];
@@ -21,12 +24,13 @@ export const tagOf = (value: unknown): string => Object.prototype.toString.call(
 export const isPlain = (value: unknown): boolean => tagOf(value) === "Object" && !Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value);
 
 /** The values that are given, inherited ones too. False means none, as in `isLate && {delay}`. */
-export function valuesOf(owner: string, options: unknown, names: string[]): Record<string, unknown> {
+export function valuesOf(owner: string, options: unknown, names: string[], complain: Complain): Record<string, unknown> {
   const values: Record<string, unknown> = {}, all = Object(options);
   if (!isGiven(options) || options === false) return values;
-  const inherited = isPlain(options) ? [] : names.filter((name) => name in all);
+  let inherited = isPlain(options) ? [] : names.filter((name) => name in all);
   if (tagOf(options) !== "Object" && (Symbol.iterator in all || !inherited.length)) {
-    throw new TypeError(`${owner} takes its options as an object, not as ${tagOf(options)}; it has ${names.join(", ")}`);
+    complain(`${owner} takes its options as an object, not as ${tagOf(options)}; it has ${names.join(", ")}`);
+    inherited = [];
   }
   for (const name of Object.keys(all).concat(inherited)) if (isGiven(all[name])) values[name] = all[name];
   return values;
@@ -37,18 +41,23 @@ export function unknownOption(owner: string, name: string, known: object): TypeE
 }
 
 /** Returns a copy without null and undefined, which mean the default. */
-export function checked<Options extends object>(owner: string, options: Options | undefined, rules: Record<keyof Options, Rule>): Options {
-  const values = valuesOf(owner, options, Object.keys(rules));
-  for (const [name, value] of Object.entries(values)) {
-    if (!Object.hasOwn(rules, name)) throw unknownOption(owner, name, rules);
-    const [holds, wanted] = rules[name as keyof Options];
-    if (!holds(value)) throw new TypeError(`${name} of ${owner} must be ${wanted}`);
+export function checked<Options extends object>(owner: string, options: Options | undefined, rules: Record<keyof Options, Rule>,
+                                                complain: Complain, ifUnknown: "warn" | "refuse" = "warn"): Options {
+  const values = valuesOf(owner, options, Object.keys(rules), complain);
+  const unknown = Object.keys(values).filter((name) => !Object.hasOwn(rules, name));
+  if (unknown.length && ifUnknown === "refuse") throw unknownOption(owner, unknown[0], rules);
+  if (unknown.length && tagOf(options) === "Object") complain(`${owner} ignores ${unknown.join(", ")}; it has ${Object.keys(rules).join(", ")}`);
+  for (const [name, [holds, wanted, isTolerated]] of Object.entries<Rule>(rules)) {
+    if (!(name in values) || holds(values[name])) continue;
+    const problem = `${name} of ${owner} must be ${wanted}`;
+    if (!isTolerated) throw new TypeError(problem);
+    complain(problem);
   }
   return values as Options;
 }
 
 /** Returns those that are meant for the function. As a callback, it also gets some that nobody has written. */
-export function checkedArguments(name: string, given: unknown[], most: number): unknown[] {
+export function checkedArguments(name: string, given: unknown[], most: number, complain: Complain): unknown[] {
   const [first, key, list] = given;
   const isFromLoop = given.length === 3 && (Array.isArray(list) ? typeof key === "number" && Object.is(list[key], first)
     : (list instanceof Set || list instanceof Map) && list.has(key));
@@ -56,20 +65,17 @@ export function checkedArguments(name: string, given: unknown[], most: number): 
   // Such as a signal's name, an exit code of 0, an Event or an Error.
   const isFromEvent = most === 0 && (typeof first === "string" ? first.startsWith("SIG") : !first || (typeof first === "object" && !isPlain(first)));
   if (given.length <= most || isFromEvent || !given.slice(most).some(isGiven)) return given;
-  throw new TypeError(`${name}() takes ${most ? `at most ${most}` : "no"} argument${most === 1 ? "" : "s"}, but got ${given.length}`);
+  complain(`${name}() takes ${most ? `at most ${most}` : "no"} argument${most === 1 ? "" : "s"}, and ignores the rest`);
+  return given;
 }
 
-/** Makes these methods refuse more than so many arguments. */
-export function limitArguments<Instance extends object>(prototype: Instance, limits: {[Name in keyof Instance]?: number}): void {
+/** Makes these methods warn of more than so many arguments. */
+export function limitArguments<Instance extends object>(prototype: Instance, limits: {[Name in keyof Instance]?: number},
+                                                        callsOf: (instance: Instance) => {complain: Complain}): void {
   for (const [name, most] of Object.entries(limits) as [string, number][]) {
     const method = Reflect.get(prototype, name) as (...given: unknown[]) => unknown;
     Reflect.set(prototype, name, function (this: Instance, ...given: unknown[]) {
-      try {
-        return method.apply(this, checkedArguments(name, given, most));
-      } catch (error) {
-        if (tagOf(method) === "AsyncFunction") return Promise.reject(error);
-        throw error;
-      }
+      return method.apply(this, checkedArguments(name, given, most, (problem) => callsOf(this).complain(problem)));
     });
   }
 }

@@ -5,7 +5,7 @@ import {Calls, Logger} from "./calls.js";
 import {Cluster} from "./cluster.js";
 import {BatchError} from "./errors.js";
 import {aroundEnqueue, Hook} from "./hooks.js";
-import {checked, FLAG, limitArguments, Rule, tagOf, TEXT, timeFrom} from "./options.js";
+import {checked, checkedArguments, FLAG, limitArguments, Rule, tagOf, TEXT, tolerated} from "./options.js";
 import {Queue, QueueOptions} from "./queue.js";
 import {Schedules} from "./schedules.js";
 import {Sets} from "./sets.js";
@@ -39,10 +39,13 @@ export class Producer {
   private readonly batches: Batches;
 
   /** @internal */
-  constructor(urls: string[], transport: Transport, habits: {discover: boolean; lasting: boolean}, options: ProducerOptions) {
+  constructor(urls: string[], transport: Transport, habits: {discover: boolean; lasting: boolean}, options: ProducerOptions, problems: string[]) {
     const {timeout = 30_000, hooks = [], logger = console} = options;
     this.calls = new Calls(new Cluster(urls, transport, habits), transport, timeout, harmless(logger));
-    this.hooks = [...hooks];
+    const given = [...hooks];
+    this.hooks = given.filter(Boolean);
+    if (!(given as []).every(isHook)) this.calls.complain("a hook must be an object with aroundEnqueue or aroundHandler; anything else is ignored");
+    for (const problem of problems) this.calls.complain(problem);
     this.batches = new Batches(this.calls);
     this.sets = new Sets(this.calls, this.hooks);
     this.schedules = new Schedules(this.calls);
@@ -55,7 +58,7 @@ export class Producer {
 
   /** As Queue.enqueue, for a task from Queue.task(). */
   async enqueue(task: NewTask): Promise<Receipt> {
-    checkedTask(task);
+    task = checkedTask(task, this.calls.complain);
     const add = () => this.batches.add(task);
     return this.calls.track(this.hooks.length ? aroundEnqueue(this.hooks, this.calls.logger, [task], add) : add());
   }
@@ -65,8 +68,8 @@ export class Producer {
    * BatchError. With `atomic`, it adds all or none, up to 1,000, and throws the error of one that is refused.
    */
   async enqueueMany(tasks: Iterable<NewTask>, options?: {atomic?: boolean}): Promise<Receipt[]> {
-    const {atomic} = checked("client.enqueueMany", options, {atomic: FLAG});
-    const all = listOf(tasks, checkedTask);
+    const {complain} = this.calls, {atomic} = checked("client.enqueueMany", options, {atomic: FLAG}, complain);
+    const all = listOf(tasks, (task) => checkedTask(task, complain), complain);
     return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, all, async () => {
       if (atomic) return this.batches.addAtomically(all);
       const outcomes = await this.batches.addMany(all);
@@ -80,7 +83,7 @@ export class Producer {
    * so give a purge or a redrive a request_id.
    */
   async call<Response = Record<string, unknown>>(method: string, path: string, request?: object): Promise<Response> {
-    if (/^(GET|DELETE)$/i.test(method) && Object.keys(request ?? {}).length) throw new TypeError(`${method} takes its fields in the path, after a "?"`);
+    if (/^(GET|DELETE)$/i.test(method) && Object.keys(request ?? {}).length) this.calls.complain(`${method} takes its fields in the path, after a "?"`);
     return this.calls.call(method, path.replace(/^\/?(v1\/)?/, ""), request);
   }
 
@@ -90,11 +93,11 @@ export class Producer {
     this.calls.cluster.close();
   }
 }
-limitArguments(Producer.prototype, {queue: 2, enqueue: 1, enqueueMany: 2, call: 3, close: 0});
+limitArguments(Producer.prototype, {queue: 2, enqueue: 1, enqueueMany: 2, call: 3, close: 0}, (client) => client.calls);
 
 /** A logger that fails, at once or later, must not fail the work. */
 function harmless(logger: Logger): Logger {
-  const write = async (level: keyof Logger, message: string) => (logger[level] ?? logger.warn).call(logger, message);
+  const write = async (level: keyof Logger, message: string) => (logger[level] ?? logger.warn ?? console.warn).call(logger, message);
   const at = (level: keyof Logger) => (message: string) => void write(level, message).catch(() => undefined);
   return {warn: at("warn"), error: at("error")};
 }
@@ -111,7 +114,15 @@ function isHook(hook: Record<string, unknown>): boolean {
 export const PRODUCER_OPTIONS: Record<keyof ProducerOptions, Rule> = {
   servers: [(value) => typeof value === "string" || Array.isArray(value), "a string or a list"],
   token: TEXT,
-  timeout: timeFrom(1),
-  hooks: [(value) => Symbol.iterator in Object(value) && [...value as []].every(isHook), "a list of objects with aroundEnqueue or aroundHandler"],
-  logger: [(value) => typeof Object(value).warn === "function", "an object with warn and error, such as console"],
+  timeout: [(value) => typeof value === "number" && value > 0, "a number of milliseconds, above 0"],
+  hooks: [(value) => Symbol.iterator in Object(value), "a list of objects with aroundEnqueue or aroundHandler"],
+  logger: tolerated([(value) => typeof Object(value).warn === "function", "an object with warn and error, such as console"]),
 };
+
+/** @internal Checks the arguments of a client. The problems wait until it has its logger. */
+export function clientOptions<Options extends object>(given: unknown[], rules: Record<keyof Options, Rule>): [Options, string[]] {
+  const problems: string[] = [], note = (problem: string) => problems.push(problem);
+  const [options] = checkedArguments("Client", given, 1, note);
+  if (options && typeof options !== "object") throw new TypeError('a client takes its options as an object, such as {servers: "10.0.0.1:8080"}');
+  return [checked("a client", options as Options, rules, note, "refuse"), problems];
+}

@@ -93,7 +93,7 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /** @internal */
   constructor(protected readonly client: Owner, name: string, options?: QueueOptions) {
-    const {format = "json"} = checked("a queue", options, {format: oneOf("json", "text", "bytes")});
+    const {format = "json"} = checked("a queue", options, {format: oneOf("json", "text", "bytes")}, client.calls.complain);
     [this.name, this.format, this.path] = [nameOf("queue", name), format, `queues/${name}`];
   }
 
@@ -104,7 +104,7 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /** Adds any number of tasks with the same options, in order. If some are refused, it throws a BatchError. */
   async enqueueMany(items: Iterable<Data>, options?: Omit<TaskOptions, "id">): Promise<Receipt[]> {
-    return this.client.enqueueMany(listOf(items, (data) => this.prepare(data, options)));
+    return this.client.enqueueMany(listOf(items, (data) => this.prepare(data, options), this.client.calls.complain));
   }
 
   /** Only prepares a task: for Client.enqueueMany, a set, a schedule, or a handler's addNext. */
@@ -115,14 +115,15 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   private prepare(data: Data, options?: TaskOptions): NewTask {
-    if (prepared.has(Object(data))) throw new TypeError("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
-    return {queue: this.name, payload: encode(data, this.format), options: copyOf(options)};
+    const {complain} = this.client.calls;
+    if (prepared.has(Object(data))) complain("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
+    return {queue: this.name, payload: encode(data, this.format), options: copyOf(options, complain)};
   }
 
   /** Waits until the task has ended, and returns its handler's result. Throws TaskFailed, ResultLost or NotDone. */
   async wait(task: Label | Receipt, options?: WaitOptions): Promise<Result> {
     const id = this.idOf(task), client = this.client;
-    return waitFor(`task ${id}`, options, async (until, signal) => {
+    return waitFor(client.calls, `task ${id}`, options, async (until, signal) => {
       for (let pause = POLL_FIRST; ; pause = Math.min(2 * pause, POLL_MOST)) {
         const places = Number(client.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - now(), WAIT_MOST));
         client.waits += places;
@@ -188,7 +189,7 @@ export class Queue<Data = unknown, Result = unknown> {
   }
 
   private async change(changes: object): Promise<QueueSettings> {
-    const {body, mask} = updateOf(changes), calls = this.client.calls;
+    const calls = this.client.calls, {body, mask} = updateOf(changes, calls.complain);
     const update = () => mask ? calls.call<StatsMessage>("PATCH", `${this.path}?update_mask=${mask}`, body) : calls.call<StatsMessage>("GET", this.path);
     const found = await unlessUnknown(update());
     if (found) return settingsIn(found.settings);
@@ -214,7 +215,8 @@ export class Queue<Data = unknown, Result = unknown> {
     }
   }
 }
-limitArguments(Queue.prototype, {enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1});
+limitArguments(Queue.prototype, {enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1},
+  (queue) => queue["client"].calls);
 
 async function unlessUnknown<Value>(call: Promise<Value>): Promise<Value | undefined> {
   try {

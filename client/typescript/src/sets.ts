@@ -38,9 +38,10 @@ export class Sets {
 
   /** Tasks join it with the option `set`. If the follow-up has that option too, this set is inside that one. A repeat has no effect. */
   async open(name: string, followUp: NewTask, options?: SetOptions): Promise<TaskSet> {
-    const {abandonAfter, countRedriven} = checked("a set", options, {abandonAfter: TIME, countRedriven: FLAG});
-    return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, [checkedTask(followUp)], () => this.ask("POST", "sets", {
-      name: nameOf("set", name), queue: followUp.queue, task: messageOf(followUp), count_redriven: countRedriven,
+    const {abandonAfter, countRedriven} = checked("a set", options, {abandonAfter: TIME, countRedriven: FLAG}, this.calls.complain);
+    const task = checkedTask(followUp, this.calls.complain);
+    return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, [task], () => this.ask("POST", "sets", {
+      name: nameOf("set", name), queue: task.queue, task: messageOf(task), count_redriven: countRedriven,
       abandon_after: abandonAfter === undefined ? undefined : durationOf("abandonAfter", abandonAfter),
     })));
   }
@@ -66,7 +67,7 @@ export class Sets {
 
   /** Waits until it has finished, even if members have failed. */
   async wait(name: string, options?: WaitOptions): Promise<TaskSet> {
-    return waitFor(`set ${name}`, options, async (until, signal) => {
+    return waitFor(this.calls, `set ${name}`, options, async (until, signal) => {
       for (let pause = POLL_FIRST; ; pause = Math.min(pause * 1.5, POLL_MOST)) {
         const set = await this.ask("GET", `sets/${nameOf("set", name)}`, undefined, {signal, isPoll: true});
         if (set.state === "finished") return set;
@@ -80,7 +81,7 @@ export class Sets {
     return setIn((await this.calls.call<{set: SetMessage}>(method, path, request, options)).set);
   }
 }
-limitArguments(Sets.prototype, {open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2});
+limitArguments(Sets.prototype, {open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2}, (sets) => sets["calls"]);
 
 function setIn(set: SetMessage): TaskSet {
   return {

@@ -1,7 +1,11 @@
 // Ends a wait at its own timeout, also while its calls get no answer.
+//
+// Many waits take turns, and one whose turn comes late may find that its task had ended in time. So none is cut off while
+// that line moves.
 
+import type {Calls} from "./calls.js";
 import {NotDone} from "./errors.js";
-import {checked, SIGNAL, TIME} from "./options.js";
+import {checked, SIGNAL, TIME, tolerated} from "./options.js";
 import {deadline, now} from "./timers.js";
 
 const LAST_ANSWER = 200;  // the node ends the wait at the timeout, and its answer has to come back
@@ -15,14 +19,19 @@ export interface WaitOptions {
 }
 
 /** `wait` gets the time at which it should give up by itself. */
-export async function waitFor<Value>(what: string, options: WaitOptions | undefined,
+export async function waitFor<Value>(calls: Calls, what: string, options: WaitOptions | undefined,
                                      wait: (until: number, signal?: AbortSignal) => Promise<Value>): Promise<Value> {
-  const {timeout = Infinity, signal} = checked("a wait", options, {timeout: TIME, signal: SIGNAL});
-  if (timeout >= 2 ** 31) return wait(now() + timeout, signal);
+  const {timeout: given = Infinity, signal} = checked("a wait", options, {timeout: tolerated(TIME), signal: SIGNAL}, calls.complain);
+  const timeout = Number(given);
+  if (!(timeout < 2 ** 31)) return wait(now() + timeout, signal);
   signal?.throwIfAborted();
   const controller = new AbortController(), passOn = () => controller.abort(signal?.reason);
-  const cancel = deadline(Math.max(timeout + LAST_ANSWER, FIRST_ANSWER),
-    () => controller.abort(new NotDone(`no node has said within ${timeout} ms whether ${what} has ended`)));
+  const expire = () => {
+    const left = calls.polledAt + FIRST_ANSWER - now();
+    if (left > 0) cancel = deadline(left, expire);
+    else controller.abort(new NotDone(`no node has said within ${timeout} ms whether ${what} has ended`));
+  };
+  let cancel = deadline(Math.max(timeout + LAST_ANSWER, FIRST_ANSWER), expire);
   signal?.addEventListener("abort", passOn);
   try {
     return await wait(now() + timeout, controller.signal);

@@ -99,12 +99,12 @@ export class Worker {
   constructor(private readonly client: Owner, {name, format}: {name: string; format: Format},
               private readonly handler: Handler<unknown, unknown>, private readonly options: WorkerOptions) {
     if (typeof handler !== "function" || /Generator/.test(handler.constructor.name)) throw new TypeError("the handler must be a function, and no generator");
-    this.options = checked("a worker", options, OPTIONS);
+    this.options = checked("a worker", options, OPTIONS, client.calls.complain, "refuse");
     if (client.isClosed) throw closed();
     const {concurrency = 1, lease, prefetch, stuck = 30_000, backoff, signal} = this.options;
     [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new Reserve(prefetch, concurrency)];
-    const {logger, timeout} = client.calls;
-    this.surroundings = {queue: name, format, logger, backoff, report: (token, progress) => this.send({kind: "progress", token, progress})};
+    const {logger, complain, timeout} = client.calls;
+    this.surroundings = {queue: name, format, logger, complain, backoff, report: (token, progress) => this.send({kind: "progress", token, progress})};
     this.done = new Promise((resolve, reject) => this.end = () => {
       client.workers.delete(this);
       atWork.delete(this);
@@ -270,14 +270,14 @@ export class Worker {
     const limit = leased.time_limit && millisecondsIn(leased.time_limit);
     if (limit && limit < 2 ** 31) running.timer = after(since + limit - now(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
     this.handle(attempt).then(
-      (value) => this.finish(running, () => attempt.succeeded(value)),
+      () => this.finish(running, () => attempt.succeeded()),
       (error) => this.finish(running, () => running.state === "hurried" ? attempt.returned({reason: "the worker was stopped"}) : attempt.failed(error)));
   }
 
   private async handle(attempt: Attempt): Promise<unknown> {
     const hooks = this.client.hooks;
     const inner = async () => {
-      const value = await this.handler(attempt), next = attempt.takeNext();
+      const value = await this.handler(attempt), next = attempt.takeOver(value);
       if (next.length) await aroundEnqueue(hooks, this.surroundings.logger, next, async () => undefined);
       return value;
     };
@@ -319,4 +319,4 @@ export class Worker {
     this.schedule();
   }
 }
-limitArguments(Worker.prototype, {stop: 0});
+limitArguments(Worker.prototype, {stop: 0}, (worker) => worker["client"].calls);

@@ -34,22 +34,73 @@ function intercepted(send, timeout) {
   return new FetchClient({servers, fetch: own, timeout, logger}).queue(name);
 }
 
-export async function everyOptionIsObeyedOrRefused() {
-  const later = {delay: HOUR}, task = queue.task(1), worker = queue.work(never);
+export async function whatAnyReleaseAcceptedGetsOneWarning() {
+  const later = {delay: HOUR}, task = queue.task(1), done = await queue.enqueue(1), worker = queue.work(() => 7);
+  const warnsOnce = async (call, times) => {
+    const own = new Client({logger});
+    warnings.length = 0;
+    for (let time = 0; time < times; time++) await call(own.queue(name), own);
+    assert.equal(warnings.filter((line) => line.includes("only once")).length, 1, `${call}: ${warnings}`);
+    await own.close();
+  };
+  assert.equal(await queue.wait(done), 7);
+  await worker.stop();
   for (const call of [
-    () => queue.enqueue("name", {}, later), () => queue.enqueue(1, 500), () => queue.enqueue(1, new Date()), () => queue.enqueueMany(never()),
-    () => client.enqueue(task, later), () => client.enqueue({...task, ...later}), () => client.enqueueMany([task], later),
-    () => client.enqueueMany([task], {atomic: "no"}), () => queue.wait("a", 500), () => queue.wait("a", AbortSignal.abort()),
-    () => queue.wait("a", {timeout: "5"}), () => queue.cancel("a", "b"), () => queue.configure({rate: {perSecond: 1, duration: 5}}),
-    () => client.sets.open(name, task, later), () => client.sets.list({state: "open"}), () => client.schedules.run(name, later),
-    () => client.call("GET", "queues", {page_size: 1}), () => client.close(true),
-  ]) await assert.rejects(call, TypeError, String(call));
+    (jobs) => jobs.enqueue("name", {}, later), (jobs) => jobs.enqueue(1, 500), (jobs) => jobs.enqueue(1, new Date()), (jobs) => jobs.enqueue(1, []),
+    (jobs) => jobs.enqueue(task), (jobs) => jobs.enqueue(1, {headers: true}), (jobs) => jobs.enqueueMany(never()), (jobs) => jobs.wait(done, 500),
+    (jobs) => jobs.wait(done, AbortSignal.abort()), (jobs) => jobs.wait(done, {timeout: "90000"}), (jobs) => jobs.cancel("a", "b"),
+    (jobs) => jobs.configure({rate: {perSecond: 1000, duration: 5}}), (jobs) => jobs.work(turn, 5).stop(), (jobs) => jobs.work(turn).stop({grace: 1}),
+    (_, own) => own.enqueue(task, later), (_, own) => own.enqueue({...task, row: 1}), (_, own) => own.enqueueMany([task], later),
+    (_, own) => own.enqueueMany([task], {atomic: 1}), (_, own) => own.sets.open(name, task, later), (_, own) => own.sets.list({state: "open"}),
+    (_, own) => own.schedules.set(name, task, {every: HOUR, missed: "SKIP"}), (_, own) => own.schedules.run(name, later),
+    (_, own) => own.queue(name, {name, size: 1}), (_, own) => own.queue(name, "text"), (_, own) => own.close(true),
+  ]) await warnsOnce(call, 2);
+  writeFileSync(name, "unused");
+  for (const options of [
+    {discover: 0}, {hooks: [false]}, {hooks: [never]}, {hooks: [{aroundHandler: never, aroundEnque: never}]}, {token: "", tokenFile: name},
+  ]) await warnsOnce(() => new Client({logger, ...options}).queue(name).enqueue(1), 1);
+  for (const error of [new Snooze(1, {wholeGroup: true}), new Snooze(1, "", {group: true}), new Retry("5"), new Reject("", later)]) {
+    await warnsOnce(async (_, own) => {
+      const jobs = own.queue(`${name}-failing`);
+      jobs.work((each) => each.attempt + each.snoozes > 1 || Promise.reject(error));
+      assert.equal(await jobs.wait(await jobs.enqueue(1)).catch(() => false), error.name !== "Reject");
+    }, 1);
+  }
+}
+
+export async function whatWasHandedOverIsSafeFromLaterChanges() {
+  const result = ["right"], at = new Date(0), next = client.queue(`${name}-next`), task = next.task(1, {id: "a", at});
+  const own = new Client({hooks: [{
+    aroundEnqueue: (tasks, go) => turn().then(() => go(tasks[0].options.headers.hook = "yes")),
+    aroundHandler: (_, go) => go().then(() => result.pop()),
+  }]});
+  at.setTime(Date.now() + HOUR);
+  const named = (id) => Object.assign(task.options, {id}) && task;
+  await Promise.all([own.enqueue(task), own.enqueueMany([named("b")]), own.enqueue(named("c"))]);
+  own.queue(name).work(({addNext}) => {
+    for (const id of "de") addNext(named(id));
+    return result;
+  });
+  assert.deepEqual(await queue.wait(await queue.enqueue(1)), ["right"]);
+  assert.deepEqual([(await next.stats()).ready, task.options.headers], [5, {}]);
+  await own.close();
+}
+
+export async function aLongLineOfWaitsFindsItsFinishedTasks() {
+  const answer = () => new Response(JSON.stringify({end: "TASK_END_DONE", result_text: "7"}));
+  const far = intercepted(() => new Promise((resolve) => setTimeout(resolve, 50)).then(answer));
+  await far.wait("a");
+  const results = await Promise.all(Array.from({length: 500}, () => far.wait("a", {timeout: 0})));
+  assert.deepEqual(new Set(results), new Set([7]));
+}
+
+export async function otherOptionsAreObeyedOrRefused() {
+  const later = {delay: HOUR}, worker = queue.work(never);
   for (const call of [
-    () => client.queue(name, later), () => client.queue(name, "text"), () => queue.work(never, 5), () => worker.stop({grace: 1}),
-    () => new Client({}, later), () => new Client({discover: "no"}), () => new Client({hooks: [never]}), () => new Client({logger: never}),
-    () => new Client({hooks: [{aroundEnqueue: never, aroundHandle: never}]}), () => new Snooze(1, {wholeGroup: true}),
-    () => new Snooze(1, "", {group: true}), () => new Retry(later), () => new Reject("", later),
-  ]) assert.throws(call, TypeError, String(call));
+    () => queue.enqueue(1, {dealy: 1}), () => queue.enqueue(1, "name"), () => queue.enqueueMany("ab"), () => queue.work(never, later),
+    () => client.queue(name, {format: "xml"}), () => new Client(later), () => new Client(servers),
+    () => client.schedules.set(name, queue.task(1), {every: HOUR, tz: "UTC"}),
+  ]) await assert.rejects(async () => call(), TypeError, String(call));
   await worker.stop("SIGTERM", 15);
   const receipts = await Promise.all([1, 2].map(queue.enqueue.bind(queue)));
   receipts.push(await queue.enqueue(3, Object.create(later)), await queue.enqueue(4, false));
@@ -100,10 +151,12 @@ export async function closeWaitsForEveryChange() {
   }
 }
 
-export async function aTaskIsNoPayloadButItsLookalikeIs() {
+export async function aTaskAsAPayloadGetsAWarningButItsLookalikeNone() {
   const task = queue.task(1, {delay: HOUR});
-  await assert.rejects(queue.enqueueMany([task]), /client.enqueueMany/);
   assert.equal((await queue.status(await queue.enqueue({...task}))).state, "ready");
+  assert.doesNotMatch(warnings.join(), /client.enqueueMany/);
+  await queue.enqueueMany([task]);
+  assert.match(warnings.join(), /client.enqueueMany/);
 }
 
 export async function aHookCannotFailAnEnqueueThatHasSucceeded() {

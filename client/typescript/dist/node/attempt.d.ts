@@ -2,12 +2,13 @@ import type { Logger } from "./calls.js";
 import { Task } from "./delivery.js";
 import { Content, Format } from "./encoding.js";
 import { Leased, Nack, Outcome, Report } from "./keeper_messages.js";
+import type { Complain } from "./options.js";
 import { NewTask } from "./tasks.js";
 export interface Surroundings {
     queue: string;
     format: Format;
     logger: Logger;
-    hasWarnedOfProgress?: boolean;
+    complain: Complain;
     backoff?(attempt: number, error: unknown): number;
     report(token: string, progress: Report): void;
 }
@@ -35,11 +36,11 @@ export declare class Attempt implements Task {
     readonly addNext: (...tasks: NewTask[]) => void;
     /** Call this before the handler. */
     readPayload(): void;
-    /** Call this after the handler. */
-    takeNext(): NewTask[];
+    /** Call this as soon as the handler has returned, because the program can change the value later. Returns the next tasks. */
+    takeOver(value: unknown): NewTask[];
     abort(reason: Error): void;
     /** The work is done, so it never asks for another attempt. */
-    succeeded(value: unknown): Outcome;
+    succeeded(): Outcome;
     failed(error: unknown): Outcome;
     returned(nack: Nack): Outcome;
     /** A wrong report must not fail the work. */

@@ -18,6 +18,7 @@ const REPORT_INTERVAL = 100;
 class Attempt {
     constructor(leased, around) {
         this.#next = [];
+        this.#result = {};
         this.#reportedAt = -Infinity;
         this.#isOver = false;
         // Handlers can take these two out of their task.
@@ -45,7 +46,7 @@ class Attempt {
         this.addNext = (...tasks) => {
             if (this.#isOver)
                 throw new TypeError("addNext() comes too late: the handler has ended");
-            this.#next.push(...tasks.map(tasks_js_1.checkedTask));
+            this.#next.push(...tasks.map((task) => (0, tasks_js_1.checkedTask)(task, this.#around.complain)));
         };
         [this.#leased, this.#around] = [leased, around];
         this.queue = around.queue;
@@ -58,6 +59,7 @@ class Attempt {
     #leased;
     #around;
     #next;
+    #result;
     #controller;
     #report;
     #reportedAt;
@@ -85,8 +87,9 @@ class Attempt {
             throw new delivery_js_1.Reject(`its payload is not ${this.#around.format === "json" ? "JSON" : "UTF-8"}; see the queue's option format`, { cause: error });
         }
     }
-    /** Call this after the handler. */
-    takeNext() {
+    /** Call this as soon as the handler has returned, because the program can change the value later. Returns the next tasks. */
+    takeOver(value) {
+        this.#result = this.resultOf(value);
         this.#isOver = true;
         return this.#next;
     }
@@ -94,7 +97,7 @@ class Attempt {
         (this.#controller ??= new AbortController()).abort(reason);
     }
     /** The work is done, so it never asks for another attempt. */
-    succeeded(value) {
+    succeeded() {
         let next;
         try {
             if (this.#next.length > NEXT_MOST)
@@ -105,9 +108,15 @@ class Attempt {
         catch (error) {
             return this.failed(new delivery_js_1.Reject(keeper_messages_js_1.NEXT_REFUSED + error.message));
         }
-        return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result: this.resultOf(value), next };
+        const problem = this.#result.result_problem;
+        if (problem)
+            this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
+        return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result: this.#result, next };
     }
     failed(error) {
+        const mistake = delivery_js_1.mistakes.get(error);
+        if (mistake)
+            this.#around.complain(mistake);
         const chosen = error instanceof delivery_js_1.Snooze || error instanceof delivery_js_1.Retry || error instanceof delivery_js_1.Reject;
         const reason = (0, encoding_js_1.forPeople)(chosen && error.message ? String(error.message) : (0, reasons_js_1.summaryOf)(error), REASON_MOST);
         if (error instanceof delivery_js_1.Snooze) {
@@ -126,9 +135,7 @@ class Attempt {
     }
     /** A wrong report must not fail the work. */
     warnOfProgress() {
-        if (!this.#around.hasWarnedOfProgress)
-            this.#around.logger.warn("fila: task.progress() takes two numbers and a note, and leaves out anything else");
-        this.#around.hasWarnedOfProgress = true;
+        this.#around.complain("task.progress() takes two numbers and a note, and leaves out anything else");
     }
     resultOf(value) {
         let problem;
@@ -142,7 +149,6 @@ class Attempt {
         catch (error) {
             problem = (0, encoding_js_1.forPeople)(`the result can't be encoded: ${(0, reasons_js_1.summaryOf)(error)}`, 200);
         }
-        this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
         return { result_problem: problem };
     }
     /** The queue's backoff applies if the program names no delay, or a wrong one, such as NaN from a missing header. */

@@ -29,6 +29,8 @@ export declare class Calls {
     readonly timeout: number;
     readonly logger: Logger;
     private readonly habits;
+    /** When a node last answered a poll. */
+    polledAt: number;
     private warnedAt;
     private readonly warnedOf;
     private readonly turns;
@@ -40,6 +42,8 @@ export declare class Calls {
     });
     /** For the warnings of nodes. A keeper passes them on to its client. */
     readonly warnOnce: Warn;
+    /** For the program's mistakes that don't stop a call. */
+    readonly complain: (problem: string) => void;
     /** `path` follows /v1/. Throws a FilaError. */
     call<Response>(method: string, path: string, request?: object, options?: CallOptions): Promise<Response>;
     /** Lets flush() wait for a change that takes more than one call. */

@@ -21,6 +21,8 @@ class Calls {
         this.timeout = timeout;
         this.logger = logger;
         this.habits = habits;
+        /** When a node last answered a poll. */
+        this.polledAt = -Infinity;
         this.warnedAt = -Infinity;
         this.warnedOf = new Set();
         // Apart, so that polling holds up no other call. Those who make long waits limit them themselves.
@@ -33,6 +35,8 @@ class Calls {
             this.warnedOf.add(reason);
             this.logger.warn(text);
         };
+        /** For the program's mistakes that don't stop a call. */
+        this.complain = (problem) => this.warnOnce(problem, `fila: ${problem} (logged only once)`);
     }
     /** `path` follows /v1/. Throws a FilaError. */
     call(method, path, request, options = {}) {
@@ -75,6 +79,8 @@ class Calls {
                         slowAt = (0, timers_js_1.now)() + patience + wait + transfer;
                         const limit = Math.min(slowAt + 3 * node.roundTrip, until() + overtime) - (0, timers_js_1.now)();
                         const answer = await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
+                        if (options.isPoll)
+                            this.polledAt = (0, timers_js_1.now)();
                         (0, warnings_js_1.reportWarnings)(request, answer, this.habits.warnOnce ?? this.warnOnce);
                         return answer;
                     });

@@ -8,5 +8,5 @@ export interface ClientOptions extends ProducerOptions {
 }
 /** Adds tasks and reads their results. It uses only the addresses that you give, and does nothing between calls. */
 export declare class Client extends Producer {
-    constructor(options: ClientOptions);
+    constructor(...given: [options: ClientOptions]);
 }

@@ -22,7 +22,7 @@ export interface ClientOptions extends ProducerOptions {
 }
 /** Adds tasks, waits for their results, and runs workers. It connects at its first call. */
 export declare class Client extends Producer {
-    constructor(options?: ClientOptions);
+    constructor(...given: [options?: ClientOptions]);
     queue<Data = unknown, Result = unknown>(name: string, options?: QueueOptions): Queue<Data, Result>;
     /** Stops its workers first. */
     close(): Promise<void>;

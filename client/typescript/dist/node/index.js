@@ -35,11 +35,12 @@ const CLIENT_OPTIONS = {
 };
 /** Adds tasks, waits for their results, and runs workers. It connects at its first call. */
 class Client extends producer_js_1.Producer {
-    constructor(options = {}) {
-        (0, options_js_1.checkedArguments)("Client", [...arguments], 1);
-        options = (0, options_js_1.checked)("a client", options, CLIENT_OPTIONS);
+    constructor(...given) {
+        const [options, problems] = (0, producer_js_1.clientOptions)(given, CLIENT_OPTIONS);
+        if (options.token !== undefined && options.tokenFile)
+            problems.push("a client with both token and tokenFile sends token");
         const connection = connectionOf(options);
-        super(connection.urls, new node_transport_js_1.NodeTransport(connection.files), { discover: connection.discover, lasting: true }, options);
+        super(connection.urls, new node_transport_js_1.NodeTransport(connection.files), { discover: connection.discover, lasting: true }, options, problems);
         /** @internal Those that run. */
         this.workers = new Set();
         /** @internal */
@@ -57,7 +58,7 @@ class Client extends producer_js_1.Producer {
     }
 }
 exports.Client = Client;
-(0, options_js_1.limitArguments)(Client.prototype, { queue: 2, close: 0 });
+(0, options_js_1.limitArguments)(Client.prototype, { queue: 2, close: 0 }, (client) => client.calls);
 class Queue extends queue_js_1.Queue {
     /** Starts a worker, which runs until it is stopped. The handler's return value is the task's result. */
     work(handler, options = {}) {
@@ -66,10 +67,8 @@ class Queue extends queue_js_1.Queue {
     }
 }
 exports.Queue = Queue;
-(0, options_js_1.limitArguments)(Queue.prototype, { work: 2 });
+(0, options_js_1.limitArguments)(Queue.prototype, { work: 2 }, (queue) => queue["client"].calls);
 function connectionOf(options) {
-    if (options.token !== undefined && options.tokenFile)
-        throw new TypeError("a client takes either token or tokenFile");
     const env = process.env;
     const { tlsCa = env.FILA_CLIENT_TLS_CA, tlsCert = env.FILA_CLIENT_TLS_CERT, tlsKey = env.FILA_CLIENT_TLS_KEY, token, tokenFile = token === undefined ? env.FILA_CLIENT_TOKEN_FILE : undefined, servers = env.FILA_HTTP_SERVERS || LOCAL_SERVERS, } = options;
     const urls = (0, transport_js_1.urlsOf)(servers, Boolean(tlsCa || tlsCert));

@@ -1,12 +1,14 @@
 "use strict";
-// An option or argument is obeyed or refused. A mistyped one, or one of another library, must not be ignored.
+// No option or argument is ignored in silence. What any release has accepted gets a warning, and the rest is refused.
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.limitArguments = exports.checkedArguments = exports.checked = exports.unknownOption = exports.valuesOf = exports.isPlain = exports.tagOf = exports.timeFrom = exports.countFrom = exports.oneOf = exports.TIME = exports.SIGNAL = exports.FUNCTION = exports.FLAG = exports.TEXT = exports.CHECKED_LATER = void 0;
+exports.limitArguments = exports.checkedArguments = exports.checked = exports.unknownOption = exports.valuesOf = exports.isPlain = exports.tagOf = exports.timeFrom = exports.countFrom = exports.oneOf = exports.TIME = exports.SIGNAL = exports.FUNCTION = exports.FLAG = exports.TEXT = exports.CHECKED_LATER = exports.tolerated = void 0;
+const tolerated = ([holds, wanted]) => [holds, wanted, true];
+exports.tolerated = tolerated;
 exports.CHECKED_LATER = [() => true, ""];
 exports.TEXT = [(value) => typeof value === "string", "a string"];
-exports.FLAG = [(value) => typeof value === "boolean", "true or false"];
+exports.FLAG = (0, exports.tolerated)([(value) => typeof value === "boolean", "true or false"]);
 exports.FUNCTION = [(value) => typeof value === "function", "a function"];
-exports.SIGNAL = [(value) => typeof Object(value).addEventListener === "function" && "aborted" in Object(value), "an AbortSignal"];
+exports.SIGNAL = [(value) => typeof Object(value).addEventListener === "function", "an AbortSignal"];
 exports.TIME = [(value) => typeof value === "number" && !Number.isNaN(value), "a number of milliseconds"];
 const oneOf = (...words) => [(value) => words.includes(value), `one of "${words.join('", "')}"`];
 exports.oneOf = oneOf;
@@ -22,13 +24,14 @@ exports.tagOf = tagOf;
 const isPlain = (value) => (0, exports.tagOf)(value) === "Object" && !Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value);
 exports.isPlain = isPlain;
 /** The values that are given, inherited ones too. False means none, as in `isLate && {delay}`. */
-function valuesOf(owner, options, names) {
+function valuesOf(owner, options, names, complain) {
     const values = {}, all = Object(options);
     if (!isGiven(options) || options === false)
         return values;
-    const inherited = (0, exports.isPlain)(options) ? [] : names.filter((name) => name in all);
+    let inherited = (0, exports.isPlain)(options) ? [] : names.filter((name) => name in all);
     if ((0, exports.tagOf)(options) !== "Object" && (Symbol.iterator in all || !inherited.length)) {
-        throw new TypeError(`${owner} takes its options as an object, not as ${(0, exports.tagOf)(options)}; it has ${names.join(", ")}`);
+        complain(`${owner} takes its options as an object, not as ${(0, exports.tagOf)(options)}; it has ${names.join(", ")}`);
+        inherited = [];
     }
     for (const name of Object.keys(all).concat(inherited))
         if (isGiven(all[name]))
@@ -41,20 +44,26 @@ function unknownOption(owner, name, known) {
 }
 exports.unknownOption = unknownOption;
 /** Returns a copy without null and undefined, which mean the default. */
-function checked(owner, options, rules) {
-    const values = valuesOf(owner, options, Object.keys(rules));
-    for (const [name, value] of Object.entries(values)) {
-        if (!Object.hasOwn(rules, name))
-            throw unknownOption(owner, name, rules);
-        const [holds, wanted] = rules[name];
-        if (!holds(value))
-            throw new TypeError(`${name} of ${owner} must be ${wanted}`);
+function checked(owner, options, rules, complain, ifUnknown = "warn") {
+    const values = valuesOf(owner, options, Object.keys(rules), complain);
+    const unknown = Object.keys(values).filter((name) => !Object.hasOwn(rules, name));
+    if (unknown.length && ifUnknown === "refuse")
+        throw unknownOption(owner, unknown[0], rules);
+    if (unknown.length && (0, exports.tagOf)(options) === "Object")
+        complain(`${owner} ignores ${unknown.join(", ")}; it has ${Object.keys(rules).join(", ")}`);
+    for (const [name, [holds, wanted, isTolerated]] of Object.entries(rules)) {
+        if (!(name in values) || holds(values[name]))
+            continue;
+        const problem = `${name} of ${owner} must be ${wanted}`;
+        if (!isTolerated)
+            throw new TypeError(problem);
+        complain(problem);
     }
     return values;
 }
 exports.checked = checked;
 /** Returns those that are meant for the function. As a callback, it also gets some that nobody has written. */
-function checkedArguments(name, given, most) {
+function checkedArguments(name, given, most, complain) {
     const [first, key, list] = given;
     const isFromLoop = given.length === 3 && (Array.isArray(list) ? typeof key === "number" && Object.is(list[key], first)
         : (list instanceof Set || list instanceof Map) && list.has(key));
@@ -64,22 +73,16 @@ function checkedArguments(name, given, most) {
     const isFromEvent = most === 0 && (typeof first === "string" ? first.startsWith("SIG") : !first || (typeof first === "object" && !(0, exports.isPlain)(first)));
     if (given.length <= most || isFromEvent || !given.slice(most).some(isGiven))
         return given;
-    throw new TypeError(`${name}() takes ${most ? `at most ${most}` : "no"} argument${most === 1 ? "" : "s"}, but got ${given.length}`);
+    complain(`${name}() takes ${most ? `at most ${most}` : "no"} argument${most === 1 ? "" : "s"}, and ignores the rest`);
+    return given;
 }
 exports.checkedArguments = checkedArguments;
-/** Makes these methods refuse more than so many arguments. */
-function limitArguments(prototype, limits) {
+/** Makes these methods warn of more than so many arguments. */
+function limitArguments(prototype, limits, callsOf) {
     for (const [name, most] of Object.entries(limits)) {
         const method = Reflect.get(prototype, name);
         Reflect.set(prototype, name, function (...given) {
-            try {
-                return method.apply(this, checkedArguments(name, given, most));
-            }
-            catch (error) {
-                if ((0, exports.tagOf)(method) === "AsyncFunction")
-                    return Promise.reject(error);
-                throw error;
-            }
+            return method.apply(this, checkedArguments(name, given, most, (problem) => callsOf(this).complain(problem)));
         });
     }
 }

@@ -1,7 +1,7 @@
 "use strict";
 // What a client can do in every runtime. index.ts adds workers.
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.PRODUCER_OPTIONS = exports.Producer = void 0;
+exports.clientOptions = exports.PRODUCER_OPTIONS = exports.Producer = void 0;
 const batches_js_1 = require("./batches.js");
 const calls_js_1 = require("./calls.js");
 const cluster_js_1 = require("./cluster.js");
@@ -15,12 +15,17 @@ const tasks_js_1 = require("./tasks.js");
 const HOOK_METHODS = ["aroundEnqueue", "aroundHandler"];
 class Producer {
     /** @internal */
-    constructor(urls, transport, habits, options) {
+    constructor(urls, transport, habits, options, problems) {
         /** @internal The calls of Queue.wait that are open. */
         this.waits = 0;
         const { timeout = 30000, hooks = [], logger = console } = options;
         this.calls = new calls_js_1.Calls(new cluster_js_1.Cluster(urls, transport, habits), transport, timeout, harmless(logger));
-        this.hooks = [...hooks];
+        const given = [...hooks];
+        this.hooks = given.filter(Boolean);
+        if (!given.every(isHook))
+            this.calls.complain("a hook must be an object with aroundEnqueue or aroundHandler; anything else is ignored");
+        for (const problem of problems)
+            this.calls.complain(problem);
         this.batches = new batches_js_1.Batches(this.calls);
         this.sets = new sets_js_1.Sets(this.calls, this.hooks);
         this.schedules = new schedules_js_1.Schedules(this.calls);
@@ -31,7 +36,7 @@ class Producer {
     }
     /** As Queue.enqueue, for a task from Queue.task(). */
     async enqueue(task) {
-        (0, tasks_js_1.checkedTask)(task);
+        task = (0, tasks_js_1.checkedTask)(task, this.calls.complain);
         const add = () => this.batches.add(task);
         return this.calls.track(this.hooks.length ? (0, hooks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, [task], add) : add());
     }
@@ -40,8 +45,8 @@ class Producer {
      * BatchError. With `atomic`, it adds all or none, up to 1,000, and throws the error of one that is refused.
      */
     async enqueueMany(tasks, options) {
-        const { atomic } = (0, options_js_1.checked)("client.enqueueMany", options, { atomic: options_js_1.FLAG });
-        const all = (0, tasks_js_1.listOf)(tasks, tasks_js_1.checkedTask);
+        const { complain } = this.calls, { atomic } = (0, options_js_1.checked)("client.enqueueMany", options, { atomic: options_js_1.FLAG }, complain);
+        const all = (0, tasks_js_1.listOf)(tasks, (task) => (0, tasks_js_1.checkedTask)(task, complain), complain);
         return this.calls.track((0, hooks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, all, async () => {
             if (atomic)
                 return this.batches.addAtomically(all);
@@ -57,7 +62,7 @@ class Producer {
      */
     async call(method, path, request) {
         if (/^(GET|DELETE)$/i.test(method) && Object.keys(request ?? {}).length)
-            throw new TypeError(`${method} takes its fields in the path, after a "?"`);
+            this.calls.complain(`${method} takes its fields in the path, after a "?"`);
         return this.calls.call(method, path.replace(/^\/?(v1\/)?/, ""), request);
     }
     /** Waits for the enqueues and other changes that have begun, and closes the connections. A program can also end without it. */
@@ -67,10 +72,10 @@ class Producer {
     }
 }
 exports.Producer = Producer;
-(0, options_js_1.limitArguments)(Producer.prototype, { queue: 2, enqueue: 1, enqueueMany: 2, call: 3, close: 0 });
+(0, options_js_1.limitArguments)(Producer.prototype, { queue: 2, enqueue: 1, enqueueMany: 2, call: 3, close: 0 }, (client) => client.calls);
 /** A logger that fails, at once or later, must not fail the work. */
 function harmless(logger) {
-    const write = async (level, message) => (logger[level] ?? logger.warn).call(logger, message);
+    const write = async (level, message) => (logger[level] ?? logger.warn ?? console.warn).call(logger, message);
     const at = (level) => (message) => void write(level, message).catch(() => undefined);
     return { warn: at("warn"), error: at("error") };
 }
@@ -87,7 +92,16 @@ function isHook(hook) {
 exports.PRODUCER_OPTIONS = {
     servers: [(value) => typeof value === "string" || Array.isArray(value), "a string or a list"],
     token: options_js_1.TEXT,
-    timeout: (0, options_js_1.timeFrom)(1),
-    hooks: [(value) => Symbol.iterator in Object(value) && [...value].every(isHook), "a list of objects with aroundEnqueue or aroundHandler"],
-    logger: [(value) => typeof Object(value).warn === "function", "an object with warn and error, such as console"],
+    timeout: [(value) => typeof value === "number" && value > 0, "a number of milliseconds, above 0"],
+    hooks: [(value) => Symbol.iterator in Object(value), "a list of objects with aroundEnqueue or aroundHandler"],
+    logger: (0, options_js_1.tolerated)([(value) => typeof Object(value).warn === "function", "an object with warn and error, such as console"]),
 };
+/** @internal Checks the arguments of a client. The problems wait until it has its logger. */
+function clientOptions(given, rules) {
+    const problems = [], note = (problem) => problems.push(problem);
+    const [options] = (0, options_js_1.checkedArguments)("Client", given, 1, note);
+    if (options && typeof options !== "object")
+        throw new TypeError('a client takes its options as an object, such as {servers: "10.0.0.1:8080"}');
+    return [(0, options_js_1.checked)("a client", options, rules, note, "refuse"), problems];
+}
+exports.clientOptions = clientOptions;

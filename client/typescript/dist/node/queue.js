@@ -18,7 +18,7 @@ class Queue {
     /** @internal */
     constructor(client, name, options) {
         this.client = client;
-        const { format = "json" } = (0, options_js_1.checked)("a queue", options, { format: (0, options_js_1.oneOf)("json", "text", "bytes") });
+        const { format = "json" } = (0, options_js_1.checked)("a queue", options, { format: (0, options_js_1.oneOf)("json", "text", "bytes") }, client.calls.complain);
         [this.name, this.format, this.path] = [(0, encoding_js_1.nameOf)("queue", name), format, `queues/${name}`];
     }
     /** Adds a task, and resolves when a majority of the nodes has it on disk. Calls that overlap share a request. */
@@ -27,7 +27,7 @@ class Queue {
     }
     /** Adds any number of tasks with the same options, in order. If some are refused, it throws a BatchError. */
     async enqueueMany(items, options) {
-        return this.client.enqueueMany((0, tasks_js_1.listOf)(items, (data) => this.prepare(data, options)));
+        return this.client.enqueueMany((0, tasks_js_1.listOf)(items, (data) => this.prepare(data, options), this.client.calls.complain));
     }
     /** Only prepares a task: for Client.enqueueMany, a set, a schedule, or a handler's addNext. */
     task(data, options) {
@@ -36,14 +36,15 @@ class Queue {
         return task;
     }
     prepare(data, options) {
+        const { complain } = this.client.calls;
         if (prepared.has(Object(data)))
-            throw new TypeError("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
-        return { queue: this.name, payload: (0, encoding_js_1.encode)(data, this.format), options: (0, tasks_js_1.copyOf)(options) };
+            complain("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
+        return { queue: this.name, payload: (0, encoding_js_1.encode)(data, this.format), options: (0, tasks_js_1.copyOf)(options, complain) };
     }
     /** Waits until the task has ended, and returns its handler's result. Throws TaskFailed, ResultLost or NotDone. */
     async wait(task, options) {
         const id = this.idOf(task), client = this.client;
-        return (0, waits_js_1.waitFor)(`task ${id}`, options, async (until, signal) => {
+        return (0, waits_js_1.waitFor)(client.calls, `task ${id}`, options, async (until, signal) => {
             for (let pause = POLL_FIRST;; pause = Math.min(2 * pause, POLL_MOST)) {
                 const places = Number(client.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - (0, timers_js_1.now)(), WAIT_MOST));
                 client.waits += places;
@@ -109,7 +110,7 @@ class Queue {
         return this.client.calls.track(this.change(changes));
     }
     async change(changes) {
-        const { body, mask } = (0, settings_js_1.updateOf)(changes), calls = this.client.calls;
+        const calls = this.client.calls, { body, mask } = (0, settings_js_1.updateOf)(changes, calls.complain);
         const update = () => mask ? calls.call("PATCH", `${this.path}?update_mask=${mask}`, body) : calls.call("GET", this.path);
         const found = await unlessUnknown(update());
         if (found)
@@ -140,7 +141,7 @@ class Queue {
     }
 }
 exports.Queue = Queue;
-(0, options_js_1.limitArguments)(Queue.prototype, { enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1 });
+(0, options_js_1.limitArguments)(Queue.prototype, { enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1 }, (queue) => queue["client"].calls);
 async function unlessUnknown(call) {
     try {
         return await call;

@@ -19,9 +19,10 @@ class Sets {
     }
     /** Tasks join it with the option `set`. If the follow-up has that option too, this set is inside that one. A repeat has no effect. */
     async open(name, followUp, options) {
-        const { abandonAfter, countRedriven } = (0, options_js_1.checked)("a set", options, { abandonAfter: options_js_1.TIME, countRedriven: options_js_1.FLAG });
-        return this.calls.track((0, hooks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, [(0, tasks_js_1.checkedTask)(followUp)], () => this.ask("POST", "sets", {
-            name: (0, encoding_js_1.nameOf)("set", name), queue: followUp.queue, task: (0, tasks_js_1.messageOf)(followUp), count_redriven: countRedriven,
+        const { abandonAfter, countRedriven } = (0, options_js_1.checked)("a set", options, { abandonAfter: options_js_1.TIME, countRedriven: options_js_1.FLAG }, this.calls.complain);
+        const task = (0, tasks_js_1.checkedTask)(followUp, this.calls.complain);
+        return this.calls.track((0, hooks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, [task], () => this.ask("POST", "sets", {
+            name: (0, encoding_js_1.nameOf)("set", name), queue: task.queue, task: (0, tasks_js_1.messageOf)(task), count_redriven: countRedriven,
             abandon_after: abandonAfter === undefined ? undefined : (0, encoding_js_1.durationOf)("abandonAfter", abandonAfter),
         })));
     }
@@ -42,7 +43,7 @@ class Sets {
     }
     /** Waits until it has finished, even if members have failed. */
     async wait(name, options) {
-        return (0, waits_js_1.waitFor)(`set ${name}`, options, async (until, signal) => {
+        return (0, waits_js_1.waitFor)(this.calls, `set ${name}`, options, async (until, signal) => {
             for (let pause = POLL_FIRST;; pause = Math.min(pause * 1.5, POLL_MOST)) {
                 const set = await this.ask("GET", `sets/${(0, encoding_js_1.nameOf)("set", name)}`, undefined, { signal, isPoll: true });
                 if (set.state === "finished")
@@ -58,7 +59,7 @@ class Sets {
     }
 }
 exports.Sets = Sets;
-(0, options_js_1.limitArguments)(Sets.prototype, { open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2 });
+(0, options_js_1.limitArguments)(Sets.prototype, { open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2 }, (sets) => sets["calls"]);
 function setIn(set) {
     return {
         name: set.name, state: (0, encoding_js_1.wordIn)(set.state), pending: Number(set.pending), done: Number(set.done),

@@ -8,6 +8,7 @@ export interface Lease extends Ticket {
     beginBy: number;
     due: number;
     until: number;
+    limitAt: number;
     isSettling: boolean;
     progress?: Report;
 }
@@ -31,7 +32,10 @@ export declare class Settler {
     add(outcomes: Outcome[]): void;
     /** Until the worker may take more tasks. */
     room(): Promise<void>;
-    /** Until all is settled, but no longer than `patience`. Returns how many acks no node has confirmed. */
+    /**
+     * Until all is settled, but no longer than `patience`. A verdict can count only while its lease lasts. Returns how many acks it
+     * has waited for in vain.
+     */
     finish(patience: number): Promise<number>;
     private claim;
     /** The group's other tasks go back after its snooze, or this worker would get them again. */

@@ -14,6 +14,7 @@ const ACK_CHARACTERS = 512 << 10;
 const OTHER_CALLS = 16; // each takes a connection
 const UNSETTLED_MOST = 5000;
 const CALL_TIMEOUT = 5000;
+const TIDY_UP = 5000; // for the calls of a stopping worker that no verdict depends on; it outlasts an election
 const REFUSED_DELAY = 10000;
 const NEWER_FIELDS = ["stack_trace", "backoff", "prefetch"];
 function referenceTo(lease, progress) {
@@ -38,7 +39,7 @@ class Settler {
         this.otherCalls = 0;
         this.returns = 0; // of groups or unbegun tasks, which later tasks must not overtake
         this.waiters = [];
-        this.unconfirmed = new Set(); // done, and not answered yet
+        this.unconfirmed = new Map(); // verdicts that are not answered yet
         this.givenUp = new AbortController();
         stopping.addEventListener("abort", () => this.changed());
         (0, node_events_1.setMaxListeners)(2 * (ACK_CALLS + OTHER_CALLS), this.givenUp.signal);
@@ -47,8 +48,8 @@ class Settler {
         const unbegun = [];
         for (const outcome of outcomes) {
             const [lease] = this.claim([outcome.token]);
-            if (lease && outcome.kind === "done")
-                this.unconfirmed.add(lease);
+            if (lease && (outcome.kind === "done" || outcome.kind === "failed"))
+                this.unconfirmed.set(lease, outcome.kind);
             if (outcome.kind === "failed")
                 this.addFailure(lease, outcome);
             else if (!lease)
@@ -74,16 +75,24 @@ class Settler {
         while (!this.stopping.aborted && (this.returns || this.acks.length + this.others.length >= UNSETTLED_MOST))
             await this.change();
     }
-    /** Until all is settled, but no longer than `patience`. Returns how many acks no node has confirmed. */
+    /**
+     * Until all is settled, but no longer than `patience`. A verdict can count only while its lease lasts. Returns how many acks it
+     * has waited for in vain.
+     */
     async finish(patience) {
-        const timer = (0, timers_js_1.after)(patience, () => {
-            this.calls.logger.error(`fila: no node has answered, so tasks of queue ${this.queue} may stay leased`);
+        const began = (0, timers_js_1.now)(), endOf = (lease) => Math.min(lease.until, lease.limitAt, began + patience);
+        const check = () => {
+            const left = [...this.unconfirmed.keys()].reduce((last, lease) => Math.max(last, endOf(lease)), began) - (0, timers_js_1.now)();
+            if (left > 0)
+                return void (timer = (0, timers_js_1.after)(left, check));
+            this.calls.logger.warn(`fila: no node has answered, so tasks of queue ${this.queue} may stay leased`);
             this.givenUp.abort();
-        });
+        };
+        let timer = (0, timers_js_1.after)(Math.min(patience, TIDY_UP), check);
         while (this.ackCalls || this.otherCalls)
             await this.change();
         (0, timers_js_1.cancel)(timer);
-        return this.unconfirmed.size;
+        return [...this.unconfirmed].filter(([lease, kind]) => kind === "done" && endOf(lease) > began).length;
     }
     claim(tokens) {
         return tokens.flatMap((token) => this.leases.get(token) ?? []).map((lease) => Object.assign(lease, { isSettling: true }));

@@ -36,18 +36,28 @@ const FIELDS = {
 };
 const NAMES = Object.keys(FIELDS);
 /** @internal Hooks can still change them, so messageOf checks their names and values. */
-function copyOf(given) {
-    const options = given ? (0, options_js_1.valuesOf)("a task", given, NAMES) : {};
-    if (options.headers && ((0, options_js_1.tagOf)(options.headers) !== "Object" || Symbol.iterator in options.headers))
+function copyOf(given, complain) {
+    const options = given ? (0, options_js_1.valuesOf)("a task", given, NAMES, complain) : {};
+    for (const name in options)
+        if (typeof options[name] === "function" && !Object.hasOwn(Object(given), name))
+            delete options[name];
+    if (options.headers && Symbol.iterator in Object(options.headers))
         throw new TypeError("headers must be a plain object");
+    if (options.headers && (0, options_js_1.tagOf)(options.headers) !== "Object")
+        complain("headers must be a plain object");
+    if (options.at && (0, options_js_1.tagOf)(options.at) === "Date")
+        options.at = new Date(Number(options.at));
     return Object.assign(options, { headers: { ...options.headers } });
 }
 exports.copyOf = copyOf;
 /** @internal Array.from would take a string apart, and find nothing in a promise or a single item. */
-function listOf(items, taskOf) {
-    if (items && typeof items === "object" && (Symbol.iterator in items || "length" in items))
-        return Array.from(items, taskOf);
-    throw new TypeError(`enqueueMany takes a list, not ${(0, options_js_1.tagOf)(items)}`);
+function listOf(items, taskOf, complain) {
+    const problem = `enqueueMany takes a list, not ${(0, options_js_1.tagOf)(items)}`;
+    if (typeof items === "string" || items === undefined || items === null)
+        throw new TypeError(problem);
+    if (typeof items !== "object" || !(Symbol.iterator in items || "length" in items))
+        complain(`${problem}, so it adds nothing`);
+    return Array.from(items, taskOf);
 }
 exports.listOf = listOf;
 /** @internal Checks the form of each option, because a wrong one would fail all tasks of its request. */
@@ -66,13 +76,14 @@ function messageOf(task) {
     return message;
 }
 exports.messageOf = messageOf;
-/** @internal */
-function checkedTask(task) {
+/** @internal Returns a copy, so that the caller and the hooks don't see each other's later changes. */
+function checkedTask(task, complain) {
     if (typeof task?.queue !== "string" || !task.options)
         throw new TypeError("a task must come from queue.task()");
     const stray = Object.keys(task).find((name) => name !== "queue" && name !== "payload" && name !== "options");
     if (stray)
-        throw new TypeError(`a task has no field ${stray}; give its options to queue.task()`);
-    return task;
+        complain(`the field ${stray} of a task is ignored; give its options to queue.task()`);
+    const { queue, payload, options } = task;
+    return { ...task, queue, payload: ArrayBuffer.isView(payload) ? new Uint8Array(payload) : payload, options: copyOf(options, complain) };
 }
 exports.checkedTask = checkedTask;

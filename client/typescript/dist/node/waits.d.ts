@@ -1,3 +1,4 @@
+import type { Calls } from "./calls.js";
 export interface WaitOptions {
     /** Milliseconds until it throws NotDone. Default: no limit. */
     timeout?: number;
@@ -5,4 +6,4 @@ export interface WaitOptions {
     signal?: AbortSignal;
 }
 /** `wait` gets the time at which it should give up by itself. */
-export declare function waitFor<Value>(what: string, options: WaitOptions | undefined, wait: (until: number, signal?: AbortSignal) => Promise<Value>): Promise<Value>;
+export declare function waitFor<Value>(calls: Calls, what: string, options: WaitOptions | undefined, wait: (until: number, signal?: AbortSignal) => Promise<Value>): Promise<Value>;

@@ -1,5 +1,8 @@
 "use strict";
 // Ends a wait at its own timeout, also while its calls get no answer.
+//
+// Many waits take turns, and one whose turn comes late may find that its task had ended in time. So none is cut off while
+// that line moves.
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.waitFor = void 0;
 const errors_js_1 = require("./errors.js");
@@ -8,13 +11,21 @@ const timers_js_1 = require("./timers.js");
 const LAST_ANSWER = 200; // the node ends the wait at the timeout, and its answer has to come back
 const FIRST_ANSWER = 1000; // even a timeout of 0 connects and asks once
 /** `wait` gets the time at which it should give up by itself. */
-async function waitFor(what, options, wait) {
-    const { timeout = Infinity, signal } = (0, options_js_1.checked)("a wait", options, { timeout: options_js_1.TIME, signal: options_js_1.SIGNAL });
-    if (timeout >= 2 ** 31)
+async function waitFor(calls, what, options, wait) {
+    const { timeout: given = Infinity, signal } = (0, options_js_1.checked)("a wait", options, { timeout: (0, options_js_1.tolerated)(options_js_1.TIME), signal: options_js_1.SIGNAL }, calls.complain);
+    const timeout = Number(given);
+    if (!(timeout < 2 ** 31))
         return wait((0, timers_js_1.now)() + timeout, signal);
     signal?.throwIfAborted();
     const controller = new AbortController(), passOn = () => controller.abort(signal?.reason);
-    const cancel = (0, timers_js_1.deadline)(Math.max(timeout + LAST_ANSWER, FIRST_ANSWER), () => controller.abort(new errors_js_1.NotDone(`no node has said within ${timeout} ms whether ${what} has ended`)));
+    const expire = () => {
+        const left = calls.polledAt + FIRST_ANSWER - (0, timers_js_1.now)();
+        if (left > 0)
+            cancel = (0, timers_js_1.deadline)(left, expire);
+        else
+            controller.abort(new errors_js_1.NotDone(`no node has said within ${timeout} ms whether ${what} has ended`));
+    };
+    let cancel = (0, timers_js_1.deadline)(Math.max(timeout + LAST_ANSWER, FIRST_ANSWER), expire);
     signal?.addEventListener("abort", passOn);
     try {
         return await wait((0, timers_js_1.now)() + timeout, controller.signal);

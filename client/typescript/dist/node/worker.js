@@ -51,13 +51,13 @@ class Worker {
         this.end = () => undefined;
         if (typeof handler !== "function" || /Generator/.test(handler.constructor.name))
             throw new TypeError("the handler must be a function, and no generator");
-        this.options = (0, options_js_1.checked)("a worker", options, OPTIONS);
+        this.options = (0, options_js_1.checked)("a worker", options, OPTIONS, client.calls.complain, "refuse");
         if (client.isClosed)
             throw (0, cluster_js_1.closed)();
         const { concurrency = 1, lease, prefetch, stuck = 30000, backoff, signal } = this.options;
         [this.concurrency, this.stuck, this.reserve] = [concurrency, stuck, new reserve_js_1.Reserve(prefetch, concurrency)];
-        const { logger, timeout } = client.calls;
-        this.surroundings = { queue: name, format, logger, backoff, report: (token, progress) => this.send({ kind: "progress", token, progress }) };
+        const { logger, complain, timeout } = client.calls;
+        this.surroundings = { queue: name, format, logger, complain, backoff, report: (token, progress) => this.send({ kind: "progress", token, progress }) };
         this.done = new Promise((resolve, reject) => this.end = () => {
             client.workers.delete(this);
             atWork.delete(this);
@@ -235,12 +235,12 @@ class Worker {
         const limit = leased.time_limit && (0, encoding_js_1.millisecondsIn)(leased.time_limit);
         if (limit && limit < 2 ** 31)
             running.timer = (0, timers_js_1.after)(since + limit - (0, timers_js_1.now)(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
-        this.handle(attempt).then((value) => this.finish(running, () => attempt.succeeded(value)), (error) => this.finish(running, () => running.state === "hurried" ? attempt.returned({ reason: "the worker was stopped" }) : attempt.failed(error)));
+        this.handle(attempt).then(() => this.finish(running, () => attempt.succeeded()), (error) => this.finish(running, () => running.state === "hurried" ? attempt.returned({ reason: "the worker was stopped" }) : attempt.failed(error)));
     }
     async handle(attempt) {
         const hooks = this.client.hooks;
         const inner = async () => {
-            const value = await this.handler(attempt), next = attempt.takeNext();
+            const value = await this.handler(attempt), next = attempt.takeOver(value);
             if (next.length)
                 await (0, hooks_js_1.aroundEnqueue)(hooks, this.surroundings.logger, next, async () => undefined);
             return value;
@@ -284,4 +284,4 @@ class Worker {
     }
 }
 exports.Worker = Worker;
-(0, options_js_1.limitArguments)(Worker.prototype, { stop: 0 });
+(0, options_js_1.limitArguments)(Worker.prototype, { stop: 0 }, (worker) => worker["client"].calls);

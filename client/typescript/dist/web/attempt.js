@@ -1,4 +1,4 @@
-import { Reject, Retry, Snooze } from "./delivery.js";
+import { mistakes, Reject, Retry, Snooze } from "./delivery.js";
 import { contentField, contentIn, decode, durationOf, encode, forPeople } from "./encoding.js";
 import { NEXT_REFUSED } from "./keeper_messages.js";
 import { retryDelay } from "./policy.js";
@@ -14,6 +14,7 @@ const REPORT_INTERVAL = 100;
 export class Attempt {
     constructor(leased, around) {
         this.#next = [];
+        this.#result = {};
         this.#reportedAt = -Infinity;
         this.#isOver = false;
         this.progress = (done, total = 0, note = "", ...more) => {
@@ -39,7 +40,7 @@ export class Attempt {
         this.addNext = (...tasks) => {
             if (this.#isOver)
                 throw new TypeError("addNext() comes too late: the handler has ended");
-            this.#next.push(...tasks.map(checkedTask));
+            this.#next.push(...tasks.map((task) => checkedTask(task, this.#around.complain)));
         };
         [this.#leased, this.#around] = [leased, around];
         this.queue = around.queue;
@@ -51,6 +52,7 @@ export class Attempt {
     #leased;
     #around;
     #next;
+    #result;
     #controller;
     #report;
     #reportedAt;
@@ -77,14 +79,15 @@ export class Attempt {
             throw new Reject(`its payload is not ${this.#around.format === "json" ? "JSON" : "UTF-8"}; see the queue's option format`, { cause: error });
         }
     }
-    takeNext() {
+    takeOver(value) {
+        this.#result = this.resultOf(value);
         this.#isOver = true;
         return this.#next;
     }
     abort(reason) {
         (this.#controller ??= new AbortController()).abort(reason);
     }
-    succeeded(value) {
+    succeeded() {
         let next;
         try {
             if (this.#next.length > NEXT_MOST)
@@ -95,9 +98,15 @@ export class Attempt {
         catch (error) {
             return this.failed(new Reject(NEXT_REFUSED + error.message));
         }
-        return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result: this.resultOf(value), next };
+        const problem = this.#result.result_problem;
+        if (problem)
+            this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
+        return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result: this.#result, next };
     }
     failed(error) {
+        const mistake = mistakes.get(error);
+        if (mistake)
+            this.#around.complain(mistake);
         const chosen = error instanceof Snooze || error instanceof Retry || error instanceof Reject;
         const reason = forPeople(chosen && error.message ? String(error.message) : summaryOf(error), REASON_MOST);
         if (error instanceof Snooze) {
@@ -115,9 +124,7 @@ export class Attempt {
         return { kind: "failed", token: this.#leased.lease_token, progress: this.#report, nack, unbegun: [] };
     }
     warnOfProgress() {
-        if (!this.#around.hasWarnedOfProgress)
-            this.#around.logger.warn("fila: task.progress() takes two numbers and a note, and leaves out anything else");
-        this.#around.hasWarnedOfProgress = true;
+        this.#around.complain("task.progress() takes two numbers and a note, and leaves out anything else");
     }
     resultOf(value) {
         let problem;
@@ -131,7 +138,6 @@ export class Attempt {
         catch (error) {
             problem = forPeople(`the result can't be encoded: ${summaryOf(error)}`, 200);
         }
-        this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
         return { result_problem: problem };
     }
     delayOf(choose, tries = this.attempt) {

@@ -16,6 +16,7 @@ export class Calls {
         this.timeout = timeout;
         this.logger = logger;
         this.habits = habits;
+        this.polledAt = -Infinity;
         this.warnedAt = -Infinity;
         this.warnedOf = new Set();
         this.turns = { poll: new Turns(16), look: new Turns(16), change: new Turns(32), wait: new Turns(Infinity) };
@@ -26,6 +27,7 @@ export class Calls {
             this.warnedOf.add(reason);
             this.logger.warn(text);
         };
+        this.complain = (problem) => this.warnOnce(problem, `fila: ${problem} (logged only once)`);
     }
     call(method, path, request, options = {}) {
         const kind = options.wait ? "wait" : options.isPoll ? "poll" : method === "GET" || isWait(path) ? "look" : "change";
@@ -65,6 +67,8 @@ export class Calls {
                         slowAt = now() + patience + wait + transfer;
                         const limit = Math.min(slowAt + 3 * node.roundTrip, until() + overtime) - now();
                         const answer = await this.attempt(node, method, `/v1/${path}`, body, limit, onDoubt, signal);
+                        if (options.isPoll)
+                            this.polledAt = now();
                         reportWarnings(request, answer, this.habits.warnOnce ?? this.warnOnce);
                         return answer;
                     });

@@ -1,20 +1,21 @@
 import { shareAmongCopies } from "./errors.js";
 import { checked, CHECKED_LATER, checkedArguments, FLAG, isPlain, tagOf } from "./options.js";
 const TIMESTAMP_LEAST = 1e12;
+export const mistakes = new WeakMap();
 export class Retry extends Error {
     constructor(delay, reason = "", options) {
-        super(reason, optionsOf("Retry", { delay, reason, options }));
+        super(reason, withCause(options));
         this.delay = delay;
         this.name = "Retry";
-        checkedArguments("Retry", [...arguments], 3);
+        check(this, [...arguments], 3);
     }
 }
 export class Snooze extends Error {
     constructor(delay, reason = "", options) {
-        super(reason, optionsOf("Snooze", { delay, reason, options }, { wholeGroup: FLAG }));
+        super(reason, withCause(options));
         this.delay = delay;
         this.name = "Snooze";
-        checkedArguments("Snooze", [...arguments], 3);
+        check(this, [...arguments], 3, { wholeGroup: FLAG });
         if (delay > TIMESTAMP_LEAST && delay < Infinity)
             throw new RangeError("Snooze takes milliseconds from now, not a timestamp");
         this.wholeGroup = options?.wholeGroup ?? false;
@@ -22,14 +23,19 @@ export class Snooze extends Error {
 }
 export class Reject extends Error {
     constructor(reason, options) {
-        super(reason, optionsOf("Reject", { options }));
+        super(reason, withCause(options));
         this.name = "Reject";
-        checkedArguments("Reject", [...arguments], 2);
+        check(this, [...arguments], 2);
     }
 }
 shareAmongCopies({ Retry, Snooze, Reject });
-function optionsOf(name, { delay, reason, options }, rules = {}) {
+function withCause(options) {
+    return tagOf(options) === "Error" || options instanceof Error ? { cause: options } : options;
+}
+function check(error, given, most, rules = {}) {
+    const note = (problem) => mistakes.set(error, problem), [delay, reason] = error instanceof Reject ? [] : given;
+    checkedArguments(error.name, given, most, note);
+    checked(error.name, withCause(given[most - 1]), { ...rules, cause: CHECKED_LATER }, note);
     if (typeof (delay ?? 0) !== "number" || isPlain(reason))
-        throw new TypeError(`${name} takes a number of milliseconds, a reason, and then options`);
-    return tagOf(options) === "Error" || options instanceof Error ? { cause: options } : checked(name, options, { ...rules, cause: CHECKED_LATER });
+        note(`${error.name} takes a number of milliseconds, a reason, and then options`);
 }

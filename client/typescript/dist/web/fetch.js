@@ -1,14 +1,13 @@
 import { unavailable } from "./errors.js";
-import { checked, checkedArguments, FUNCTION } from "./options.js";
-import { Producer, PRODUCER_OPTIONS } from "./producer.js";
+import { FUNCTION } from "./options.js";
+import { clientOptions, Producer, PRODUCER_OPTIONS } from "./producer.js";
 import { checkedToken, headersOf, urlsOf } from "./transport.js";
 export * from "./common.js";
 export class Client extends Producer {
-    constructor(options) {
-        checkedArguments("Client", [...arguments], 1);
-        options = checked("a client", options, { ...PRODUCER_OPTIONS, fetch: FUNCTION });
+    constructor(...given) {
+        const [options, problems] = clientOptions(given, { ...PRODUCER_OPTIONS, fetch: FUNCTION });
         const urls = urlsOf(options.servers ?? [], false);
-        super(urls, transportOf(options.fetch, checkedToken(options.token ?? "")), { discover: false, lasting: false }, options);
+        super(urls, transportOf(options.fetch, checkedToken(options.token ?? "")), { discover: false, lasting: false }, options, problems);
     }
 }
 function transportOf(given, token) {

@@ -1,6 +1,6 @@
 import { NodeTransport } from "./node_transport.js";
-import { checked, CHECKED_LATER, checkedArguments, FLAG, limitArguments } from "./options.js";
-import { Producer, PRODUCER_OPTIONS } from "./producer.js";
+import { CHECKED_LATER, FLAG, limitArguments } from "./options.js";
+import { clientOptions, Producer, PRODUCER_OPTIONS } from "./producer.js";
 import { Queue as PlainQueue } from "./queue.js";
 import { urlsOf } from "./transport.js";
 import { Worker } from "./worker.js";
@@ -12,11 +12,12 @@ const CLIENT_OPTIONS = {
     ...PRODUCER_OPTIONS, tlsCa: CHECKED_LATER, tlsCert: CHECKED_LATER, tlsKey: CHECKED_LATER, tokenFile: CHECKED_LATER, discover: FLAG,
 };
 export class Client extends Producer {
-    constructor(options = {}) {
-        checkedArguments("Client", [...arguments], 1);
-        options = checked("a client", options, CLIENT_OPTIONS);
+    constructor(...given) {
+        const [options, problems] = clientOptions(given, CLIENT_OPTIONS);
+        if (options.token !== undefined && options.tokenFile)
+            problems.push("a client with both token and tokenFile sends token");
         const connection = connectionOf(options);
-        super(connection.urls, new NodeTransport(connection.files), { discover: connection.discover, lasting: true }, options);
+        super(connection.urls, new NodeTransport(connection.files), { discover: connection.discover, lasting: true }, options, problems);
         this.workers = new Set();
         this.isClosed = false;
         this.connection = connection;
@@ -30,17 +31,15 @@ export class Client extends Producer {
         return super.close();
     }
 }
-limitArguments(Client.prototype, { queue: 2, close: 0 });
+limitArguments(Client.prototype, { queue: 2, close: 0 }, (client) => client.calls);
 export class Queue extends PlainQueue {
     work(handler, options = {}) {
         const client = this.client;
         return new Worker(client, this, handler, options);
     }
 }
-limitArguments(Queue.prototype, { work: 2 });
+limitArguments(Queue.prototype, { work: 2 }, (queue) => queue["client"].calls);
 function connectionOf(options) {
-    if (options.token !== undefined && options.tokenFile)
-        throw new TypeError("a client takes either token or tokenFile");
     const env = process.env;
     const { tlsCa = env.FILA_CLIENT_TLS_CA, tlsCert = env.FILA_CLIENT_TLS_CERT, tlsKey = env.FILA_CLIENT_TLS_KEY, token, tokenFile = token === undefined ? env.FILA_CLIENT_TOKEN_FILE : undefined, servers = env.FILA_HTTP_SERVERS || LOCAL_SERVERS, } = options;
     const urls = urlsOf(servers, Boolean(tlsCa || tlsCert));

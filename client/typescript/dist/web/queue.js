@@ -13,14 +13,14 @@ const CALL_IDS = 1000;
 export class Queue {
     constructor(client, name, options) {
         this.client = client;
-        const { format = "json" } = checked("a queue", options, { format: oneOf("json", "text", "bytes") });
+        const { format = "json" } = checked("a queue", options, { format: oneOf("json", "text", "bytes") }, client.calls.complain);
         [this.name, this.format, this.path] = [nameOf("queue", name), format, `queues/${name}`];
     }
     async enqueue(data, options) {
         return this.client.enqueue(this.prepare(data, options));
     }
     async enqueueMany(items, options) {
-        return this.client.enqueueMany(listOf(items, (data) => this.prepare(data, options)));
+        return this.client.enqueueMany(listOf(items, (data) => this.prepare(data, options), this.client.calls.complain));
     }
     task(data, options) {
         const task = this.prepare(data, options);
@@ -28,13 +28,14 @@ export class Queue {
         return task;
     }
     prepare(data, options) {
+        const { complain } = this.client.calls;
         if (prepared.has(Object(data)))
-            throw new TypeError("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
-        return { queue: this.name, payload: encode(data, this.format), options: copyOf(options) };
+            complain("a queue takes payloads; give tasks from queue.task() to client.enqueue or client.enqueueMany");
+        return { queue: this.name, payload: encode(data, this.format), options: copyOf(options, complain) };
     }
     async wait(task, options) {
         const id = this.idOf(task), client = this.client;
-        return waitFor(`task ${id}`, options, async (until, signal) => {
+        return waitFor(client.calls, `task ${id}`, options, async (until, signal) => {
             for (let pause = POLL_FIRST;; pause = Math.min(2 * pause, POLL_MOST)) {
                 const places = Number(client.waits < WAITS_MOST), wait = places * Math.max(0, Math.min(until - now(), WAIT_MOST));
                 client.waits += places;
@@ -96,7 +97,7 @@ export class Queue {
         return this.client.calls.track(this.change(changes));
     }
     async change(changes) {
-        const { body, mask } = updateOf(changes), calls = this.client.calls;
+        const calls = this.client.calls, { body, mask } = updateOf(changes, calls.complain);
         const update = () => mask ? calls.call("PATCH", `${this.path}?update_mask=${mask}`, body) : calls.call("GET", this.path);
         const found = await unlessUnknown(update());
         if (found)
@@ -126,7 +127,7 @@ export class Queue {
         }
     }
 }
-limitArguments(Queue.prototype, { enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1 });
+limitArguments(Queue.prototype, { enqueue: 2, enqueueMany: 2, task: 2, wait: 2, status: 1, cancel: 1, stats: 0, configure: 1 }, (queue) => queue["client"].calls);
 async function unlessUnknown(call) {
     try {
         return await call;

@@ -13,9 +13,10 @@ export class Sets {
         this.hooks = hooks;
     }
     async open(name, followUp, options) {
-        const { abandonAfter, countRedriven } = checked("a set", options, { abandonAfter: TIME, countRedriven: FLAG });
-        return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, [checkedTask(followUp)], () => this.ask("POST", "sets", {
-            name: nameOf("set", name), queue: followUp.queue, task: messageOf(followUp), count_redriven: countRedriven,
+        const { abandonAfter, countRedriven } = checked("a set", options, { abandonAfter: TIME, countRedriven: FLAG }, this.calls.complain);
+        const task = checkedTask(followUp, this.calls.complain);
+        return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, [task], () => this.ask("POST", "sets", {
+            name: nameOf("set", name), queue: task.queue, task: messageOf(task), count_redriven: countRedriven,
             abandon_after: abandonAfter === undefined ? undefined : durationOf("abandonAfter", abandonAfter),
         })));
     }
@@ -32,7 +33,7 @@ export class Sets {
         return remove(this.calls, `sets/${nameOf("set", name)}`);
     }
     async wait(name, options) {
-        return waitFor(`set ${name}`, options, async (until, signal) => {
+        return waitFor(this.calls, `set ${name}`, options, async (until, signal) => {
             for (let pause = POLL_FIRST;; pause = Math.min(pause * 1.5, POLL_MOST)) {
                 const set = await this.ask("GET", `sets/${nameOf("set", name)}`, undefined, { signal, isPoll: true });
                 if (set.state === "finished")
@@ -47,7 +48,7 @@ export class Sets {
         return setIn((await this.calls.call(method, path, request, options)).set);
     }
 }
-limitArguments(Sets.prototype, { open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2 });
+limitArguments(Sets.prototype, { open: 3, close: 1, get: 1, list: 0, delete: 1, wait: 2 }, (sets) => sets["calls"]);
 function setIn(set) {
     return {
         name: set.name, state: wordIn(set.state), pending: Number(set.pending), done: Number(set.done),

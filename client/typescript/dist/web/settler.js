@@ -3,13 +3,14 @@ import { durationOf, forPeople } from "./encoding.js";
 import { hasReason } from "./errors.js";
 import { NEXT_REFUSED } from "./keeper_messages.js";
 import { afterRefusal } from "./policy.js";
-import { after, cancel } from "./timers.js";
+import { after, cancel, now } from "./timers.js";
 export const CALL_LEASES = 1000;
 const ACK_CALLS = 2;
 const ACK_CHARACTERS = 512 << 10;
 const OTHER_CALLS = 16;
 const UNSETTLED_MOST = 5000;
 const CALL_TIMEOUT = 5000;
+const TIDY_UP = 5000;
 const REFUSED_DELAY = 10000;
 const NEWER_FIELDS = ["stack_trace", "backoff", "prefetch"];
 export function referenceTo(lease, progress) {
@@ -31,7 +32,7 @@ export class Settler {
         this.otherCalls = 0;
         this.returns = 0;
         this.waiters = [];
-        this.unconfirmed = new Set();
+        this.unconfirmed = new Map();
         this.givenUp = new AbortController();
         stopping.addEventListener("abort", () => this.changed());
         setMaxListeners(2 * (ACK_CALLS + OTHER_CALLS), this.givenUp.signal);
@@ -40,8 +41,8 @@ export class Settler {
         const unbegun = [];
         for (const outcome of outcomes) {
             const [lease] = this.claim([outcome.token]);
-            if (lease && outcome.kind === "done")
-                this.unconfirmed.add(lease);
+            if (lease && (outcome.kind === "done" || outcome.kind === "failed"))
+                this.unconfirmed.set(lease, outcome.kind);
             if (outcome.kind === "failed")
                 this.addFailure(lease, outcome);
             else if (!lease)
@@ -67,14 +68,19 @@ export class Settler {
             await this.change();
     }
     async finish(patience) {
-        const timer = after(patience, () => {
-            this.calls.logger.error(`fila: no node has answered, so tasks of queue ${this.queue} may stay leased`);
+        const began = now(), endOf = (lease) => Math.min(lease.until, lease.limitAt, began + patience);
+        const check = () => {
+            const left = [...this.unconfirmed.keys()].reduce((last, lease) => Math.max(last, endOf(lease)), began) - now();
+            if (left > 0)
+                return void (timer = after(left, check));
+            this.calls.logger.warn(`fila: no node has answered, so tasks of queue ${this.queue} may stay leased`);
             this.givenUp.abort();
-        });
+        };
+        let timer = after(Math.min(patience, TIDY_UP), check);
         while (this.ackCalls || this.otherCalls)
             await this.change();
         cancel(timer);
-        return this.unconfirmed.size;
+        return [...this.unconfirmed].filter(([lease, kind]) => kind === "done" && endOf(lease) > began).length;
     }
     claim(tokens) {
         return tokens.flatMap((token) => this.leases.get(token) ?? []).map((lease) => Object.assign(lease, { isSettling: true }));

@@ -28,16 +28,26 @@ const FIELDS = {
     traceparent: ["traceparent", exactText], tracestate: ["tracestate", exactText],
 };
 const NAMES = Object.keys(FIELDS);
-export function copyOf(given) {
-    const options = given ? valuesOf("a task", given, NAMES) : {};
-    if (options.headers && (tagOf(options.headers) !== "Object" || Symbol.iterator in options.headers))
+export function copyOf(given, complain) {
+    const options = given ? valuesOf("a task", given, NAMES, complain) : {};
+    for (const name in options)
+        if (typeof options[name] === "function" && !Object.hasOwn(Object(given), name))
+            delete options[name];
+    if (options.headers && Symbol.iterator in Object(options.headers))
         throw new TypeError("headers must be a plain object");
+    if (options.headers && tagOf(options.headers) !== "Object")
+        complain("headers must be a plain object");
+    if (options.at && tagOf(options.at) === "Date")
+        options.at = new Date(Number(options.at));
     return Object.assign(options, { headers: { ...options.headers } });
 }
-export function listOf(items, taskOf) {
-    if (items && typeof items === "object" && (Symbol.iterator in items || "length" in items))
-        return Array.from(items, taskOf);
-    throw new TypeError(`enqueueMany takes a list, not ${tagOf(items)}`);
+export function listOf(items, taskOf, complain) {
+    const problem = `enqueueMany takes a list, not ${tagOf(items)}`;
+    if (typeof items === "string" || items === undefined || items === null)
+        throw new TypeError(problem);
+    if (typeof items !== "object" || !(Symbol.iterator in items || "length" in items))
+        complain(`${problem}, so it adds nothing`);
+    return Array.from(items, taskOf);
 }
 export function messageOf(task) {
     const message = contentField("payload", task.payload);
@@ -53,11 +63,12 @@ export function messageOf(task) {
         throw invalid("delay can't be used together with at");
     return message;
 }
-export function checkedTask(task) {
+export function checkedTask(task, complain) {
     if (typeof task?.queue !== "string" || !task.options)
         throw new TypeError("a task must come from queue.task()");
     const stray = Object.keys(task).find((name) => name !== "queue" && name !== "payload" && name !== "options");
     if (stray)
-        throw new TypeError(`a task has no field ${stray}; give its options to queue.task()`);
-    return task;
+        complain(`the field ${stray} of a task is ignored; give its options to queue.task()`);
+    const { queue, payload, options } = task;
+    return { ...task, queue, payload: ArrayBuffer.isView(payload) ? new Uint8Array(payload) : payload, options: copyOf(options, complain) };
 }
