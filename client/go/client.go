@@ -83,7 +83,7 @@ func Dial(config Config) (*Client, error) {
 		return nil, err
 	}
 	conn := &conn{cluster: cluster, timeout: cmp.Or(config.Timeout, 30*time.Second), logger: cmp.Or(config.Logger, slog.Default())}
-	conn.sharing = &sharing{conn: conn, gather: gatherMax, lines: map[string]*line{}}
+	conn.sharing = &sharing{conn: conn, gather: gatherOfTask, lines: map[string]*line{}}
 	client := &Client{conn: conn, api: filapb.NewQueueServiceClient(conn), waits: make(chan struct{}, waitsMax), hooks: slices.Clone(config.Hooks)}
 	client.batchBytes.Store(bytesOfFirstCall)
 	return client, nil

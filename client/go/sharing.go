@@ -17,18 +17,20 @@ import (
 
 const (
 	sharedBytesMax = 128 << 10
-	gatherMax      = 4 * time.Millisecond
+	// A batch waits this long for each task ahead, within these counts. Many callers need longer to come back.
+	gatherOfTask       = 250 * time.Microsecond
+	aheadMin, aheadMax = 16, 100
 )
 
 // sharing lets concurrent enqueues for one queue share a request. Python's _sharing.py has the same rules.
 //
 // While two tasks or more are on their way, further ones gather in a batch. It leaves when the others are answered, when it
-// is full, or after gatherMax. So one or two callers never wait, and a distant cluster costs nobody a second round trip.
+// is full, or after a few milliseconds. So one or two callers never wait, and a distant cluster costs no second round trip.
 //
 // Only a call's first attempt is shared. A caller that gets no receipt goes on alone, and so gets the errors of Enqueue.
 type sharing struct {
 	conn   *conn
-	gather time.Duration    // gatherMax, except in tests
+	gather time.Duration    // gatherOfTask, except in tests
 	mutex  sync.Mutex       // guards the lines and their batches
 	lines  map[string]*line // by queue, while it has tasks
 }
@@ -126,7 +128,7 @@ func (s *sharing) join(queue string, own *member, size int, deadline time.Time) 
 		}
 		s.sendNext(l)
 	} else if batch.timer == nil {
-		batch.timer = time.AfterFunc(s.gather, func() { s.sendIfWaiting(l, batch) })
+		batch.timer = time.AfterFunc(s.gather*time.Duration(min(max(l.ahead(), aheadMin), aheadMax)), func() { s.sendIfWaiting(l, batch) })
 	}
 	return l, batch, false
 }
@@ -206,12 +208,14 @@ func (s *sharing) release(l *line, batch *sharedBatch, failure *Error) {
 	}
 }
 
-func (l *line) isBusy() bool {
-	tasks := 0
+func (l *line) isBusy() bool { return l.ahead() > 1 }
+
+// ahead counts the tasks of the last two requests that are on their way.
+func (l *line) ahead() (tasks int) {
 	for _, batch := range l.sent[max(len(l.sent)-2, 0):] {
 		tasks += len(batch.members)
 	}
-	return tasks > 1
+	return tasks
 }
 
 func (l *line) take() *sharedBatch {

@@ -1,7 +1,7 @@
 """Lets concurrent enqueues for one queue share a request. client/go/sharing.go has the same rules.
 
 While two tasks or more are on their way, further ones gather in a batch. It leaves when the others are answered, when it
-is full, or after GATHER_SECONDS. So one or two callers never wait, and a distant cluster costs nobody a second round
+is full, or after a few milliseconds. So one or two callers never wait, and a distant cluster costs no second round
 trip. The first caller of a batch keeps its time.
 
 Only a call's first try is shared. A caller that gets no receipt goes on alone, and so gets the errors of Enqueue.
@@ -28,7 +28,9 @@ from fila.v1 import queue_pb2
 
 BATCH_TASKS = 128  # beyond that, it is faster to fill the next batch while the node works
 BATCH_BYTES = 128 << 10
-GATHER_SECONDS = 0.004
+# A batch waits this long for each task ahead, within these counts. Many callers need longer to come back.
+GATHER_SECONDS = 0.00025
+AHEAD_LEAST, AHEAD_MOST = 16, 100
 
 Loop = Optional[asyncio.AbstractEventLoop]  # None for threads
 Key = Tuple[Wire, Loop, str, str, str]  # with the node, its cluster and the queue
@@ -85,14 +87,15 @@ def _join(key: Key, step: Try, alarms: List[Alarm], member: Member) -> Cancel:
     with _lock:
         batch, is_due = _line(key).add(step, member)
         if not is_due and len(batch.members) == 1:
-            alarms.append((GATHER_SECONDS, functools.partial(batch.line.send_if_waiting, batch)))
+            seconds = GATHER_SECONDS * min(max(batch.line.ahead(), AHEAD_LEAST), AHEAD_MOST)
+            alarms.append((seconds, functools.partial(batch.line.send_if_waiting, batch)))
     if is_due:
         batch.send()
     return lambda: batch.leave(member)
 
 
 class _Line:
-    """The requests for one queue. Call go_ahead() and add() with the lock."""
+    """The requests for one queue. Call go_ahead(), add() and ahead() with the lock."""
 
     def __init__(self, key: Key) -> None:
         self.key = key
@@ -138,8 +141,12 @@ class _Line:
         elif due:
             due.send()
 
+    def ahead(self) -> int:
+        """Counts the tasks of the last two requests that are on their way."""
+        return sum(len(batch.members) or 1 for batch in self._sent[-2:])
+
     def _is_busy(self) -> bool:
-        return len(self._sent) > 1 or any(len(batch.members) > 1 for batch in self._sent)
+        return self.ahead() > 1
 
     def _take(self) -> _Batch:
         batch, self._next = self._next, _Batch(self)

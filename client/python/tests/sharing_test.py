@@ -114,7 +114,7 @@ class OnANode(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(ids=(1,), flags=("--max_payload_bytes", "2048")))
         cls.client = cls.cluster.client
-        cls.enterClassContext(gathering_for(0.1))  # or the counts would depend on the machine's load
+        cls.enterClassContext(gathering_for(0.01))  # or the counts would depend on the machine's load
 
     def calls_during(self, work):
         before = self.cluster.metric(1, "fila_batch_calls_sum")
