@@ -185,15 +185,18 @@ class Calls:
                 raise NotDone(f"task {receipt.task_id} has not ended within {limit.seconds:g} s")
 
     def _wait_once(self, request: queue_pb2.WaitTaskRequest, limit: WaitLimit) -> Steps[Any]:
+        def ask(timeout: float, wait: float) -> Steps[Any]:
+            request.wait.CopyFrom(duration(wait))
+            return self.call(request, wait=wait, timeout=timeout)
+
         if len(self._waits) >= WAITS_MOST:
             yield Pause(min(limit.left, POLL_SECONDS * random.uniform(0.5, 1.0)))
             request.ClearField("wait")
-            return (yield from limit.call(lambda timeout: self.call(request, timeout=timeout)))
-        wait, place = min(limit.left, WAIT_SECONDS), object()
-        request.wait.CopyFrom(duration(wait))
+            return (yield from limit.call(lambda timeout, _: self.call(request, timeout=timeout)))
+        place = object()
         self._waits.add(place)
         try:
-            return (yield from limit.call(lambda timeout: self.call(request, wait=wait, timeout=timeout), wait))
+            return (yield from limit.call(ask, WAIT_SECONDS))
         finally:
             self._waits.remove(place)
 

@@ -108,7 +108,7 @@ class SetCalls:
     def wait(self, name: str, timeout: Optional[Seconds]) -> Steps[TaskSet]:
         limit, pause = WaitLimit(timeout, self._timeout), POLL_FIRST
         while True:
-            found: TaskSet = yield from limit.call(lambda seconds: self.get(name, seconds))
+            found: TaskSet = yield from limit.call(lambda seconds, _: self.get(name, seconds))
             if found.state == "finished":
                 return found
             if not limit.left:

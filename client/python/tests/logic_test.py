@@ -449,6 +449,21 @@ class Results(unittest.TestCase):
             self.assertIsInstance(caught.exception, fila.Unavailable)
             self.assertAlmostEqual(cluster.now - began, 2.5, delta=0.5)
 
+    def test_are_found_although_a_crowd_of_waits_delays_the_answer(self) -> None:
+        def behind_a_crowd(step: object) -> object:
+            while len(crowd) < 2000:
+                crowd.append(calls.wait(fila.Receipt("mail", "other"), 1))
+                next(crowd[-1])
+                self.addCleanup(crowd[-1].close)
+            return Cluster.perform(cluster, step)
+
+        cluster, calls, crowd = Cluster(), _calls.Calls(NODES, timeout=30.0), []
+        cluster.carry_out(calls.enqueue("mail", fila.NewTask("")))
+        cluster.perform = behind_a_crowd
+        cluster.answers = [status("UNAVAILABLE", "NO_LEADER", 1.0)] * 3
+        cluster.answers.append(queue_pb2.WaitTaskResponse(end=queue_pb2.TASK_END_DONE, result=b"found"))
+        self.assertEqual(cluster.carry_out(calls.wait(fila.Receipt("mail", "7"), 1)).text, "found")
+
     def test_of_failed_tasks_are_exceptions(self):
         for response, words_ in (({"end": queue_pb2.TASK_END_DEAD, "reason": "down"}, "down"),
                                  ({"end": queue_pb2.TASK_END_CANCELLED}, "cancelled$"),
