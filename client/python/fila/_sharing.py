@@ -1,7 +1,7 @@
 """Lets concurrent enqueues for one queue share a request. client/go/sharing.go has the same rules.
 
-While two tasks or more are on their way, further ones gather in a batch. It leaves when the others are answered, when it
-is full, or after a few milliseconds. So one or two callers never wait, and a distant cluster costs no second round
+While two tasks or more are on their way, further ones gather in a batch. It leaves when the others are answered, when
+it is full, or after a few milliseconds. So one or two callers never wait, and a distant cluster costs no second round
 trip. The first caller of a batch keeps its time.
 
 Only a call's first try is shared. A caller that gets no receipt goes on alone, and so gets the errors of Enqueue.

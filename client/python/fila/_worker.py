@@ -172,7 +172,7 @@ def encoded(value: object) -> Encoded:
 
 
 def taken_over(value: object) -> object:
-    """Call it as soon as a handler returns, because the next one may reuse its objects. Code that has yet to run stays."""
+    """Call it as soon as a handler returns: the next one may reuse its objects. Code that has yet to run stays."""
     if value is None or inspect.isawaitable(value) or inspect.isgenerator(value) or inspect.isasyncgen(value):
         return value
     return encoded(value)

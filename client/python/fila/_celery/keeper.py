@@ -75,7 +75,7 @@ class Keeper:
             await self._stop(ABANDON if self._broker.count_requeues else link.REQUEUE, math.inf)
 
     async def _stop(self, verdict: str, tidy_up_seconds: float, ack_seconds: float = 0.0) -> None:
-        """Beyond `tidy_up_seconds`, it waits only for the verdicts of tasks that have begun, while their leases last."""
+        """Beyond `tidy_up_seconds`, it waits only for the verdicts of begun tasks, while their leases last."""
         began, timeout = now(), self._broker.settings.timeout
         self._window.shed(lambda _: True)
         for queue in list(self._fetchers):

@@ -20,7 +20,8 @@ def _package() -> str:
         raise ImproperlyConfigured("fila.django's tasks need Django 6, or the package django-tasks")
     version = getattr(importlib.import_module("django_tasks"), "__version__", "0")
     if [int(number) for number in re.findall(r"\d+", version)[:2]] < [0, 12]:
-        logging.getLogger("fila").warning("fila.django is made for django-tasks 0.12 or later, but %s is installed", version)
+        logging.getLogger("fila").warning(
+            "fila.django is made for django-tasks 0.12 or later, but %s is installed", version)
     return "django_tasks"
 
 
