@@ -68,7 +68,7 @@ def find_package(folder):
     output_of("cmake", "--install", sys.argv[1], "--prefix", folder / "staged")
     (folder / "staged").rename(folder / "moved")
     # A project that asks for an earlier version must find it too.
-    earlier = "".join(f"\nfind_package(fila {version} REQUIRED)" for version in ("0.2", "0.3", "0.4"))
+    earlier = "".join(f"\nfind_package(fila {version} REQUIRED)" for version in ("0.2", "0.3", "0.4", "0.5"))
     commands = configure(folder, "{}" + earlier, f"-DCMAKE_PREFIX_PATH={folder / 'moved'}")
     assert f"{TOP}/" not in commands, "the project needs the tree"
     build_and_run(folder)

@@ -35,7 +35,7 @@ export interface Transport {
   drop(url?: string): void;
 }
 
-export const LIBRARY = "fila-typescript/0.5.0";
+export const LIBRARY = "fila-typescript/0.6.0";
 
 export function headersOf(request: Request, token: string): Record<string, string> {
   const headers: Record<string, string> = {"user-agent": LIBRARY};

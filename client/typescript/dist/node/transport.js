@@ -3,7 +3,7 @@
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.parsed = exports.urlsOf = exports.checkedToken = exports.headersOf = exports.LIBRARY = void 0;
 const errors_js_1 = require("./errors.js");
-exports.LIBRARY = "fila-typescript/0.5.0";
+exports.LIBRARY = "fila-typescript/0.6.0";
 function headersOf(request, token) {
     const headers = { "user-agent": exports.LIBRARY };
     if (request.body !== undefined)

@@ -1,5 +1,5 @@
 import { FilaError } from "./errors.js";
-export const LIBRARY = "fila-typescript/0.5.0";
+export const LIBRARY = "fila-typescript/0.6.0";
 export function headersOf(request, token) {
     const headers = { "user-agent": LIBRARY };
     if (request.body !== undefined)
