@@ -31,6 +31,9 @@ class TlsStream {
     SSL_set_fd(tls(), socket_.native_handle());
     SSL_set_mode(tls(), SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_set_read_ahead(tls(), 1);
+    // A client may end its side without close_notify, and still wait for the answer. HTTP itself shows if a request
+    // was cut short.
+    SSL_set_options(tls(), SSL_OP_IGNORE_UNEXPECTED_EOF);
   }
 
   SSL* tls() const { return tls_.get(); }

@@ -15,6 +15,7 @@ sys.path.append(f"{sys.path[0]}/..")
 
 from harness import PATIENCE_SECONDS, TOP, free_ports, http, main, wait_until
 from harness.cluster import Cluster, caller
+from harness.tls import TlsNode
 
 ZONES = pathlib.Path("/usr/share/zoneinfo")
 
@@ -104,6 +105,26 @@ class Log(WithFolder):
         cluster.node_environment["GLOG_v"] = "1"
         cluster.start(1)
         wait_until("many readings in the log", lambda: cluster.log(1).count(" time_sync ") > 15)
+
+
+class HalfClosedHttps(unittest.TestCase):
+    def test_a_whole_request_is_answered_and_a_cut_one_adds_nothing(self):
+        node = self.enterContext(TlsNode())
+        context = ssl.create_default_context(cadata=node.authority.pem())
+        context.load_cert_chain(*node.authority.issue())
+
+        def answer_to(rest):
+            with context.wrap_socket(socket.socket(), server_hostname="127.0.0.1") as link:
+                link.settimeout(PATIENCE_SECONDS)
+                link.connect(("127.0.0.1", node.http_port(1)))
+                link.sendall(b"POST /v1/queues/mail/tasks HTTP/1.1\r\nHost: localhost\r\n" + rest)
+                socket.socket.shutdown(link, socket.SHUT_WR)  # without close_notify
+                return link.makefile("rb").read()
+
+        for whole in b"Content-Length: 3\r\n\r\n{} ", b"Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n":
+            self.assertIn(b"receipt", answer_to(whole))
+            self.assertNotIn(b"receipt", answer_to(whole[:-1]))
+        self.assertEqual(node.call("queues/mail")["ready"], "2")
 
 
 class Metrics(unittest.TestCase):
