@@ -60,18 +60,20 @@ TEST(SendingAway, ALaterCallIsRefusedAtOnceUnlessALeaderMayBeAboutToWin) {
             "");
 }
 
-TEST(SendingAway, WhileAMajorityIsDownANewCallWaitsInTheMailbox) {
+TEST(SendingAway, WhileAMajorityIsDownAllCallsWaitInTheMailbox) {
   EXPECT_EQ(PlayThree(R"(
     dequeue b at 1 wait 20000 within 30000
     run 200
     kill 2 3
     run 100
     enqueue a t1 at 1 within 30000
-    b is unknown within 5000
     run 15000
     a is open
+    b is open
     start 2
     a is done
+    b is done
+    never callers_sent_away
   )"),
             "");
 }

@@ -24,7 +24,9 @@ void ClientCalls::SendCallersAway() {
     sends_away_.reset();
     return;
   }
-  if (!leaderless_since_) leaderless_since_ = now_.monotonic;
+  // While a majority is down, no other node would serve the callers, and closing a connection would fail all its calls.
+  // So the patience starts when the majority is back, which leaves time for its election.
+  if (!leaderless_since_ || protocol_.QuorumSeemsDown()) leaderless_since_ = now_.monotonic;
   const absl::Time long_ago = now_.monotonic - LeaderPatience();
   const bool set_aside = protocol_.standing().set_aside;
   if (!set_aside && *leaderless_since_ > long_ago) return sends_away_.reset();
