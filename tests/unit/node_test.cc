@@ -323,10 +323,10 @@ TEST_F(NodeTest, QueueCountsComeFromTheStore) {
 TEST_F(NodeTest, AListOfQueuesGivesWayOnlyAtTheBudget) {
   std::vector<storage::v1::TaskToAdd> tasks;
   for (int i = 0; i < 100; ++i) tasks.emplace_back(queue::testing::Task(absl::StrCat(i))).set_group(absl::StrCat(i));
-  for (int i = 0; i < 100; ++i) store_.rows.Apply(1, {queue::testing::EnqueueTasks(tasks, absl::StrCat(i))});
+  for (int i = 0; i < 200; ++i) store_.rows.Apply(1, {queue::testing::EnqueueTasks(tasks, absl::StrCat(i))});
   EXPECT_EQ(node_->reads().ListQueues("", 10).value().queues.size(), 10u);
   EXPECT_EQ(store_.rows.gave_way, 0);
-  EXPECT_EQ(node_->reads().ListQueues("", 100).value().queues.size(), 100u);
+  EXPECT_EQ(node_->reads().ListQueues("", 200).value().queues.size(), 200u);
   EXPECT_GT(store_.rows.gave_way, 0);
   EXPECT_LT(store_.rows.gave_way, 10);
 }

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "server/queue/rows/meter.h"
 #include "server/queue/views/demand.h"
 #include "tests/unit/customer_fixture.h"
 
@@ -40,6 +41,20 @@ TEST_F(TaskCrowd, SoHasOneBehindManyDelayedTasks) {
   Run({EnqueueTasks({Of("z", "a")}), Pause("z")});
   AddCrowd("new");
   EXPECT_EQ(Counts().longest_ready_us, since_us);
+}
+
+TEST_F(TaskCrowd, DelayedTasksNeitherHideTheOldestGroupNorAreAllRead) {
+  std::vector<storage::v1::TaskToAdd> tasks;
+  tasks.reserve(kCrowd);
+  for (uint64_t i = 0; i < kCrowd; ++i) tasks.push_back(DelayedTask(std::to_string(i), kWindowUs));
+  Add(tasks);
+  Add({Of("z", "a"), Of("z", "b")});
+  Pass(kSecondUs);
+  for (int i = 0; i < 200; ++i) Add({Of(std::to_string(i), "new" + std::to_string(i))});
+  EXPECT_EQ(TakeOne().task_id(), "a");
+  const Meter meter(table_);
+  EXPECT_EQ(ReadQueue(meter, "q").value_or(QueueCounts()).longest_ready_us, kStartUs);
+  EXPECT_LT(meter.work().rows, 3 * 200U);
 }
 
 TEST_F(TaskCrowd, AnOrderedGroupThatWaitsForARetryHasAnAge) {

@@ -4,6 +4,8 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "server/queue/rules/lane_index.h"
 #include "server/queue/rules/rotation.h"
@@ -11,7 +13,10 @@
 namespace fila::queue {
 namespace {
 
-constexpr size_t kLanesSeenMax = 100;
+constexpr size_t kFewLanes = 100;
+constexpr size_t kLanesSeenMax = 250;
+// Besides the leased tasks. A place is dear, because its row has the payload.
+constexpr size_t kOtherPlacesSeenMax = 25;
 constexpr size_t kPlacesSeenMax = 1000;
 // For each priority, of the lanes that wait for their turn and of the parked ones.
 constexpr size_t kTurnsSeenMax = 25;
@@ -32,7 +37,7 @@ class ReadySearch {
 
   // `number`: of the queue, or of one of its lanes.
   void LookAtReturned(uint32_t number, uint64_t first) {
-    if (first == kNoSequence) return;
+    if (first >= newer_from_) return;
     SequenceKey(RowKind::kReturned, number, first, &from_);
     table_.Scan(from_, SequenceKey(RowKind::kReturned, number, kNoSequence, &to_), [&](auto, auto value) {
       const std::optional<int64_t> enqueued_us = LookAtTask(DecodeReady(value).task_id);
@@ -67,27 +72,35 @@ class ReadySearch {
       });
     };
     const uint32_t of = queue_.lanes;
-    add_lanes(LaneNameKey(of, 0, "", &from_), LaneNameKey(of, kPriorityMax + 1, "", &to_), kLanesSeenMax + 1);
-    if (lanes.size() > kLanesSeenMax) {
-      if (LookAtPlaces()) return;
+    const auto has_more_than = [&](size_t count) {
+      add_lanes(LaneNameKey(of, 0, "", &from_), LaneNameKey(of, kPriorityMax + 1, "", &to_), count + 1);
+      return lanes.size() > count;
+    };
+    const bool many = has_more_than(kFewLanes);
+    if (many && LookAtPlaces()) return;
+    if (many && has_more_than(kLanesSeenMax)) {
       for (uint32_t priority = 0; priority <= kPriorityMax; ++priority) {
         add_lanes(TurnKey(of, priority, 0, &from_), TurnKey(of, priority, kParked, &to_), kTurnsSeenMax);
         add_lanes(TurnKey(of, priority, kParked, &from_), TurnKey(of, priority, kNoSequence, &to_), kTurnsSeenMax);
       }
     }
+    std::vector<std::pair<uint64_t, uint32_t>> fronts;
     for (const uint32_t lane : lanes) {
       if (!table_.Get(NumberKey(RowKind::kLane, lane, &key_), &bytes_)) continue;
       const LaneRow row = DecodeLane(bytes_);
-      if (row.in_order() > 0) LookAtReturned(lane, row.ready_from);
+      if (row.in_order() > 0) fronts.emplace_back(row.ready_from, lane);
       LookAtRotation(lane, row.rotation);
     }
+    // The lane with the oldest front usually rules out all others.
+    std::ranges::sort(fronts);
+    for (const auto& [front, lane] : fronts) LookAtReturned(lane, front);
   }
 
  private:
   // Goes through the tasks of all lanes in the order in which they were added, whatever holds them back. Returns
   // whether no further one can have waited longer.
   bool LookAtPlaces() {
-    size_t left = kPlacesSeenMax;
+    size_t left = std::min<size_t>(queue_.leased + kOtherPlacesSeenMax, kPlacesSeenMax);
     SequenceKey(RowKind::kLater, queue_.number, std::max(queue_.oldest, queue_.removed_below), &from_);
     table_.Scan(from_, SequenceKey(RowKind::kLater, queue_.number, kNoSequence, &to_), [&](auto, auto value) {
       const std::optional<int64_t> enqueued_us = LookAtTask(RowReader(value).String());
@@ -108,11 +121,13 @@ class ReadySearch {
     times_.oldest = std::min(times_.oldest, task.sequence);
     times_.enqueued_us = std::min(times_.enqueued_us.value_or(kNever), task.enqueued_us);
     times_.ready_us = std::min(times_.ready_us.value_or(kNever), std::max(task.enqueued_us, task.ready_us));
+    if (task.enqueued_us >= times_.ready_us) newer_from_ = std::min(newer_from_, task.sequence);
   }
 
   const Table& table_;
   const QueueRow& queue_;
   ReadyTimes times_;
+  uint64_t newer_from_ = kNoSequence;  // no task from this place on is older, or has waited longer
   size_t late_seen_ = 0;
   size_t rotating_seen_ = 0;
   std::string from_;

@@ -3,7 +3,8 @@
 // Tasks are indexed by their places, not by when they became ready. So it looks at the front of the line, of each lane
 // and of the suspects. Tasks that became ready late can stand there before one that has waited longer: it looks past
 // kLateTasksSeenMax of them in all, and at about as many tasks in rotations. With many lanes, it looks at the oldest
-// tasks instead. If too many of those are not ready, it takes the lanes that have waited longest for a delivery.
+// tasks instead. If too many of those are delayed or dead, it goes back to the lanes; of very many, it takes the first
+// by name, and those that have waited longest for a delivery.
 #ifndef FILA_SERVER_QUEUE_VIEWS_READY_TIMES_H_
 #define FILA_SERVER_QUEUE_VIEWS_READY_TIMES_H_
 
