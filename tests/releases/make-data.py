@@ -22,6 +22,7 @@ from contents import FLAGS, Contents
 from control_contents import ControlContents
 from history_contents import HistoryContents
 from nodes import IDS, Nodes
+from rule_contents import RuleContents
 from workflow_contents import WorkflowContents
 
 
@@ -43,6 +44,8 @@ def archive(folder, entries, target):
 
 
 def contents_of(release):
+    if releases.has_backoffs(release):
+        return RuleContents
     if releases.has_history(release):
         return HistoryContents
     if releases.has_controls(release):

@@ -39,6 +39,11 @@ def has_history(release):
     return release["formats"]["store"] >= 8
 
 
+def has_backoffs(release):
+    """Whether a nack can ask for the queue's backoff."""
+    return release["formats"]["apply"] >= 8
+
+
 def can_resize(release):
     """Whether it can add and remove members."""
     return release["formats"]["apply"] >= 6

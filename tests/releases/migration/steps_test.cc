@@ -138,6 +138,8 @@ TEST(MigrationSteps, TheStoresOf40540e68HaveFormat8AndItsNewRows) {
   ExpectStoresOf("40540e68", 8, {'a', 'd', 'i', 'j', 'l', 'o', 'v', 'r'});
 }
 
+TEST(MigrationSteps, TheStoresOf2a00ce77HaveFormat9AndItsRefusals) { ExpectStoresOf("2a00ce77", 9, {'Y'}); }
+
 // Node 1 flushed halfway through the log, and node 3 near its end, for a backup. So the nodes of a mixed cluster agree.
 void ExpectSameRowsFromTheLogOf(const std::string& release) {
   const TempFolder folder;
@@ -157,6 +159,7 @@ void ExpectSameRowsFromTheLogOf(const std::string& release) {
 TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAsAae15b6) { ExpectSameRowsFromTheLogOf("aae15b6"); }
 TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs0eaba79) { ExpectSameRowsFromTheLogOf("0eaba79"); }
 TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs40540e68) { ExpectSameRowsFromTheLogOf("40540e68"); }
+TEST(MigrationSteps, TodaysCodeMakesTheSameRowsFromALogAs2a00ce77) { ExpectSameRowsFromTheLogOf("2a00ce77"); }
 
 // The order in which a batch changes its queues is part of the keys of their ended tasks.
 TEST(MigrationSteps, AnOldRedriveThatFindsNothingChangesNoRow) {
