@@ -25,7 +25,8 @@ type Rate struct {
 type QueueSettings struct {
 	LeaseDuration time.Duration // for workers that ask for none; 0: the node's default
 	MaxAttempts   int           // after these, a task is a dead letter
-	// A failed task waits at least RetryDelay, which doubles up to RetryDelayMax. If that is 0, it stays the same.
+	// A failed task waits at least RetryDelay, which doubles up to RetryDelayMax. If that is 0, it waits for the longer
+	// of RetryDelay and the default backoff.
 	RetryDelay, RetryDelayMax time.Duration
 	DedupWindow               time.Duration // how long a finished task's id and result are remembered; 0: the node's default
 	DefaultTTL, TimeLimit     time.Duration // for tasks without their own

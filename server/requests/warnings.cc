@@ -27,6 +27,10 @@ std::optional<v1::TaskWarning> WarningOf(storage::v1::WarningKind kind) {
       return make("OPTIONS_IGNORED",
                   "Nothing was changed: the task with this id keeps its own options, such as its delay, ttl, priority "
                   "and group. To change them, cancel it, and add it with a new id.");
+    case storage::v1::WARNING_KIND_OUTSIDE_SET:
+      return make("ID_OUTSIDE_SET",
+                  "The set will not wait for this task: its id belongs to an unfinished task outside the set, so "
+                  "nothing was added. To give each set its own task, put the set's name into the id.");
     default:
       return std::nullopt;
   }

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Warnings, and the corrected rules for sets, batches, redrives and drops, at each step of an upgrade from 0.4.0."""
+"""Warnings, and the corrected rules for sets, batches, retries, redrives and drops, at each step of an upgrade."""
 
+import datetime
 import subprocess
 import sys
 import unittest
@@ -11,13 +12,31 @@ from harness import FILAD, TOP, main, wait_until
 from harness.cluster import Cluster, Refused
 
 
-class RulesFrom40540e68(unittest.TestCase):
+class Upgrade(unittest.TestCase):
     def answer(self, path, body):
         try:
             return str(self.cluster.call(path, body, node=1))
         except Refused as refusal:
             return str(refusal)
 
+    def upgraded_nodes(self, name):
+        """Upgrades a cluster of this release, and yields after each node."""
+        release = subprocess.check_output([TOP / "tests/releases/build-release.sh", name], text=True).strip()
+        self.cluster = c = Cluster(flags=["--preempt=false"])
+        c._command[0] = f"{release}/filad"
+        self.enterContext(c)
+        c._command[0] = FILAD
+        for node, leader in (1, 3), (2, 2), (3, 3):
+            c.stop(node)
+            c.start(node)
+            c.wait_ready()
+            c.call("cluster:transfer", {"node_id": leader}, repeat=(400, 503))
+            wait_until("node 1 follows it", lambda: c.view(1)["leader_id"] == leader)
+            c.fila("cluster", "verify")
+            yield node
+
+
+class RulesFrom40540e68(Upgrade):
     def try_rules(self, name):
         """Returns whether the nodes warn, and for each corrected rule whether it holds."""
         c, tasks = self.cluster, f"queues/{name}/tasks"
@@ -26,7 +45,7 @@ class RulesFrom40540e68(unittest.TestCase):
         warned = {"EXPIRES_BEFORE_DUE" in self.answer(*call) for call in (
             (tasks, {"task_id": "late"} | late), ("sets", {"name": name, "task": late}),
             ("schedules", {"name": name, "every": "86400s", "task": late}))}
-        rules = ["TASK_OUTSIDE_SET" in self.answer(tasks, {"task_id": "late", "set": name})]
+        rules = ["ID_OUTSIDE_SET" in self.answer(tasks, {"task_id": "late", "set": name})]
         c.call(tasks, {"task_id": "snoozer"})
         for how in "snooze", "snooze", "reject":
             [task] = c.call(f"{tasks}:dequeue", {"wait": "20s"})["tasks"]
@@ -40,20 +59,32 @@ class RulesFrom40540e68(unittest.TestCase):
         return warned, set(rules)
 
     def test_rules_wait_for_the_last_node_and_warnings_do_not(self):
-        release = subprocess.check_output([TOP / "tests/releases/build-release.sh", "40540e68"], text=True).strip()
-        self.cluster = c = Cluster(flags=["--preempt=false"])
-        c._command[0] = f"{release}/filad"
-        self.enterContext(c)
-        c._command[0] = FILAD
-        for node, leader in (1, 3), (2, 2), (3, 3):
-            c.stop(node)
-            c.start(node)
-            c.wait_ready()
-            c.call("cluster:transfer", {"node_id": leader}, repeat=(400, 503))
-            wait_until("node 1 follows it", lambda: c.view(1)["leader_id"] == leader)
-            c.fila("cluster", "verify")
+        for node in self.upgraded_nodes("40540e68"):
             self.assertEqual(self.try_rules(f"step-{node}"), ({node > 1}, {node == 3}))
-        self.assertRegex(c.fila("task", "get", "--queue", "step-3", "late"), "why +its queue was purged")
+        self.assertRegex(self.cluster.fila("task", "get", "--queue", "step-3", "late"), "why +its queue was purged")
+
+
+class RulesFrom2a00ce77(Upgrade):
+    def first_backoff(self, queue):
+        """In seconds of cluster time, until the task is leased again."""
+        c, tasks = self.cluster, f"queues/{queue}/tasks"
+        c.fila("queue", "create", queue, "--retry-delay", "1ms")
+        c.call(tasks, {"task_id": "flaky"})
+        for _ in range(2):
+            [task] = c.call(f"{tasks}:dequeue", {"wait": "20s"})["tasks"]
+            c.call(f"{tasks}:nack", {"leases": [{"task_id": "flaky", "lease_token": task["lease_token"]}], "backoff": True})
+        first, second = c.call(f"{tasks}/flaky")["attempts"]
+        failed, leased = map(datetime.datetime.fromisoformat, (first["end_time"], second["lease_time"]))
+        return (leased - failed).total_seconds()
+
+    def test_sets_and_retries_change_with_the_last_node(self):
+        for node in self.upgraded_nodes("2a00ce77"):
+            name = f"step-{node}"
+            self.assertGreaterEqual(self.first_backoff(name), 0.1 if node == 3 else 0.001)
+            self.cluster.call("sets", {"name": name, "task": {}})
+            self.assertIn("ID_OUTSIDE_SET" if node == 3 else "TASK_OUTSIDE_SET",
+                          self.answer(f"queues/{name}/tasks", {"task_id": "flaky", "set": name}))
+            self.cluster.fila("cluster", "verify")
 
 
 if __name__ == "__main__":

@@ -240,7 +240,7 @@ void ExpectVersionsThroughARelay(const Build& release) {
 
 void ExpectDataRefused(MixedCluster* cluster, const Build& release) {
   cluster->Replace(1, release);
-  EXPECT_TRUE(WaitUntil(kPatience, [&] { return absl::StrContains(cluster->log(1), "has format 9"); }));
+  EXPECT_TRUE(WaitUntil(kPatience, [&] { return absl::StrContains(cluster->log(1), "has format 10"); }));
   cluster->Kill(1);
   cluster->set_program(1, ThisBuild().filad);
   cluster->Start(1);
@@ -742,14 +742,14 @@ TEST(From0eaba79, ItsImageFromBeforeTheGrowthErasesNothing) {
   EXPECT_EQ(Fila(cluster, {"task", "get", "kept"}).exit_code, 0);
 }
 
-// CI runs this suite, so only one node goes back.
-TEST(From40540e68, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
-  const Build previous = Release("RELEASE_40540e68");
+// CI runs this, so only one node goes back.
+void ExpectNoCallToFailOnTheWayUpOrBack(const std::string& release) {
+  const Build previous = Release(("RELEASE_" + release).c_str());
   ASSERT_NE(previous.version, ThisBuild().version);
   MixedCluster cluster(previous);
   ASSERT_TRUE(cluster.WaitUntilWhole());
   Loads loads(cluster);
-  loads.AddWorkflows("40540e68");
+  loads.AddWorkflows(release);
   ASSERT_TRUE(loads.WaitForProgress());
   ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, ThisBuild(), {1, 3}));
   ASSERT_NO_FATAL_FAILURE(Roll(&cluster, loads, previous, {1}));
@@ -758,6 +758,9 @@ TEST(From40540e68, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {
   cluster.ExpectSameStates();
   ExpectDataRefused(&cluster, previous);
 }
+
+TEST(From40540e68, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) { ExpectNoCallToFailOnTheWayUpOrBack("40540e68"); }
+TEST(From2a00ce77, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) { ExpectNoCallToFailOnTheWayUpOrBack("2a00ce77"); }
 
 // Node 3 accepts the features of 0eaba79, and every one that 40540e68 added for clients.
 void ExpectFeaturesOf40540e68(MixedCluster* cluster, const std::string& name) {
@@ -783,6 +786,15 @@ TEST(From40540e68, ItsFeaturesAreNeverRefusedEvenIfAnOldNodeIsDown) {
 
 TEST(From40540e68, EitherBuildRemovesANodeOfTheOtherAndAddsItByItsAddress) {
   ExpectEitherBuildToChangeMembers(Release("RELEASE_40540e68"), AddBy::kAddress);
+}
+
+// It added no feature that a node could refuse. rules_test.py checks its rules.
+TEST(From2a00ce77, ItsFeaturesAreNeverRefusedEvenIfAnOldNodeIsDown) {
+  ExpectFeaturesInEveryMix(Release("RELEASE_2a00ce77"), ExpectFeaturesOf40540e68);
+}
+
+TEST(From2a00ce77, EitherBuildRemovesANodeOfTheOtherAndAddsItByItsAddress) {
+  ExpectEitherBuildToChangeMembers(Release("RELEASE_2a00ce77"), AddBy::kAddress);
 }
 
 TEST(From1c5c0f4, NoCallFailsOnTheWayUpOrBackBeforeTheLastNode) {

@@ -123,7 +123,7 @@ void QueueOracle::OnSetNotOpen(const std::string& name, Ticket call) {
 
 bool QueueOracle::IsOutside(const std::string& name, const Task& task) const {
   const bool unfinished = task.state == Task::State::kReady || task.state == Task::State::kLeased;
-  return apply_version_ >= queue::kApplyVersionOfOutsiders && unfinished && sets_.contains(name) &&
+  return apply_version_ == queue::kApplyVersionOfOutsiders && unfinished && sets_.contains(name) &&
          !sets_.at(name).finished && SetOf(task.member) != name;
 }
 

@@ -36,8 +36,9 @@ constexpr Pin kPins[] = {
     {5, 0x95d9c770b2d34b0a, 0x482c85af981c295e, 0xb826cbbeee2a7b4c, 0xbca1383f17a1b56a},  // aae15b6
     {6, 0xd5731777e6e76295, 0x125d29daec5ef7a3, 0x896178248d6dd2e7, 0xadf845c48c9c7a8c},  // 0eaba79
     {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 40540e68
-    {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},
-    {0, 0xe096e56cc5f6183e, 0xb6c350f867e4fce2, 0x190eb6a98411e095, 0xad70c6832ccf90da},
+    {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 2a00ce77
+    {9, 0x1e18bd1a4d965755, 0x5cc4f54f81ec80c2, 0xe1ead4fa22129e1d, 0x8400e0a1b59d8437},
+    {0, 0x46a444cb087ca3be, 0xcc666d9cb4ddd21c, 0x434d37fc645a225e, 0xff0f07c2b5c8dca0},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");
 

@@ -245,7 +245,7 @@ TEST_F(StoreTest, ReadingAMissingStoreCreatesNothing) {
 }
 
 TEST_F(StoreTest, AnotherFormatIsRefused) {
-  for (const char version : {4, 10}) {
+  for (const char version : {4, 11}) {
     SetFormat(version);
     const absl::Status status = Open().status();
     EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);

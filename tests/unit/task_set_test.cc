@@ -228,7 +228,20 @@ TEST_F(TaskSetTest, AFinishedSetRefusesNewTasksButKnowsItsDuplicates) {
   EXPECT_THAT(Members(), ElementsAre(0, 1, 0));
 }
 
-TEST_F(TaskSetTest, ItRefusesADuplicateThatItWouldNotWaitFor) {
+TEST_F(TaskSetTest, ANextTaskWithTheIdOfAnOutsiderGetsAWarningAndItsSiblingsJoin) {
+  Run({Open(), Open("t"), Enqueue({"parent", "plain"}), Join({"foreign"}, "q", "t"), Join({"own"})});
+  const auto outcome = RunOne(Complete(TakeOne(), Join({"plain", "foreign", "own", "new"}))).complete();
+  ASSERT_FALSE(outcome.refused());
+  std::vector<uint32_t> warned;
+  for (const auto& warning : outcome.added(0).warnings()) {
+    EXPECT_EQ(warning.kind(), storage::v1::WARNING_KIND_OUTSIDE_SET);
+    warned.push_back(warning.position());
+  }
+  EXPECT_THAT(warned, ElementsAre(0, 1));
+  EXPECT_THAT(Members(), ElementsAre(2, 0, 0));
+}
+
+TEST_F(TaskSetTest, Version8RefusesADuplicateThatItWouldNotWaitFor) {
   rules_version_ = 7;
   Run({Open(), Open("t"), Enqueue({"done", "leased", "plain"}), Join({"foreign"}, "q", "t"), Join({"own"})});
   AckNext();
@@ -244,8 +257,11 @@ TEST_F(TaskSetTest, ItRefusesADuplicateThatItWouldNotWaitFor) {
 TEST_F(TaskSetTest, ALateCopyIsRefusedEvenIfTheOutsiderHasEnded) {
   Command batch = Join({"new", "a"});
   batch.mutable_enqueue()->set_atomic(true);
+  rules_version_ = kApplyVersionOfOutsiders;
   Run({Open(), Enqueue({"a"}), batch});
   AckNext();
+  EXPECT_TRUE(std::ranges::count(Exceptions(RunOne(batch)), kOutside));
+  rules_version_ = kApplyVersion;
   EXPECT_THAT(Exceptions(RunOne(batch)), ElementsAre(storage::v1::ENQUEUE_EXCEPTION_KIND_ABORTED, kOutside));
   EXPECT_THAT(Members(), ElementsAre(0, 0, 0));
 }

@@ -124,9 +124,7 @@ TEST_F(TaskSeveralTest, AnAtomicOneAddsAllOrNoneInAnyMixOfRepeatsKeysSetsAndLimi
     const CommandResult result = RunOne(Atomic(parts));
     const bool twin_refuses = refuses(RunOne(Each(twin_parts)));
     ASSERT_EQ(Counts(queue).added, refuses(result) ? 1 : Counts(twin).added) << round;
-    if (std::ranges::count(Exceptions(result), storage::v1::ENQUEUE_EXCEPTION_KIND_OUTSIDE_SET) == 0) {
-      ASSERT_EQ(refuses(result), twin_refuses) << round;
-    }
+    ASSERT_EQ(refuses(result), twin_refuses) << round;
   }
 }
 

@@ -53,12 +53,22 @@ TEST_F(WorkerRulesTest, TheBackoffFollowsTheSettingsAndStartsAgainAfterARedrive)
   Run({Enqueue({"a"})});
   ExpectBackoffs({100, 200, 400, 800});
   const std::vector<std::vector<int64_t>> cases = {
-      {200, 500, 200, 400, 500, 500}, {0, 300, 100, 200, 300}, {0, 20, 20, 20}, {150, 0, 150, 150, 150}};
+      {200, 500, 200, 400, 500, 500}, {0, 300, 100, 200, 300}, {0, 20, 20, 20},      {150, 150, 150, 150, 150},
+      {300, 0, 300, 300, 400, 800},   {20, 0, 100, 200},       {500'000, 0, 500'000}};
   for (const std::vector<int64_t>& times : cases) {
     RejectAndRedrive();
     SetDelays(times[0], times[1]);
     ExpectBackoffs({times.begin() + 2, times.end()});
   }
+}
+
+TEST_F(WorkerRulesTest, ARetryDelayAloneStaysFixedUntilAllNodesAreUpgraded) {
+  rules_version_ = kApplyVersionOfLeastDelays - 1;
+  Run({Enqueue({"a"})});
+  SetDelays(150, 0);
+  ExpectBackoffs({150, 150, 150});
+  rules_version_ = kApplyVersionOfLeastDelays;
+  ExpectBackoffs({800});
 }
 
 TEST_F(WorkerRulesTest, ATimeoutGetsTheBackoffButAPlainNackDoesNot) {

@@ -36,9 +36,10 @@ constexpr Build k010 = {"0.1.0", 0, 4};
 constexpr Build k020 = {"0.2.0", 2, 5};
 constexpr Build k030 = {"0.3.0", 3, 6};
 constexpr Build k040 = {"0.4.0", 4, 7};
+constexpr Build k050 = {"0.5.0", 4, 8};
 constexpr Build kToday = {"today", kFeatureLevel, queue::kApplyVersion};
 constexpr Build kNext = {"next", kFeatureLevel + 1, queue::kApplyVersion + 1};
-constexpr Build kBuilds[] = {kUnheard, k010, k020, k030, k040, kToday, kNext};
+constexpr Build kBuilds[] = {kUnheard, k010, k020, k030, k040, k050, kToday, kNext};
 
 // A cluster, as node 1 sees it.
 struct Mix {

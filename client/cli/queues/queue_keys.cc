@@ -23,7 +23,11 @@ using KeyType = SettingKey::Type;
 std::string RetryLine(const v1::QueueSettings& settings) {
   absl::Duration first = FromProto(settings.retry_delay());
   const absl::Duration longest = LongestRetryDelay(settings);
-  if (first == absl::ZeroDuration()) first = std::min(absl::Milliseconds(100), longest);
+  if (first == absl::ZeroDuration()) {
+    first = std::min(absl::Milliseconds(100), longest);
+  } else if (first < longest && FromProto(settings.retry_delay_max()) == absl::ZeroDuration()) {
+    return absl::StrCat("at least ", absl::FormatDuration(first), ", growing to ", absl::FormatDuration(longest));
+  }
   return absl::FormatDuration(first) + (longest > first ? ", doubling up to " + absl::FormatDuration(longest) : "");
 }
 
@@ -70,12 +74,12 @@ constexpr SettingKey kQueueKeys[] = {
     {.name = "retry_delay",
      .field = "retry_delay",
      .type = KeyType::kDuration,
-     .help = "the delay after a task's first failure; 0: 100ms, doubling",
+     .help = "wait at least this long before a retry; the default backoff doubles from 100ms to 7m",
      .line = {.number = 4, .label = "retry after", .text = RetryLine}},
     {.name = "retry_delay_max",
      .field = "retry_delay_max",
      .type = KeyType::kDuration,
-     .help = "double the delay with each attempt, up to this"},
+     .help = "double the delay with each attempt, up to this; equal to --retry-delay: a fixed delay"},
     {.name = "ttl",
      .field = "default_ttl",
      .type = KeyType::kDuration,

@@ -144,8 +144,8 @@ void NoteResetBurst(Console& console, const RateOptions& options, const v1::Rate
 }
 
 absl::Duration LongestRetryDelay(const v1::QueueSettings& settings) {
-  const absl::Duration longest = std::max(FromProto(settings.retry_delay()), FromProto(settings.retry_delay_max()));
-  return longest == absl::ZeroDuration() ? absl::Minutes(7) : longest;
+  const absl::Duration most = FromProto(settings.retry_delay_max());
+  return std::max(FromProto(settings.retry_delay()), most == absl::ZeroDuration() ? absl::Minutes(7) : most);
 }
 
 void NoteSchedules(const Common& common, Console& console, const std::string& queue) {

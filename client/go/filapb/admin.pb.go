@@ -381,12 +381,13 @@ type QueueSettings struct {
 	LeaseDuration *durationpb.Duration `protobuf:"bytes,1,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	// The attempts after which a task becomes a dead letter: 1-1,000. 0: never. The default is the node's max_attempts.
 	MaxAttempts *uint32 `protobuf:"varint,2,opt,name=max_attempts,json=maxAttempts,proto3,oneof" json:"max_attempts,omitempty"`
-	// How long a task waits after its first failure: 0 to 366 days. The cluster adds up to a quarter, so that tasks don't
-	// return together. If a worker asks for a longer delay, it gets exactly that. It can't ask for a shorter one.
-	// 0: after a time limit or a nack with `backoff`, the task waits 0.1 s, doubling with each failure up to
-	// retry_delay_max, or else 7 minutes. After an expired lease or another nack, the queue adds no delay.
+	// The shortest time that a task waits after a failure: 0 to 366 days. The cluster adds up to a quarter, so that tasks
+	// don't return together. If a worker asks for a longer delay, it gets exactly that. It can't ask for a shorter one.
+	// After a time limit or a nack with `backoff`, a queue without retry_delay_max takes the longer of this and the
+	// default backoff: 0.1 s, doubling with each failure up to 7 minutes.
 	RetryDelay *durationpb.Duration `protobuf:"bytes,3,opt,name=retry_delay,json=retryDelay,proto3" json:"retry_delay,omitempty"`
-	// The delay doubles with each failure, up to this: 0 to 366 days. 0: a retry_delay stays the same.
+	// retry_delay doubles with each failure, up to this: 0 to 366 days. Make both equal for a fixed delay. Without a
+	// retry_delay, this replaces the 7 minutes of the default backoff.
 	RetryDelayMax *durationpb.Duration `protobuf:"bytes,9,opt,name=retry_delay_max,json=retryDelayMax,proto3" json:"retry_delay_max,omitempty"`
 	// How long the ids of finished tasks are remembered: 1s to 7 days. 0 or absent: the node's dedup_window.
 	DedupWindow *durationpb.Duration `protobuf:"bytes,4,opt,name=dedup_window,json=dedupWindow,proto3" json:"dedup_window,omitempty"`

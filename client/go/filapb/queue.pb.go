@@ -261,7 +261,7 @@ type NewTask struct {
 	TimeLimit *durationpb.Duration `protobuf:"bytes,9,opt,name=time_limit,json=timeLimit,proto3" json:"time_limit,omitempty"`
 	// Makes the task a member of this set (SetService). If there is no such set, or it has finished, the task gets
 	// FAILED_PRECONDITION (SET_NOT_OPEN). A duplicate never joins: if its first task still has to run and is no member,
-	// it gets ALREADY_EXISTS (TASK_OUTSIDE_SET).
+	// its receipt has the warning ID_OUTSIDE_SET.
 	Set string `protobuf:"bytes,10,opt,name=set,proto3" json:"set,omitempty"`
 	// The W3C trace context of the caller, for the worker (docs/guide/tracing.md). A repeat can have another one; the
 	// task keeps the first. Not allowed in a schedule.

@@ -59,7 +59,7 @@ class Invalid(Error, ValueError):
 
 class Conflict(Error):
     """Something else has the same id or name: a task with another payload, a queue with other settings, or a set with
-    another follow-up task. Also for a task of a set, if an unfinished task outside that set has its id."""
+    another follow-up task."""
 
 
 class NotFound(Error, LookupError):

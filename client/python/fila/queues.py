@@ -22,7 +22,7 @@ class QueueSettings:
     lease_duration: float = 0.0  # for workers that ask for none; 0: the node's default
     max_attempts: int = 0  # after these, a task is a dead letter
     retry_delay: float = 0.0  # a failed task waits at least this long
-    retry_delay_max: float = 0.0  # the delay doubles up to this; 0: up to 7 minutes, or not at all with a retry_delay
+    retry_delay_max: float = 0.0  # the delay doubles up to this; 0: the longer of retry_delay and the default backoff
     dedup_window: float = 0.0  # how long the id and result of a finished task are remembered
     default_ttl: float = 0.0  # for tasks without a ttl
     drop_expired: bool = False  # tasks whose ttl has ended are dropped, instead of becoming dead letters

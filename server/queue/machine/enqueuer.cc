@@ -159,7 +159,8 @@ std::optional<EnqueueExceptionKind> Enqueuer::WhyRefused(CachedQueue* queue, con
   return repeats_.KeptRefusal(*queue, task.task_id, command.call);
 }
 
-// The refusal is kept, or a late copy of an atomic command would add its other tasks once the first task has ended.
+// The refusal is kept, or a late copy of an atomic command would add its other tasks once the first task has ended,
+// or once the cluster has a version that refuses no outsider.
 bool Enqueuer::RefuseOutsider(CachedQueue* queue, const EnqueueView& command, const TaskToAddView& task,
                               const TaskRow& first) {
   if (task.set.empty() || entry_.version < kApplyVersionOfOutsiders) return false;
@@ -185,7 +186,7 @@ void Enqueuer::AddTask(CachedQueue* queue, const EnqueueView& command, uint32_t 
       AddException(outcome, position, kOutsideSet, nullptr);
     } else {
       AddException(outcome, position, storage::v1::ENQUEUE_EXCEPTION_KIND_DUPLICATE, &row);
-      AddWarning(outcome, position, WarningOfDuplicate(ledger_.uncounted(), task, row, entry_.now_us));
+      AddWarning(outcome, position, WarningOfDuplicate(ledger_.uncounted(), task, row, entry_.now_us, entry_.version));
     }
     return;
   }

@@ -138,7 +138,7 @@ bool SetBook::Find(std::string_view name, SetState* set) {
 }
 
 uint64_t SetBook::RequiredSet(std::string_view name) {
-  if (name.empty() || entry_.version < kApplyVersionOfOutsiders) return 0;
+  if (name.empty() || entry_.version != kApplyVersionOfOutsiders) return 0;
   SetState set;
   return FindUnfinished(name, &set) ? set.number() : 0;
 }

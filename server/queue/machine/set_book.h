@@ -33,7 +33,7 @@ class SetBook {
 
   bool Find(std::string_view name, storage::v1::SetState* set);
   bool FindUnfinished(std::string_view name, storage::v1::SetState* set);
-  // The number of the set, if a duplicate that names it must be its member; else 0.
+  // The number of the set, if a duplicate that names it must be its member; else 0. Only apply version 8 asks that.
   uint64_t RequiredSet(std::string_view name);
   void Put(const storage::v1::SetState& set);
 

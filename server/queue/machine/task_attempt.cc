@@ -36,7 +36,8 @@ void TaskMachine::EndAttempt(CachedQueue* queue, std::string_view task_id, TaskR
   const bool timed_out = how.end == AttemptEnd::kTimedOut && entry_.version >= kApplyVersionOfTimeoutDelays;
   int64_t delay_us = std::max(DoubledDelay(first_us, most_us, attempts), timed_out ? Backoff(0, 0, attempts) : 0);
   if ((how.backoff || timed_out) && entry_.version >= kApplyVersionOfBackoffs) {
-    delay_us = VariedDelay(Backoff(first_us, most_us, attempts), row->token);
+    const bool fixed = first_us > 0 && most_us == 0 && entry_.version < kApplyVersionOfLeastDelays;
+    delay_us = VariedDelay(fixed ? first_us : Backoff(first_us, most_us, attempts), row->token);
   } else if (how.delay_us >= delay_us) {
     delay_us = how.delay_us;
   } else if (entry_.version >= kApplyVersionOfVariedDelays) {

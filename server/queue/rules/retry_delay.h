@@ -19,13 +19,13 @@ inline int64_t DoubledDelay(int64_t first_us, int64_t most_us, uint32_t attempts
   return delay_us;
 }
 
-// From a queue's retry_delay and retry_delay_max, which can be 0. Without either, 20 attempts span about an hour.
+// From a queue's retry_delay and retry_delay_max, which can be 0. Without the maximum, 20 attempts span at least about
+// an hour: somebody who asks for a pause doesn't want the attempts to run out sooner.
 inline int64_t Backoff(int64_t first_us, int64_t most_us, uint32_t attempts) {
   constexpr int64_t kFirstUs = 100'000;
   constexpr int64_t kMostUs = 420'000'000;
-  if (first_us > 0) return DoubledDelay(first_us, most_us, attempts);
-  if (most_us == 0) most_us = kMostUs;
-  return DoubledDelay(std::min(kFirstUs, most_us), most_us, attempts);
+  if (most_us == 0) return std::max(first_us, DoubledDelay(kFirstUs, kMostUs, attempts));
+  return DoubledDelay(first_us > 0 ? first_us : std::min(kFirstUs, most_us), most_us, attempts);
 }
 
 // Up to a quarter longer, so that tasks which failed together don't return together. No other lease has this token.

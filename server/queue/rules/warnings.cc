@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <string>
 
+#include "server/queue/apply_version.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/lookup.h"
 
@@ -26,17 +27,20 @@ bool HasOtherOptions(const Table& table, const TaskToAddView& task, const TaskRo
   std::string bytes;
   const LaneRow lane = LaneOf(table, first, &bytes);
   return task.priority != lane.priority || task.group != lane.group || task.time_limit_us != first.time_limit_us ||
-         task.replace_key != first.replace_key ||
-         (!task.set.empty() && task.set != FindSetName(table, first.member_of));
+         task.replace_key != first.replace_key;
 }
 
 }  // namespace
 
 storage::v1::WarningKind WarningOfDuplicate(const Table& table, const TaskToAddView& task, const TaskRow& first,
-                                            int64_t now_us) {
+                                            int64_t now_us, uint32_t apply_version) {
   if (first.state == TaskState::kDead) return storage::v1::WARNING_KIND_ID_OF_DEAD_TASK;
   if (first.state == TaskState::kEnded) {
     return first.last_end == LeaseEnd::kCancelled ? storage::v1::WARNING_KIND_ID_OF_CANCELLED_TASK : kNoWarning;
+  }
+  if (!task.set.empty() && task.set != FindSetName(table, first.member_of)) {
+    return apply_version >= kApplyVersionOfAcceptedOutsiders ? storage::v1::WARNING_KIND_OUTSIDE_SET
+                                                             : storage::v1::WARNING_KIND_OPTIONS_IGNORED;
   }
   const bool mends_ttl = WarningOfAdded(first) != kNoWarning && task.ttl_us > task.delay_us;
   const bool differs = mends_ttl || AsksForOtherTime(task, first, now_us) || HasOtherOptions(table, task, first);

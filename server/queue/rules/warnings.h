@@ -1,6 +1,7 @@
 // Finds the tasks that are confirmed, but will not run as their callers asked (docs/guide/tasks.md, Warnings). Pure.
 //
-// Warnings are never stored, and their reads must not count as work. So they need no apply version.
+// Warnings are never stored, and their reads must not count as work. So the apply version matters only for a new kind,
+// which an older node could not pass on to its caller.
 #ifndef FILA_SERVER_QUEUE_RULES_WARNINGS_H_
 #define FILA_SERVER_QUEUE_RULES_WARNINGS_H_
 
@@ -24,7 +25,7 @@ inline storage::v1::WarningKind WarningOfAdded(const TaskRow& row) {
 
 // For `task`, which adds nothing because another call has added `first`.
 storage::v1::WarningKind WarningOfDuplicate(const Table& table, const TaskToAddView& task, const TaskRow& first,
-                                            int64_t now_us);
+                                            int64_t now_us, uint32_t apply_version);
 
 // For the task that a schedule or a set will add.
 storage::v1::WarningKind WarningOfPlanned(const storage::v1::EnqueueCommand& command, QueueCache* queues);

@@ -51,7 +51,7 @@ const SETTINGS = [
   {
     key: "retry_delay_max",
     name: "Retry delay doubles up to",
-    zero: "7 min, unless a retry delay is set",
+    zero: "7 min, or the retry delay if longer",
     flag: "--retry-delay-max",
     ...time
   },

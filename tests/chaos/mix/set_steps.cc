@@ -62,7 +62,7 @@ void EveryWayToJoin(Story& s) {
   s.Call("GetTask", "task_id: 'streamed'").Is("task.set", s.Name());
   s.Call("Enqueue", "task { task_id: 'outsider' delay { seconds: 86400 } ttl { seconds: 86400 } }")
       .Is("receipt.warning.reason", "EXPIRES_BEFORE_DUE");
-  s.Refused("TASK_OUTSIDE_SET", "Enqueue", "task { task_id: 'outsider' set: '$q' }");
+  s.Call("Enqueue", "task { task_id: 'outsider' set: '$q' }").Is("receipt.warning.reason", "ID_OUTSIDE_SET");
   s.Call("CancelTasks", "selection { task_ids: 'outsider' }");
   s.Call("Ack", Take(s).Leases()).Settled("results.status", 1);
   s.Call("CompleteAndEnqueue", CompleteWithMember(Take(s), "last")).Settled("status", 1);

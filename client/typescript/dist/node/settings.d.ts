@@ -12,7 +12,7 @@ export interface QueueSettings {
     leaseDuration: number;
     /** A failed task waits at least this long. */
     retryDelay: number;
-    /** retryDelay doubles up to this. With 0, it stays the same. */
+    /** retryDelay doubles up to this. With 0, a task waits for the longer of retryDelay and the default backoff. */
     retryDelayMax: number;
     /** How long the id and result of a finished task are remembered. */
     dedupWindow: number;
