@@ -140,10 +140,10 @@ func TestNoCallerWaitsForTheAnswersOfOthers(t *testing.T) {
 		return nil
 	})
 	client := dial(t, fila.Config{}, n)
-	for range 16 {
+	for count := 1; count <= 16; count++ {
 		go client.Enqueue(t.Context(), "mail", fila.Task{})
+		n.until(t, "the task has arrived", func() bool { return len(n.tasks) == count })
 	}
-	n.until(t, "all tasks have arrived", func() bool { return len(n.tasks) == 16 })
 	if n.count("Enqueue") > 2 {
 		t.Error("the first calls had to time out")
 	}
