@@ -253,6 +253,8 @@ class Options(Case):
         self.assertRegex((self.folder / "log").read_text(), "0.12 or later, but 0.10.0 is installed\nSUCCEEDED")
 
     def test_the_log_of_a_finished_task_can_use_the_database(self) -> None:
+        shop.signals.task_finished.disconnect(shop.note_signal)  # so that only Django listens
+        self.addCleanup(shop.signals.task_finished.connect, shop.note_signal)
         logger, handler, lines = logging.getLogger(api.__name__), logging.Handler(), []
         handler.emit = lambda record: lines.append((notes.count(), record.getMessage()))
         self.addCleanup(logger.setLevel, logger.level)
