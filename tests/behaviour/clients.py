@@ -234,12 +234,16 @@ def cpp(programs, _):
     return functools.partial(Library, command=[programs / "behaviour_driver"])
 
 
-def python(style, _, folder):
-    # A copy with bytecode, or each of the many drivers would compile the package again.
-    package = shutil.copytree(TOP / "client/python/fila", folder / style / "fila")
+def compiled_package(tree, folder):
+    """Returns the PYTHONPATH of a copy with bytecode. Each of the many drivers would compile the original again."""
+    package = shutil.copytree(tree / "client/python/fila", folder / "fila")
     subprocess.run(["/usr/bin/python3", "-m", "compileall", "-q", package], check=True)
+    return folder
+
+
+def python(style, _, folder):
     return functools.partial(Library, command=["/usr/bin/python3", "-B", DRIVERS / "driver.py", style],
-                             environment={"PYTHONPATH": str(package.parent)})
+                             environment={"PYTHONPATH": str(compiled_package(TOP, folder / style))})
 
 
 def go(_, folder):

@@ -1,0 +1,12 @@
+# Part of this tree's build. builds.py also builds it alone, with the installed library of a release.
+cmake_minimum_required(VERSION 3.25)
+project(shop LANGUAGES C CXX)
+if(PROJECT_IS_TOP_LEVEL)
+  find_package(fila REQUIRED)
+  find_package(nlohmann_json CONFIG REQUIRED)
+endif()
+add_executable(shop_driver drivers/shop.cc)
+target_link_libraries(shop_driver PRIVATE fila::client nlohmann_json::nlohmann_json)
+if(NOT PROJECT_IS_TOP_LEVEL)
+  fila_compile_quickly(shop_driver)
+endif()
