@@ -50,10 +50,6 @@ SteadyTime LeaseKeeper::LostAt(SteadyTime confirmed, absl::Duration duration) {
   return Later(confirmed, duration * 4 / 3);
 }
 
-SteadyTime LeaseKeeper::EndOf(const Lease& lease) const {
-  return std::min(lease.limit_at, lease.lost_at - absl::ToChronoNanoseconds(duration_ / 3));
-}
-
 void LeaseKeeper::CheckAt(SteadyTime when) {
   if (when >= next_check_) return;
   next_check_ = when;
@@ -148,22 +144,9 @@ Interruption LeaseKeeper::End(const v1::LeasedTask& task) {
   return lease->second.over;
 }
 
-bool LeaseKeeper::Remove(const v1::LeasedTask& task) {
+void LeaseKeeper::Remove(const v1::LeasedTask& task) {
   const Lock lock(mutex_);
-  return leases_.erase(KeyOf(task)) > 0;
-}
-
-void LeaseKeeper::RemoveEnded() {
-  const SteadyTime now = std::chrono::steady_clock::now();
-  const Lock lock(mutex_);
-  std::erase_if(leases_, [this, now](const auto& each) { return EndOf(each.second) <= now; });
-}
-
-SteadyTime LeaseKeeper::LastEnd() {
-  const Lock lock(mutex_);
-  SteadyTime last = SteadyTime::min();
-  for (const auto& [key, lease] : leases_) last = std::max(last, EndOf(lease));
-  return last;
+  leases_.erase(KeyOf(task));
 }
 
 size_t LeaseKeeper::size() {

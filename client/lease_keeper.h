@@ -48,12 +48,7 @@ class LeaseKeeper {
   SteadyTime OverAt(const v1::LeasedTask& task);
   // Returns why the attempt is over, if it is. After this, only a StopHandlers that has begun can reach its token.
   Interruption End(const v1::LeasedTask& task);
-  // Returns whether it still had the lease.
-  bool Remove(const v1::LeasedTask& task);
-  // Removes the leases for which a verdict would come too late.
-  void RemoveEnded();
-  // When the last lease ends, unless it is extended; min: there is none.
-  SteadyTime LastEnd();
+  void Remove(const v1::LeasedTask& task);
   size_t size();
   // How long an extension lasts.
   absl::Duration duration();
@@ -76,7 +71,6 @@ class LeaseKeeper {
 
   static Key KeyOf(const v1::LeasedTask& task) { return {task.task_id(), task.lease_token()}; }
   static SteadyTime LostAt(SteadyTime confirmed, absl::Duration duration);
-  SteadyTime EndOf(const Lease& lease) const;
   void CheckAt(SteadyTime when);
   void Lose(Lease& lease, SteadyTime now);
   void Extend();

@@ -318,9 +318,9 @@ void Worker::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const
     std::lock_guard one(settled_mutex_);
     settled_(task, verdict, settlement);
   }
-  const bool could_count = leases_->Remove(task);
+  leases_->Remove(task);
   Lock lock(mutex_);
-  if (dropping_ && could_count && verdict.kind == Verdict::Kind::kAck && !settlement.ok()) {
+  if (dropping_ && verdict.kind == Verdict::Kind::kAck && !settlement.ok()) {
     failure_.Update(
         absl::UnavailableError("the worker stopped before all its acks were confirmed, so tasks may run again"));
   }

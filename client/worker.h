@@ -187,8 +187,8 @@ class Worker {
 
   // Stops taking tasks. Running handlers finish, within WorkerOptions::grace. Leased tasks that no handler has started
   // are returned, and their attempts don't count. While no node answers, the worker tries that for 5 s. It tries to
-  // deliver verdicts while their leases last, until the grace period ends, or for a minute if there is none. Stop
-  // itself returns at once; handlers and `settled` can call it too.
+  // deliver verdicts until the grace period ends, or for a minute if there is none. Stop itself returns at once;
+  // handlers and `settled` can call it too.
   void Stop();
   // Stops trying to return tasks that could not be returned so far. After Stop, also ends the grace period, if
   // there is one.

@@ -86,20 +86,21 @@ void Worker::WatchHandlers() {
   }
 }
 
-// After the last handler. The only leases left are those of verdicts, which can count until these leases end.
+// After the last handler. The only leases left are those of verdicts. These can count even after their leases seem
+// to have ended, because a restarted cluster keeps leases for a while.
 void Worker::WatchSettlements() {
   Lock lock(mutex_);
   const TimePoint began = std::chrono::steady_clock::now();
   TimePoint useful_until = Later(began, kTidyUpTime);
-  leases_->RemoveEnded();
   while (!Ended()) {
-    useful_until = std::max(useful_until, leases_->LastEnd());
+    const TimePoint now = std::chrono::steady_clock::now();
+    if (leases_->size() > 0) useful_until = Later(now, kTidyUpTime);
     const absl::Duration grace_left =
         grace_ends_ == TimePoint::max() ? absl::InfiniteDuration() : absl::FromChrono(grace_ends_ - began);
     const TimePoint until =
         std::min(useful_until, Later(began, StopPatience(hurried_ ? absl::ZeroDuration() : grace_left)));
-    if (std::chrono::steady_clock::now() < until) {
-      watchdog_wake_.wait_until(lock, until);
+    if (now < until) {
+      watchdog_wake_.wait_until(lock, std::min(until, Later(now, kWatchPeriod)));
       continue;
     }
     lock.unlock();

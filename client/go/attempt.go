@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
-	"sync/atomic"
 	"time"
 
 	"fila.example/fila/filapb"
@@ -29,6 +28,8 @@ type outcome struct {
 
 // handle runs the handler for a task, keeps its lease meanwhile, and settles the task. The task holds a place.
 func (r *run) handle(leased *filapb.LeasedTask, term leaseTerm) {
+	r.verdicts.Add(1)
+	defer r.verdicts.Done()
 	task := attempt{leased, newReports()}
 	ctx, end := context.WithCancelCause(r.graceOver) // lasts as long as the lease
 	defer end(nil)
@@ -37,18 +38,10 @@ func (r *run) handle(leased *filapb.LeasedTask, term leaseTerm) {
 		ctx, cancel = context.WithTimeoutCause(ctx, limit, ErrTimedOut)
 		defer cancel()
 	}
-	var lostEarly atomic.Bool // before the worker's last handler ended, so its stop is not to blame
-	r.leases.Add(1)
 	go func() {
-		defer r.leases.Done()
-		latest := time.Now().Add(term.length)
 		if r.keepLease(ctx, task, term) != nil {
 			end(ErrLeaseLost)
-			if time.Now().After(term.expiry) { // which counts from the start of the dequeue, so the lease may still last
-				_ = sleep(r.givenUp, time.Until(latest))
-			}
 		}
-		lostEarly.Store(r.abandoned.Err() == nil && context.Cause(ctx) != ErrStopped)
 	}()
 	ended := make(chan outcome, 1)
 	go r.call(ctx, task, ended)
@@ -65,9 +58,7 @@ func (r *run) handle(leased *filapb.LeasedTask, term leaseTerm) {
 	case got.told == ErrStopped: // even without an error, the handler may have left its work unfinished
 		r.nack(ctx, task, &filapb.NackRequest{Reason: "the worker was stopped"})
 	case got.failure == nil:
-		if !r.succeed(ctx, task, got.result, got.followUps) && got.told == nil && !lostEarly.Load() {
-			r.unconfirmed.Add(1)
-		}
+		r.succeed(ctx, task, got.result, got.followUps)
 	case got.told == ErrTimedOut: // the cluster records it
 		r.logger.Warn("fila: a task timed out", "task", task.TaskId, "attempt", task.Attempt, "limit", task.TimeLimit.AsDuration())
 	default:

@@ -45,8 +45,8 @@ func nackFor(task attempt, err error) *filapb.NackRequest {
 	return request
 }
 
-// succeed settles a task whose handler has done its work. It reports whether a node has answered.
-func (r *run) succeed(ctx context.Context, task attempt, result []byte, followUps []*filapb.EnqueueRequest) bool {
+// succeed settles a task whose handler has done its work.
+func (r *run) succeed(ctx context.Context, task attempt, result []byte, followUps []*filapb.EnqueueRequest) {
 	lease := leaseOf(task.LeasedTask)
 	if len(result) <= resultBytesMax {
 		lease.Result = result
@@ -56,12 +56,12 @@ func (r *run) succeed(ctx context.Context, task attempt, result []byte, followUp
 	}
 	err := r.finish(ctx, task, lease, followUps)
 	if err == nil {
-		return true
+		return
 	}
 	switch next := afterRefusal(err, true); {
 	case next == repeatCall || r.givenUp.Err() != nil:
+		r.unconfirmed.Add(1)
 		r.logger.Warn("fila: a task is done, but may be delivered again", "task", task.TaskId, "error", err)
-		return false
 	case next == returnTask: // the queue of the next task is full, and the worker was stopped
 		r.logger.Warn("fila: a task has to be done again", "task", task.TaskId, "error", err)
 		r.nack(ctx, task, &filapb.NackRequest{NotBegun: true})
@@ -70,7 +70,6 @@ func (r *run) succeed(ctx context.Context, task attempt, result []byte, followUp
 	default:
 		r.nack(ctx, task, nackFor(task, RetryAfter(max(retryDelay(err, int(task.Attempt)), lengthen(refusedDelayMin)), err)))
 	}
-	return true
 }
 
 // finish acknowledges a task that is done, and adds the tasks that follow it.

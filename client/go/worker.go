@@ -54,8 +54,8 @@ var ErrUnconfirmed = errors.New("fila: the worker stopped before all its acks we
 // itself, and returns an error, only if it can't work: with ErrStuck, or because a call fails for a reason that does not
 // pass, such as a missing permission.
 //
-// A stopped worker tries to deliver its acks while their leases last, until Grace is over, or for a minute if it has none.
-// If that fails, it returns ErrUnconfirmed.
+// A stopped worker tries to deliver its acks until Grace is over, or for a minute if it has none. If that fails, it returns
+// ErrUnconfirmed.
 func (w *Worker) Run(ctx context.Context) error {
 	if w.Handler == nil { // or else each task would fail until it is a dead letter
 		return errors.New("fila: the worker has no Handler")
@@ -90,10 +90,11 @@ func (w *Worker) Run(ctx context.Context) error {
 		graceLeft = max(r.Grace, 0) - time.Since(stopped)
 	}
 	defer time.AfterFunc(stopPatience(graceLeft), giveUp).Stop()
-	defer time.AfterFunc(tidyUpMax, func() {
-		r.leases.Wait()
+	go func() {
+		r.verdicts.Wait() // also beyond their leases, which a restarted cluster keeps for a while
+		_ = sleep(r.givenUp, tidyUpMax)
 		giveUp()
-	}).Stop()
+	}()
 	r.places.await(context.Background(), func(now usage) bool { return now.tasks == 0 })
 	if count := r.unconfirmed.Load(); err == nil && count > 0 {
 		return fmt.Errorf("%w: %d task(s) may run again", ErrUnconfirmed, count)
@@ -109,7 +110,7 @@ type run struct {
 	abandoned   context.Context // ends when the worker stops waiting for cancelled handlers
 	givenUp     context.Context // ends when the worker no longer waits for nodes
 	unconfirmed atomic.Int64    // acks that it has given up
-	leases      sync.WaitGroup  // of tasks that have begun, until they are settled or lost
+	verdicts    sync.WaitGroup  // of tasks that have begun, until they are settled
 	api         filapb.QueueServiceClient
 	info        *filapb.WorkerInfo
 	logger      *slog.Logger

@@ -27,6 +27,7 @@ class Front(grpc.GenericRpcHandler):  # type: ignore[misc]
         self.visits = 0  # questions and calls
         self.calls: list[str] = []  # the methods that it has served
         self.answers: dict[str, Callable[[bytes, Any], bytes]] = {}  # for methods that are not passed on
+        self.refuses_nacks = False  # as if there were no leader
         self.awake, self.has_answered = threading.Event(), threading.Event()
         self.awake.set()
         self._channel = stage.enter_context(grpc.insecure_channel(stage.shared_node.address))
@@ -67,6 +68,8 @@ class Front(grpc.GenericRpcHandler):  # type: ignore[misc]
             ended.wait(None if is_open else 0)
         elif not status.leader_id or expected not in (None, status.cluster_id):
             call.abort(grpc.StatusCode.UNAVAILABLE, "no leader, or another cluster")
+        elif method == "Nack" and self.refuses_nacks:
+            call.abort(grpc.StatusCode.UNAVAILABLE, "no leader")
         elif method in self.answers:
             yield self.answers[method](next(requests), call)
         else:

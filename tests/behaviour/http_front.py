@@ -33,6 +33,8 @@ def serve(stage: Stage, front: Any) -> None:
                 front.has_answered.set()
             elif not status.leader_id or self.headers.get("Fila-Cluster") not in (None, status.cluster_id):
                 self._answer(503, json.dumps(UNAVAILABLE))
+            elif self.path.endswith(":nack") and front.refuses_nacks:
+                self._answer(503, json.dumps(UNAVAILABLE))
             else:
                 front.calls.append(self.path)
                 url = f"http://{network.for_http(stage.shared_node.address)}{self.path}"

@@ -1,11 +1,11 @@
 """Scenarios: how a worker ends, because it is stopped or because it can't work."""
 
 import re
-import signal
 import time
 
 import clients
 from failing import LAST_WORDS
+from fronts import Front
 from queues import Queue
 from scenarios import scenario
 from stage import Stage, wait_until
@@ -76,29 +76,32 @@ def an_outage_does_not_hold_up_the_stop_of_an_idle_worker(stage: Stage, client: 
     wait_until("the worker waits for tasks", lambda: queue.node.call("workers").get("workers"))
     queue.node.kill()
     worker.terminate()
-    assert worker.process.finish() == 0
-
-
-@scenario()
-def a_stopped_worker_waits_neither_for_lost_leases_nor_for_its_reserve(stage: Stage, client: clients.Library) -> None:
-    queue = Queue(stage.node(), stage.queue)
-    queue.add(begun="hang 1", waiting="hang 1")
-    worker = client.worker(queue.node.address, queue.name, prefetch=1, lease=4, grace=3600)
-    wait_until("the handler begins", lambda: worker.attempts("begun"))
-    queue.node.kill(signal.SIGSTOP)
-    worker.terminate()
-    wait_until("the lease is lost", lambda: worker.stopped("begun"))
     began = time.monotonic()
     assert worker.process.finish() == 0
     stage.figure("the worker ends", time.monotonic() - began, 8)
 
 
 @scenario()
-def a_stopped_worker_gives_up_an_ack_when_its_lease_ends(stage: Stage, client: clients.Library) -> None:
-    _, worker = stop_in_an_outage(stage, client, grace=3600, lease=15)
+def a_stopped_worker_does_not_wait_long_to_return_its_reserve(stage: Stage, client: clients.Library) -> None:
+    queue, front = Queue(stage.shared_node, stage.queue), Front(stage, 1)
+    front.says("real", {1: front.address}, 1).refuses_nacks = True
+    queue.add(begun="sleep 4", waiting="echo")
+    worker = client.worker(front.address, queue.name, prefetch=1, lease=3600, grace=3600)
+    wait_until("the handler begins", lambda: worker.attempts("begun"))
+    worker.terminate()
+    queue.wait_for("begun", "ACKED")
     began = time.monotonic()
-    assert worker.process.finish() != 0 and "may run again" in worker.process.log()
-    stage.figure("the worker ends", time.monotonic() - began, 17)
+    assert worker.process.finish() == 0
+    stage.figure("the worker ends", time.monotonic() - began, 8)
+
+
+@scenario()
+def a_stopped_worker_keeps_its_ack_beyond_its_lease(stage: Stage, client: clients.Library) -> None:
+    queue, worker = stop_in_an_outage(stage, client, grace=3600, lease=15)
+    time.sleep(22)  # the outage
+    assert worker.process.running(), "it has given up, although a restarted cluster keeps leases for a while"
+    queue.node.restart()
+    assert worker.process.finish() == 0
 
 
 @scenario()

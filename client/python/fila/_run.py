@@ -155,10 +155,6 @@ def _warn_of_rivals(calls: _calls.Calls, worker: Worker) -> None:
             return
 
 
-def _lease_end(task: Task) -> float:
-    return min(task.leased_until, task.time_limit_at)
-
-
 class _Shift:
     """One worker at work. It calls `fail` if a part of it has broken, and `on_stuck` if no place is left."""
 
@@ -214,15 +210,16 @@ class _Shift:
                               code="UNAVAILABLE", maybe_done=True)
 
     async def _end_jobs(self) -> int:
-        """Waits for the handlers, and then for a limited time until their tasks are settled. A verdict can count only
-        while its lease lasts. Returns how many acks it has waited for in vain."""
+        """Waits for the handlers, and then for a limited time until their tasks are settled. A verdict can outlast its
+        lease, which a restarted cluster keeps for a while. Returns how many acks it has waited for in vain."""
         while self._running and self._jobs:
             await self._change()
         began, verdicts = _clock.now(), self._settler.unconfirmed
         useful_until = began + _policy.TIDY_UP_SECONDS
         while self._jobs and _clock.now() < began + _policy.stop_patience(self._grace_ends - began):
-            useful_until = max([useful_until, *map(_lease_end, verdicts)])
-            if _clock.now() >= useful_until and not self.handlers.reporting:
+            if verdicts:
+                useful_until = _clock.now() + _policy.TIDY_UP_SECONDS
+            elif _clock.now() >= useful_until and not self.handlers.reporting:
                 break
             await asyncio.wait(self._jobs, timeout=TICK_SECONDS)
         self._settler.close()
@@ -232,7 +229,7 @@ class _Shift:
             for job in self._jobs:
                 job.cancel()
             await asyncio.wait(self._jobs)
-        return sum(is_ack and _lease_end(task) > began for task, is_ack in verdicts.items())
+        return sum(verdicts.values())
 
     def stop(self, grace: float) -> None:
         self._stopping = self._settler.stopping = True
@@ -352,7 +349,7 @@ class _Shift:
         starts, unbegun = Starts() if self._reserve.is_short else None, []
         while self._reserve and self._busy_slots() < self._worker.concurrency and not self._stopping:
             task = self._reserve.next()
-            if _clock.now() >= _lease_end(task):
+            if _clock.now() >= min(task.leased_until, task.time_limit_at):
                 unbegun.append(task)  # after an outage, the cluster may still keep its lease
                 continue
             try:

@@ -92,10 +92,14 @@ class Keepers(Case):
     def test_wait_at_their_stop_only_for_verdicts_that_can_count(self) -> None:
         async def stop() -> None:
             own = keeper.Keeper(Broker.of(f"fila://{CLUSTER.servers}?timeout=3600", {}, None, None), "", None)
-            for verdict, facts in ((link.UNBEGUN, {"seconds": 3600}), (link.ACK, {"seconds": 3600, "lost": True}),
-                                   (link.ACK, {"seconds": 3600, "time_limit": 0.1}), (link.ACK, {"seconds": 0.1})):
-                own._leases.settle(own._leases.hold(Lease("queue", "task", 1, 1, 0.0, **facts)), verdict)
-            await asyncio.wait_for(own._stop(link.UNBEGUN, 0.01, 3600), PATIENCE_SECONDS)  # nothing sends the verdicts
+            for verdict, lost in (link.UNBEGUN, False), (link.ACK, True), (link.ACK, False):
+                last = own._leases.hold(Lease("queue", "task", 1, 1, 0.0, seconds=0.01, lost=lost))
+                own._leases.settle(last, verdict)  # nothing sends it
+            stopping = asyncio.ensure_future(own._stop(link.UNBEGUN, 0.01, 3600))
+            await asyncio.wait([stopping], timeout=0.5)
+            self.assertFalse(stopping.done(), "an ack can outlast its lease")
+            own._leases.held.remove(last)
+            await asyncio.wait_for(stopping, PATIENCE_SECONDS)
 
         with self.assertLogs("fila.celery"):
             asyncio.run(stop())

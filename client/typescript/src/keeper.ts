@@ -134,8 +134,7 @@ export class Keeper {
     if (tasks.length) this.lease = known || USUAL_LEASE;
     const due = leasedAt + (known || SHORTEST_LEASE) / 3, until = now() + this.lease;
     const beginBy = now() + waitMost(tasks.some(isUrgent), this.settings.prefetch);
-    tasks.forEach(({task_id: id, lease_token: token, time_limit: limit}, index) => this.leases.set(token,
-      {id, token, claims, index, beginBy, due, until, limitAt: limit ? now() + millisecondsIn(limit) : Infinity, isSettling: false}));
+    tasks.forEach(({task_id: id, lease_token: token}, index) => this.leases.set(token, {id, token, claims, index, beginBy, due, until, isSettling: false}));
     return {tasks, claims, at: sharedNow()};
   }
 

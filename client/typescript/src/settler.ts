@@ -7,7 +7,7 @@ import {durationOf, forPeople} from "./encoding.js";
 import {FilaError, hasReason} from "./errors.js";
 import {Nack, NEXT_REFUSED, Outcome, Report, Ticket} from "./keeper_messages.js";
 import {afterRefusal} from "./policy.js";
-import {after, cancel, now} from "./timers.js";
+import {after, cancel} from "./timers.js";
 
 export const CALL_LEASES = 1000;
 const ACK_CALLS = 2;  // at the same time; more would only be smaller
@@ -25,7 +25,6 @@ export interface Lease extends Ticket {
   beginBy: number;
   due: number;  // for its next extension
   until: number;
-  limitAt: number;
   isSettling: boolean;
   progress?: Report;
 }
@@ -86,21 +85,21 @@ export class Settler {
   }
 
   /**
-   * Until all is settled, but no longer than `patience`. A verdict can count only while its lease lasts. Returns how many acks it
-   * has waited for in vain.
+   * Until all is settled, but no longer than `patience`. A verdict can outlast its lease, which a restarted cluster keeps for a
+   * while. Returns how many acks no node has confirmed.
    */
   async finish(patience: number): Promise<number> {
-    const began = now(), endOf = (lease: Lease) => Math.min(lease.until, lease.limitAt, began + patience);
-    const check = () => {
-      const left = [...this.unconfirmed.keys()].reduce((last, lease) => Math.max(last, endOf(lease)), began) - now();
-      if (left > 0) return void (timer = after(left, check));
+    const giveUp = () => {
       this.calls.logger.warn(`fila: no node has answered, so tasks of queue ${this.queue} may stay leased`);
       this.givenUp.abort();
     };
-    let timer = after(Math.min(patience, TIDY_UP), check);
+    const timer = after(patience, giveUp);
+    while (this.unconfirmed.size && (this.ackCalls || this.otherCalls)) await this.change();
+    const tidyUp = after(TIDY_UP, giveUp);
     while (this.ackCalls || this.otherCalls) await this.change();
     cancel(timer);
-    return [...this.unconfirmed].filter(([lease, kind]) => kind === "done" && endOf(lease) > began).length;
+    cancel(tidyUp);
+    return [...this.unconfirmed.values()].filter((kind) => kind === "done").length;
   }
 
   private claim(tokens: string[]): Lease[] {

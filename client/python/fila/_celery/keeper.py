@@ -75,7 +75,7 @@ class Keeper:
             await self._stop(ABANDON if self._broker.count_requeues else link.REQUEUE, math.inf)
 
     async def _stop(self, verdict: str, tidy_up_seconds: float, ack_seconds: float = 0.0) -> None:
-        """Beyond `tidy_up_seconds`, it waits only for the verdicts of begun tasks, while their leases last."""
+        """Beyond `tidy_up_seconds`, it waits only for the verdicts of begun tasks that it has not lost."""
         began, timeout = now(), self._broker.settings.timeout
         self._window.shed(lambda _: True)
         for queue in list(self._fetchers):
@@ -87,10 +87,12 @@ class Keeper:
         returning = self._start(self._all_returned())
         patience = {link.ACK: max(timeout, ack_seconds), link.REJECT: timeout, link.REQUEUE: timeout}
         until = began + min(timeout, tidy_up_seconds)
-        while not returning.done() and now() < until:
-            await asyncio.wait([returning], timeout=until - now())
-            until = max((min(lease.ends_at, began + patience.get(lease.verdict, 0.0)) for lease in self._leases.held),
-                        default=began)
+        while not returning.done():
+            owed = max((patience.get(lease.verdict, 0.0) for lease in self._leases.held if not lease.lost), default=0.0)
+            until = max(until, min(began + owed, now() + tidy_up_seconds))
+            if now() >= until:
+                break
+            await asyncio.wait([returning], timeout=min(until - now(), tidy_up_seconds / 10))
         if acks := sum(lease.verdict == link.ACK for lease in self._leases.held):
             log.error("could not deliver the acks of %d tasks, because no node answers; they may run again", acks)
         if others := len(self._leases.held) - acks:

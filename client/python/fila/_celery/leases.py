@@ -42,8 +42,6 @@ class Lease:
     standing: Optional[Standing] = None
     ticket: Optional[Ticket] = None  # once a Celery worker has the task
     delay: float = 0.0  # of a snooze
-    taken_at: float = dataclasses.field(default_factory=now)
-    extended_at: float = -math.inf
 
     @staticmethod
     def of(task: queue_pb2.LeasedTask, broker: Broker, asked_at: float) -> Lease:
@@ -55,12 +53,6 @@ class Lease:
     @property
     def tag(self) -> str:
         return tag_of(self.queue, self.task_id, self.token)
-
-    @property
-    def ends_at(self) -> float:
-        """Unless it is extended. A later verdict can't count."""
-        expiry = max(self.taken_at, self.extended_at) + self.seconds
-        return -math.inf if self.lost else min(expiry, self.taken_at + self.time_limit)
 
     def decide(self, verdict: str, reason: str, broker: Broker) -> None:
         """Celery expects unlimited attempts, but tasks ask if they are `redelivered`. So the first requeue counts."""
@@ -168,9 +160,7 @@ class Leases:
             return log.warning("%d leases of queue %s were not extended: %s", len(batch), batch[0].queue, error)
         for lease, result in zip(batch, response.results):
             lease.extend_at = began + seconds / 3
-            if result.status == queue_pb2.ACK_STATUS_OK:
-                lease.extended_at = now()
-            elif not lease.verdict:  # or its own verdict may have ended it
+            if result.status != queue_pb2.ACK_STATUS_OK and not lease.verdict:  # or its own verdict may have ended it
                 _lose(lease)
 
 

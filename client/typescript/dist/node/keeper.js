@@ -136,7 +136,7 @@ class Keeper {
             this.lease = known || USUAL_LEASE;
         const due = leasedAt + (known || SHORTEST_LEASE) / 3, until = (0, timers_js_1.now)() + this.lease;
         const beginBy = (0, timers_js_1.now)() + (0, policy_js_1.waitMost)(tasks.some(policy_js_1.isUrgent), this.settings.prefetch);
-        tasks.forEach(({ task_id: id, lease_token: token, time_limit: limit }, index) => this.leases.set(token, { id, token, claims, index, beginBy, due, until, limitAt: limit ? (0, timers_js_1.now)() + (0, encoding_js_1.millisecondsIn)(limit) : Infinity, isSettling: false }));
+        tasks.forEach(({ task_id: id, lease_token: token }, index) => this.leases.set(token, { id, token, claims, index, beginBy, due, until, isSettling: false }));
         return { tasks, claims, at: (0, keeper_messages_js_1.sharedNow)() };
     }
     /** Returns those that have not begun. A worker whose event loop is blocked can't do that. */

@@ -8,7 +8,6 @@ export interface Lease extends Ticket {
     beginBy: number;
     due: number;
     until: number;
-    limitAt: number;
     isSettling: boolean;
     progress?: Report;
 }
@@ -33,8 +32,8 @@ export declare class Settler {
     /** Until the worker may take more tasks. */
     room(): Promise<void>;
     /**
-     * Until all is settled, but no longer than `patience`. A verdict can count only while its lease lasts. Returns how many acks it
-     * has waited for in vain.
+     * Until all is settled, but no longer than `patience`. A verdict can outlast its lease, which a restarted cluster keeps for a
+     * while. Returns how many acks no node has confirmed.
      */
     finish(patience: number): Promise<number>;
     private claim;

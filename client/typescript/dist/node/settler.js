@@ -76,23 +76,23 @@ class Settler {
             await this.change();
     }
     /**
-     * Until all is settled, but no longer than `patience`. A verdict can count only while its lease lasts. Returns how many acks it
-     * has waited for in vain.
+     * Until all is settled, but no longer than `patience`. A verdict can outlast its lease, which a restarted cluster keeps for a
+     * while. Returns how many acks no node has confirmed.
      */
     async finish(patience) {
-        const began = (0, timers_js_1.now)(), endOf = (lease) => Math.min(lease.until, lease.limitAt, began + patience);
-        const check = () => {
-            const left = [...this.unconfirmed.keys()].reduce((last, lease) => Math.max(last, endOf(lease)), began) - (0, timers_js_1.now)();
-            if (left > 0)
-                return void (timer = (0, timers_js_1.after)(left, check));
+        const giveUp = () => {
             this.calls.logger.warn(`fila: no node has answered, so tasks of queue ${this.queue} may stay leased`);
             this.givenUp.abort();
         };
-        let timer = (0, timers_js_1.after)(Math.min(patience, TIDY_UP), check);
+        const timer = (0, timers_js_1.after)(patience, giveUp);
+        while (this.unconfirmed.size && (this.ackCalls || this.otherCalls))
+            await this.change();
+        const tidyUp = (0, timers_js_1.after)(TIDY_UP, giveUp);
         while (this.ackCalls || this.otherCalls)
             await this.change();
         (0, timers_js_1.cancel)(timer);
-        return [...this.unconfirmed].filter(([lease, kind]) => kind === "done" && endOf(lease) > began).length;
+        (0, timers_js_1.cancel)(tidyUp);
+        return [...this.unconfirmed.values()].filter((kind) => kind === "done").length;
     }
     claim(tokens) {
         return tokens.flatMap((token) => this.leases.get(token) ?? []).map((lease) => Object.assign(lease, { isSettling: true }));

@@ -3,7 +3,7 @@ import { durationOf, forPeople } from "./encoding.js";
 import { hasReason } from "./errors.js";
 import { NEXT_REFUSED } from "./keeper_messages.js";
 import { afterRefusal } from "./policy.js";
-import { after, cancel, now } from "./timers.js";
+import { after, cancel } from "./timers.js";
 export const CALL_LEASES = 1000;
 const ACK_CALLS = 2;
 const ACK_CHARACTERS = 512 << 10;
@@ -68,19 +68,19 @@ export class Settler {
             await this.change();
     }
     async finish(patience) {
-        const began = now(), endOf = (lease) => Math.min(lease.until, lease.limitAt, began + patience);
-        const check = () => {
-            const left = [...this.unconfirmed.keys()].reduce((last, lease) => Math.max(last, endOf(lease)), began) - now();
-            if (left > 0)
-                return void (timer = after(left, check));
+        const giveUp = () => {
             this.calls.logger.warn(`fila: no node has answered, so tasks of queue ${this.queue} may stay leased`);
             this.givenUp.abort();
         };
-        let timer = after(Math.min(patience, TIDY_UP), check);
+        const timer = after(patience, giveUp);
+        while (this.unconfirmed.size && (this.ackCalls || this.otherCalls))
+            await this.change();
+        const tidyUp = after(TIDY_UP, giveUp);
         while (this.ackCalls || this.otherCalls)
             await this.change();
         cancel(timer);
-        return [...this.unconfirmed].filter(([lease, kind]) => kind === "done" && endOf(lease) > began).length;
+        cancel(tidyUp);
+        return [...this.unconfirmed.values()].filter((kind) => kind === "done").length;
     }
     claim(tokens) {
         return tokens.flatMap((token) => this.leases.get(token) ?? []).map((lease) => Object.assign(lease, { isSettling: true }));
