@@ -44,7 +44,7 @@ export class Attempt implements Task {
   readonly #leased: Leased;
   readonly #around: Surroundings;
   readonly #next: NewTask[] = [];
-  #result: Record<string, string> = {};
+  #result?: Record<string, string>;
   #controller?: AbortController;
   #report?: Report;
   #reportedAt = -Infinity;
@@ -109,9 +109,13 @@ export class Attempt implements Task {
     }
   }
 
-  /** Call this as soon as the handler has returned, because the program can change the value later. Returns the next tasks. */
-  takeOver(value: unknown): NewTask[] {
-    this.#result = this.resultOf(value);
+  /** Only the first call counts, so the program can change the value afterwards. */
+  takeResult(value: unknown): Record<string, string> {
+    return this.#result ??= this.resultOf(value);
+  }
+
+  /** Call this after the handler. */
+  takeNext(): NewTask[] {
     this.#isOver = true;
     return this.#next;
   }
@@ -121,7 +125,7 @@ export class Attempt implements Task {
   }
 
   /** The work is done, so it never asks for another attempt. */
-  succeeded(): Outcome {
+  succeeded(value: unknown): Outcome {
     let next: object[];
     try {
       if (this.#next.length > NEXT_MOST) throw new RangeError(`there are ${this.#next.length}, and the limit is ${NEXT_MOST}`);
@@ -130,9 +134,9 @@ export class Attempt implements Task {
     } catch (error) {
       return this.failed(new Reject(NEXT_REFUSED + (error as Error).message));
     }
-    const problem = this.#result.result_problem;
+    const result = this.takeResult(value), problem = result.result_problem;
     if (problem) this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
-    return {kind: "done", token: this.#leased.lease_token, progress: this.#report, result: this.#result, next};
+    return {kind: "done", token: this.#leased.lease_token, progress: this.#report, result, next};
   }
 
   failed(error: unknown): Outcome {

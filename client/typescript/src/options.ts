@@ -1,4 +1,5 @@
-// No option or argument is ignored in silence. What any release has accepted gets a warning, and the rest is refused.
+// No option or argument is ignored in silence. What any release has accepted gets a warning, unless it loses tasks.
+// The rest is refused.
 
 /** A test for a value, and what it must be. A `tolerated` value that fails is used all the same, with a warning. */
 export type Rule = readonly [holds: (value: unknown) => boolean, wanted: string, tolerated?: boolean];

@@ -69,7 +69,7 @@ export class Producer {
    */
   async enqueueMany(tasks: Iterable<NewTask>, options?: {atomic?: boolean}): Promise<Receipt[]> {
     const {complain} = this.calls, {atomic} = checked("client.enqueueMany", options, {atomic: FLAG}, complain);
-    const all = listOf(tasks, (task) => checkedTask(task, complain), complain);
+    const all = listOf(tasks, (task) => checkedTask(task, complain));
     return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, all, async () => {
       if (atomic) return this.batches.addAtomically(all);
       const outcomes = await this.batches.addMany(all);

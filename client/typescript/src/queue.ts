@@ -104,7 +104,7 @@ export class Queue<Data = unknown, Result = unknown> {
 
   /** Adds any number of tasks with the same options, in order. If some are refused, it throws a BatchError. */
   async enqueueMany(items: Iterable<Data>, options?: Omit<TaskOptions, "id">): Promise<Receipt[]> {
-    return this.client.enqueueMany(listOf(items, (data) => this.prepare(data, options), this.client.calls.complain));
+    return this.client.enqueueMany(listOf(items, (data) => this.prepare(data, options)));
   }
 
   /** Only prepares a task: for Client.enqueueMany, a set, a schedule, or a handler's addNext. */

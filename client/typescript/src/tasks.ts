@@ -102,11 +102,9 @@ export function copyOf(given: TaskOptions | undefined, complain: Complain): NewT
 }
 
 /** @internal Array.from would take a string apart, and find nothing in a promise or a single item. */
-export function listOf<Item>(items: Iterable<Item>, taskOf: (item: Item) => NewTask, complain: Complain): NewTask[] {
-  const problem = `enqueueMany takes a list, not ${tagOf(items)}`;
-  if (typeof items === "string" || items === undefined || items === null) throw new TypeError(problem);
-  if (typeof items !== "object" || !(Symbol.iterator in items || "length" in items)) complain(`${problem}, so it adds nothing`);
-  return Array.from(items, taskOf);
+export function listOf<Item>(items: Iterable<Item>, taskOf: (item: Item) => NewTask): NewTask[] {
+  if (items && typeof items === "object" && (Symbol.iterator in items || "length" in items)) return Array.from(items, taskOf);
+  throw new TypeError(`enqueueMany takes a list, not ${tagOf(items)}`);
 }
 
 /** @internal Checks the form of each option, because a wrong one would fail all tasks of its request. */

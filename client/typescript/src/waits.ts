@@ -10,6 +10,9 @@ import {deadline, now} from "./timers.js";
 
 const LAST_ANSWER = 200;  // the node ends the wait at the timeout, and its answer has to come back
 const FIRST_ANSWER = 1000;  // even a timeout of 0 connects and asks once
+const CROWD = 2;  // more for each other wait with a timeout, whose calls can be ahead
+
+let waits = 0;
 
 export interface WaitOptions {
   /** Milliseconds until it throws NotDone. Default: no limit. */
@@ -26,16 +29,19 @@ export async function waitFor<Value>(calls: Calls, what: string, options: WaitOp
   if (!(timeout < 2 ** 31)) return wait(now() + timeout, signal);
   signal?.throwIfAborted();
   const controller = new AbortController(), passOn = () => controller.abort(signal?.reason);
+  const patience = Math.max(timeout + LAST_ANSWER, FIRST_ANSWER), due = now() + patience;
   const expire = () => {
-    const left = calls.polledAt + FIRST_ANSWER - now();
+    const left = Math.max(due, calls.polledAt + FIRST_ANSWER) + CROWD * (waits - 1) - now();
     if (left > 0) cancel = deadline(left, expire);
     else controller.abort(new NotDone(`no node has said within ${timeout} ms whether ${what} has ended`));
   };
-  let cancel = deadline(Math.max(timeout + LAST_ANSWER, FIRST_ANSWER), expire);
+  let cancel = deadline(patience, expire);
   signal?.addEventListener("abort", passOn);
+  waits++;
   try {
     return await wait(now() + timeout, controller.signal);
   } finally {
+    waits--;
     cancel();
     signal?.removeEventListener("abort", passOn);
   }

@@ -270,19 +270,20 @@ export class Worker {
     const limit = leased.time_limit && millisecondsIn(leased.time_limit);
     if (limit && limit < 2 ** 31) running.timer = after(since + limit - now(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
     this.handle(attempt).then(
-      () => this.finish(running, () => attempt.succeeded()),
+      (value) => this.finish(running, () => attempt.succeeded(value)),
       (error) => this.finish(running, () => running.state === "hurried" ? attempt.returned({reason: "the worker was stopped"}) : attempt.failed(error)));
   }
 
   private async handle(attempt: Attempt): Promise<unknown> {
-    const hooks = this.client.hooks;
+    const hooks = this.client.hooks, outer = hooks.filter((hook) => hook.aroundHandler);
     const inner = async () => {
-      const value = await this.handler(attempt), next = attempt.takeOver(value);
+      const value = await this.handler(attempt), next = attempt.takeNext();
+      if (!outer.length) attempt.takeResult(value);  // otherwise the hooks can still change it
       if (next.length) await aroundEnqueue(hooks, this.surroundings.logger, next, async () => undefined);
       return value;
     };
     attempt.readPayload();
-    return around(hooks.filter((hook) => hook.aroundHandler).map((hook) => (next) => hook.aroundHandler?.(attempt, next)), inner);
+    return around(outer.map((hook) => (next) => hook.aroundHandler?.(attempt, next)), inner);
   }
 
   private finish(running: Running, decide: () => Outcome): void {

@@ -47,7 +47,7 @@ export async function whatAnyReleaseAcceptedGetsOneWarning() {
   await worker.stop();
   for (const call of [
     (jobs) => jobs.enqueue("name", {}, later), (jobs) => jobs.enqueue(1, 500), (jobs) => jobs.enqueue(1, new Date()), (jobs) => jobs.enqueue(1, []),
-    (jobs) => jobs.enqueue(task), (jobs) => jobs.enqueue(1, {headers: true}), (jobs) => jobs.enqueueMany(never()), (jobs) => jobs.wait(done, 500),
+    (jobs) => jobs.enqueue(task), (jobs) => jobs.enqueue(1, {headers: true}), (jobs) => jobs.wait(done, 500),
     (jobs) => jobs.wait(done, AbortSignal.abort()), (jobs) => jobs.wait(done, {timeout: "90000"}), (jobs) => jobs.cancel("a", "b"),
     (jobs) => jobs.configure({rate: {perSecond: 1000, duration: 5}}), (jobs) => jobs.work(turn, 5).stop(), (jobs) => jobs.work(turn).stop({grace: 1}),
     (_, own) => own.enqueue(task, later), (_, own) => own.enqueue({...task, row: 1}), (_, own) => own.enqueueMany([task], later),
@@ -72,18 +72,34 @@ export async function whatWasHandedOverIsSafeFromLaterChanges() {
   const result = ["right"], at = new Date(0), next = client.queue(`${name}-next`), task = next.task(1, {id: "a", at});
   const own = new Client({hooks: [{
     aroundEnqueue: (tasks, go) => turn().then(() => go(tasks[0].options.headers.hook = "yes")),
-    aroundHandler: (_, go) => go().then(() => result.pop()),
   }]});
   at.setTime(Date.now() + HOUR);
   const named = (id) => Object.assign(task.options, {id}) && task;
   await Promise.all([own.enqueue(task), own.enqueueMany([named("b")]), own.enqueue(named("c"))]);
   own.queue(name).work(({addNext}) => {
     for (const id of "de") addNext(named(id));
+    setImmediate(() => result.pop());  // while the hook holds up the next tasks
     return result;
   });
   assert.deepEqual(await queue.wait(await queue.enqueue(1)), ["right"]);
   assert.deepEqual([(await next.stats()).ready, task.options.headers], [5, {}]);
   await own.close();
+}
+
+export async function aHookCanChangeTheResult() {
+  const own = new Client({hooks: [{aroundHandler: async (_, next) => delete (await next()).secret}]});
+  own.queue(name).work(() => ({open: 1, secret: 2}));
+  assert.deepEqual(await queue.wait(await queue.enqueue(1)), {open: 1});
+  await own.close();
+}
+
+export async function aCrowdOfWaitsOutlastsAPauseOfTheNode() {
+  let pause = turn();
+  const pausing = intercepted(() => pause.then(() => new Response(JSON.stringify({end: "TASK_END_DONE", result_text: "7"}))));
+  await pausing.wait("a");
+  pause = turn().then(() => new Promise((resolve) => setTimeout(resolve, 2500)));
+  const results = await Promise.all(Array.from({length: 2000}, () => pausing.wait("a", {timeout: 1000})));
+  assert.deepEqual(new Set(results), new Set([7]));
 }
 
 export async function aLongLineOfWaitsFindsItsFinishedTasks() {
@@ -98,6 +114,7 @@ export async function otherOptionsAreObeyedOrRefused() {
   const later = {delay: HOUR}, worker = queue.work(never);
   for (const call of [
     () => queue.enqueue(1, {dealy: 1}), () => queue.enqueue(1, "name"), () => queue.enqueueMany("ab"), () => queue.work(never, later),
+    () => queue.enqueueMany(never()), () => client.enqueueMany((async function*() { yield queue.task(1); })()), () => queue.enqueueMany({a: 1}),
     () => client.queue(name, {format: "xml"}), () => new Client(later), () => new Client(servers),
     () => client.schedules.set(name, queue.task(1), {every: HOUR, tz: "UTC"}),
   ]) await assert.rejects(async () => call(), TypeError, String(call));

@@ -36,11 +36,13 @@ export declare class Attempt implements Task {
     readonly addNext: (...tasks: NewTask[]) => void;
     /** Call this before the handler. */
     readPayload(): void;
-    /** Call this as soon as the handler has returned, because the program can change the value later. Returns the next tasks. */
-    takeOver(value: unknown): NewTask[];
+    /** Only the first call counts, so the program can change the value afterwards. */
+    takeResult(value: unknown): Record<string, string>;
+    /** Call this after the handler. */
+    takeNext(): NewTask[];
     abort(reason: Error): void;
     /** The work is done, so it never asks for another attempt. */
-    succeeded(): Outcome;
+    succeeded(value: unknown): Outcome;
     failed(error: unknown): Outcome;
     returned(nack: Nack): Outcome;
     /** A wrong report must not fail the work. */

@@ -18,7 +18,6 @@ const REPORT_INTERVAL = 100;
 class Attempt {
     constructor(leased, around) {
         this.#next = [];
-        this.#result = {};
         this.#reportedAt = -Infinity;
         this.#isOver = false;
         // Handlers can take these two out of their task.
@@ -87,9 +86,12 @@ class Attempt {
             throw new delivery_js_1.Reject(`its payload is not ${this.#around.format === "json" ? "JSON" : "UTF-8"}; see the queue's option format`, { cause: error });
         }
     }
-    /** Call this as soon as the handler has returned, because the program can change the value later. Returns the next tasks. */
-    takeOver(value) {
-        this.#result = this.resultOf(value);
+    /** Only the first call counts, so the program can change the value afterwards. */
+    takeResult(value) {
+        return this.#result ??= this.resultOf(value);
+    }
+    /** Call this after the handler. */
+    takeNext() {
         this.#isOver = true;
         return this.#next;
     }
@@ -97,7 +99,7 @@ class Attempt {
         (this.#controller ??= new AbortController()).abort(reason);
     }
     /** The work is done, so it never asks for another attempt. */
-    succeeded() {
+    succeeded(value) {
         let next;
         try {
             if (this.#next.length > NEXT_MOST)
@@ -108,10 +110,10 @@ class Attempt {
         catch (error) {
             return this.failed(new delivery_js_1.Reject(keeper_messages_js_1.NEXT_REFUSED + error.message));
         }
-        const problem = this.#result.result_problem;
+        const result = this.takeResult(value), problem = result.result_problem;
         if (problem)
             this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
-        return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result: this.#result, next };
+        return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result, next };
     }
     failed(error) {
         const mistake = delivery_js_1.mistakes.get(error);

@@ -1,5 +1,6 @@
 "use strict";
-// No option or argument is ignored in silence. What any release has accepted gets a warning, and the rest is refused.
+// No option or argument is ignored in silence. What any release has accepted gets a warning, unless it loses tasks.
+// The rest is refused.
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.limitArguments = exports.checkedArguments = exports.checked = exports.unknownOption = exports.valuesOf = exports.isPlain = exports.tagOf = exports.timeFrom = exports.countFrom = exports.oneOf = exports.TIME = exports.SIGNAL = exports.FUNCTION = exports.FLAG = exports.TEXT = exports.CHECKED_LATER = exports.tolerated = void 0;
 const tolerated = ([holds, wanted]) => [holds, wanted, true];

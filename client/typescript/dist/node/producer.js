@@ -46,7 +46,7 @@ class Producer {
      */
     async enqueueMany(tasks, options) {
         const { complain } = this.calls, { atomic } = (0, options_js_1.checked)("client.enqueueMany", options, { atomic: options_js_1.FLAG }, complain);
-        const all = (0, tasks_js_1.listOf)(tasks, (task) => (0, tasks_js_1.checkedTask)(task, complain), complain);
+        const all = (0, tasks_js_1.listOf)(tasks, (task) => (0, tasks_js_1.checkedTask)(task, complain));
         return this.calls.track((0, hooks_js_1.aroundEnqueue)(this.hooks, this.calls.logger, all, async () => {
             if (atomic)
                 return this.batches.addAtomically(all);

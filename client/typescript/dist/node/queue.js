@@ -27,7 +27,7 @@ class Queue {
     }
     /** Adds any number of tasks with the same options, in order. If some are refused, it throws a BatchError. */
     async enqueueMany(items, options) {
-        return this.client.enqueueMany((0, tasks_js_1.listOf)(items, (data) => this.prepare(data, options), this.client.calls.complain));
+        return this.client.enqueueMany((0, tasks_js_1.listOf)(items, (data) => this.prepare(data, options)));
     }
     /** Only prepares a task: for Client.enqueueMany, a set, a schedule, or a handler's addNext. */
     task(data, options) {

@@ -51,13 +51,10 @@ function copyOf(given, complain) {
 }
 exports.copyOf = copyOf;
 /** @internal Array.from would take a string apart, and find nothing in a promise or a single item. */
-function listOf(items, taskOf, complain) {
-    const problem = `enqueueMany takes a list, not ${(0, options_js_1.tagOf)(items)}`;
-    if (typeof items === "string" || items === undefined || items === null)
-        throw new TypeError(problem);
-    if (typeof items !== "object" || !(Symbol.iterator in items || "length" in items))
-        complain(`${problem}, so it adds nothing`);
-    return Array.from(items, taskOf);
+function listOf(items, taskOf) {
+    if (items && typeof items === "object" && (Symbol.iterator in items || "length" in items))
+        return Array.from(items, taskOf);
+    throw new TypeError(`enqueueMany takes a list, not ${(0, options_js_1.tagOf)(items)}`);
 }
 exports.listOf = listOf;
 /** @internal Checks the form of each option, because a wrong one would fail all tasks of its request. */

@@ -235,18 +235,20 @@ class Worker {
         const limit = leased.time_limit && (0, encoding_js_1.millisecondsIn)(leased.time_limit);
         if (limit && limit < 2 ** 31)
             running.timer = (0, timers_js_1.after)(since + limit - (0, timers_js_1.now)(), () => this.interrupt(token, `it has timed out after ${limit / 1000} s`));
-        this.handle(attempt).then(() => this.finish(running, () => attempt.succeeded()), (error) => this.finish(running, () => running.state === "hurried" ? attempt.returned({ reason: "the worker was stopped" }) : attempt.failed(error)));
+        this.handle(attempt).then((value) => this.finish(running, () => attempt.succeeded(value)), (error) => this.finish(running, () => running.state === "hurried" ? attempt.returned({ reason: "the worker was stopped" }) : attempt.failed(error)));
     }
     async handle(attempt) {
-        const hooks = this.client.hooks;
+        const hooks = this.client.hooks, outer = hooks.filter((hook) => hook.aroundHandler);
         const inner = async () => {
-            const value = await this.handler(attempt), next = attempt.takeOver(value);
+            const value = await this.handler(attempt), next = attempt.takeNext();
+            if (!outer.length)
+                attempt.takeResult(value); // otherwise the hooks can still change it
             if (next.length)
                 await (0, hooks_js_1.aroundEnqueue)(hooks, this.surroundings.logger, next, async () => undefined);
             return value;
         };
         attempt.readPayload();
-        return (0, hooks_js_1.around)(hooks.filter((hook) => hook.aroundHandler).map((hook) => (next) => hook.aroundHandler?.(attempt, next)), inner);
+        return (0, hooks_js_1.around)(outer.map((hook) => (next) => hook.aroundHandler?.(attempt, next)), inner);
     }
     finish(running, decide) {
         (0, timers_js_1.cancel)(running.timer);

@@ -14,7 +14,6 @@ const REPORT_INTERVAL = 100;
 export class Attempt {
     constructor(leased, around) {
         this.#next = [];
-        this.#result = {};
         this.#reportedAt = -Infinity;
         this.#isOver = false;
         this.progress = (done, total = 0, note = "", ...more) => {
@@ -79,15 +78,17 @@ export class Attempt {
             throw new Reject(`its payload is not ${this.#around.format === "json" ? "JSON" : "UTF-8"}; see the queue's option format`, { cause: error });
         }
     }
-    takeOver(value) {
-        this.#result = this.resultOf(value);
+    takeResult(value) {
+        return this.#result ??= this.resultOf(value);
+    }
+    takeNext() {
         this.#isOver = true;
         return this.#next;
     }
     abort(reason) {
         (this.#controller ??= new AbortController()).abort(reason);
     }
-    succeeded() {
+    succeeded(value) {
         let next;
         try {
             if (this.#next.length > NEXT_MOST)
@@ -98,10 +99,10 @@ export class Attempt {
         catch (error) {
             return this.failed(new Reject(NEXT_REFUSED + error.message));
         }
-        const problem = this.#result.result_problem;
+        const result = this.takeResult(value), problem = result.result_problem;
         if (problem)
             this.#around.logger.warn(`fila: task ${this.id} is done without its result: ${problem}`);
-        return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result: this.#result, next };
+        return { kind: "done", token: this.#leased.lease_token, progress: this.#report, result, next };
     }
     failed(error) {
         const mistake = mistakes.get(error);

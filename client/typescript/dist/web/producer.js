@@ -34,7 +34,7 @@ export class Producer {
     }
     async enqueueMany(tasks, options) {
         const { complain } = this.calls, { atomic } = checked("client.enqueueMany", options, { atomic: FLAG }, complain);
-        const all = listOf(tasks, (task) => checkedTask(task, complain), complain);
+        const all = listOf(tasks, (task) => checkedTask(task, complain));
         return this.calls.track(aroundEnqueue(this.hooks, this.calls.logger, all, async () => {
             if (atomic)
                 return this.batches.addAtomically(all);

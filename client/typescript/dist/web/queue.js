@@ -20,7 +20,7 @@ export class Queue {
         return this.client.enqueue(this.prepare(data, options));
     }
     async enqueueMany(items, options) {
-        return this.client.enqueueMany(listOf(items, (data) => this.prepare(data, options), this.client.calls.complain));
+        return this.client.enqueueMany(listOf(items, (data) => this.prepare(data, options)));
     }
     task(data, options) {
         const task = this.prepare(data, options);

@@ -41,13 +41,10 @@ export function copyOf(given, complain) {
         options.at = new Date(Number(options.at));
     return Object.assign(options, { headers: { ...options.headers } });
 }
-export function listOf(items, taskOf, complain) {
-    const problem = `enqueueMany takes a list, not ${tagOf(items)}`;
-    if (typeof items === "string" || items === undefined || items === null)
-        throw new TypeError(problem);
-    if (typeof items !== "object" || !(Symbol.iterator in items || "length" in items))
-        complain(`${problem}, so it adds nothing`);
-    return Array.from(items, taskOf);
+export function listOf(items, taskOf) {
+    if (items && typeof items === "object" && (Symbol.iterator in items || "length" in items))
+        return Array.from(items, taskOf);
+    throw new TypeError(`enqueueMany takes a list, not ${tagOf(items)}`);
 }
 export function messageOf(task) {
     const message = contentField("payload", task.payload);

@@ -3,6 +3,8 @@ import { checked, SIGNAL, TIME, tolerated } from "./options.js";
 import { deadline, now } from "./timers.js";
 const LAST_ANSWER = 200;
 const FIRST_ANSWER = 1000;
+const CROWD = 2;
+let waits = 0;
 export async function waitFor(calls, what, options, wait) {
     const { timeout: given = Infinity, signal } = checked("a wait", options, { timeout: tolerated(TIME), signal: SIGNAL }, calls.complain);
     const timeout = Number(given);
@@ -10,19 +12,22 @@ export async function waitFor(calls, what, options, wait) {
         return wait(now() + timeout, signal);
     signal?.throwIfAborted();
     const controller = new AbortController(), passOn = () => controller.abort(signal?.reason);
+    const patience = Math.max(timeout + LAST_ANSWER, FIRST_ANSWER), due = now() + patience;
     const expire = () => {
-        const left = calls.polledAt + FIRST_ANSWER - now();
+        const left = Math.max(due, calls.polledAt + FIRST_ANSWER) + CROWD * (waits - 1) - now();
         if (left > 0)
             cancel = deadline(left, expire);
         else
             controller.abort(new NotDone(`no node has said within ${timeout} ms whether ${what} has ended`));
     };
-    let cancel = deadline(Math.max(timeout + LAST_ANSWER, FIRST_ANSWER), expire);
+    let cancel = deadline(patience, expire);
     signal?.addEventListener("abort", passOn);
+    waits++;
     try {
         return await wait(now() + timeout, controller.signal);
     }
     finally {
+        waits--;
         cancel();
         signal?.removeEventListener("abort", passOn);
     }
