@@ -43,7 +43,7 @@ def fill(release, programs, folder):
             cluster.start(5)
         exchange(cluster, old=2, new=5, address=cluster.address(5) if introduces else None)
         cluster.fila("cluster", "transfer", "--to", "5")
-        cluster.fila("--server", cluster.address(5), "cluster", "snapshot", folder / "backup")  # which flushes its store
+        cluster.fila("--server", cluster.address(5), "cluster", "snapshot", folder / "backup")  # flushes its store
         for node in IDS:  # so that none sees the others die
             cluster.kill(node, signal.SIGSTOP)
 

@@ -72,7 +72,8 @@ class RulesFrom2a00ce77(Upgrade):
         c.call(tasks, {"task_id": "flaky"})
         for _ in range(2):
             [task] = c.call(f"{tasks}:dequeue", {"wait": "20s"})["tasks"]
-            c.call(f"{tasks}:nack", {"leases": [{"task_id": "flaky", "lease_token": task["lease_token"]}], "backoff": True})
+            c.call(f"{tasks}:nack", {"leases": [{"task_id": "flaky", "lease_token": task["lease_token"]}],
+                                     "backoff": True})
         first, second = c.call(f"{tasks}/flaky")["attempts"]
         failed, leased = map(datetime.datetime.fromisoformat, (first["end_time"], second["lease_time"]))
         return (leased - failed).total_seconds()

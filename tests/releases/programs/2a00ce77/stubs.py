@@ -27,8 +27,9 @@ def ask(path, **request):
 
 
 LATE = {"delay": "7200s", "ttl": "3600s"}
+streamed, = ask("QueueService/EnqueueStream", queue="pb", sequence=1, tasks=[LATE])["warned"]
 for warned in (ask("QueueService/Enqueue", queue="pb", task=LATE)["receipt"],
-               ask("QueueService/EnqueueStream", queue="pb", sequence=1, tasks=[LATE])["warned"][0]["result"]["receipt"],
+               streamed["result"]["receipt"],
                ask("SetService/OpenSet", name="pb", task=LATE),
                ask("ScheduleService/CreateSchedule", schedule={"name": "pb", "cron": "0 3 1 7 *", "task": LATE})):
     assert warned["warning"]["reason"] == "EXPIRES_BEFORE_DUE" and warned["warning"]["message"], warned
