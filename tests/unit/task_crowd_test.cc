@@ -66,6 +66,7 @@ TEST_F(TaskCrowd, AnOrderedGroupThatWaitsForARetryHasAnAge) {
 }
 
 TEST_F(TaskCrowd, SoHasABacklogThatHasJustHadItsTurn) {
+  for (int i = 0; i < 100; ++i) Add({DelayedTask(std::to_string(i), kWindowUs)});
   Add({Of("z", "a"), Of("z", "b")});
   AddCrowd("new");
   EXPECT_EQ(TakeOne().task_id(), "a");

@@ -1,7 +1,6 @@
 #include "server/queue/views/ready_times.h"
 
 #include <algorithm>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,9 +13,8 @@ namespace fila::queue {
 namespace {
 
 constexpr size_t kFewLanes = 100;
-constexpr size_t kLanesSeenMax = 250;
-// Besides the leased tasks. A place is dear, because its row has the payload.
-constexpr size_t kOtherPlacesSeenMax = 25;
+constexpr size_t kLanesSeenMax = 1000;
+constexpr size_t kFewPlaces = 25;
 constexpr size_t kPlacesSeenMax = 1000;
 // For each priority, of the lanes that wait for their turn and of the parked ones.
 constexpr size_t kTurnsSeenMax = 25;
@@ -64,28 +62,8 @@ class ReadySearch {
   }
 
   void LookAtLanes() {
-    std::set<uint32_t> lanes;
-    const auto add_lanes = [&](std::string_view from, std::string_view to, size_t left) {
-      table_.Scan(from, to, [&](auto, auto value) {
-        lanes.insert(RowReader(value).BigEndian32());
-        return --left > 0;
-      });
-    };
-    const uint32_t of = queue_.lanes;
-    const auto has_more_than = [&](size_t count) {
-      add_lanes(LaneNameKey(of, 0, "", &from_), LaneNameKey(of, kPriorityMax + 1, "", &to_), count + 1);
-      return lanes.size() > count;
-    };
-    const bool many = has_more_than(kFewLanes);
-    if (many && LookAtPlaces()) return;
-    if (many && has_more_than(kLanesSeenMax)) {
-      for (uint32_t priority = 0; priority <= kPriorityMax; ++priority) {
-        add_lanes(TurnKey(of, priority, 0, &from_), TurnKey(of, priority, kParked, &to_), kTurnsSeenMax);
-        add_lanes(TurnKey(of, priority, kParked, &from_), TurnKey(of, priority, kNoSequence, &to_), kTurnsSeenMax);
-      }
-    }
     std::vector<std::pair<uint64_t, uint32_t>> fronts;
-    for (const uint32_t lane : lanes) {
+    for (const uint32_t lane : ChooseLanes()) {
       if (!table_.Get(NumberKey(RowKind::kLane, lane, &key_), &bytes_)) continue;
       const LaneRow row = DecodeLane(bytes_);
       if (row.in_order() > 0) fronts.emplace_back(row.ready_from, lane);
@@ -97,10 +75,37 @@ class ReadySearch {
   }
 
  private:
+  // None if the oldest tasks settle the search, as they do unless they are delayed or dead. To read on past those costs
+  // more than to read lanes, because their rows have the payloads. So it does that only if the lanes are too many.
+  std::vector<uint32_t> ChooseLanes() {
+    std::vector<uint32_t> lanes;
+    const auto add_lanes = [&](std::string_view from, std::string_view to, size_t left) {
+      table_.Scan(from, to, [&](auto, auto value) {
+        lanes.push_back(RowReader(value).BigEndian32());
+        return --left > 0;
+      });
+    };
+    const uint32_t of = queue_.lanes;
+    for (const auto& [lanes_max, places_max] :
+         {std::pair(kFewLanes, kFewPlaces), std::pair(kLanesSeenMax, kPlacesSeenMax)}) {
+      lanes.clear();
+      add_lanes(LaneNameKey(of, 0, "", &from_), LaneNameKey(of, kPriorityMax + 1, "", &to_), lanes_max + 1);
+      if (lanes.size() <= lanes_max) return lanes;
+      if (LookAtPlaces(std::min<size_t>(queue_.leased + places_max, kPlacesSeenMax))) return {};
+    }
+    lanes.resize(kFewLanes);
+    for (uint32_t priority = 0; priority <= kPriorityMax; ++priority) {
+      add_lanes(TurnKey(of, priority, 0, &from_), TurnKey(of, priority, kParked, &to_), kTurnsSeenMax);
+      add_lanes(TurnKey(of, priority, kParked, &from_), TurnKey(of, priority, kNoSequence, &to_), kTurnsSeenMax);
+    }
+    std::ranges::sort(lanes);
+    lanes.erase(std::unique(lanes.begin(), lanes.end()), lanes.end());
+    return lanes;
+  }
+
   // Goes through the tasks of all lanes in the order in which they were added, whatever holds them back. Returns
   // whether no further one can have waited longer.
-  bool LookAtPlaces() {
-    size_t left = std::min<size_t>(queue_.leased + kOtherPlacesSeenMax, kPlacesSeenMax);
+  bool LookAtPlaces(size_t left) {
     SequenceKey(RowKind::kLater, queue_.number, std::max(queue_.oldest, queue_.removed_below), &from_);
     table_.Scan(from_, SequenceKey(RowKind::kLater, queue_.number, kNoSequence, &to_), [&](auto, auto value) {
       const std::optional<int64_t> enqueued_us = LookAtTask(RowReader(value).String());
