@@ -109,7 +109,7 @@ def outage(shop, tally):
     for node in 2, 3:
         cluster.kill(node)
     shop.wait("the last node has noticed", lambda: not cluster.view(1).get("leader_id"))
-    click(1, 5)  # a node sends its callers away once, after 4 s
+    click(1, 5)  # outlasts the 4 s after which a node may send its callers away
     orders = [order(shop, number) for number in range(100, 100 + CALLERS - 2)]
     shop.send(orders)
     click(2, 1)
