@@ -5,14 +5,21 @@
 namespace fila::client {
 
 uint64_t ShortReserve::Limit(uint64_t reserve) const {
-  if (!active()) return reserve;
-  if (!task_time_) return 0;
-  return std::min(reserve, places_ * static_cast<uint64_t>(kWork / std::max(*task_time_, Clock::duration(1))));
+  if (patience_ == Clock::duration::max()) return reserve;
+  if (!task_time_) return patience_ > kWaitMax ? reserve : 0;
+  const auto work = std::chrono::duration<double, std::nano>(patience_) / kWaitMax * kWork;
+  const auto rounds = static_cast<uint64_t>(work / std::max(*task_time_, Clock::duration(1)));
+  return std::min(reserve, places_ * std::min(rounds, reserve));
 }
 
-void ShortReserve::Took(uint64_t tasks, uint64_t marked) {
-  if (marked > 0 && !active()) quiet_tasks_ *= 2;
-  tasks_left_ = marked > 0 ? quiet_tasks_ : tasks_left_ - std::min(tasks_left_, tasks);
+void ShortReserve::Took(uint64_t tasks, Clock::duration patience) {
+  tasks_left_ -= std::min(tasks_left_, tasks);
+  if (patience > patience_) {
+    if (tasks_left_ > 0) return;
+    quiet_tasks_ *= 2;
+  }
+  patience_ = patience;
+  tasks_left_ = quiet_tasks_;
 }
 
 void ShortReserve::Expect(uint64_t tasks, Clock::time_point now, Clock::duration wait) {

@@ -218,11 +218,11 @@ void Worker::OnTasks(uint64_t poll, uint32_t asked, uint32_t prefetch, absl::Sta
 // Passes the tasks to the handlers, or returns them.
 void Worker::Keep(uint64_t poll, v1::DequeueResponse& response, Lock& lock) {
   const auto tasks = static_cast<uint64_t>(response.tasks_size());
-  const auto marked = static_cast<uint64_t>(std::ranges::count_if(response.tasks(), IsUrgent));
-  const auto wait = absl::ToChronoNanoseconds(WaitMax(*std::ranges::min_element(response.tasks(), {}, WaitMax)));
+  const v1::LeasedTask& least_patient = *std::ranges::min_element(response.tasks(), {}, PatienceOf);
+  const auto wait = absl::ToChronoNanoseconds(WaitMax(least_patient));
   idle_since_ = steady_clock::now();
   taken_ += tasks;
-  short_reserve_->Took(tasks, marked);
+  short_reserve_->Took(tasks, absl::ToChronoNanoseconds(PatienceOf(least_patient)));
   std::deque<v1::LeasedTask> unwanted;
   for (v1::LeasedTask& task : *response.mutable_tasks()) {
     leases_->Add(task);
@@ -232,7 +232,7 @@ void Worker::Keep(uint64_t poll, v1::DequeueResponse& response, Lock& lock) {
   }
   // Tasks that have a place get no deadline, however long their threads take to wake up.
   if (std::ssize(ready_) > (MayBegin() ? options_.parallelism - running_ : 0)) {
-    if (marked > 0 && idle_since_ + wait < short_reserve_->deadline()) watchdog_wake_.notify_all();
+    if (idle_since_ + wait < short_reserve_->deadline()) watchdog_wake_.notify_all();
     short_reserve_->Expect(ready_.size(), idle_since_, wait);
   }
   ReturnTasks(unwanted, lock);

@@ -122,9 +122,9 @@ struct WorkerOptions {
   std::string worker_id = {};  // empty: the host and the process id
   int parallelism = 1;         // handlers that run at the same time
   // Tasks to lease in advance, beyond those that handlers can start at once. Other workers can't get them, so this only
-  // pays off if a handler takes no longer than a dequeue. They go back if they have to wait for 10 s. A task with
-  // no_reserve or a time limit waits for 50 ms at most. While such tasks come, the worker leases only 20 ms of work in
-  // advance. A last attempt is never prefetched.
+  // pays off if a handler takes no longer than a dequeue. They go back if one has to wait for 10 s, or for 1% of its
+  // time limit (at least 50 ms), or for 50 ms with no_reserve. The worker leases fewer if those two limits need that.
+  // A last attempt is never prefetched.
   int prefetch = 0;
   int dequeues = 1;  // dequeues at the same time while the queue is full; with more than 1, tasks can come out of order
   absl::Duration lease_duration = absl::ZeroDuration();  // 0: the queue's, which is 30 s by default

@@ -9,11 +9,14 @@
 
 namespace fila::client {
 
-bool IsUrgent(const v1::LeasedTask& task) { return task.no_reserve() || task.has_time_limit() || task.last_attempt(); }
-
-absl::Duration WaitMax(const v1::LeasedTask& task) {
-  return IsUrgent(task) ? absl::FromChrono(ShortReserve::kWaitMax) : absl::Seconds(10);
+absl::Duration PatienceOf(const v1::LeasedTask& task) {
+  const absl::Duration least = absl::FromChrono(ShortReserve::kWaitMax);
+  if (task.no_reserve() || task.last_attempt()) return least;
+  if (!task.has_time_limit()) return absl::InfiniteDuration();
+  return std::max(absl::Seconds(task.time_limit().seconds()) / 100, least);
 }
+
+absl::Duration WaitMax(const v1::LeasedTask& task) { return std::min(PatienceOf(task), absl::Seconds(10)); }
 
 Wanted TasksWanted(uint64_t slots, uint64_t in_hand, uint64_t reserve) {
   constexpr uint64_t kTasksMax = 1000;  // queue.proto

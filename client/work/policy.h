@@ -11,10 +11,10 @@
 
 namespace fila::client {
 
-// Whether waiting in a worker would cost the task something: its place in a rate, its time limit or its last attempt.
-bool IsUrgent(const v1::LeasedTask& task);
+// How long the task can wait in a worker without harm to its rate, its last attempt or its time limit. Can be infinite.
+absl::Duration PatienceOf(const v1::LeasedTask& task);
 
-// How long the task can wait for a slot. After that, all prefetched tasks go back.
+// How long the task waits for a slot. After that, all prefetched tasks go back.
 absl::Duration WaitMax(const v1::LeasedTask& task);
 
 // As in DequeueRequest.

@@ -42,6 +42,16 @@ def a_prefetched_task_does_not_begin_after_its_cancel(stage, client):
     assert not worker.attempts("cancelled")
 
 
+@scenario(without=NO_PREFETCH)
+def a_distant_time_limit_leaves_prefetching_alone(stage, client):
+    queue = Queue(stage.shared_node, stage.queue, time_limit="3600s")
+    queue.add(first="hang 1", second="echo")
+    worker = client.worker(queue.node.address, queue.name, prefetch=2)
+    wait_until("the handler begins", lambda: worker.attempts("first"))
+    queue.add(third="echo")
+    wait_until("the worker holds all three", lambda: int(queue.call()["leased"]) == 3)
+
+
 class Story:
     """In each episode, one task hangs among quick ones, and something goes wrong meanwhile."""
 

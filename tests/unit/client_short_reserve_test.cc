@@ -7,19 +7,21 @@ namespace {
 
 constexpr ShortReserve::Clock::time_point kArrival{std::chrono::hours(1)};
 constexpr auto kNoDeadline = ShortReserve::Clock::time_point::max();
+constexpr auto kUrgent = ShortReserve::kWaitMax;
+constexpr auto kUnlimited = ShortReserve::Clock::duration::max();
 
 TEST(ShortReserve, LimitsNothingUntilAMarkedTaskComes) {
   ShortReserve reserve(8);
   reserve.Handled(std::chrono::seconds(1));
-  reserve.Took(100, 0);
+  reserve.Took(100, kUnlimited);
   EXPECT_EQ(reserve.Limit(500), 500u);
-  reserve.Took(100, 1);
+  reserve.Took(100, kUrgent);
   EXPECT_EQ(reserve.Limit(500), 0u);
 }
 
 TEST(ShortReserve, HoldsWhatItsHandlersFinishSoon) {
   ShortReserve reserve(8);
-  reserve.Took(1, 1);
+  reserve.Took(1, kUrgent);
   EXPECT_EQ(reserve.Limit(500), 0u) << "their speed is unknown";
   reserve.Handled(ShortReserve::kWork / 10);
   EXPECT_EQ(reserve.Limit(500), 80u);
@@ -47,12 +49,12 @@ TEST(ShortReserve, HasTheDeadlineOfTheOldestBatchThatWaits) {
 TEST(ShortReserve, LastsTwiceAsLongEachTimeThatItEndedTooEarly) {
   ShortReserve reserve(1);
   for (const uint64_t times : {1u, 2u, 4u}) {
-    reserve.Took(1, 1);
-    reserve.Took(1, 1);
-    reserve.Took(times * ShortReserve::kFirstQuietTasks - 1, 0);
-    EXPECT_TRUE(reserve.active());
-    reserve.Took(5, 0);
-    EXPECT_FALSE(reserve.active());
+    reserve.Took(1, kUrgent);
+    reserve.Took(1, kUrgent);
+    reserve.Took(times * ShortReserve::kFirstQuietTasks - 1, kUnlimited);
+    EXPECT_EQ(reserve.Limit(500), 0u);
+    reserve.Took(5, std::chrono::seconds(6));
+    EXPECT_EQ(reserve.Limit(500), 500u);
   }
 }
 

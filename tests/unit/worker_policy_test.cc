@@ -49,18 +49,18 @@ v1::GetClusterStatusResponse AnswerOf(const std::string& text) {
 
 TEST(WorkerPolicy, Prefetching) {
   ForEachRow("waits", [](const Row& row) {
-    if (row[1] == "0") return;
+    if (row[2] == "0") return;
     v1::LeasedTask task;
     task.set_no_reserve(row[0] == "no_reserve");
     task.set_last_attempt(row[0] == "last_attempt");
-    if (row[0] == "time_limit") task.mutable_time_limit()->set_seconds(60);
-    EXPECT_EQ(WaitMax(task), absl::Milliseconds(Number(row[2])));
+    if (row[1] != "0") task.mutable_time_limit()->set_seconds(std::stoi(row[1]));
+    EXPECT_EQ(WaitMax(task), absl::Milliseconds(Number(row[3])));
   });
   ForEachRow("short_reserves", [](const Row& row) {
-    ShortReserve reserve(Number(row[0]));
-    reserve.Took(1, 1);
-    reserve.Handled(std::chrono::microseconds(Number(row[1])));
-    EXPECT_EQ(reserve.Limit(1000), Number(row[2]));
+    ShortReserve reserve(Number(row[1]));
+    reserve.Took(1, std::chrono::milliseconds(Number(row[0])));
+    if (row[2] != "0") reserve.Handled(std::chrono::microseconds(Number(row[2])));
+    EXPECT_EQ(reserve.Limit(1000), Number(row[3]));
   });
   ForEachRow("dequeues", [](const Row& row) {
     const Wanted wanted = TasksWanted(Number(row[0]), Number(row[1]), Number(row[2]));

@@ -17,7 +17,6 @@ import threading
 from typing import Any, Callable, Optional, Set, Tuple
 
 from fila import _clock
-from fila._policy import URGENT_SECONDS
 from fila._threads import new_queue
 from fila._worker import Worker, taken_over
 from fila.errors import WorkerStuck
@@ -35,21 +34,20 @@ _abandoned: "Set[asyncio.Task[Outcome]]" = set()
 
 
 class Starts:
-    """Coroutines that are scheduled together start in turn. If one blocks the event loop, the rest are late.
+    """Coroutines that are scheduled together start in turn. If they block the event loop, the rest are late.
 
     The first is never late, so that a worker goes on even if something else keeps blocking its loop.
     """
 
-    def __init__(self) -> None:
-        self._last = math.inf
+    def __init__(self, patience: float) -> None:
+        self._patience = patience
+        self._first = math.inf
 
     def is_late(self) -> bool:
         """Each one asks this before it calls its handler."""
         now = _clock.now()
-        if now - self._last > URGENT_SECONDS:
-            return True
-        self._last = now
-        return False
+        self._first = min(self._first, now)
+        return now - self._first > self._patience
 
 
 class Attempt:
@@ -115,7 +113,7 @@ class Handlers:
         self._in_place: Set[Attempt] = set()  # they hang too, but keep their places
         self._stopping = False
 
-    def begin(self, task: Task, starts: Optional[Starts] = None) -> Attempt:
+    def begin(self, task: Task, starts: Starts) -> Attempt:
         """Raises WorkerStuck if the system allows no more threads."""
         if not self._is_async and self._busy_threads == self._threads:
             self._add_thread()
@@ -123,7 +121,7 @@ class Handlers:
         self.unfinished.add(attempt)
         self._on_begin()
         if self._is_async:
-            self._on_loop(attempt, lambda: UNBEGUN if starts and starts.is_late() else self._worker.handler(task))
+            self._on_loop(attempt, lambda: UNBEGUN if starts.is_late() else self._worker.handler(task))
         else:
             self._busy_threads += 1
             self._waiting.put(attempt)

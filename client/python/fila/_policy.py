@@ -14,6 +14,7 @@ from fila.v1 import queue_pb2
 DEQUEUE_TASKS = 1000
 URGENT_SECONDS = 0.05
 SHORT_WORK_SECONDS = 0.02
+WORK_SHARE = 0.4  # of its tasks' patience, which a reserve can last
 SHORTEST_LEASE, USUAL_LEASE = 1.0, 30.0
 TIDY_UP_SECONDS = 5.0  # for the calls of a stopping worker that no verdict depends on; it outlasts an election
 REPEAT, RETURN, RETRY, REJECT = "repeat", "return", "retry", "reject"
@@ -24,14 +25,28 @@ def is_urgent(task: queue_pb2.LeasedTask) -> bool:
     return task.no_reserve or task.last_attempt or task.HasField("time_limit")
 
 
-def wait_seconds(urgent: bool, prefetch: int) -> float:
-    """How long a task can wait for a slot. After that, the reserve goes back. `prefetch` is the user's setting."""
-    return URGENT_SECONDS if urgent else 10.0 if prefetch else 0.5
+def patience(task: queue_pb2.LeasedTask) -> float:
+    """How long it can wait in a worker without harm to its rate, its last attempt or its time limit."""
+    if task.no_reserve or task.last_attempt:
+        return URGENT_SECONDS
+    return max(task.time_limit.seconds / 100, URGENT_SECONDS) if task.HasField("time_limit") else math.inf
+
+
+def wait_seconds(patience: float, prefetch: int) -> float:
+    """How long a task waits for a slot. After that, the reserve goes back. `prefetch` is the user's setting."""
+    return min(patience, 10.0 if prefetch else 0.5)
 
 
 def reserve_for(work_seconds: float, slots: int, task_seconds: Optional[float]) -> int:
     """How many tasks the handlers finish in that time."""
     return 0 if task_seconds is None else slots * int(work_seconds / max(task_seconds, 1e-6))
+
+
+def reserve_within(patience: float, reserve: int, slots: int, task_seconds: Optional[float]) -> int:
+    """As much of a reserve as will begin in time. Until the handlers' speed is known, only urgent tasks get none."""
+    if patience == math.inf or (task_seconds is None and patience > URGENT_SECONDS):
+        return reserve
+    return min(reserve, reserve_for(WORK_SHARE * patience, slots, task_seconds))
 
 
 def tasks_wanted(slots: int, in_hand: int, reserve: int) -> Tuple[int, int]:

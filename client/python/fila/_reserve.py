@@ -1,7 +1,7 @@
 """The tasks that a worker has prefetched: how many it wants, and when they must go back. It has no clock of its own.
 
 The rule: the tasks of a dequeue begin by its deadline, or the whole reserve goes back, so tasks never overtake each
-other. Urgent tasks (_policy.py) have a close deadline. To make returns rare, the reserve is short while they come. So
+other. To make returns rare, the reserve is no longer than the least patient of the recent tasks allows (_policy.py). So
 the worker also asks often enough to use up a rate. client/short_reserve.h has the same rule.
 """
 
@@ -18,8 +18,8 @@ from fila.tasks import Task
 TASKS_MOST = 500
 WORK_SECONDS = 0.05  # an automatic reserve lasts about this long
 FAST_SECONDS = 0.005  # handlers that take longer get none
-# The reserve is short until this many other tasks have come in a row. The number doubles each time that it was too
-# small. Otherwise, a task that comes rarely could meet a long reserve every time, and never begin.
+# A task's patience counts until this many more patient ones have come in a row. The number doubles each time.
+# Otherwise, a task that comes rarely could meet a long reserve every time, and never begin.
 FIRST_QUIET_TASKS = 1000
 
 
@@ -27,21 +27,18 @@ class Reserve:
     """Has the size `prefetch`, or else grows only while handlers are fast and the queue has a backlog."""
 
     def __init__(self, worker: Worker) -> None:
+        self.patience = math.inf  # the least of the recent tasks
         self._worker = worker
         self._tasks: Deque[Tuple[Task, float]] = deque()  # with their deadlines, which rise
         self._handler_seconds: Optional[float] = None  # moving averages
         self._slot_seconds: Optional[float] = None
         self._backlog = 0  # a guess from the last dequeue
-        self._quiet_tasks = FIRST_QUIET_TASKS // 2  # doubles before its first use
-        self._short_for = 0  # tasks
+        self._quiet_tasks = FIRST_QUIET_TASKS
+        self._tasks_left = 0  # until that patience no longer counts
         self._awaits_slot = False  # prefetching is of no use until a slot is free
 
     def __len__(self) -> int:
         return len(self._tasks)
-
-    @property
-    def is_short(self) -> bool:
-        return self._short_for > 0
 
     @property
     def deadline(self) -> float:
@@ -54,18 +51,18 @@ class Reserve:
             return 0, 0
         if not size and self._worker.automatic_reserve and (self._handler_seconds or 0) <= FAST_SECONDS:
             size = min(TASKS_MOST, self._backlog, _policy.reserve_for(WORK_SECONDS, slots, self._handler_seconds))
-        if self._short_for:
-            size = min(size, _policy.reserve_for(_policy.SHORT_WORK_SECONDS, slots, self._slot_seconds))
+        size = _policy.reserve_within(self.patience, size, slots, self._slot_seconds)
         return _policy.tasks_wanted(slots, in_hand, size)
 
-    def add(self, tasks: Sequence[Task], wanted: int, urgent: bool, now: float) -> float:
-        """The answer to a dequeue for so many tasks. Returns their deadline."""
+    def add(self, tasks: Sequence[Task], wanted: int, patience: float, now: float) -> float:
+        """The answer to a dequeue for so many tasks, with the least patience among them. Returns their deadline."""
         self._backlog = max(self._backlog, 4 * wanted) if len(tasks) == wanted else 4 * len(tasks)
         self._awaits_slot = not tasks or tasks[-1].last_attempt
-        if urgent and not self._short_for:
-            self._quiet_tasks *= 2
-        self._short_for = self._quiet_tasks if urgent else max(self._short_for - len(tasks), 0)
-        deadline = now + _policy.wait_seconds(urgent, self._worker.prefetch)
+        self._tasks_left -= len(tasks)
+        if patience <= self.patience or self._tasks_left <= 0:
+            self._quiet_tasks *= 2 if patience > self.patience else 1
+            self.patience, self._tasks_left = patience, self._quiet_tasks
+        deadline = now + _policy.wait_seconds(patience, self._worker.prefetch)
         if self._tasks and self._tasks[-1][1] > deadline:
             self._tasks = deque((task, min(own, deadline)) for task, own in self._tasks)
         self._tasks.extend((task, deadline) for task in tasks)

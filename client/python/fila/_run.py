@@ -285,7 +285,7 @@ class _Shift:
         self._return_late_reserve(now)
         if self._take_outdated:
             return self._give_back(tasks)
-        deadline = self._reserve.add(tasks, wanted, any(map(_policy.is_urgent, response.tasks)), now)
+        deadline = self._reserve.add(tasks, wanted, min(map(_policy.patience, response.tasks), default=math.inf), now)
         self._begin(now)
         if self._reserve:
             asyncio.get_running_loop().call_later(deadline - now, self._return_late_reserve, deadline)
@@ -346,7 +346,7 @@ class _Shift:
         self._return_late_reserve(now)  # its timer is late if a handler has blocked the loop
         if self._holding_groups:
             return
-        starts, unbegun = Starts() if self._reserve.is_short else None, []
+        starts, unbegun = Starts(self._reserve.patience), []
         while self._reserve and self._busy_slots() < self._worker.concurrency and not self._stopping:
             task = self._reserve.next()
             if _clock.now() >= min(task.leased_until, task.time_limit_at):

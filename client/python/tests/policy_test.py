@@ -27,11 +27,12 @@ def answer_of(text):
 
 class Policy(unittest.TestCase):
     def test_of_prefetching(self):
-        for field, prefetch, wait in rows("waits"):
-            task = queue_pb2.LeasedTask(**{"-": {}, "time_limit": {field: {"seconds": 60}}}.get(field, {field: True}))
-            self.assertEqual(_policy.wait_seconds(_policy.is_urgent(task), int(prefetch)), int(wait) / 1000, field)
-        for slots, microseconds, tasks in rows("short_reserves", int):
-            self.assertEqual(_policy.reserve_for(_policy.SHORT_WORK_SECONDS, slots, microseconds / 1e6), tasks)
+        for flag, limit, prefetch, wait in rows("waits"):
+            task = queue_pb2.LeasedTask(no_reserve=flag == "no_reserve", last_attempt=flag == "last_attempt",
+                                        time_limit={"seconds": int(limit)} if int(limit) else None)
+            self.assertEqual(_policy.wait_seconds(_policy.patience(task), int(prefetch)), int(wait) / 1000, task)
+        for patience, slots, microseconds, tasks in rows("short_reserves", int):
+            self.assertEqual(_policy.reserve_within(patience / 1000, 1000, slots, microseconds / 1e6 or None), tasks)
         for row in rows("dequeues", int):
             self.assertEqual([*_policy.tasks_wanted(*row[:3])], row[3:], row)
 

@@ -16,7 +16,8 @@ from harness.cluster import Cluster
 import fila.aio
 from fila._celery import leases, link
 from fila._celery.window import RESERVE_LEAST, Window
-from fila._policy import SHORT_WORK_SECONDS, URGENT_SECONDS
+from fila._handlers import Starts
+from fila._policy import URGENT_SECONDS
 from fila._reserve import FIRST_QUIET_TASKS, Reserve
 from fila.v1 import admin_pb2, queue_pb2
 
@@ -25,30 +26,30 @@ class Rule(unittest.TestCase):
     def setUp(self) -> None:
         self.reserve = Reserve(fila.Worker(print, "mail", concurrency=8, prefetch=500))
 
-    def size_after(self, count: int, urgent: bool, last_attempt: bool = False) -> int:
+    def size_after(self, count: int, patience: float, last_attempt: bool = False) -> int:
         """With all slots busy, once these tasks have begun."""
-        self.reserve.add([mock.Mock(last_attempt=last_attempt)] * count, count, urgent, 0.0)
+        self.reserve.add([mock.Mock(last_attempt=last_attempt)] * count, count, patience, 0.0)
         self.reserve.remove(lambda _: True)
         return self.reserve.wanted(8)[1]
 
-    def test_limits_nothing_until_an_urgent_task_comes(self) -> None:
+    def test_shrinks_with_the_patience_of_its_tasks(self) -> None:
         self.reserve.handled(1.0, 1.0)
-        self.assertEqual([self.size_after(100, urgent) for urgent in (False, True)], [500, 0])
+        self.assertEqual([self.size_after(100, each) for each in (math.inf, 600, 6, URGENT_SECONDS)], [500, 500, 16, 0])
 
     def test_holds_what_the_handlers_finish_soon(self) -> None:
-        self.assertEqual(self.size_after(1, True), 0)
-        self.reserve.handled(0.0, SHORT_WORK_SECONDS / 8)
-        self.assertEqual(self.size_after(1, True), 64)
+        self.assertEqual(self.size_after(1, URGENT_SECONDS), 0)
+        self.reserve.handled(0.0, 0.0025)
+        self.assertEqual(self.size_after(1, URGENT_SECONDS), 64)
         self.reserve.clear()
-        self.assertEqual(self.size_after(1, True), 0)
+        self.assertEqual(self.size_after(1, URGENT_SECONDS), 0)
 
     def test_waits_for_a_slot_after_a_last_attempt_or_an_empty_answer(self) -> None:
-        self.assertEqual((self.size_after(1, False, last_attempt=True), self.size_after(0, False)), (0, 0))
+        self.assertEqual((self.size_after(1, math.inf, last_attempt=True), self.size_after(0, math.inf)), (0, 0))
         self.assertEqual(self.reserve.wanted(7), (501, 500))
 
     def test_has_the_first_deadline_of_the_tasks_that_wait(self) -> None:
-        for urgent, now in (False, 9.0), (True, 10.0), (True, 10.01), (False, 11.0):
-            self.reserve.add([mock.Mock()], 1, urgent, now)
+        for patience, now in (6, 9.0), (URGENT_SECONDS, 10.0), (URGENT_SECONDS, 10.01), (math.inf, 11.0):
+            self.reserve.add([mock.Mock()], 1, patience, now)
         for deadline in 10.0 + URGENT_SECONDS, 10.0 + URGENT_SECONDS, 10.01 + URGENT_SECONDS, 21.0:
             self.assertEqual(self.reserve.deadline, deadline)
             self.reserve.next()
@@ -56,7 +57,7 @@ class Rule(unittest.TestCase):
 
     def test_lasts_twice_as_long_each_time_that_it_ended_too_early(self) -> None:
         for times in (1, 2, 4):
-            batches = (1, True), (1, True), (times * FIRST_QUIET_TASKS - 1, False), (5, False)
+            batches = (1, URGENT_SECONDS), (1, URGENT_SECONDS), (times * FIRST_QUIET_TASKS - 1, math.inf), (5, 6)
             self.assertEqual([self.size_after(*batch) for batch in batches], [0, 0, 0, 500])
 
 
@@ -101,6 +102,15 @@ class Workers(unittest.IsolatedAsyncioTestCase):
             client.stop()
             await run
         self.assertEqual(begun, [("block", 1), ("last", 1)])
+
+    async def test_leave_each_task_its_time_limit_behind_many_short_blockages(self) -> None:
+        late = []
+        with mock.patch("fila._handlers._clock") as clock:
+            starts = Starts(patience=0.1)
+            for number in range(5):
+                clock.now.return_value = 0.04 * number
+                late.append(starts.is_late())
+        self.assertEqual(late, [False, False, False, True, True])
 
     async def test_skip_a_task_that_timed_out_while_the_event_loop_was_blocked(self) -> None:
         cluster = self.enterContext(Cluster(ids=(1,)))

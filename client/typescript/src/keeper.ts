@@ -11,7 +11,7 @@ import {durationOf, millisecondsIn} from "./encoding.js";
 import {FilaError} from "./errors.js";
 import {newId} from "./ids.js";
 import {Batch, claim, isClaimed, KeeperSettings, Leased, Outcome, Report, sharedCells, sharedNow, Take, ToKeeper, ToWorker} from "./keeper_messages.js";
-import {isUrgent, waitMost} from "./policy.js";
+import {patienceOf, waitMost} from "./policy.js";
 import {CALL_LEASES, Lease, referenceTo, Settler, withoutUnknownField} from "./settler.js";
 import {now, sleep} from "./timers.js";
 import {LIBRARY, Transport} from "./transport.js";
@@ -133,7 +133,7 @@ export class Keeper {
     const known = this.settings.lease ?? millisecondsIn(tasks[0]?.lease_duration), claims = sharedCells(tasks.length);
     if (tasks.length) this.lease = known || USUAL_LEASE;
     const due = leasedAt + (known || SHORTEST_LEASE) / 3, until = now() + this.lease;
-    const beginBy = now() + waitMost(tasks.some(isUrgent), this.settings.prefetch);
+    const beginBy = now() + waitMost(patienceOf(tasks), this.settings.prefetch);
     tasks.forEach(({task_id: id, lease_token: token}, index) => this.leases.set(token, {id, token, claims, index, beginBy, due, until, isSettling: false}));
     return {tasks, claims, at: sharedNow()};
   }

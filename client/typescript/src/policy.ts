@@ -1,12 +1,14 @@
 // What a worker prefetches, and how it settles a task. Pure. Times are in milliseconds. The workers in all languages are
 // tested against the same tables, in tests/support/policy.
 
+import {millisecondsIn} from "./encoding.js";
 import type {FilaError} from "./errors.js";
 import type {Leased} from "./keeper_messages.js";
 
 const DEQUEUE_TASKS = 1000;
 const NEVER_ADDED = ["INVALID_ARGUMENT", "ALREADY_EXISTS", "PERMISSION_DENIED"];
-export const SHORT_WORK = 20;
+const URGENT = 50;
+const WORK_SHARE = 0.4;  // of its tasks' patience, which a reserve can last
 
 /** A dequeue's max_tasks and prefetch. */
 export interface Wanted {
@@ -14,14 +16,19 @@ export interface Wanted {
   prefetch: number;
 }
 
-/** Whether waiting in a worker would cost it something: its place in a rate, its time limit or its last attempt. */
-export const isUrgent = (leased: Leased): boolean => Boolean(leased.no_reserve || leased.time_limit || leased.last_attempt);
+/** How long all of them can wait in a worker without harm to a rate, a last attempt or a time limit. */
+export const patienceOf = (tasks: Leased[]): number => tasks.reduce((least, {no_reserve, last_attempt, time_limit}) =>
+  Math.min(least, no_reserve || last_attempt ? URGENT : time_limit ? Math.max(millisecondsIn(time_limit) / 100, URGENT) : Infinity), Infinity);
 
-/** How long a task can wait to begin. After that, all waiting tasks go back. `prefetch` is the user's setting. */
-export const waitMost = (urgent: boolean, prefetch?: number): number => urgent ? 50 : prefetch ? 10_000 : 500;
+/** How long a task waits to begin. After that, all waiting tasks go back. `prefetch` is the user's setting. */
+export const waitMost = (patience: number, prefetch?: number): number => Math.min(patience, prefetch ? 10_000 : 500);
 
 /** How many tasks the handlers finish in the time `work`. */
 export const reserveFor = (work: number, slots: number, perTask = Infinity): number => slots * Math.floor(work / Math.max(perTask, 0.001));
+
+/** How many prefetched tasks will begin in time. Until the handlers' speed is known, only urgent tasks get no reserve. */
+export const reserveWithin = (patience: number, slots: number, perTask?: number): number =>
+  perTask === undefined && patience > URGENT ? Infinity : reserveFor(WORK_SHARE * patience, slots, perTask);
 
 /** For a worker that would like `reserve` more tasks than it has slots. */
 export function tasksWanted(slots: number, inHand: number, reserve: number): Wanted {

@@ -2,15 +2,16 @@
 // would mostly wait without them.
 //
 // The rule: the tasks of a dequeue begin by its deadline, or the whole reserve goes back, so tasks never overtake each
-// other. Urgent tasks (policy.ts) have a close deadline. To make returns rare, the reserve is short while they come.
+// other. To make returns rare, the reserve is no longer than the least patient of the recent tasks allows (policy.ts).
 // client/short_reserve.h has the same rule.
 
 import {Batch, claim, Leased, Ticket} from "./keeper_messages.js";
-import {isUrgent, reserveFor, SHORT_WORK, tasksWanted, waitMost, Wanted} from "./policy.js";
+import {patienceOf, reserveFor, reserveWithin, tasksWanted, waitMost, Wanted} from "./policy.js";
 
 const WORK = 100;  // an automatic reserve lasts about this long
 const AUTOMATIC_LEAST = 10, AUTOMATIC_MOST = 1000;
-// It is short until this many other tasks have come in a row. The number doubles each time that it was too small.
+const QUICK = 20;  // a handler that takes longer has probably waited for something
+// A task's patience counts until this many more patient ones have come in a row. The number doubles each time.
 // Otherwise, a task that comes rarely could meet a long reserve every time, and never begin.
 const FIRST_QUIET_TASKS = 1000;
 
@@ -24,8 +25,9 @@ export class Reserve {
   private waiting: Waiting[] = [];
   private perTask?: number;  // a moving average of the time from one start to the next in a slot
   private backlog = 0;  // a guess from the last dequeue
-  private quietTasks = FIRST_QUIET_TASKS / 2;  // doubles before its first use
-  private shortFor = 0;  // tasks
+  private quietTasks = FIRST_QUIET_TASKS;
+  private patience = Infinity;  // the least of the recent tasks
+  private tasksLeft = 0;  // until that no longer counts
   private awaitsSlot = false;  // prefetching is of no use until a slot is free
 
   /** Without `prefetch`, it follows the speed of the handlers. */
@@ -44,17 +46,20 @@ export class Reserve {
     const {slots, perTask} = this, inHand = running + this.length, pace = reserveFor(WORK, slots, perTask);
     let size = this.prefetch ?? (pace < AUTOMATIC_LEAST ? 0 : Math.min(pace, this.backlog, AUTOMATIC_MOST));
     // The tasks for the other slots count too, because handlers share a thread.
-    if (this.shortFor) size = Math.min(size, Math.max(reserveFor(SHORT_WORK, slots, perTask) - (slots - 1), 0));
+    size = Math.min(size, Math.max(reserveWithin(this.patience, slots, perTask) - (slots - 1), 0));
     return tasksWanted(slots, inHand, this.awaitsSlot && inHand >= slots ? 0 : size);
   }
 
   /** The answer to a dequeue for `wanted` tasks, which the keeper got at `since`. */
   add({tasks, claims}: Batch, wanted: number, since: number): void {
-    const urgent = tasks.some(isUrgent), until = since + waitMost(urgent, this.prefetch);
+    const patience = patienceOf(tasks), until = since + waitMost(patience, this.prefetch);
     this.backlog = Math.max(tasks.length === wanted ? this.backlog : 0, 4 * tasks.length);
     this.awaitsSlot = !tasks.length || Boolean(tasks[tasks.length - 1].last_attempt);
-    if (urgent && !this.shortFor) this.quietTasks *= 2;
-    this.shortFor = urgent ? this.quietTasks : Math.max(this.shortFor - tasks.length, 0);
+    this.tasksLeft -= tasks.length;
+    if (patience <= this.patience || this.tasksLeft <= 0) {
+      if (patience > this.patience) this.quietTasks *= 2;
+      [this.patience, this.tasksLeft] = [patience, this.quietTasks];
+    }
     tasks.forEach((leased, index) => this.waiting.push({leased, claims, index, since, until}));
   }
 
@@ -68,7 +73,7 @@ export class Reserve {
 
   /** One of so many running handlers has ended after this time. Quick ones that run alone may have had the thread to themselves. */
   finished(time: number, running: number): void {
-    const perTask = time > SHORT_WORK ? time : time * this.slots / running;
+    const perTask = time > QUICK ? time : time * this.slots / running;
     this.perTask = this.perTask === undefined ? perTask : this.perTask + (perTask - this.perTask) / 16;
   }
 

@@ -20,10 +20,13 @@ function answerOf(text) {
     restored: cluster_id.startsWith("r")};
 }
 
-for (const [field, prefetch, wait] of rows("waits")) {
-  assert.equal(policy.waitMost(policy.isUrgent({[field]: field === "time_limit" ? "60s" : true}), Number(prefetch)), Number(wait), field);
+for (const [flag, limit, prefetch, wait] of rows("waits")) {
+  const patience = policy.patienceOf([{}, {[flag]: true, time_limit: Number(limit) ? `${limit}s` : undefined}, {}]);
+  assert.equal(policy.waitMost(patience, Number(prefetch)), Number(wait), `${flag} ${limit}`);
 }
-for (const [slots, time, tasks] of rows("short_reserves", Number)) assert.equal(policy.reserveFor(policy.SHORT_WORK, slots, time / 1000), tasks);
+for (const [patience, slots, time, tasks] of rows("short_reserves", Number)) {
+  assert.equal(Math.min(policy.reserveWithin(patience, slots, time / 1000 || undefined), 1000), tasks);
+}
 for (const [slots, inHand, reserve, count, prefetch] of rows("dequeues", Number)) {
   assert.deepEqual(policy.tasksWanted(slots, inHand, reserve), {count, prefetch});
 }

@@ -85,13 +85,13 @@ class Version:
         if row.role == "add":
             self.load(row, system, seconds, environment)
 
-    def measure(self, row, seconds):
+    def measure(self, row, seconds, time_limit=None):
         """Tasks per second, and replicated calls per 1,000 tasks."""
         def calls():
             return sum(cluster.metric(node, "fila_batch_calls_sum") or 0 for node in cluster.ids)
 
         with Cluster(programs=self.programs, handover_seconds=None) as cluster:
-            cluster.client.configure_queue("tasks", rate_per_group=row.rate or None)
+            cluster.client.configure_queue("tasks", rate_per_group=row.rate or None, time_limit=time_limit)
             if row.role == "work":
                 groups = (number % row.groups if row.groups else "" for number in range(BACKLOG))
                 cluster.client.enqueue_many("tasks", (fila.NewTask("x" * 256, group=group) for group in groups))
@@ -120,7 +120,7 @@ def line_of(row, measures, options):
         for name in sorted(measures, reverse=number % 2 == 1):
             rounds[name].append(measures[name](row, options.seconds))
     speed, calls = map(statistics.median, zip(*rounds["own"]))
-    return f"| {row} | {speed:,.0f} | {calls:,.0f} | {cell('release')} | {cell('peer')} |"
+    return f"| {row} | {speed:,.0f} | {calls:,.0f} | {cell('release')} | {cell('peer')} | {cell('unlimited')} |"
 
 
 def main():
@@ -131,6 +131,8 @@ def main():
     parser.add_argument("--seconds", type=float, default=2, help="of each measurement (default: %(default)s)")
     parser.add_argument("--release", default="last", help="to compare with, or 'none' (default: %(default)s)")
     parser.add_argument("--no-peers", action="store_true", help="leave out River and Redis")
+    parser.add_argument("--time-limit", type=float, metavar="SECONDS",
+                        help="give the queue this limit, and also compare with a queue that has none")
     options = parser.parse_args()
     rows = [row for row in ROWS if any(fnmatch.fnmatch(str(row), pattern) for pattern in options.rows)]
     if not rows or options.rounds < 1:
@@ -139,13 +141,16 @@ def main():
         output_of("bash", "-c", "source scripts/packages.sh && fila_install postgresql redis-server python3-redis",
                   cwd=TOP, seconds=900)
     own = Version(TOP, PROGRAMS)
-    measures = {"own": own.measure}
+    measures = {"own": functools.partial(own.measure, time_limit=options.time_limit)}
+    if options.time_limit:
+        measures["unlimited"] = own.measure
     if options.release != "none":
         built = output_of(TOP / "tests/releases/build-release.sh", options.release, seconds=3600)
         programs = pathlib.Path(built.strip())
-        measures["release"] = Version(programs.parents[2], programs).measure
-    print("| row | tasks per second | calls per 1,000 tasks | against the release | against the peer |")
-    print("|---" * 5 + "|")
+        release = Version(programs.parents[2], programs)
+        measures["release"] = functools.partial(release.measure, time_limit=options.time_limit)
+    print("| row | tasks per second | calls per 1,000 tasks | against the release | against the peer | against no limit |")
+    print("|---" * 6 + "|")
     for row in rows:
         peer = {"peer": own.measure_peer} if row.peer and not options.no_peers else {}
         print(line_of(row, measures | peer, options), flush=True)

@@ -87,7 +87,7 @@ class Window:
         self._reserve.extend(tasks)
         self._deliver()
         for urgent in {lease.urgent for lease in leases} if self._reserve else ():
-            asyncio.get_running_loop().call_later(_policy.wait_seconds(urgent, prefetch=0), self._end_wait,
+            asyncio.get_running_loop().call_later(_policy.URGENT_SECONDS if urgent else 0.5, self._end_wait,
                                                   {lease for lease in leases if lease.urgent == urgent})
 
     def shed(self, unwanted: Callable[[Lease], bool]) -> None:

@@ -135,7 +135,7 @@ class Keeper {
         if (tasks.length)
             this.lease = known || USUAL_LEASE;
         const due = leasedAt + (known || SHORTEST_LEASE) / 3, until = (0, timers_js_1.now)() + this.lease;
-        const beginBy = (0, timers_js_1.now)() + (0, policy_js_1.waitMost)(tasks.some(policy_js_1.isUrgent), this.settings.prefetch);
+        const beginBy = (0, timers_js_1.now)() + (0, policy_js_1.waitMost)((0, policy_js_1.patienceOf)(tasks), this.settings.prefetch);
         tasks.forEach(({ task_id: id, lease_token: token }, index) => this.leases.set(token, { id, token, claims, index, beginBy, due, until, isSettling: false }));
         return { tasks, claims, at: (0, keeper_messages_js_1.sharedNow)() };
     }

@@ -1,17 +1,18 @@
 import type { FilaError } from "./errors.js";
 import type { Leased } from "./keeper_messages.js";
-export declare const SHORT_WORK = 20;
 /** A dequeue's max_tasks and prefetch. */
 export interface Wanted {
     count: number;
     prefetch: number;
 }
-/** Whether waiting in a worker would cost it something: its place in a rate, its time limit or its last attempt. */
-export declare const isUrgent: (leased: Leased) => boolean;
-/** How long a task can wait to begin. After that, all waiting tasks go back. `prefetch` is the user's setting. */
-export declare const waitMost: (urgent: boolean, prefetch?: number) => number;
+/** How long all of them can wait in a worker without harm to a rate, a last attempt or a time limit. */
+export declare const patienceOf: (tasks: Leased[]) => number;
+/** How long a task waits to begin. After that, all waiting tasks go back. `prefetch` is the user's setting. */
+export declare const waitMost: (patience: number, prefetch?: number) => number;
 /** How many tasks the handlers finish in the time `work`. */
 export declare const reserveFor: (work: number, slots: number, perTask?: number) => number;
+/** How many prefetched tasks will begin in time. Until the handlers' speed is known, only urgent tasks get no reserve. */
+export declare const reserveWithin: (patience: number, slots: number, perTask?: number) => number;
 /** For a worker that would like `reserve` more tasks than it has slots. */
 export declare function tasksWanted(slots: number, inHand: number, reserve: number): Wanted;
 /** The backoff of a queue without retry settings, for nodes older than 0.5.0. */

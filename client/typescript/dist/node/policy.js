@@ -2,19 +2,24 @@
 // What a worker prefetches, and how it settles a task. Pure. Times are in milliseconds. The workers in all languages are
 // tested against the same tables, in tests/support/policy.
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.stopPatience = exports.afterRefusal = exports.retryDelay = exports.tasksWanted = exports.reserveFor = exports.waitMost = exports.isUrgent = exports.SHORT_WORK = void 0;
+exports.stopPatience = exports.afterRefusal = exports.retryDelay = exports.tasksWanted = exports.reserveWithin = exports.reserveFor = exports.waitMost = exports.patienceOf = void 0;
+const encoding_js_1 = require("./encoding.js");
 const DEQUEUE_TASKS = 1000;
 const NEVER_ADDED = ["INVALID_ARGUMENT", "ALREADY_EXISTS", "PERMISSION_DENIED"];
-exports.SHORT_WORK = 20;
-/** Whether waiting in a worker would cost it something: its place in a rate, its time limit or its last attempt. */
-const isUrgent = (leased) => Boolean(leased.no_reserve || leased.time_limit || leased.last_attempt);
-exports.isUrgent = isUrgent;
-/** How long a task can wait to begin. After that, all waiting tasks go back. `prefetch` is the user's setting. */
-const waitMost = (urgent, prefetch) => urgent ? 50 : prefetch ? 10000 : 500;
+const URGENT = 50;
+const WORK_SHARE = 0.4; // of its tasks' patience, which a reserve can last
+/** How long all of them can wait in a worker without harm to a rate, a last attempt or a time limit. */
+const patienceOf = (tasks) => tasks.reduce((least, { no_reserve, last_attempt, time_limit }) => Math.min(least, no_reserve || last_attempt ? URGENT : time_limit ? Math.max((0, encoding_js_1.millisecondsIn)(time_limit) / 100, URGENT) : Infinity), Infinity);
+exports.patienceOf = patienceOf;
+/** How long a task waits to begin. After that, all waiting tasks go back. `prefetch` is the user's setting. */
+const waitMost = (patience, prefetch) => Math.min(patience, prefetch ? 10000 : 500);
 exports.waitMost = waitMost;
 /** How many tasks the handlers finish in the time `work`. */
 const reserveFor = (work, slots, perTask = Infinity) => slots * Math.floor(work / Math.max(perTask, 0.001));
 exports.reserveFor = reserveFor;
+/** How many prefetched tasks will begin in time. Until the handlers' speed is known, only urgent tasks get no reserve. */
+const reserveWithin = (patience, slots, perTask) => perTask === undefined && patience > URGENT ? Infinity : (0, exports.reserveFor)(WORK_SHARE * patience, slots, perTask);
+exports.reserveWithin = reserveWithin;
 /** For a worker that would like `reserve` more tasks than it has slots. */
 function tasksWanted(slots, inHand, reserve) {
     const room = Math.min(slots + reserve - inHand, DEQUEUE_TASKS), free = Math.max(slots - inHand, 0);

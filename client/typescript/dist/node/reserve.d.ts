@@ -12,7 +12,8 @@ export declare class Reserve {
     private perTask?;
     private backlog;
     private quietTasks;
-    private shortFor;
+    private patience;
+    private tasksLeft;
     private awaitsSlot;
     /** Without `prefetch`, it follows the speed of the handlers. */
     constructor(prefetch: number | undefined, slots: number);

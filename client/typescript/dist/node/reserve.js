@@ -3,7 +3,7 @@
 // would mostly wait without them.
 //
 // The rule: the tasks of a dequeue begin by its deadline, or the whole reserve goes back, so tasks never overtake each
-// other. Urgent tasks (policy.ts) have a close deadline. To make returns rare, the reserve is short while they come.
+// other. To make returns rare, the reserve is no longer than the least patient of the recent tasks allows (policy.ts).
 // client/short_reserve.h has the same rule.
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Reserve = void 0;
@@ -11,7 +11,8 @@ const keeper_messages_js_1 = require("./keeper_messages.js");
 const policy_js_1 = require("./policy.js");
 const WORK = 100; // an automatic reserve lasts about this long
 const AUTOMATIC_LEAST = 10, AUTOMATIC_MOST = 1000;
-// It is short until this many other tasks have come in a row. The number doubles each time that it was too small.
+const QUICK = 20; // a handler that takes longer has probably waited for something
+// A task's patience counts until this many more patient ones have come in a row. The number doubles each time.
 // Otherwise, a task that comes rarely could meet a long reserve every time, and never begin.
 const FIRST_QUIET_TASKS = 1000;
 class Reserve {
@@ -21,8 +22,9 @@ class Reserve {
         this.slots = slots;
         this.waiting = [];
         this.backlog = 0; // a guess from the last dequeue
-        this.quietTasks = FIRST_QUIET_TASKS / 2; // doubles before its first use
-        this.shortFor = 0; // tasks
+        this.quietTasks = FIRST_QUIET_TASKS;
+        this.patience = Infinity; // the least of the recent tasks
+        this.tasksLeft = 0; // until that no longer counts
         this.awaitsSlot = false; // prefetching is of no use until a slot is free
     }
     get length() {
@@ -36,18 +38,20 @@ class Reserve {
         const { slots, perTask } = this, inHand = running + this.length, pace = (0, policy_js_1.reserveFor)(WORK, slots, perTask);
         let size = this.prefetch ?? (pace < AUTOMATIC_LEAST ? 0 : Math.min(pace, this.backlog, AUTOMATIC_MOST));
         // The tasks for the other slots count too, because handlers share a thread.
-        if (this.shortFor)
-            size = Math.min(size, Math.max((0, policy_js_1.reserveFor)(policy_js_1.SHORT_WORK, slots, perTask) - (slots - 1), 0));
+        size = Math.min(size, Math.max((0, policy_js_1.reserveWithin)(this.patience, slots, perTask) - (slots - 1), 0));
         return (0, policy_js_1.tasksWanted)(slots, inHand, this.awaitsSlot && inHand >= slots ? 0 : size);
     }
     /** The answer to a dequeue for `wanted` tasks, which the keeper got at `since`. */
     add({ tasks, claims }, wanted, since) {
-        const urgent = tasks.some(policy_js_1.isUrgent), until = since + (0, policy_js_1.waitMost)(urgent, this.prefetch);
+        const patience = (0, policy_js_1.patienceOf)(tasks), until = since + (0, policy_js_1.waitMost)(patience, this.prefetch);
         this.backlog = Math.max(tasks.length === wanted ? this.backlog : 0, 4 * tasks.length);
         this.awaitsSlot = !tasks.length || Boolean(tasks[tasks.length - 1].last_attempt);
-        if (urgent && !this.shortFor)
-            this.quietTasks *= 2;
-        this.shortFor = urgent ? this.quietTasks : Math.max(this.shortFor - tasks.length, 0);
+        this.tasksLeft -= tasks.length;
+        if (patience <= this.patience || this.tasksLeft <= 0) {
+            if (patience > this.patience)
+                this.quietTasks *= 2;
+            [this.patience, this.tasksLeft] = [patience, this.quietTasks];
+        }
         tasks.forEach((leased, index) => this.waiting.push({ leased, claims, index, since, until }));
     }
     /** If the keeper has taken that task back, the rest must follow. */
@@ -61,7 +65,7 @@ class Reserve {
     }
     /** One of so many running handlers has ended after this time. Quick ones that run alone may have had the thread to themselves. */
     finished(time, running) {
-        const perTask = time > policy_js_1.SHORT_WORK ? time : time * this.slots / running;
+        const perTask = time > QUICK ? time : time * this.slots / running;
         this.perTask = this.perTask === undefined ? perTask : this.perTask + (perTask - this.perTask) / 16;
     }
     /** Takes these tasks out, and returns the lease tokens of those that the keeper has not taken back. */

@@ -6,7 +6,7 @@ import { Calls } from "./calls.js";
 import { durationOf, millisecondsIn } from "./encoding.js";
 import { newId } from "./ids.js";
 import { claim, isClaimed, sharedCells, sharedNow } from "./keeper_messages.js";
-import { isUrgent, waitMost } from "./policy.js";
+import { patienceOf, waitMost } from "./policy.js";
 import { CALL_LEASES, referenceTo, Settler, withoutUnknownField } from "./settler.js";
 import { now, sleep } from "./timers.js";
 import { LIBRARY } from "./transport.js";
@@ -126,7 +126,7 @@ export class Keeper {
         if (tasks.length)
             this.lease = known || USUAL_LEASE;
         const due = leasedAt + (known || SHORTEST_LEASE) / 3, until = now() + this.lease;
-        const beginBy = now() + waitMost(tasks.some(isUrgent), this.settings.prefetch);
+        const beginBy = now() + waitMost(patienceOf(tasks), this.settings.prefetch);
         tasks.forEach(({ task_id: id, lease_token: token }, index) => this.leases.set(token, { id, token, claims, index, beginBy, due, until, isSettling: false }));
         return { tasks, claims, at: sharedNow() };
     }

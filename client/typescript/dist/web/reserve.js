@@ -1,7 +1,8 @@
 import { claim } from "./keeper_messages.js";
-import { isUrgent, reserveFor, SHORT_WORK, tasksWanted, waitMost } from "./policy.js";
+import { patienceOf, reserveFor, reserveWithin, tasksWanted, waitMost } from "./policy.js";
 const WORK = 100;
 const AUTOMATIC_LEAST = 10, AUTOMATIC_MOST = 1000;
+const QUICK = 20;
 const FIRST_QUIET_TASKS = 1000;
 export class Reserve {
     constructor(prefetch, slots) {
@@ -9,8 +10,9 @@ export class Reserve {
         this.slots = slots;
         this.waiting = [];
         this.backlog = 0;
-        this.quietTasks = FIRST_QUIET_TASKS / 2;
-        this.shortFor = 0;
+        this.quietTasks = FIRST_QUIET_TASKS;
+        this.patience = Infinity;
+        this.tasksLeft = 0;
         this.awaitsSlot = false;
     }
     get length() {
@@ -22,17 +24,19 @@ export class Reserve {
     wanted(running) {
         const { slots, perTask } = this, inHand = running + this.length, pace = reserveFor(WORK, slots, perTask);
         let size = this.prefetch ?? (pace < AUTOMATIC_LEAST ? 0 : Math.min(pace, this.backlog, AUTOMATIC_MOST));
-        if (this.shortFor)
-            size = Math.min(size, Math.max(reserveFor(SHORT_WORK, slots, perTask) - (slots - 1), 0));
+        size = Math.min(size, Math.max(reserveWithin(this.patience, slots, perTask) - (slots - 1), 0));
         return tasksWanted(slots, inHand, this.awaitsSlot && inHand >= slots ? 0 : size);
     }
     add({ tasks, claims }, wanted, since) {
-        const urgent = tasks.some(isUrgent), until = since + waitMost(urgent, this.prefetch);
+        const patience = patienceOf(tasks), until = since + waitMost(patience, this.prefetch);
         this.backlog = Math.max(tasks.length === wanted ? this.backlog : 0, 4 * tasks.length);
         this.awaitsSlot = !tasks.length || Boolean(tasks[tasks.length - 1].last_attempt);
-        if (urgent && !this.shortFor)
-            this.quietTasks *= 2;
-        this.shortFor = urgent ? this.quietTasks : Math.max(this.shortFor - tasks.length, 0);
+        this.tasksLeft -= tasks.length;
+        if (patience <= this.patience || this.tasksLeft <= 0) {
+            if (patience > this.patience)
+                this.quietTasks *= 2;
+            [this.patience, this.tasksLeft] = [patience, this.quietTasks];
+        }
         tasks.forEach((leased, index) => this.waiting.push({ leased, claims, index, since, until }));
     }
     next() {
@@ -44,7 +48,7 @@ export class Reserve {
         return undefined;
     }
     finished(time, running) {
-        const perTask = time > SHORT_WORK ? time : time * this.slots / running;
+        const perTask = time > QUICK ? time : time * this.slots / running;
         this.perTask = this.perTask === undefined ? perTask : this.perTask + (perTask - this.perTask) / 16;
     }
     remove(isUnwanted) {
