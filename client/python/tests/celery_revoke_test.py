@@ -53,7 +53,7 @@ class Deployment(Shop):
                          broker_transport_options={**options, "token": worker}, **settings)
         self.prefix = prefix
         (self.folder / "results").mkdir()
-        self.settings["result_backend"] = f"file://{self.folder}/results"
+        self.settings["result_backend"] = f"celery_results:Files+file://{self.folder}/results"
         self.app.conf.update(self.settings, broker_transport_options={**options, "token": producer})
 
     def stats(self, queue=None):
