@@ -377,9 +377,6 @@ class _Shift:
     async def _finish(self, attempt: Attempt, began: float) -> None:
         """Waits for the handler, and settles its task."""
         task = attempt.task
-        if task.time_limit:
-            left = task.time_limit_at - _clock.now()
-            attempt.unless_ended(left + 0.001, self._interrupt, task)
         await attempt.ended
         if task.timed_out:
             self._interrupt(task)
@@ -445,6 +442,7 @@ class _Shift:
                               "Give @fila.worker a longer lease=, or move that work to another process",
                               self._worker.queue, now - before, lease)
                 self._cancel_overdue(now)
+                self._watch_time_limits(now)
                 if (extension is None or extension.done()) and min(self._held.values(), default=math.inf) <= now:
                     extension = asyncio.ensure_future(self._extend(
                         [task for task, due in self._held.items() if due < now + lease / 6]))
@@ -452,6 +450,12 @@ class _Shift:
         finally:
             if extension:
                 extension.cancel()
+
+    def _watch_time_limits(self, now: float) -> None:
+        """A task gets its timer only near its limit. One for every task would slow quick handlers by a tenth."""
+        for task, attempt in self._running.items():
+            if task.time_limit_at < now + 2 * TICK_SECONDS and not attempt.interrupted:
+                attempt.unless_ended(task.time_limit_at - now + 0.001, self._interrupt, task)
 
     def _cancel_overdue(self, now: float) -> None:
         """Cancels coroutines whose leases ran out a third of a lease ago, and no node has answered since."""
