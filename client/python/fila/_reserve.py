@@ -17,7 +17,7 @@ from fila.tasks import Task
 
 TASKS_MOST = 500
 WORK_SECONDS = 0.05  # an automatic reserve lasts about this long
-FAST_SECONDS = 0.005  # handlers that take longer get none
+FAST_SECONDS = 0.025  # handlers that take longer get none
 # A task's patience counts until this many more patient ones have come in a row. The number doubles each time.
 # Otherwise, a task that comes rarely could meet a long reserve every time, and never begin.
 FIRST_QUIET_TASKS = 1000

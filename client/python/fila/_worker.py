@@ -74,7 +74,7 @@ def worker(queue: str, *, concurrency: int = 1, prefetch: Optional[int] = None,
 
     concurrency: how many tasks it handles at a time
     prefetch: how many more to hold in reserve, where other workers can't get them; by default, none unless tasks take
-        less than 5 ms. While tasks come that have a rate, a key or a time limit, it holds 20 ms of work at most
+        less than 25 ms. It holds fewer if they would wait too long for their rate, key or time limit
     lease: if this worker dies, others get its tasks after so many seconds; by default, after the queue's lease
     """
     if callable(queue):

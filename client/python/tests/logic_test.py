@@ -583,12 +583,12 @@ class Workers(unittest.TestCase):
         def size(seconds, got, **options):
             reserve = _run.Reserve(fila.worker("mail", concurrency=8, **options)(print))
             reserve.handled(seconds, seconds)
-            reserve.add([self.task] * got, 200, False, 0.0)
+            reserve.add([self.task] * got, 200, float("inf"), 0.0)
             reserve.remove(lambda _: True)
             return reserve.wanted(0)[1]
 
-        self.assertEqual([size(0.0, 200), size(0.004, 200), size(0.01, 200), size(0.0, 0), size(0.0, 200, prefetch=0),
-                          size(0.0, 1), size(9.0, 1, prefetch=7)], [500, 96, 0, 0, 0, 4, 7])
+        self.assertEqual([size(0.0, 200), size(0.011, 200), size(0.03, 200), size(0.0, 0), size(0.0, 200, prefetch=0),
+                          size(0.0, 1), size(9.0, 1, prefetch=7)], [500, 32, 0, 0, 0, 4, 7])
 
     def test_add_the_next_tasks_with_the_ack(self):
         request = workers.after_success(self.task, fila.Done("ok", then=[("next", fila.NewTask("y", priority=3))]))
