@@ -87,10 +87,6 @@ def deploy(shop, tally):
     orders = [order(shop, number) for number in range(40)]
     shop.send(orders[:30])
     shop.wait("the orders are under way", lambda: len(shop.starts("order")) >= 8)
-    if shop.client == "celery":
-        # If SIGTERM finds Celery 5.2's prefork pool busy, it can hang on a half-written job, or run a task twice.
-        shop.await_answers(orders[:30])
-        shop.drain()
     with tally.timing("stopping the worker"):
         shop.stop_worker()
     with tally.timing("the orders after the deploy"):

@@ -104,7 +104,7 @@ def _prepare_worker(sender: Any, **_: Any) -> None:
     """The process that forks the pool makes calls too: for --purge, and for the error handlers of lost tasks."""
     from fila._celery import gate, slots, steps  # late, because producers don't need the worker's modules
     health.is_worker, broadcast_lines.worker_process = True, os.getpid()
-    sender.app.steps["consumer"].update((steps.Mingle, steps.UnbufferedEvents, steps.HiddenToken,
+    sender.app.steps["consumer"].update((steps.Mingle, steps.UnbufferedEvents, steps.HiddenToken, steps.WarmShutdown,
                                          gate.Gate, slots.Slots))
     tickets.attach(tickets.file_of(os.getpid()))
     if issubclass(concurrency.get_implementation(sender.pool_cls), concurrency.get_implementation("prefork")):

@@ -5,11 +5,10 @@ import json
 import os
 import pathlib
 import signal
-import threading
 import time
 
 import billiard
-from celery import Celery
+from celery import Celery, signals
 from celery.exceptions import Reject
 from kombu import Exchange, Queue
 
@@ -22,13 +21,18 @@ app.conf.task_queues = [Queue(app.conf.task_default_queue), Queue("videos", Exch
 if app.conf.get("test_spawns"):
     os.environ["FORKED_BY_MULTIPROCESSING"] = "1"
     billiard.set_start_method("spawn", force=True)
-# Without a second thread, Celery 5.2 answers SIGTERM with an exception, which can land in the middle of a task.
-threading.Thread(target=threading.Event().wait, daemon=True).start()
 
 
 def note(key, **facts):
     with (FOLDER / "notes").open("a") as file:
         file.write(json.dumps({"key": key, "pid": os.getpid(), "at": time.time(), **facts}) + "\n")
+
+
+@signals.task_received.connect
+def stop_while_receiving(request, **_):
+    if request.id == "sigterm":
+        signal.raise_signal(signal.SIGTERM)
+        note("uninterrupted")
 
 
 @app.task(name="record", bind=True)

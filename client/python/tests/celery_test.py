@@ -16,7 +16,7 @@ import unittest
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
 
-from harness import PATIENCE_SECONDS, TOP, main, output_of
+from harness import PATIENCE_SECONDS, TOP, freeze, main, output_of
 from harness.cluster import Cluster, caller
 
 import kombu
@@ -122,6 +122,30 @@ class Workers(Case):
 
     def test_keep_their_leases_during_a_warm_shutdown(self):
         self.check_warm_shutdown()
+
+    def test_finish_the_tasks_on_their_way_into_the_pool_when_they_stop(self):
+        """The pool is frozen, so one task waits in a pipe, and a larger one is half written."""
+        shop = self.shop()
+        name = f"worker@{shop.folder.name}"
+        worker = shop.worker(f"--hostname={name}")
+        for _ in range(2):
+            shop.send("gated", "first")
+        children = [note["pid"] for note in shop.wait_for("first", 2)]
+        shop.let_end("first")
+        shop.wait_until_empty()
+        for child in children:
+            freeze(child)
+        shop.send("record", "small")
+        shop.send("record_late", "large", headers={"padding": "x" * 200_000})
+        shop.until("it has both", lambda: shop.log().count("] received") == 4)
+        shop.until("its loop has gone on", lambda: shop.app.control.ping([name]))
+        shop.send("record", "unbegun", task_id="sigterm")
+        shop.until("the worker stops", lambda: "Warm shutdown" in shop.log())
+        for child in children:
+            os.kill(child, signal.SIGCONT)
+        self.assert_stops(shop, worker)
+        self.assertCountEqual([note["key"] for note in shop.notes()[4:]], ["uninterrupted", "small", "large"])
+        self.assertEqual((shop.stats().leased, shop.stats().ready), (0, 1))
 
     def test_are_listed_once_with_all_their_queues(self):
         def listed():
