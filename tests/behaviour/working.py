@@ -81,6 +81,24 @@ def a_cancel_frees_the_worker(stage, client):
 
 
 @scenario()
+def the_only_slot_comes_back_however_a_task_ends(stage, client):
+    queue = Queue(stage.shared_node, stage.queue, max_attempts=1)
+    worker = client.worker(queue.node.address, queue.name, lease=3, next_queue=f"{queue.name}-next")
+
+    def begin(task, payload):
+        queue.add(task, **{task: payload})  # in a group of its own
+        wait_until(f"task {task} gets the slot", lambda: worker.attempts(task))
+
+    for payload in "echo", "fail", "crash", "retry 600", "snooze 600 1", "hold 600 1", f"then 1 {2 << 20}":
+        begin(payload.split()[0], payload)
+    begin("purged", "hang 1")
+    queue.call(":purge", {})
+    begin("deleted", "hang 1")
+    queue.node.cluster.call(f"queues/{queue.name}?force=true", method="DELETE")
+    begin("last", "echo")
+
+
+@scenario()
 def a_lost_lease_frees_the_worker(stage, client):
     node, link = stage.node_behind_link()
     queue = Queue(node, stage.queue)
