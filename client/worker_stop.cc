@@ -19,8 +19,6 @@ namespace {
 constexpr absl::Duration kCleanUpTime = absl::Seconds(1);
 // How often the watchdog looks at the handlers. Waking it for each task would cost more.
 constexpr absl::Duration kWatchPeriod = absl::Seconds(1);
-// How long a stopping worker waits for calls that no verdict depends on. It outlasts an election.
-constexpr absl::Duration kTidyUpTime = absl::Seconds(5);
 
 }  // namespace
 

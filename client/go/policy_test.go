@@ -51,6 +51,7 @@ func TestSettlementFollowsTheSharedTables(t *testing.T) {
 		}
 		return stopPatience(left) == time.Duration(numberIn(row[1]))*time.Second
 	})
+	checkTable(t, "tidy_ups", func(row []string) bool { return tidyUpMax == time.Duration(numberIn(row[0]))*time.Second })
 	checkTable(t, "retries", func(row []string) bool {
 		delay, least := retryDelay(errors.New("failed"), int(numberIn(row[0]))), time.Duration(numberIn(row[1]))*time.Millisecond
 		return least <= delay && delay <= least*5/4

@@ -39,6 +39,9 @@ AfterRefusal DecideRefusal(const absl::Status& failure, bool stopping);
 // How long a stopping worker tries to deliver its acks after its last handler. `grace_left` can be infinite.
 absl::Duration StopPatience(absl::Duration grace_left);
 
+// How long a stopping worker waits for calls that no verdict depends on. It outlasts an election.
+inline constexpr absl::Duration kTidyUpTime = absl::Seconds(5);
+
 }  // namespace fila::client
 
 #endif  // FILA_CLIENT_WORK_POLICY_H_

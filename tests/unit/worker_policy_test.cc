@@ -86,6 +86,7 @@ TEST(WorkerPolicy, Settlement) {
   ForEachRow("stops", [](const Row& row) {
     EXPECT_EQ(StopPatience(absl::Seconds(std::stod(row[0]))), absl::Seconds(Number(row[1])));
   });
+  ForEachRow("tidy_ups", [](const Row& row) { EXPECT_EQ(kTidyUpTime, absl::Seconds(Number(row[0]))); });
   ForEachRow("retries", [](const Row& row) {
     const absl::Duration least = absl::Milliseconds(Number(row[1]));
     EXPECT_EQ(absl::Microseconds(queue::Backoff(0, 0, Number(row[0]))), least);

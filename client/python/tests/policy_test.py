@@ -47,6 +47,8 @@ class Policy(unittest.TestCase):
             self.assertEqual([_policy.after_refusal(error, stopping) for stopping in (False, True)], steps, reason)
         for grace_left, seconds in rows("stops", float):
             self.assertEqual(_policy.stop_patience(grace_left), seconds)
+        for seconds, in rows("tidy_ups", float):
+            self.assertEqual(_policy.TIDY_UP_SECONDS, seconds)
         for attempt, least in rows("retries", int):
             self.assertTrue(least <= 1000 * _worker.retry_delay(attempt) <= least * 1.25, attempt)
 

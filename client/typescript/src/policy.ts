@@ -9,6 +9,7 @@ const DEQUEUE_TASKS = 1000;
 const NEVER_ADDED = ["INVALID_ARGUMENT", "ALREADY_EXISTS", "PERMISSION_DENIED"];
 const URGENT = 50;
 const WORK_SHARE = 0.4;  // of its tasks' patience, which a reserve can last
+export const TIDY_UP = 5000;  // for the calls of a stopping worker that no verdict depends on; it outlasts an election
 
 /** A dequeue's max_tasks and prefetch. */
 export interface Wanted {

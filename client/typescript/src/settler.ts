@@ -6,7 +6,7 @@ import {Calls} from "./calls.js";
 import {durationOf, forPeople} from "./encoding.js";
 import {FilaError, hasReason} from "./errors.js";
 import {Nack, NEXT_REFUSED, Outcome, Report, Ticket} from "./keeper_messages.js";
-import {afterRefusal} from "./policy.js";
+import {afterRefusal, TIDY_UP} from "./policy.js";
 import {after, cancel} from "./timers.js";
 
 export const CALL_LEASES = 1000;
@@ -15,7 +15,6 @@ const ACK_CHARACTERS = 512 << 10;
 const OTHER_CALLS = 16;  // each takes a connection
 const UNSETTLED_MOST = 5000;
 const CALL_TIMEOUT = 5000;
-const TIDY_UP = 5000;  // for the calls of a stopping worker that no verdict depends on; it outlasts an election
 const REFUSED_DELAY = 10_000;
 const NEWER_FIELDS = ["stack_trace", "backoff", "prefetch"];
 

@@ -35,6 +35,7 @@ for (const [code, reason, ...steps] of rows("refusals")) {
   const error = errorOf({code: Number(code), message: "", details});
   assert.deepEqual([false, true].map((isStopping) => policy.afterRefusal(error, isStopping)), steps, `${code} ${reason}`);
 }
+for (const [seconds] of rows("tidy_ups", Number)) assert.equal(policy.TIDY_UP, 1000 * seconds);
 for (const [graceLeft, seconds] of rows("stops", Number)) assert.equal(policy.stopPatience(1000 * graceLeft), 1000 * seconds);
 for (const [attempt, least] of rows("retries", Number)) {
   const delay = policy.retryDelay(attempt);

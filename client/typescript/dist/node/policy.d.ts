@@ -1,5 +1,6 @@
 import type { FilaError } from "./errors.js";
 import type { Leased } from "./keeper_messages.js";
+export declare const TIDY_UP = 5000;
 /** A dequeue's max_tasks and prefetch. */
 export interface Wanted {
     count: number;

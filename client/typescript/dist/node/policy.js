@@ -2,12 +2,13 @@
 // What a worker prefetches, and how it settles a task. Pure. Times are in milliseconds. The workers in all languages are
 // tested against the same tables, in tests/support/policy.
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.stopPatience = exports.afterRefusal = exports.retryDelay = exports.tasksWanted = exports.reserveWithin = exports.reserveFor = exports.waitMost = exports.patienceOf = void 0;
+exports.stopPatience = exports.afterRefusal = exports.retryDelay = exports.tasksWanted = exports.reserveWithin = exports.reserveFor = exports.waitMost = exports.patienceOf = exports.TIDY_UP = void 0;
 const encoding_js_1 = require("./encoding.js");
 const DEQUEUE_TASKS = 1000;
 const NEVER_ADDED = ["INVALID_ARGUMENT", "ALREADY_EXISTS", "PERMISSION_DENIED"];
 const URGENT = 50;
 const WORK_SHARE = 0.4; // of its tasks' patience, which a reserve can last
+exports.TIDY_UP = 5000; // for the calls of a stopping worker that no verdict depends on; it outlasts an election
 /** How long all of them can wait in a worker without harm to a rate, a last attempt or a time limit. */
 const patienceOf = (tasks) => tasks.reduce((least, { no_reserve, last_attempt, time_limit }) => Math.min(least, no_reserve || last_attempt ? URGENT : time_limit ? Math.max((0, encoding_js_1.millisecondsIn)(time_limit) / 100, URGENT) : Infinity), Infinity);
 exports.patienceOf = patienceOf;

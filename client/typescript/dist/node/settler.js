@@ -14,7 +14,6 @@ const ACK_CHARACTERS = 512 << 10;
 const OTHER_CALLS = 16; // each takes a connection
 const UNSETTLED_MOST = 5000;
 const CALL_TIMEOUT = 5000;
-const TIDY_UP = 5000; // for the calls of a stopping worker that no verdict depends on; it outlasts an election
 const REFUSED_DELAY = 10000;
 const NEWER_FIELDS = ["stack_trace", "backoff", "prefetch"];
 function referenceTo(lease, progress) {
@@ -87,7 +86,7 @@ class Settler {
         const timer = (0, timers_js_1.after)(patience, giveUp);
         while (this.unconfirmed.size && (this.ackCalls || this.otherCalls))
             await this.change();
-        const tidyUp = (0, timers_js_1.after)(TIDY_UP, giveUp);
+        const tidyUp = (0, timers_js_1.after)(policy_js_1.TIDY_UP, giveUp);
         while (this.ackCalls || this.otherCalls)
             await this.change();
         (0, timers_js_1.cancel)(timer);

@@ -3,6 +3,7 @@ const DEQUEUE_TASKS = 1000;
 const NEVER_ADDED = ["INVALID_ARGUMENT", "ALREADY_EXISTS", "PERMISSION_DENIED"];
 const URGENT = 50;
 const WORK_SHARE = 0.4;
+export const TIDY_UP = 5000;
 export const patienceOf = (tasks) => tasks.reduce((least, { no_reserve, last_attempt, time_limit }) => Math.min(least, no_reserve || last_attempt ? URGENT : time_limit ? Math.max(millisecondsIn(time_limit) / 100, URGENT) : Infinity), Infinity);
 export const waitMost = (patience, prefetch) => Math.min(patience, prefetch ? 10000 : 500);
 export const reserveFor = (work, slots, perTask = Infinity) => slots * Math.floor(work / Math.max(perTask, 0.001));

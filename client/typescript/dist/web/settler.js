@@ -2,7 +2,7 @@ import { setMaxListeners } from "node:events";
 import { durationOf, forPeople } from "./encoding.js";
 import { hasReason } from "./errors.js";
 import { NEXT_REFUSED } from "./keeper_messages.js";
-import { afterRefusal } from "./policy.js";
+import { afterRefusal, TIDY_UP } from "./policy.js";
 import { after, cancel } from "./timers.js";
 export const CALL_LEASES = 1000;
 const ACK_CALLS = 2;
@@ -10,7 +10,6 @@ const ACK_CHARACTERS = 512 << 10;
 const OTHER_CALLS = 16;
 const UNSETTLED_MOST = 5000;
 const CALL_TIMEOUT = 5000;
-const TIDY_UP = 5000;
 const REFUSED_DELAY = 10000;
 const NEWER_FIELDS = ["stack_trace", "backoff", "prefetch"];
 export function referenceTo(lease, progress) {
