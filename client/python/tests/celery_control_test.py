@@ -189,7 +189,7 @@ class Commands(Case):
     def test_cost_a_forking_worker_no_thread_and_no_process(self):
         self.assertTrue(SHARED.ask("prefork", "stats"))
         threads = pathlib.Path(f"/proc/{WORKERS['prefork'].pid}/task")
-        self.assertEqual(len(list(threads.iterdir())), 2, "the main one, and that of celery_app.py")
+        self.assertEqual(len(list(threads.iterdir())), 1)
         children = (threads / str(WORKERS["prefork"].pid) / "children").read_text().split()
         self.assertEqual(len(children), 3, "two in the pool, and the keeper")
 
