@@ -13,16 +13,10 @@ from fila.v1 import queue_pb2
 
 DEQUEUE_TASKS = 1000
 URGENT_SECONDS = 0.05
-SHORT_WORK_SECONDS = 0.02
 WORK_SHARE = 0.4  # of its tasks' patience, which a reserve can last
 SHORTEST_LEASE, USUAL_LEASE = 1.0, 30.0
 TIDY_UP_SECONDS = 5.0  # for the calls of a stopping worker that no verdict depends on; it outlasts an election
 REPEAT, RETURN, RETRY, REJECT = "repeat", "return", "retry", "reject"
-
-
-def is_urgent(task: queue_pb2.LeasedTask) -> bool:
-    """Whether waiting in a worker would cost it something: its place in a rate, its time limit or its last attempt."""
-    return task.no_reserve or task.last_attempt or task.HasField("time_limit")
 
 
 def patience(task: queue_pb2.LeasedTask) -> float:

@@ -9,7 +9,7 @@ import time
 
 import billiard
 from celery import Celery, signals
-from celery.exceptions import Reject
+from celery.exceptions import Ignore, Reject
 from kombu import Exchange, Queue
 
 import fila.celery  # noqa: F401
@@ -103,6 +103,24 @@ def retry_later(self, key):
 def kill_own_process(key):
     note(key)
     os.kill(os.getpid(), signal.SIGKILL)
+
+
+@app.task(name="nap")
+def nap(key, seconds):
+    note(key)
+    time.sleep(seconds)
+
+
+@app.task(name="end", bind=True)
+def end(self, how):
+    note(how)
+    if how == "retry" and not self.request.retries:
+        raise self.retry(countdown=0)
+    if how == "kill":
+        os.kill(os.getpid(), signal.SIGKILL)
+    for error in ValueError, Ignore, Reject, SystemExit, KeyboardInterrupt, BaseException:
+        if how == error.__name__:
+            raise error()
 
 
 @app.task(name="hold_the_gil", acks_late=True)

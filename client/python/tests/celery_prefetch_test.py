@@ -14,7 +14,7 @@ import signal
 import sys
 import threading
 import unittest
-from typing import Any
+from typing import Any, Iterator
 from unittest import mock
 
 sys.path.append(f"{sys.path[0]}/../../../tests")
@@ -213,7 +213,7 @@ class Waits(Case):
         stage.start()
         stage.wait_for("rated", count)
         self.assertEqual(stage.first_attempts("rated"), count * [True])
-        self.assertIn("other", [note["key"] for note in stage.notes()[:count // 2]])
+        self.assertIn("other", [note["key"] for note in stage.notes()[:count - 2]], "as without a time limit")
         self.assertLess(stage.log().count("] received"), 4 * count)
 
     def test_for_an_eta_that_only_the_worker_sees(self) -> None:
@@ -239,6 +239,128 @@ class Waits(Case):
         stage.let_end("first")
         stage.until("it has ended", lambda: stage.notes("second") or "Hard time limit" in stage.log())
         self.assertTrue(stage.notes("second"))
+
+
+class Limits(Case):
+    def test_leave_each_queue_its_turns(self) -> None:
+        for queues in ["plain", "limited"], ["plain", "once"]:
+            stage = self.stage()
+            for number, queue in enumerate(120 * queues):
+                stage.send("nap", queue, 0.3 + number % 7 / 10, queue=queue)
+            stage.start("--concurrency=8")
+            stage.until("half have begun", lambda: len(stage.notes()) >= 120)
+            starts = [note["key"] for note in stage.notes()[40:120]]
+            self.assertGreaterEqual(min(map(starts.count, queues)), 30, starts)
+
+    def check_priority_under_a_rate_limit(self, queue: str) -> None:
+        stage = self.stage(task_annotations={"record": {"rate_limit": "2/s"}})
+        for number in range(40):
+            stage.send("record", number, queue=queue)
+        stage.start()
+        stage.wait_for(4)
+        stage.send("record", "urgent", queue=queue, priority=9)
+        before = len(stage.notes())
+        stage.wait_for("urgent")
+        keys = [note["key"] for note in stage.notes()]
+        self.assertEqual((keys[:5], stage.stats(queue).delayed), ([0, 1, 2, 3, 4], 0))
+        self.assertLessEqual(keys.index("urgent"), before + 5)
+
+    def test_of_time_keep_order_and_priority_under_a_rate_limit(self) -> None:
+        self.check_priority_under_a_rate_limit("limited")
+
+    def test_of_attempts_keep_order_and_priority_under_a_rate_limit(self) -> None:
+        self.check_priority_under_a_rate_limit("once")
+
+    def test_let_other_tasks_pass_those_that_wait_for_a_rate_limit(self) -> None:
+        stage = self.stage(task_annotations={"record": {"rate_limit": "1/h"}})
+        for name in 3 * ["record"] + 20 * ["record_late"]:
+            stage.send(name, name, queue="limited")
+        stage.start()
+        stage.wait_for("record_late", 20)
+        stage.let_pass(LIMIT + 1)
+        stage.app.control.rate_limit("record", "10/s")
+        stage.wait_for("record", 3)
+        self.assertEqual(stage.first_attempts("record"), 3 * [True])
+
+    def test_do_not_delay_an_early_ack_in_a_full_pool_of_greenlets(self) -> None:
+        stage = self.stage()
+        for _ in range(4):
+            stage.send("gated_early", "each", queue="limited")
+        stage.start("--pool=gevent")
+        stage.wait_for("each")
+        stage.let_pass(LIMIT + 1)
+        self.assertEqual(len(stage.tasks("limited")), 3)
+
+    def test_leave_no_copy_that_expires_after_its_task_has_gone_back(self) -> None:
+        stage = self.stage()
+        stage.start()
+        stage.send("record", "before", queue="limited")
+        stage.drain()
+        stage.send("gated", "first")
+        stage.wait_for("first")
+        returned = stage.send("record", "returned", queue="limited", expires=2)
+        stage.let_pass(2)
+        stage.cancel("limited", returned)
+        stage.let_end("first")
+        stage.send("record", "last")
+        stage.wait_for("last")
+        self.assertNotIn("Discarding revoked task", stage.log())
+
+
+class Endings(Case):
+    """A last attempt is fetched only for a free slot, so it shows that the only slot has come back."""
+
+    def check(self, pool: str) -> None:
+        for late, acks_failures in (False, True), (True, True), (True, False):
+            stage = self.stage(task_acks_late=late, task_acks_on_failure_or_timeout=acks_failures)
+            stage.start(f"--pool={pool}", "--prefetch-multiplier=1")
+            for how in self.end_tasks(stage, pool):
+                stage.wait_until_empty()
+                stage.send("record", f"after {how}", queue="once")
+                stage.wait_for(f"after {how}")
+
+    def end_tasks(self, stage: Stage, pool: str) -> Iterator[str]:
+        ways = "success retry ValueError Ignore Reject SystemExit KeyboardInterrupt BaseException".split()
+        for how in ways + ["kill"] * (pool == "prefork"):
+            stage.send("end", how)
+            yield how
+        stage.send("unknown")
+        yield "unknown"
+        stage.client.enqueue("plain", "malformed")
+        yield "malformed"
+        stage.send("record", "expired", countdown=0.2, expires=0.1)
+        yield "expired"
+        stage.send("record", "revoked", countdown=3600).revoke()
+        yield "revoked"
+        for limit in {"prefork": ["soft_time_limit", "time_limit"], "gevent": ["time_limit"]}.get(pool, []):
+            stage.send("gated_early", limit, **{limit: 0.5})
+            yield limit
+        if pool in ("prefork", "eventlet"):
+            running = stage.send("gated_early", "terminated")
+            stage.wait_for("terminated")
+            running.revoke(terminate=True)
+            yield "terminated"
+        running = stage.send("gated", "lost")
+        stage.wait_for("lost")
+        stage.cancel("plain", running)
+        stage.let_pass(LEASE / 2)
+        stage.let_end("lost")
+        yield "lost"
+
+    def test_free_the_slot_in_the_prefork_pool(self) -> None:
+        self.check("prefork")
+
+    def test_free_the_slot_in_the_threads_pool(self) -> None:
+        self.check("threads")
+
+    def test_free_the_slot_in_the_solo_pool(self) -> None:
+        self.check("solo")
+
+    def test_free_the_slot_in_the_gevent_pool(self) -> None:
+        self.check("gevent")
+
+    def test_free_the_slot_in_the_eventlet_pool(self) -> None:
+        self.check("eventlet")
 
 
 class Leases(Case):

@@ -57,10 +57,10 @@ class Case(unittest.TestCase):
         self.assertIn("hangs, so it is replaced", shop.log())
         self.assertFalse(os.path.exists(f"/proc/{hung}"))
 
-    def check_hung_worker(self, pool, code, task="gated"):
+    def check_hung_worker(self, pool, code):
         shop = self.shop("&stuck=2")
         create(shop.queue, time_limit={"seconds": 1})
-        shop.send(task, "never")
+        shop.send("gated", "never")
         worker = shop.worker(f"--pool={pool}", "--concurrency=1", "--prefetch-multiplier=1")
         self.assertEqual(worker.wait(PATIENCE_SECONDS), code, shop.log())
         self.assertIn("because it is stuck", shop.log())
@@ -123,11 +123,11 @@ class Keepers(Case):
             tasks = []
             while len(tasks) < len(verdicts):
                 kind, *task = await keeper._receive(reader)
-                tasks += [task] * (kind == link.TASK)
+                tasks += [(Lease(*task[0]).tag, task[-1])] if kind == link.TASK else []
             self.assertGreaterEqual(await leases(), len(verdicts))
             if queue == "timeouts":
                 await until("they time out", lambda: CLUSTER.call("queues/timeouts")["leased"] == "0")
-            for _, _, tag, *_, verdict, _ in tasks:
+            for tag, verdict in tasks:
                 writer.write(link.frame(link.SETTLE, tag, verdict.decode(), "a reason"))
             loop = asyncio.get_running_loop()
             await until("no lease is left", lambda: not asyncio.run_coroutine_threadsafe(leases(), loop).result())
@@ -156,8 +156,26 @@ class Slow(Case):
     def test_a_worker_with_hung_threads_ends(self):
         self.check_hung_worker("threads", 1)
 
-    def test_a_worker_whose_hung_tasks_are_acked_ends(self):
-        self.check_hung_worker("prefork", 1, "gated_early")
+    def check_task_that_would_be_lost(self, pool, task, **settings):
+        shop = self.shop("&stuck=2")
+        create(shop.queue, time_limit={"seconds": 2}, **settings)
+        shop.send(task, "long")
+        worker = shop.worker(f"--pool={pool}", "--concurrency=1")
+        shop.wait_for("long")
+        shop.send("record", "clock", countdown=9, queue=f"clock of {shop.queue}")
+        wait_until("the keeper has had time to end it", lambda: shop.stats(f"clock of {shop.queue}").ready)
+        self.assertNotIn("because it is stuck", shop.log())
+        shop.send("record", "waiting")
+        self.assertEqual(worker.wait(PATIENCE_SECONDS), 1, shop.log())
+        self.assertIn("because it is stuck", shop.log())
+        wait_until("no process is left", lambda: not shop.processes())
+        self.assertEqual(shop.stats().ready, 1)
+
+    def test_a_worker_whose_hung_tasks_are_acked_ends_only_once_others_wait(self):
+        self.check_task_that_would_be_lost("prefork", "gated_early")
+
+    def test_a_worker_with_a_hung_last_attempt_ends_only_once_others_wait(self):
+        self.check_task_that_would_be_lost("threads", "gated", max_attempts=1)
 
     def test_a_worker_that_hangs_as_a_whole_is_killed(self):
         self.check_hung_worker("solo", -signal.SIGKILL)

@@ -3,6 +3,7 @@
 
 import asyncio
 import math
+import os
 import sys
 import time
 import unittest
@@ -14,8 +15,8 @@ from harness import PATIENCE_SECONDS, main, wait_until
 from harness.cluster import Cluster
 
 import fila.aio
-from fila._celery import leases, link
-from fila._celery.window import RESERVE_LEAST, Window
+from fila._celery import leases, link, tickets
+from fila._celery.window import Window
 from fila._handlers import Starts
 from fila._policy import URGENT_SECONDS
 from fila._reserve import FIRST_QUIET_TASKS, Reserve
@@ -129,21 +130,67 @@ class Workers(unittest.IsolatedAsyncioTestCase):
 
 
 class Keepers(unittest.IsolatedAsyncioTestCase):
-    async def test_take_nothing_beyond_the_prefetch_limit_after_a_marked_task(self) -> None:
-        self.enterContext(mock.patch("fila._celery.window._clock", now=lambda: 1.0))
-        window = Window(mock.Mock(settle=lambda lease, verdict, *_: setattr(lease, "verdict", verdict)), lambda _: None)
-        window.set_limit(2)
-        for number in range(RESERVE_LEAST):
-            quick = leases.Lease("mail", f"quick-{number}", 1, 1, 0.0)
-            window.add("mail", [(quick, b"")])
-            window.settle(quick.tag, link.ACK, "")
-        self.assertEqual(await window.room("mail"), 2 + RESERVE_LEAST)
-        marked = [leases.Lease("mail", str(number), 1, 1, 0.0, no_reserve=True, urgent=True) for number in range(4)]
-        window.add("mail", [(lease, b"") for lease in marked])
-        await asyncio.to_thread(wait_until, "those without room go back", lambda: marked[-1].verdict)
-        self.assertEqual([lease.verdict for lease in marked], ["", "", link.UNBEGUN, link.UNBEGUN])
-        window.settle(marked[0].tag, link.ACK, "")
-        self.assertEqual(await window.room("mail"), 1)
+    """With two slots, and a prefetch limit of eight."""
+
+    def setUp(self) -> None:
+        tickets.attach(tickets.file_of(os.getpid()))
+        self.now, self.count, self.credit = 1.0, 0, 2
+        self.enterContext(mock.patch("fila._celery.window._clock", now=lambda: self.now))
+        self.window = Window(mock.Mock(settle=lambda lease, verdict, *_: setattr(lease, "verdict", verdict)), len)
+        self.window.set_limit(8)
+        self.window.set_credit(self.credit, 2)
+
+    def take(self, queue: str, *limits: float) -> list:
+        taken = [leases.Lease(queue, str(number), 1, 1, 0.0, time_limit=limit, patience=limit / 100)
+                 for number, limit in enumerate(limits, self.count)]
+        self.count += len(taken)
+        self.window.add(queue, [(lease, b"") for lease in taken])
+        return taken
+
+    def work(self, queue: str, limit: float, rounds: int, seconds: float) -> None:
+        for _ in range(rounds):
+            taken = self.take(queue, limit, limit)
+            self.now += seconds
+            for lease in taken:
+                self.credit += 1
+                self.window.settle(lease.tag, link.ACK, "", credit=(self.credit, 2))
+
+    def returned_after(self, seconds: float, taken: list) -> list:
+        self.now += seconds
+        self.window.return_late()
+        return [place for place, lease in enumerate(taken) if lease.verdict == link.UNBEGUN]
+
+    async def test_take_only_what_can_start_in_time(self) -> None:
+        for limit, seconds, room in (math.inf, 0.015, 22), (600, 0.015, 22), (10, 0.015, 8), (10, 0.3, 2):
+            self.work("mail", limit, 50, seconds)
+            self.assertEqual(await self.window.room("mail"), room, (limit, seconds))
+
+    async def test_do_not_mistake_slow_dequeues_for_slow_tasks(self) -> None:
+        for _ in range(10):
+            self.now += 0.1
+            self.work("mail", 10, 1, 0.015)
+        self.assertEqual(await self.window.room("mail"), 8)
+
+    async def test_give_all_queues_the_same_room_until_the_urgent_one_is_idle(self) -> None:
+        self.work("urgent", 5, 1, 0.3)
+        self.assertEqual([await self.window.room(queue) for queue in ("urgent", "plain")], [2, 2])
+        self.work("plain", math.inf, 4, 0.3)
+        self.assertEqual([await self.window.room(queue) for queue in ("urgent", "plain")], [2, 8])
+
+    async def test_return_a_late_task_and_those_behind_it_in_its_queue(self) -> None:
+        taken = self.take("mail", 10, 10, math.inf, 10, math.inf) + self.take("other", 600)
+        taken += self.take("mail", 600, 600, 600)
+        for lease in taken[:2]:
+            lease.ticket.use()
+        self.assertEqual(self.returned_after(0.09, taken), [])
+        self.assertEqual(self.returned_after(0.02, taken), [3, 4, 6, 7, 8])
+        self.assertFalse(taken[3].ticket.use())
+        self.assertEqual(self.take("mail", 600)[0].verdict, link.UNBEGUN, "its dequeue was already on its way")
+
+    async def test_give_a_free_slot_longer_and_a_parked_task_half_its_limit(self) -> None:
+        taken = self.take("mail", 10, 10)
+        taken[1].ticket.park()
+        self.assertEqual([self.returned_after(seconds, taken) for seconds in (0.9, 0.2, 4)], [[], [0], [0, 1]])
 
     def test_ask_for_no_refund_after_a_requeue(self) -> None:
         lease = leases.Lease("mail", "again", 1, 2, 0.0, no_reserve=True)

@@ -41,24 +41,9 @@ class _Consumer(NamedTuple):
     callback: Callable[[Any], object]
 
 
-@dataclasses.dataclass
-class Delivery:
-    """A message that the program has got, and has not settled."""
-
-    attempt: int
-    no_reserve: bool
-    standing: Optional[Standing] = None
-    urgent: bool = False
-    ticket: Optional[Ticket] = None  # if the program is a worker
-    is_gated: bool = False  # Celery has made a request of it, so the gate decides when it begins
-
-    def may_have_begun(self) -> bool:
-        return not self.ticket or self.ticket.is_used()
-
-
-def delivery_of(request: Any) -> Optional[Delivery]:
+def lease_of(request: Any) -> Optional[Lease]:
     """None unless Celery's request comes from a queue of Fila."""
-    return getattr(getattr(request, "message", None), "fila_delivery", None)
+    return getattr(getattr(request, "message", None), "fila_lease", None)
 
 
 class Channel(virtual.Channel):  # type: ignore[misc]
@@ -68,13 +53,13 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         super().__init__(connection, **options)
         self.link: Optional[WatchedLink] = None  # from the first consumer on
         self.routes = routes.of(connection.client)
-        self.free_slots: Optional[Callable[[], int]] = None  # if it brings a worker's tasks
+        self.count_slots: Optional[Callable[[], Tuple[int, int]]] = None  # free and all, if it brings a worker's tasks
         self._tasks_read = 0
         self._is_reading = False  # a task may be neither on its way nor in a slot, so the credit is unknown
-        self._credit = math.inf  # as the keeper knows it; see link.py
+        self._credit = math.inf, 0  # as the keeper knows it; see link.py
         self._reporting = threading.RLock()
         self._by_tag: Dict[str, _Consumer] = {}
-        self._unsettled: Dict[str, Delivery] = {}  # by tag, oldest first
+        self._unsettled: Dict[str, Lease] = {}  # by tag, oldest first
         self._recalled: List[str] = []  # queues whose tasks the keeper has taken back, until it confirms that
         self._prefetch = 0
         self._transient: Set[str] = set()  # names of queues
@@ -230,8 +215,8 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         return True
 
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Any:
-        lease = duration(self.connection.broker.lease)
-        request = queue_pb2.DequeueRequest(queue=self.name(queue), lease_duration=lease)
+        request = queue_pb2.DequeueRequest(queue=self.name(queue),
+                                           lease_duration=duration(self.connection.broker.lease))
         keeper = self._keeper()  # first, because its start can outlast a short lease
         while True:
             began = revoke_keys.now()
@@ -239,12 +224,9 @@ class Channel(virtual.Channel):  # type: ignore[misc]
                 tasks = self.connection.fila.call(request).tasks
             if not tasks:
                 return None
-            task = tasks[0]
-            keeper.send(link.HOLD, Lease.of(task, self.connection.broker, began))
-            tag = link.tag_of(task.queue, task.task_id, task.lease_token)
-            delivery = Delivery(task.attempt, task.no_reserve)
-            message = self._message(task.queue, task.task_id, tag, delivery, task.payload, no_ack=no_ack)
-            if message:
+            lease = Lease.of(tasks[0], self.connection.broker, began)
+            keeper.send(link.HOLD, lease)
+            if message := self._message(lease, tasks[0].payload, no_ack=no_ack):
                 return message
 
     def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
@@ -257,19 +239,13 @@ class Channel(virtual.Channel):  # type: ignore[misc]
     def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
         if not requeue:
             return self._settle(delivery_tag, link.REJECT, "Celery has rejected it; see the worker's log")
-        delivery = self._unsettled.get(delivery_tag)
+        lease = self._unsettled.get(delivery_tag)
         self._settle(delivery_tag, link.REQUEUE, REQUEUED)
-        if delivery and not self._serves_worker():
-            self._requeue_now(delivery_tag, delivery)
-
-    def _requeue_now(self, tag: str, delivery: Delivery) -> None:
-        """The program's next call must find the message. The keeper does the same, and insists if this fails."""
-        queue, _, rest = tag.partition("/")
-        task_id, _, token = rest.rpartition("/")
-        lease = Lease(queue, task_id, int(token), delivery.attempt, math.inf, no_reserve=delivery.no_reserve)
-        lease.decide(link.REQUEUE, REQUEUED, self.connection.broker)
-        with self._errors(f"requeue a message in queue {queue}"):
-            self.connection.fila.call(settlement([lease]))
+        if lease and not self._serves_worker():
+            # The program's next call must find the message. The keeper does the same, and insists if this fails.
+            lease.decide(link.REQUEUE, REQUEUED, self.connection.broker)
+            with self._errors(f"requeue a message in queue {lease.queue}"):
+                self.connection.fila.call(settlement([lease]))
 
     def basic_recover(self, requeue: bool = False) -> None:
         if not requeue:
@@ -309,11 +285,11 @@ class Channel(virtual.Channel):  # type: ignore[misc]
                 worker.perform_pending_operations()
             for tag in list(self._by_tag):  # or the keeper would take the returned tasks again
                 self._cancel(tag)
-            for tag, delivery in list(self._unsettled.items()):  # the keeper returns the others as not begun
-                if delivery.may_have_begun():
+            for tag, lease in list(self._unsettled.items()):  # the keeper returns the others as not begun
+                if lease.has_begun():
                     self._settle(tag, link.REQUEUE, "its consumer has stopped")
             self.connection.unwatch(self.link)
-            self.link.ack_seconds = _ack_seconds() if self.free_slots else 0.0
+            self.link.ack_seconds = _ack_seconds() if self.count_slots else 0.0
             self.link.close()
         self.link = None
         self._unsettled.clear()
@@ -327,24 +303,28 @@ class Channel(virtual.Channel):  # type: ignore[misc]
 
     def standings(self) -> List[Standing]:
         """Of the tasks that have not begun, oldest first. Any thread can call it."""
-        return [each.standing for each in list(self._unsettled.values()) if each.standing and not each.may_have_begun()]
+        return [each.standing for each in list(self._unsettled.values()) if each.standing and not each.has_begun()]
 
-    def give_back(self, tag: str, snooze_seconds: float) -> None:
+    def give_back(self, tag: str, verdict: str = link.UNBEGUN, delay: float = 0.0) -> None:
         """For a task that has not begun. Any thread can call it."""
         if self.holds(tag):
             with contextlib.suppress(exceptions.ConnectionError):
-                self._settle(tag, link.SNOOZE if snooze_seconds else link.UNBEGUN, delay=snooze_seconds)
+                self._settle(tag, verdict, delay=delay)
 
     def report_slots(self) -> None:
         """Sends nothing if the pool is full, and the keeper knows that. Any thread can call it."""
         with self._reporting:
             keeper, credit = self.link, self._count_credit()
-            if keeper and credit != self._credit and (credit < self._credit or credit > self._tasks_read):
+            if keeper and credit != self._credit and (credit < self._credit or credit[0] > self._tasks_read):
                 self._credit = credit
-                keeper.send(link.SLOTS, credit)
+                keeper.send(link.SLOTS, *credit)
 
-    def _count_credit(self) -> float:
-        return self._tasks_read + self.free_slots() if self.free_slots and not self._is_reading else self._credit
+    def _count_credit(self) -> Tuple[float, int]:
+        read = self._tasks_read
+        if not self.count_slots or self._is_reading:
+            return self._credit
+        free, slots = self.count_slots()
+        return read + free, slots
 
     def _errors(self, what: str) -> "contextlib.AbstractContextManager[None]":
         if not self.connection:
@@ -380,40 +360,44 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             self._credit = self._count_credit()
             keeper.send(link.SETTLE, tag, verdict, reason, stack_trace, delay, self._credit)
 
-    def _deliver(self, queue: str, task_id: str, tag: str, attempt: int, no_reserve: bool, urgent: bool,
-                 ticket: Optional[Tuple[int, int]], payload: bytes, standing: Optional[Standing]) -> bool:
+    def _deliver(self, fields: Tuple[Any, ...], ticket: Optional[Tuple[int, int]], payload: bytes) -> bool:
         """Whether a consumer has got it."""
-        consumer = self._consumer_of(queue)
-        if not consumer or queue in self._recalled:
+        lease = Lease(*fields)
+        lease.ticket = Ticket(*ticket) if ticket else None
+        consumer = self._consumer_of(lease.queue)
+        if not consumer or lease.queue in self._recalled:
             return False
-        delivery = Delivery(attempt, no_reserve, standing, urgent, Ticket(*ticket) if ticket else None)
-        message = self._message(queue, task_id, tag, delivery, payload, no_ack=consumer.no_ack)
+        if not (message := self._message(lease, payload, no_ack=consumer.no_ack)):
+            return False
         try:
-            if message and standing and health.is_worker and not consumer.no_ack:
-                _note_standing(message, standing)
-            if message:
-                consumer.callback(message)
-            if delivery.ticket and not delivery.is_gated:
-                delivery.ticket.use()
+            if lease.standing and health.is_worker and not consumer.no_ack:
+                _note_standing(message, lease.standing)
+            consumer.callback(message)
+            if lease.ticket and not lease.is_gated:
+                lease.ticket.use()
         except Exception as error:
             # Celery trusts the shape of a message. One without an id would end this worker, and then every other one.
             if not self._serves_worker() or isinstance(error, (MemoryError, *self.connection.connection_errors)):
                 raise
-            log.exception("task %s in queue %s is now a dead letter, because Celery failed to read it", task_id, queue)
-            self._settle(tag, link.REJECT, f"Celery failed to read it: {type(error).__name__}", stack_trace_of(error))
-        return message is not None
+            log.exception("task %s in queue %s is now a dead letter, because Celery failed to read it",
+                          lease.task_id, lease.queue)
+            reason = f"Celery failed to read it: {type(error).__name__}"
+            self._settle(lease.tag, link.REJECT, reason, stack_trace_of(error))
+        return True
 
-    def _message(self, queue: str, task_id: str, tag: str, delivery: Delivery, payload: bytes, *, no_ack: bool) -> Any:
-        """None for a task that something else has put into the queue."""
+    def _message(self, lease: Lease, payload: bytes, *, no_ack: bool) -> Any:
+        """None for a task that the keeper no longer holds, or that something else has put into the queue."""
+        if lease.is_void():
+            return self._settle(lease.tag, link.UNBEGUN)
         try:
-            message = self.Message(from_payload(payload, tag, delivery.attempt), channel=self)
+            message = self.Message(from_payload(payload, lease.tag, lease.attempt), channel=self)
         except ValueError as error:
-            log.error("task %s in queue %s is now a dead letter, because %s", task_id, queue, error)
-            return self._settle(tag, link.REJECT, str(error))
+            log.error("task %s in queue %s is now a dead letter, because %s", lease.task_id, lease.queue, error)
+            return self._settle(lease.tag, link.REJECT, str(error))
         if no_ack:
-            self._settle(tag, link.ACK)
+            self._settle(lease.tag, link.ACK)
         else:
-            self._unsettled[tag] = message.fila_delivery = delivery
+            self._unsettled[lease.tag] = message.fila_lease = lease
         return message
 
 

@@ -2,7 +2,7 @@
 
 The keeper asks for each task that it takes. If the task then waits in the worker, the gate asks again, because the
 worker can miss Celery's broadcast, or be too busy to read it. Without an answer, the task goes on waiting. But one
-that is urgent or already in the pool runs, because losing a task is worse than running a revoked one.
+that must start at once or is already in the pool runs, because losing a task is worse than running a revoked one.
 """
 
 from __future__ import annotations
@@ -21,9 +21,9 @@ from celery.exceptions import TaskRevokedError
 from celery.worker import state
 from celery.worker.request import Request
 
-from fila import _clock, errors
+from fila import _clock, _policy, errors
 from fila._celery import slots
-from fila._celery.channel import Channel, delivery_of
+from fila._celery.channel import Channel, lease_of
 from fila._celery.link import log
 from fila._celery.revoke_keys import CHECK_SECONDS, FRESH_SECONDS, SINCE, Standing, ask, key_of
 from fila._celery.turns import ENDED, REVOKED, ChildTurn, Turn
@@ -60,29 +60,27 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
             self._apply, pool.apply_async = pool.apply_async, self._apply_async
 
     def _apply_async(self, target: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
-        if "prefork" not in self._kinds and isinstance(tasks := self._task_channel(), Channel):
-            tasks.report_slots()  # a task from a timer or a broadcast takes a slot too
+        if "prefork" not in self._kinds:
+            self._report()  # a task from a timer or a broadcast takes a slot too
         request = getattr(options.get("accept_callback"), "__self__", None)
-        delivery = delivery_of(request)
-        if not isinstance(request, Request) or not delivery or not delivery.ticket:
+        if not isinstance(request, Request) or not isinstance(channel := request.message.channel, Channel):
             return self._apply(target, *arguments, **options)
-        channel = request.message.channel
-        if self._kinds & _POOLS_WITH_A_LINE:
-            turn = Turn(lambda: self._verdict(request, in_pool=True) is _Verdict.BEGIN, target,
-                        options["accept_callback"], options["callback"], channel.report_slots)
-            options.update(accept_callback=turn.accept, callback=turn.report)
-            if "gevent" in self._kinds:
-                turn.take_over_time_limit(options["timeout"] or self._pool.timeout, options["timeout_callback"])
-                options["timeout"] = 0
-            return self._apply(turn.run, *arguments, **options)
-        verdict = self._verdict(request, in_pool=False)
+        lease, has_line = lease_of(request), bool(self._kinds & _POOLS_WITH_A_LINE)
+        verdict = _Verdict.BEGIN if has_line else self._verdict(request, in_pool=False)
         if verdict is _Verdict.BEGIN:
-            if "prefork" not in self._kinds:
-                return self._apply(target, *arguments, **options)
-            options["callback"] = functools.partial(self._on_result_of_child, request, options["callback"])
-            ticket = delivery.ticket if self._forks else None
-            return self._apply(ChildTurn(channel.connection.broker, ticket, delivery.standing, target),
-                               *arguments, **options)
+            if has_line or "solo" in self._kinds:
+                send_acks = self._consumer.perform_pending_operations  # a full pool of greenlets blocks Celery's loop
+                turn = Turn(request, lambda: not has_line or self._verdict(request, in_pool=True) is _Verdict.BEGIN,
+                            target, options["callback"], send_acks, self._report)
+                if "gevent" in self._kinds:  # its own limit would include the wait for the verdict
+                    turn.time_limit, options["timeout"] = options["timeout"] or self._pool.timeout, 0
+                target, options["accept_callback"], options["callback"] = turn.run, turn.accept, turn.report
+            elif "prefork" in self._kinds and lease and lease.ticket:
+                options["callback"] = functools.partial(self._on_result_of_child, request, options["callback"])
+                ticket = lease.ticket if self._forks else None
+                return self._apply(ChildTurn(channel.connection.broker, ticket, lease.standing, target),
+                                   *arguments, **options)
+            return self._apply(target, *arguments, **options)
         if verdict is _Verdict.SKIP:
             self._free_place()
         else:
@@ -101,8 +99,9 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
                 finally:
                     self._skipped = 0
 
-    def _task_channel(self) -> object:
-        return self._consumer.task_consumer and self._consumer.task_consumer.channel
+    def _report(self) -> None:
+        if isinstance(channel := getattr(self._consumer.task_consumer, "channel", None), Channel):
+            channel.report_slots()
 
     def _on_result_of_child(self, request: Any, on_result: Callable[[Any], object], result: Any) -> None:
         slots.count_result(self._pool, request.worker_pid)
@@ -121,9 +120,11 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
                 self._free_place()
 
     def _verdict(self, request: Any, *, in_pool: bool) -> _Verdict:
-        delivery, channel, tag = delivery_of(request), request.message.channel, request.message.delivery_tag
-        assert delivery and delivery.ticket
-        ticket, standing, can_wait = delivery.ticket, delivery.standing, not in_pool and not delivery.urgent
+        lease, channel, tag = lease_of(request), request.message.channel, request.message.delivery_tag
+        if not lease or not lease.ticket:  # a broadcast
+            return _Verdict.BEGIN
+        ticket, standing = lease.ticket, lease.standing
+        can_wait = not in_pool and lease.patience > _policy.URGENT_SECONDS
         if standing and not standing.is_fresh() and (ticket.is_valid() if can_wait else ticket.use()):
             if not self._ask(channel, tag, standing, can_wait=can_wait) and can_wait and channel.holds(tag):
                 return _Verdict.WAIT

@@ -13,6 +13,7 @@ import logging
 import math
 import os
 import pickle
+import random
 import socket
 from typing import Any, Dict, List, Optional, Set, Tuple
 
@@ -63,7 +64,7 @@ class Keeper:
         self._start(self._keep_beating())
         self._start(self._report_voters())
         if self._broker.stuck and self._broker.of_worker:
-            self._start(overdue.watch(self._broker.stuck, self._window.is_overdue, self._write))
+            self._start(overdue.watch(self._broker.stuck, self._window.is_overdue, self._may_end, self._write))
         try:
             while (message := await _receive(reader))[0] != link.CLOSE:
                 self._obey(*message)
@@ -82,7 +83,7 @@ class Keeper:
             self._cancel(queue)
         for tag, lease in list(self._window.delivered.items()):
             # A message can also kill the worker that only reads it, so ABANDON spares none.
-            is_spared = verdict == link.REQUEUE and lease.ticket and not lease.ticket.is_used()
+            is_spared = verdict == link.REQUEUE and not lease.has_begun()
             self._window.settle(tag, link.UNBEGUN if is_spared else verdict, "its Celery worker has died")
         returning = self._start(self._all_returned())
         patience = {link.ACK: max(timeout, ack_seconds), link.REJECT: timeout, link.REQUEUE: timeout}
@@ -146,6 +147,12 @@ class Keeper:
             self._leases.return_after(queue, fetcher)
             self._window.shed(lambda lease: lease.queue == queue)
 
+    async def _may_end(self) -> bool:
+        """Whether ending the worker would lose no task, or other tasks wait. It has no permission to count them."""
+        if self._window.can_repeat_all() or not all(lease.has_begun() for lease in self._window.delivered.values()):
+            return True
+        return any([await self._take_and_return(self._request(queue, 1)) for queue in list(self._fetchers)])
+
     async def _keep_beating(self) -> None:
         while True:
             if not self._writer.transport.get_write_buffer_size():
@@ -173,6 +180,8 @@ class Keeper:
     async def _keep_fetching(self, queue: str) -> None:
         """Waiting at an empty queue takes neither a turn nor room, so any number of queues can share a limit of one."""
         while True:
+            if (pause := self._window.paused_until.get(queue, -math.inf) - _clock.now()) > 0:
+                await asyncio.sleep(pause)
             try:
                 if not await self._fetch_in_turn(queue):
                     await self._fetch(queue, 1, WAIT_SECONDS)
@@ -186,20 +195,24 @@ class Keeper:
         try:
             async with self._turn:
                 room = await self._window.room(queue)
-                return await self._fetch(queue, math.ceil(room / self._in_line), 0.0)
+                share = int(room / self._in_line + random.random())  # fixed rounding can favour one queue for ever
+                return await self._fetch(queue, max(share, 1), 0.0)
         finally:
             self._in_line -= 1
 
+    def _request(self, queue: str, count: int, **more: Any) -> queue_pb2.DequeueRequest:
+        return queue_pb2.DequeueRequest(queue=queue, max_tasks=count, worker_id=self._name, worker_info=self._info,
+                                        lease_duration=duration(self._broker.lease), request_id=new_id(), **more)
+
     async def _fetch(self, queue: str, count: int, wait: float) -> int:
         """How many tasks it got. It repeats the same request, which returns the tasks of a lost answer."""
-        request = queue_pb2.DequeueRequest(queue=queue, max_tasks=count, wait=duration(wait), worker_id=self._name,
-                                           lease_duration=duration(self._broker.lease), request_id=new_id(),
-                                           worker_info=self._info, prefetch=self._window.prefetch(count))
-        began = now()
+        await self._leases.returned(queue)
+        self._window.overtaken.discard(queue)
+        request, began = self._request(queue, count, wait=duration(wait), prefetch=self._window.prefetch(count)), now()
         try:
             tasks = (await self._insist(request)).tasks
         except asyncio.CancelledError:
-            await self._give_back_unseen(request)
+            await self._take_and_return(request)  # it may have leased tasks, and repeating it shows which
             raise
         leases = [self._leases.hold(Lease.of(task, self._broker, began)) for task in tasks]
         try:
@@ -233,12 +246,13 @@ class Keeper:
                 log.warning("no tasks from queue %s, trying again: %s", request.queue, error)
                 await asyncio.sleep(RETRY_SECONDS)
 
-    async def _give_back_unseen(self, request: queue_pb2.DequeueRequest) -> None:
-        """A cancelled dequeue may have leased tasks. Repeating it shows which."""
+    async def _take_and_return(self, request: queue_pb2.DequeueRequest) -> bool:
         request.ClearField("wait")
         with contextlib.suppress(Error):
             tasks = (await self._client.call(request)).tasks
             self._window.give_back(self._leases.hold(Lease.of(task, self._broker, now())) for task in tasks)
+            return bool(tasks)
+        return False
 
     def _write(self, data: bytes) -> None:
         if not self._writer.is_closing():

@@ -6,11 +6,11 @@ import asyncio
 import collections
 import dataclasses
 import math
-from typing import Any, DefaultDict, Iterable, Iterator, List, Optional, Set, Tuple
+from typing import Any, Counter, DefaultDict, Iterable, Iterator, List, Optional, Set, Tuple
 
 from fila import _policy, aio
 from fila._celery.broker import Broker
-from fila._celery.link import ACK, REJECT, REQUEUE, SNOOZE, UNBEGUN, log, tag_of
+from fila._celery.link import ACK, REJECT, REQUEUE, SNOOZE, UNBEGUN, log
 from fila._celery.revoke_keys import Standing, now
 from fila._celery.tickets import Ticket
 from fila.errors import Error
@@ -26,6 +26,8 @@ _SETTLED = (queue_pb2.ACK_STATUS_OK, queue_pb2.ACK_STATUS_ALREADY_DONE)
 
 @dataclasses.dataclass(eq=False)
 class Lease:
+    """The worker gets a copy with each task."""
+
     queue: str
     task_id: str
     token: int
@@ -33,7 +35,10 @@ class Lease:
     extend_at: float  # by now()
     seconds: float = _policy.USUAL_LEASE
     time_limit: float = math.inf
-    urgent: bool = False
+    patience: float = math.inf
+    last_attempt: bool = False
+    rank: Tuple[int, int] = (0, 0)  # its queue usually delivers the lowest first
+    taken_at: float = 0.0  # by the keeper's clock
     verdict: str = ""
     reason: str = ""
     lost: bool = False
@@ -42,17 +47,27 @@ class Lease:
     standing: Optional[Standing] = None
     ticket: Optional[Ticket] = None  # once a Celery worker has the task
     delay: float = 0.0  # of a snooze
+    is_gated: bool = False  # Celery has made a request of it, so the gate decides when it begins
+    is_admitted: bool = False  # see Parking
 
     @staticmethod
     def of(task: queue_pb2.LeasedTask, broker: Broker, asked_at: float) -> Lease:
         seconds, first = _policy.lease_times(broker.lease, task)
         limit = task.time_limit.ToMicroseconds() / 1e6 if task.HasField("time_limit") else math.inf
         return Lease(task.queue, task.task_id, task.lease_token, task.attempt, asked_at + first, seconds, limit,
-                     _policy.is_urgent(task), no_reserve=task.no_reserve, standing=Standing.of(task))
+                     _policy.patience(task), task.last_attempt, (-task.priority, task.enqueue_time.ToMicroseconds()),
+                     no_reserve=task.no_reserve, standing=Standing.of(task))
 
     @property
     def tag(self) -> str:
-        return tag_of(self.queue, self.task_id, self.token)
+        return f"{self.queue}/{self.task_id}/{self.token}"
+
+    def has_begun(self) -> bool:
+        """Without a ticket, it may have."""
+        return not self.ticket or self.ticket.is_used()
+
+    def is_void(self) -> bool:
+        return bool(self.ticket and not self.ticket.is_valid())
 
     def decide(self, verdict: str, reason: str, broker: Broker) -> None:
         """Celery expects unlimited attempts, but tasks ask if they are `redelivered`. So the first requeue counts."""
@@ -76,6 +91,8 @@ class Leases:
         self._look = asyncio.Event()
         self._decided: "asyncio.Queue[Lease]" = asyncio.Queue()
         self._fetchers: DefaultDict[str, Set["asyncio.Task[None]"]] = collections.defaultdict(set)  # cancelled
+        self._returning: Counter[str] = collections.Counter()  # by queue
+        self._confirmed = asyncio.Event()
 
     async def run(self) -> None:
         await asyncio.gather(self._keep_extending(), self._keep_settling())
@@ -90,6 +107,13 @@ class Leases:
         lease.decide(verdict, reason, self._broker)
         lease.stack_trace, lease.delay = stack_trace, delay
         self._decided.put_nowait(lease)
+        self._returning[lease.queue] += lease.verdict == UNBEGUN
+
+    async def returned(self, queue: str) -> None:
+        """Until then, a dequeue would overtake the tasks that are on their way back."""
+        while self._returning[queue]:
+            self._confirmed.clear()
+            await self._confirmed.wait()
 
     def return_after(self, queue: str, fetcher: "asyncio.Task[None]") -> None:
         """Until its cancelled dequeue has ended, that could lease a task again as soon as it is returned."""
@@ -114,6 +138,8 @@ class Leases:
         for lease in batch:
             self.held.discard(lease)
             self._decided.task_done()
+            self._returning[lease.queue] -= lease.verdict == UNBEGUN
+        self._confirmed.set()
 
     async def _send_verdict(self, batch: List[Lease]) -> None:
         if batch[0].verdict != ACK and self._fetchers.get(batch[0].queue):

@@ -3,9 +3,9 @@
 Each frame is a length and a pickled tuple. The worker's first one is (broker, the files it has read, its name). Then:
 
     to the keeper    (CONSUME, queue, its name without the prefix)  (CANCEL, queue, tags seen)  (PREFETCH, count)
-                     (HOLD, lease)  (SLOTS, credit)  (SETTLE, tag, verdict, reason, stack trace, delay, credit)
-                     (CLOSE, seconds for acks)  (FLUSH, id)  (WAKE, how often)  (VOTERS, servers, roster)
-    to the worker    (TASK, queue, task id, tag, attempt, no_reserve, urgent, ticket, payload, standing)
+                     (SLOTS, credit, slots)  (SETTLE, tag, verdict, reason, stack trace, delay, those two)
+                     (CLOSE, ack seconds)  (FLUSH, id)  (WAKE, how often)  (VOTERS, servers, roster)  (HOLD, lease)
+    to the worker    (TASK, the lease's fields, ticket, payload)
                      (CANCEL, queue)  (LOG, level, text)  (WAKE,)  (FLUSH, id)  (VOTERS, servers, roster)
 
 A worker's credit is its free slots plus all TASK frames that it has read, so it also holds for tasks on their way.
@@ -42,9 +42,17 @@ def frame(*message: object) -> bytes:
     return len(data).to_bytes(LENGTH_BYTES, "big") + data
 
 
-def tag_of(queue: str, task_id: str, lease_token: int) -> str:
-    """A delivery tag. Each lease has its own."""
-    return f"{queue}/{task_id}/{lease_token}"
+def read_frame(source: Any) -> Tuple[Any, ...]:
+    """From a socket, and no further. Raises EOFError or OSError if the other side has ended."""
+    def read(size: int) -> bytearray:
+        data = bytearray()
+        while len(data) < size:
+            if not (part := source.recv(size - len(data))):
+                raise EOFError
+            data += part
+        return data
+
+    return tuple(pickle.loads(read(int.from_bytes(read(LENGTH_BYTES), "big"))))
 
 
 class Link:
@@ -113,7 +121,7 @@ class Link:
 
     def _next_frame(self) -> Tuple[Any, ...]:
         self._in_frame = True
-        message: Tuple[Any, ...] = pickle.loads(self._read(int.from_bytes(self._read(LENGTH_BYTES), "big")))
+        message = read_frame(self._socket)
         self._in_frame = False
         if message[0] == LOG:
             log.log(message[1], "%s", message[2])
@@ -122,15 +130,6 @@ class Link:
             _roster.tell_children()
             log.info("Fila's voters are now at %s", ", ".join(message[2].addresses) or "the broker's URL")
         return message
-
-    def _read(self, size: int) -> bytearray:
-        data = bytearray()
-        while len(data) < size:
-            part = self._socket.recv(size - len(data))
-            if not part:
-                raise EOFError
-            data += part
-        return data
 
 
 def _after_fork() -> None:

@@ -1,7 +1,7 @@
 """Memory that a worker and its pool share with the keeper: which tasks may still begin, and which have begun.
 
 Frames can't carry that. A busy worker reads them late, its pool never does, and a killed worker sends none.
-If a ticket is cancelled at the very moment at which it is used, the task can run twice. It is never lost.
+use() and cancel() each write their own word before they read the other, so that one of them sees a collision.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def file_of(process: int) -> int:
 def attach(descriptor: int) -> None:
     """A worker calls it before it forks its pool."""
     global _words
-    _words = memoryview(mmap.mmap(descriptor, _BYTES)).cast("Q")
+    _words = memoryview(mmap.mmap(descriptor, _BYTES)).cast("q")
 
 
 class Ticket(NamedTuple):
@@ -56,9 +56,19 @@ class Ticket(NamedTuple):
             _words[self.word + 1] = self.number
         return self.is_valid()
 
-    def cancel(self) -> None:
+    def cancel(self) -> bool:
+        """Whether that was in time to keep the task from beginning."""
         if self.is_valid():
             _words[self.word] = 0
+        return not self.is_used()
+
+    def park(self) -> None:
+        """See rate_limits.py."""
+        if self.is_valid():
+            _words[self.word + 1] = -self.number
+
+    def is_parked(self) -> bool:
+        return _words[self.word + 1] == -self.number
 
 
 class Tickets:

@@ -8,7 +8,10 @@ import pickle
 import sys
 from typing import Any, Callable, Optional, Tuple
 
+from billiard.einfo import ExceptionInfo
+
 from fila import errors
+from fila._celery import slots
 from fila._celery.broadcast_lines import in_worker
 from fila._celery.broker import Broker
 from fila._celery.revoke_keys import CHECK_SECONDS, Standing, ask
@@ -48,34 +51,42 @@ def _function_in_child(broker: bytes, ticket: Optional[Tuple[int, int]], standin
 class Turn:
     """The three calls that a pool makes for a task, in the task's thread. They do nothing unless `may_begin` agrees."""
 
-    def __init__(self, may_begin: Callable[[], bool], target: Callable[..., Any], on_accept: Callable[..., Any],
-                 on_result: Callable[..., Any], on_end: Callable[[], None]) -> None:
-        self._may_begin, self._target, self._on_accept, self._on_result = may_begin, target, on_accept, on_result
-        self._on_end = on_end  # also for a task that has not run
+    def __init__(self, request: Any, may_begin: Callable[[], bool], target: Callable[..., Any],
+                 on_result: Callable[..., Any], on_begin: Callable[[], None], on_end: Callable[[], None]) -> None:
+        self.time_limit: Optional[float] = None  # only under gevent
+        self._request, self._may_begin, self._target = request, may_begin, target
+        self._on_result, self._on_begin, self._on_end = on_result, on_begin, on_end
         self._runs = False
-        self._time_limit: Optional[float] = None
-
-    def take_over_time_limit(self, seconds: Optional[float], on_timeout: Callable[..., Any]) -> None:
-        """For gevent's pool, whose own limit would include the wait for `may_begin`."""
-        self._time_limit, self._on_timeout = seconds, on_timeout
 
     def accept(self, *arguments: Any) -> None:
         self._runs = self._may_begin()
         if self._runs:
-            self._on_accept(*arguments)
+            self._request.on_accepted(*arguments)
+            self._on_begin()
 
     def run(self, *arguments: Any, **options: Any) -> Any:
-        if not self._runs or not self._time_limit:
-            return self._target(*arguments, **options) if self._runs else None
-        timeout = sys.modules["gevent"].Timeout
+        timeout = sys.modules["gevent"].Timeout(self.time_limit) if self.time_limit else contextlib.nullcontext()
         try:
-            with timeout(self._time_limit):
-                return self._target(*arguments, **options)
-        except timeout:
-            self._runs = False
-            return self._on_timeout(False, self._time_limit)
+            with timeout:
+                return self._target(*arguments, **options) if self._runs else None
+        except BaseException as error:
+            if error is timeout:
+                return ENDED
+            if isinstance(error, Exception):  # the pool would report nothing
+                return ExceptionInfo()
+            slots.forget(self._request)
+            raise
 
     def report(self, result: Any) -> None:
-        if self._runs:
-            self._on_result(result)
-        self._on_end()
+        """After SystemExit and the like, pools pass an error that Celery's own callback can't read."""
+        try:
+            if isinstance(result, ExceptionInfo):
+                self._request.on_failure(result)
+            elif result == ENDED:
+                self._request.on_timeout(False, self.time_limit)
+                self._request.reject()  # unless it is acked, as in the prefork pool
+            elif self._runs:
+                self._on_result(result)
+        finally:
+            slots.forget(self._request)
+            self._on_end()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import bisect
 import math
 from collections import deque
 from typing import Callable, Container, Deque, Dict, Iterable, List, Optional, Set, Tuple
@@ -14,31 +15,35 @@ from fila._celery.tickets import TICKETS_MOST, Tickets
 
 PACE_SECONDS = 0.1  # the reserve has as many tasks as the worker has settled in this time
 RESERVE_LEAST, RESERVE_MOST = 10, 500  # a worker that is too slow for the least gets none
-QUIET_SECONDS = 10.0  # after a queue's last urgent task, until it fills Celery's prefetch again
-# A free slot loses a task that it has not started within this share of its time limit.
+HISTORY_TASKS = 2000  # that show how quick tasks are
+# A free slot has this share of a task's time limit to start it. With less, a slow machine might never start one.
 START_SHARE, START_SECONDS_LEAST, START_SECONDS_MOST = 0.1, 0.25, 5.0
 
 
 class Window:
-    """The worker never has more tasks than its prefetch limit, which covers all queues. It gets an urgent task only for
-    a free slot. A program that uses kombu alone reports no slots, so only its limit counts.
+    """A task that has not begun within its patience goes back, so the worker takes only what it can start in time.
 
-    Taking a task costs a write to the replicated log. So while tasks are short, a reserve waits here.
+    Celery never has more tasks than its prefetch limit, which covers all queues. But taking a task costs a write to the
+    replicated log, so while tasks are short, a reserve waits here. A program that uses kombu alone reports no slots.
     """
 
     def __init__(self, leases: Leases, write: Callable[[bytes], None]) -> None:
-        self.delivered: Dict[str, Lease] = {}  # by tag
+        self.delivered: Dict[str, Lease] = {}  # by tag, oldest first
+        self.paused_until: Dict[str, float] = {}  # by queue
+        self.overtaken: Set[str] = set()  # queues whose running dequeue began before late tasks went back
         self._leases = leases
         self._write = write
         self._tickets = Tickets()
         self._limit = TICKETS_MOST
-        self._credit, self._sent = math.inf, 0  # see link.py
+        self._credit, self._slots, self._sent = math.inf, 0, 0  # see link.py
         self._reserve: Deque[Tuple[Lease, bytes]] = deque()
-        self._settled_at: Deque[float] = deque(maxlen=RESERVE_MOST)
-        self._urgent_at: Dict[str, float] = {}  # by queue, until it is quiet
-        self._needs_slot: Set[str] = set()  # queues whose next task can't wait
-        self._ends_at: Dict[str, float] = {}  # by queue, the time limit of its last task
-        self._took_last_slot = False  # the newest task did, and no slot has changed since
+        # A second clock runs only as fast as the slots are busy, so that slow dequeues don't look like slow tasks.
+        self._worked, self._busy_share, self._ticked_at = 0.0, 0.0, 0.0
+        self._settled_at: List[float] = []
+        self._settled_at_worked: List[float] = []
+        self._patience: Dict[str, Tuple[float, int]] = {}  # by queue: the least of late, and until which _sent it holds
+        self._ends_at = 0.0  # the last time limit of the settled tasks that may still run, or 0
+        self._look: Optional[asyncio.TimerHandle] = None
         self._changed = asyncio.Event()
         self._waiting: Optional[str] = None  # the queue in room()
 
@@ -46,20 +51,21 @@ class Window:
         self._limit = min(count or TICKETS_MOST, TICKETS_MOST)
         self._deliver()
 
-    def set_credit(self, credit: float) -> None:
-        self._took_last_slot &= credit == self._credit
-        self._credit = credit
+    def set_credit(self, credit: float, slots: int) -> None:
+        self._credit, self._slots = credit, slots
+        if credit - self._sent >= slots:  # nothing runs
+            self._ends_at = 0.0
         self._deliver()
 
     def is_overdue(self) -> bool:
-        """Whether the worker is full of tasks that have timed out.
+        """Whether the worker is full of tasks that have timed out. Any task that was acked early may be among them."""
+        ends = [lease.taken_at + lease.time_limit for lease in self.delivered.values() if lease.has_begun()]
+        is_full = self._slots > 0 and (self._sent >= self._credit or len(ends) >= self._limit)
+        return is_full and 0 < max([self._ends_at, *ends]) < _clock.now()
 
-        Without acks_late, a task that runs is already acked, so the keeper can't see it. That is why the last task of
-        every queue must have timed out: a queue without a time limit may have a long task in the worker.
-        """
-        is_full = self._took_last_slot or len(self.delivered) >= self._limit
-        return (is_full and _clock.now() > max(self._ends_at.values(), default=math.inf)
-                and all(lease.time_limit < math.inf for lease in self.delivered.values()))
+    def can_repeat_all(self) -> bool:
+        """Whether all running tasks are delivered again if the worker ends."""
+        return sum(lease.has_begun() and not lease.last_attempt for lease in self.delivered.values()) >= self._slots
 
     async def room(self, queue: str) -> int:
         """Waits until it is worth taking tasks, and returns how many. For one queue at a time."""
@@ -68,7 +74,7 @@ class Window:
             self._changed.clear()
             await self._changed.wait()
         self._waiting = None
-        return wanted
+        return 1 if _clock.now() < self.paused_until.get(queue, -math.inf) + PACE_SECONDS else wanted
 
     def prefetch(self, count: int) -> int:
         """How many of so many new tasks would have to wait."""
@@ -76,19 +82,19 @@ class Window:
 
     def add(self, queue: str, tasks: List[Tuple[Lease, bytes]], *, needs_slot: bool = False) -> None:
         """After each dequeue. Tasks for which the room is gone go back at once, because another worker may be idle."""
-        leases = [lease for lease, _ in tasks]
-        if any(lease.no_reserve or lease.time_limit < math.inf for lease in leases):  # nodes hold back last attempts
-            self._urgent_at[queue] = _clock.now()
-        elif _clock.now() > self._urgent_at.get(queue, math.inf) + QUIET_SECONDS:
-            del self._urgent_at[queue]
-        (self._needs_slot.add if needs_slot else self._needs_slot.discard)(queue)
-        if self._free() + self._pace() <= 0:
-            return self.give_back(leases)
+        least = min((lease.patience for lease, _ in tasks), default=math.inf)
+        known, until = self._patience.get(queue, (math.inf, 0))
+        # An empty queue may only be waiting for its rate. That matters if the others would fill the worker for long.
+        if needs_slot or least <= known or self._sent >= until or (not tasks and self._pace()):
+            window = len(self._reserve) + len(tasks) + min(self._limit, RESERVE_MOST) + self._pace()
+            self._patience[queue] = 0.0 if needs_slot else least, self._sent + window
+        if self._free() + self._pace() <= 0 or queue in self.overtaken:
+            return self.give_back(lease for lease, _ in tasks)
+        for lease, _ in tasks:
+            lease.taken_at = _clock.now()
         self._reserve.extend(tasks)
         self._deliver()
-        for urgent in {lease.urgent for lease in leases} if self._reserve else ():
-            asyncio.get_running_loop().call_later(_policy.URGENT_SECONDS if urgent else 0.5, self._end_wait,
-                                                  {lease for lease in leases if lease.urgent == urgent})
+        self._look_in(_policy.wait_seconds(least, prefetch=0))
 
     def shed(self, unwanted: Callable[[Lease], bool]) -> None:
         """Gives back these tasks of the reserve."""
@@ -100,20 +106,61 @@ class Window:
         """Gives back the queue's tasks whose tags the worker has not read. It skips them, up to a frame CANCEL."""
         unseen = [tag for tag, lease in self.delivered.items() if lease.queue == queue and tag not in seen]
         self.give_back(map(self._remove, unseen))
+        self._patience.pop(queue, None)
         self._write(frame(CANCEL, queue))
         self._deliver()
 
     def settle(self, tag: str, verdict: str, reason: str, stack_trace: str = "", delay: float = 0.0,
-               credit: Optional[float] = None) -> None:
-        if tag in self.delivered:
-            self._leases.settle(self._remove(tag), verdict, reason, stack_trace, delay)
-            if verdict != UNBEGUN and not delay:
+               credit: Optional[Tuple[float, int]] = None) -> None:
+        """With UNBEGUN, a delay pauses the fetching from the task's queue."""
+        if lease := self.delivered.get(tag):
+            if verdict == UNBEGUN and delay:
+                self.paused_until[lease.queue], delay = _clock.now() + delay, 0.0
+            elif verdict != UNBEGUN and not delay:
+                self._ends_at = max(self._ends_at, lease.taken_at + lease.time_limit)
                 self._settled_at.append(_clock.now())
-        self.set_credit(self._credit if credit is None else credit)
+                self._settled_at_worked.append(self._tick())
+                del self._settled_at[:-RESERVE_MOST], self._settled_at_worked[:-HISTORY_TASKS]
+            self._leases.settle(self._remove(tag), verdict, reason, stack_trace, delay)
+        self.set_credit(*credit or (self._credit, self._slots))
 
     def give_back(self, leases: Iterable[Lease]) -> None:
         for lease in leases:
             self._leases.settle(lease, UNBEGUN)
+
+    def return_late(self) -> None:
+        """The tasks behind a late one in its queue go back too, so that they don't overtake it."""
+        self._look, now, late = None, _clock.now(), set()
+        for tag, lease in list(self.delivered.items()):
+            if not lease.ticket or lease.has_begun():
+                continue
+            left, is_parked = lease.taken_at + self._wait_seconds(lease) - now, lease.ticket.is_parked()
+            if left > 0 and (is_parked or lease.queue not in late):
+                self._look_in(min(left, lease.patience))
+            elif lease.ticket.cancel():
+                self.give_back([self._remove(tag)])
+                late.update([] if is_parked else [lease.queue])
+        for lease, _ in self._reserve:
+            if (left := lease.taken_at + _policy.wait_seconds(lease.patience, prefetch=0) - now) > 0:
+                self._look_in(left)
+            else:
+                late.add(lease.queue)
+        self.overtaken |= late
+        self.shed(lambda lease: lease.queue in late)
+
+    def _wait_seconds(self, lease: Lease) -> float:
+        if lease.ticket and lease.ticket.is_parked():
+            return lease.time_limit / 2
+        if self._sent > self._credit:
+            return lease.patience
+        return max(min(START_SHARE * lease.time_limit, START_SECONDS_MOST), START_SECONDS_LEAST, lease.patience)
+
+    def _look_in(self, seconds: float) -> None:
+        loop = asyncio.get_running_loop()
+        if loop.time() + seconds < (self._look.when() if self._look else math.inf):
+            if self._look:
+                self._look.cancel()
+            self._look = loop.call_later(seconds, self.return_late)
 
     def _remove(self, tag: str) -> Lease:
         lease = self.delivered.pop(tag)
@@ -121,47 +168,23 @@ class Window:
             self._tickets.recycle(lease.ticket)
         return lease
 
-    def _end_wait(self, late: Set[Lease]) -> None:
-        if any(lease in late for lease, _ in self._reserve):
-            self._settled_at.clear()
-            self.shed(lambda _: True)
-
-    def _end_start(self, tag: str) -> None:
-        """The slot looked free, but the worker is blocked, or the slot's process is slow to start."""
-        lease = self.delivered.get(tag)
-        if lease and lease.ticket and not lease.ticket.is_used():
-            self._took_last_slot = False
-            self.settle(tag, UNBEGUN, "")
-
     def _deliver(self) -> None:
         frames = []
         while self._reserve and len(self.delivered) < self._limit:
-            if self._reserve[0][0].urgent and self._sent >= self._credit:
-                break
             lease, payload = self._reserve.popleft()
             if lease.lost:
                 self.give_back([lease])
-            else:
-                frames.append(self._hand_over(lease, payload))
+                continue
+            self.delivered[lease.tag] = lease
+            self._sent += 1
+            fields = tuple(vars(lease).values())  # plain tuples are much quicker to pickle
+            lease.ticket = self._tickets.issue() if self._credit < math.inf else None
+            frames.append(frame(TASK, fields, lease.ticket and tuple(lease.ticket), payload))
+        self._tick()
         if frames:
             self._write(b"".join(frames))
         if self._waiting is not None and self._wanted(self._waiting):
             self._changed.set()
-
-    def _hand_over(self, lease: Lease, payload: bytes) -> bytes:
-        tag = lease.tag
-        self.delivered[tag] = lease
-        self._sent += 1
-        if self._credit < math.inf:
-            lease.ticket = self._tickets.issue()
-            self._took_last_slot = self._sent >= self._credit
-            self._ends_at[lease.queue] = _clock.now() + lease.time_limit
-            if lease.time_limit < math.inf:
-                seconds = min(max(START_SHARE * lease.time_limit, START_SECONDS_LEAST), START_SECONDS_MOST)
-                asyncio.get_running_loop().call_later(seconds, self._end_start, tag)
-        ticket = lease.ticket and tuple(lease.ticket)  # which is quicker to pickle
-        return frame(TASK, lease.queue, lease.task_id, tag, lease.attempt, lease.no_reserve, lease.urgent, ticket,
-                     payload, lease.standing)
 
     def _free(self) -> int:
         return self._limit - len(self.delivered) - len(self._reserve)
@@ -169,17 +192,29 @@ class Window:
     def _free_slots(self) -> int:
         return int(min(self._free(), self._credit - self._sent - len(self._reserve)))
 
+    def _tick(self) -> float:
+        before, self._ticked_at = self._ticked_at, _clock.now()
+        self._worked += (self._ticked_at - before) * self._busy_share
+        self._busy_share = 1 - max(self._credit - self._sent, 0) / self._slots if self._slots else 1.0
+        return self._worked
+
     def _pace(self) -> int:
-        since = _clock.now() - PACE_SECONDS
-        while self._settled_at and self._settled_at[0] < since:
-            self._settled_at.popleft()
-        return len(self._settled_at) if len(self._settled_at) >= RESERVE_LEAST else 0
+        count = _count_after(self._settled_at, _clock.now() - PACE_SECONDS)
+        return count if count >= RESERVE_LEAST else 0
 
     def _wanted(self, queue: str) -> int:
-        if queue in self._needs_slot:
-            free, reserve = self._free_slots(), 0
-        elif queue in self._urgent_at:
-            free, reserve = self._free_slots(), int(self._pace() * _policy.SHORT_WORK_SECONDS / PACE_SECONDS)
-        else:
-            free, reserve = self._free(), self._pace()
-        return _policy.tasks_wanted(self._limit, self._limit - free, reserve)[0]
+        """All queues share the least patience. Otherwise one would fill the worker, and leave the others few turns."""
+        if not (wanted := _policy.tasks_wanted(self._limit, self._limit - self._free(), self._pace())[0]):
+            return 0
+        patience = min((seconds for name, (seconds, until) in self._patience.items()
+                        if name == queue or self._sent < until), default=math.inf)
+        if patience == math.inf:
+            return wanted
+        # Slow tasks can end together, so only a slot's second task in this time shows that they are quick.
+        settled = _count_after(self._settled_at_worked, self._tick() - 2 * _policy.WORK_SHARE * patience)
+        ahead = max(min(settled // 2, settled - self._slots), 0)
+        return min(wanted, _policy.tasks_wanted(self._limit, self._limit - self._free_slots(), ahead)[0])
+
+
+def _count_after(times: List[float], moment: float) -> int:
+    return len(times) - bisect.bisect(times, moment)
