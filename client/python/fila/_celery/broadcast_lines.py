@@ -6,7 +6,6 @@ import _socket
 import atexit
 import contextlib
 import os
-import pickle
 import selectors
 import socket
 import threading
@@ -18,7 +17,7 @@ from fila._celery import broadcast_jobs, spawn
 from fila._celery.broadcast_jobs import CALL, DONE, POST, PUBLISH
 from fila._celery.broadcast_parts import Outgoing
 from fila._celery.health import START_SECONDS
-from fila._celery.link import LENGTH_BYTES, frame
+from fila._celery.link import frame, read_frame
 from fila._settings import Settings
 
 STALL_SECONDS = 5.0  # for a job to take or finish a frame
@@ -81,8 +80,7 @@ class Line:
     def receive(self) -> Optional[Tuple[Any, ...]]:
         """The next frame; None if the job has ended."""
         with contextlib.suppress(EOFError, OSError):
-            message: Tuple[Any, ...] = pickle.loads(self._read(int.from_bytes(self._read(LENGTH_BYTES), "big")))
-            return message
+            return read_frame(self._socket)
         return None
 
     def finish(self, on_frame: Callable[..., object] = lambda *_: None) -> None:
@@ -102,15 +100,6 @@ class Line:
     def _shut(self, how: int) -> None:
         with contextlib.suppress(OSError):
             self._socket.shutdown(how)
-
-    def _read(self, size: int) -> bytearray:
-        data = bytearray()
-        while len(data) < size:
-            part = self._socket.recv(size - len(data))
-            if not part:
-                raise EOFError
-            data += part
-        return data
 
 
 def no_job() -> errors.Error:
