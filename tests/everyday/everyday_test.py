@@ -56,15 +56,14 @@ def checks_of(client, options):
 
 def check(begin, test, titles, reference, day):
     first, second = reference and begin(reference), begin(day)
-    exceptions = verdicts.EXCEPTIONS if day.release == "main" else []
-    return verdicts.judge(test, titles, second.result(), first and first.result(), exceptions)
+    return verdicts.judge(test, titles, second.result(), first and first.result())
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("patterns", nargs="*", help="run only these, such as go, Distance or celery.Settings")
     parser.add_argument("--release", default="last", help="compare with this one: 40540e68 or later (default last)")
-    parser.add_argument("--subject", default="main", help="judge this release instead of main, without exceptions")
+    parser.add_argument("--subject", default="main", help="judge this release instead of main")
     parser.add_argument("--servers", help="play only the story, without its outage, on this idle cluster")
     parser.add_argument("--jobs", type=int, default=4, help="how many days are played at a time (default 4)")
     options = parser.parse_args()
