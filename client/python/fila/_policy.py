@@ -23,7 +23,8 @@ def patience(task: queue_pb2.LeasedTask) -> float:
     """How long it can wait in a worker without harm to its rate, its last attempt or its time limit."""
     if task.no_reserve or task.last_attempt:
         return URGENT_SECONDS
-    return max(task.time_limit.seconds / 100, URGENT_SECONDS) if task.HasField("time_limit") else math.inf
+    limit: float = task.time_limit.seconds if task.HasField("time_limit") else math.inf
+    return max(limit / 100, URGENT_SECONDS)
 
 
 def wait_seconds(patience: float, prefetch: int) -> float:

@@ -149,7 +149,7 @@ def main():
         programs = pathlib.Path(built.strip())
         release = Version(programs.parents[2], programs)
         measures["release"] = functools.partial(release.measure, time_limit=options.time_limit)
-    print("| row | tasks per second | calls per 1,000 tasks | against the release | against the peer | against no limit |")
+    print("| row | tasks per second | calls per 1,000 tasks | against the release | the peer | no time limit |")
     print("|---" * 6 + "|")
     for row in rows:
         peer = {"peer": own.measure_peer} if row.peer and not options.no_peers else {}
