@@ -45,8 +45,8 @@ export class Reserve {
   wanted(running: number): Wanted {
     const {slots, perTask} = this, inHand = running + this.length, pace = reserveFor(WORK, slots, perTask);
     let size = this.prefetch ?? (pace < AUTOMATIC_LEAST ? 0 : Math.min(pace, this.backlog, AUTOMATIC_MOST));
-    // The tasks for the other slots count too, because handlers share a thread.
-    size = Math.min(size, Math.max(reserveWithin(this.patience, slots, perTask) - (slots - 1), 0));
+    // Handlers share a thread, so they count as one quicker slot, and the tasks for the other slots wait for it too.
+    size = Math.min(size, Math.max(reserveWithin(this.patience, 1, perTask && perTask / slots) - (slots - 1), 0));
     return tasksWanted(slots, inHand, this.awaitsSlot && inHand >= slots ? 0 : size);
   }
 
@@ -71,7 +71,7 @@ export class Reserve {
     return undefined;
   }
 
-  /** One of so many running handlers has ended after this time. Quick ones that run alone may have had the thread to themselves. */
+  /** One of so many overlapping handlers has ended after this time. Quick ones that run alone may have had the thread to themselves. */
   finished(time: number, running: number): void {
     const perTask = time > QUICK ? time : time * this.slots / running;
     this.perTask = this.perTask === undefined ? perTask : this.perTask + (perTask - this.perTask) / 16;

@@ -62,6 +62,7 @@ interface Running {
   attempt: Attempt;
   token: string;
   began: number;
+  finishedBefore: number;
   timer?: Timer;
   /** Its outcome no longer counts in the last two. */
   state: "running" | "hurried" | "ended" | "stuck";
@@ -89,6 +90,7 @@ export class Worker {
   private taking?: Wanted & {isOutdated?: boolean; isAwaited: boolean};
   /** A task came for a free slot, and none has begun since. */
   private owesStart = false;
+  private finished = 0;  // handlers
   private graceEnds = Infinity;
   private isScheduled = false;
   private hasBlocked = false;  // then it takes one task at a time, because the time limits of others would run
@@ -264,7 +266,7 @@ export class Worker {
 
   private begin({leased, since}: Waiting): void {
     const attempt = new Attempt(leased, this.surroundings), token = leased.lease_token;
-    const running: Running = {attempt, token, began: now(), state: "running"};
+    const running: Running = {attempt, token, began: now(), finishedBefore: this.finished, state: "running"};
     this.running.set(token, running);
     this.owesStart = false;
     const limit = leased.time_limit && millisecondsIn(leased.time_limit);
@@ -295,7 +297,8 @@ export class Worker {
       if (outcome.kind === "failed" && outcome.nack.whole_group && group) outcome.unbegun = this.reserve.remove((leased) => leased.group === group);
       this.settle(outcome);
     }
-    this.reserve.finished(now() - running.began, this.running.size + 1);  // last, because settling can take longer than a handler
+    const together = Math.min(this.running.size + ++this.finished - running.finishedBefore, this.concurrency);
+    this.reserve.finished(now() - running.began, together);  // last, because settling can take longer than a handler
   }
 
   /** The cluster has ended the attempt, and counted it. Its handler keeps its place until it returns. */

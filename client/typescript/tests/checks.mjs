@@ -237,6 +237,19 @@ export async function tasksWithARateShareDequeuesFor20MillisecondsOfWork() {
   assert.ok(takes.length < 100 && Math.max(...takes) <= 1 + 20, `${takes.length} dequeues: ${takes}`);
 }
 
+export async function handlersThatEndTogetherKeepTheirReserveUnderATimeLimit() {
+  await queue.configure({timeLimit: 10_000});
+  const receipts = await queue.enqueueMany(Array(320).keys()), {clock, takes} = watchWorker(), waiting = [];
+  queue.work(() => new Promise((resolve) => {
+    if (waiting.push(resolve) < 16) return;
+    clock.now += 10;
+    for (const end of waiting.splice(0)) end();
+  }), {concurrency: 16});
+  await queue.wait(receipts.pop());
+  await client.close();
+  assert.ok(Math.max(...takes) > 3 * 16, `${takes}`);
+}
+
 export async function theFullReserveReturnsAfterAThousandOtherTasks() {
   await queue.enqueue(0, {replaceKey: "key"});
   const receipts = await queue.enqueueMany(Array(1200).keys()), {clock, takes} = watchWorker();

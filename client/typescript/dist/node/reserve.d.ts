@@ -25,7 +25,7 @@ export declare class Reserve {
     add({ tasks, claims }: Batch, wanted: number, since: number): void;
     /** If the keeper has taken that task back, the rest must follow. */
     next(): Waiting | undefined;
-    /** One of so many running handlers has ended after this time. Quick ones that run alone may have had the thread to themselves. */
+    /** One of so many overlapping handlers has ended after this time. Quick ones that run alone may have had the thread to themselves. */
     finished(time: number, running: number): void;
     /** Takes these tasks out, and returns the lease tokens of those that the keeper has not taken back. */
     remove(isUnwanted: (leased: Leased) => boolean): string[];

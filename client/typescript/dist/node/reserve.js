@@ -37,8 +37,8 @@ class Reserve {
     wanted(running) {
         const { slots, perTask } = this, inHand = running + this.length, pace = (0, policy_js_1.reserveFor)(WORK, slots, perTask);
         let size = this.prefetch ?? (pace < AUTOMATIC_LEAST ? 0 : Math.min(pace, this.backlog, AUTOMATIC_MOST));
-        // The tasks for the other slots count too, because handlers share a thread.
-        size = Math.min(size, Math.max((0, policy_js_1.reserveWithin)(this.patience, slots, perTask) - (slots - 1), 0));
+        // Handlers share a thread, so they count as one quicker slot, and the tasks for the other slots wait for it too.
+        size = Math.min(size, Math.max((0, policy_js_1.reserveWithin)(this.patience, 1, perTask && perTask / slots) - (slots - 1), 0));
         return (0, policy_js_1.tasksWanted)(slots, inHand, this.awaitsSlot && inHand >= slots ? 0 : size);
     }
     /** The answer to a dequeue for `wanted` tasks, which the keeper got at `since`. */
@@ -63,7 +63,7 @@ class Reserve {
             first.until = -Infinity;
         return undefined;
     }
-    /** One of so many running handlers has ended after this time. Quick ones that run alone may have had the thread to themselves. */
+    /** One of so many overlapping handlers has ended after this time. Quick ones that run alone may have had the thread to themselves. */
     finished(time, running) {
         const perTask = time > QUICK ? time : time * this.slots / running;
         this.perTask = this.perTask === undefined ? perTask : this.perTask + (perTask - this.perTask) / 16;

@@ -42,6 +42,7 @@ export declare class Worker {
     private taking?;
     /** A task came for a free slot, and none has begun since. */
     private owesStart;
+    private finished;
     private graceEnds;
     private isScheduled;
     private hasBlocked;

@@ -45,6 +45,7 @@ class Worker {
         this.phase = "working";
         /** A task came for a free slot, and none has begun since. */
         this.owesStart = false;
+        this.finished = 0; // handlers
         this.graceEnds = Infinity;
         this.isScheduled = false;
         this.hasBlocked = false; // then it takes one task at a time, because the time limits of others would run
@@ -229,7 +230,7 @@ class Worker {
     }
     begin({ leased, since }) {
         const attempt = new attempt_js_1.Attempt(leased, this.surroundings), token = leased.lease_token;
-        const running = { attempt, token, began: (0, timers_js_1.now)(), state: "running" };
+        const running = { attempt, token, began: (0, timers_js_1.now)(), finishedBefore: this.finished, state: "running" };
         this.running.set(token, running);
         this.owesStart = false;
         const limit = leased.time_limit && (0, encoding_js_1.millisecondsIn)(leased.time_limit);
@@ -260,7 +261,8 @@ class Worker {
                 outcome.unbegun = this.reserve.remove((leased) => leased.group === group);
             this.settle(outcome);
         }
-        this.reserve.finished((0, timers_js_1.now)() - running.began, this.running.size + 1); // last, because settling can take longer than a handler
+        const together = Math.min(this.running.size + ++this.finished - running.finishedBefore, this.concurrency);
+        this.reserve.finished((0, timers_js_1.now)() - running.began, together); // last, because settling can take longer than a handler
     }
     /** The cluster has ended the attempt, and counted it. Its handler keeps its place until it returns. */
     interrupt(token, why) {

@@ -24,7 +24,7 @@ export class Reserve {
     wanted(running) {
         const { slots, perTask } = this, inHand = running + this.length, pace = reserveFor(WORK, slots, perTask);
         let size = this.prefetch ?? (pace < AUTOMATIC_LEAST ? 0 : Math.min(pace, this.backlog, AUTOMATIC_MOST));
-        size = Math.min(size, Math.max(reserveWithin(this.patience, slots, perTask) - (slots - 1), 0));
+        size = Math.min(size, Math.max(reserveWithin(this.patience, 1, perTask && perTask / slots) - (slots - 1), 0));
         return tasksWanted(slots, inHand, this.awaitsSlot && inHand >= slots ? 0 : size);
     }
     add({ tasks, claims }, wanted, since) {

@@ -37,6 +37,7 @@ export class Worker {
         this.onAbort = () => this.beginToStop();
         this.phase = "working";
         this.owesStart = false;
+        this.finished = 0;
         this.graceEnds = Infinity;
         this.isScheduled = false;
         this.hasBlocked = false;
@@ -211,7 +212,7 @@ export class Worker {
     }
     begin({ leased, since }) {
         const attempt = new Attempt(leased, this.surroundings), token = leased.lease_token;
-        const running = { attempt, token, began: now(), state: "running" };
+        const running = { attempt, token, began: now(), finishedBefore: this.finished, state: "running" };
         this.running.set(token, running);
         this.owesStart = false;
         const limit = leased.time_limit && millisecondsIn(leased.time_limit);
@@ -242,7 +243,8 @@ export class Worker {
                 outcome.unbegun = this.reserve.remove((leased) => leased.group === group);
             this.settle(outcome);
         }
-        this.reserve.finished(now() - running.began, this.running.size + 1);
+        const together = Math.min(this.running.size + ++this.finished - running.finishedBefore, this.concurrency);
+        this.reserve.finished(now() - running.began, together);
     }
     interrupt(token, why) {
         this.settle({ kind: "drop", token });
