@@ -17,6 +17,7 @@ import threading
 from typing import Any, Callable, Optional, Set, Tuple
 
 from fila import _clock
+from fila._policy import URGENT_SECONDS
 from fila._threads import new_queue
 from fila._worker import Worker, taken_over
 from fila.errors import WorkerStuck
@@ -34,20 +35,24 @@ _abandoned: "Set[asyncio.Task[Outcome]]" = set()
 
 
 class Starts:
-    """Coroutines that are scheduled together start in turn. If they block the event loop, the rest are late.
+    """Coroutines that are scheduled together start in turn. If one blocks the event loop, the rest can be late.
 
-    The first is never late, so that a worker goes on even if something else keeps blocking its loop.
+    The first is never late, so that a worker goes on even if something else keeps blocking its loop. Nor are hundreds
+    that each compute for a moment: returning those would cost their order and much speed.
     """
 
     def __init__(self, patience: float) -> None:
         self._patience = patience
-        self._first = math.inf
+        self._first = self._last = math.inf
 
     def is_late(self) -> bool:
         """Each one asks this before it calls its handler."""
         now = _clock.now()
         self._first = min(self._first, now)
-        return now - self._first > self._patience
+        if now - self._last > URGENT_SECONDS and now - self._first > self._patience:
+            return True
+        self._last = now
+        return False
 
 
 class Attempt:

@@ -104,14 +104,12 @@ class Workers(unittest.IsolatedAsyncioTestCase):
             await run
         self.assertEqual(begun, [("block", 1), ("last", 1)])
 
-    async def test_leave_each_task_its_time_limit_behind_many_short_blockages(self) -> None:
-        late = []
-        with mock.patch("fila._handlers._clock") as clock:
-            starts = Starts(patience=0.1)
-            for number in range(5):
-                clock.now.return_value = 0.04 * number
-                late.append(starts.is_late())
-        self.assertEqual(late, [False, False, False, True, True])
+    def test_return_tasks_only_if_handlers_block_beyond_their_patience(self) -> None:
+        for patience, step, late in (0.25, 0.1, 2), (6, 0.1, 0), (URGENT_SECONDS, 0.04, 0):
+            with mock.patch("fila._handlers._clock") as clock:
+                clock.now.side_effect = [step * number for number in range(5)]
+                starts = Starts(patience)
+                self.assertEqual(sum(starts.is_late() for _ in range(5)), late)
 
     async def test_skip_a_task_that_timed_out_while_the_event_loop_was_blocked(self) -> None:
         cluster = self.enterContext(Cluster(ids=(1,)))
