@@ -390,6 +390,19 @@ class Slow(Case):
     def test_the_gevent_pool_keeps_its_leases_during_a_warm_shutdown(self):
         self.check_warm_shutdown("--pool=gevent")
 
+    def test_the_threads_pool_starts_no_prefetched_task_during_a_warm_shutdown(self):
+        shop = self.shop()
+        shop.send("gated", "running")
+        shop.send("record", "prefetched")
+        worker = shop.worker("--pool=threads", "--concurrency=1", "--loglevel=DEBUG")
+        shop.wait_for("running")
+        shop.until("it has both", lambda: shop.log().count("] received") == 2)
+        worker.terminate()
+        shop.until("the pool stops", lambda: "Stopping Pool" in shop.log())
+        shop.let_end("running")
+        worker.wait(PATIENCE_SECONDS)
+        self.assertEqual((shop.notes("prefetched"), shop.stats().ready), ([], 1))
+
     def test_a_task_that_holds_the_gil_runs_once(self):
         shop = self.shop(f"{URL}?lease={LEASE}")
         shop.worker("--pool=solo")

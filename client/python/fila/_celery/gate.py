@@ -124,6 +124,8 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
         if not lease or not lease.ticket:  # a broadcast
             return _Verdict.BEGIN
         ticket, standing = lease.ticket, lease.standing
+        if in_pool and self._consumer.controller.blueprint.state != bootsteps.RUN:
+            ticket.cancel()  # a pool that stops would first run all tasks in its line
         can_wait = not in_pool and lease.patience > _policy.URGENT_SECONDS
         if standing and not standing.is_fresh() and (ticket.is_valid() if can_wait else ticket.use()):
             if not self._ask(channel, tag, standing, can_wait=can_wait) and can_wait and channel.holds(tag):
