@@ -7,6 +7,9 @@ namespace {
 // timeout. The oldest noted is then always one whose echo would still prove the link.
 constexpr int kNotedPerTimeout = 32;
 constexpr size_t kUnechoedMax = 2 * kNotedPerTimeout;
+// On a busy machine, echoes can stop a while before a dead peer's stream breaks. The stream of a cut link breaks later
+// than this, when the transport's ping times out.
+constexpr absl::Duration kFalteringMax = absl::Milliseconds(1500);
 
 }  // namespace
 
@@ -98,7 +101,8 @@ absl::Time HeartbeatMonitor::FailedSince(NodeId id, absl::Time now) const {
 bool HeartbeatMonitor::SeemsDown(NodeId id) const {
   const Peer& peer = peers_.at(id);
   const absl::Time echoed = peer.link.newest();
-  return echoed == absl::InfinitePast() || (peer.broken_at && *peer.broken_at < echoed + options_.timeout);
+  if (echoed == absl::InfinitePast()) return true;
+  return peer.broken_at && *peer.broken_at < echoed + std::max(options_.timeout, kFalteringMax);
 }
 
 absl::Time HeartbeatMonitor::LinkUpUntil(NodeId id) const {

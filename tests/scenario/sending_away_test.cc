@@ -78,6 +78,22 @@ TEST(SendingAway, WhileAMajorityIsDownAllCallsWaitInTheMailbox) {
             "");
 }
 
+TEST(SendingAway, PeersThatFalterBeforeTheyDieAreDownToo) {
+  EXPECT_EQ(PlayThree(R"(
+    run 200
+    cut 1 2
+    cut 1 3
+    run 700
+    kill 2 3
+    heal
+    enqueue a t1 at 1 within 30000
+    run 15000
+    a is open
+    never callers_sent_away
+  )"),
+            "");
+}
+
 TEST(SendingAway, AnElectionEndsNoCall) {
   EXPECT_EQ(PlayThree(R"(
     dequeue a at 1 wait 20000 within 30000
