@@ -62,6 +62,7 @@ FILA_CLIENT_CALL(AddMember, cluster)
 FILA_CLIENT_CALL(RemoveMember, cluster)
 FILA_CLIENT_CALL(TransferLeadership, cluster)
 FILA_CLIENT_CALL(VerifyReplicas, cluster)
+FILA_CLIENT_CALL(CatchUpClock, cluster)
 
 #undef FILA_CLIENT_CALL
 

@@ -324,6 +324,10 @@ absl::StatusOr<v1::VerifyReplicasResponse> Client::VerifyReplicas(v1::VerifyRepl
   return Make(*core_, Effect::kWrite, StartVerifyReplicas, std::move(request));
 }
 
+absl::StatusOr<v1::CatchUpClockResponse> Client::CatchUpClock(v1::CatchUpClockRequest request) {
+  return Make(*core_, Effect::kWrite, StartCatchUpClock, std::move(request));
+}
+
 absl::StatusOr<v1::TransferLeadershipResponse> Client::TransferLeadership(v1::TransferLeadershipRequest request) {
   return Make(*core_, Effect::kWrite, StartTransferLeadership, std::move(request));
 }

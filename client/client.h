@@ -225,6 +225,9 @@ class Client {
   // Compares the task states of all nodes. This reads all data, so set a long Options::timeout.
   absl::StatusOr<v1::VerifyReplicasResponse> VerifyReplicas(v1::VerifyReplicasRequest request);
 
+  // Moves cluster time forward to the nodes' wall clocks; see ClusterService. Repeating it is harmless.
+  absl::StatusOr<v1::CatchUpClockResponse> CatchUpClock(v1::CatchUpClockRequest request);
+
   // These ask all Options::servers, for up to 12 s, and use the most credible one. It answers with what it
   // knows itself, so they work without a leader. Voters that other calls have found are asked last.
   absl::StatusOr<v1::GetClusterStatusResponse> GetClusterStatus();

@@ -67,16 +67,19 @@ inline constexpr Feature kHistory = {4, "Histories of ended tasks", "0.4.0", 7, 
 // Version 0.3.0 can't read the command.
 inline constexpr Feature kRevocations = {4, "Revokes by key", "0.4.0", 7, Unheard::kBlocks};
 
+// Version 0.5.0 can't read the command.
+inline constexpr Feature kClockChanges = {5, "Catch-ups of cluster time", "0.6.0", 9, Unheard::kBlocks};
+
 // Every feature above.
-inline constexpr std::array kFeatures = {kPrioritiesAndGroups, kCronLetters,   kTimeLimits, kSets,
-                                         kGroupLimits,         kSkippedTicks,  kBroadcasts, kWorkerLists,
-                                         kTemporaryQueues,     kTraces,        kSnoozes,    kGroupRates,
-                                         kGroupSettings,       kReplaceKeys,   kNestedSets, kRedrivenMembers,
-                                         kMemberChanges,       kIntroductions, kExactRates, kExistingTasks,
-                                         kSeveralQueues,       kHistory,       kRevocations};
+inline constexpr std::array kFeatures = {kPrioritiesAndGroups, kCronLetters,   kTimeLimits,  kSets,
+                                         kGroupLimits,         kSkippedTicks,  kBroadcasts,  kWorkerLists,
+                                         kTemporaryQueues,     kTraces,        kSnoozes,     kGroupRates,
+                                         kGroupSettings,       kReplaceKeys,   kNestedSets,  kRedrivenMembers,
+                                         kMemberChanges,       kIntroductions, kExactRates,  kExistingTasks,
+                                         kSeveralQueues,       kHistory,       kRevocations, kClockChanges};
 
 // The level of this build: that of the newest feature above.
-inline constexpr uint32_t kFeatureLevel = 4;
+inline constexpr uint32_t kFeatureLevel = 5;
 
 // The member with the lowest level, as last reported.
 struct OldestMember {

@@ -45,7 +45,7 @@ fila_generate(MESSAGES ROOT ${OWN} PROTOS
   fila/v1/queue.proto fila/v1/admin.proto fila/v1/cluster.proto fila/v1/schedule.proto fila/v1/set.proto
   fila/storage/v1/command.proto fila/storage/v1/enqueue.proto fila/storage/v1/metadata.proto fila/storage/v1/queue.proto
   fila/storage/v1/revocation.proto fila/storage/v1/schedule.proto fila/storage/v1/set.proto fila/storage/v1/task.proto
-  fila/v1/broadcast.proto fila/v1/worker.proto
+  fila/storage/v1/clock.proto fila/v1/broadcast.proto fila/v1/worker.proto
   fila/peer/v1/peer.proto fila/peer/v1/relay.proto fila/peer/v1/roll_call.proto fila/peer/v1/state.proto)
 fila_generate(MESSAGES_THIRD ROOT ${THIRD} PROTOS
   google/rpc/status.proto google/rpc/error_details.proto grpc/health/v1/health.proto

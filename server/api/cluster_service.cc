@@ -2,6 +2,7 @@
 #include <thread>
 #include <utility>
 
+#include "server/api/clock_call.h"
 #include "server/api/entry.h"
 #include "server/api/events_call.h"
 #include "server/api/introduce_call.h"
@@ -171,6 +172,7 @@ void AddClusterMethods(EntryService* service) {
   service->Unary("RemoveMember", nullptr, &RemoveMember);
   service->Unary("TransferLeadership", nullptr, &TransferCall::Start);
   service->Unary("VerifyReplicas", nullptr, &VerifyCall::Start);
+  service->Unary("CatchUpClock", nullptr, &CatchUpClock);
   service->ServerStream<EventsCall, v1::WatchEventsRequest, v1::WatchEventsResponse>("WatchEvents", Deadline::kIgnored);
   service->ServerStream<SnapshotCall, v1::CreateSnapshotRequest, v1::CreateSnapshotResponse>("CreateSnapshot",
                                                                                              Deadline::kChecked);

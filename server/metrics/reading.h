@@ -85,6 +85,7 @@ struct Reading {
 
   std::optional<absl::Duration> clock_offset;  // cluster time minus this machine's clock
   std::optional<absl::Duration> clock_error;
+  std::optional<absl::Duration> cluster_time_lag;  // the majority's clocks minus cluster time
 
   uint64_t tasks = 0;  // unacknowledged tasks
   QueuesReading queues;

@@ -1,5 +1,6 @@
 fila_layer(NAME fila_queue
   SOURCES
+    machine/clock_book.cc
     machine/debouncer.cc machine/enqueuer.cc machine/expiry_review.cc machine/group_gates.cc machine/history.cc
     machine/key_index.cc machine/lanes.cc machine/lease_book.cc machine/queue_book.cc machine/ready_hints.cc
     machine/ready_index.cc machine/repeats.cc machine/restorer.cc machine/revoker.cc machine/schedules.cc

@@ -38,7 +38,8 @@ namespace fila::queue {
 // 8: a nack can ask for the queue's backoff, and a timeout gets it; a last attempt is not prefetched; an atomic
 //    command knows its repeats across its parts; a set refuses a duplicate that it would not wait for; a redrive
 //    forgets how often a task came back; a task knows that it was purged, or dropped as a dead letter.
-// 9: a retry delay without a maximum does not stop the backoff from growing; a set takes any duplicate.
+// 9: a retry delay without a maximum does not stop the backoff from growing; a set takes any duplicate; the distance
+//    to the wall clock is recorded, and cluster time can catch up.
 inline constexpr uint32_t kApplyVersion = 9;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
@@ -99,6 +100,7 @@ inline constexpr uint32_t kApplyVersionOfFreshRedrives = 8;
 inline constexpr uint32_t kApplyVersionOfNotedRemovals = 8;
 inline constexpr uint32_t kApplyVersionOfLeastDelays = 9;
 inline constexpr uint32_t kApplyVersionOfAcceptedOutsiders = 9;
+inline constexpr uint32_t kApplyVersionOfClockChanges = kClockChanges.apply_version;
 static_assert(kGroupSettings.apply_version == kApplyVersionOfGroupGates);
 static_assert(kRedrivenMembers.apply_version == kApplyVersionOfComposedSets);
 // No older build can apply a batch of this version or a later one, or read the rows after it. So they get a new format.

@@ -95,6 +95,8 @@ struct Hints {
   TaskCounts counts;
   std::vector<VerifyStep> verify;
   std::vector<TaskTime> times = {};  // for the metrics; without those of temporary queues
+  int64_t catch_up_us = 0;           // the cluster time that the leader must move on to; 0: none
+  bool clock_changed = false;        // the row of kind kClock
 };
 
 }  // namespace fila::queue

@@ -54,6 +54,11 @@ void Replica::Impl::On(Applied& event) {
   applied_ = event.state;
   to_apply_.OnApplied(applied_.index, now_.monotonic);
   next_due_us_ = event.hints.next_due_us;
+  // Rule 17: the next entry's time finishes the catch-up.
+  if (event.hints.catch_up_us != 0 && Leading()) {
+    time_.CatchUp(event.hints.catch_up_us);
+    leadership()->owes_entry = true;
+  }
   if (Serving()) {
     for (const queue::RequeuedTask& task : event.hints.requeued) {
       Trace(absl::StrCat("task_requeued queue=", task.queue, " task_id=", AsValue(task.task_id),

@@ -15,6 +15,8 @@ namespace {
 constexpr int64_t kClockMovedUs = 250'000;
 // A clock that is right can still seem this far behind, because the remembered distance is an estimate.
 constexpr int64_t kClockSlackUs = 2'000'000;
+// If the leader is this far ahead of a follower's estimate, its clock has jumped, or the follower's stood still.
+constexpr int64_t kClockLeapUs = 1'000'000;
 
 int64_t OffsetOf(const ClockPair& clocks) { return clocks.cluster_us - clocks.wall_us; }
 
@@ -69,6 +71,12 @@ int64_t TimeSync::InitialClusterTime(const std::map<NodeId, Promiser>& promisers
     if (id != step_.options.id && promiser.time.us != 0) consider(promiser.time);
   }
   return latest_known.value_or(std::max(passed_us, earliest.value_or(passed_us)));
+}
+
+void TimeSync::Observe(int64_t leader_us) {
+  // A round trip from before the leap would set the estimate back again.
+  if (clock_.known() && leader_us - NowUs() > kClockLeapUs) cristian_.Restart();
+  clock_.Observe(leader_us, now_.monotonic);
 }
 
 void TimeSync::AskWhenDue() {

@@ -37,7 +37,7 @@ class TimeSync {
   std::optional<ClockOffset> WallClockOffset(const Now& now) const;
 
   // A timestamp just came from a live leader.
-  void Observe(int64_t leader_us) { clock_.Observe(leader_us, now_.monotonic); }
+  void Observe(int64_t leader_us);
   // A follower asks its leader for the time, if that is due.
   void AskWhenDue();
   absl::Time ask_at() const { return cristian_.next(); }
@@ -50,6 +50,10 @@ class TimeSync {
   // Where a new leader continues. `last_stamp_us` is the time of its newest entry.
   int64_t InitialClusterTime(const std::map<NodeId, Promiser>& promisers, int64_t last_stamp_us) const;
   void BeginLeading(int64_t cluster_us) { clock_.Begin(cluster_us, now_.monotonic); }
+  // Moves the leader's clock forward to `cluster_us`, unless it is there already.
+  void CatchUp(int64_t cluster_us) {
+    if (cluster_us > NowUs()) clock_.Begin(cluster_us, now_.monotonic);
+  }
 
   // What to remember for the next process.
   ClockPair ReadClocks() const;

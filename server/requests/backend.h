@@ -134,6 +134,12 @@ class Backend {
   // Compares the nodes' task states, and repairs them if asked to. Blocks for up to `limit`. RESOURCE_EXHAUSTED:
   // another call does that. FAILED_PRECONDITION: the cluster is being restored. Another error: no leader.
   virtual absl::StatusOr<v1::VerifyReplicasResponse> VerifyReplicas(bool repair, absl::Duration limit) = 0;
+  // Lets cluster time catch up, or says what that would end. Blocks for up to `limit`. ABORTED: no majority of the
+  // clocks agrees. OUT_OF_RANGE: the step is too large. DEADLINE_EXCEEDED: it may have been done. Others are as above.
+  virtual absl::StatusOr<v1::CatchUpClockResponse> CatchUpClock(const v1::CatchUpClockRequest& /*request*/,
+                                                                absl::Duration /*limit*/) {
+    return v1::CatchUpClockResponse();
+  }
 };
 
 }  // namespace fila::api

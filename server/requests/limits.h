@@ -92,6 +92,8 @@ struct ApiSettings {
   std::function<bool()> ready = [] { return true; };                     // if not, agreed_version may be too low
   // Why this node's settings rule out a peer on this host; empty if they don't.
   std::function<std::string(const std::string&)> why_no_peer = [](const std::string&) { return ""; };
+  // How far this machine's clock is behind those of the majority; zero if it agrees with them. Any thread.
+  std::function<absl::Duration()> own_clock_behind = [] { return absl::ZeroDuration(); };
   size_t task_waits_max = kTaskWaitsMax;  // lower in tests
 };
 

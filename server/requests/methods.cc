@@ -83,6 +83,7 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.ClusterService.AddMember", kAdmin, kAllQueues, kAudited, "POST", "/v1/cluster:addMember", "*"},
     {"fila.v1.ClusterService.RemoveMember", kAdmin, kAllQueues, kAudited, "POST", "/v1/cluster:removeMember", "*"},
     {"fila.v1.ClusterService.VerifyReplicas", kAdmin, kAllQueues, kAudited, "POST", "/v1/cluster:verify", "*"},
+    {"fila.v1.ClusterService.CatchUpClock", kAdmin, kAllQueues, kAudited, "POST", "/v1/cluster:catchUpClock", "*"},
     {"fila.v1.ClusterService.CreateSnapshot", kAdmin, kAllQueues, kAudited},
 };
 

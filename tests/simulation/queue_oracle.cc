@@ -176,6 +176,7 @@ void QueueOracle::OnCommand(const Command& command, const CommandResult& result)
       return OnChangeSet(command.change_set(), result.set());
     case Command::kRestore:
       return OnRestore(command.restore(), result.restore());
+    case Command::kClock:
     case Command::kErase:
     case Command::kRevoke:
     case Command::kVerify:

@@ -37,6 +37,7 @@ constexpr Build k020 = {"0.2.0", 2, 5};
 constexpr Build k030 = {"0.3.0", 3, 6};
 constexpr Build k040 = {"0.4.0", 4, 7};
 constexpr Build k050 = {"0.5.0", 4, 8};
+constexpr Build k060 = {"0.6.0", 5, 9};
 constexpr Build kToday = {"today", kFeatureLevel, queue::kApplyVersion};
 constexpr Build kNext = {"next", kFeatureLevel + 1, queue::kApplyVersion + 1};
 constexpr Build kBuilds[] = {kUnheard, k010, k020, k030, k040, k050, kToday, kNext};
@@ -186,6 +187,7 @@ class VersionMix : public ApiTest {
         {kHistory, k040, kBlocks, setting("keep_done { seconds: 60 }")},
         {kHistory, k040, kBlocks, setting("keep_done_bytes: 5000000")},
         {kRevocations, k040, kBlocks, Plan<v1::RevokeRequest>("scope: 'a' keys: 'k'")},
+        {kClockChanges, k060, kBlocks, [this] { return CatchUp(); }},
     };
   }
 
@@ -213,6 +215,12 @@ class VersionMix : public ApiTest {
     grpc::ClientContext context;
     v1::ListWorkersResponse response;
     return Why(v1::WorkerService::NewStub(channel_)->ListWorkers(&context, v1::ListWorkersRequest(), &response));
+  }
+
+  std::string CatchUp() {
+    grpc::ClientContext context;
+    v1::CatchUpClockResponse response;
+    return Why(v1::ClusterService::NewStub(channel_)->CatchUpClock(&context, v1::CatchUpClockRequest(), &response));
   }
 
   // The fake has no peers, so a call that gets past the check of the versions finds nobody.

@@ -131,6 +131,7 @@ void DeclareApply(Command fila);
 void DeclareCluster(Command fila);
 void DeclareMembers(Command cluster);
 void DeclareRecover(Command cluster);
+void DeclareCatchUp(Command cluster);
 void DeclareCanStop(Command cluster);
 void DeclareSnapshot(Command cluster);
 void DeclareEvents(Command cluster);

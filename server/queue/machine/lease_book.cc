@@ -42,7 +42,8 @@ void LeaseBook::Load() {
 void LeaseBook::SetDeadline(const CachedQueue& queue, int64_t duration_us, TaskRow* row) const {
   row->due_us = Later(entry_.now_us, duration_us);
   const int64_t limit_us = entry_.version >= kApplyVersionOfTimeLimits ? TimeLimit(queue, *row) : 0;
-  const int64_t end_us = Later(row->leased_us, limit_us);
+  row->skipped_us = clock_.SkippedSince(row->leased_us);
+  const int64_t end_us = Later(Later(row->leased_us, row->skipped_us), limit_us);
   row->at_time_limit = limit_us > 0 && row->due_us >= end_us && !entry_.Planted(PlantedBug::kTimeLimitIgnored);
   if (row->at_time_limit) row->due_us = end_us;
 }
@@ -64,12 +65,22 @@ void LeaseBook::MoveDeadline(const CachedQueue& queue, std::string_view task_id,
   deadlines_.Add(row.due_us);
 }
 
+bool LeaseBook::GiveBackSkippedTime(const CachedQueue& queue, std::string_view task_id, TaskRow* row) {
+  const int64_t owed_us = clock_.SkippedSince(row->leased_us) - row->skipped_us;
+  if (owed_us <= 0) return false;
+  row->skipped_us += owed_us;
+  const int64_t before_us = std::exchange(row->due_us, Later(row->due_us, owed_us));
+  MoveDeadline(queue, task_id, *row, before_us);
+  return true;
+}
+
 void LeaseBook::Drop(const CachedQueue& queue, TaskRow* row) {
   ledger_.Delete(DueKey(RowKind::kLeaseDue, row->due_us, row->token, &key_));
   deadlines_.Remove(row->due_us);
   holdings_.Remove(queue.row.number, *row);
   if (!row->request_id.empty()) DropFromRequest(queue, *row);
   row->due_us = 0;
+  row->skipped_us = 0;
   row->last_leased_us = std::exchange(row->leased_us, 0);
   row->extended.clear();
   row->progress.reset();

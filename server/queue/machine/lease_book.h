@@ -10,6 +10,7 @@
 
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/machine/applied_entry.h"
+#include "server/queue/machine/clock_book.h"
 #include "server/queue/rows/queue_cache.h"
 #include "server/queue/rules/holdings.h"
 #include "server/queue/rules/lease_deadlines.h"
@@ -19,8 +20,8 @@ namespace fila::queue {
 // Not thread-safe.
 class LeaseBook {
  public:
-  LeaseBook(const AppliedEntry& entry, Ledger& ledger, Holdings& holdings)
-      : entry_(entry), ledger_(ledger), holdings_(holdings) {}
+  LeaseBook(const AppliedEntry& entry, Ledger& ledger, Holdings& holdings, const ClockBook& clock)
+      : entry_(entry), ledger_(ledger), holdings_(holdings), clock_(clock) {}
 
   // Reads all leases into memory. Call this once, at the start or after a restore.
   void Load();
@@ -30,6 +31,8 @@ class LeaseBook {
   void Add(const CachedQueue& queue, std::string_view task_id, const TaskRow& row);
   // The lease has got a new deadline.
   void MoveDeadline(const CachedQueue& queue, std::string_view task_id, const TaskRow& row, int64_t before_us);
+  // Moves the deadline by the time that catch-ups have skipped since it was set. Returns false if there was none.
+  bool GiveBackSkippedTime(const CachedQueue& queue, std::string_view task_id, TaskRow* row);
   // Deletes the lease's deadline, and removes it from its request and from `row`.
   void Drop(const CachedQueue& queue, TaskRow* row);
 
@@ -56,6 +59,7 @@ class LeaseBook {
   const AppliedEntry& entry_;
   Ledger& ledger_;
   Holdings& holdings_;
+  const ClockBook& clock_;
   LeaseDeadlines deadlines_;
   std::string key_;
   std::string end_key_;

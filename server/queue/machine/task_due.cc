@@ -52,6 +52,7 @@ int TaskMachine::ExpireLeases(int rows_max) {
   int rows = 0;
   const DueRows due = CollectDue(ledger_, RowKind::kLeaseDue, leases_.deadlines().earliest_us(), entry_.now_us,
                                  [&](auto) { return rows < rows_max && ++rows > 0; });
+  int64_t next_us = due.next_us;
   for (const auto& [key, value] : due.rows) {
     const TaskName name = DecodeTaskName(value);
     CachedQueue* queue = queues_.Find(name.queue);
@@ -62,6 +63,11 @@ int TaskMachine::ExpireLeases(int rows_max) {
       states_.DeleteRemoved(queue, name.task_id);
       continue;
     }
+    if (leases_.GiveBackSkippedTime(*queue, name.task_id, &row)) {
+      states_.Put(*queue, name.task_id, row);
+      next_us = std::min(next_us, row.due_us);
+      continue;
+    }
     EndAttempt(queue, name.task_id, &row,
                {.end = row.at_time_limit ? AttemptEnd::kTimedOut : AttemptEnd::kExpired,
                 .reason = row.at_time_limit ? "timed out" : "",
@@ -69,7 +75,7 @@ int TaskMachine::ExpireLeases(int rows_max) {
     const bool requeued = row.state == TaskState::kReady || row.state == TaskState::kDelayed;
     if (requeued) hints_.requeued.push_back({queue->name, std::string(name.task_id), row.attempt});
   }
-  leases_.deadlines().Correct(due.next_us);
+  leases_.deadlines().Correct(next_us);
   return rows;
 }
 

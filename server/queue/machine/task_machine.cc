@@ -14,6 +14,7 @@ TaskMachine::TaskMachine(Table* table, PlantedBug bug) : entry_{.bug = bug}, led
   if (ledger_.Get(KindKey(RowKind::kConfiguration, &key_), &value_)) configuration_ = DecodeConfiguration(value_);
   ledger_.set_hash(meta_.applied.state_hash);
   restorer_.Load();
+  clock_.Load();
   if (!IsRestoring()) leases_.Load();
 }
 
@@ -26,6 +27,7 @@ EntryResult TaskMachine::Apply(const Entry& entry, Results results) {
   leased_bytes_ = 0;
   has_run_one_ = false;
   ledger_.ResetWork();
+  clock_.FinishCatchUp();
   EntryResult result{.index = entry_.index, .results = {}};
   switch (entry.header.kind) {
     case EntryKind::kBarrier:
@@ -161,12 +163,16 @@ void TaskMachine::ApplyCommand(const Command& command, CommandResult* result) {
       return ChangeSet(command.change_set(), result);
     case Command::kRestore:
       restorer_.Restore(command.restore(), result->mutable_restore());
+      clock_.Load();
       // The snapshot has its own format and counters.
       if (!result->restore().refused() && meta_.kept_version != 0) KeepVersion(meta_.kept_version);
       return;
     case Command::kVerify:
       hints_.verify.push_back({.index = entry_.index, .command = command.verify()});
       return result->set_verify(entry_.index);
+    case Command::kClock:
+      if (entry_.version < kApplyVersionOfClockChanges) return;
+      return result->set_clock(clock_.Change(command.clock()));
     case Command::KIND_NOT_SET:
       return;
   }
@@ -218,6 +224,7 @@ Hints TaskMachine::TakeHints() {
     due_us = std::min(due_us, std::max(leases_.deadlines().earliest_us(), meta_.lease_floor_us));
   }
   hints.next_due_us = due_us == kNever ? 0 : due_us;
+  hints.catch_up_us = clock_.catch_up_us();
   return hints;
 }
 

@@ -13,6 +13,7 @@
 #include "common/log_entry.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/machine/applied_entry.h"
+#include "server/queue/machine/clock_book.h"
 #include "server/queue/machine/debouncer.h"
 #include "server/queue/machine/enqueuer.h"
 #include "server/queue/machine/expiry_review.h"
@@ -185,7 +186,8 @@ class TaskMachine {
   GroupGates gates_{entry_, ledger_, meta_, queues_, lane_index_, rules_, lanes_};
   ReadyIndex ready_{entry_, ledger_, meta_, lane_heads_, rules_, lanes_};
   ReadyHints ready_hints_{entry_, holdings_, lane_index_, rules_};
-  LeaseBook leases_{entry_, ledger_, holdings_};
+  ClockBook clock_{entry_, ledger_, hints_};
+  LeaseBook leases_{entry_, ledger_, holdings_, clock_};
   Repeats repeats_{entry_, ledger_, meta_, queues_};
   SetBook sets_{entry_, ledger_, meta_};
   KeyIndex keys_{entry_, ledger_};

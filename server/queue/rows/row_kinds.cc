@@ -5,6 +5,7 @@
 #include <tuple>
 #include <vector>
 
+#include "fila/storage/v1/clock.pb.h"
 #include "fila/storage/v1/set.pb.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/group_row.h"
@@ -94,6 +95,18 @@ void ShiftSet(std::string_view value, int64_t shift_us, std::string* out) {
   std::ignore = set.SerializeToString(out);
 }
 
+// Each moment keeps its date. A catch-up that had not taken effect was meant for the other cluster.
+void ShiftClock(std::string_view value, int64_t shift_us, std::string* out) {
+  storage::v1::StoredClock clock;
+  std::ignore = clock.ParseFromArray(value.data(), static_cast<int>(value.size()));
+  clock.clear_pending();
+  for (storage::v1::ClockSpan& span : *clock.mutable_spans()) {
+    span.set_from_us(span.from_us() + shift_us);
+    span.set_lag_us(span.lag_us() - shift_us);
+  }
+  std::ignore = clock.SerializeToString(out);
+}
+
 void ShiftDueKey(std::string_view key, int64_t shift_us, std::string* out) {
   RowReader reader(key);
   const auto kind = static_cast<RowKind>(reader.Byte());
@@ -123,6 +136,7 @@ constexpr RowTraits DescribeKind(RowKind kind) {
     // Columns: key, found, written, restored, shift, meaning.
     case RowKind::kMeta:          return {kOther,  kByKey,   kOften, kNo,  ShiftMeta,     "counters"};
     case RowKind::kConfiguration: return {kOther,  kByKey,   kOften, kNo,  HasNoTimes,    "members"};
+    case RowKind::kClock:         return {kOther,  kByKey,   kOften, kYes, ShiftClock,    "clocks"};
     case RowKind::kQueue:         return {kOther,  kScanned, kOften, kYes, ShiftQueue,    "queues"};
     case RowKind::kQueueName:     return {kNumber, kByKey,   kOften, kYes, HasNoTimes,    "queues"};
     case RowKind::kSettings:      return {kNumber, kByKey,   kOften, kYes, HasNoTimes,    "queues"};

@@ -7,6 +7,7 @@
 //
 //   M                        counters, and how far the log is applied
 //   C                        the newest configuration: who the members are
+//   t                        how far cluster time was from the wall clock; only if it ever was
 //   Q name                   a queue: its number, settings, counts, head positions
 //   N queue                  its name
 //   S queue                  its settings
@@ -117,6 +118,7 @@ enum class RowKind : char {
   kRevocable = 'l',
   kRevoked = 'v',
   kRevokedRing = 'o',
+  kClock = 't',
 };
 
 // How many of a task's newest attempts are remembered, and how much of a nack's reason. This keeps the row below 16 KB.
@@ -379,6 +381,7 @@ struct TaskRow {
   int64_t max_delay_us = 0;    // the shortest of its series; 0: none
   std::string outrun_by;       // leased: a newer task with its key that was delivered meanwhile
   std::string revoke_key;      // with its scope; until it ends
+  int64_t skipped_us = 0;      // leased: what catch-ups had skipped since `leased_us` when the deadline was set
   // Views into the decoded bytes, or into the command.
   std::string_view worker_id;       // leased: who has it; ended: who acked it by name
   std::string_view request_id;      // leased
