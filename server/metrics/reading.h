@@ -54,6 +54,8 @@ struct QueueReading {
   // In milliseconds, as in task_times.h. Empty for a temporary queue.
   std::optional<Distribution> waited = {};
   std::optional<Distribution> ran = {};
+  uint64_t bytes = 0;       // of its tasks
+  uint64_t kept_bytes = 0;  // of its history
 };
 
 struct QueuesReading {
@@ -90,6 +92,8 @@ struct Reading {
   uint64_t tasks = 0;  // unacknowledged tasks
   QueuesReading queues;
   std::optional<uint64_t> disk_free_bytes;
+  uint64_t min_free_disk = 0;
+  uint64_t store_bytes = 0;
   bool store_damaged = false;
   uint64_t store_repairs = 0;
 

@@ -18,6 +18,8 @@ namespace {
 // A node that applies more than this in a tick is busy.
 constexpr uint64_t kQuietBytesMax = uint64_t{256} << 10;
 constexpr uint64_t kBurstBytesMin = uint64_t{8} << 20;
+// Enough for a journal segment, the store's buffers and a compaction.
+constexpr uint64_t kCriticalBytesMax = uint64_t{256} << 20;
 
 }  // namespace
 
@@ -36,12 +38,13 @@ absl::StatusOr<uint64_t> FreeDiskBytes(const std::string& directory) {
 }
 
 Housekeeper::Housekeeper(HousekeeperOptions options, store::Store* store, journal::Journal* journal,
-                         std::function<void(bool)> on_disk_low)
+                         std::function<void(replica::DiskSpace)> on_space)
     : options_(std::move(options)),
       store_(store),
       journal_(journal),
-      on_disk_low_(std::move(on_disk_low)),
+      on_space_(std::move(on_space)),
       gauge_(options_.min_free_disk),
+      critical_gauge_(std::min(options_.min_free_disk / 2, kCriticalBytesMax)),
       flushed_at_(MonotonicNow()) {}
 
 void Housekeeper::OnApplied(uint64_t bytes) {
@@ -81,12 +84,15 @@ void Housekeeper::CheckDisk() {
     return;
   }
   disk_unreadable_ = false;
-  if (!gauge_.Update(*free_bytes)) return;
+  const bool crossed = gauge_.Update(*free_bytes);
+  critical_gauge_.Update(*free_bytes);
+  const replica::DiskSpace space{.low = gauge_.low(), .critical = critical_gauge_.low()};
+  if (std::exchange(reported_, space) != space) on_space_(space);
+  if (!crossed) return;
   LOG(WARNING) << (gauge_.low() ? "disk_low" : "disk_enough") << " free_bytes=" << *free_bytes
                << " min_free_disk_bytes=" << options_.min_free_disk;
   if (journal_ != nullptr)
     journal_->SetRetention(gauge_.low() ? journal::Retention::kShort : journal::Retention::kFull);
-  on_disk_low_(gauge_.low());
 }
 
 bool Housekeeper::FlushIsDue(store::Effort effort) const {

@@ -14,6 +14,7 @@
 #include "server/node/job_thread.h"
 #include "server/node/journal_hold.h"
 #include "server/node/store_care.h"
+#include "server/replica/event.h"
 #include "server/store/store.h"
 
 namespace fila::node {
@@ -50,15 +51,18 @@ struct HousekeeperOptions {
 
 class Housekeeper {
  public:
-  // Calls `on_disk_low` on the housekeeper's thread when the disk becomes low, and when it has enough space again.
+  // Calls `on_space` on the housekeeper's thread when the state of the disk changes.
   // `store` and `journal` outlive this.
   Housekeeper(HousekeeperOptions options, store::Store* store, journal::Journal* journal,
-              std::function<void(bool low)> on_disk_low);
+              std::function<void(replica::DiskSpace)> on_space);
+
+  uint64_t min_free_disk() const { return options_.min_free_disk; }
 
   // Call once, when the journal has started: everything in the store is on disk then.
   void ReleaseFlushed() { Release(store_->applied().index); }
 
-  // Counts the bytes applied since the last flush, and flushes at kFlushBytes. Thread-safe; never blocks.
+  // Counts the bytes applied since the last flush, and flushes at kFlushBytes. Checks the disk during a burst.
+  // Thread-safe; never blocks.
   void OnApplied(uint64_t bytes);
   // Checks the disk, flushes what has waited long enough, and ticks StoreCare. Does nothing while the previous
   // tick's work is still running. No peer is known to need an entry below `wanted_from`. One thread; never blocks.
@@ -77,9 +81,11 @@ class Housekeeper {
   const HousekeeperOptions options_;
   store::Store* const store_;
   journal::Journal* const journal_;
-  const std::function<void(bool)> on_disk_low_;
+  const std::function<void(replica::DiskSpace)> on_space_;
   // The housekeeper thread's:
   DiskGauge gauge_;
+  DiskGauge critical_gauge_;
+  replica::DiskSpace reported_;
   absl::Time flushed_at_;
   bool disk_unreadable_ = false;  // already logged
   LogIndex flushed_ = 0;          // entries below it can leave the journal
@@ -90,6 +96,7 @@ class Housekeeper {
   std::atomic<uint64_t> unflushed_bytes_{0};
   std::atomic<bool> dirty_{false};  // not derived from bytes: a barrier has almost none, but needs a flush
   std::atomic<bool> flush_posted_{false};
+  std::atomic<bool> check_posted_{false};
   std::atomic<bool> tick_posted_{false};
   JobThread thread_{"fila:keep"};  // last: its thread uses the members above
 };

@@ -35,7 +35,7 @@ Node::Node(HousekeeperOptions housekeeping, replica::Options options, replica::R
       reads_(StoreReads::Of(store, [this] { return published_.ClusterTimeUs(MonotonicNow()); })),
       loop_(std::move(options), std::move(recovered), &inbox_, &published_, &events_, &instruments_),
       housekeeper_(std::move(housekeeping), store, journal,
-                   [this](bool low) { inbox_.PushOwn(replica::DiskSpace{.low = low}); }),
+                   [this](replica::DiskSpace space) { inbox_.PushOwn(space); }),
       ticker_(
           reads_.get(), [this] { return leader().is_self; },
           [this](std::string command, absl::Duration limit, api::Done done) {

@@ -42,6 +42,7 @@ class StateTransfer {
   const uint64_t min_free_disk_;
   store::LiveStore* const store_;
   transport::StateClient* const client_;
+  uint64_t lacks_bytes_ = 0;  // of the last copy, as in StateCopied; only for the thread
   JobThread thread_{"fila:copy"};
 };
 

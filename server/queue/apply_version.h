@@ -39,7 +39,8 @@ namespace fila::queue {
 //    command knows its repeats across its parts; a set refuses a duplicate that it would not wait for; a redrive
 //    forgets how often a task came back; a task knows that it was purged, or dropped as a dead letter.
 // 9: a retry delay without a maximum does not stop the backoff from growing; a set takes any duplicate; the distance
-//    to the wall clock is recorded, and cluster time can catch up.
+//    to the wall clock is recorded, and cluster time can catch up;
+//    a low disk limits what workers, schedules and purges add.
 inline constexpr uint32_t kApplyVersion = 9;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
@@ -98,6 +99,7 @@ inline constexpr uint32_t kApplyVersionOfRepeatsAcrossParts = 8;
 inline constexpr uint32_t kApplyVersionOfOutsiders = 8;
 inline constexpr uint32_t kApplyVersionOfFreshRedrives = 8;
 inline constexpr uint32_t kApplyVersionOfNotedRemovals = 8;
+inline constexpr uint32_t kApplyVersionOfDiskLevels = 9;
 inline constexpr uint32_t kApplyVersionOfLeastDelays = 9;
 inline constexpr uint32_t kApplyVersionOfAcceptedOutsiders = 9;
 inline constexpr uint32_t kApplyVersionOfClockChanges = kClockChanges.apply_version;

@@ -90,7 +90,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void On(PeerConnected& event);
   void On(PeerDisconnected& event);
   void On(PeerRefusedConnection& event);
-  void On(DiskSpace& event) { disk_low_ = event.low; }
+  void On(DiskSpace& event) { space_ = event; }
   // Acts on everything that happened since the last Drained.
   void On(Drained&);
   void Start();
@@ -421,7 +421,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   bool AnyoneCouldLead() const;
   bool ReadyToLead(NodeId id) const;
   NodeId HighestReady() const;
-  size_t NodesWithRoom() const;
+  storage::v1::DiskLevel LevelOfMajority() const;
   Room RoomForTasks() const override;
   void HandOverIfUnfit();
   void OnHandoverRequest(NodeId from, const peer::v1::HandoverRequest& request);
@@ -445,7 +445,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   LamportClock& lamport_ = step_.lamport;
   ClientCalls calls_{&step_, this};
   bool started_ = false;
-  bool disk_low_ = false;
+  DiskSpace space_;
   std::string formation_problem_;  // as last traced
   uint64_t random_;
 

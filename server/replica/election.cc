@@ -140,7 +140,7 @@ void Replica::Impl::RunPrevote() {
 
 // Rule 2: whether this node could lead, for a lower one that asks.
 bool Replica::Impl::Electable(const peer::v1::Election& election) const {
-  if (!MayPromise() || !QuorumConnected() || Returning() || departure_ || disk_low_ || ReadHangs()) return false;
+  if (!MayPromise() || !QuorumConnected() || Returning() || departure_ || space_.low || ReadHangs()) return false;
   if (SyncDelay() >= options_.election_timeout) return false;  // it could not even promise in time
   // It could not answer anybody before its task state has caught up.
   if (now_.monotonic < yield_until_ || copier_.installing() || ApplyHangs() || (leader() && ApplyLags())) return false;

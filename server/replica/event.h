@@ -118,6 +118,7 @@ struct StateCopied {
 
   uint64_t request = 0;
   std::optional<Copy> copy;  // complete and on disk; empty: failed, may be retried
+  uint64_t lacks_bytes = 0;  // if it failed for lack of disk space: about how much more must be free
 };
 
 // Answers an InstallState. The copy is now this node's task state.
@@ -133,9 +134,13 @@ struct StateDamaged {
   bool unusable = false;  // entries are no longer applied: Applied does not come
 };
 
-// Free disk space fell below min_free_disk, or rose above it again.
+// The state of this node's disk has changed.
 struct DiskSpace {
-  bool low = false;
+  bool low = false;                // less than min_free_disk is free
+  bool critical = false;           // implies `low`: the rest is needed to free space
+  uint64_t store_lacks_bytes = 0;  // as in Heartbeat
+
+  friend bool operator==(const DiskSpace&, const DiskSpace&) = default;
 };
 
 // The store can't write as fast as entries are applied, or has caught up again.

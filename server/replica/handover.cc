@@ -44,7 +44,7 @@ void Replica::Impl::RequestHandover(NodeId from, const peer::v1::Heartbeat& hear
   if (!leader() || !leader()->serving || leader()->epoch.node != from || now_.monotonic < request_handover_not_before_)
     return;
   request_handover_not_before_ = now_.monotonic + options_.heartbeat_interval / 2;  // skip extra ones, for reads
-  const bool in_step = MayPromise() && disk_.state().accepted == leader()->epoch && faulty_.empty() && !disk_low_ &&
+  const bool in_step = MayPromise() && disk_.state().accepted == leader()->epoch && faulty_.empty() && !space_.low &&
                        !copier_.NeedsCopy() && QuorumConnected() && !DiskHangs() && !ReadHangs() && !ApplyHangs() &&
                        heartbeat.last_index() <= disk_.state().last_index + options_.limits.handover_lag &&
                        heartbeat.last_index() <= applied_.index + options_.limits.handover_lag;
@@ -119,7 +119,7 @@ bool Replica::Impl::ReadyToLead(NodeId id) const {
   if (!CouldLead(id) || !links_.monitor().LinkUp(id, now_.monotonic)) return false;
   const peer::v1::Heartbeat& heartbeat = *peers_.at(id).heartbeat;
   if (!heartbeat.quorum_connected() || FromWire(heartbeat.promised()) > leader()->epoch) return false;
-  if ((heartbeat.disk_low() && !disk_low_) || (heartbeat.state_damaged() && !copier_.state_damaged())) return false;
+  if ((heartbeat.disk_low() && !space_.low) || (heartbeat.state_damaged() && !copier_.state_damaged())) return false;
   const LogIndex prepared = PreparedBy(id);
   return prepared >= leadership()->barrier && prepared + options_.limits.handover_lag >= log_.last_index() &&
          heartbeat.applied() + options_.limits.handover_lag >= log_.last_index();
@@ -138,30 +138,36 @@ NodeId Replica::Impl::HighestReady() const {
   return best == nullptr ? kNoNode : best->first;
 }
 
-size_t Replica::Impl::NodesWithRoom() const {
-  size_t roomy = disk_low_ ? 0 : 1;
+storage::v1::DiskLevel Replica::Impl::LevelOfMajority() const {
+  size_t roomy = space_.low ? 0 : 1;
+  size_t safe = space_.critical ? 0 : 1;
+  size_t counted = 1;
   for (const auto& [id, peer] : peers_) {
-    const bool low = peer.heartbeat && peer.heartbeat->disk_low();
-    roomy += Counts(id) && !low ? 1 : 0;
+    if (!Counts(id)) continue;
+    ++counted;
+    roomy += peer.heartbeat && peer.heartbeat->disk_low() ? 0 : 1;
+    safe += peer.heartbeat && peer.heartbeat->disk_critical() ? 0 : 1;
   }
-  return roomy;
+  const size_t majority = std::min(counted, Quorum());  // a missing voter is no low disk
+  if (roomy >= majority) return storage::v1::DISK_LEVEL_UNSPECIFIED;
+  return safe >= majority ? storage::v1::DISK_LEVEL_LOW : storage::v1::DISK_LEVEL_CRITICAL;
 }
 
 Room Replica::Impl::RoomForTasks() const {
-  if (NodesWithRoom() < Quorum()) return Room::kNone;
-  return disk_low_ ? Room::kElsewhere : Room::kHere;
+  if (LevelOfMajority() != storage::v1::DISK_LEVEL_UNSPECIFIED) return Room::kNone;
+  return space_.low ? Room::kElsewhere : Room::kHere;
 }
 
 // A leader whose disk is low takes no new tasks, even if a majority has room. So a node with room should lead. And a
 // leader with a wrong or damaged state can only get another one when it follows.
 void Replica::Impl::HandOverIfUnfit() {
-  if (!disk_low_ && !copier_.NeedsCopy()) return;
+  if (!space_.low && !copier_.NeedsCopy()) return;
   if (!Admitting() || departure_ || now_.monotonic < unfit_handover_not_before_) return;
   const NodeId target = HighestReady();
   if (target == kNoNode) return;
   const peer::v1::Heartbeat& other = *peers_.at(target).heartbeat;
   const bool for_copy = copier_.state_differs() || (copier_.state_damaged() && !other.state_damaged());
-  if (!for_copy && (!disk_low_ || other.disk_low())) return;
+  if (!for_copy && (!space_.low || other.disk_low())) return;
   unfit_handover_not_before_ = now_.monotonic + 10 * options_.election_timeout;  // if this handover fails
   BeginHandover({.target = target,
                  .reason = for_copy ? peer::v1::HANDOVER_REASON_STATE_DIFFERS : peer::v1::HANDOVER_REASON_DISK_LOW});

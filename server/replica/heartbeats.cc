@@ -89,7 +89,10 @@ void Replica::Impl::SendHeartbeat(NodeId to, bool answer_now) {
     heartbeat.set_clock_offset_us(absl::ToInt64Microseconds(clock->offset));
     heartbeat.set_clock_error_us(absl::ToInt64Microseconds(clock->error));
   }
-  heartbeat.set_disk_low(disk_low_);
+  heartbeat.set_disk_low(space_.low);
+  heartbeat.set_disk_critical(space_.critical);
+  heartbeat.set_store_lacks_bytes(space_.store_lacks_bytes);
+  heartbeat.set_copy_lacks_bytes(copier_.lacks_bytes());
   heartbeat.set_state_damaged(copier_.state_damaged());
   heartbeat.set_returning(Returning());
   heartbeat.set_apply_version(options_.apply_version);

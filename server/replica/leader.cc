@@ -101,6 +101,8 @@ std::string Replica::Impl::StartBatch() const {
   storage::v1::Batch batch;
   batch.set_apply_version(version);
   batch.set_rows_max(options_.limits.batch_rows);
+  if (space_.low) batch.set_disk(space_.critical ? storage::v1::DISK_LEVEL_CRITICAL : storage::v1::DISK_LEVEL_LOW);
+  batch.set_disk(std::max(batch.disk(), LevelOfMajority()));
   return batch.SerializeAsString();
 }
 

@@ -46,6 +46,8 @@ class StateCopier {
   // The same if this node's state differs or is damaged. `accepted` is the epoch of its log.
   void BeginIfNeeded(Epoch accepted);
   bool copying() const { return copy_ && !copy_->copy; }
+  // How much disk space the last copy lacked; 0 if this node has got on without it.
+  uint64_t lacks_bytes() const { return NeedsCopy() || to_apply_.last_given() == lacked_at_ ? lacks_bytes_ : 0; }
   // Returns false if the copy has failed, or was dropped before.
   bool OnCopied(StateCopied& event);
   void Drop(const char* why);
@@ -104,6 +106,8 @@ class StateCopier {
   std::optional<StateCopy> copy_;
   uint64_t last_copy_ = 0;
   size_t copies_failed_ = 0;  // in a row
+  uint64_t lacks_bytes_ = 0;
+  LogIndex lacked_at_ = 0;  // the last entry that was applied then
   absl::Time copy_not_before_ = absl::InfinitePast();
   std::optional<Installation> installing_;
 };

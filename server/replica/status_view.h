@@ -41,6 +41,8 @@ struct StatusView {
   bool state_damaged = false;
   size_t damaged_entries = 0;
   bool disk_low = false;
+  uint64_t store_lacks_bytes = 0;  // these two as in Heartbeat
+  uint64_t copy_lacks_bytes = 0;
 
   // The cluster.
   bool formed = false;

@@ -117,6 +117,9 @@ std::pair<v1::WaitKind, std::string> KindAndText(const Waiter& waiter, const Hol
     case Hold::KIND_PAUSE:
       return {v1::WAIT_KIND_PAUSE,
               absl::StrCat("Deliveries are paused. Resume them with: fila queue resume ", context.queue)};
+    case Hold::KIND_DISK_LOW:
+      return {v1::WAIT_KIND_DISK_LOW,
+              "Disk space was low when a worker last asked, and finishing the queue's tasks takes more than it frees."};
     case Hold::KIND_DELAY:
       return {v1::WAIT_KIND_DELAY, "It is delayed. " + RunCommand(waiter, context) + " ends the delay now."};
     case Hold::KIND_RETRY:

@@ -69,6 +69,7 @@ class LiveStore final : public Store {
   // Only for the current store: call it again after TakeCopy.
   void WatchDamage(DamageWatcher watcher) override { Use(this)->WatchDamage(std::move(watcher)); }
   void WatchLag(std::function<void(bool)> watcher) override { Use(this)->WatchLag(std::move(watcher)); }
+  StoreSpace space() const override { return Use(this)->space(); }
   CheckedFile CheckNextFile() override { return Use(this)->CheckNextFile(); }
   absl::Status FreeSpace(Effort effort) override { return Use(this)->FreeSpace(effort); }
   void StopFreeingSpace() override { Use(this)->StopFreeingSpace(); }

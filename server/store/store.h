@@ -30,6 +30,8 @@ struct StoreOptions {
   std::string directory;   // created if it does not exist
   bool read_only = false;  // sees only flushed data; needs no lock, so another process can have it open
   uint32_t node_id = 0;    // makes the nodes of a cluster write their buffers at different times
+  // The most disk space to set aside, so that a full disk can still be freed.
+  uint64_t reserve_bytes = 0;
 };
 
 // An entry to apply, and whether a call waits for its results.
@@ -73,6 +75,11 @@ class LockedStore {
 
 // How hard to try to free disk space. kLight, for a busy node, leaves small amounts alone.
 enum class Effort : uint8_t { kLight, kFull };
+
+struct StoreSpace {
+  uint64_t bytes = 0;   // of its files with rows
+  uint64_t needed = 0;  // after a full disk has stopped a write or FreeSpace: about how much must be free for them
+};
 
 struct CheckedFile {
   uint64_t bytes = 0;
@@ -150,6 +157,9 @@ class Store {
   // on disk yet, for example because it waits for compaction. Apply goes on for as many bytes again, and then blocks.
   // The watcher must not block or use the store. Null ends the watch. Any thread.
   virtual void WatchLag(std::function<void(bool behind)> /*watcher*/) {}
+
+  // Any thread.
+  virtual StoreSpace space() const { return {}; }
 
   // These two block on the disk. One thread.
   // Reads the next file in turn, to find damage.

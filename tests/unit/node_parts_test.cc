@@ -251,7 +251,7 @@ TEST(Housekeeper, ReportsALowDisk) {
   ChunkRecorder store;
   std::promise<bool> reported;
   Housekeeper housekeeper({.data_dir = ::testing::TempDir(), .min_free_disk = uint64_t{1} << 62}, &store, nullptr,
-                          [&reported](bool low) { reported.set_value(low); });
+                          [&reported](replica::DiskSpace space) { reported.set_value(space.low); });
   housekeeper.Tick(1);
   EXPECT_TRUE(reported.get_future().get());
   EXPECT_TRUE(housekeeper.StopAndFlush().ok());
@@ -260,7 +260,7 @@ TEST(Housekeeper, ReportsALowDisk) {
 
 TEST(Housekeeper, FlushesAfterEnoughAppliedBytes) {
   ChunkRecorder store;
-  Housekeeper housekeeper({.data_dir = ::testing::TempDir(), .min_free_disk = 0}, &store, nullptr, [](bool) {});
+  Housekeeper housekeeper({.data_dir = ::testing::TempDir(), .min_free_disk = 0}, &store, nullptr, [](auto) {});
   housekeeper.OnApplied(kFlushBytes - 1);
   housekeeper.OnApplied(1);
   EXPECT_TRUE(housekeeper.StopAndFlush().ok());

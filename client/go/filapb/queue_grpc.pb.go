@@ -98,8 +98,8 @@ type QueueServiceClient interface {
 	// Finishes a task and adds the next ones, in any queues: all of it, or nothing. So a pipeline neither loses nor
 	// repeats a step. If a follow-up task is refused, the call fails, and the task stays leased. After INVALID_ARGUMENT,
 	// ALREADY_EXISTS, FAILED_PRECONDITION (SET_NOT_OPEN) and PERMISSION_DENIED, that follow-up can never be added. After
-	// RESOURCE_EXHAUSTED (its queue is full or paused), try again later. The caller also needs the permission `enqueue`
-	// for the queues of the follow-ups.
+	// RESOURCE_EXHAUSTED (its queue is full or paused, or disk space is low), try again later. The caller also needs the
+	// permission `enqueue` for the queues of the follow-ups.
 	CompleteAndEnqueue(ctx context.Context, in *CompleteAndEnqueueRequest, opts ...grpc.CallOption) (*CompleteAndEnqueueResponse, error)
 	// Waits until a task has ended, and returns its result. The caller needs the permission `enqueue` for the queue.
 	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.
@@ -304,8 +304,8 @@ type QueueServiceServer interface {
 	// Finishes a task and adds the next ones, in any queues: all of it, or nothing. So a pipeline neither loses nor
 	// repeats a step. If a follow-up task is refused, the call fails, and the task stays leased. After INVALID_ARGUMENT,
 	// ALREADY_EXISTS, FAILED_PRECONDITION (SET_NOT_OPEN) and PERMISSION_DENIED, that follow-up can never be added. After
-	// RESOURCE_EXHAUSTED (its queue is full or paused), try again later. The caller also needs the permission `enqueue`
-	// for the queues of the follow-ups.
+	// RESOURCE_EXHAUSTED (its queue is full or paused, or disk space is low), try again later. The caller also needs the
+	// permission `enqueue` for the queues of the follow-ups.
 	CompleteAndEnqueue(context.Context, *CompleteAndEnqueueRequest) (*CompleteAndEnqueueResponse, error)
 	// Waits until a task has ended, and returns its result. The caller needs the permission `enqueue` for the queue.
 	// NOT_FOUND: the queue does not have the task, or has forgotten it after its dedup window.

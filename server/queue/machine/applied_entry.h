@@ -16,6 +16,8 @@ enum class Results { kNone, kWanted };
 
 struct AppliedEntry {
   bool Planted(PlantedBug which) const { return IsPlanted(which, bug); }
+  bool disk_low() const { return disk != storage::v1::DISK_LEVEL_UNSPECIFIED; }
+  bool disk_critical() const { return disk == storage::v1::DISK_LEVEL_CRITICAL; }
   bool IsTooLate(const TaskRow& row) const { return row.expires_us != 0 && row.expires_us <= now_us; }
 
   LogIndex index = 0;
@@ -24,6 +26,7 @@ struct AppliedEntry {
   uint32_t version = 0;  // of the rules (apply_version.h)
   Results results = Results::kNone;
   PlantedBug bug = PlantedBug::kNone;
+  storage::v1::DiskLevel disk = storage::v1::DISK_LEVEL_UNSPECIFIED;
 };
 
 }  // namespace fila::queue

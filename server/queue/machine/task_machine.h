@@ -156,6 +156,17 @@ class TaskMachine {
   bool Move(CachedQueue* queue, std::string_view task_id, TaskRow* row, const storage::v1::EnqueueCommand& to,
             int64_t delay_us);
 
+  // task_room.cc
+
+  // Whether a low disk stops the queue's deliveries. Forgets the queue's growth once there is room.
+  bool WaitsForRoom(CachedQueue* queue);
+  // Whether the disks take this completion of a leased task. If not, its lease remembers that.
+  bool AdmitCompletion(CachedQueue* queue, const storage::v1::CompleteCommand& command, TaskRow* row);
+  // The same for an ack. If not, the task is postponed.
+  bool AdmitResult(CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row);
+  // Ends the lease of a task whose work found no room. The attempt does not count.
+  void Postpone(CachedQueue* queue, std::string_view task_id, TaskRow* row);
+
   // task_cancel.cc
   void Cancel(const storage::v1::CancelCommand& command, storage::v1::TasksOutcome* outcome);
   void RunDelayed(const storage::v1::RunCommand& command, storage::v1::TasksOutcome* outcome);

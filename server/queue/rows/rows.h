@@ -280,6 +280,7 @@ struct QueueRow {
   std::optional<std::string> free_from;    // lanes from this row of kind kLaneName on may still wait as if ordered
   std::optional<ExpiryReviewRow> expiry_review;
   HistoryRow history;
+  uint64_t growth = 0;  // bytes that its workers have added to a low disk (disk_limit.h)
 
   // Ready tasks without priority and group, except suspects.
   uint64_t plain_ready() const { return ready - laned - suspects; }
@@ -363,6 +364,7 @@ struct TaskRow {
   std::vector<uint32_t> extended;  // leased: ids of the calls that extended the lease
   int64_t time_limit_us = 0;       // its own; 0: that of the queue applies
   bool at_time_limit = false;      // leased: the deadline is the end of the time limit
+  bool lacked_room = false;        // leased: a low disk has refused its completion
   Removal removal = Removal::kNone;
   Suspicion suspicion = Suspicion::kNone;
   bool alone = false;  // a leased suspect: its worker gets no other task

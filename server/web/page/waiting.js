@@ -22,6 +22,7 @@ const LABELS = {
   WAIT_KIND_GROUP_PAUSE: "Its group's pause",
   WAIT_KIND_GROUP_SNOOZE: "Its group's snooze",
   WAIT_KIND_GROUP_RATE: "Its group's rate",
+  WAIT_KIND_DISK_LOW: "Disk space",
 };
 
 // These don't end until somebody acts.

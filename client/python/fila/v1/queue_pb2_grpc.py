@@ -154,8 +154,8 @@ class QueueServiceServicer(object):
         """Finishes a task and adds the next ones, in any queues: all of it, or nothing. So a pipeline neither loses nor
         repeats a step. If a follow-up task is refused, the call fails, and the task stays leased. After INVALID_ARGUMENT,
         ALREADY_EXISTS, FAILED_PRECONDITION (SET_NOT_OPEN) and PERMISSION_DENIED, that follow-up can never be added. After
-        RESOURCE_EXHAUSTED (its queue is full or paused), try again later. The caller also needs the permission `enqueue`
-        for the queues of the follow-ups.
+        RESOURCE_EXHAUSTED (its queue is full or paused, or disk space is low), try again later. The caller also needs the
+        permission `enqueue` for the queues of the follow-ups.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
