@@ -123,6 +123,10 @@ void EventRecorder::NoteState(const replica::View& view, absl::FunctionRef<std::
 }
 
 void EventRecorder::EndRound(const replica::View& view, absl::Time monotonic) {
+  std::erase_if(happened_, [&](const Happening& one) { return !task_lines_.Passes(one.text, monotonic); });
+  for (std::string& text : task_lines_.TakeCounts(monotonic)) {
+    happened_.push_back({.text = std::move(text), .lamport = view.lamport});
+  }
   if (everything_) NoteCommit(view);
   if (!view.clock.known()) return;
   for (Happening& one : happened_) one.cluster_time_us = view.clock.At(monotonic);
@@ -141,6 +145,12 @@ void EventRecorder::NoteCommit(const replica::View& view) {
 void EventRecorder::Publish() {
   hub_->Publish(happened_);
   happened_.clear();
+}
+
+void EventRecorder::Finish() {
+  for (std::string& text : task_lines_.TakeCounts(absl::InfiniteFuture()))
+    happened_.push_back({.text = std::move(text)});
+  Publish();
 }
 
 }  // namespace fila::node

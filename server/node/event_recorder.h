@@ -16,6 +16,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "server/node/event_hub.h"
+#include "server/node/task_lines.h"
 #include "server/replica/replica.h"
 
 namespace fila::node {
@@ -44,12 +45,15 @@ class EventRecorder {
   void NoteState(const replica::View& view, absl::FunctionRef<std::vector<Epoch>()> last_epochs);
   void EndRound(const replica::View& view, absl::Time monotonic);
   void Publish();
+  // After the last round: publishes what was still being counted.
+  void Finish();
 
  private:
   void NoteCommit(const replica::View& view);
   void NoteApplied(const replica::Applied& applied);
 
   EventHub* const hub_;
+  TaskLines task_lines_;
   bool everything_ = false;
   LogIndex commit_ = 0;                // last reported, while anybody watches everything
   std::optional<std::string> coming_;  // describes the message that the next step takes

@@ -58,6 +58,7 @@ void Loop::Run(LoopOutputs outputs) {
   do {
     RunRound(&arrivals);
   } while (inbox_->Take(NextWake(), &arrivals));
+  recorder_.Finish();
   AnswerAllUnknown();
 }
 
