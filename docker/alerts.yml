@@ -139,6 +139,13 @@ groups:
         annotations:
           summary: "{{ $value }} tasks became dead letters within 15 minutes (fila dlq list)"
           runbook: "docs/operate/troubleshooting.md#my-task-keeps-failing"
+      - alert: FilaReloadFailed
+        expr: fila_reload_failed == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} can't use its changed {{ $labels.setting }}, and keeps the old one; see fila status"
+          runbook: "docs/operate/security.md#when-a-reload-fails"
       - alert: FilaCertificateExpires
         expr: fila_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: critical}

@@ -203,13 +203,14 @@ std::optional<std::vector<std::string>> BrowserHosts(const NodeConfig& config) {
 }
 
 // Takes the port; null if it is turned off.
-absl::StatusOr<std::unique_ptr<http::HttpServer>> ListenForHttp(const NodeConfig& config, size_t descriptors_max) {
+absl::StatusOr<std::unique_ptr<http::HttpServer>> ListenForHttp(const NodeConfig& config, const security::TlsInUse* tls,
+                                                                size_t descriptors_max) {
   if (config.http_port == 0) return nullptr;
   return http::HttpServer::Listen(
       {.host = config.host,
        .port = *config.http_port,
        .connections_max = descriptors_max - std::min(descriptors_max / 2, http::kTurnedAwayMax),
-       .tls = SecurityOptions(config).tls,
+       .tls = tls,
        .browser_hosts = BrowserHosts(config)});
 }
 
@@ -272,7 +273,8 @@ absl::StatusOr<Opened> Open(const NodeConfig& config, const connections::Wishes&
   absl::StatusOr<std::unique_ptr<gateway::Gateway>> json =
       ListenForJson(config, (*security)->access(), shares.json_connections, workers);
   if (!json.ok()) return json.status();
-  absl::StatusOr<std::unique_ptr<http::HttpServer>> http = ListenForHttp(config, shares.http_descriptors);
+  absl::StatusOr<std::unique_ptr<http::HttpServer>> http =
+      ListenForHttp(config, (*security)->client_tls(), shares.http_descriptors);
   if (!http.ok()) return http.status();
   absl::StatusOr<std::unique_ptr<store::SnapshotFile>> snapshot =
       config.restore.empty() ? nullptr : migration::OpenBackup(config.restore);
@@ -402,6 +404,7 @@ absl::Status Process::Start(size_t connections_max) {
   opened_.security->Watch([this] {
     mesh_->Recheck();
     server_->Recheck();
+    node_.Report(replica::ReloadProblems{opened_.security->reloads().problems()});
   });
   reporter_.emplace(&node_);
   return absl::OkStatus();

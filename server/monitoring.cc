@@ -52,6 +52,7 @@ std::string Monitoring::Render() {
     reading.connections_refused.emplace_back(NameOf(static_cast<connections::Refusal>(i)), read.refused[i]);
   }
   reading.certificates = security_.expiry().Read();
+  reading.reloads_failed = security_.reloads().failed();
   return metrics::ToText({.reading = reading, .instruments = node_.instruments()});
 }
 

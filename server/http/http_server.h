@@ -16,7 +16,10 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "server/http/message.h"
-#include "server/security/credentials.h"
+
+namespace fila::security {
+class TlsInUse;
+}
 
 namespace fila::http {
 
@@ -67,7 +70,8 @@ struct HttpOptions {
   size_t connections_max = kConnectionsMax;
   absl::Duration request_limit = kRequestLimit;
   absl::Duration room_limit = kRoomLimit;
-  security::TlsFiles tls = {};  // without a certificate: plain text. Clients need no certificate; a bad one is refused
+  // Outlives the server. Null: plain text. Clients need no certificate, but a bad one is refused.
+  const security::TlsInUse* tls = nullptr;
   // The names that browsers can use, besides those of IsOwnHost and of the certificate. Absent: any name.
   std::optional<std::vector<std::string>> browser_hosts = std::nullopt;
 };

@@ -294,8 +294,11 @@ std::vector<Metric> CallMetrics() {
              "Messages from other nodes dropped because the inbox was full.",
              Field<&Instruments::peer_messages_dropped>),
       Metric("fila_certificate_expiry_timestamp_seconds", Type::kGauge, {"setting"},
-             "Unix time at which the first certificate or revocation list in the file of this setting expires.",
+             "Unix time at which the first certificate or revocation list in use for this setting expires.",
              Certificates),
+      Metric("fila_reload_failed", Type::kGauge, {"setting"},
+             "1 if the node can't use the changed file of this setting, and still uses the old content.",
+             Field<&Reading::reloads_failed>),
   };
 }
 

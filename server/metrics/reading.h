@@ -104,6 +104,7 @@ struct Reading {
   uint64_t watchers_dropped = 0;
 
   std::vector<std::pair<std::string, absl::Time>> certificates;  // when they expire, by setting
+  std::vector<std::pair<std::string, uint64_t>> reloads_failed;  // 1 or 0, by setting
 };
 
 }  // namespace fila::metrics

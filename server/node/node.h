@@ -89,6 +89,8 @@ class Node final : public api::Backend, public transport::PeerEvents {
   bool IsAbsent(NodeId peer) const { return published_.IsAbsent(peer); }
   // Adds an event of this process, `event key=value …`, to the protocol's events.
   void Announce(std::string text);
+  // Shows these in the status of every node, instead of the last ones. Any thread.
+  void Report(replica::ReloadProblems problems) { inbox_.PushOwn(std::move(problems)); }
   // As in Loop.
   absl::Time leader_failed_at() const { return loop_.leader_failed_at(); }
   // Takes no more calls, and waits for the answers to the current ones. DEADLINE_EXCEEDED: some still wait.

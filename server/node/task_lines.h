@@ -1,5 +1,5 @@
-// Keeps the events about single tasks, `task_dead` and `task_requeued`, from flooding the log and the watchers. A trickle
-// passes. A flood is only counted, and its counts become the events `tasks_dead` and `tasks_requeued`.
+// Keeps the events about single tasks, `task_dead` and `task_requeued`, from flooding the log and the watchers.
+// A trickle passes. A flood is only counted, in the events `tasks_dead` and `tasks_requeued`.
 #ifndef FILA_SERVER_NODE_TASK_LINES_H_
 #define FILA_SERVER_NODE_TASK_LINES_H_
 

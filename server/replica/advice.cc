@@ -43,6 +43,19 @@ void WarnOfOpenNodes(const StatusView& view, v1::GetClusterStatusResponse* statu
   }
 }
 
+void WarnOfFailedReloads(const StatusView& view, v1::GetClusterStatusResponse* status) {
+  const auto warn = [status](NodeId id, const auto& problems) {
+    for (const std::string& problem : problems) {
+      status->add_warnings(absl::StrCat("node ", ToInt(id), " failed to reload ", problem,
+                                        ". It still uses the old one. Fix that before the node restarts"));
+    }
+  };
+  warn(view.options.id, view.reload_problems);
+  for (const auto& [id, peer] : view.peers) {
+    if (view.links.Reachable(id) && peer.heartbeat) warn(id, peer.heartbeat->reload_problems());
+  }
+}
+
 // The voters that the node is known to lack in its `peers`.
 std::vector<NodeId> UnlistedVoters(const StatusView& view, NodeId id) {
   std::vector<NodeId> missing = IdsOf(view.voters.committed().members);
@@ -120,6 +133,7 @@ std::string ConditionWithoutLink(const StatusView& view, NodeId id) {
 }
 
 void AddWarnings(const StatusView& view, v1::GetClusterStatusResponse* status) {
+  WarnOfFailedReloads(view, status);
   if (!view.formed) {
     if (!view.formation_problem.empty()) status->add_warnings(view.formation_problem);
     return;

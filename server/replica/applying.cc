@@ -20,7 +20,10 @@ void Replica::Impl::ApplyCommitted() {
   if (disk_.state().accepted != accepted_ || reads_.IsPending(PendingRead::Purpose::kApply)) return;
   if (copier_.BlocksApplying()) return;
   const LogIndex end = std::min(commit_, IntactThrough(disk_.state().last_index));
-  if (GathersToApply(end)) return;
+  // A follower on which no call waits lets a few entries gather, and applies them together.
+  const LogIndex next = to_apply_.last_given() + 1;
+  const bool can_wait = Following() && calls_.empty() && now_.monotonic < apply_not_before_;
+  if (can_wait && end < next + kEntriesGatheredMax && log_.HasBody(next)) return;
   while (to_apply_.last_given() < end && to_apply_.HasRoom(options_.limits)) {
     const LogIndex index = to_apply_.last_given() + 1;
     const Log::Slot& slot = log_.At(index);
@@ -30,12 +33,6 @@ void Replica::Impl::ApplyCommitted() {
     }
     HandToApply({slot.header, slot.body});
   }
-}
-
-bool Replica::Impl::GathersToApply(LogIndex end) const {
-  const LogIndex next = to_apply_.last_given() + 1;
-  return Following() && calls_.empty() && now_.monotonic < apply_not_before_ && end < next + kEntriesGatheredMax &&
-         log_.HasBody(next);
 }
 
 void Replica::Impl::HandToApply(Entry entry) {

@@ -90,6 +90,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void On(PeerConnected& event);
   void On(PeerDisconnected& event);
   void On(PeerRefusedConnection& event);
+  void On(ReloadProblems& event) { reload_problems_ = std::move(event.problems); }
   void On(DiskSpace& event) { space_ = event; }
   // Acts on everything that happened since the last Drained.
   void On(Drained&);
@@ -401,8 +402,6 @@ class Replica::Impl final : private Protocol, private LinkObserver {
     return entry.index <= applied_.index || log_.HashAt(entry.index) == entry.hash;
   }
   void ApplyCommitted();
-  // Whether the entries up to `end` can wait for more, to be applied together.
-  bool GathersToApply(LogIndex end) const;
   void HandToApply(Entry entry);
   void WatchLag();
 
@@ -445,6 +444,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   LamportClock& lamport_ = step_.lamport;
   ClientCalls calls_{&step_, this};
   bool started_ = false;
+  std::vector<std::string> reload_problems_;
   DiskSpace space_;
   std::string formation_problem_;  // as last traced
   uint64_t random_;

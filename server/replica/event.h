@@ -148,6 +148,11 @@ struct StoreLag {
   bool behind = false;
 };
 
+// Why this node can't use its changed certificates or auth file, in words. Replaces the last list. Only for the status.
+struct ReloadProblems {
+  std::vector<std::string> problems;
+};
+
 // All events in the inbox are handled, or the time Effects::wake_at has come. The waiting commands now form a batch.
 struct Drained {};
 
@@ -165,7 +170,7 @@ struct Stop {};
 using Event =
     std::variant<PeerMessage, PeerConnected, PeerDisconnected, PeerRefusedConnection, SubmitCommand, SubmitDequeue,
                  SubmitRead, SubmitTransfer, CancelCall, JournalSynced, LogRead, Applied, StateCopied, StateInstalled,
-                 ReplaceState, DiskSpace, Drained, Leave, Stop, StateDamaged, StoreLag, PeerAnswered>;
+                 ReplaceState, DiskSpace, Drained, Leave, Stop, StateDamaged, StoreLag, PeerAnswered, ReloadProblems>;
 
 }  // namespace fila::replica
 

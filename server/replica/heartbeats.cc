@@ -115,6 +115,7 @@ void Replica::Impl::AddMembership(NodeId to, peer::v1::Heartbeat* heartbeat) con
   AddAddresses(heartbeat);
   heartbeat->set_set_aside(IsSetAside());
   heartbeat->set_checks_callers(options_.checks_callers);
+  for (const std::string& problem : reload_problems_) heartbeat->add_reload_problems(problem);
   heartbeat->set_removed(metadata_.removed);
   const Configuration& voters = voters_.committed();
   if (voters.index > 0 && !step_.Planted(PlantedBug::kHeartbeatLacksVoters))

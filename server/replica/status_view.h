@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "common/ids.h"
@@ -36,6 +37,7 @@ struct StatusView {
   View own;
   const Options& options;
   const Metadata& metadata;
+  const std::vector<std::string>& reload_problems;
   Lineage lineage;
   std::optional<ClockOffset> clock;
   bool state_damaged = false;

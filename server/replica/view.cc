@@ -103,6 +103,7 @@ v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const 
                           .own = view(),
                           .options = options_,
                           .metadata = metadata_,
+                          .reload_problems = reload_problems_,
                           .lineage = OwnLineage(),
                           .clock = time_.WallClockOffset(now),
                           .state_damaged = copier_.state_damaged(),

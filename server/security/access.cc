@@ -159,6 +159,7 @@ void Access::Reload() {
   absl::StatusOr<std::shared_ptr<const AuthTable>> table =
       text->ok() ? ParseAuthFile(file_.path(), **text)
                  : absl::InvalidArgumentError(absl::StrCat(file_.path(), ": ", text->status().message()));
+  reload_failed_ = !table.ok();
   if (!table.ok()) {
     LOG(ERROR) << "auth_file_unchanged reason=" << Quoted(table.status().message());
     return;

@@ -54,8 +54,8 @@ class Caller {
 class Access {
  public:
   struct Options {
-    std::string auth_file;         // empty: every caller with a valid certificate has all permissions
-    TrustFile* clients = nullptr;  // checks clients' certificates; null: they need none
+    std::string auth_file;           // empty: every caller with a valid certificate has all permissions
+    const Trust* clients = nullptr;  // checks clients' certificates; null: they need none
   };
 
   // INVALID_ARGUMENT: the auth file can't be read or has an error; the message names the line. `clients` outlives this.
@@ -75,6 +75,8 @@ class Access {
 
   // Reads the file again if it has changed. A file with errors changes nothing and is logged once.
   void Reload();
+  // Whether the last Reload found a file that it can't use. Only for the thread that calls Reload.
+  bool reload_failed() const { return reload_failed_; }
 
  private:
   Access(const Options& options, std::shared_ptr<const AuthTable> table, WatchedFile file);
@@ -86,6 +88,7 @@ class Access {
 
   const Options options_;
   WatchedFile file_;
+  bool reload_failed_ = false;
   mutable std::mutex mutex_;
   std::shared_ptr<const AuthTable> table_;  // guarded by mutex_; null without a file
 };

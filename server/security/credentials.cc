@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "server/security/tls_in_use.h"
 
 // New versions of gRPC deprecate the only way to watch certificate files that version 1.51 has.
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
@@ -68,10 +69,11 @@ std::shared_ptr<grpc::ServerCredentials> MakeServerCredentials(const Provider& p
 
 }  // namespace
 
-std::shared_ptr<grpc::ServerCredentials> ServerCredentialsFor(const TlsFiles& files, const TrustFile* clients) {
-  if (clients == nullptr) return MakeServerCredentials(MakeProvider(files), nullptr);
-  return MakeServerCredentials(MakeProvider(files), [clients](const CertificateText& certificate) {
-    return clients->Verify(certificate, Role::kClient).status();
+std::shared_ptr<grpc::ServerCredentials> ServerCredentialsFor(const TlsInUse* tls) {
+  const TlsFiles& files = tls->files_for_grpc();
+  if (files.authorities.empty()) return MakeServerCredentials(MakeProvider(files), nullptr);
+  return MakeServerCredentials(MakeProvider(files), [tls](const CertificateText& certificate) {
+    return tls->Verify(certificate, Role::kClient).status();
   });
 }
 
@@ -84,22 +86,7 @@ CertificateText CertificateOf(const grpc::AuthContext& context) {
   return text;
 }
 
-absl::StatusOr<std::unique_ptr<PeerSecurity>> PeerSecurity::Open(const TlsFiles& files, NodeId self) {
-  const absl::StatusOr<CertificateNames> own = CheckKeyPair(files.certificate, files.key, "--peer_tls");
-  if (!own.ok()) return own.status();
-  if (const std::optional<NodeId> node = NodeOf(*own); node != self) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("--peer_tls_cert ", files.certificate, ": this certificate is ",
-                     node.has_value() ? absl::StrCat("for node ", ToInt(*node)) : "for no node", ", but this is node ",
-                     ToInt(self), ": it must contain the URI spiffe://fila/node/", ToInt(self)));
-  }
-  absl::StatusOr<std::unique_ptr<TrustFile>> trust = TrustFile::Open(files.authorities, "--peer_tls_ca");
-  if (!trust.ok()) return trust.status();
-  return std::unique_ptr<PeerSecurity>(new PeerSecurity(files, *std::move(trust)));
-}
-
-PeerSecurity::PeerSecurity(const TlsFiles& files, std::unique_ptr<TrustFile> trust)
-    : provider_(MakeProvider(files)), trust_(std::move(trust)) {}
+PeerSecurity::PeerSecurity(const TlsInUse* tls) : provider_(MakeProvider(tls->files_for_grpc())), trust_(tls) {}
 
 std::shared_ptr<grpc::ServerCredentials> PeerSecurity::server_credentials() const {
   return MakeServerCredentials(

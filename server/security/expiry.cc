@@ -8,7 +8,6 @@
 
 #include "common/log.h"
 #include "common/quoted.h"
-#include "server/security/certificate.h"
 #include "server/security/openssl_types.h"
 
 namespace fila::security {
@@ -36,31 +35,21 @@ absl::Time FirstExpiry(absl::string_view pem) {
   return first;
 }
 
-void Expiry::Watch(std::string setting, const std::string& path) {
-  if (path.empty()) return;
+void Expiry::Check(const LoadedFile& loaded, absl::Time now) {
   const std::lock_guard lock(mutex_);
-  files_.push_back({.setting = std::move(setting), .file = WatchedFile(path, kPemFileBytesMax)});
-}
-
-void Expiry::Check(absl::Time now) {
-  const std::lock_guard lock(mutex_);
-  for (File& file : files_) {
-    if (const std::optional<absl::StatusOr<std::string>> text = file.file.ReadIfChanged(); text && text->ok()) {
-      file.expires = FirstExpiry(**text);
-      file.warned = absl::InfinitePast();
-    }
-    if (file.expires > now + kExpiryWarning || now < file.warned + kWarnAgain) continue;
-    file.warned = now;
-    LOG(WARNING) << "certificate_expires at=" << absl::FormatTime(absl::RFC3339_sec, file.expires, absl::UTCTimeZone())
-                 << " setting=" << file.setting << " file=" << Quoted(file.file.path());
-  }
+  File& file = files_[loaded.setting];
+  if (file.pem != loaded.pem) file = {.pem = loaded.pem, .expires = FirstExpiry(loaded.pem)};
+  if (file.expires > now + kExpiryWarning || now < file.warned + kWarnAgain) return;
+  file.warned = now;
+  LOG(WARNING) << "certificate_expires at=" << absl::FormatTime(absl::RFC3339_sec, file.expires, absl::UTCTimeZone())
+               << " setting=" << loaded.setting << " file=" << Quoted(loaded.path);
 }
 
 std::vector<std::pair<std::string, absl::Time>> Expiry::Read() const {
   const std::lock_guard lock(mutex_);
   std::vector<std::pair<std::string, absl::Time>> read;
-  for (const File& file : files_) {
-    if (file.expires != absl::InfiniteFuture()) read.emplace_back(file.setting, file.expires);
+  for (const auto& [setting, file] : files_) {
+    if (file.expires != absl::InfiniteFuture()) read.emplace_back(setting, file.expires);
   }
   return read;
 }

@@ -2,6 +2,7 @@
 #ifndef FILA_SERVER_SECURITY_EXPIRY_H_
 #define FILA_SERVER_SECURITY_EXPIRY_H_
 
+#include <map>
 #include <mutex>
 #include <string>
 #include <utility>
@@ -9,7 +10,7 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "server/security/watched_file.h"
+#include "server/security/tls_loader.h"
 
 namespace fila::security {
 
@@ -19,26 +20,23 @@ inline constexpr absl::Duration kExpiryWarning = absl::Hours(30 * 24);
 // When the first of the certificates and revocation lists in `pem` expires; InfiniteFuture if none does.
 absl::Time FirstExpiry(absl::string_view pem);
 
-// Watches a node's files of certificates. Thread-safe.
+// Watches the certificates that a node uses. Thread-safe.
 class Expiry {
  public:
-  // `path` may be empty: then there is nothing to watch.
-  void Watch(std::string setting, const std::string& path);
-  // Reads the files that have changed, and logs a warning for those that expire soon: once a day, and after a change.
-  void Check(absl::Time now);
-  // When the first certificate in the file of each setting expires, as of the last Check.
+  // Logs a warning if what is in use expires soon: once a day, and after a change.
+  void Check(const LoadedFile& loaded, absl::Time now);
+  // When the first certificate of each setting expires, as of the last Check.
   std::vector<std::pair<std::string, absl::Time>> Read() const;
 
  private:
   struct File {
-    std::string setting;
-    WatchedFile file;
+    std::string pem;
     absl::Time expires = absl::InfiniteFuture();
     absl::Time warned = absl::InfinitePast();
   };
 
   mutable std::mutex mutex_;
-  std::vector<File> files_;  // guarded by mutex_
+  std::map<std::string, File> files_;  // by setting; guarded by mutex_
 };
 
 }  // namespace fila::security

@@ -6,39 +6,37 @@ namespace fila::security {
 
 absl::StatusOr<std::unique_ptr<Security>> Security::Open(const SecurityOptions& options) {
   std::unique_ptr<Security> security(new Security(options));
-  if (!options.tls.certificate.empty()) {
-    const absl::StatusOr<CertificateNames> own = CheckKeyPair(options.tls.certificate, options.tls.key, "--tls");
-    if (!own.ok()) return own.status();
-  }
-  if (!options.tls.authorities.empty()) {
-    absl::StatusOr<std::unique_ptr<TrustFile>> clients = TrustFile::Open(options.tls.authorities, "--tls_ca");
-    if (!clients.ok()) return clients.status();
-    security->clients_ = *std::move(clients);
-  }
-  if (security->clients_ != nullptr || !options.auth_file.empty()) {
-    absl::StatusOr<std::unique_ptr<Access>> access =
-        Access::Open({.auth_file = options.auth_file, .clients = security->clients_.get()});
+  absl::StatusOr<std::unique_ptr<TlsLoader>> tls =
+      TlsLoader::Open({.self = options.self, .clients = options.tls, .peers = options.peer_tls});
+  if (!tls.ok()) return tls.status();
+  security->tls_ = *std::move(tls);
+  const Trust* clients = options.tls.authorities.empty() ? nullptr : security->client_tls();
+  if (clients != nullptr || !options.auth_file.empty()) {
+    absl::StatusOr<std::unique_ptr<Access>> access = Access::Open({.auth_file = options.auth_file, .clients = clients});
     if (!access.ok()) return access.status();
     security->access_ = *std::move(access);
   }
-  if (!options.peer_tls.certificate.empty()) {
-    absl::StatusOr<std::unique_ptr<PeerSecurity>> peers = PeerSecurity::Open(options.peer_tls, options.self);
-    if (!peers.ok()) return peers.status();
-    security->peers_ = *std::move(peers);
-  }
-  security->expiry_.Watch("tls_cert", options.tls.certificate);
-  security->expiry_.Watch("tls_ca", options.tls.authorities);
-  security->expiry_.Watch("peer_tls_cert", options.peer_tls.certificate);
-  security->expiry_.Watch("peer_tls_ca", options.peer_tls.authorities);
-  security->expiry_.Check(absl::Now());
+  if (const TlsInUse* peers = security->tls_->peers()) security->peers_ = std::make_unique<PeerSecurity>(peers);
+  security->NoteFiles();
   return security;
+}
+
+void Security::NoteFiles() {
+  for (const LoadedFile& file : tls_->files()) {
+    expiry_.Check(file, absl::Now());
+    reloads_.Note(file.setting, file.problem.message());
+  }
+  if (options_.auth_file.empty()) return;
+  // The reason can quote the file, and every caller can read the status.
+  const std::string problem = "--auth_file " + options_.auth_file + ": see `auth_file_unchanged` in the node's log";
+  reloads_.Note("auth_file", access_->reload_failed() ? problem : "");
 }
 
 Security::~Security() { Stop(); }
 
 std::shared_ptr<grpc::ServerCredentials> Security::client_credentials() const {
   if (options_.tls.certificate.empty()) return nullptr;
-  return ServerCredentialsFor(options_.tls, clients_.get());
+  return ServerCredentialsFor(client_tls());
 }
 
 void Security::Watch(std::function<void()> recheck) {
@@ -50,10 +48,9 @@ void Security::Run(const std::function<void()>& recheck) {
   std::unique_lock lock(mutex_);
   while (!changed_.wait_for(lock, absl::ToChronoMilliseconds(kRecheckInterval), [this] { return stopping_; })) {
     lock.unlock();
-    if (clients_ != nullptr) clients_->Reload();
+    tls_->Reload();
     if (access_ != nullptr) access_->Reload();
-    if (peers_ != nullptr) peers_->Reload();
-    expiry_.Check(absl::Now());
+    NoteFiles();
     recheck();
     lock.lock();
   }

@@ -16,7 +16,8 @@
 #include "server/security/access.h"
 #include "server/security/credentials.h"
 #include "server/security/expiry.h"
-#include "server/security/trust.h"
+#include "server/security/reload_report.h"
+#include "server/security/tls_loader.h"
 
 namespace fila::security {
 
@@ -44,9 +45,12 @@ class Security {
   const PeerSecurity* peers() const { return peers_.get(); }
   // For connections from clients; null: plain text.
   std::shared_ptr<grpc::ServerCredentials> client_credentials() const;
+  const TlsInUse* client_tls() const { return tls_->clients(); }
 
   // When the node's certificates expire.
   const Expiry& expiry() const { return expiry_; }
+  // Which changed files are not in use.
+  const ReloadReport& reloads() const { return reloads_; }
 
   // Starts a thread that reads the files every kRecheckInterval and then calls `recheck`. It does so even if no file
   // has changed, because certificates expire. Call this once.
@@ -58,12 +62,15 @@ class Security {
   explicit Security(const SecurityOptions& options) : options_(options) {}
 
   void Run(const std::function<void()>& recheck);
+  // Updates expiry_ and reloads_.
+  void NoteFiles();
 
   const SecurityOptions options_;
-  std::unique_ptr<TrustFile> clients_;  // null: clients need no certificate
+  std::unique_ptr<TlsLoader> tls_;
   std::unique_ptr<Access> access_;
   std::unique_ptr<PeerSecurity> peers_;
   Expiry expiry_;
+  ReloadReport reloads_;
   std::mutex mutex_;
   std::condition_variable changed_;
   bool stopping_ = false;

@@ -4,12 +4,13 @@
 #include <openssl/pem.h>
 #include <openssl/sha.h>
 
+#include <mutex>
+#include <string>
 #include <unordered_map>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/log.h"
-#include "common/quoted.h"
 #include "server/security/names_of.h"
 #include "server/security/openssl_types.h"
 
@@ -117,40 +118,8 @@ absl::StatusOr<std::shared_ptr<const Trust>> Trust::Parse(absl::string_view pem)
   return std::make_shared<const OpensslTrust>(std::move(store));
 }
 
-TrustFile::TrustFile(WatchedFile file, std::shared_ptr<const Trust> trust)
-    : file_(std::move(file)), trust_(std::move(trust)) {}
-
-absl::StatusOr<std::unique_ptr<TrustFile>> TrustFile::Open(const std::string& path, absl::string_view flag) {
-  WatchedFile file(path, kPemFileBytesMax);
-  absl::StatusOr<std::string> text = file.Read();
-  absl::StatusOr<std::shared_ptr<const Trust>> trust = text.ok() ? Trust::Parse(*text) : text.status();
-  if (!trust.ok()) {
-    return absl::InvalidArgumentError(absl::StrCat(flag, " ", path, ": this file ", trust.status().message()));
-  }
-  return std::unique_ptr<TrustFile>(new TrustFile(std::move(file), *std::move(trust)));
-}
-
-absl::StatusOr<CertificateNames> TrustFile::Verify(const CertificateText& text, Role role) const {
-  std::shared_ptr<const Trust> trust;
-  {
-    const std::lock_guard lock(mutex_);
-    trust = trust_;
-  }
-  return trust->Verify(text, role);
-}
-
-void TrustFile::Reload() {
-  const std::optional<absl::StatusOr<std::string>> text = file_.ReadIfChanged();
-  if (!text.has_value()) return;
-  absl::StatusOr<std::shared_ptr<const Trust>> trust = text->ok() ? Trust::Parse(**text) : text->status();
-  if (!trust.ok()) {
-    LOG(ERROR) << "authorities_unchanged file=" << Quoted(file_.path())
-               << " reason=" << Quoted(absl::StrCat("it ", trust.status().message()));
-    return;
-  }
-  const std::lock_guard lock(mutex_);
-  trust_ = *std::move(trust);
-  LOG(INFO) << "authorities_read file=" << Quoted(file_.path());
+bool IsRevocation(const absl::Status& verdict) {
+  return absl::EndsWith(verdict.message(), X509_verify_cert_error_string(X509_V_ERR_CERT_REVOKED));
 }
 
 }  // namespace fila::security

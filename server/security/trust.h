@@ -6,14 +6,11 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
-#include <mutex>
-#include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "server/security/certificate.h"
-#include "server/security/watched_file.h"
 
 namespace fila::security {
 
@@ -29,7 +26,7 @@ enum class Role : uint8_t { kClient, kServer };
 // How long a positive result is cached. Checking signatures takes 0.1 ms, and each call needs a check.
 inline constexpr std::chrono::seconds kVerdictAge{5};
 
-// The authorities and revocation lists in one version of a file. Thread-safe.
+// A set of authorities and revocation lists. Thread-safe.
 class Trust {
  public:
   virtual ~Trust() = default;
@@ -44,24 +41,8 @@ class Trust {
   virtual absl::StatusOr<CertificateNames> Verify(const CertificateText& text, Role role) const = 0;
 };
 
-// A file of authorities that is read again when it changes. Thread-safe.
-class TrustFile {
- public:
-  // INVALID_ARGUMENT: the file can't be read or has the wrong content; the message begins with `flag`.
-  static absl::StatusOr<std::unique_ptr<TrustFile>> Open(const std::string& path, absl::string_view flag);
-
-  // Checks the certificate with the current version of the file.
-  absl::StatusOr<CertificateNames> Verify(const CertificateText& text, Role role) const;
-  // Reads the file again if it has changed. A file with errors changes nothing and is logged once.
-  void Reload();
-
- private:
-  TrustFile(WatchedFile file, std::shared_ptr<const Trust> trust);
-
-  WatchedFile file_;
-  mutable std::mutex mutex_;
-  std::shared_ptr<const Trust> trust_;  // guarded by mutex_
-};
+// Whether Trust::Verify has failed because a certificate is revoked.
+bool IsRevocation(const absl::Status& verdict);
 
 }  // namespace fila::security
 

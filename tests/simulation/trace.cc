@@ -135,6 +135,7 @@ std::string Describe(const replica::Event& event) {
           [](const StoreLag& e) { return std::string(e.behind ? "store behind" : "store caught up"); },
           [](const DiskSpace& e) { return std::string(e.low ? "disk low" : "disk enough"); },
           [](const Drained&) { return std::string("drained"); },
+          [](const ReloadProblems& e) { return absl::StrCat(e.problems.size(), " reload problems"); },
           [](const Leave& e) { return absl::StrCat("leave #", e.ticket); },
           [](const Stop&) { return std::string("stop"); },
       },

@@ -102,7 +102,7 @@ KeyPair CertificateAuthority::Issue(const CertificateWish& wish) {
   EVP_PKEY* key = EVP_EC_gen("P-256");
   Require(key != nullptr, "key");
   // Out of date: both ends lie in the past.
-  const long from = wish.seconds < 0 ? wish.seconds - kHour : -kHour;
+  const long from = wish.seconds < 0 ? wish.seconds - kHour : wish.starts_in_seconds;
   X509* certificate = Draft(key, state_->serial++, wish.common_name, from, wish.seconds);
   X509_set_issuer_name(certificate, X509_get_subject_name(state_->certificate));
   std::string names;

@@ -18,9 +18,10 @@ struct KeyPair {
 struct CertificateWish {
   std::string common_name = "somebody";
   std::vector<std::string> names = {};  // as OpenSSL writes them: "DNS:localhost", "IP:127.0.0.1", "URI:spiffe://…"
-  int seconds = 24 * 3600;              // valid from an hour ago for so long from now; below 0: out of date
+  int seconds = 24 * 3600;              // valid for so long from now; below 0: out of date
   bool for_clients = true;              // extended key usage; with neither it has none
   bool for_servers = true;
+  int starts_in_seconds = -3600;
 };
 
 // An authority that signs certificates and revokes them. One thread. A failure ends the process: a test can't go on.

@@ -15,6 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "server/http/http_server.h"
+#include "server/security/tls_loader.h"
 #include "tests/support/certificates.h"
 #include "tests/support/line_socket.h"
 
@@ -47,9 +48,8 @@ class HttpTls : public ::testing::Test {
   std::string Path(const std::string& name) const { return directory_ + "/" + name; }
 
   void Serve(const std::string& authorities = "") {
-    auto server = HttpServer::Listen(
-        {.host = "127.0.0.1",
-         .tls = {.certificate = Path("server.pem"), .key = Path("server.key"), .authorities = authorities}});
+    loader_ = security::TlsLoader::Open({.clients = {Path("server.pem"), Path("server.key"), authorities}}).value();
+    auto server = HttpServer::Listen({.host = "127.0.0.1", .tls = loader_->clients()});
     ASSERT_TRUE(server.ok()) << server.status();
     server_ = *std::move(server);
     server_->Start({{"/page", Page([](const Request& request) {
@@ -95,6 +95,7 @@ class HttpTls : public ::testing::Test {
   }
 
   CertificateAuthority authority_{"http"};
+  std::unique_ptr<security::TlsLoader> loader_;
   std::unique_ptr<HttpServer> server_;
 
  private:
@@ -146,19 +147,19 @@ TEST_F(HttpTls, ANewCertificateIsUsedWithoutARestartAndABadOneIsIgnored) {
   EXPECT_NE(Get("", &name), "");
   EXPECT_EQ(name, "first");
   WriteFile(Path("server.pem"), "no certificate");
-  const absl::Time until = absl::Now() + absl::Seconds(20);
-  while (absl::Now() < until - absl::Seconds(18)) EXPECT_NE(Get("", &name), "") << "the old one is kept";
+  loader_->Reload();
+  EXPECT_NE(Get("", &name), "") << "the old one is kept";
   EXPECT_EQ(name, "first");
   WriteKeyPair(Path("server"), authority_.Issue({.common_name = "second", .names = {"IP:127.0.0.1"}}));
-  while (name != "second" && absl::Now() < until) EXPECT_NE(Get("", &name), "");
+  loader_->Reload();
+  EXPECT_NE(Get("", &name), "");
   EXPECT_EQ(name, "second");
 }
 
 TEST_F(HttpTls, FilesThatDoNotMatchAreReportedBeforeAnythingListens) {
   WriteKeyPair(Path("other"), authority_.Issue({}));
-  const auto server = HttpServer::Listen(
-      {.host = "127.0.0.1", .tls = {.certificate = Path("server.pem"), .key = Path("other.key"), .authorities = ""}});
-  EXPECT_THAT(server.status().message(), HasSubstr("--tls_key"));
+  const auto loader = security::TlsLoader::Open({.clients = {Path("server.pem"), Path("other.key"), ""}});
+  EXPECT_THAT(loader.status().message(), HasSubstr("--tls_key"));
 }
 
 }  // namespace

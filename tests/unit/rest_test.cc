@@ -351,8 +351,7 @@ class RestAuthorization : public RestTest {
                                         << "\"]\nenqueue = [\"mail\"]\n"
                                         << "[[caller]]\nname = \"by-certificate\"\ncertificates = "
                                            "[\"spiffe://fila/client/worker\"]\nenqueue = [\"*\"]\n";
-    test::WriteFile(path_ + "/ca.pem", authority_.pem());
-    trust_ = security::TrustFile::Open(path_ + "/ca.pem", "--tls_ca").value();
+    trust_ = security::Trust::Parse(authority_.pem()).value();
     access_ = security::Access::Open(
                   {.auth_file = path_ + "/auth.toml", .clients = needs_certificates_ ? trust_.get() : nullptr})
                   .value();
@@ -367,7 +366,7 @@ class RestAuthorization : public RestTest {
 
   bool needs_certificates_ = false;  // set it before SetUp
   test::CertificateAuthority authority_{"rest"};
-  std::unique_ptr<security::TrustFile> trust_;
+  std::shared_ptr<const security::Trust> trust_;
   std::unique_ptr<security::Access> access_;
   std::string path_;
 };

@@ -41,22 +41,29 @@ class SecurityTest : public ::testing::Test {
     return Path(name);
   }
 
-  std::unique_ptr<TrustFile> Trusting(const std::string& pem) {
-    return std::move(TrustFile::Open(File("ca.pem", pem), "--tls_ca")).value();
+  absl::StatusOr<std::unique_ptr<TlsLoader>> OpenForClients() const {
+    return TlsLoader::Open({.clients = {Path("own.pem"), Path("own.key"), Path("ca.pem")}});
+  }
+  const Trust* Trusting(const std::string& pem) {
+    File("ca.pem", pem);
+    WriteKeyPair(Path("own"), authority_.Issue({}));
+    loader_ = OpenForClients().value();
+    return loader_->clients();
   }
 
+  std::unique_ptr<TlsLoader> loader_;
   CertificateAuthority authority_{"one"};
 
  private:
   const std::string directory_;
 };
 
-absl::Status Verdict(const TrustFile& trust, const KeyPair& pair, Role role = Role::kClient) {
+absl::Status Verdict(const Trust& trust, const KeyPair& pair, Role role = Role::kClient) {
   return trust.Verify({.leaf = pair.certificate, .chain = pair.certificate}, role).status();
 }
 
 TEST_F(SecurityTest, ACertificateIsValidIfATrustedAuthorityIssuedIt) {
-  const auto trust = Trusting(authority_.pem());
+  const Trust* trust = Trusting(authority_.pem());
   CertificateAuthority other("one");  // the same name, another key
   EXPECT_TRUE(Verdict(*trust, authority_.Issue({})).ok());
   EXPECT_TRUE(absl::IsUnauthenticated(Verdict(*trust, other.Issue({}))));
@@ -66,7 +73,7 @@ TEST_F(SecurityTest, ACertificateIsValidIfATrustedAuthorityIssuedIt) {
 }
 
 TEST_F(SecurityTest, AServerCertificateIsNotValidForAClient) {
-  const auto trust = Trusting(authority_.pem());
+  const Trust* trust = Trusting(authority_.pem());
   const KeyPair server = authority_.Issue({.for_clients = false});
   EXPECT_TRUE(Verdict(*trust, server, Role::kServer).ok());
   EXPECT_FALSE(Verdict(*trust, server, Role::kClient).ok());
@@ -77,10 +84,10 @@ TEST_F(SecurityTest, ARevokedCertificateIsNoLongerValid) {
   const KeyPair kept = authority_.Issue({});
   const KeyPair revoked = authority_.Issue({});
   const KeyPair others = other.Issue({});
-  const auto trust = Trusting(authority_.pem() + other.pem());
+  const Trust* trust = Trusting(authority_.pem() + other.pem());
   EXPECT_TRUE(Verdict(*trust, revoked).ok());
   File("ca.pem", authority_.pem() + other.pem() + authority_.Revoke(revoked));
-  trust->Reload();
+  loader_->Reload();
   EXPECT_THAT(Verdict(*trust, revoked).message(), HasSubstr("revoked"));
   EXPECT_TRUE(Verdict(*trust, kept).ok());
   EXPECT_TRUE(Verdict(*trust, others).ok()) << "its authority has no list";
@@ -89,10 +96,10 @@ TEST_F(SecurityTest, ARevokedCertificateIsNoLongerValid) {
 // Otherwise an attacker could undo later revocations by keeping the list from being renewed.
 TEST_F(SecurityTest, AnAuthorityWithAnExpiredRevocationListIsNotTrusted) {
   const KeyPair kept = authority_.Issue({});
-  const auto trust = Trusting(authority_.pem() + authority_.Revoke(authority_.Issue({}), -60));
+  const Trust* trust = Trusting(authority_.pem() + authority_.Revoke(authority_.Issue({}), -60));
   EXPECT_THAT(Verdict(*trust, kept).message(), HasSubstr("CRL has expired"));
   File("ca.pem", authority_.pem() + authority_.Revoke(authority_.Issue({})));
-  trust->Reload();
+  loader_->Reload();
   EXPECT_TRUE(Verdict(*trust, kept).ok());
 }
 
@@ -125,30 +132,28 @@ TEST_F(SecurityTest, TheFirstCertificateOrListToExpireCounts) {
 TEST_F(SecurityTest, ANodeWarnsOnceADayBeforeItsCertificateExpires) {
   const absl::Time now = absl::Now();
   Expiry expiry;
-  expiry.Watch("tls_cert", File("node.pem", authority_.Issue({.seconds = 3600}).certificate));
-  expiry.Watch("tls_ca", "");
+  LoadedFile file{.setting = "tls_cert", .pem = authority_.Issue({.seconds = 3600}).certificate};
   Warnings warnings;
-  expiry.Check(now - kExpiryWarning);
+  expiry.Check(file, now - kExpiryWarning);
   EXPECT_EQ(warnings.count, 0);
-  for (const int hours : {0, 1, 23, 24, 25}) expiry.Check(now + absl::Hours(hours));
+  for (const int hours : {0, 1, 23, 24, 25}) expiry.Check(file, now + absl::Hours(hours));
   EXPECT_EQ(warnings.count, 2);
   ASSERT_EQ(expiry.Read().size(), 1U);
   const absl::Time before = expiry.Read().front().second;
-  File("node.pem", authority_.Issue({}).certificate);
-  expiry.Check(now + absl::Hours(26));
+  file.pem = authority_.Issue({}).certificate;
+  expiry.Check(file, now + absl::Hours(26));
   EXPECT_EQ(warnings.count, 3);
   EXPECT_GT(expiry.Read().front().second, before);
 }
 
 TEST_F(SecurityTest, AnInvalidFileChangesNothing) {
-  const auto trust = Trusting(authority_.pem());
+  const Trust* trust = Trusting(authority_.pem());
   const KeyPair pair = authority_.Issue({});
   for (const char* wrong : {"", "nonsense", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"}) {
     File("ca.pem", wrong);
-    trust->Reload();
+    loader_->Reload();
     EXPECT_TRUE(Verdict(*trust, pair).ok()) << wrong;
-    EXPECT_THAT(TrustFile::Open(Path("ca.pem"), "--tls_ca").status().message(),
-                AllOf(HasSubstr("--tls_ca"), HasSubstr("ca.pem")));
+    EXPECT_THAT(OpenForClients().status().message(), AllOf(HasSubstr("--tls_ca"), HasSubstr("ca.pem")));
   }
 }
 
@@ -168,13 +173,13 @@ TEST_F(SecurityTest, TheCertificateMustBelongToThisNode) {
   WriteKeyPair(Path("node"), pair);
   TlsFiles files{
       .certificate = Path("node.pem"), .key = Path("node.key"), .authorities = File("ca.pem", authority_.pem())};
-  EXPECT_TRUE(PeerSecurity::Open(files, NodeId{7}).ok());
-  EXPECT_THAT(PeerSecurity::Open(files, NodeId{8}).status().message(),
+  EXPECT_TRUE(TlsLoader::Open({.self = NodeId{7}, .peers = files}).ok());
+  EXPECT_THAT(TlsLoader::Open({.self = NodeId{8}, .peers = files}).status().message(),
               AllOf(HasSubstr("node 7"), HasSubstr("spiffe://fila/node/8")));
   files.key = File("other.key", authority_.IssueNode(7).key);
-  EXPECT_THAT(PeerSecurity::Open(files, NodeId{7}).status().message(), HasSubstr("--peer_tls_key"));
+  EXPECT_THAT(TlsLoader::Open({.self = NodeId{7}, .peers = files}).status().message(), HasSubstr("--peer_tls_key"));
   files.key = Path("missing.key");
-  EXPECT_THAT(PeerSecurity::Open(files, NodeId{7}).status().message(), HasSubstr("missing.key"));
+  EXPECT_THAT(TlsLoader::Open({.self = NodeId{7}, .peers = files}).status().message(), HasSubstr("missing.key"));
 }
 
 constexpr char kToken[] = "secret-of-billing";
@@ -225,9 +230,8 @@ TEST_F(SecurityTest, ACallerWithoutCredentialsIsAnonymous) {
 }
 
 TEST_F(SecurityTest, ACertificateNamesACallerUnlessATokenDoes) {
-  const auto trust = Trusting(authority_.pem());
-  const auto access =
-      std::move(Access::Open({.auth_file = File("auth.toml", TwoCallers()), .clients = trust.get()})).value();
+  const Trust* trust = Trusting(authority_.pem());
+  const auto access = std::move(Access::Open({.auth_file = File("auth.toml", TwoCallers()), .clients = trust})).value();
   const KeyPair ops = authority_.Issue({.names = {"URI:spiffe://fila/client/ops"}});
   const KeyPair unknown = authority_.Issue({});
   const auto proof = [](const KeyPair& pair, const char* authorization = "") {
@@ -243,8 +247,8 @@ TEST_F(SecurityTest, ACertificateNamesACallerUnlessATokenDoes) {
 }
 
 TEST_F(SecurityTest, WithoutAFileAValidCertificateAllowsEverything) {
-  const auto trust = Trusting(authority_.pem());
-  const auto access = std::move(Access::Open({.auth_file = "", .clients = trust.get()})).value();
+  const Trust* trust = Trusting(authority_.pem());
+  const auto access = std::move(Access::Open({.auth_file = "", .clients = trust})).value();
   const KeyPair pair = authority_.Issue({});
   absl::StatusOr<Caller> caller =
       access->Authenticate({.authorization = "", .certificate = {.leaf = pair.certificate}});
@@ -252,7 +256,7 @@ TEST_F(SecurityTest, WithoutAFileAValidCertificateAllowsEverything) {
   EXPECT_TRUE(caller->MayEverywhere(Permission::kAdmin));
   EXPECT_FALSE(access->Authenticate({}).ok());
   File("ca.pem", authority_.pem() + authority_.Revoke(pair));
-  trust->Reload();
+  loader_->Reload();
   EXPECT_TRUE(absl::IsUnauthenticated(access->Recheck(&*caller)));
 }
 

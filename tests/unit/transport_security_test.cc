@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "server/security/tls_loader.h"
 #include "tests/support/certificates.h"
 #include "tests/unit/transport_fixture.h"
 
@@ -18,7 +19,7 @@ namespace fila::transport {
 namespace {
 
 using security::PeerSecurity;
-using security::TlsFiles;
+using security::TlsLoader;
 using test::CertificateAuthority;
 using test::KeyPair;
 using ::testing::HasSubstr;
@@ -37,23 +38,19 @@ class MeshSecurity : public ::testing::Test {
   std::unique_ptr<PeerSecurity> Showing(uint32_t id, const KeyPair& pair) {
     const std::string name = absl::StrCat("node", ++made_);
     test::WriteKeyPair(Path(name), pair);
-    return std::move(
-               PeerSecurity::Open(
-                   {.certificate = Path(name + ".pem"), .key = Path(name + ".key"), .authorities = Path("ca.pem")},
-                   NodeId{id}))
-        .value();
+    loaders_.push_back(
+        TlsLoader::Open({.self = NodeId{id}, .peers = {Path(name + ".pem"), Path(name + ".key"), Path("ca.pem")}})
+            .value());
+    return std::make_unique<PeerSecurity>(loaders_.back()->peers());
   }
 
-  // Credentials for a HandDialer that uses `pair`.
-  std::shared_ptr<grpc::ChannelCredentials> Dialing(const KeyPair& pair, uint32_t target) {
-    dialers_.push_back(Showing(ToInt(*security::NodeOf(NamesIn(pair))), pair));
+  // Credentials for a HandDialer that uses `pair`, which is for the node `id`.
+  std::shared_ptr<grpc::ChannelCredentials> Dialing(uint32_t id, const KeyPair& pair, uint32_t target) {
+    dialers_.push_back(Showing(id, pair));
     return dialers_.back()->ChannelCredentialsFor(NodeId{target});
   }
-  security::CertificateNames NamesIn(const KeyPair& pair) {
-    test::WriteKeyPair(Path("read"), pair);
-    return security::CheckKeyPair(Path("read.pem"), Path("read.key"), "--tls").value();
-  }
 
+  std::vector<std::unique_ptr<TlsLoader>> loaders_;  // one for each call of Showing
   CertificateAuthority authority_{"peers"};
 
  private:
@@ -82,7 +79,7 @@ TEST_F(MeshSecurity, APeerThatClaimsAnotherIdIsRefused) {
   const std::vector<std::string> addresses{FreeAddress(), FreeAddress(), FreeAddress()};
   const auto two = Showing(2, authority_.IssueNode(2));
   TestNode node2(2, addresses, "c1", two.get());
-  HandDialer dialer(addresses[1], Dialing(authority_.IssueNode(3), 2));
+  HandDialer dialer(addresses[1], Dialing(3, authority_.IssueNode(3), 2));
   EXPECT_TRUE(dialer.Write(HelloOf(1, 2, 3)));
   const grpc::Status end = dialer.Finish();
   EXPECT_EQ(end.error_code(), grpc::StatusCode::FAILED_PRECONDITION);
@@ -107,7 +104,7 @@ TEST_F(MeshSecurity, WithoutATrustedCertificateThereIsNoStream) {
   const std::vector<std::string> addresses{FreeAddress(), FreeAddress()};
   const auto two = Showing(2, authority_.IssueNode(2));
   TestNode node2(2, addresses, "c1", two.get());
-  for (const auto& credentials : {Dialing(strangers.IssueNode(1), 2), grpc::InsecureChannelCredentials(),
+  for (const auto& credentials : {Dialing(1, strangers.IssueNode(1), 2), grpc::InsecureChannelCredentials(),
                                   grpc::experimental::TlsCredentials({})}) {
     const auto stub = PeerService::NewStub(grpc::CreateChannel(addresses[1], credentials));
     grpc::ClientContext context;
@@ -125,7 +122,7 @@ TEST_F(MeshSecurity, ARevokedCertificateEndsTheStreamAndGetsNoNewOne) {
   TestNode node1(1, addresses, "c1", one.get()), node2(2, addresses, "c1", two.get());
   ASSERT_TRUE(node2.events.Await("connected 1"));
   test::WriteFile(Path("ca.pem"), authority_.pem() + authority_.Revoke(stolen));
-  two->Reload();
+  loaders_[1]->Reload();
   node2.mesh->Recheck();
   EXPECT_TRUE(node2.events.Await("disconnected 1"));
   EXPECT_THAT(node2.events.last_reason(), HasSubstr("revoked"));
@@ -141,7 +138,7 @@ TEST_F(MeshSecurity, ADialerEndsItsStreamIfThePeersCertificateIsRevoked) {
   TestNode node1(1, addresses, "c1", one.get()), node2(2, addresses, "c1", two.get());
   ASSERT_TRUE(node1.events.Await("connected 2"));
   test::WriteFile(Path("ca.pem"), authority_.pem() + authority_.Revoke(stolen));
-  one->Reload();
+  loaders_[0]->Reload();
   node1.mesh->Recheck();
   EXPECT_TRUE(node1.events.Await("disconnected 2"));
   EXPECT_TRUE(node1.events.Await("rejected 2"));

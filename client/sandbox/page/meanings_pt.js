@@ -94,6 +94,8 @@ const OF_EVENTS = {
       ["leu o disco", "Ele recuperou as tarefas das entradas que já tinha aplicado. As demais vêm depois."],
   task_requeued: ["devolveu {task}", "O lease venceu sem ack, então outro worker recebe a tarefa."],
   task_dead: ["desistiu de {task}", "A tarefa esgotou suas tentativas e virou uma dead letter."],
+  tasks_requeued: ["devolveu mais {count}", "Venceram leases demais para mostrar cada tarefa."],
+  tasks_dead: ["desistiu de mais {count}", "São dead letters demais para mostrar uma a uma."],
   request_cs: ["quer escrever", "Ricart e Agrawala: ele pede permissão a todos os nós."],
   reply_cs: ["autoriza o nó {to}", "Ele não quer escrever, ou seu pedido é mais recente."],
   mutex_deferred:

@@ -15,7 +15,7 @@ const SETTLE_MILLISECONDS = 250;
 // There are too many of these to tell a story.
 const TELLS_NOTHING = new Set([
   "time_sync", "flush_postponed", "request_cs", "reply_cs", "release_cs", "task_dead", "task_requeued", "route",
-  "tasks_recovered", "mutex_deferred"
+  "tasks_recovered", "mutex_deferred", "tasks_dead", "tasks_requeued"
 ]);
 // A node that has one of these has set its Lamport clock by the others.
 const IN_TOUCH = new Set(["message_received", "leader_announce_received", "election_win"]);

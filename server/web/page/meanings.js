@@ -146,6 +146,8 @@ export const EVENTS = {
   ],
   task_requeued: ["commit", 18, "returned {task}", "Its lease expired without an ack, so another worker gets it."],
   task_dead: ["commit", 18, "gave up {task}", "The task has used up its attempts, and is a dead letter."],
+  tasks_requeued: ["commit", 18, "returned {count} more", "Too many leases expired to show each task."],
+  tasks_dead: ["commit", 18, "gave up {count} more", "Too many tasks became dead letters to show each one."],
   request_cs: ["mutex", 13, "wants to write", "Ricart and Agrawala: it asks every node for permission."],
   reply_cs: ["mutex", 13, "permits node {to}", "It does not want to write, or its own request is younger."],
   mutex_deferred:
