@@ -6,10 +6,14 @@ namespace {
 // Limits how many heartbeats without an echo are remembered. Reads send extra ones, so only this many are noted per
 // timeout. The oldest noted is then always one whose echo would still prove the link.
 constexpr int kNotedPerTimeout = 32;
-constexpr size_t kUnechoedMax = 2 * kNotedPerTimeout;
+// In timeouts: how long a heartbeat may wait in the buffers of a full link.
+constexpr int kQueuedMax = 8;
+constexpr size_t kUnechoedMax = (kQueuedMax + 1) * kNotedPerTimeout;
 // On a busy machine, echoes can stop a while before a dead peer's stream breaks. The stream of a cut link breaks later
 // than this, when the transport's ping times out.
 constexpr absl::Duration kFalteringMax = absl::Milliseconds(1500);
+// Bridges the pauses between the batches of one bulk load.
+constexpr absl::Duration kCountsAsFullFor = absl::Seconds(1);
 
 }  // namespace
 
@@ -57,12 +61,23 @@ bool HeartbeatMonitor::HeardHeartbeat(NodeId id, const Beat& beat, absl::Time no
     peer.their_sequence = peer.their_direct_sequence = 0;
   }
   if (came == Came::kDirectly) peer.their_direct_sequence = std::max(peer.their_direct_sequence, beat.sequence);
+  // Rule 24: as long as echoes keep coming, this process was not paused, so late ones only show that the link is busy.
+  const absl::Duration age_max = options_.timeout * (now <= peer.link.newest() + options_.timeout ? kQueuedMax : 1);
   // Ignore echoes of heartbeats that were never sent.
-  if (const uint64_t echo = Echoed(beat); echo <= peer.sequence) peer.link.Heard(echo, now, options_.timeout);
+  if (const uint64_t echo = Echoed(beat); echo <= peer.sequence) peer.link.Heard(echo, now, age_max);
   if (const uint64_t echo = DirectlyEchoed(beat); echo <= peer.sequence) peer.direct.Heard(echo, now, options_.timeout);
   if (beat.sequence <= peer.their_sequence) return false;
   peer.their_sequence = beat.sequence;
   return true;
+}
+
+void HeartbeatMonitor::OnTraffic(const PeerTraffic& traffic, absl::Time now) {
+  Peer& peer = peers_.at(traffic.peer);
+  // A receipt alone is no sign of life: the transport of a node that hangs still sends those.
+  if (traffic.arriving) peer.heard_at = now;
+  peer.link.Proven(now);
+  peer.direct.Proven(now);
+  if (traffic.full) full_until_ = now + kCountsAsFullFor;
 }
 
 void HeartbeatMonitor::Connected(NodeId id, absl::Time now) {

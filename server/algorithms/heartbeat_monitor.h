@@ -16,6 +16,7 @@
 
 #include "absl/time/time.h"
 #include "common/ids.h"
+#include "common/peer_traffic.h"
 
 namespace fila {
 
@@ -62,6 +63,10 @@ class HeartbeatMonitor {
   // Only an echo proves that the link works both ways. Returns false if a heartbeat from the same life that is as new
   // came before.
   bool HeardHeartbeat(NodeId peer, const Beat& beat, absl::Time now, Came came);
+  // Rule 24: traffic proves the direct stream as an echo does, because heartbeats may wait behind it.
+  void OnTraffic(const PeerTraffic& traffic, absl::Time now);
+  // Whether the link to any peer was full a moment ago.
+  bool AnyLinkFull(absl::Time now) const { return now < full_until_; }
   // False if the peer's last heartbeat came from another life.
   bool IsLife(NodeId peer, uint64_t life) const { return peers_.at(peer).their_life.value_or(life) == life; }
   // The heartbeat that `beat` echoes; 0 if it was sent by an earlier life of this node.
@@ -98,6 +103,7 @@ class HeartbeatMonitor {
    public:
     void Sent(uint64_t sequence, absl::Time now, absl::Duration timeout);
     void Heard(uint64_t echo, absl::Time now, absl::Duration timeout);
+    void Proven(absl::Time now) { newest_ = now; }
     absl::Time newest() const { return newest_; }
 
    private:
@@ -123,6 +129,7 @@ class HeartbeatMonitor {
   Options options_;
   absl::Duration direct_timeout_ = DirectTimeout(options_);
   std::map<NodeId, Peer> peers_;
+  absl::Time full_until_ = absl::InfinitePast();
 };
 
 }  // namespace fila

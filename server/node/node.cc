@@ -279,6 +279,10 @@ void Node::OnPeerDisconnected(NodeId peer) {
   inbox_.PushOwn(replica::PeerDisconnected{.peer = peer});
 }
 
+void Node::OnPeerTraffic(const PeerTraffic& traffic) {
+  inbox_.Push(Lane::kPeers, sizeof(traffic), {.event = traffic, .done = nullptr});
+}
+
 void Node::OnPeerRefusedConnection(NodeId peer) { inbox_.PushOwn(replica::PeerRefusedConnection{.peer = peer}); }
 
 void Node::OnPeerRejected(NodeId peer, const std::string& reason) {

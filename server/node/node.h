@@ -128,6 +128,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
 
   // transport::PeerEvents
   void OnPeerMessage(peer::v1::Envelope envelope) override;
+  void OnPeerTraffic(const PeerTraffic& traffic) override;
   void OnPeerConnected(NodeId peer, const std::string& advertised_address) override;
   void OnPeerDisconnected(NodeId peer) override;
   void OnPeerRefusedConnection(NodeId peer) override;

@@ -1,7 +1,7 @@
 fila_layer(NAME fila_replica
   SOURCES applying.cc candidate.cc configuration.cc configurations.cc core.cc durability.cc election.cc fetch.cc
     follower.cc formation.cc handover.cc heartbeats.cc journal_reads.cc leader.cc log.cc staging.cc state_copy.cc status.cc
-    time_sync.cc wire.cc
+    time_sync.cc traffic.cc wire.cc
     calls/admission.cc calls/batches.cc calls/call_table.cc calls/dequeues.cc calls/forwarding.cc calls/reads.cc
     calls/write_section.cc calls/sending_away.cc
     links/links.cc links/mailboxes.cc links/routing.cc

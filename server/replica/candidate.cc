@@ -226,7 +226,7 @@ void Replica::Impl::Establish() {
     peer.flow = Flow::kProbe;
     peer.read.reset();
     peer.answered_sequence = 0;
-    peer.sent_commit = 0;
+    peer.sent_commit = peer.caught_up_to = 0;
     peer.timer = {};
     peer.other_history = false;
   }

@@ -92,6 +92,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void On(PeerRefusedConnection& event);
   void On(ReloadProblems& event) { reload_problems_ = std::move(event.problems); }
   void On(DiskSpace& event) { space_ = event; }
+  void On(PeerTraffic& event);  // traffic.cc
   // Acts on everything that happened since the last Drained.
   void On(Drained&);
   void Start();

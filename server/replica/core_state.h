@@ -63,6 +63,7 @@ struct Peer {
   Flow flow = Flow::kProbe;
   LogIndex next = 0;             // the next entry to send
   uint64_t bytes_in_flight = 0;  // sent, and not yet prepared
+  LogIndex caught_up_to = 0;     // where its last SYNC ended, until it has asked for more
   LogIndex sent_commit = 0;
   PrepareTimer timer;
   absl::Time handover_failed_at = absl::InfinitePast();

@@ -14,6 +14,7 @@
 #include "common/ids.h"
 #include "common/log_entry.h"
 #include "common/peer_answer.h"
+#include "common/peer_traffic.h"
 #include "fila/peer/v1/peer.pb.h"
 #include "server/queue/outcome.h"
 
@@ -167,10 +168,10 @@ struct Leave {
 // The process is stopping. Take no more calls.
 struct Stop {};
 
-using Event =
-    std::variant<PeerMessage, PeerConnected, PeerDisconnected, PeerRefusedConnection, SubmitCommand, SubmitDequeue,
-                 SubmitRead, SubmitTransfer, CancelCall, JournalSynced, LogRead, Applied, StateCopied, StateInstalled,
-                 ReplaceState, DiskSpace, Drained, Leave, Stop, StateDamaged, StoreLag, PeerAnswered, ReloadProblems>;
+using Event = std::variant<PeerMessage, PeerConnected, PeerDisconnected, PeerRefusedConnection, SubmitCommand,
+                           SubmitDequeue, SubmitRead, SubmitTransfer, CancelCall, JournalSynced, LogRead, Applied,
+                           StateCopied, StateInstalled, ReplaceState, DiskSpace, Drained, Leave, Stop, StateDamaged,
+                           StoreLag, PeerAnswered, PeerTraffic, ReloadProblems>;
 
 }  // namespace fila::replica
 

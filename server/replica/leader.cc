@@ -41,6 +41,7 @@ void Replica::Impl::NotePrepared(NodeId from, LogIndex last_index, uint64_t last
     peer.bytes_in_flight = left;
     return;
   }
+  if (peer.flow == Flow::kCatchUp && last_index < peer.caught_up_to) return;  // the rest is on its way
   const bool within = log_.last_index() - last_index < options_.limits.window_entries;
   if (within && (next > log_.last_index() || log_.HasBody(next))) {
     peer.flow = Flow::kStream;
@@ -179,6 +180,9 @@ void Replica::Impl::OnSyncRequest(NodeId from, const peer::v1::SyncRequest& requ
     return;
   }
   Peer& peer = peers_.at(from);
+  // A PREPARE_OK and this request both answer the last SYNC. If the first has started the stream, don't send it twice.
+  const LogIndex caught_up_to = std::exchange(peer.caught_up_to, 0);
+  if (peer.flow == Flow::kStream && caught_up_to != 0 && request.base() == caught_up_to) return;
   if (FromWire(request.accepted()) == epoch && log_.HashAt(request.base()) == request.base_hash() &&
       log_.last_index() - request.base() < options_.limits.window_entries &&
       (request.base() == log_.last_index() || log_.HasBody(request.base() + 1))) {
@@ -252,6 +256,7 @@ void Replica::Impl::SendSyncParts(NodeId to, LogIndex stage_base, uint64_t base_
     part.set_last_part(next == entries.size());
     Send(to, std::move(envelope));
   } while (next < entries.size());
+  peers_.at(to).caught_up_to = entries.empty() ? 0 : base;
 }
 
 bool Replica::Impl::IsSpare(NodeId id) const {

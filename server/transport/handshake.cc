@@ -118,6 +118,7 @@ Envelope MakeHello(const LocalIdentity& local, const LocalCluster& cluster, Node
   hello.set_page_url(local.page_url);
   hello.set_apply_version(queue::kApplyVersion);
   hello.set_process(local.process);
+  hello.set_paces(true);
   return envelope;
 }
 

@@ -36,7 +36,7 @@ struct MeshOptions {
   std::chrono::nanoseconds stream_silence = std::chrono::seconds(1);
 };
 
-// Bytes that can wait for one peer. Beyond this, bulk messages (not control) are dropped; the protocol asks again.
+// Bytes of entries that can wait for one peer, and of calls. Beyond this, they are dropped; the protocol asks again.
 inline constexpr uint64_t kPeerQueueBytesMax = uint64_t{32} << 20;
 // Largest message between nodes. It is a constant, so no setting can allow an entry that can't be replicated.
 inline constexpr int kPeerMessageBytesMax = 16 << 20;

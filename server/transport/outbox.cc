@@ -1,6 +1,6 @@
 #include "server/transport/outbox.h"
 
-#include <string_view>
+#include <algorithm>
 #include <utility>
 
 #include "common/invariant.h"
@@ -19,8 +19,16 @@ const Envelope& Unrouted(const Envelope& envelope) {
   return envelope.has_route() ? envelope.route().inner() : envelope;
 }
 
-// Empty unless it forwards an enqueue.
-std::string_view QueueOf(const Envelope& envelope) { return QueueOfEnqueue(Unrouted(envelope).forward().enqueue()); }
+bool HasEntries(const Envelope& message) {
+  return message.has_prepare() || message.has_sync() || message.has_fetch_reply();
+}
+
+// No queue has a space in its name.
+std::string FlowOf(const Envelope& message, size_t bytes) {
+  if (HasEntries(message)) return " entries";
+  if (message.has_forward_reply() && bytes > kPeerRoundBytes) return " answers";
+  return std::string(QueueOfEnqueue(message.forward().enqueue()));
+}
 
 }  // namespace
 
@@ -49,41 +57,56 @@ Queued Outbox::Push(Envelope envelope) {
     control_.push_back(std::move(envelope));
     return Queued::kYes;
   }
-  if (bulk_bytes_ + bytes > kPeerQueueBytesMax) return Queued::kBulkFull;
-  bulk_bytes_ += bytes;
-  const std::string_view queue = QueueOf(envelope);
-  const bool large = bytes > kPeerLargeCallBytes && (!queue.empty() || Unrouted(envelope).has_forward_reply());
-  const bool passed = large || large_queues_.contains(queue);
-  if (passed && !queue.empty()) ++large_queues_[std::string(queue)];
-  (passed ? large_ : bulk_).push_back({.envelope = std::move(envelope), .bytes = bytes, .number = ++pushed_});
+  const bool entries = HasEntries(Unrouted(envelope));
+  uint64_t& waiting = entries ? entry_bytes_ : call_bytes_;
+  if (waiting + bytes > kPeerQueueBytesMax) return Queued::kBulkFull;
+  waiting += bytes;
+  uint64_t& end = flow_ends_[FlowOf(Unrouted(envelope), bytes)];
+  const uint64_t start = std::max(end, round_ * kPeerRoundBytes);
+  end = start + bytes;
+  bulk_.emplace(std::pair(start / kPeerRoundBytes, ++pushed_),
+                Bulk{.envelope = std::move(envelope), .entries = entries, .bytes = bytes, .start = start});
   return Queued::kYes;
 }
 
-Envelope Outbox::Pop() {
+Envelope Outbox::Pop(size_t bytes_max) {
   FILA_INVARIANT(!Empty(), "nothing waits");
   if (!control_.empty()) {
     Envelope next = std::move(control_.front());
     control_.pop_front();
     return next;
   }
-  if (large_.empty() || (!bulk_.empty() && bulk_.front().number < large_.front().number)) return Take(&bulk_);
-  if (!bulk_.empty() && passed_bytes_ < large_.front().bytes) {
-    passed_bytes_ += bulk_.front().bytes;
-    return Take(&bulk_);
+  auto first = bulk_.extract(bulk_.begin());
+  auto& [round, number] = first.key();
+  if (std::exchange(round_, round) != round) {
+    std::erase_if(flow_ends_, [this](const auto& flow) { return flow.second <= round_ * kPeerRoundBytes; });
   }
-  passed_bytes_ = 0;
-  const auto queue = large_queues_.find(QueueOf(large_.front().envelope));
-  if (queue != large_queues_.end() && --queue->second == 0) large_queues_.erase(queue);
-  return Take(&large_);
-}
-
-Envelope Outbox::Take(std::deque<Bulk>* from) {
-  Envelope next = std::move(from->front().envelope);
-  bulk_bytes_ -= from->front().bytes;
-  from->pop_front();
+  Bulk& bulk = first.mapped();
+  const bool whole = bulk.sent == 0 && bulk.bytes <= bytes_max;
+  Envelope next = whole ? std::move(bulk.envelope) : CutPiece(&bulk, number, bytes_max);
+  if (whole || bulk.sent == bulk.bytes) {
+    (bulk.entries ? entry_bytes_ : call_bytes_) -= bulk.bytes;
+    if (bulk_.empty()) flow_ends_.clear();
+  } else {
+    round = (bulk.start + bulk.sent) / kPeerRoundBytes;
+    bulk_.insert(std::move(first));
+  }
   return next;
 }
 
-void Outbox::Clear() { *this = {}; }
+Envelope Outbox::CutPiece(Bulk* bulk, uint64_t number, size_t bytes_max) {
+  if (bulk->sent == 0) {
+    bulk->serialized = bulk->envelope.SerializeAsString();
+    bulk->envelope.clear_body();
+  }
+  Envelope frame = bulk->envelope;
+  peer::v1::Piece& piece = *frame.mutable_pacing()->mutable_piece();
+  piece.set_message(number);
+  piece.set_entries(bulk->entries);
+  piece.set_data(bulk->serialized.substr(bulk->sent, bytes_max));
+  bulk->sent += piece.data().size();
+  piece.set_bytes_left(static_cast<uint32_t>(bulk->bytes - bulk->sent));
+  return frame;
+}
 
 }  // namespace fila::transport

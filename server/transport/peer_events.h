@@ -7,6 +7,7 @@
 
 #include "common/ids.h"
 #include "common/peer_answer.h"
+#include "common/peer_traffic.h"
 #include "fila/peer/v1/peer.pb.h"
 
 namespace fila::transport {
@@ -18,6 +19,8 @@ class PeerEvents {
 
   // A message whose source, target and incarnation match its stream.
   virtual void OnPeerMessage(peer::v1::Envelope envelope) = 0;
+  // Comes again and again while the stream is busy.
+  virtual void OnPeerTraffic(const PeerTraffic& /*traffic*/) {}
   // The stream is open and the peer's Hello was accepted.
   virtual void OnPeerConnected(NodeId peer, const std::string& advertised_address) = 0;
   // The stream broke. Called once for each OnPeerConnected.

@@ -85,11 +85,12 @@ std::optional<peer::v1::Hello> PeerLink::RivalOf(const peer::v1::Hello& hello,
   return hello_;
 }
 
-void PeerLink::Deliver(const PeerStream& stream, peer::v1::Envelope envelope) {
+void PeerLink::Deliver(const PeerStream& stream, Pacer::Arrival arrival) {
   std::lock_guard events_lock(events_mutex_);
   if (muted_ || current_.get() != &stream) return;
   heard_at_.store(std::chrono::steady_clock::now(), std::memory_order_relaxed);
-  events_->OnPeerMessage(std::move(envelope));
+  if (arrival.traffic) events_->OnPeerTraffic(*arrival.traffic);
+  if (arrival.message) events_->OnPeerMessage(*std::move(arrival.message));
 }
 
 void PeerLink::Close(const PeerStream& stream) {

@@ -41,8 +41,8 @@ class PeerLink {
   // The Hello of the open stream, if that is of another process than `hello` and has delivered a message since `since`.
   std::optional<peer::v1::Hello> RivalOf(const peer::v1::Hello& hello,
                                          std::chrono::steady_clock::time_point since) const;
-  // Reports a message, unless its stream has been replaced.
-  void Deliver(const PeerStream& stream, peer::v1::Envelope envelope);
+  // Reports what a frame has brought, unless its stream has been replaced.
+  void Deliver(const PeerStream& stream, Pacer::Arrival arrival);
   // Reports the stream's end, unless it has been replaced.
   void Close(const PeerStream& stream);
   // Reports that an attempt to connect was refused, unless a stream is open by now.

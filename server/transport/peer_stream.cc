@@ -11,6 +11,8 @@ namespace {
 using peer::v1::Envelope;
 using std::chrono::steady_clock;
 
+absl::Time SteadyNow() { return absl::UnixEpoch() + absl::FromChrono(steady_clock::now().time_since_epoch()); }
+
 }  // namespace
 
 PeerStream::PeerStream(const Options& options) : options_(options), started_(steady_clock::now()) {}
@@ -23,7 +25,7 @@ void PeerStream::Start(Wire* wire) {
     std::unique_lock lock(mutex_);
     wire_ = wire;
     if (dialer) {
-      outbox_.Push(std::move(hello));
+      pacer_.Push(std::move(hello));
       WriteNext(std::move(lock));
     }
   }
@@ -125,25 +127,31 @@ void PeerStream::Confirm(Envelope envelope) {
     opened_ = steady_clock::now();
   }
   if (!ReportOpen()) return StopReading({grpc::StatusCode::ABORTED, "a newer stream of this node is open"});
-  if (!envelope.has_hello()) link_->Deliver(*this, std::move(envelope));
+  if (!envelope.has_hello()) Receive(std::move(envelope));
 }
 
 bool PeerStream::Outdated() const { return peer_has_fixed_members_ && options_.host->cluster().resized; }
 
 void PeerStream::Receive(Envelope envelope) {
   if (Outdated()) return StopReading(grpc::Status::CANCELLED);  // the next handshake says why
-  if (!Fits(envelope) || envelope.has_hello()) {
-    return StopReading({grpc::StatusCode::INVALID_ARGUMENT, "the message does not belong to this stream"});
-  }
-  link_->Deliver(*this, std::move(envelope));
+  const auto is_foreign = [this](const Envelope& one) { return !Fits(one) || one.has_hello(); };
+  constexpr char kForeign[] = "the message does not belong to this stream";
+  if (is_foreign(envelope)) return StopReading({grpc::StatusCode::INVALID_ARGUMENT, kForeign});
+  std::unique_lock lock(mutex_);
+  absl::StatusOr<Pacer::Arrival> arrival = pacer_.OnFrame(std::move(envelope), SteadyNow());
+  WriteNext(std::move(lock));
+  if (arrival.ok() && arrival->message && is_foreign(*arrival->message)) arrival = absl::InvalidArgumentError(kForeign);
+  if (!arrival.ok()) return StopReading({grpc::StatusCode::INVALID_ARGUMENT, std::string(arrival.status().message())});
+  link_->Deliver(*this, *std::move(arrival));
 }
 
 void PeerStream::Advance(Phase phase) {
   Envelope hello = MakeHello(options_.host->identity(), options_.host->cluster(), peer_);
   std::unique_lock lock(mutex_);
   phase_ = phase;
+  if (peer_hello_.paces()) pacer_.Enable(hello);
   if (phase == Phase::kOpen) opened_ = steady_clock::now();
-  outbox_.Push(std::move(hello));
+  pacer_.Push(std::move(hello));
   WriteNext(std::move(lock));
 }
 
@@ -179,7 +187,7 @@ void PeerStream::StopReading(const grpc::Status& status) {
   std::unique_lock lock(mutex_);
   phase_ = Phase::kEnded;
   if (opened_) open_for_ = steady_clock::now() - *opened_;
-  outbox_.Clear();
+  pacer_ = {};
   final_status_ = status;
   const bool end_now = !writing_;
   // Flow control can hold a write back forever, so cancel it. But a dialer whose peer ended the stream must not cancel,
@@ -210,16 +218,16 @@ std::optional<Queued> PeerStream::Send(Envelope envelope) {
   if (Outdated()) return std::nullopt;
   std::unique_lock lock(mutex_);
   if (phase_ != Phase::kOpen || write_failed_) return std::nullopt;
-  const Queued queued = outbox_.Push(std::move(envelope));
+  const Queued queued = pacer_.Push(std::move(envelope));
   WriteNext(std::move(lock));
   return queued;
 }
 
 void PeerStream::WriteNext(std::unique_lock<std::mutex> lock) {
-  if (writing_ || write_failed_ || outbox_.Empty()) return;
+  if (writing_ || write_failed_ || !pacer_.HasFrame()) return;
   writing_ = true;
-  Envelope next = outbox_.Pop();
-  const Flush flush = outbox_.Empty() ? Flush::kNow : Flush::kMoreFollows;
+  Envelope next = pacer_.NextFrame(SteadyNow());
+  const Flush flush = pacer_.HasFrame() && !next.pacing().wants_receipt() ? Flush::kMoreFollows : Flush::kNow;
   Wire* const wire = wire_;
   // Serializing takes time and must not delay a Send.
   lock.unlock();

@@ -26,7 +26,7 @@
 #include "fila/peer/v1/peer.pb.h"
 #include "server/security/credentials.h"
 #include "server/transport/handshake.h"
-#include "server/transport/outbox.h"
+#include "server/transport/pacer.h"
 
 namespace fila::transport {
 
@@ -176,7 +176,7 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   Phase phase_ = Phase::kGreeting;
   bool writing_ = false;
   bool write_failed_ = false;
-  Outbox outbox_;
+  Pacer pacer_;
   grpc::Status final_status_;
   std::optional<std::string> refusal_;
   std::optional<std::chrono::steady_clock::time_point> opened_;

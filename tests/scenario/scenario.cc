@@ -63,6 +63,8 @@ Profile QuietProfile(const Words& words, PlantedBug bug) {
     if (words[i] == "reads") profile.disk.read = {100 * kMillisecond, 100 * kMillisecond};
     if (words[i] == "window") profile.clients.dedup_window = std::stol(words[i + 1]) * kMillisecond;
     if (words[i] == "lag") profile.options.limits.handover_lag = std::stoul(words[i + 1]);
+    if (words[i] == "mbit") profile.network.mbit = std::stol(words[i + 1]);
+    if (words[i] == "unpaced") profile.network.unpaced = static_cast<uint32_t>(std::stoul(words[i + 1]));
     if (words[i] == "singly") SendSingly(&profile.options.limits);
     if (words[i] == "datagrams") {
       profile.network.mode = LinkMode::kDatagram;
@@ -70,6 +72,10 @@ Profile QuietProfile(const Words& words, PlantedBug bug) {
     }
   }
   profile.wall_skew = 0;
+  if (profile.network.mbit != 0) {
+    profile.options.heartbeat_interval = replica::Options().heartbeat_interval;
+    return profile;
+  }
   profile.options.heartbeat_timeout = absl::Milliseconds(100);
   profile.options.election_timeout = absl::Milliseconds(40);
   profile.options.prepare_timeout = absl::Milliseconds(80);
@@ -136,6 +142,8 @@ class Stage {
     if (verb == "ruin") return ForEach(words, 1, [](Node& node) { node.DamageState(StateDamage::kUnusable); });
     if (verb == "run") return world_.RunUntil(world_.now() + Milliseconds(words[1]));
     if (verb == "cut") return EachWay(words, &Network::Cut);
+    if (verb == "throttle") return world_.network().narrow().Throttle(IdOf(words[1]), std::stol(words[2]));
+    if (verb == "download") return world_.network().narrow().Occupy(IdOf(words[1]), std::stoul(words[2]) << 10);
     if (verb == "only") return Only(words);
     if (verb == "heal") return words.size() == 1 ? world_.network().HealAll() : EachWay(words, &Network::Heal);
     if (verb == "stall") return NodeOf(words[1]).StallDisk(world_.now() + Milliseconds(words[2]));
@@ -341,6 +349,8 @@ class Stage {
       if (words[i] == "request") wish.request_id = words[i + 1];
       if (words[i] == "to") wish.transfer_to = IdOf(words[i + 1]);
       if (words[i] == "mib") padding = std::stoul(words[i + 1]) << 20;
+      if (words[i] == "kib") padding = std::stoul(words[i + 1]) << 10;
+      if (words[i] == "into") wish.queue = words[i + 1];
       if (words[i] == "group") wish.group = words[i + 1];
       if (words[i] == "key") key = words[i + 1];
       if (words[i] == "for") wish.delay = Milliseconds(words[i + 1]);

@@ -16,6 +16,8 @@
 //     window 1000                  the queues' dedup window
 //     lag 0                        how many entries a node may lack and still take over
 //     singly                       a node gets an entry once it has synced the one before
+//     mbit 100                     what each node can send and receive per second; with the default timeouts
+//     unpaced 2                    then nodes 1 and 2 write whole messages, as version 0.5.0 does
 //     datagrams                    every message arrives twice, or never if its link is cut
 //
 // What happens to nodes and links:
@@ -36,6 +38,8 @@
 //   cut 1 2 · cut 1 > 2            a link, both ways or one way; silently: streams stay open, messages get stuck
 //   heal 1 2 · heal 1 > 2 · heal   a link, or all; stuck messages arrive
 //   only 1-2 2-3                   all other links are cut, and their streams break
+//   throttle 2 10                  with `mbit`: node 2's link now has 10 Mbit/s
+//   download 2 64                  with `mbit`: 64 KiB for a client enter node 2's link
 //   stall 2 400                    node 2 syncs nothing for so long
 //   hang 2 400                     node 2 reads nothing from its journal for so long
 //   jam 2 400                      node 2 applies nothing for so long
@@ -48,6 +52,7 @@
 //
 // Calls; `within 200` at the end sets the deadline:
 //   enqueue a t1 at 1 [mib 8]      call `a` adds task t1 at node 1, with a payload of 8 MiB
+//     [kib 8] [into q]             of 8 KiB, or for queue q
 //     [group x] [key k]            in group x, or with the replace key k
 //   dequeue b at 2 [wait 500] [lease 300] [request r]  call `b` takes a task; with the same r, it gets the same
 //   dequeues 3000 at 1 wait 500    the same 3,000 times, in calls without a name

@@ -1,9 +1,11 @@
 #include "tests/simulation/network.h"
 
+#include <functional>
 #include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "server/transport/outbox.h"
 #include "tests/simulation/world.h"
 
 namespace fila::sim {
@@ -16,24 +18,6 @@ constexpr Micros kBackoffMax = 40 * kMillisecond;
 constexpr size_t kStuckMax = 256;
 // A stream that is silent for so many heartbeat timeouts gives way to a twin's. By default, that is a second.
 constexpr double kTwinPatience = 2.5;
-
-// Which messages use server/transport's bulk lane.
-bool IsBulk(const peer::v1::Envelope& envelope) {
-  using Body = peer::v1::Envelope::BodyCase;
-  switch (envelope.body_case()) {
-    case Body::kPrepare:
-    case Body::kSync:
-    case Body::kFetchReply:
-    case Body::kForward:
-    case Body::kForwardReply:
-    case Body::kForwardCancel:
-      return true;
-    case Body::kRoute:
-      return IsBulk(envelope.route().inner());
-    default:
-      return false;
-  }
-}
 
 }  // namespace
 
@@ -52,7 +36,9 @@ void Network::Send(NodeId from, peer::v1::Envelope&& envelope) {
   if (const NodeId twin = RivalOf(to); twin != kNoNode && EndOf(from, twin) != 0) to = twin;
   const uint64_t generation = EndOf(from, to);
   if (generation == 0) return;
-  if (!At(from, to).cut) {
+  if (world_->profile().network.mbit != 0) {
+    narrow_.Send(from, to, std::move(envelope));
+  } else if (!At(from, to).cut) {
     Carry(from, to, std::move(envelope), generation);
   } else if (world_->profile().network.mode == LinkMode::kStream && At(from, to).stuck.size() < kStuckMax) {
     At(from, to).stuck.push_back({std::move(envelope), generation});
@@ -76,13 +62,12 @@ void Network::Carry(NodeId from, NodeId to, peer::v1::Envelope&& envelope, uint6
   for (int copy = 1; copy <= copies; ++copy) {
     Micros arrives = world_->now() + DrawDelay();
     if (!datagram) {
-      Micros& last = IsBulk(*shared) ? At(from, to).last_bulk : At(from, to).last_control;
+      const bool bulk = transport::LaneOf(*shared) == transport::Lane::kBulk;
+      Micros& last = bulk ? At(from, to).last_bulk : At(from, to).last_control;
       last = arrives = std::max(arrives, last);
     }
     world_->scheduler().At(arrives, [this, shared, from, to, generation, only = copies == 1] {
-      NoticeOpen(to, from, generation);
-      if (EndOf(to, from) != generation) return;
-      At(from, to).heard_at = world_->now();
+      if (!Arrive(from, to, generation)) return;
       replica::PeerMessage message;
       if (only) {
         message.envelope = std::move(*shared);
@@ -92,6 +77,13 @@ void Network::Carry(NodeId from, NodeId to, peer::v1::Envelope&& envelope, uint6
       world_->node(to).Deliver(std::move(message));
     });
   }
+}
+
+bool Network::Arrive(NodeId from, NodeId to, uint64_t generation) {
+  NoticeOpen(to, from, generation);
+  if (EndOf(to, from) != generation) return false;
+  At(from, to).heard_at = world_->now();
+  return true;
 }
 
 void Network::ProcessUp(NodeId node) {
@@ -207,6 +199,8 @@ void Network::Connect(NodeId opener, NodeId acceptor) {
     direction.last_control = direction.last_bulk = 0;
     direction.stuck.clear();
     direction.heard_at = world_->now();
+    if (world_->profile().network.mbit == 0) continue;
+    narrow_.Open(from, to, std::bind_front(&Network::Arrive, this, from, to, pair.generation));
   }
   NoticeOpenLater(acceptor, opener, pair.generation);
   NoticeOpenLater(opener, acceptor, pair.generation);
@@ -240,6 +234,7 @@ void Network::Heal(NodeId from, NodeId to) {
   if (!direction.cut) return;
   direction.cut = false;
   world_->Note(from, [&] { return absl::StrCat("can reach n", ToInt(to), " again"); });
+  narrow_.Write(from, to);
   std::vector<Stuck> stuck = std::move(direction.stuck);
   direction.stuck.clear();
   for (Stuck& message : stuck) {

@@ -10,6 +10,7 @@
 
 #include "common/ids.h"
 #include "fila/peer/v1/peer.pb.h"
+#include "tests/simulation/narrow_links.h"
 #include "tests/simulation/violation.h"
 
 namespace fila::sim {
@@ -41,6 +42,9 @@ class Network {
 
   // From now on, no message is lost, repeated or slow.
   void Calm() { calm_ = true; }
+
+  // Only used if the profile has a bandwidth.
+  NarrowLinks& narrow() { return narrow_; }
 
  private:
   struct Stuck {
@@ -79,6 +83,8 @@ class Network {
   // Rule 21: whether `acceptor` has no stream with a rival of `opener`, or ends it now.
   bool MakeRoom(NodeId opener, NodeId acceptor);
   void Carry(NodeId from, NodeId to, peer::v1::Envelope&& envelope, uint64_t generation);
+  // Whether the stream is still open at `to`.
+  bool Arrive(NodeId from, NodeId to, uint64_t generation);
   Micros DrawDelay();
   void AttemptSoon(NodeId a, NodeId b);
   void Attempt(NodeId a, NodeId b);
@@ -93,6 +99,7 @@ class Network {
   std::vector<Direction> directions_;
   std::vector<uint64_t> ends_;
   std::vector<Pair> pairs_;
+  NarrowLinks narrow_{world_};
   uint64_t generations_ = 0;
   bool calm_ = false;
 };

@@ -36,6 +36,10 @@ struct NetworkProfile {
   Span slow{5 * kMillisecond, 200 * kMillisecond};
   double loss = 0;       // datagrams only
   double duplicate = 0;  // datagrams only
+  // Streams only. What each machine can send, and receive; 0: any amount at once.
+  int64_t mbit = 0;
+  size_t buffer_bytes = size_t{4} << 20;  // that a stream takes ahead of such a link, as Linux does at most
+  uint32_t unpaced = 0;  // so many machines, from the first, write whole messages as version 0.5.0 does
 };
 
 struct DiskProfile {

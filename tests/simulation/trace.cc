@@ -114,6 +114,7 @@ std::string Describe(const replica::Event& event) {
           [](const PeerMessage& message) { return Describe(message.envelope); },
           [](const PeerConnected& e) { return absl::StrCat("connected to n", ToInt(e.peer)); },
           [](const PeerDisconnected& e) { return absl::StrCat("disconnected from n", ToInt(e.peer)); },
+          [](const PeerTraffic& e) { return absl::StrCat("traffic with n", ToInt(e.peer), e.full ? ", full" : ""); },
           [](const PeerRefusedConnection& e) { return absl::StrCat("refused by n", ToInt(e.peer)); },
           [](const PeerAnswered& e) {
             return absl::StrCat("n", ToInt(e.peer), e.silent ? " is silent" : " is of cluster ", e.cluster_id);

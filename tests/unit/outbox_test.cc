@@ -16,7 +16,7 @@ using ::testing::ElementsAre;
 
 class OutboxOrder : public ::testing::Test {
  protected:
-  static constexpr size_t kLarge = kPeerLargeCallBytes + 1;
+  static constexpr size_t kLarge = 8 * kPeerRoundBytes;
 
   static Envelope Enqueue(const std::string& queue, size_t bytes) {
     storage::v1::Command command;
@@ -38,14 +38,17 @@ class OutboxOrder : public ::testing::Test {
     return envelope;
   }
 
-  // Returns the positions of the messages, from 1, in the order in which they leave.
+  // Returns the positions of the messages, from 1, in the order in which their last bytes leave.
   std::vector<uint64_t> Send(std::vector<Envelope> envelopes) {
     std::vector<uint64_t> order;
     for (uint64_t position = 0; Envelope & envelope : envelopes) {
       envelope.set_lamport(++position);
       EXPECT_EQ(outbox_.Push(std::move(envelope)), Queued::kYes);
     }
-    while (!outbox_.Empty()) order.push_back(outbox_.Pop().lamport());
+    while (!outbox_.Empty()) {
+      const Envelope frame = outbox_.Pop(kPeerRoundBytes);
+      if (frame.pacing().piece().bytes_left() == 0) order.push_back(frame.lamport());
+    }
     return order;
   }
 
@@ -64,8 +67,21 @@ TEST_F(OutboxOrder, TheEnqueuesOfAQueueKeepTheirOrder) {
 }
 
 TEST_F(OutboxOrder, ALargeCallWaitsOnlyForAsManyBytesAsItHas) {
-  const Envelope half = Answer(kLarge * 6 / 10);
-  EXPECT_THAT(Send({Answer(kLarge), Answer(kLarge), half, half, half, half, half}), ElementsAre(3, 4, 1, 5, 6, 2, 7));
+  const Envelope half = Enqueue("a", kLarge * 6 / 10);
+  EXPECT_THAT(Send({Answer(kLarge), Answer(kLarge), half, half, half, half, half}), ElementsAre(3, 1, 4, 5, 2, 6, 7));
+}
+
+TEST_F(OutboxOrder, ASmallCallPassesABacklogOfEntriesOrOfAnotherQueue) {
+  Envelope entries;
+  entries.mutable_prepare()->add_entries()->set_body(std::string(kPeerRoundBytes * 6 / 10, 'x'));
+  for (const Envelope& bulk : {entries, Enqueue("a", kPeerRoundBytes * 6 / 10)}) {
+    EXPECT_THAT(Send({bulk, bulk, bulk, bulk, Enqueue("b", 1), Answer(1)}), ElementsAre(1, 2, 5, 6, 3, 4));
+  }
+}
+
+TEST_F(OutboxOrder, WithoutABacklogNothingPasses) {
+  EXPECT_THAT(Send({Enqueue("a", 99), Enqueue("a", 99), Enqueue("b", 1), Answer(1), Enqueue("a", 1)}),
+              ElementsAre(1, 2, 3, 4, 5));
 }
 
 }  // namespace

@@ -64,12 +64,14 @@ bool ClientCalls::TakesOn(const Call& call) const {
   if (stopping_ || !calls_.HasRoomFor(call.command_class)) return false;
   const bool enqueue = std::holds_alternative<WriteCall>(call.request) && call.command_class == CommandClass::kNewWork;
   // Large enqueues leave room for small ones, which pass them.
-  const uint64_t work = calls_.enqueue_work() - (call.large ? 0 : calls_.large_work());
+  uint64_t work = calls_.enqueue_work() - (call.large ? 0 : calls_.large_work());
+  if (!call.large && !call.crowded && LinkFull()) work -= calls_.crowded_work();
   return !enqueue || call.in_doubt || static_cast<double>(work) < enqueue_limit_.limit();
 }
 
 void ClientCalls::Add(Call call) {
   call.large = IsLarge(call);
+  call.crowded = IsCrowded(call);
   if (leaderless_since_ && protocol_.QuorumSeemsDown()) call.stays = true;  // no other node would serve its caller
   if (SendsAwayAtOnce(call)) {
     step_.Reply(call.id, Ended(*sends_away_));

@@ -1,5 +1,7 @@
 #include "server/replica/calls/call_table.h"
 
+#include "common/queue_of_enqueue.h"
+
 namespace fila::replica {
 
 CallOutcome Ended(CallEnd end) {
@@ -32,6 +34,11 @@ bool CallTable::HasRoomFor(CommandClass command_class) const {
   return calls_.size() < factor * kCallsMax && bytes_ < factor * kCallBytesMax;
 }
 
+uint64_t CallTable::BytesAhead(const Call& call) const {
+  const auto queue = queue_bytes_.find(QueueOfEnqueue(call.command));
+  return queue == queue_bytes_.end() ? 0 : queue->second;
+}
+
 Call& CallTable::Add(Call call) {
   const CallNumber number = ++last_number_;
   call.number = number;
@@ -41,6 +48,8 @@ Call& CallTable::Add(Call call) {
   if (call.write() && call.command_class == CommandClass::kNewWork) call.work = call.command.size() + kCallWork;
   enqueue_work_ += call.work;
   large_work_ += call.large ? call.work : 0;
+  crowded_work_ += call.crowded ? call.work : 0;
+  if (call.work > 0) queue_bytes_[std::string(QueueOfEnqueue(call.command))] += call.bytes;
   if (call.id != 0) numbers_.emplace_hint(numbers_.end(), std::pair(call.origin, call.id), number);
   if (call.deadline != absl::InfiniteFuture()) due_.emplace(call.deadline, number);
   waiting_.insert(waiting_.end(), number);
@@ -77,6 +86,12 @@ void CallTable::Erase(Call& call) {
   bytes_ -= call.bytes;
   enqueue_work_ -= call.work;
   large_work_ -= call.large ? call.work : 0;
+  crowded_work_ -= call.crowded ? call.work : 0;
+  if (call.work > 0) {
+    const auto queue = queue_bytes_.find(QueueOfEnqueue(call.command));
+    queue->second -= call.bytes;
+    if (queue->second == 0) queue_bytes_.erase(queue);
+  }
   if (call.id != 0) numbers_.erase({call.origin, call.id});
   due_.erase({call.deadline, call.number});
   due_.erase({call.wait_until, call.number});

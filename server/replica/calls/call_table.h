@@ -97,6 +97,7 @@ struct Call {
   bool cancelled = false;      // nobody waits for the answer; leases that it still gets are released
   bool withdrawn = false;      // cancelled by its forwarder, which waits to hear that it has ended
   bool large = false;          // an enqueue that smaller calls can pass
+  bool crowded = false;        // an enqueue behind many bytes for its queue; on a full link, it counts as large
   bool stays = false;          // waits for a leader until its deadline
   uint64_t bytes = 0;          // counts towards kCallBytesMax
   uint64_t work = 0;           // for an enqueue: its share of CallTable::enqueue_work
@@ -128,6 +129,9 @@ class CallTable {
   // The unfinished enqueues, as bytes of tasks plus kCallWork for each call.
   uint64_t enqueue_work() const { return enqueue_work_; }
   uint64_t large_work() const { return large_work_; }  // the part of large ones
+  uint64_t crowded_work() const { return crowded_work_; }
+  // The bytes of the unfinished enqueues that are for the same queue as this call.
+  uint64_t BytesAhead(const Call& call) const;
 
   // Adds the call in state kWaiting.
   Call& Add(Call call);
@@ -168,6 +172,8 @@ class CallTable {
   uint64_t bytes_ = 0;
   uint64_t enqueue_work_ = 0;
   uint64_t large_work_ = 0;
+  uint64_t crowded_work_ = 0;
+  std::map<std::string, uint64_t, std::less<>> queue_bytes_;
 };
 
 }  // namespace fila::replica

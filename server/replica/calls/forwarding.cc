@@ -11,6 +11,8 @@ namespace {
 // How many prepare_timeouts to wait for an answer before a call is forwarded again. The leader recognises a call that
 // it still has.
 constexpr int kForwardAgainAfter = 4;
+// Rule 24: then the call or its answer is probably still on its way, and a copy would slow the link down further.
+constexpr int kForwardAgainOnFullLinkAfter = 60;
 constexpr size_t kForwardedAgainMax = 1000;  // waiting dequeues at once, and as many other calls
 // Refused calls to remember. A network delivers duplicates soon.
 constexpr size_t kRefusedKept = 256;
@@ -79,8 +81,8 @@ void ClientCalls::ForwardUnanswered() {
   if (now_.monotonic < forward_check_at_) return;
   forward_check_at_ = now_.monotonic + kForwardAgainAfter * options_.prepare_timeout;
   if (!protocol_.standing().follows()) return;
-  const absl::Time late_from =
-      std::max(answers_lost_until_, now_.monotonic - kForwardAgainAfter * options_.prepare_timeout);
+  const int patience = LinkFull() ? kForwardAgainOnFullLinkAfter : kForwardAgainAfter;
+  const absl::Time late_from = std::max(answers_lost_until_, now_.monotonic - patience * options_.prepare_timeout);
   // Dequeues can wait for long without being lost. So they have a limit of their own, and take turns.
   size_t waiting = 0;
   size_t others = 0;

@@ -1,0 +1,19 @@
+// What the transport knows about a busy stream between whole messages (rule 24).
+#ifndef FILA_COMMON_PEER_TRAFFIC_H_
+#define FILA_COMMON_PEER_TRAFFIC_H_
+
+#include "common/ids.h"
+
+namespace fila {
+
+// Bulk messages move on the stream with `peer`. They only do so while it works both ways.
+struct PeerTraffic {
+  NodeId peer = kNoNode;
+  bool arriving = false;  // a message of the peer has partly arrived
+  bool entries = false;   // that message has log entries
+  bool full = false;      // one of the two has more to send than the link carries
+};
+
+}  // namespace fila
+
+#endif  // FILA_COMMON_PEER_TRAFFIC_H_

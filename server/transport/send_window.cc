@@ -1,0 +1,57 @@
+#include "server/transport/send_window.h"
+
+#include <algorithm>
+
+namespace fila::transport {
+namespace {
+
+constexpr uint64_t kLimitMax = 32 << 20;
+// Added to each estimate, so that the streams on one link get similar shares.
+constexpr double kShareBytes = 4 << 10;
+// Even if a fast link suddenly falls to 10 Mbit/s, such a frame arrives within a heartbeat_timeout.
+constexpr uint64_t kFrameBytesMax = 128 << 10;
+constexpr uint64_t kReceiptsPerWindow = 4;
+
+// Longer than the usual pauses of a busy machine, and shorter than an election_timeout.
+constexpr absl::Duration kTargetMin = absl::Milliseconds(150);
+constexpr absl::Duration kRaisedTargetMax = absl::Milliseconds(400);
+constexpr absl::Duration kRaiseTargetAfter = absl::Seconds(2);
+constexpr absl::Duration kFullFor = absl::Milliseconds(500);
+
+}  // namespace
+
+size_t SendWindow::frame_bytes() const { return std::min(limit_ / kReceiptsPerWindow, kFrameBytesMax); }
+
+bool SendWindow::OnSent(size_t bytes, absl::Time now) {
+  sent_bytes_ += bytes;
+  unconfirmed_.push_back({.end = sent_bytes_, .in_flight = sent_bytes_ - received_bytes_, .sent_at = now});
+  if (sent_bytes_ - asked_bytes_ < limit_ / kReceiptsPerWindow) return false;
+  asked_bytes_ = sent_bytes_;
+  return true;
+}
+
+void SendWindow::OnReceipt(uint64_t frames, absl::Time now) {
+  if (frames <= received_frames_ || frames - received_frames_ > unconfirmed_.size()) return;
+  const Frame frame = unconfirmed_[frames - received_frames_ - 1];
+  for (; received_frames_ < frames; ++received_frames_) unconfirmed_.pop_front();
+  received_bytes_ = frame.end;
+
+  const absl::Duration round_trip = std::max(now - frame.sent_at, absl::Microseconds(1));
+  AdjustTarget(round_trip, now);
+  if (frame.in_flight < kLimitMin) return;  // too little to say anything about the bandwidth
+  // It at most doubles, because a throttled link lets a first burst through at full speed.
+  const double factor = std::min(2.0, absl::FDivDuration(target_, round_trip));
+  const auto fits = static_cast<uint64_t>(static_cast<double>(frame.in_flight) * factor + kShareBytes);
+  limit_ = std::clamp(fits, round_trip < target_ ? limit_ : kLimitMin, kLimitMax);
+  if (round_trip > target_ * 2 / 3) full_until_ = now + kFullFor;
+}
+
+// A long link needs twice its shortest round trip. If even the smallest window takes too long, the delay is not this
+// stream's own: the route has changed, or other traffic fills the link.
+void SendWindow::AdjustTarget(absl::Duration round_trip, absl::Time now) {
+  if (limit_ > kLimitMin) above_min_at_ = now;
+  if (now - above_min_at_ > kRaiseTargetAfter) target_ = std::max(target_, kRaisedTargetMax);
+  target_ = std::clamp(2 * round_trip, kTargetMin, target_);
+}
+
+}  // namespace fila::transport
