@@ -77,6 +77,7 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
                 target, options["accept_callback"], options["callback"] = turn.run, turn.accept, turn.report
             elif "prefork" in self._kinds and lease and lease.ticket:
                 options["callback"] = functools.partial(self._on_result_of_child, request, options["callback"])
+                options["error_callback"] = functools.partial(_on_error_of_child, request, options["error_callback"])
                 ticket = lease.ticket if self._forks else None
                 return self._apply(ChildTurn(channel.connection.broker, ticket, lease.standing, target),
                                    *arguments, **options)
@@ -162,6 +163,13 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
                         "its pool already has run: %s", error)
         self._patience = min(2 * self._patience, PATIENCE_SECONDS_MOST)
         self._failed_at = _clock.now()
+
+
+def _on_error_of_child(request: Any, on_error: Callable[..., object], *arguments: Any, **options: Any) -> None:
+    """A cold shutdown cancels a task with SIGTERM. Billiard 4.3 reports the SystemExit as a failure, which Celery would
+    ack. Without an ack, the task returns when the channel closes."""
+    if request.acknowledged or not request._already_cancelled:
+        on_error(*arguments, **options)
 
 
 def _discard(request: Any) -> None:
