@@ -5,6 +5,7 @@ import contextlib
 import datetime
 import http.client
 import json
+import re
 import signal
 import subprocess
 import sys
@@ -52,9 +53,10 @@ def steps_until(events, last):
 
 
 class PastEvents(unittest.TestCase):
-    def test_dead_letters_displace_no_election_and_a_follower_repeats_nothing(self):
-        cluster = self.enterContext(Cluster((1,)))
-        link = self.enterContext(contextlib.closing(Proxy(cluster.address(1))))
+    def test_frequent_events_displace_no_election_and_a_follower_repeats_nothing(self):
+        cluster = self.enterContext(Cluster(flags=["--mutex_mode=classic"]))  # logs two events for each write
+        wait_until("node 3 leads", lambda: cluster.leader() == 3)
+        link = self.enterContext(contextlib.closing(Proxy(cluster.address(3))))
         output = cluster.folder / "followed"
         follower = self.enterContext(subprocess.Popen(
             [FILA, "--direct", "--server", link.listen("127.0.0.1:0"), "cluster", "events", "--follow"],
@@ -62,15 +64,39 @@ class PastEvents(unittest.TestCase):
         self.addCleanup(follower.terminate)
         add_dead_letters(cluster, ["the first"])
         wait_until("it is printed", lambda: 'task_id="the first"' in output.read_text())
+        cluster.call("queues/other/tasks", {}, node=3)
+        wait_until("a frequent event follows", lambda: "request_cs" in output.read_text().partition("the first")[2])
         link.lead_to(None)
-        for first in 0, 600:
-            add_dead_letters(cluster, [f"task-{number}" for number in range(first, first + 600)])
-        past = cluster.fila("cluster", "events")
+        for _ in range(600):
+            cluster.call("queues/other/tasks", {}, node=3)
+        add_dead_letters(cluster, ["the last"])
+        past = cluster.fila("--direct", "--server", cluster.address(3), "cluster", "events")
         self.assertIn("election_win", past)
-        self.assertNotIn("the first", past)
-        link.lead_to(cluster.address(1))
-        wait_until("it follows again", lambda: "task-1199" in output.read_text())
-        self.assertEqual(output.read_text().count("election_win"), 1)
+        self.assertNotIn(output.read_text().splitlines()[-1], past)
+        link.lead_to(cluster.address(3))
+        wait_until("it follows again", lambda: "the last" in output.read_text())
+        self.assertEqual(output.read_text().count("election_win"), past.count("election_win"))
+
+
+class Floods(unittest.TestCase):
+    def test_a_backlog_is_counted_and_a_single_task_is_named(self):
+        cluster = self.enterContext(Cluster((1,)))
+
+        def reported(what, queue):
+            counts = re.findall(rf"tasks?_{what} queue={queue} (?:count=(\d+)|task_id)", cluster.log(1))
+            return sum(int(count or 1) for count in counts)
+
+        cluster.fila("enqueue", "--queue", "held", "--count", "1000", "x")
+        cluster.call("queues/held/tasks:dequeue", {"max_tasks": 1000, "lease_duration": "1s"})
+        with watch(cluster) as events:
+            cluster.fila("enqueue", "--queue", "push", "--ttl", "1s", "--count", "20000", "x")
+            next(event for event in events if event.startswith("tasks_dead queue=push"))
+        wait_until("all are logged", lambda: (reported("dead", "push"), reported("requeued", "held")) == (20000, 1000))
+        add_dead_letters(cluster, [f"task-{number}" for number in range(300)])
+        cluster.stop(1)
+        self.assertEqual(reported("dead", "mail"), 300)
+        self.assertIn("task_dead queue=mail task_id=task-0 ", cluster.log(1))
+        self.assertLess(cluster.log(1).count("\n"), 1000)
 
 
 class Outages(unittest.TestCase):
