@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs every block of docs/operate/production.md as an ordinary user, on four machines of machines.py.
+"""Runs every block of docs/operate/production.md and certificates.md as an ordinary user, on machines of machines.py.
 
 usage: production_test.py     needs root; waits a minute for FilaNodeDown to fire
 
@@ -25,7 +25,7 @@ from harness import PROGRAMS, TOP, Skipped, named, need, output_of, run, wait_un
 from machines import UNSHARE, Machine, make_network
 from stand_ins import SHARED
 
-PAGE = TOP / "docs/operate/production.md"
+PAGES = (TOP / "docs/operate/production.md", TOP / "docs/operate/certificates.md")
 PACKAGES = ("sudo", "cron-daemon-common", "haproxy", "prometheus", "prometheus-alertmanager")
 INSIDE = "PRODUCTION_TEST_FOLDER"
 CHAT_ADDRESS = "10.0.0.99"
@@ -47,7 +47,8 @@ class Site:
         threading.Thread(target=http.server.HTTPServer((CHAT_ADDRESS, 80), Chat).serve_forever, daemon=True).start()
         self.gateway, *self.nodes = (Machine(f"10.0.0.{number}", shared) for number in (10, 1, 2, 3))
         self.type = self.gateway.type
-        text = PAGE.read_text().replace("https://chat.example.com", f"http://{CHAT_ADDRESS}")
+        self.shared = shared
+        text = "".join(page.read_text() for page in PAGES).replace("https://chat.example.com", f"http://{CHAT_ADDRESS}")
         self.blocks = re.findall(r"^ *```(\w*)\n(.*?)^ *```", text, re.M | re.S)
 
     def follow(self, mark):
@@ -61,6 +62,28 @@ class Site:
 
     def leader(self):
         return json.loads(self.type("fila status --json")).get("leader_id")
+
+    def change_certificates(self, mark):
+        """Follows a block that ends with `check`."""
+        status = self.follow(mark)
+        assert "leader" in status and "warning" not in status, status
+        self.check_balancer()
+
+    def check_balancer(self):
+        """It leads to every node, which it would not with failing health checks. Prometheus reaches them too."""
+        answered = set()
+        curl = 'curl -f --cacert /etc/fila/ca.pem --oauth2-bearer "$(cat ops.token)" https://10.0.0.10:8080/v1/cluster'
+        wait_until("every node answers through the balancer",
+                   lambda: answered.add(json.loads(self.type(curl))["node_id"]) or len(answered) == len(self.nodes))
+        for _ in self.nodes:
+            self.type("app enqueue --queue mail hello")
+        wait_until("all nodes are scraped", lambda: self.query(f'sum(up{{job="fila"}}) == {len(self.nodes)}'))
+
+    def serves_newest(self, number):
+        newest = self.type(f"cat pki/node-{number}.pem").strip()
+        # What follows the handshake is binary, and can end with a reset.
+        return all(newest in self.type(f"openssl s_client -alpn h2 10.0.0.{number}:{port} | cat -v || true")
+                   for port in (50051, 8080))
 
     def query(self, query):
         """Prometheus's series; none while it starts."""
@@ -129,6 +152,7 @@ def the_stopped_node_raises_an_alert(site):
 
 def the_failed_backup_reaches_the_chat(_):
     wait_until("it is in the chat", lambda: "FilaBackupFailed" in Chat.messages)
+    assert '"text":"The hourly backup failed' in Chat.messages, Chat.messages
 
 
 def the_backup_restores(site):
@@ -146,6 +170,38 @@ def other_users_read_no_secrets(site):
     assert open_ports == {"50051", "8080"}, open_ports
 
 
+def certificates_are_renewed(site):
+    site.follow("issue()")
+    site.change_certificates("pki/old-")
+    assert all(map(site.serves_newest, (1, 2, 3)))
+
+
+def a_key_with_the_wrong_owner_is_reported_until_it_has_the_right_one(site):
+    site.type("""rm pki/node-1.*; issue 1
+                 tar -cC pki node-1.key node-1.pem | ssh 10.0.0.1 sudo tar -xC /etc/fila""")
+    alert = 'ALERTS{alertname="FilaReloadFailed", instance="10.0.0.1:8080"}'
+    wait_until("the alert is pending", lambda: site.query(alert))
+    assert re.search("node 1 failed to reload .*node-1.key.*Permission denied", site.type("fila status"))
+    assert not site.serves_newest(1)
+    site.check_balancer()
+    site.nodes[0].as_root("chown fila /etc/fila/node-1.key")
+    wait_until("the node takes the key", lambda: site.serves_newest(1) and not site.query(alert))
+
+
+def the_ca_is_replaced(site):
+    for mark in "trust both", "issue $id", "trust pki":
+        site.change_certificates(mark)
+    assert all(map(site.serves_newest, (1, 2, 3)))
+    site.gateway.as_root("rm /var/backups/fila/*; /etc/cron.hourly/fila-backup; ls /var/backups/fila/*")
+
+
+def new_nodes_serve_behind_the_balancer(site):
+    site.nodes += [Machine(f"10.0.0.{number}", site.shared) for number in (4, 5)]
+    site.follow("add-member")
+    site.follow("haproxy.cfg")
+    site.check_balancer()
+
+
 def no_block_is_left(site):
     assert not site.blocks, site.blocks
 
@@ -153,7 +209,9 @@ def no_block_is_left(site):
 STEPS = (installing_starts_no_node, the_cluster_forms, a_task_goes_through_the_balancer,
          calls_need_a_token_and_its_permission, prometheus_reaches_the_nodes, cron_finds_the_job,
          tasks_flow_with_the_leader_stopped, the_stopped_node_raises_an_alert, the_failed_backup_reaches_the_chat,
-         the_backup_restores, other_users_read_no_secrets, no_block_is_left)
+         the_backup_restores, other_users_read_no_secrets, certificates_are_renewed,
+         a_key_with_the_wrong_owner_is_reported_until_it_has_the_right_one, the_ca_is_replaced,
+         new_nodes_serve_behind_the_balancer, no_block_is_left)
 
 
 def gather_packages(shared):

@@ -54,6 +54,11 @@ class Service:
     def value(self, key, default=None):
         return next(iter(self.values(key)), default)
 
+    def environment(self):
+        files = [pathlib.Path(file).read_text() for file in self.values("EnvironmentFile") if os.path.exists(file)]
+        settings = shlex.split("\n".join(self.values("Environment") + files), comments=True)
+        return dict(setting.split("=", 1) for setting in settings)
+
     def start(self):
         assert os.path.realpath(f"/etc/systemd/system/{self.name}.service") != os.devnull, f"{self.name} is masked"
         if self.pid_file.exists():
@@ -62,13 +67,11 @@ class Service:
         for folder in self.values("StateDirectory"):
             os.makedirs(f"/var/lib/{folder}", int(self.value("StateDirectoryMode"), 8), exist_ok=True)
             shutil.chown(f"/var/lib/{folder}", user.pw_uid, user.pw_gid)
-        files = [pathlib.Path(file).read_text() for file in self.values("EnvironmentFile") if os.path.exists(file)]
-        settings = shlex.split("\n".join(self.values("Environment") + files), comments=True)
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notices, open(f"/run/{self.name}.log", "a") as log:
             notices.bind(f"\0{self.name}")
             process = subprocess.Popen(
                 f"exec {self.value('ExecStart')}", shell=True, cwd="/", start_new_session=True,
-                env=dict(setting.split("=", 1) for setting in settings) | {"NOTIFY_SOCKET": f"@{self.name}"},
+                env=self.environment() | {"NOTIFY_SOCKET": f"@{self.name}"},
                 user=user.pw_uid, group=user.pw_gid, extra_groups=[], umask=int(self.value("UMask", "022"), 8),
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
             self.pid_file.write_text(str(process.pid))
@@ -84,6 +87,11 @@ class Service:
             assert select.select([process], [], [], SECONDS_MAX)[0], f"{self.name} does not stop"
         self.pid_file.unlink(missing_ok=True)
 
+    def reload(self):
+        for command in self.values("ExecReload"):
+            subprocess.run(command, shell=True, check=True,
+                           env=self.environment() | {"MAINPID": self.pid_file.read_text()})
+
     def restart(self):
         self.stop()
         self.start()
@@ -98,7 +106,8 @@ def systemctl(*words):
         return not Service(*names).pid_file.exists()
     if verb not in ("daemon-reload", "show"):
         for name in names:
-            {"start": Service.start, "stop": Service.stop, "restart": Service.restart}[verb](Service(name))
+            {"start": Service.start, "stop": Service.stop, "restart": Service.restart,
+             "reload": Service.reload}[verb](Service(name))
     return 0
 
 
