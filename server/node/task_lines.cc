@@ -46,8 +46,8 @@ std::vector<std::string> TaskLines::TakeCounts(absl::Time now) {
   std::vector<std::string> events;
   if (now < next_look_) return events;
   next_look_ = now + kCountLookInterval;
-  for (const std::string& count : requeued_.TakeCounts(now)) events.push_back(absl::StrCat("tasks_requeued ", count));
-  for (const std::string& count : dead_.TakeCounts(now)) events.push_back(absl::StrCat("tasks_dead ", count));
+  for (const std::string& count : requeued_.TakeCounts(now)) events.push_back("tasks_requeued queue=" + count);
+  for (const std::string& count : dead_.TakeCounts(now)) events.push_back("tasks_dead queue=" + count);
   return events;
 }
 
@@ -63,6 +63,7 @@ bool TaskLines::Kind::Passes(std::string_view queue, absl::Time now) {
   return false;
 }
 
+// Each begins after `queue=`.
 std::vector<std::string> TaskLines::Kind::TakeCounts(absl::Time now) {
   std::erase_if(queues, [now](const auto& one) { return one.second.counted == 0 && one.second.rested_at <= now; });
   if (all.counted == 0 || now < std::min(last_counted + kFloodPause, first_counted + kCountInterval)) return {};
@@ -74,10 +75,10 @@ std::vector<std::string> TaskLines::Kind::TakeCounts(absl::Time now) {
   highest.resize(std::min(highest.size(), kCountsNamedMax));
   std::vector<std::string> details;
   for (const auto& [count, name] : highest) {
-    details.push_back(absl::StrCat("queue=", *name, " count=", count));
+    details.push_back(absl::StrCat(*name, " count=", count));
     all.counted -= count;
   }
-  if (all.counted > 0) details.push_back(absl::StrCat("queue=* count=", std::exchange(all.counted, 0)));
+  if (all.counted > 0) details.push_back(absl::StrCat("* count=", std::exchange(all.counted, 0)));
   return details;
 }
 
