@@ -159,3 +159,20 @@ groups:
         annotations:
           summary: "the clocks of the nodes' machines differ by {{ $value }} s"
           runbook: "docs/operate/recovery.md#a-clock-was-wrong"
+      - alert: FilaClusterTimeBehind
+        expr: max by (job, namespace, cluster) (fila_cluster_time_lag_seconds) > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "cluster time is {{ $value | humanizeDuration }} behind the clocks, so older delays and ttls end late"
+          runbook: "docs/operate/recovery.md#cluster-time-is-behind"
+      - alert: FilaClusterTimeAhead
+        # Only for a day after the clocks were set back, because cluster time stays ahead.
+        expr: >-
+          max by (job, namespace, cluster) (-fila_cluster_time_lag_seconds) > 60
+          and max by (job, namespace, cluster) (max_over_time(fila_cluster_time_lag_seconds[1d]) - fila_cluster_time_lag_seconds) > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "the clocks were set back, so cluster time is {{ $value | humanizeDuration }} ahead; check that they are right"
+          runbook: "docs/operate/recovery.md#cluster-time-is-ahead"

@@ -372,6 +372,7 @@ absl::Status Process::Start(size_t connections_max) {
   options.census = census_;
   options.settings.oldest_member = [this] { return node_.oldest_member(); };
   options.settings.agreed_version = [this] { return node_.agreed_version(); };
+  options.settings.own_clock_behind = [this] { return node_.own_clock_behind(); };
   options.settings.why_no_peer = [this](const std::string& host) { return WhyNoPeer(config_, host); };
   options.settings.ready = [this] { return node_.ready(); };
   absl::StatusOr<std::unique_ptr<api::ApiServer>> server = api::ApiServer::Start(std::move(options), &node_);

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
-// TaskStatus says how far a task is. Its times are cluster times, and zero if they don't apply.
+// TaskStatus says how far a task is. Its times are zero if they don't apply.
 type TaskStatus struct {
 	State      State
 	Attempt    int // the number of its current or last attempt; 0 before the first

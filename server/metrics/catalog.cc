@@ -321,6 +321,9 @@ std::vector<Metric> ClockMetrics() {
              Field<&Reading::clock_offset>),
       Metric("fila_clock_error_seconds", Type::kGauge, {}, "Maximum error of the clock offset; 0 at the leader.",
              Field<&Reading::clock_error>),
+      Metric("fila_cluster_time_lag_seconds", Type::kGauge, {},
+             "How far cluster time is behind the clocks of a majority of the voters; negative if it is ahead.",
+             Field<&Reading::cluster_time_lag>),
   };
 }
 

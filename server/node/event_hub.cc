@@ -92,7 +92,7 @@ std::shared_ptr<v1::Event> EventHub::ToEvent(const Happening& happening) const {
   event->set_node_id(ToInt(self_));
   event->set_lamport(happening.lamport);
   if (happening.cluster_time_us.has_value()) {
-    *event->mutable_cluster_time() = ToProto(absl::FromUnixMicros(*happening.cluster_time_us));
+    *event->mutable_cluster_time() = ToProto(absl::FromUnixMicros(to_wall_(*happening.cluster_time_us)));
   }
   const size_t space = happening.text.find(' ');
   event->set_name(happening.text.substr(0, space));

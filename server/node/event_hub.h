@@ -38,7 +38,9 @@ struct Happening {
 // Thread-safe. Outlives its watches.
 class EventHub {
  public:
-  explicit EventHub(NodeId self) : self_(self) {}
+  // `to_wall` turns a cluster time into the time that watchers see.
+  explicit EventHub(NodeId self, std::function<int64_t(int64_t)> to_wall = std::identity())
+      : self_(self), to_wall_(std::move(to_wall)) {}
   EventHub(const EventHub&) = delete;
   EventHub& operator=(const EventHub&) = delete;
 
@@ -67,6 +69,7 @@ class EventHub {
   void Remove(QueuedWatch* watch);
 
   const NodeId self_;
+  const std::function<int64_t(int64_t)> to_wall_;
   std::atomic<size_t> watching_everything_{0};
   std::atomic<uint64_t> watches_of_everything_{0};
 

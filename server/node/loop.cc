@@ -120,6 +120,7 @@ void Loop::StepAll(std::vector<Arrival>* arrivals) {
   Step(ReadClocks(), replica::Drained{});
   const replica::View view = replica_.view();
   recorder_.NoteState(view, [this] { return replica_.LastEpochs(kLastEpochsMax); });
+  if (view.clock.known()) published_->wall_time().NoteOwnClock(view.clock.At(now.monotonic), now.wall);
   recorder_.EndRound(view, now.monotonic);
   meter_.EndRound(view, now.monotonic);
   calls_open_.store(calls_.size(), std::memory_order_relaxed);
@@ -166,6 +167,7 @@ void Loop::Step(const replica::Now& now, replica::Event event) {
 void Loop::Answer(Ticket ticket, CallOutcome outcome) {
   auto call = calls_.find(ticket);
   if (call == calls_.end()) return;
+  if (const auto dates = published_->wall_time().dates()) dates->Show(&outcome.result);
   answers_.emplace_back(std::move(call->second), std::move(outcome));
   calls_.erase(call);
 }

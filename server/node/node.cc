@@ -31,8 +31,10 @@ Node::Node(HousekeeperOptions housekeeping, replica::Options options, replica::R
       journal_(journal),
       store_(store),
       states_(states),
-      events_(options.id),
-      reads_(StoreReads::Of(store, [this] { return published_.ClusterTimeUs(MonotonicNow()); })),
+      events_(options.id, [this](int64_t cluster_us) { return published_.wall_time().ToWall(cluster_us); }),
+      reads_(StoreReads::Of(
+          store, [this] { return published_.ClusterTimeUs(MonotonicNow()); }, &published_.wall_time())),
+      clocks_(this, store, &published_, &events_, options.heartbeat_timeout),
       loop_(std::move(options), std::move(recovered), &inbox_, &published_, &events_, &instruments_),
       housekeeper_(std::move(housekeeping), store, journal,
                    [this](replica::DiskSpace space) { inbox_.PushOwn(space); }),
@@ -49,6 +51,7 @@ Node::Node(HousekeeperOptions housekeeping, replica::Options options, replica::R
   }
   NoteRestoreState();
   NoteUpgrade();
+  clocks_.LoadDates();
 }
 
 void Node::Announce(std::string text) { events_.Publish({{.text = std::move(text)}}); }
@@ -79,6 +82,7 @@ void Node::Start(transport::Mesh* mesh, std::function<void()> on_change) {
   };
   loop_thread_ = std::thread([this, outputs = std::move(outputs)]() mutable { loop_.Run(std::move(outputs)); });
   ticker_.Start();
+  clocks_.Start();
   if (restorer_ != nullptr) restorer_->Start();
 }
 
@@ -109,6 +113,7 @@ absl::Status Node::HandOver(absl::Duration limit) {
 
 absl::Status Node::FinishCalls(absl::Duration limit) {
   verifier_.EndCalls();
+  clocks_.Stop();
   inbox_.PushBehindCalls({.event = replica::Stop{}, .done = nullptr});
   std::unique_lock lock(idle_mutex_);
   if (idle_changed_.wait_until(lock, ToSteady(MonotonicNow() + limit), [this] { return idle_; })) {
@@ -119,6 +124,7 @@ absl::Status Node::FinishCalls(absl::Duration limit) {
 
 absl::Status Node::Stop() {
   ticker_.Stop();
+  clocks_.Stop();
   verifier_.Stop();
   if (restorer_ != nullptr) restorer_->Stop();
   inbox_.Close();
@@ -244,6 +250,7 @@ v1::GetClusterStatusResponse Node::ClusterStatus() const {
   v1::GetClusterStatusResponse status = loop_.ClusterStatus();
   published_.AddRefusals(&status);
   published_.AddTwins(MonotonicNow(), &status);
+  clocks_.AddTo(&status);
   status.set_restored(restored_);
   status.set_restore_problem(restore_problem());
   *status.mutable_rates() = rates_.Read(MonotonicNow());
@@ -311,6 +318,7 @@ void Node::OnApplied(replica::Applied applied, uint64_t bytes) {
   verifier_.OnApplied(std::move(applied.hints.verify));
   NoteRestoreState();
   NoteUpgrade();
+  if (applied.hints.clock_changed) clocks_.LoadDates();
   replica::Event event = std::move(applied);
   if (bytes > kRoundHereBytesMax || !loop_.TryHere(&event)) inbox_.PushOwn(std::move(event));
 }

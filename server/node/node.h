@@ -27,6 +27,7 @@
 #include "server/metrics/task_rates.h"
 #include "server/metrics/task_times.h"
 #include "server/node/applier.h"
+#include "server/node/clock_keeper.h"
 #include "server/node/event_hub.h"
 #include "server/node/housekeeper.h"
 #include "server/node/inbox.h"
@@ -83,6 +84,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   // Any thread; never blocks.
   OldestMember oldest_member() const { return published_.oldest_member(); }
   uint32_t agreed_version() const { return published_.agreed_version(); }
+  absl::Duration own_clock_behind() const { return clocks_.OwnClockBehind(); }
   // Whether no other node votes, so that none can take over or is sure to have a copy of lost data. Any thread.
   bool alone() const { return published_.sole_voter() || (!has_peers_ && published_.voters().size() <= 1); }
   // Whether the peer neither votes nor is connected. Any thread.
@@ -124,6 +126,10 @@ class Node final : public api::Backend, public transport::PeerEvents {
   absl::StatusOr<std::unique_ptr<api::SnapshotSource>> ReadSnapshot(const v1::CreateSnapshotRequest& request) override;
   absl::StatusOr<v1::VerifyReplicasResponse> VerifyReplicas(bool repair, absl::Duration limit) override {
     return verifier_.Verify(repair, limit);
+  }
+  absl::StatusOr<v1::CatchUpClockResponse> CatchUpClock(const v1::CatchUpClockRequest& request,
+                                                        absl::Duration limit) override {
+    return clocks_.CatchUp(request, limit);
   }
 
   // transport::PeerEvents
@@ -178,6 +184,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
   Inbox inbox_;
   Published published_;
   const std::unique_ptr<StoreReads> reads_;
+  ClockKeeper clocks_;
   Loop loop_;
   std::atomic<Ticket> last_ticket_{0};
   std::atomic<bool> drop_logged_{false};

@@ -77,7 +77,8 @@ bool Node::alive() const { return MonotonicNow() - loop_.turned_at() < kStallLim
 
 metrics::Reading Node::Read(const metrics::WorkersOf& workers_of) {
   const replica::View view = loop_.ReplicaView();
-  const v1::GetClusterStatusResponse status = loop_.ClusterStatus();
+  v1::GetClusterStatusResponse status = loop_.ClusterStatus();
+  clocks_.AddTo(&status);
   metrics::Reading reading;
   reading.self = NodeId{status.node_id()};
   reading.role = RoleOf(view);
@@ -92,6 +93,7 @@ metrics::Reading Node::Read(const metrics::WorkersOf& workers_of) {
   reading.section_wanted = view.section_wanted;
   reading.section_held = view.in_section;
   ReadMembers(status, &reading);
+  reading.cluster_time_lag = FromProto(status.cluster_time_lag());
   reading.tasks = store_->task_count();
   reading.queues = ReadQueues(workers_of);
   reading.store_damaged = store_->damage().found();

@@ -30,6 +30,7 @@ void Node::InstallState() {
   if (const absl::Status status = states_->Install(); !status.ok()) EndByFault("store", status);
   NoteRestoreState();
   NoteUpgrade();
+  clocks_.LoadDates();
   store_unusable_ = false;
   const queue::AppliedState state = store_->applied();
   if (damage.found()) {

@@ -47,7 +47,9 @@ absl::StatusOr<std::unique_ptr<api::SnapshotSource>> Node::ReadSnapshot(const v1
   summary.set_tasks(header.tasks());
   if (request.local()) {
     summary.set_committed_index(std::min(header.index(), std::max(view.commit, store_->applied().index)));
-    *summary.mutable_last_time() = ToProto(absl::FromUnixMicros((*state)->applied().cluster_time_us));
+    const int64_t last_us = (*state)->applied().cluster_time_us;
+    *summary.mutable_last_time() = ToProto(absl::FromUnixMicros(last_us));
+    *summary.mutable_last_wall_time() = ToProto(absl::FromUnixMicros(published_.wall_time().ToWall(last_us)));
   }
   return std::make_unique<WrittenSnapshot>(store::SnapshotWriter(*std::move(state), std::move(header)),
                                            std::move(summary));

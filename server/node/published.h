@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "server/node/wall_time.h"
 #include "server/replica/replica.h"
 #include "server/requests/backend.h"
 
@@ -33,6 +34,7 @@ class Published {
   // This node's estimate of the current cluster time, in microseconds since 1970. Far in the past while no leader's
   // clock is known.
   int64_t ClusterTimeUs(absl::Time monotonic) const;
+  WallTime& wall_time() { return wall_time_; }
   // Returns a stamp above every one seen here or by the replica so far.
   uint64_t NextLamport(uint64_t observed);
   // The highest stamp seen here. The replica's next one must be above it.
@@ -59,6 +61,7 @@ class Published {
  private:
   void RaiseLamport(uint64_t at_least);
 
+  WallTime wall_time_;
   mutable std::mutex mutex_;
   api::LeaderHint leader_;
   ClusterClock clock_;

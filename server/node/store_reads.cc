@@ -86,14 +86,16 @@ absl::Status FillQueuePage(store::LockedStore* locked, const std::string& from, 
 }
 
 // `now_us`: cluster time, to compute ages. The time of the last entry would stand still while nothing is written.
-api::QueueStatsPage ToStats(QueuePage page, int64_t now_us) {
+api::QueueStatsPage ToStats(QueuePage page, int64_t now_us, const Dates* dates) {
+  if (dates != nullptr) dates->Show(&page.oldest);
   api::QueueStatsPage stats;
   stats.next = std::move(page.next);
   stats.index = page.applied.index;
-  stats.cluster_time_us = now_us;
+  stats.cluster_time_us = dates == nullptr ? now_us : dates->ToWall(now_us);
   stats.oldest = std::move(page.oldest);
-  const auto since = [now_us](std::optional<int64_t> time_us) -> std::optional<absl::Duration> {
+  const auto since = [&](std::optional<int64_t> time_us) -> std::optional<absl::Duration> {
     if (!time_us.has_value()) return std::nullopt;
+    if (dates != nullptr) return absl::Microseconds(dates->AgeUs(*time_us, now_us));
     return absl::Microseconds(std::max<int64_t>(now_us - *time_us, 0));
   };
   for (QueueView& view : page.queues) {
@@ -119,7 +121,8 @@ api::QueueStatsPage ToStats(QueuePage page, int64_t now_us) {
 
 class ViewReads final : public StoreReads {
  public:
-  ViewReads(store::Store* store, std::function<int64_t()> now_us) : store_(store), now_us_(std::move(now_us)) {}
+  ViewReads(store::Store* store, std::function<int64_t()> now_us, const WallTime* wall_time)
+      : store_(store), now_us_(std::move(now_us)), wall_time_(wall_time) {}
 
   absl::StatusOr<api::QueueStatsPage> GetQueue(const std::string& queue) override {
     QueuePage page;
@@ -155,11 +158,12 @@ class ViewReads final : public StoreReads {
       return found;
     });
     if (page.ok()) page->set_cluster_time_us(ClusterTimeUs(page->cluster_time_us()));
-    return page;
+    return Dated(std::move(page));
   }
 
   // Entries are applied between the parts.
   absl::StatusOr<storage::v1::TaskPage> ListTasks(storage::v1::TaskQuery query) override {
+    if (const auto known = dates()) known->Take(ClusterTimeUs(store_->applied().cluster_time_us), &query);
     if (query.now_us() == 0) query.set_now_us(ClusterTimeUs(0));
     absl::StatusOr<storage::v1::TaskPage> page = ListSomeTasks(query);
     if (!page.ok()) return page;
@@ -171,7 +175,7 @@ class ViewReads final : public StoreReads {
       page->MergeFrom(*part);
     }
     page->set_cluster_time_us(ClusterTimeUs(page->cluster_time_us()));
-    return page;
+    return Dated(std::move(page));
   }
 
   absl::StatusOr<storage::v1::GroupPage> ListGroups(const std::string& queue, const std::string& from) override {
@@ -196,7 +200,8 @@ class ViewReads final : public StoreReads {
   }
 
   absl::StatusOr<storage::v1::RevocationPage> FindRevocations(const storage::v1::RevocationQuery& query) override {
-    return Read("revocations", [&](const ViewedState& state) { return queue::ReadRevocations(state.table, query); });
+    return Dated(
+        Read("revocations", [&](const ViewedState& state) { return queue::ReadRevocations(state.table, query); }));
   }
 
   absl::StatusOr<HolderPage> ListHolders(const std::string& from) override {
@@ -207,10 +212,18 @@ class ViewReads final : public StoreReads {
   absl::StatusOr<LeasePage> ListLeases(const std::string& queue, const std::string& from) override {
     auto page = Read("leases", [&](const ViewedState& state) { return queue::ReadLeases(state.table, queue, from); });
     if (page.ok()) page->cluster_time_us = ClusterTimeUs(page->cluster_time_us);
-    return page;
+    return Dated(std::move(page));
   }
 
  private:
+  std::shared_ptr<const Dates> dates() const { return wall_time_ == nullptr ? nullptr : wall_time_->dates(); }
+
+  template <typename Page>
+  absl::StatusOr<Page> Dated(absl::StatusOr<Page> page) const {
+    if (const auto known = dates(); known != nullptr && page.ok()) known->Show(&*page);
+    return page;
+  }
+
   // Returns what the view returns.
   template <typename View, typename Page = std::invoke_result_t<View, ViewedState>>
   absl::StatusOr<Page> Read(const char* name, const View& view) {
@@ -243,7 +256,7 @@ class ViewReads final : public StoreReads {
 
   api::QueueStatsPage StatsNow(QueuePage page) const {
     const int64_t now_us = ClusterTimeUs(page.applied.cluster_time_us);
-    return ToStats(std::move(page), now_us);
+    return ToStats(std::move(page), now_us, dates().get());
   }
 
   // This node's estimate of the current cluster time, but at least `at_least_us`, the time of the last entry.
@@ -251,12 +264,14 @@ class ViewReads final : public StoreReads {
 
   store::Store* const store_;
   const std::function<int64_t()> now_us_;
+  const WallTime* const wall_time_;
 };
 
 }  // namespace
 
-std::unique_ptr<StoreReads> StoreReads::Of(store::Store* store, std::function<int64_t()> now_us) {
-  return std::make_unique<ViewReads>(store, std::move(now_us));
+std::unique_ptr<StoreReads> StoreReads::Of(store::Store* store, std::function<int64_t()> now_us,
+                                           const WallTime* wall_time) {
+  return std::make_unique<ViewReads>(store, std::move(now_us), wall_time);
 }
 
 }  // namespace fila::node

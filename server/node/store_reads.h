@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "server/node/wall_time.h"
 #include "server/requests/local_reads.h"
 #include "server/store/store.h"
 
@@ -20,7 +21,9 @@ enum class WithDemand : uint8_t { kRead, kLeftOut };
 class StoreReads : public api::LocalReads {
  public:
   // `store` outlives the result. `now_us` estimates the current cluster time; it never runs under the store's lock.
-  static std::unique_ptr<StoreReads> Of(store::Store* store, std::function<int64_t()> now_us);
+  // With `wall_time`, which outlives it too, all times in queries and pages are wall-clock times.
+  static std::unique_ptr<StoreReads> Of(store::Store* store, std::function<int64_t()> now_us,
+                                        const WallTime* wall_time = nullptr);
 
   // As ListQueues.
   virtual absl::StatusOr<api::QueueStatsPage> ReadQueuePage(const std::string& from, uint32_t queues_max,

@@ -282,7 +282,7 @@ std::string CommandFor(const v1::RunTasksRequest&, const storage::v1::TaskQuery&
     storage::v1::SeenTask* seen = run->add_tasks();
     seen->set_task_id(task.task_id());
     seen->set_place(task.place());
-    seen->set_due_us(task.due_us());
+    seen->set_due_us(task.has_stored_due_us() ? task.stored_due_us() : task.due_us());
   }
   return made.SerializeAsString();
 }

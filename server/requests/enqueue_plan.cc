@@ -63,7 +63,7 @@ Refusal CopySchedule(const v1::NewTask& task, TaskPlace place, absl::Time now, s
       return BadField(place.Field("deliver_at"), "DELIVER_AT_OUT_OF_RANGE",
                       "must be a valid time, at most 366 days from now");
     }
-    // Uses this node's wall clock, which is close to the caller's. Cluster time can be far from both.
+    // The command has a delay, because cluster time can be far from the wall clock.
     out->set_delay_us(std::max<int64_t>(0, absl::ToInt64Microseconds(at - now)));
   }
   return std::nullopt;
@@ -138,6 +138,7 @@ Refusal CopyTask(const v1::NewTask& task, TaskPlace place, const ApiSettings& se
                     absl::StrCat("must have at most ", settings.max_payload_bytes, " bytes (--max_payload_bytes)"));
   }
   if (Refusal refusal = CheckHeaders(task, place)) return refusal;
+  if (task.has_deliver_at()) now += settings.own_clock_behind();
   if (Refusal refusal = CopySchedule(task, place, now, out)) return refusal;
   if (Refusal refusal = CopyOrder(task, place, out)) return refusal;
   if (task.priority() > 0 || !task.group().empty()) {

@@ -206,7 +206,7 @@ void FillTask(const std::string& queue, const storage::v1::TaskDetails& details,
   }
   if (!ended) {
     const int64_t age_us = std::max<int64_t>(cluster_time_us - details.enqueued_us(), 0);
-    *task->mutable_age() = ToProto(absl::Microseconds(age_us));
+    *task->mutable_age() = ToProto(absl::Microseconds(details.has_age_us() ? details.age_us() : age_us));
   }
   if (details.replaced_by().empty() || details.has_kept()) task->set_end_reason(WhyCancelled(details));
   if (!details.has_kept()) return;

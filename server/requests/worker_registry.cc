@@ -184,7 +184,7 @@ WorkerRegistry::Entry& WorkerRegistry::Note(const WorkerCall& call, absl::Time n
 // The tokens of one delivery follow each other.
 void WorkerRegistry::NoteDelivery(const storage::v1::LeaseOutcome& leases, Entry* entry) {
   const storage::v1::LeasedTaskOutcome& last = *leases.tasks().rbegin();
-  // The wall clock is near enough to cluster time: this only decides how long the worker's description is kept.
+  // This machine's clock is good enough: this only decides how long the worker's description is kept.
   const absl::Duration lease = absl::FromUnixMicros(last.deadline_us()) - absl::Now();
   entry->lease = std::clamp(lease, entry->lease, std::max(entry->lease, kLeaseDurationMax));
   auto place = deliveries_.extract(entry->last_token);

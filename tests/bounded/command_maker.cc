@@ -115,6 +115,8 @@ void CommandMaker::Aim(Message* message) {
   } else if (auto* removal = dynamic_cast<storage::v1::DeleteQueueCommand*>(message)) {
     removal->set_number(queue.number);
     removal->set_force(true);
+  } else if (auto* clock = dynamic_cast<storage::v1::ClockCommand*>(message)) {
+    clock->set_seen_revision(Read<storage::v1::StoredClock>(KindKey(RowKind::kClock, &key)).revision());
   } else if (auto* erase = dynamic_cast<storage::v1::EraseCommand*>(message)) {
     erase->set_number(queue.number);
     for (int i = 0; i < items_; ++i) erase->add_tasks(queue.history.newest - i);

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "server/queue/rows/lookup.h"
+#include "server/queue/views/clock_views.h"
 #include "server/queue/views/demand.h"
 #include "server/queue/views/group_views.h"
 #include "server/queue/views/holds.h"
@@ -37,6 +38,10 @@ void RunHistoryViews(CountedMachine* machine) {
 
 void RunViews(CountedMachine* machine) {
   RunHistoryViews(machine);
+  CatchUpPreview preview({.until_us = kNever});
+  for (int part = 0; part < 4 && !preview.complete(); ++part) {
+    machine->View("view of a catch-up", [&](const Table& table) { preview.CountMore(table); });
+  }
   machine->View("view of the queue", [&](const Table& table) {
     ReadQueue(table, "q");
     ReadDemand(table, machine->holdings(), "q");

@@ -97,6 +97,10 @@ def an_alert_names_the_queue_without_a_worker(cluster):
     output_of("promtool", "test", "rules", TOP / "tests/observe/no_worker.yml")
 
 
+def alerts_report_the_lag_of_cluster_time(_):
+    output_of("promtool", "test", "rules", TOP / "tests/observe/cluster_time.yml")
+
+
 def alerts_keep_clusters_apart(_):
     output_of("promtool", "test", "rules", TOP / "tests/observe/two_clusters.yml")
 
@@ -114,6 +118,7 @@ def alerts_find_a_failed_reload(_):
 
 
 TESTS = (every_panel_has_data, every_alert_rule_can_be_evaluated, an_alert_names_the_queue_without_a_worker,
+         alerts_report_the_lag_of_cluster_time,
          alerts_tell_a_working_cluster_from_a_broken_one, alerts_keep_clusters_apart, alerts_find_the_pods_of_kubernetes,
          alerts_find_an_unfinished_change_of_the_voters, alerts_find_a_failed_reload)
 

@@ -85,6 +85,7 @@ class RulesFrom2a00ce77(Upgrade):
             self.cluster.call("sets", {"name": name, "task": {}})
             self.assertIn("ID_OUTSIDE_SET" if node == 3 else "TASK_OUTSIDE_SET",
                           self.answer(f"queues/{name}/tasks", {"task_id": "flaky", "set": name}))
+            self.assertIn("'lag': '0s'" if node == 3 else "UPGRADE_NEEDED", self.answer("cluster:catchUpClock", {}))
             self.cluster.fila("cluster", "verify")
 
 

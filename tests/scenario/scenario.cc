@@ -376,6 +376,10 @@ class Stage {
       configure->set_queue("default");
       configure->mutable_settings()->set_deliveries_per_1000s(static_cast<uint32_t>(std::stoul(words[2]) * 1000));
       configure->mutable_settings()->set_burst(1);
+    } else if (words[0] == "skip") {
+      wish.kind = CallKind::kOperate;
+      wish.command.mutable_clock()->set_catch_up(true);
+      wish.command.mutable_clock()->set_lag_us(Milliseconds(words[2]));
     } else if (words[0] == "read") {
       wish.kind = CallKind::kRead;
     } else if (words[0] == "transfer") {

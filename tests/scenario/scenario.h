@@ -54,6 +54,7 @@
 //   enqueue a t1 at 1 [mib 8]      call `a` adds task t1 at node 1, with a payload of 8 MiB
 //     [kib 8] [into q]             of 8 KiB, or for queue q
 //     [group x] [key k]            in group x, or with the replace key k
+//     [for 500]                    with a delay
 //   dequeue b at 2 [wait 500] [lease 300] [request r]  call `b` takes a task; with the same r, it gets the same
 //   dequeues 3000 at 1 wait 500    the same 3,000 times, in calls without a name
 //   ack c t1 of b at 3             call `c` acknowledges t1 with the token that call `b` got; or: nack
@@ -62,6 +63,7 @@
 //   rate g 10 at 3                 call `g` lets the queue deliver ten tasks per second
 //   rate g 10 group x at 3         the same for group x
 //   pause g group x at 3           or: resume
+//   skip k 60000 at 1              call `k` lets cluster time catch up by a minute; later ones are copies of it
 //   read d at 2
 //   transfer e to 1 at 2           call `e` asks node 2 for node 1 as leader
 //   leave f at 3                   node 3's process is about to end: call `f` is done when another node leads

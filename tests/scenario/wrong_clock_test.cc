@@ -71,5 +71,32 @@ TEST(ClusterTime, DoesNotStandStillForOneClockThatWasSetBack) {
             "");
 }
 
+// The faults hit each stage: before the command is committed, before the leader's clock has moved, and after that.
+TEST(ClusterTime, CatchesUpExactlyOnceThroughAnyFailureAndKeepsLeases) {
+  for (const char* fault :
+       {"", "kill 3", "cut 3 1\ncut 3 2", "transfer x to 2 at 3", "power loss 1 2 3\nstart 1 2 3"}) {
+    for (const char* stage : {"run 0", "run 1", "run 2", "run 3", "run 5", "jam 3 60\nrun 50", "run 50"}) {
+      EXPECT_EQ(PlayThree(absl::StrCat(LeaseFor(5000), R"(
+        enqueue e soon at 1 for 10000000
+        enqueue f late at 1 for 12000000
+        f is done
+      )",
+                                       AllClocksJump(kThreeHoursMs), "run 50\nskip k ", kThreeHoursMs, " at 1\n", stage,
+                                       "\n", fault, "\nrun 1000\nskip again ", kThreeHoursMs, R"( at 1
+        again is done
+        dequeue c at 1 wait 500 lease 60000
+        c got soon attempt 1
+        ack g soon of c at 1
+        dequeue d at 1 wait 3000
+        d got nothing
+        dequeue h at 1 wait 1500
+        h got t1 attempt 2
+      )")),
+                "")
+          << stage << ", " << fault;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace fila::sim

@@ -413,7 +413,8 @@ void Node::Append(const std::vector<PositionedRecord>& records) {
     if (std::holds_alternative<WriteMetadata>(record.record)) CheckMetadata();
     const auto* append = std::get_if<AppendEntry>(&record.record);
     if (append != nullptr && append->entry.header.kind == EntryKind::kBarrier && before.accepted.node == id()) {
-      world_->pace().OnBarrier(append->entry.header.cluster_time_us, world_->now());
+      const int64_t time_us = append->entry.header.cluster_time_us;
+      world_->pace().OnBarrier(time_us - world_->oracle().SkippedUntil(time_us), world_->now());
     }
     world_->checks().Appended(who_, record.record, before, disk_->written());
   }

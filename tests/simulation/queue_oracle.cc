@@ -93,6 +93,7 @@ void QueueOracle::Committed(const Entry& entry, const std::vector<CommandResult>
   tasks_to_check_.clear();
   due_handled_ = now_.kind == EntryKind::kBatch && !IsRestoring();
   replay_.Add(entry);
+  FinishCatchUp();
   if (now_.kind == EntryKind::kConfig) return;  // for ProtocolChecks
   if (now_.kind == EntryKind::kBarrier) {
     storage::v1::Barrier barrier;
@@ -177,11 +178,25 @@ void QueueOracle::OnCommand(const Command& command, const CommandResult& result)
     case Command::kRestore:
       return OnRestore(command.restore(), result.restore());
     case Command::kClock:
+      return OnCatchUp(command.clock(), result);
     case Command::kErase:
     case Command::kRevoke:
     case Command::kVerify:
     case Command::KIND_NOT_SET:
       Require(false, kResults, "a command that nobody has made");
+  }
+}
+
+// Only scenarios ask for one, and all their commands name revision 0.
+void QueueOracle::OnCatchUp(const storage::v1::ClockCommand& command, const CommandResult& result) {
+  Require(result.clock() == (catch_up_.to_us == 0), kResults, "a catch-up is not done exactly once");
+  if (result.clock()) catch_up_ = {.to_us = now_.cluster_time_us + command.lag_us(), .by_us = command.lag_us()};
+}
+
+void QueueOracle::FinishCatchUp() {
+  if (SkippedUntil(now_.cluster_time_us) == 0 || std::exchange(catch_up_.finished, true)) return;
+  for (auto& [id, task] : tasks_) {
+    if (task.state == Task::State::kLeased) task.deadline_us += catch_up_.by_us;
   }
 }
 

@@ -40,6 +40,8 @@ class QueueOracle {
  public:
   // `results` are those of the first node that applied the entry.
   void Committed(const Entry& entry, const std::vector<storage::v1::CommandResult>& results);
+  // How much of the cluster time until then a catch-up has skipped.
+  int64_t SkippedUntil(int64_t time_us) const { return time_us >= catch_up_.to_us ? catch_up_.by_us : 0; }
 
   // Checks how many waiting, leased and dead tasks each queue has, and what sets, schedules and leases show. `table` is
   // the task state after the newest entry.
@@ -234,6 +236,8 @@ class QueueOracle {
   void OnCommand(const storage::v1::Command& command, const storage::v1::CommandResult& result);
   // Ends the leases and dedup windows that are due at `now_us`. That happens before the entry's commands (rule 18).
   void HandleDue(int64_t now_us);
+  void OnCatchUp(const storage::v1::ClockCommand& command, const storage::v1::CommandResult& result);
+  void FinishCatchUp();
   // Creates the command's queue if necessary.
   void CreateQueue(const storage::v1::EnqueueCommand& command);
   // Adds a task, whatever the queue's limits say.
@@ -423,6 +427,11 @@ class QueueOracle {
   EntryHeader now_;  // of the entry that is being checked
   LogIndex last_index_ = 0;
   int64_t lease_floor_us_ = 0;
+  struct {
+    int64_t to_us = 0;
+    int64_t by_us = 0;
+    bool finished = false;
+  } catch_up_;
   uint64_t open_tasks_ = 0;
   uint64_t tasks_enqueued_ = 0;
   uint64_t leases_ = 0;

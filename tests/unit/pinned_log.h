@@ -34,7 +34,8 @@ inline const std::map<std::string_view, std::string_view> kPinnedGrammar = {
         |configure_queue {$queue $call settings {$setting enqueues_paused: false deliveries_paused: false}}
         |[6 configure_group {$queue $group $request change_rate: $bool change_limit: $bool change_pause: $bool
              settings {(|deliveries_per_1000s: (0|2000) burst: 2) (|max_leased: (0|2)) (|||paused: true)}}]
-        |(|verify {begin: true}|purge_queue {$queue $request (|number: $number)}
+        |([9 clock {seen_revision: $revision lag_us: (1|3)000000 from_us: $now catch_up: $bool}]
+          |verify {begin: true}|purge_queue {$queue $request (|number: $number)}
           |delete_queue {$queue number: $number force: $bool})))"},
     {"plan", R"((change_schedule {name: $schedule $request next_us: $now (pause: true|resume: true|remove: true|$create
                                   |$create replaces: 'q(0|1)'|$create)}
@@ -151,6 +152,7 @@ class PinnedCommands {
     if (name == "serial") return to_string(++serial_);
     if (name == "now") return to_string(now_us_);
     if (name == "long") return std::string(kLineContentBytesMax + 1, 'y');
+    if (name == "revision") return FieldOfRow("t", 2);
     if (name == "opened") return FieldOfRow("s" + name_, 2);
     if (name == "due") return "number: " + FieldOfRow("K" + name_, 3) + " seen_us: " + FieldOfRow("K" + name_, 5);
     const QueueRow queue = FindQueue(*table_, queue_).value_or(QueueRow());

@@ -37,8 +37,8 @@ constexpr Pin kPins[] = {
     {6, 0xd5731777e6e76295, 0x125d29daec5ef7a3, 0x896178248d6dd2e7, 0xadf845c48c9c7a8c},  // 0eaba79
     {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 40540e68
     {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 2a00ce77
-    {9, 0x1e18bd1a4d965755, 0x5cc4f54f81ec80c2, 0xe1ead4fa22129e1d, 0x8400e0a1b59d8437},
-    {0, 0x46a444cb087ca3be, 0xcc666d9cb4ddd21c, 0x434d37fc645a225e, 0xff0f07c2b5c8dca0},
+    {9, 0xb87d06a12950ce33, 0xdc5f0bbb096f7c10, 0x0dd4c103d0a57efd, 0xbf8cba3730b7df11},
+    {0, 0x8d8640b7a1b4f554, 0x688763a55d8a302c, 0x7427ad3069bf0506, 0x861de29b6664972c},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");
 

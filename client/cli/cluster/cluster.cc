@@ -60,6 +60,7 @@ void DeclareCluster(Command fila) {
   DeclareSnapshot(cluster);
   cluster.Add("verify", "compare the tasks of all nodes; with much data, add --timeout 10m", repair, RunVerify)
       .Flag("--repair", repair, "replace what differs from the majority");
+  DeclareCatchUp(cluster);
   DeclareEvents(cluster);
 }
 

@@ -1398,7 +1398,7 @@ type WaitReason struct {
 	Kind WaitKind `protobuf:"varint,1,opt,name=kind,proto3,enum=fila.v1.WaitKind" json:"kind,omitempty"`
 	// The same for people, in a sentence. Its wording can change.
 	Text string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
-	// When it ends, in cluster time, if that is known.
+	// When it ends, if that is known.
 	Until *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3" json:"until,omitempty"`
 	// The tasks in its way: those that hold the places of a limit, must end first in an ordered group, are running as
 	// suspects, or come next with a higher priority. At most 10, and in ListTasks at most 3.
@@ -2049,7 +2049,7 @@ func (x *ListQueuesResponse) GetDefaultSettings() *QueueSettings {
 	return nil
 }
 
-// A delivery that ended without an ack. Times are cluster times.
+// A delivery that ended without an ack.
 type Attempt struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 for the first.
@@ -2223,7 +2223,7 @@ func (x *TaskProgress) GetNote() string {
 	return ""
 }
 
-// A task, without its payload. Times are cluster times.
+// A task, without its payload.
 type Task struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its queue.
@@ -2736,7 +2736,7 @@ func (x *GetTaskStatusRequest) GetConsistency() ReadConsistency {
 	return ReadConsistency_READ_CONSISTENCY_UNSPECIFIED
 }
 
-// What a producer can know about its task. Times are cluster times.
+// What a producer can know about its task.
 type GetTaskStatusResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What is happening to it.
@@ -2893,9 +2893,9 @@ type TaskFilter struct {
 	// The `id` of a Cause, which chooses the dead letters that ListCauses counted. Its `kind` also chooses those that died
 	// of it later. `states` must be TASK_STATE_DEAD_OF_CAUSE.
 	Cause string `protobuf:"bytes,8,opt,name=cause,proto3" json:"cause,omitempty"`
-	// Only in the history: it ended at this cluster time or later.
+	// Only in the history: it ended at this time or later.
 	EndedFrom *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=ended_from,json=endedFrom,proto3" json:"ended_from,omitempty"`
-	// Only in the history: it ended before this cluster time.
+	// Only in the history: it ended before this time.
 	EndedBefore *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=ended_before,json=endedBefore,proto3" json:"ended_before,omitempty"`
 	// Only in the history: it has this number there.
 	HistoryNumber uint64 `protobuf:"varint,11,opt,name=history_number,json=historyNumber,proto3" json:"history_number,omitempty"`
@@ -3496,7 +3496,7 @@ type Cause struct {
 	Pattern string `protobuf:"bytes,3,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	// How many dead letters have it.
 	Tasks uint64 `protobuf:"varint,4,opt,name=tasks,proto3" json:"tasks,omitempty"`
-	// When the first of them died, in cluster time.
+	// When the first of them died.
 	FirstTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=first_time,json=firstTime,proto3" json:"first_time,omitempty"`
 	// When the last of them died.
 	LastTime *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`

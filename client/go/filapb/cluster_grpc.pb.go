@@ -30,6 +30,7 @@ const (
 	ClusterService_WatchEvents_FullMethodName        = "/fila.v1.ClusterService/WatchEvents"
 	ClusterService_CreateSnapshot_FullMethodName     = "/fila.v1.ClusterService/CreateSnapshot"
 	ClusterService_VerifyReplicas_FullMethodName     = "/fila.v1.ClusterService/VerifyReplicas"
+	ClusterService_CatchUpClock_FullMethodName       = "/fila.v1.ClusterService/CatchUpClock"
 )
 
 // ClusterServiceClient is the client API for ClusterService service.
@@ -90,6 +91,13 @@ type ClusterServiceClient interface {
 	// on meanwhile. The nodes read everything that they have, so this can take minutes: set a long deadline.
 	// RESOURCE_EXHAUSTED (OVERLOADED): this node is already comparing.
 	VerifyReplicas(ctx context.Context, in *VerifyReplicasRequest, opts ...grpc.CallOption) (*VerifyReplicasResponse, error)
+	// Moves cluster time forward to the time on a majority of the voters' clocks. It falls behind if all machines are
+	// paused, or their clocks are set forward. All delays, ttls, retention times and dedup windows then end that much
+	// sooner, so ask with `validate_only` first. Leases and time limits keep the time that they have left. Does nothing
+	// if cluster time is not behind, so repeating the call does no harm. Since version 0.6.0.
+	//
+	// FAILED_PRECONDITION: CLOCKS_DISAGREE, CLOCK_STEP_TOO_LARGE or UPGRADE_NEEDED.
+	CatchUpClock(ctx context.Context, in *CatchUpClockRequest, opts ...grpc.CallOption) (*CatchUpClockResponse, error)
 }
 
 type clusterServiceClient struct {
@@ -208,6 +216,16 @@ func (c *clusterServiceClient) VerifyReplicas(ctx context.Context, in *VerifyRep
 	return out, nil
 }
 
+func (c *clusterServiceClient) CatchUpClock(ctx context.Context, in *CatchUpClockRequest, opts ...grpc.CallOption) (*CatchUpClockResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CatchUpClockResponse)
+	err := c.cc.Invoke(ctx, ClusterService_CatchUpClock_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ClusterServiceServer is the server API for ClusterService service.
 // All implementations must embed UnimplementedClusterServiceServer
 // for forward compatibility.
@@ -266,6 +284,13 @@ type ClusterServiceServer interface {
 	// on meanwhile. The nodes read everything that they have, so this can take minutes: set a long deadline.
 	// RESOURCE_EXHAUSTED (OVERLOADED): this node is already comparing.
 	VerifyReplicas(context.Context, *VerifyReplicasRequest) (*VerifyReplicasResponse, error)
+	// Moves cluster time forward to the time on a majority of the voters' clocks. It falls behind if all machines are
+	// paused, or their clocks are set forward. All delays, ttls, retention times and dedup windows then end that much
+	// sooner, so ask with `validate_only` first. Leases and time limits keep the time that they have left. Does nothing
+	// if cluster time is not behind, so repeating the call does no harm. Since version 0.6.0.
+	//
+	// FAILED_PRECONDITION: CLOCKS_DISAGREE, CLOCK_STEP_TOO_LARGE or UPGRADE_NEEDED.
+	CatchUpClock(context.Context, *CatchUpClockRequest) (*CatchUpClockResponse, error)
 	mustEmbedUnimplementedClusterServiceServer()
 }
 
@@ -302,6 +327,9 @@ func (UnimplementedClusterServiceServer) CreateSnapshot(*CreateSnapshotRequest, 
 }
 func (UnimplementedClusterServiceServer) VerifyReplicas(context.Context, *VerifyReplicasRequest) (*VerifyReplicasResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method VerifyReplicas not implemented")
+}
+func (UnimplementedClusterServiceServer) CatchUpClock(context.Context, *CatchUpClockRequest) (*CatchUpClockResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method CatchUpClock not implemented")
 }
 func (UnimplementedClusterServiceServer) mustEmbedUnimplementedClusterServiceServer() {}
 func (UnimplementedClusterServiceServer) testEmbeddedByValue()                        {}
@@ -472,6 +500,24 @@ func _ClusterService_VerifyReplicas_Handler(srv interface{}, ctx context.Context
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ClusterService_CatchUpClock_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CatchUpClockRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).CatchUpClock(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_CatchUpClock_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).CatchUpClock(ctx, req.(*CatchUpClockRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ClusterService_ServiceDesc is the grpc.ServiceDesc for ClusterService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -506,6 +552,10 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "VerifyReplicas",
 			Handler:    _ClusterService_VerifyReplicas_Handler,
+		},
+		{
+			MethodName: "CatchUpClock",
+			Handler:    _ClusterService_CatchUpClock_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -20,7 +20,7 @@ class Progress:
 
 @dataclass(frozen=True)
 class TaskStatus:
-    """How far a task is, at the time of the call. Times are cluster times, in UTC."""
+    """How far a task is, at the time of the call. Times are in UTC."""
 
     state: str  # "ready", "leased", "delayed", "done", "dead" or "cancelled"
     attempt: int = 0  # the number of its current or last attempt; 0 before the first

@@ -181,7 +181,7 @@ class Task(_Body):
     snoozes: int = 0  # how often it was snoozed (Later)
     group: str = ""  # as enqueued
     priority: int = 0  # as enqueued; 0 from a node older than 0.4.0
-    enqueued_at: Optional[datetime] = None  # when it was added, in cluster time
+    enqueued_at: Optional[datetime] = None  # when it was added, by the nodes' clocks
     last_attempt: bool = False  # if it fails, the task becomes a dead letter; never true with nodes older than 0.5.0
     _warned: bool = field(default=False, init=False, repr=False)  # the handler has seen that the lease is lost
     _progress: Optional[Tuple[int, int, str]] = field(default=None, init=False, repr=False)  # the last report

@@ -98,6 +98,15 @@ void Verify(Story& s) {
                   "equal states");
 }
 
+// All nodes share one clock, so there is nothing to catch up with. A fault can hide too many of them.
+void CatchUp(Story& s) {
+  for (const char* request : {"validate_only: true", "max_step { seconds: 1 }"}) {
+    const Reply reply = s.Try("CatchUpClock", request);
+    if (reply.status.code() != 0) throw Abandoned(reply.status.message());
+    reply.Counts("queues", 0);
+  }
+}
+
 void AMemberStaysAMember(Story& s) {
   s.Call("ReplaceMember", StrCat("node_id: ", s.random().Between(1, s.nodes()))).Is("already_member", "true");
   s.Call("ReplaceMember", "node_id: 1 recover: true").Is("already_member", "true");
@@ -173,6 +182,7 @@ std::vector<Step> ClusterSteps() {
           {"Reflection", Reflection},
           {"Snapshot", Snapshot},
           {"Verify", Verify},
+          {"CatchUp", CatchUp},
           {"AMemberStaysAMember", AMemberStaysAMember},
           {"AMemberIsIntroducedAgain", AMemberIsIntroducedAgain},
           {"NeedlessChangesOfMembers", NeedlessChangesOfMembers}};

@@ -97,6 +97,7 @@ CASES = {
     "AddMember": [Case({"node_id": 9}, "admin:*", True, Code.NOT_FOUND)],
     "IntroduceNode": [Case({"node_id": 9, "address": "127.0.0.1:1"}, "admin:*", True, Code.FAILED_PRECONDITION)],
     "RemoveMember": [Case({"node_id": 9}, "admin:*", True)],
+    "CatchUpClock": [Case({}, "admin:*", True)],
     "VerifyReplicas": [Case({}, "admin:*", True)],
     "CreateSnapshot": [Case({}, "admin:*", True)],
 }

@@ -59,7 +59,7 @@ def label(message: Mapping[str, Any], broker: Broker) -> Mapping[str, str]:
 
 @dataclasses.dataclass(eq=False)
 class Standing:
-    """Whether a leased task is revoked. Times without a comment are cluster times, in seconds."""
+    """Whether a leased task is revoked. Times without a comment come from the nodes, in seconds."""
 
     queue: str
     task_id: str

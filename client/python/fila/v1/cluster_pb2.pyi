@@ -42,6 +42,46 @@ class AddMemberResponse(_message.Message):
     voters: _containers.RepeatedScalarFieldContainer[int]
     def __init__(self, already_member: bool = ..., index: _Optional[int] = ..., voters: _Optional[_Iterable[int]] = ...) -> None: ...
 
+class CatchUpClockRequest(_message.Message):
+    __slots__ = ["max_step", "validate_only"]
+    MAX_STEP_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    max_step: _duration_pb2.Duration
+    validate_only: bool
+    def __init__(self, validate_only: bool = ..., max_step: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
+class CatchUpClockResponse(_message.Message):
+    __slots__ = ["incomplete", "lag", "queues", "sets_forgotten"]
+    INCOMPLETE_FIELD_NUMBER: _ClassVar[int]
+    LAG_FIELD_NUMBER: _ClassVar[int]
+    QUEUES_FIELD_NUMBER: _ClassVar[int]
+    SETS_FORGOTTEN_FIELD_NUMBER: _ClassVar[int]
+    incomplete: bool
+    lag: _duration_pb2.Duration
+    queues: _containers.RepeatedCompositeFieldContainer[CatchUpEffect]
+    sets_forgotten: int
+    def __init__(self, lag: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., queues: _Optional[_Iterable[_Union[CatchUpEffect, _Mapping]]] = ..., sets_forgotten: _Optional[int] = ..., incomplete: bool = ...) -> None: ...
+
+class CatchUpEffect(_message.Message):
+    __slots__ = ["dead_dropped", "due", "due_early", "expired", "expired_early", "history_dropped", "ids_forgotten", "queue"]
+    DEAD_DROPPED_FIELD_NUMBER: _ClassVar[int]
+    DUE_EARLY_FIELD_NUMBER: _ClassVar[int]
+    DUE_FIELD_NUMBER: _ClassVar[int]
+    EXPIRED_EARLY_FIELD_NUMBER: _ClassVar[int]
+    EXPIRED_FIELD_NUMBER: _ClassVar[int]
+    HISTORY_DROPPED_FIELD_NUMBER: _ClassVar[int]
+    IDS_FORGOTTEN_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    dead_dropped: int
+    due: int
+    due_early: int
+    expired: int
+    expired_early: int
+    history_dropped: int
+    ids_forgotten: int
+    queue: str
+    def __init__(self, queue: _Optional[str] = ..., due: _Optional[int] = ..., due_early: _Optional[int] = ..., expired: _Optional[int] = ..., expired_early: _Optional[int] = ..., dead_dropped: _Optional[int] = ..., history_dropped: _Optional[int] = ..., ids_forgotten: _Optional[int] = ...) -> None: ...
+
 class CreateSnapshotRequest(_message.Message):
     __slots__ = ["local"]
     LOCAL_FIELD_NUMBER: _ClassVar[int]
@@ -49,20 +89,22 @@ class CreateSnapshotRequest(_message.Message):
     def __init__(self, local: bool = ...) -> None: ...
 
 class CreateSnapshotResponse(_message.Message):
-    __slots__ = ["cluster_id", "committed_index", "data", "index", "last_time", "tasks"]
+    __slots__ = ["cluster_id", "committed_index", "data", "index", "last_time", "last_wall_time", "tasks"]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     COMMITTED_INDEX_FIELD_NUMBER: _ClassVar[int]
     DATA_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     LAST_TIME_FIELD_NUMBER: _ClassVar[int]
+    LAST_WALL_TIME_FIELD_NUMBER: _ClassVar[int]
     TASKS_FIELD_NUMBER: _ClassVar[int]
     cluster_id: str
     committed_index: int
     data: bytes
     index: int
     last_time: _timestamp_pb2.Timestamp
+    last_wall_time: _timestamp_pb2.Timestamp
     tasks: int
-    def __init__(self, data: _Optional[bytes] = ..., index: _Optional[int] = ..., tasks: _Optional[int] = ..., committed_index: _Optional[int] = ..., last_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., cluster_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, data: _Optional[bytes] = ..., index: _Optional[int] = ..., tasks: _Optional[int] = ..., committed_index: _Optional[int] = ..., last_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., cluster_id: _Optional[str] = ..., last_wall_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class Event(_message.Message):
     __slots__ = ["cluster_time", "detail", "lamport", "logged", "name", "node_id"]
@@ -85,8 +127,9 @@ class GetClusterStatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetClusterStatusResponse(_message.Message):
-    __slots__ = ["cluster_id", "commit_index", "configuration_index", "epoch", "last_write_time", "leader_id", "lineage", "members", "node_id", "non_voters", "rates", "recovery_source_id", "restore_problem", "restored", "set_aside", "warnings"]
+    __slots__ = ["cluster_id", "cluster_time_lag", "commit_index", "configuration_index", "epoch", "last_write_time", "leader_id", "lineage", "members", "node_id", "non_voters", "rates", "recovery_source_id", "restore_problem", "restored", "set_aside", "warnings"]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_TIME_LAG_FIELD_NUMBER: _ClassVar[int]
     COMMIT_INDEX_FIELD_NUMBER: _ClassVar[int]
     CONFIGURATION_INDEX_FIELD_NUMBER: _ClassVar[int]
     EPOCH_FIELD_NUMBER: _ClassVar[int]
@@ -103,6 +146,7 @@ class GetClusterStatusResponse(_message.Message):
     SET_ASIDE_FIELD_NUMBER: _ClassVar[int]
     WARNINGS_FIELD_NUMBER: _ClassVar[int]
     cluster_id: str
+    cluster_time_lag: _duration_pb2.Duration
     commit_index: int
     configuration_index: int
     epoch: str
@@ -118,7 +162,7 @@ class GetClusterStatusResponse(_message.Message):
     restored: bool
     set_aside: bool
     warnings: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, cluster_id: _Optional[str] = ..., leader_id: _Optional[int] = ..., epoch: _Optional[str] = ..., commit_index: _Optional[int] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ..., rates: _Optional[_Union[TaskRates, _Mapping]] = ..., restore_problem: _Optional[str] = ..., non_voters: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., configuration_index: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ..., set_aside: bool = ..., restored: bool = ..., lineage: _Optional[bytes] = ..., last_write_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., recovery_source_id: _Optional[int] = ...) -> None: ...
+    def __init__(self, cluster_id: _Optional[str] = ..., leader_id: _Optional[int] = ..., epoch: _Optional[str] = ..., commit_index: _Optional[int] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ..., rates: _Optional[_Union[TaskRates, _Mapping]] = ..., restore_problem: _Optional[str] = ..., non_voters: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., configuration_index: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ..., set_aside: bool = ..., restored: bool = ..., lineage: _Optional[bytes] = ..., last_write_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., recovery_source_id: _Optional[int] = ..., cluster_time_lag: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class IntroduceNodeRequest(_message.Message):
     __slots__ = ["address", "node_id"]

@@ -60,6 +60,11 @@ class ClusterServiceStub(object):
                 request_serializer=fila_dot_v1_dot_cluster__pb2.VerifyReplicasRequest.SerializeToString,
                 response_deserializer=fila_dot_v1_dot_cluster__pb2.VerifyReplicasResponse.FromString,
                 )
+        self.CatchUpClock = channel.unary_unary(
+                '/fila.v1.ClusterService/CatchUpClock',
+                request_serializer=fila_dot_v1_dot_cluster__pb2.CatchUpClockRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_cluster__pb2.CatchUpClockResponse.FromString,
+                )
 
 
 class ClusterServiceServicer(object):
@@ -163,6 +168,18 @@ class ClusterServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def CatchUpClock(self, request, context):
+        """Moves cluster time forward to the time on a majority of the voters' clocks. It falls behind if all machines are
+        paused, or their clocks are set forward. All delays, ttls, retention times and dedup windows then end that much
+        sooner, so ask with `validate_only` first. Leases and time limits keep the time that they have left. Does nothing
+        if cluster time is not behind, so repeating the call does no harm. Since version 0.6.0.
+
+        FAILED_PRECONDITION: CLOCKS_DISAGREE, CLOCK_STEP_TOO_LARGE or UPGRADE_NEEDED.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_ClusterServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -210,6 +227,11 @@ def add_ClusterServiceServicer_to_server(servicer, server):
                     servicer.VerifyReplicas,
                     request_deserializer=fila_dot_v1_dot_cluster__pb2.VerifyReplicasRequest.FromString,
                     response_serializer=fila_dot_v1_dot_cluster__pb2.VerifyReplicasResponse.SerializeToString,
+            ),
+            'CatchUpClock': grpc.unary_unary_rpc_method_handler(
+                    servicer.CatchUpClock,
+                    request_deserializer=fila_dot_v1_dot_cluster__pb2.CatchUpClockRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_cluster__pb2.CatchUpClockResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -372,5 +394,22 @@ class ClusterService(object):
         return grpc.experimental.unary_unary(request, target, '/fila.v1.ClusterService/VerifyReplicas',
             fila_dot_v1_dot_cluster__pb2.VerifyReplicasRequest.SerializeToString,
             fila_dot_v1_dot_cluster__pb2.VerifyReplicasResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def CatchUpClock(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.ClusterService/CatchUpClock',
+            fila_dot_v1_dot_cluster__pb2.CatchUpClockRequest.SerializeToString,
+            fila_dot_v1_dot_cluster__pb2.CatchUpClockResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
