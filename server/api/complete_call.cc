@@ -26,6 +26,14 @@ grpc::Status WhyRefused(const storage::v1::CompleteOutcome& outcome, const std::
   return ToGrpcStatus(*error);
 }
 
+grpc::Status NoRoomForFollowUps() {
+  Error error = FromCallEnd(CallEnd::kDiskLow);
+  // Workers give this call 5 s. If the pause doesn't fit into that, Python workers repeat the call without any.
+  error.retry_after = absl::Seconds(2);
+  error.message = "The follow-up tasks need more space than the task frees, so it is still leased. " + error.message;
+  return ToGrpcStatus(error);
+}
+
 }  // namespace
 
 grpc::ServerUnaryReactor* StartCompletion(const Arrival& arrival, const v1::CompleteAndEnqueueRequest& request,
@@ -34,6 +42,7 @@ grpc::ServerUnaryReactor* StartCompletion(const Arrival& arrival, const v1::Comp
   auto answer = [&request, response,
                  task_ids = std::move(plan.task_ids)](const storage::v1::CommandResult& result) mutable {
     const storage::v1::CompleteOutcome& outcome = result.complete();
+    if (outcome.disk_low()) return NoRoomForFollowUps();
     const bool whole = outcome.refused() || outcome.status() != storage::v1::LEASE_STATUS_OK ||
                        outcome.added_size() == static_cast<int>(task_ids.size());
     if (!result.has_complete() || !whole) return ToGrpcStatus(Unreadable());

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/logged_view.h"
+#include "common/queue_of_enqueue.h"
 
 namespace fila::api {
 
@@ -102,8 +103,11 @@ void ReadCall::Submit(uint64_t lamport) {
   if (remaining <= absl::ZeroDuration() || (partly_done_ && context_->IsCancelled())) {
     return End(ToGrpcStatus(partly_done_ ? FromCallEnd(CallEnd::kUnknown) : DeadlineTooShort()), lamport);
   }
+  // A rerun, or a run of a schedule, is an enqueue like any other.
+  const CommandClass command_class =
+      QueueOfEnqueue(command_).empty() ? CommandClass::kFollowUp : CommandClass::kNewWork;
   env_->backend->SubmitCommand(
-      CommandClass::kFollowUp, next_ ? command_ : std::move(command_), remaining, lamport,
+      command_class, next_ ? command_ : std::move(command_), remaining, lamport,
       [this](CallOutcome&& outcome) { env_->replier.Push(this, kChanging, std::move(outcome)); });
 }
 

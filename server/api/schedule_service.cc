@@ -37,6 +37,8 @@ grpc::Status AnswerSchedule(const std::string& name, const storage::v1::CommandR
       return ToGrpcStatus(ScheduleNotFound(name));
     case storage::v1::SCHEDULE_STATUS_DIFFERENT:
       return ToGrpcStatus(ScheduleDiffers(name));
+    case storage::v1::SCHEDULE_STATUS_DISK_LOW:
+      return ToGrpcStatus(FromCallEnd(CallEnd::kDiskLow));
     default:
       return ToGrpcStatus(Unreadable());
   }

@@ -240,7 +240,7 @@ std::vector<NodeSetting> TaskSettings() {
       DurationSetting("stop_delay",
                       "keep serving this long after SIGTERM, so that load balancers see /readyz fail first",
                       &NodeConfig::stop_delay, {absl::ZeroDuration(), absl::Minutes(10)}),
-      SizeSetting("min_free_disk", "refuse enqueues when less disk space is free", &NodeConfig::min_free_disk,
+      SizeSetting("min_free_disk", "refuse new data when less disk space is free", &NodeConfig::min_free_disk,
                   {0, uint64_t{1} << 50}),
       SizeSetting("max_payload_bytes", "largest payload", &NodeConfig::max_payload_bytes,
                   {1, kRequestBytesMax - kRequestOverheadBytes}),

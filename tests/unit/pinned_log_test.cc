@@ -37,8 +37,8 @@ constexpr Pin kPins[] = {
     {6, 0xd5731777e6e76295, 0x125d29daec5ef7a3, 0x896178248d6dd2e7, 0xadf845c48c9c7a8c},  // 0eaba79
     {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 40540e68
     {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 2a00ce77
-    {9, 0xb87d06a12950ce33, 0xdc5f0bbb096f7c10, 0x0dd4c103d0a57efd, 0xbf8cba3730b7df11},
-    {0, 0x8d8640b7a1b4f554, 0x688763a55d8a302c, 0x7427ad3069bf0506, 0x861de29b6664972c},
+    {9, 0xace64385876b39f4, 0xef3c6eae68e55b09, 0xf2705eacce62f022, 0xcec0fcc3c7fbe0d8},
+    {0, 0x585d6542cfa03fe5, 0xb8d31e19ae99eea5, 0xfe21bdce869d4a98, 0x086df284f2055ad9},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");
 
@@ -114,6 +114,7 @@ class PinnedNode {
     storage::v1::Batch batch;
     batch.set_apply_version(version_);
     if (version_ >= 6 && commands_.Below(20) == 0) batch.set_rows_max(20);
+    if (version_ >= 9) batch.set_disk(static_cast<storage::v1::DiskLevel>(machine_->applied().index / 200 % 3));
     for (const Command& command : commands) {
       batch.add_commands(command.SerializeAsString());
       kinds.insert(command.kind_case());

@@ -86,6 +86,7 @@ void LeaseBook::Drop(const CachedQueue& queue, TaskRow* row) {
   row->progress.reset();
   row->at_time_limit = false;
   row->alone = false;
+  row->lacked_room = false;
   row->last_worker_id = std::exchange(row->worker_id, {});
   row->request_id = {};
 }

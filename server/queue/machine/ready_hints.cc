@@ -4,17 +4,24 @@
 #include <utility>
 
 #include "server/queue/rows/token_bucket.h"
+#include "server/queue/rules/disk_limit.h"
 
 namespace fila::queue {
 namespace {
 
 // With this many turns, a hint just says that all ready tasks may be deliverable.
 constexpr size_t kTurnsCountedMax = 16;
+// Only a new entry shows that the disks have room again, so the leader tries a dequeue this often.
+constexpr int64_t kRoomLookUs = 1'000'000;
 
 }  // namespace
 
 void ReadyHints::Note(const CachedQueue& queue) {
   ReadyCount& hint = by_queue_[queue.name];
+  if (entry_.disk_low() && HasOutgrownDisk(queue.row)) {
+    hint = {.queue = queue.name, .next_us = entry_.now_us + kRoomLookUs};
+    return;
+  }
   hint = {.queue = queue.name, .ready = rules_.Deliverable(queue, entry_.now_us)};
   if (hint.ready > 0) hint.others = std::min(hint.ready, OthersDeliverable(queue));
   hint.ready = std::min(hint.ready, hint.others + queue.row.suspects);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "server/queue/rules/disk_limit.h"
 #include "server/queue/rules/warnings.h"
 
 namespace fila::queue {
@@ -59,6 +60,10 @@ void Schedules::ChangeOnce(const storage::v1::ChangeScheduleCommand& command, Sc
   ScheduleState state;
   const bool known = Find(command.name(), &state);
   if (command.has_create()) {
+    const int64_t growth = GrowthOf(command.create().enqueue()) - GrowthOf(state.schedule().enqueue());
+    if (entry_.disk_low() && growth > SlackBytes(entry_.disk)) {
+      return outcome->set_status(storage::v1::SCHEDULE_STATUS_DISK_LOW);
+    }
     if (known) return Redefine(command, &state, outcome);
     state.set_name(command.name());
     state.set_number(meta_.next_token++);

@@ -10,6 +10,7 @@
 namespace fila::queue {
 
 void TaskMachine::EndAttempt(CachedQueue* queue, std::string_view task_id, TaskRow* row, const EndOfAttempt& how) {
+  if (row->lacked_room && !how.reject) return Postpone(queue, task_id, row);
   states_.RememberAttempt(*queue, *row, how);
   NoteTime(*queue, TaskPhase::kRan, row->leased_us);
   const bool dies = Blame(queue, how.end, *row) || how.reject;

@@ -67,8 +67,8 @@ void TaskMachine::Lease(const storage::v1::LeaseCommand& command, storage::v1::L
   if (queue == nullptr) return;
   if (MustPutOff(*queue, command)) return outcome->set_put_off(true);
   if (RepeatLease(*queue, command, outcome)) return;
-  const size_t tasks_max = std::min(
-      {size_t{command.max_tasks()}, kLeaseTasksMax, static_cast<size_t>(rules_.Deliverable(*queue, entry_.now_us))});
+  const size_t tasks_max = std::min({size_t{command.max_tasks()}, kLeaseTasksMax, AdmitDeliveries(queue),
+                                     static_cast<size_t>(rules_.Deliverable(*queue, entry_.now_us))});
   if (tasks_max == 0) return ready_hints_.Note(*queue);
 
   std::vector<Candidate> ready = picker_.Pick(queue, command, tasks_max, outcome);

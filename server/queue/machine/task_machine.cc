@@ -80,6 +80,7 @@ void TaskMachine::ApplyBatch(const std::string& body, EntryResult* result) {
   FILA_INVARIANT(entry_.version <= kApplyVersion, "a batch asks for rules that this build does not have");
   if (entry_.version >= kApplyVersionKept && entry_.version > meta_.kept_version) KeepVersion(entry_.version);
   entry_.version = std::max(entry_.version, meta_.kept_version);
+  entry_.disk = entry_.version >= kApplyVersionOfDiskLevels ? batch.disk() : storage::v1::DISK_LEVEL_UNSPECIFIED;
   budget_ = {.rows = batch.rows_max() == 0 ? kBudget.rows : batch.rows_max(), .bytes = kBudget.bytes};
   if (!IsRestoring()) HandleDue();
   FinishSets();

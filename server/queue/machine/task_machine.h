@@ -158,8 +158,8 @@ class TaskMachine {
 
   // task_room.cc
 
-  // Whether a low disk stops the queue's deliveries. Forgets the queue's growth once there is room.
-  bool WaitsForRoom(CachedQueue* queue);
+  // How many tasks the disks let the queue deliver now. Forgets the queue's growth once there is room.
+  size_t AdmitDeliveries(CachedQueue* queue);
   // Whether the disks take this completion of a leased task. If not, its lease remembers that.
   bool AdmitCompletion(CachedQueue* queue, const storage::v1::CompleteCommand& command, TaskRow* row);
   // The same for an ack. If not, the task is postponed.

@@ -58,7 +58,8 @@ void TaskStates::RememberAttempt(const CachedQueue& queue, const TaskRow& row, c
                            .worker_id = row.worker_id,
                            .reason = CutText(how.reason, kAttemptReasonBytesMax),
                            .progress = entry_.version >= kApplyVersionOfKeptProgress ? row.progress : std::nullopt};
-  const std::string_view stack_trace = entry_.version >= kApplyVersionOfStackTraces ? how.stack_trace : "";
+  const bool keeps_trace = entry_.version >= kApplyVersionOfStackTraces && !entry_.disk_critical();
+  const std::string_view stack_trace = keeps_trace ? how.stack_trace : "";
   AddAttempt(place, std::move(attempts), attempt, stack_trace, &ledger_);
 }
 
@@ -168,7 +169,9 @@ void TaskStates::RemoveAll(CachedQueue* queue) {
   row.free_from.reset();
   row.expiry_review.reset();
   row.lanes = 0;
-  row.bytes = 0;
+  row.bytes = row.growth = 0;
+  // On a low disk, a purge must free space, and not move the tasks into the history.
+  if (entry_.disk_low() && queue->settings.keep_done_us() > 0) row.history.places_from = meta_.next_sequence;
   row.returned_from = row.dead_from = kNoSequence;
   row.head = row.removed_below = meta_.next_sequence;
   row.removed_us = entry_.now_us;

@@ -7,6 +7,7 @@
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/token_bucket.h"
+#include "server/queue/rules/disk_limit.h"
 #include "server/queue/rules/first_release.h"
 #include "server/queue/rules/rotation.h"
 
@@ -64,6 +65,7 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
             if (command.release().by_holder() && entry_.version >= kApplyVersionOfKeptReleases) {
               KeepNewest(row->token, kNacksKeptMax, &row->released);
             }
+            if (row->lacked_room) queue->row.growth += kWastedRunBytes;
             if (!command.release().begun()) Refund(queue, *row);
             states_.Leave(queue, row);
             row->last_end = LeaseEnd::kReleased;
@@ -87,7 +89,9 @@ void TaskMachine::Update(const Command& command, storage::v1::LeaseUpdateOutcome
 void TaskMachine::Ack(const storage::v1::AckCommand& command, storage::v1::LeaseUpdateOutcome* outcome) {
   UpdateEach(
       command, LeaseEnd::kAcked,
-      [this](CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row) {
+      [this, outcome](CachedQueue* queue, const storage::v1::Lease& lease, TaskRow* row) {
+        if (!AdmitResult(queue, lease, row))
+          return outcome->mutable_updates()->rbegin()->set_status(storage::v1::LEASE_STATUS_STALE);
         NoteTime(*queue, TaskPhase::kRan, row->leased_us);
         states_.Leave(queue, row);
         if (!IsOfFirstRelease(entry_.version)) row->worker_id = lease.worker_id();
@@ -118,6 +122,7 @@ void TaskMachine::CompleteTask(const storage::v1::CompleteCommand& command, stor
     return;
   }
   outcome->clear_added();
+  if (!AdmitCompletion(queue, command, &row)) return outcome->set_disk_low(true);
   storage::v1::LeaseUpdateOutcome acked;
   Ack(command.ack(), &acked);
   for (const storage::v1::EnqueueCommand& next : command.follow_ups()) enqueuer_.Enqueue(next, outcome->add_added());

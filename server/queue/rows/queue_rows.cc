@@ -50,10 +50,13 @@ void ReadFormat8Fields(RowReader* reader, QueueRow* row) {
   row->expiry_review = review;
 }
 
+bool HasGrowth(const QueueRow& row) { return row.growth != 0 || row.held_us != 0; }
+
 // The fields of format 6 and later come last, and only if one is set.
 bool HasNewerFields(const QueueRow& row) {
   return row.added != 0 || row.suspects != 0 || row.silence_us != 0 || row.others_next || row.wake_before != 0 ||
-         row.look_us != 0 || row.groups != 0 || row.had_keys || HasFormat8Fields(row) || row.history.used();
+         row.look_us != 0 || row.groups != 0 || row.had_keys || HasFormat8Fields(row) || row.history.used() ||
+         HasGrowth(row);
 }
 
 void WriteHistory(const HistoryRow& history, RowWriter* writer) {
@@ -107,12 +110,16 @@ void Encode(const QueueRow& row, std::string* out) {
   writer.Byte(static_cast<uint8_t>((row.others_next ? 1U : 0U) | (row.freed_worker.has_value() ? 2U : 0U) |
                                    (row.look_us != 0 ? 4U : 0U) | (row.groups != 0 ? 8U : 0U) |
                                    (row.review_from.has_value() ? 0x10U : 0U) | (row.had_keys ? 0x20U : 0U) |
-                                   (row.history.used() ? 0x40U : 0U)));
+                                   (row.history.used() ? 0x40U : 0U) | (HasGrowth(row) ? 0x80U : 0U)));
   if (row.freed_worker.has_value()) writer.String(*row.freed_worker);
   if (row.look_us != 0) writer.Varint(static_cast<uint64_t>(row.look_us));
   if (row.groups != 0) writer.Varint(row.groups);
   if (row.review_from.has_value()) writer.String(*row.review_from);
   if (row.history.used()) WriteHistory(row.history, &writer);
+  if (HasGrowth(row)) {
+    writer.Varint(row.growth);
+    writer.Varint(static_cast<uint64_t>(row.held_us));
+  }
   const bool searched = !row.suspect_search.from.empty() || HasFormat8Fields(row);
   if (row.added != 0 || row.wake_before != 0 || searched) writer.Varint(row.added);
   if (row.wake_before != 0 || searched) writer.Varint(row.wake_before);
@@ -159,6 +166,10 @@ QueueRow DecodeQueue(std::string_view bytes) {
   if ((flags & 8U) != 0) row.groups = reader.Varint();
   if ((flags & 0x10U) != 0) row.review_from = std::string(reader.String());
   if ((flags & 0x40U) != 0) row.history = ReadHistoryRow(&reader);
+  if ((flags & 0x80U) != 0) {
+    row.growth = reader.Varint();
+    row.held_us = static_cast<int64_t>(reader.Varint());
+  }
   if (!reader.empty()) row.added = reader.Varint();
   if (!reader.empty()) row.wake_before = reader.Varint();
   if (!reader.empty()) row.suspect_search = {.from = std::string(reader.String()), .blocked = reader.Varint()};

@@ -239,7 +239,7 @@ struct HistoryRow {
   uint64_t tasks = 0;
   uint64_t bytes = 0;        // of all their rows
   uint64_t apart_bytes = 0;  // of those of kind kContent
-  uint64_t places_from = 0;  // tasks below this place were purged before the queue had a history
+  uint64_t places_from = 0;  // tasks below this place were purged without a history, or on a low disk
   int64_t oldest_us = 0;     // no task has ended earlier
   int64_t look_us = 0;       // the time of its newest row of kind kForgetDue
 };
@@ -281,6 +281,7 @@ struct QueueRow {
   std::optional<ExpiryReviewRow> expiry_review;
   HistoryRow history;
   uint64_t growth = 0;  // bytes that its workers have added to a low disk (disk_limit.h)
+  int64_t held_us = 0;  // since then, that has stopped its deliveries; 0: it has not
 
   // Ready tasks without priority and group, except suspects.
   uint64_t plain_ready() const { return ready - laned - suspects; }

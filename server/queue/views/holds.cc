@@ -8,6 +8,7 @@
 
 #include "server/queue/rows/lookup.h"
 #include "server/queue/rows/token_bucket.h"
+#include "server/queue/rules/disk_limit.h"
 #include "server/queue/views/delivery_view.h"
 #include "server/queue/views/holders.h"
 #include "server/queue/views/ready_times.h"
@@ -56,6 +57,7 @@ class Explainer {
     const bool ready = row.state == TaskState::kReady;
     const bool suspect = row.suspicion != Suspicion::kNone;
     if (rules_.IsPaused(queue_)) add(HoldOf(Hold::KIND_PAUSE));
+    if (HasOutgrownDisk(queue_.row)) add(HoldOf(Hold::KIND_DISK_LOW));
     if (!ready) add(HoldOf(KindOfDelay(row), 0, row.due_us));
     Lane& lane = LaneOf(row.lane);
     for (const Hold& hold : lane.closed_by) {
