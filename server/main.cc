@@ -286,7 +286,8 @@ absl::StatusOr<Opened> Open(const NodeConfig& config, const connections::Wishes&
   absl::StatusOr<node::Storage> storage = node::OpenStorage({.data_dir = config.data_dir,
                                                              .id = config.id,
                                                              .members = config.Members(),
-                                                             .journal_retain = config.journal_retain});
+                                                             .journal_retain = config.journal_retain,
+                                                             .reserve_bytes = config.min_free_disk});
   if (!storage.ok()) return storage.status();
   if (const std::string why = WhyNoPeer(config); !why.empty() && !AllPeers(config, *storage).empty()) {
     return absl::FailedPreconditionError("this node remembers peers that were introduced to it, but " + why);

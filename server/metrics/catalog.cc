@@ -104,9 +104,10 @@ Samples QueueTasks(const Measured& node) {
   return samples;
 }
 
-Samples QueueDemands(const Measured& node) {
+template <auto QueueReading::*field>
+Samples QueueNumbers(const Measured& node) {
   Samples samples;
-  for (const QueueReading& queue : node.reading.queues.shown) samples.push_back(Of(queue.demand, {queue.queue}));
+  for (const QueueReading& queue : node.reading.queues.shown) samples.push_back(Of(queue.*field, {queue.queue}));
   return samples;
 }
 
@@ -207,6 +208,9 @@ std::vector<Metric> LogMetrics() {
              Field<&Instruments::batch_bytes>),
       Metric("fila_disk_free_bytes", Type::kGauge, {}, "Free space on the disk that holds this node's data.",
              Field<&Reading::disk_free_bytes>),
+      Metric("fila_disk_min_free_bytes", Type::kGauge, {}, "This node's setting min_free_disk.",
+             Field<&Reading::min_free_disk>),
+      Metric("fila_store_bytes", Type::kGauge, {}, "Size of this node's store on disk.", Field<&Reading::store_bytes>),
       Metric("fila_store_damaged", Type::kGauge, {}, "1 while a file of this node's store is known to be damaged.",
              Field<&Reading::store_damaged>),
       Metric("fila_store_repairs_total", Type::kCounter, {},
@@ -222,7 +226,12 @@ std::vector<Metric> TaskMetrics() {
              QueueTasks),
       Metric("fila_queue_demand", Type::kGauge, {"queue"},
              "Leased tasks, and ready ones that no pause or limit holds back, for the queues of fila_queue_tasks.",
-             QueueDemands),
+             QueueNumbers<&QueueReading::demand>),
+      Metric("fila_queue_bytes", Type::kGauge, {"queue"},
+             "Size of a queue's payloads and headers, for the queues of fila_queue_tasks.",
+             QueueNumbers<&QueueReading::bytes>),
+      Metric("fila_queue_history_bytes", Type::kGauge, {"queue"},
+             "Size of a queue's history, for the queues of fila_queue_tasks.", QueueNumbers<&QueueReading::kept_bytes>),
       Metric("fila_queue_workers", Type::kGauge, {"queue"},
              "Workers of a queue on all nodes, for the queues of fila_queue_tasks, except temporary ones.",
              QueueWorkers),

@@ -18,8 +18,10 @@ namespace {
 // A node that applies more than this in a tick is busy.
 constexpr uint64_t kQuietBytesMax = uint64_t{256} << 10;
 constexpr uint64_t kBurstBytesMin = uint64_t{8} << 20;
-// Enough for a journal segment, the store's buffers and a compaction.
-constexpr uint64_t kCriticalBytesMax = uint64_t{256} << 20;
+// Enough for a journal segment and the store's buffers.
+constexpr uint64_t kCriticalBytesMax = uint64_t{128} << 20;
+// A fast disk can lose all of min_free_disk between two ticks, so it is also checked after this many bytes.
+constexpr uint64_t kDiskCheckBytes = uint64_t{16} << 20;
 
 }  // namespace
 
@@ -50,7 +52,15 @@ Housekeeper::Housekeeper(HousekeeperOptions options, store::Store* store, journa
 void Housekeeper::OnApplied(uint64_t bytes) {
   dirty_ = true;
   tick_bytes_ += bytes;
-  if (unflushed_bytes_.fetch_add(bytes) + bytes < kFlushBytes || flush_posted_.exchange(true)) return;
+  const uint64_t before = unflushed_bytes_.fetch_add(bytes);
+  if (before / kDiskCheckBytes != (before + bytes) / kDiskCheckBytes && !check_posted_.exchange(true)) {
+    thread_.Post([this] {
+      check_posted_ = false;
+      CheckDisk();
+      if (gauge_.low()) Flush();  // or the journal would grow, even by completions that are refused
+    });
+  }
+  if (before + bytes < kFlushBytes || flush_posted_.exchange(true)) return;
   thread_.Post([this] { Flush(); });
 }
 
@@ -86,7 +96,10 @@ void Housekeeper::CheckDisk() {
   disk_unreadable_ = false;
   const bool crossed = gauge_.Update(*free_bytes);
   critical_gauge_.Update(*free_bytes);
-  const replica::DiskSpace space{.low = gauge_.low(), .critical = critical_gauge_.low()};
+  const uint64_t needed = store_->space().needed;
+  const replica::DiskSpace space{.low = gauge_.low(),
+                                 .critical = critical_gauge_.low(),
+                                 .store_lacks_bytes = needed - std::min(needed, *free_bytes)};
   if (std::exchange(reported_, space) != space) on_space_(space);
   if (!crossed) return;
   LOG(WARNING) << (gauge_.low() ? "disk_low" : "disk_enough") << " free_bytes=" << *free_bytes

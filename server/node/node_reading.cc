@@ -99,6 +99,8 @@ metrics::Reading Node::Read(const metrics::WorkersOf& workers_of) {
   reading.store_damaged = store_->damage().found();
   reading.store_repairs = store_repairs_;
   if (const absl::StatusOr<uint64_t> free = FreeDiskBytes(data_dir_); free.ok()) reading.disk_free_bytes = *free;
+  reading.min_free_disk = housekeeper_.min_free_disk();
+  reading.store_bytes = store_->space().bytes;
   reading.watchers_dropped = events_.dropped();
   return reading;
 }
@@ -126,7 +128,9 @@ metrics::QueuesReading Node::ReadQueues(const metrics::WorkersOf& workers_of) {
                   .oldest_age = queue.longest_wait,
                   .temporary = queue.settings.temporary(),
                   .workers = workers_of ? workers_of(queue.queue) : std::nullopt,
-                  .number = queue.number});
+                  .number = queue.number,
+                  .bytes = queue.bytes,
+                  .kept_bytes = queue.kept_bytes});
     }
     from = std::move(page->next);
   } while (!from.empty() && !choice.has_enough());

@@ -1,5 +1,6 @@
 #include "server/node/state_transfer.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <optional>
 #include <utility>
@@ -15,6 +16,9 @@ namespace fila::node {
 namespace {
 
 using peer::v1::CopyStateResponse;
+
+// A copy is not exactly as large as its source, and the journal may begin a segment meanwhile.
+constexpr uint64_t kCopyMarginBytes = uint64_t{64} << 20;
 
 peer::v1::StateBegin BeginOf(const queue::AppliedState& state) {
   peer::v1::StateBegin begin;
@@ -38,8 +42,8 @@ queue::AppliedState StateOf(const peer::v1::StateBegin& begin) {
 // The parts of a copy: a begin, the rows, an end.
 class Parts final : public transport::StateParts {
  public:
-  Parts(std::unique_ptr<store::StateReader> reader, std::shared_ptr<void> hold)
-      : hold_(std::move(hold)), reader_(std::move(reader)) {}
+  Parts(std::unique_ptr<store::StateReader> reader, std::shared_ptr<void> hold, uint64_t store_bytes)
+      : hold_(std::move(hold)), reader_(std::move(reader)), store_bytes_(store_bytes) {}
 
   absl::StatusOr<std::optional<CopyStateResponse>> Next() override {
     std::optional<CopyStateResponse> part;
@@ -47,6 +51,7 @@ class Parts final : public transport::StateParts {
     part.emplace();
     if (!std::exchange(begun_, true)) {
       *part->mutable_begin() = BeginOf(reader_->applied());
+      part->mutable_begin()->set_store_bytes(store_bytes_);
       return part;
     }
     absl::StatusOr<std::string> rows = reader_->Next();
@@ -64,6 +69,7 @@ class Parts final : public transport::StateParts {
  private:
   const std::shared_ptr<void> hold_;
   const std::unique_ptr<store::StateReader> reader_;
+  const uint64_t store_bytes_;
   bool begun_ = false;
   bool ended_ = false;
 };
@@ -113,6 +119,7 @@ void StateTransfer::Take(const replica::CopyState& copy, std::string cluster_id,
       LOG(WARNING) << "state_copy_failed source=" << ToInt(copy.source)
                    << " reason=" << Quoted(taken.status().message());
     }
+    copied.lacks_bytes = std::exchange(lacks_bytes_, 0);
     done(std::move(copied));
   });
 }
@@ -120,15 +127,24 @@ void StateTransfer::Take(const replica::CopyState& copy, std::string cluster_id,
 absl::StatusOr<replica::StateCopied::Copy> StateTransfer::TakeFrom(NodeId source, const std::string& cluster_id) {
   if (absl::Status removed = store::RemoveCopy(store_path_); !removed.ok()) return removed;
   const std::string directory = store::CopyDirectory(store_path_);
+  const uint64_t free_bytes = FreeDiskBytes(std::filesystem::path(store_path_).parent_path().string()).value_or(0);
+  uint64_t source_bytes = 0;
+  // Only for this node's own failures: a busy source answers RESOURCE_EXHAUSTED too.
+  const auto note = [&](absl::Status status) {
+    if (!absl::IsResourceExhausted(status)) return status;
+    lacks_bytes_ = std::max(source_bytes + min_free_disk_, free_bytes) - free_bytes + kCopyMarginBytes;
+    return status;
+  };
   absl::StatusOr<std::unique_ptr<store::StateWriter>> writer = store::StateWriter::Create(directory);
-  if (!writer.ok()) return writer.status();
+  if (!writer.ok()) return note(writer.status());
   Assembly assembly(*std::move(writer));
-  absl::Status copied = client_->Copy(source, cluster_id, [this, &assembly](const CopyStateResponse& part) {
+  absl::Status copied = client_->Copy(source, cluster_id, [&](const CopyStateResponse& part) {
+    if (part.has_begin()) source_bytes = part.begin().store_bytes();
     const absl::Status room = CheckRoom();
-    return room.ok() ? assembly.Take(part) : room;
+    return note(room.ok() ? assembly.Take(part) : room);
   });
   if (copied.ok() && !assembly.finished()) copied = absl::DataLossError("the copy ended early");
-  if (copied.ok()) copied = migration::MigrateStateCopy(directory, [this] { return CheckRoom(); });
+  if (copied.ok()) copied = note(migration::MigrateStateCopy(directory, [this] { return CheckRoom(); }));
   if (!copied.ok()) {
     store::RemoveCopy(store_path_).IgnoreError();  // a start removes it too
     return copied;
@@ -157,7 +173,7 @@ absl::StatusOr<std::unique_ptr<transport::StateParts>> StateGiver::GiveState() {
   if (!reader.ok()) return reader.status();
   LOG(INFO) << "state_copy_given index=" << (*reader)->applied().index;
   std::shared_ptr<void> hold = hold_->Hold((*reader)->applied().index);
-  return std::make_unique<Parts>(*std::move(reader), std::move(hold));
+  return std::make_unique<Parts>(*std::move(reader), std::move(hold), store_->space().bytes);
 }
 
 }  // namespace fila::node

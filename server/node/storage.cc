@@ -174,9 +174,9 @@ absl::Status GoOnWithoutStore(const States& states, const store::StoreOptions& o
   return absl::OkStatus();
 }
 
-absl::Status OpenStore(const States& states, NodeId id, Storage* storage) {
+absl::Status OpenStore(const States& states, const StorageOptions& node, Storage* storage) {
   const std::string& path = states.path;
-  const store::StoreOptions options{.directory = path, .node_id = ToInt(id)};
+  const store::StoreOptions options{.directory = path, .node_id = ToInt(node.id), .reserve_bytes = node.reserve_bytes};
   const queue::AppliedState* state = StateOf(storage->recovered.log, states);
   if (state == nullptr) return GoOnWithoutStore(states, options, storage);
   const bool copied = state != &states.own;
@@ -236,7 +236,7 @@ absl::StatusOr<Storage> OpenStorage(const StorageOptions& options) {
   const absl::StatusOr<States> states = PeekStates(storage.directory->store_path());
   if (!states.ok()) return states.status();
   if (absl::Status status = OpenJournal(options, *states, &storage); !status.ok()) return status;
-  if (absl::Status status = OpenStore(*states, options.id, &storage); !status.ok()) return status;
+  if (absl::Status status = OpenStore(*states, options, &storage); !status.ok()) return status;
   if (absl::Status status = ReadConfigs(storage.recovered.applied, &storage); !status.ok()) return status;
   return storage;
 }

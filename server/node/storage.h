@@ -22,6 +22,7 @@ struct StorageOptions {
   NodeId id = kNoNode;
   std::vector<NodeId> members;  // all configured nodes; sorted
   uint64_t journal_retain = 0;  // bytes of released journal to keep
+  uint64_t reserve_bytes = 0;   // as in StoreOptions
 };
 
 // In the order of construction, so the directory's lock is released last.

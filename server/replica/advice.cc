@@ -56,6 +56,27 @@ void WarnOfFailedReloads(const StatusView& view, v1::GetClusterStatusResponse* s
   }
 }
 
+std::string FreeAbout(uint64_t bytes) { return absl::StrCat("free about ", (bytes >> 20) + 1, " MiB more"); }
+
+std::string NoRoomForCopy(uint64_t bytes) { return "lacks disk space to catch up: " + FreeAbout(bytes); }
+
+// These are warnings, because programs look for "disk low" and the damage in a node's condition.
+void WarnOfFullDisks(const StatusView& view, v1::GetClusterStatusResponse* status) {
+  const auto warn = [status](NodeId id, const char* purpose, uint64_t bytes) {
+    if (bytes == 0) return;
+    status->add_warnings(absl::StrCat("node ", ToInt(id), " lacks disk space to ", purpose, ": ", FreeAbout(bytes)));
+  };
+  constexpr char kWrite[] = "write its store and give space back";
+  constexpr char kRepair[] = "replace its damaged store";
+  warn(view.options.id, kWrite, view.store_lacks_bytes);
+  if (view.state_damaged) warn(view.options.id, kRepair, view.copy_lacks_bytes);
+  for (const auto& [id, peer] : view.peers) {
+    if (!view.links.Reachable(id) || !peer.heartbeat) continue;
+    warn(id, kWrite, peer.heartbeat->store_lacks_bytes());
+    if (peer.heartbeat->state_damaged()) warn(id, kRepair, peer.heartbeat->copy_lacks_bytes());
+  }
+}
+
 // The voters that the node is known to lack in its `peers`.
 std::vector<NodeId> UnlistedVoters(const StatusView& view, NodeId id) {
   std::vector<NodeId> missing = IdsOf(view.voters.committed().members);
@@ -87,6 +108,7 @@ std::string OwnCondition(const StatusView& view) {
   if (view.own.set_aside) return WithChoice(view.metadata.displaced ? kOtherHistory : kForkedData);
   if (view.state_damaged) return kStoreDamagedCondition;
   if (view.damaged_entries > 0) return absl::StrCat(view.damaged_entries, " damaged log entries");
+  if (view.copy_lacks_bytes != 0) return NoRoomForCopy(view.copy_lacks_bytes);
   if (view.disk_low) return "disk low";
   return view.voters.IsWiped(view.options.id, view.metadata.incarnation)
              ? WipedCondition(view, view.options.id, view.metadata.WasOldCopy())
@@ -100,6 +122,7 @@ std::string ConditionOf(const StatusView& view, NodeId id) {
   // Any other blank node joins at once.
   if (view.formed && !view.leader && heartbeat.role() == peer::v1::ROLE_BLANK) return "waits to restore its backup";
   if (heartbeat.state_damaged()) return kStoreDamagedCondition;
+  if (heartbeat.copy_lacks_bytes() != 0) return NoRoomForCopy(heartbeat.copy_lacks_bytes());
   if (heartbeat.disk_low()) return "disk low";
   return view.voters.IsWiped(id, view.links.disk(id)) ? WipedCondition(view, id, heartbeat.old_copy()) : "";
 }
@@ -149,6 +172,7 @@ void AddWarnings(const StatusView& view, v1::GetClusterStatusResponse* status) {
                                       " voters are no safer than ", view.voters.size() - 1, ". Add or remove one"));
   }
   WarnOfShortLists(view, status);
+  WarnOfFullDisks(view, status);
 }
 
 }  // namespace fila::replica

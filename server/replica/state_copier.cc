@@ -106,6 +106,8 @@ void StateCopier::BeginFrom(NodeId source) {
 
 bool StateCopier::OnCopied(StateCopied& event) {
   if (!copy_ || copy_->request != event.request) return false;
+  lacks_bytes_ = event.lacks_bytes;
+  lacked_at_ = to_apply_.last_given();
   if (!event.copy) {
     // The next attempt may use another source. But if copying fails everywhere, for example because this disk is full,
     // pause longer each time.

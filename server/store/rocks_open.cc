@@ -4,6 +4,7 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "server/store/reserve.h"
 #include "server/store/rocks_options.h"
 #include "server/store/rocks_status.h"
 #include "server/store/rocks_version.h"
@@ -53,6 +54,7 @@ absl::StatusOr<std::unique_ptr<rocksdb::DB>> OpenToWrite(const std::string& dire
   std::error_code error;
   std::filesystem::create_directories(directory, error);
   if (error) return absl::ErrnoToStatus(error.value(), absl::StrCat("task state: create ", directory));
+  if (!CheckSpace(directory).ok()) SpendReserve(directory);
   if (absl::Status space = CheckSpace(directory); !space.ok()) return space;
   std::unique_ptr<rocksdb::DB> db;
   const rocksdb::Status opened = OpenRocks(RocksAccess::kWrite, options, directory, &db);

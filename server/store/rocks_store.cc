@@ -23,6 +23,7 @@
 #include "server/store/layered_table.h"
 #include "server/store/raw_store.h"
 #include "server/store/read_failure.h"
+#include "server/store/reserve.h"
 #include "server/store/rocks_errors.h"
 #include "server/store/rocks_open.h"
 #include "server/store/rocks_options.h"
@@ -47,6 +48,10 @@ constexpr uint64_t kBusyGarbageBytesMin = uint64_t{64} << 20;
 // After this time, FreeSpace begins no further compaction.
 constexpr auto kFreeSpaceTime = std::chrono::seconds(3);
 constexpr size_t kQueuesPerLock = 1000;
+// A compaction that frees space usually rewrites one file at each end of its range.
+constexpr uint64_t kCompactionBytes = uint64_t{64} << 20;
+// The journal keeps what the store can't write, and has only one spare segment.
+constexpr uint64_t kStalledLogBytesMax = uint64_t{8} << 20;
 
 // Applies entries on one thread, writes to disk on its own thread, and reads on any. The lock is held while entries are
 // applied, but never during a write to disk.
@@ -116,6 +121,7 @@ class RocksStore final : public Store {
     lag_watcher_ = std::move(watcher);
     if (lag_watcher_) lag_watcher_(behind_);
   }
+  StoreSpace space() const override;
   CheckedFile CheckNextFile() override;
   absl::Status FreeSpace(Effort effort) override;
   void StopFreeingSpace() override { db_->DisableManualCompaction(); }
@@ -147,6 +153,7 @@ class RocksStore final : public Store {
   // Nothing is applied, read or written after this. The caller holds the lock.
   void Fail(absl::Status failure);
   absl::StatusOr<std::vector<queue::QueueRow>> ReadQueueRows();
+  absl::Status CollectGarbage(Effort effort);
   void Publish();
   // Hands the buffer to the spiller, unless that is busy. The caller holds the lock.
   void SpillIfFull();
@@ -179,8 +186,9 @@ class RocksStore final : public Store {
   LayeredTable table_;
   queue::TaskMachine machine_;
   queue::ReadyTimesCache ready_times_;
-  absl::Status failed_;    // the first failure; stays
-  absl::Status no_space_;  // not OK: the disk was full at the last write, which is retried
+  absl::Status failed_;             // the first failure; stays
+  absl::Status no_space_;           // not OK: the disk was full at the last write, which is retried
+  uint64_t stalled_log_bytes_ = 0;  // of the entries that were applied since then
   bool stopping_ = false;
   uint64_t frozen_ = 0;        // buffers frozen since the start
   uint64_t spilled_ = 0;       // buffers written to disk since the start
@@ -194,6 +202,9 @@ class RocksStore final : public Store {
   queue::AppliedState published_;
   Configuration configuration_;
   std::atomic<uint64_t> task_count_{0};
+  // The free space that the buffers and FreeSpace need, while they fail for lack of it.
+  std::atomic<uint64_t> spill_needs_{0};
+  std::atomic<uint64_t> compaction_needs_{0};
   std::atomic<uint32_t> kept_version_{0};
   std::atomic<queue::RestoreState> restore_state_{queue::RestoreState::kNone};
 
@@ -225,6 +236,7 @@ absl::Status RocksStore::Apply(const std::vector<ToApply>& entries, std::vector<
         if (!failed_.ok()) return;
         SpillIfFull();
       }
+      if (!no_space_.ok()) stalled_log_bytes_ += to_apply.entry.header.size;
       queue::EntryResult result = machine_.Apply(to_apply.entry, to_apply.results);
       if (to_apply.results == queue::Results::kWanted) results->push_back(std::move(result));
       if (machine_.DigestWanted()) KeepForDigest(&lock);
@@ -338,7 +350,27 @@ absl::StatusOr<std::vector<queue::QueueRow>> RocksStore::ReadQueueRows() {
   return queues;
 }
 
+StoreSpace RocksStore::space() const {
+  StoreSpace space{.needed = spill_needs_ + compaction_needs_};
+  db_->GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &space.bytes);
+  return space;
+}
+
 absl::Status RocksStore::FreeSpace(Effort effort) {
+  absl::Status status = CollectGarbage(effort);
+  if (!absl::IsResourceExhausted(status)) {
+    compaction_needs_ = 0;
+    if (spill_needs_ == 0) FitReserve(options_.directory, std::min(options_.reserve_bytes, space().bytes));
+    return status;
+  }
+  if (SpendReserve(options_.directory)) return absl::OkStatus();  // the next call has room
+  // RocksDB does not say how much it would have written, only that what is free was too little.
+  errors_->Resume(db_.get());
+  compaction_needs_ = std::max(kCompactionBytes, 2 * AvailableBytes(options_.directory));
+  return status;
+}
+
+absl::Status RocksStore::CollectGarbage(Effort effort) {
   errors_->Resume(db_.get());  // a compaction may have met a full disk, and left its files
   if (errors_->compaction_blocked()) {
     if (db_->GetOptions().disable_auto_compactions) return absl::OkStatus();
@@ -388,7 +420,12 @@ void RocksStore::SpillLoop() {
     spilling.unlock();
     lock = Lock();
     no_space_ = absl::IsResourceExhausted(status) ? status : absl::OkStatus();
+    spill_needs_ = no_space_.ok() ? 0 : rows->bytes() + table_.active().bytes();
+    // Soon this node could no longer log or apply a purge.
+    const bool stuck =
+        !no_space_.ok() && (table_.active().bytes() > kBufferBytesMax || stalled_log_bytes_ > kStalledLogBytesMax);
     if (status.ok()) {
+      stalled_log_bytes_ = 0;
       table_.Thaw();
       if (++spilled_ == digest_after_) {
         absl::StatusOr<std::unique_ptr<StateReader>> state = ReadState(db_.get(), &alarm_);
@@ -407,6 +444,7 @@ void RocksStore::SpillLoop() {
     changed_.notify_all();
     lock.unlock();
     rows.reset();
+    if (stuck) SpendReserve(options_.directory);
     lock = Lock();
   }
 }

@@ -95,6 +95,7 @@ def an_alert_names_the_queue_without_a_worker(cluster):
     wait_until("the alert is pending", lambda: cluster.query(alerts.format("unattended")))
     assert not cluster.query(alerts.format("paused"))
     output_of("promtool", "test", "rules", TOP / "tests/observe/no_worker.yml")
+    output_of("promtool", "test", "rules", TOP / "tests/observe/disk_low.yml")
 
 
 def alerts_report_the_lag_of_cluster_time(_):

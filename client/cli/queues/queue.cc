@@ -2,6 +2,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/pages.h"
@@ -38,14 +39,28 @@ std::vector<std::string> Row(const Counts& counts) {
           counts.has_workers() ? absl::StrCat(counts.workers()) : "?"};
 }
 
+// One word, such as "1.5GiB", so that scripts can split a row.
+std::string RoundedSize(uint64_t bytes) {
+  std::string text = absl::StrCat(bytes, "B");
+  auto size = static_cast<double>(bytes);
+  for (const char* unit : {"KiB", "MiB", "GiB", "TiB"}) {
+    size /= 1024;
+    if (size >= 1) text = absl::StrFormat("%.1f%s", size, unit);
+  }
+  return text;
+}
+
 int RunQueueList(const Common& common, Console& console) {
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {Headings()};
+  rows.back().insert(rows.back().end(), {"bytes", "history"});
   for (const auto& page : Pages(client, &client::Client::ListQueues)) {
     if (!page.ok()) return Fail(console, "queue list", page.status());
     for (const v1::QueueSummary& queue : page->queues()) {
       if (common.format == Format::kJson) console.out << Print(ToJson(queue)) << '\n';
       rows.push_back(Row(queue));
+      rows.back().push_back(RoundedSize(queue.bytes()));
+      rows.back().push_back(queue.kept_bytes() == 0 ? "-" : RoundedSize(queue.kept_bytes()));
     }
   }
   if (common.format == Format::kPeople) console.out << Table(rows);

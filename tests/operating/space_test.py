@@ -1,0 +1,195 @@
+#!/usr/bin/python3
+"""Nodes whose disks are low or full. All but the class Limit need root, to mount small disks."""
+
+import os
+import re
+import shutil
+import sys
+import threading
+import time
+import unittest
+
+sys.path.append(f"{sys.path[0]}/..")
+
+from harness import main, output_of, wait_until
+from harness.cluster import Cluster, Refused
+
+import fila
+
+MIB = 1 << 20
+PAGE = os.urandom(500_000)
+
+
+class Space(unittest.TestCase):
+    def start(self, ids, *flags, mebibytes=800):
+        if os.geteuid() != 0:
+            self.skipTest("only root can mount a small disk")
+        self.cluster = Cluster(ids, flags)
+        self.addCleanup(self.cluster.close)
+        for node in ids:
+            self.disk(node).mkdir()
+            output_of("mount", "-t", "tmpfs", "-o", f"size={mebibytes}m", "disk", self.disk(node))
+            self.addCleanup(output_of, "umount", "--lazy", self.disk(node))
+        self.cluster.start_all().wait_ready()
+        return self.cluster
+
+    def disk(self, node):
+        return self.cluster.folder / str(node)
+
+    def free(self, node):
+        return shutil.disk_usage(self.disk(node)).free // MIB
+
+    def leave(self, node, mebibytes):
+        """Resizes the disk so that this much is free, as if another program had used the rest."""
+        def resize():
+            size = shutil.disk_usage(self.disk(node)).used + mebibytes * MIB
+            output_of("mount", "-o", f"remount,size={size}", self.disk(node), check=False)
+            return self.free(node) == mebibytes
+        wait_until("the disk has its new size", resize)
+
+    def work(self, queue, handler, concurrency=4):
+        client = self.enterContext(fila.Client(self.cluster.servers))
+        thread = threading.Thread(target=client.run, args=[fila.worker(queue, concurrency=concurrency)(handler)])
+        thread.start()
+        self.addCleanup(thread.join)
+        self.addCleanup(client.stop)
+
+    def count(self, queue, *states):
+        stats = self.cluster.call(f"queues/{queue}")
+        return sum(int(stats[state]) for state in states or ("ready", "leased", "delayed", "dead"))
+
+    def refusals(self):
+        return sum(self.cluster.metric(node, 'fila_rejections_total{reason="DISK_LOW"}') for node in self.cluster.ids)
+
+
+class Limit(Space):
+    def restart_low(self):
+        c = self.cluster
+        c.stop(1)
+        c.start(1, "--min_free_disk", "1000TiB")
+        wait_until("the disk is low", lambda: c.view(1)["members"][0]["condition"] == "disk low")
+
+    def test_refuses_reruns_and_runs_of_schedules_and_shows_sizes(self):
+        c = self.cluster = self.enterContext(Cluster((1,)))
+        c.client.configure_queue("mail", keep_done=3600)
+        c.client.set_schedule("nightly", "mail", "x", every=86400)
+        for name in "done", "waiting":
+            c.client.enqueue("mail", b"x" * 2048, id=name)
+        self.restart_low()
+        c.fila("work", "--queue", "mail")
+        for path, body in ("queues/mail/tasks:rerun", {"task_id": "done"}), ("schedules/nightly:run", {}):
+            with self.assertRaisesRegex(Refused, "DISK_LOW"):
+                c.call(path, body, "POST")
+        self.assertRegex(c.fila("queue", "list"), r"bytes +history\nmail .* 2\.0KiB +2\.\dKiB\n")
+        self.assertEqual(c.metric(1, 'fila_queue_bytes{queue="mail"}'), 2048)
+        self.assertGreater(c.metric(1, 'fila_queue_history_bytes{queue="mail"}'), 2048)
+
+    def test_a_refused_worker_pauses_between_its_tries_and_keeps_its_work(self):
+        c = self.cluster = self.enterContext(Cluster((1,)))
+        c.client.enqueue("fetch", "url")
+        self.restart_low()
+        runs = []
+        self.work("fetch", lambda task: runs.append(time.monotonic()) or fila.Done(then=[("parse", PAGE[:5000])]))
+        wait_until("it has tried again", lambda: self.refusals() >= 2)
+        self.assertGreater(time.monotonic() - runs[0], 1)
+        c.stop(1)
+        c.start_all()
+        wait_until("it is done", lambda: self.count("fetch") == 0)
+        self.assertEqual((len(runs), self.count("parse")), (1, 1))
+
+
+class SmallDisks(Space):
+    def test_a_pipeline_waits_for_its_second_stage_and_runs_nothing_twice(self):
+        c, runs = self.start((1, 2, 3)), []
+        c.client.configure_queue("fetch", max_attempts=1)
+        c.client.enqueue_many("fetch", ["url"] * 600)
+        self.work("fetch", lambda task: runs.append(task.id) or fila.Done(None, then=[("parse", PAGE)]), 16)
+        wait_until("completions are refused", self.refusals)
+        self.assertGreater(min(map(self.free, c.ids)), 256)
+        self.work("parse", lambda task: "ok")
+        for left in 400, 200, 0:
+            wait_until("the first stage goes on", lambda: self.count("fetch") <= left)
+        self.assertEqual(len(runs), 600)
+
+    def test_large_results_wait_for_room(self):
+        c, runs = self.start((1,)), []
+        receipts = c.client.enqueue_many("render", ["x"] * 4000)
+        self.work("render", lambda task: runs.append(task.id) or PAGE[:60_000])
+        wait_until("deliveries stop", lambda: "Disk space was low" in c.fila("queue", "stats", "render"))
+        self.assertGreater(self.free(1), 256)
+        self.leave(1, 2000)
+        wait_until("all are done", lambda: self.count("render") == 0)
+        self.assertEqual(len(runs), len(receipts))
+
+    def test_a_backlog_drains_through_a_pipeline_into_a_history(self):
+        c = self.start((1,))
+        c.client.configure_queue("second", keep_done=3600)
+        c.client.enqueue_many("first", [PAGE[:5000]] * 1000)
+        self.leave(1, 400)
+        wait_until("the disk is low", lambda: "disk low" in c.fila("status"))
+        self.work("first", lambda task: fila.Done("ok", then=[("second", task.payload)]))
+        self.work("second", lambda task: "x" * 400)
+        wait_until("all are done", lambda: self.count("second", "kept") == 1000)
+
+    def fill(self, ids):
+        c = self.start(ids, "--min_free_disk", "64MiB", mebibytes=1000)
+        c.client.enqueue_many("pages", [PAGE] * 400)
+        for node in ids:
+            wait_until("it has a reserve", (self.disk(node) / "store/RESERVE").exists)
+            wait_until("its journal is short", lambda: len(list(self.disk(node).glob("journal/*.seg"))) <= 2)
+        c.client.enqueue_many("mail", [PAGE] * 10)
+        for node in ids:
+            self.leave(node, 0)
+        return c
+
+    def purge(self):
+        self.cluster.fila("queue", "purge", "pages")
+
+    def expect_space(self):
+        for node in self.cluster.ids:
+            wait_until("space returns", lambda: self.cluster.check_running() or self.free(node) > 150)
+        self.cluster.client.enqueue("mail", "x")
+        self.assertEqual(self.count("mail"), 11)
+
+    def test_a_purge_frees_disks_that_something_else_has_filled(self):
+        self.fill((1, 2, 3))
+        self.purge()
+        self.expect_space()
+
+    def test_a_node_starts_on_a_full_disk(self):
+        c = self.fill((1,))
+        c.kill(1)
+        c.start_all()
+        self.purge()
+        self.expect_space()
+
+    def test_without_its_reserve_a_node_says_how_much_it_needs(self):
+        c = self.fill((1,))
+        (self.disk(1) / "store/RESERVE").rename(self.disk(1) / "taken")
+        self.purge()
+        self.leave(1, self.asked_for("node 1 lacks disk space to write its store and give space back"))
+        self.expect_space()
+        wait_until("the warning ends", lambda: "lacks" not in c.fila("status"))
+
+    def test_status_names_a_node_without_room_to_catch_up(self):
+        c = self.start((1, 2, 3), "--min_free_disk", "64MiB", "--journal_retain", "64MiB")
+        c.stop(1)
+        c.client.enqueue_many("pages", [PAGE] * 400)
+        for node in 2, 3:
+            wait_until("the log is cut", lambda: not (self.disk(node) / "journal/0000000002.seg").exists())
+        self.leave(1, 150)
+        c.start(1)
+        more = self.asked_for("node 1: lacks disk space to catch up")
+        size = shutil.disk_usage(self.disk(1)).total + more * MIB
+        output_of("mount", "-o", f"remount,size={size}", self.disk(1))
+        wait_until("it catches up", lambda: c.metric(1, 'fila_queue_bytes{queue="pages"}') == 400 * len(PAGE))
+        wait_until("the condition ends", lambda: "lacks" not in c.fila("status"))
+
+    def asked_for(self, words):
+        def find():
+            return re.search(rf"{words}: free about (\d+) MiB", " ".join(self.cluster.fila("status").split()))
+        return int(wait_until("status names the space", find)[1])
+
+
+if __name__ == "__main__":
+    main(jobs=2)
