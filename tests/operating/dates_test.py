@@ -112,6 +112,9 @@ class Dates(unittest.TestCase):
         self.assertEqual(c.listed("dead", "--state", "dead"), {"later"})
         c.fila("task", "run", "--queue", "q", "morning")
         self.assertEqual(hours_from_now(c.lease("q")["enqueue_time"]), 0)
+        c.call("scopes/app:revoke", {"keys": ["k"]})
+        checked = c.call("queues/q/tasks:checkRevoked", {"scope": "app", "tasks": [{"task_id": "morning", "key": "k"}]})
+        self.assertEqual(hours_from_now(checked["revoke_times"]["morning"]), 0)
 
         c.shell("fila cluster snapshot backup")
         restored = self.enterContext(ClocksCluster(0, ids=(1,), flags=("--restore", c.folder / "backup")))

@@ -86,6 +86,7 @@ class RulesFrom2a00ce77(Upgrade):
             self.assertIn("ID_OUTSIDE_SET" if node == 3 else "TASK_OUTSIDE_SET",
                           self.answer(f"queues/{name}/tasks", {"task_id": "flaky", "set": name}))
             self.assertIn("'lag': '0s'" if node == 3 else "UPGRADE_NEEDED", self.answer("cluster:catchUpClock", {}))
+            self.assertEqual("0.6.0" in self.cluster.run("cluster", "catch-up").stderr, node != 3)
             self.cluster.fila("cluster", "verify")
 
 
