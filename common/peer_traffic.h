@@ -12,6 +12,7 @@ struct PeerTraffic {
   bool arriving = false;  // a message of the peer has partly arrived
   bool entries = false;   // that message has log entries
   bool full = false;      // one of the two has more to send than the link carries
+  bool brisk = false;     // megabytes move each second
 };
 
 }  // namespace fila

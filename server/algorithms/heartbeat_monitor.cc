@@ -12,6 +12,7 @@ constexpr size_t kUnechoedMax = (kQueuedMax + 1) * kNotedPerTimeout;
 // On a busy machine, echoes can stop a while before a dead peer's stream breaks. The stream of a cut link breaks later
 // than this, when the transport's ping times out.
 constexpr absl::Duration kFalteringMax = absl::Milliseconds(1500);
+constexpr int kCongestedPatience = 5;
 // Bridges the pauses between the batches of one bulk load.
 constexpr absl::Duration kCountsAsFullFor = absl::Seconds(1);
 
@@ -22,13 +23,16 @@ void HeartbeatMonitor::Echoes::Sent(uint64_t sequence, absl::Time now, absl::Dur
   if (sent_.size() > kUnechoedMax) sent_.pop_front();
 }
 
-void HeartbeatMonitor::Echoes::Heard(uint64_t echo, absl::Time now, absl::Duration timeout) {
-  while (!sent_.empty() && sent_.front().first <= echo) {
-    // An older one proves nothing: it may have waited in a buffer while this process was paused.
-    if (now - sent_.front().second <= timeout) newest_ = now;
-    sent_.pop_front();
-  }
+std::optional<absl::Duration> HeartbeatMonitor::Echoes::Heard(uint64_t echo, absl::Time now, absl::Duration age_max) {
+  absl::Duration age = absl::InfiniteDuration();
+  for (; !sent_.empty() && sent_.front().first <= echo; sent_.pop_front()) age = now - sent_.front().second;
+  // An older one proves nothing: it may have waited in a buffer while this process was paused.
+  if (age > age_max) return std::nullopt;
+  newest_ = now;
+  return age;
 }
+
+int HeartbeatMonitor::Patience(const Peer& peer) { return peer.congestion.congested() ? kCongestedPatience : 1; }
 
 void HeartbeatMonitor::Start(absl::Time now) {
   for (auto& [id, peer] : peers_) peer.heard_at = now;
@@ -62,10 +66,15 @@ bool HeartbeatMonitor::HeardHeartbeat(NodeId id, const Beat& beat, absl::Time no
   }
   if (came == Came::kDirectly) peer.their_direct_sequence = std::max(peer.their_direct_sequence, beat.sequence);
   // Rule 24: as long as echoes keep coming, this process was not paused, so late ones only show that the link is busy.
-  const absl::Duration age_max = options_.timeout * (now <= peer.link.newest() + options_.timeout ? kQueuedMax : 1);
+  const absl::Duration timeout = options_.timeout * Patience(peer);
+  const absl::Duration age_max = options_.timeout * (now <= peer.link.newest() + timeout ? kQueuedMax : 1);
   // Ignore echoes of heartbeats that were never sent.
-  if (const uint64_t echo = Echoed(beat); echo <= peer.sequence) peer.link.Heard(echo, now, age_max);
-  if (const uint64_t echo = DirectlyEchoed(beat); echo <= peer.sequence) peer.direct.Heard(echo, now, options_.timeout);
+  if (const uint64_t echo = Echoed(beat); echo <= peer.sequence) {
+    // An echo waits up to an interval for the peer's next heartbeat.
+    const absl::Duration spread = options_.interval + options_.timeout / 6;
+    if (const auto age = peer.link.Heard(echo, now, age_max)) peer.congestion.OnEcho(*age, spread, now);
+  }
+  if (const uint64_t echo = DirectlyEchoed(beat); echo <= peer.sequence) peer.direct.Heard(echo, now, timeout);
   if (beat.sequence <= peer.their_sequence) return false;
   peer.their_sequence = beat.sequence;
   return true;
@@ -77,6 +86,7 @@ void HeartbeatMonitor::OnTraffic(const PeerTraffic& traffic, absl::Time now) {
   if (traffic.arriving) peer.heard_at = now;
   peer.link.Proven(now);
   peer.direct.Proven(now);
+  peer.congestion.OnTraffic(traffic, now);
   if (traffic.full) full_until_ = now + kCountsAsFullFor;
 }
 
@@ -85,6 +95,7 @@ void HeartbeatMonitor::Connected(NodeId id, absl::Time now) {
   peer.broken_at.reset();
   peer.refused = false;
   peer.heard_at = peer.connected_at = now;
+  peer.congestion = {};
 }
 
 void HeartbeatMonitor::Disconnected(NodeId id, absl::Time now) {
@@ -99,7 +110,7 @@ void HeartbeatMonitor::Refused(NodeId id) {
 
 absl::Time HeartbeatMonitor::SuspectedFrom(NodeId id) const {
   const Peer& peer = peers_.at(id);
-  const absl::Time silent = peer.heard_at + options_.timeout;
+  const absl::Time silent = peer.heard_at + options_.timeout * Patience(peer);
   if (!peer.broken_at) return silent;
   return std::min(silent, peer.refused ? *peer.broken_at : *peer.broken_at + options_.reconnect_grace);
 }
@@ -121,7 +132,8 @@ bool HeartbeatMonitor::SeemsDown(NodeId id) const {
 }
 
 absl::Time HeartbeatMonitor::LinkUpUntil(NodeId id) const {
-  return std::min(SuspectedFrom(id), peers_.at(id).link.newest() + options_.timeout);
+  const Peer& peer = peers_.at(id);
+  return std::min(SuspectedFrom(id), peer.link.newest() + options_.timeout * Patience(peer));
 }
 
 // When two heartbeats cross, one brings no new echo. So echoes can be over two intervals apart on a healthy link. But a
@@ -132,7 +144,7 @@ absl::Duration HeartbeatMonitor::DirectTimeout(const Options& options) {
 
 bool HeartbeatMonitor::DirectProven(NodeId id, absl::Time now) const {
   const Peer& peer = peers_.at(id);
-  return now - std::max(peer.direct.newest(), peer.connected_at) <= direct_timeout_;
+  return now - std::max(peer.direct.newest(), peer.connected_at) <= direct_timeout_ * Patience(peer);
 }
 
 }  // namespace fila

@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "common/ids.h"
 #include "common/peer_traffic.h"
+#include "server/algorithms/congestion.h"
 
 namespace fila {
 
@@ -102,7 +103,8 @@ class HeartbeatMonitor {
   class Echoes {
    public:
     void Sent(uint64_t sequence, absl::Time now, absl::Duration timeout);
-    void Heard(uint64_t echo, absl::Time now, absl::Duration timeout);
+    // Returns the age of the heartbeat, if the echo is new and that is at most `age_max`.
+    std::optional<absl::Duration> Heard(uint64_t echo, absl::Time now, absl::Duration age_max);
     void Proven(absl::Time now) { newest_ = now; }
     absl::Time newest() const { return newest_; }
 
@@ -116,6 +118,7 @@ class HeartbeatMonitor {
     uint64_t sequence = 0;
     Echoes link;
     Echoes direct;
+    Congestion congestion;
     absl::Time connected_at = absl::InfinitePast();
     std::optional<uint64_t> their_life;
     uint64_t their_sequence = 0;
@@ -124,6 +127,8 @@ class HeartbeatMonitor {
     bool refused = false;
   };
 
+  // What the timeouts for this peer are multiplied by.
+  static int Patience(const Peer& peer);
   static absl::Duration DirectTimeout(const Options& options);
 
   Options options_;

@@ -66,6 +66,7 @@ void Replica::Impl::On(Applied& event) {
                          " attempts=", task.attempts));
     }
   }
+  if (heartbeat_pace_.OnApplied(event, now_.monotonic)) heartbeat_at_ = now_.monotonic;
   calls_.OnApplied(event);
 }
 

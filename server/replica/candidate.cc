@@ -66,7 +66,9 @@ void Replica::Impl::AskForPromises() {
   candidacy()->resend_at = now_.monotonic + options_.election_timeout;
   for (const auto& [id, peer] : peers_) {
     // Until the log is chosen, ask everybody: who hears nothing more starts an election of its own.
-    if (!voters_.HasId(id) || (candidacy()->best && candidacy()->promises.Has(id))) continue;
+    const bool done = candidacy()->best && candidacy()->promises.Has(id);
+    const bool fetches_slowly = monitor().AnyLinkFull(now_.monotonic);  // rule 24
+    if (!voters_.HasId(id) || (done && !fetches_slowly)) continue;
     peer::v1::Envelope envelope;
     ToWire(candidacy()->promises.epoch(), envelope.mutable_promise_request()->mutable_epoch());
     Send(id, std::move(envelope));
@@ -226,7 +228,8 @@ void Replica::Impl::Establish() {
     peer.flow = Flow::kProbe;
     peer.read.reset();
     peer.answered_sequence = 0;
-    peer.sent_commit = peer.caught_up_to = 0;
+    peer.sent_commit = 0;
+    peer.sync = {};
     peer.timer = {};
     peer.other_history = false;
   }

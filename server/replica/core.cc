@@ -57,8 +57,10 @@ Effects Replica::Impl::Step(const Now& now, Event event) {
         }
         if constexpr (requires { calls_.On(e); }) {
           calls_.On(e);
-        } else {
+        } else if constexpr (requires { this->On(e); }) {
           On(e);
+        } else {
+          links_.On(e);
         }
       },
       event);
@@ -279,8 +281,6 @@ void Replica::Impl::NotePath(NodeId from, Came came) {
   if (before == came || came == Came::kDirectly || !leader() || leader()->epoch.node != from) return;
   calls_.OnAnswersLost();
 }
-
-void Replica::Impl::On(PeerRefusedConnection& event) { links_.monitor().Refused(event.peer); }
 
 // When the next Drained may have something to do. Checks that are not listed here run with each heartbeat, which is
 // soon enough.

@@ -61,6 +61,7 @@
 #include "server/replica/calls/client_calls.h"
 #include "server/replica/core_state.h"
 #include "server/replica/disk_tracker.h"
+#include "server/replica/heartbeat_pace.h"
 #include "server/replica/lag_watch.h"
 #include "server/replica/links/links.h"
 #include "server/replica/log.h"
@@ -89,7 +90,6 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void On(PeerMessage& event);
   void On(PeerConnected& event);
   void On(PeerDisconnected& event);
-  void On(PeerRefusedConnection& event);
   void On(ReloadProblems& event) { reload_problems_ = std::move(event.problems); }
   void On(DiskSpace& event) { space_ = event; }
   void On(PeerTraffic& event);  // traffic.cc
@@ -487,6 +487,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   Addresses setting_;             // `peers`
   Addresses listed_;              // the same with what operators have introduced
   std::map<NodeId, Peer> peers_;  // all that this process has ever listed
+  HeartbeatPace heartbeat_pace_{options_.heartbeat_interval};
   absl::Time heartbeat_at_ = absl::InfinitePast();
   BullyElection bully_;
   absl::Time election_not_before_ = absl::InfinitePast();

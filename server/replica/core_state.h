@@ -44,6 +44,13 @@ struct Rival {
   bool refused = false;           // this node has found that out itself
 };
 
+// The last SYNC to a peer, if it was too large to send twice (rule 24), and the peer has not asked for anything since.
+struct SentSync {
+  LogIndex base = 0;
+  LogIndex last_index = 0;  // 0: none
+  absl::Time at = absl::InfinitePast();
+};
+
 struct Peer {
   std::optional<peer::v1::Heartbeat> heartbeat;  // the newest
   std::optional<Lineage> lineage;                // from its last heartbeat
@@ -63,7 +70,7 @@ struct Peer {
   Flow flow = Flow::kProbe;
   LogIndex next = 0;             // the next entry to send
   uint64_t bytes_in_flight = 0;  // sent, and not yet prepared
-  LogIndex caught_up_to = 0;     // where its last SYNC ended, until it has asked for more
+  SentSync sync;
   LogIndex sent_commit = 0;
   PrepareTimer timer;
   absl::Time handover_failed_at = absl::InfinitePast();

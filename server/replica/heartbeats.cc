@@ -47,7 +47,7 @@ bool Replica::Impl::Returning() const {
 
 void Replica::Impl::SendHeartbeats(bool answer_now) {
   for (const auto& [id, peer] : peers_) SendHeartbeat(id, answer_now);
-  heartbeat_at_ = now_.monotonic + options_.heartbeat_interval;
+  heartbeat_at_ = heartbeat_pace_.NextAfter(now_.monotonic);
 }
 
 void Replica::Impl::SendHeartbeat(NodeId to, bool answer_now) {

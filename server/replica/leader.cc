@@ -41,7 +41,7 @@ void Replica::Impl::NotePrepared(NodeId from, LogIndex last_index, uint64_t last
     peer.bytes_in_flight = left;
     return;
   }
-  if (peer.flow == Flow::kCatchUp && last_index < peer.caught_up_to) return;  // the rest is on its way
+  if (peer.flow == Flow::kCatchUp && last_index < peer.sync.last_index) return;  // the rest is on its way
   const bool within = log_.last_index() - last_index < options_.limits.window_entries;
   if (within && (next > log_.last_index() || log_.HasBody(next))) {
     peer.flow = Flow::kStream;
@@ -180,9 +180,12 @@ void Replica::Impl::OnSyncRequest(NodeId from, const peer::v1::SyncRequest& requ
     return;
   }
   Peer& peer = peers_.at(from);
-  // A PREPARE_OK and this request both answer the last SYNC. If the first has started the stream, don't send it twice.
-  const LogIndex caught_up_to = std::exchange(peer.caught_up_to, 0);
-  if (peer.flow == Flow::kStream && caught_up_to != 0 && request.base() == caught_up_to) return;
+  // Rule 24: a heartbeat can pass a SYNC, and then the peer asks for what is on its way. And if its PREPARE_OK for that
+  // SYNC has started the stream, so is what follows. A peer that is ignored wrongly asks again.
+  const bool just_sent = now_.monotonic < peer.sync.at + options_.prepare_timeout;
+  if (peer.flow == Flow::kCatchUp && just_sent && request.base() == peer.sync.base) return;
+  const LogIndex synced = std::exchange(peer.sync, {}).last_index;
+  if (peer.flow == Flow::kStream && synced != 0 && request.base() == synced) return;
   if (FromWire(request.accepted()) == epoch && log_.HashAt(request.base()) == request.base_hash() &&
       log_.last_index() - request.base() < options_.limits.window_entries &&
       (request.base() == log_.last_index() || log_.HasBody(request.base() + 1))) {
@@ -234,6 +237,7 @@ std::vector<Entry> Replica::Impl::EntriesInMemory(LogIndex from, uint64_t bytes_
 void Replica::Impl::SendSyncParts(NodeId to, LogIndex stage_base, uint64_t base_hash,
                                   const std::vector<Entry>& entries) {
   size_t next = 0;
+  uint64_t all_bytes = 0;
   LogIndex base = entries.empty() ? log_.last_index() : entries.front().header.index - 1;
   do {
     peer::v1::Envelope envelope;
@@ -253,10 +257,13 @@ void Replica::Impl::SendSyncParts(NodeId to, LogIndex stage_base, uint64_t base_
       base = entries[next].header.index;
       base_hash = entries[next].header.Hash();
     }
+    all_bytes += bytes;
     part.set_last_part(next == entries.size());
     Send(to, std::move(envelope));
   } while (next < entries.size());
-  peers_.at(to).caught_up_to = entries.empty() ? 0 : base;
+  if (all_bytes > options_.limits.sync_part_bytes) {
+    peers_.at(to).sync = {.base = base - entries.size(), .last_index = base, .at = now_.monotonic};
+  }
 }
 
 bool Replica::Impl::IsSpare(NodeId id) const {

@@ -1,5 +1,7 @@
 #include "server/transport/pacer.h"
 
+#include <algorithm>
+
 #include "server/transport/mesh.h"
 
 namespace fila::transport {
@@ -11,6 +13,9 @@ using peer::v1::Envelope;
 // if the link was faster a moment ago.
 constexpr absl::Duration kReportEvery = absl::Milliseconds(25);
 constexpr uint64_t kUnaskedReceiptBytes = 16 << 10;
+constexpr absl::Duration kSlowMessage = absl::Milliseconds(50);
+constexpr absl::Duration kMeasureOver = absl::Milliseconds(200);
+constexpr double kBriskBytesPerSecond = 2e6;
 
 }  // namespace
 
@@ -21,7 +26,9 @@ Envelope Pacer::NextFrame(absl::Time now) {
     receipt.mutable_pacing()->set_receipt(std::exchange(receipt_due_, 0));
     return receipt;
   }
+  window_.RestartIfIdle(now);
   Envelope frame = outbox_.Pop(window_.frame_bytes());
+  backlog_since_ = outbox_.Empty() ? absl::InfiniteFuture() : std::min(backlog_since_, now);
   if (window_.OnSent(frame.ByteSizeLong(), now)) frame.mutable_pacing()->set_wants_receipt(true);
   if (window_.LinkIsFull(now)) frame.mutable_pacing()->set_link_full(true);
   return frame;
@@ -32,6 +39,7 @@ absl::StatusOr<Pacer::Arrival> Pacer::OnFrame(Envelope frame, absl::Time now) {
   const peer::v1::Pacing& pacing = frame.pacing();
   window_.OnReceipt(pacing.receipt(), now);
   if (pacing.has_piece() || LaneOf(frame) == Lane::kBulk) CountBulk(frame, now);
+  if (partial_.empty()) all_whole_at_ = now;
   if (frame.has_pacing()) arrival.traffic = ReportOf(frame, now);
   if (pacing.has_piece()) {
     if (absl::Status status = Assemble(pacing.piece(), &arrival.message); !status.ok()) return status;
@@ -45,11 +53,12 @@ absl::StatusOr<Pacer::Arrival> Pacer::OnFrame(Envelope frame, absl::Time now) {
 void Pacer::CountBulk(const Envelope& frame, absl::Time now) {
   if (!header_) return;
   ++received_frames_;
-  unconfirmed_bytes_ += frame.ByteSizeLong();
-  const bool overdue = unconfirmed_bytes_ >= kUnaskedReceiptBytes && now >= confirmed_at_ + kReportEvery;
+  received_bytes_ += frame.ByteSizeLong();
+  const bool overdue =
+      received_bytes_ - confirmed_bytes_ >= kUnaskedReceiptBytes && now >= confirmed_at_ + kReportEvery;
   if (!overdue && !frame.pacing().wants_receipt()) return;
   receipt_due_ = received_frames_;
-  unconfirmed_bytes_ = 0;
+  confirmed_bytes_ = received_bytes_;
   confirmed_at_ = now;
 }
 
@@ -70,15 +79,26 @@ absl::Status Pacer::Assemble(const peer::v1::Piece& piece, std::optional<Envelop
   return absl::OkStatus();
 }
 
+bool Pacer::MeasureBrisk(absl::Time now) {
+  if (now < measured_at_ + kMeasureOver) return false;
+  const uint64_t total = received_bytes_ + window_.received_bytes();
+  const auto bytes = static_cast<double>(total - std::exchange(measured_bytes_, total));
+  return bytes >= kBriskBytesPerSecond * absl::ToDoubleSeconds(now - std::exchange(measured_at_, now));
+}
+
 std::optional<PeerTraffic> Pacer::ReportOf(const Envelope& frame, absl::Time now) {
+  // A small buffer drops packets before any receipt is late.
+  const bool slow = now > std::min(all_whole_at_, backlog_since_) + kSlowMessage;
   const PeerTraffic traffic{.peer = NodeId{frame.source()},
                             .arriving = frame.pacing().has_piece(),
                             .entries = frame.pacing().piece().entries(),
-                            .full = frame.pacing().link_full() || window_.LinkIsFull(now)};
+                            .full = frame.pacing().link_full() || window_.LinkIsFull(now) || slow};
   const bool news = (traffic.arriving && !reported_.arriving) || (traffic.entries && !reported_.entries);
   if (!news && now < reported_at_ + kReportEvery) return std::nullopt;
   reported_at_ = now;
-  return reported_ = traffic;
+  reported_ = traffic;
+  reported_.brisk = MeasureBrisk(now);
+  return reported_;
 }
 
 }  // namespace fila::transport

@@ -42,20 +42,26 @@ class Pacer {
   void CountBulk(const peer::v1::Envelope& frame, absl::Time now);
   // Sets `message` if this was its last piece.
   absl::Status Assemble(const peer::v1::Piece& piece, std::optional<peer::v1::Envelope>* message);
+  bool MeasureBrisk(absl::Time now);
   std::optional<PeerTraffic> ReportOf(const peer::v1::Envelope& frame, absl::Time now);
 
   std::optional<peer::v1::Envelope> header_;
   Outbox outbox_;
   SendWindow window_;
+  absl::Time backlog_since_ = absl::InfiniteFuture();
 
   std::map<uint64_t, std::string> partial_;  // by Piece.message
   uint64_t partial_bytes_ = 0;               // their sizes once complete
+  absl::Time all_whole_at_;
   uint64_t received_frames_ = 0;
-  uint64_t unconfirmed_bytes_ = 0;
+  uint64_t received_bytes_ = 0;
+  uint64_t confirmed_bytes_ = 0;
   uint64_t receipt_due_ = 0;  // for so many frames
   absl::Time confirmed_at_ = absl::InfinitePast();
   absl::Time reported_at_ = absl::InfinitePast();
   PeerTraffic reported_;
+  absl::Time measured_at_ = absl::InfinitePast();
+  uint64_t measured_bytes_ = 0;  // in both directions
 };
 
 }  // namespace fila::transport

@@ -17,10 +17,18 @@ constexpr absl::Duration kTargetMin = absl::Milliseconds(150);
 constexpr absl::Duration kRaisedTargetMax = absl::Milliseconds(400);
 constexpr absl::Duration kRaiseTargetAfter = absl::Seconds(2);
 constexpr absl::Duration kFullFor = absl::Milliseconds(500);
+constexpr absl::Duration kIdleAfter = absl::Milliseconds(100);
+constexpr absl::Duration kShortRoundTrip = absl::Milliseconds(5);
 
 }  // namespace
 
 size_t SendWindow::frame_bytes() const { return std::min(limit_ / kReceiptsPerWindow, kFrameBytesMax); }
+
+// The link may be slower by now. On a short one, finding that out again costs next to nothing.
+void SendWindow::RestartIfIdle(absl::Time now) {
+  const bool idle = sent_bytes_ - received_bytes_ < kLimitMin && now > measured_at_ + kIdleAfter;
+  if (idle && shortest_ <= kShortRoundTrip) limit_ = std::min(limit_, kLimitFirst);
+}
 
 bool SendWindow::OnSent(size_t bytes, absl::Time now) {
   sent_bytes_ += bytes;
@@ -37,8 +45,10 @@ void SendWindow::OnReceipt(uint64_t frames, absl::Time now) {
   received_bytes_ = frame.end;
 
   const absl::Duration round_trip = std::max(now - frame.sent_at, absl::Microseconds(1));
+  shortest_ = std::min(shortest_, round_trip);
   AdjustTarget(round_trip, now);
   if (frame.in_flight < kLimitMin) return;  // too little to say anything about the bandwidth
+  measured_at_ = now;
   // It at most doubles, because a throttled link lets a first burst through at full speed.
   const double factor = std::min(2.0, absl::FDivDuration(target_, round_trip));
   const auto fits = static_cast<uint64_t>(static_cast<double>(frame.in_flight) * factor + kShareBytes);

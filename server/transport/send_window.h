@@ -22,7 +22,10 @@ class SendWindow {
   size_t frame_bytes() const;
   // Whether a backlog has lately slowed the link down.
   bool LinkIsFull(absl::Time now) const { return now < full_until_; }
+  uint64_t received_bytes() const { return received_bytes_; }
 
+  // Call this before a frame is made.
+  void RestartIfIdle(absl::Time now);
   // Counts a frame. Returns whether it must ask for a receipt.
   bool OnSent(size_t bytes, absl::Time now);
   // The peer has so many frames. Ignores a number that is not new, or was never sent.
@@ -30,6 +33,7 @@ class SendWindow {
 
  private:
   static constexpr uint64_t kLimitMin = 32 << 10;
+  static constexpr uint64_t kLimitFirst = 64 << 10;
 
   struct Frame {
     uint64_t end = 0;        // sent_bytes_ after it
@@ -39,7 +43,9 @@ class SendWindow {
 
   void AdjustTarget(absl::Duration round_trip, absl::Time now);
 
-  uint64_t limit_ = 2 * kLimitMin;
+  uint64_t limit_ = kLimitFirst;
+  absl::Duration shortest_ = absl::InfiniteDuration();  // round trip
+  absl::Time measured_at_ = absl::InfinitePast();
   absl::Duration target_ = absl::InfiniteDuration();
   absl::Time above_min_at_ = absl::InfiniteFuture();  // when the limit last was
   absl::Time full_until_ = absl::InfinitePast();

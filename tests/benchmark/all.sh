@@ -34,4 +34,5 @@ measure $here/post_compare.py
 measure $here/memory.py
 measure $here/waiting.py
 measure $here/failover.py
+measure $here/full_link.py
 exit "$failed"

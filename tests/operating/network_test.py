@@ -17,9 +17,8 @@ sys.path.append(f"{sys.path[0]}/..")
 
 from harness import FILAD, PATIENCE_SECONDS, TOP, main, wait_until
 from harness.cluster import Cluster
+from harness.network import INSIDE, enter_own_network
 
-UNSHARE = ["unshare", "--net", "--mount"]
-INSIDE = "FILA_TEST_HAS_OWN_NETWORK"
 SILENT, ANSWERING = "127.0.53.1", "127.0.53.2"
 
 
@@ -120,8 +119,5 @@ class Network(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    with contextlib.suppress(FileNotFoundError):
-        allowed = subprocess.run([*UNSHARE, "true"], capture_output=True, check=False).returncode == 0
-        if allowed and INSIDE not in os.environ:
-            os.execvpe(UNSHARE[0], [*UNSHARE, sys.executable, *sys.argv], os.environ | {INSIDE: "yes"})
+    enter_own_network()
     main()

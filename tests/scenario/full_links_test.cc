@@ -91,16 +91,24 @@ TEST(FullLinks, ClientsThatFillTheLinksBufferCauseNoElection) {
 }
 
 TEST(FullLinks, ALeaderThatIsLostInABulkLoadIsReplacedAsUsual) {
-  const std::string load = LedByThree("mbit 10") + BulkLoad(4, "at 3 mib 1") + "run 2500\n";
-  EXPECT_EQ(Play(load + "kill 3\nleader 2 within 100"), "");
+  const std::string load = LedByThree("mbit 100") + BulkLoad(12, "at 3 mib 1") + "run 1300\n";
+  EXPECT_EQ(Play(load + "kill 3\nleader 2 within 300"), "");
   EXPECT_EQ(Play(load + "cut 3 1\ncut 3 2\nleader 2 within 600"), "");
   EXPECT_EQ(Play(load + "cut 1 > 3\ncut 2 > 3\nleader 2 within 700"), "");
+}
+
+TEST(FullLinks, OnlyASilentLeaderBehindACongestedLinkIsReplacedLater) {
+  const std::string load = LedByThree("mbit 10") + BulkLoad(4, "at 3 mib 1") + "run 2500\n";
+  EXPECT_EQ(Play(load + "kill 3\nleader 2 within 100"), "");
+  EXPECT_EQ(Play(load + "cut 3 1\ncut 3 2\nrun 1000\nheal\nc1 is done" + kUndisturbed), "");
+  EXPECT_EQ(Play(load + "cut 3 1\ncut 3 2\nleader 2 within 2200"), "");
+  EXPECT_EQ(Play(load + "c1 is done\nrun 5500\ncut 3 1\ncut 3 2\nleader 2 within 450"), "");
 }
 
 TEST(FullLinks, AnElectionEndsAlthoughANodeLacksALargeEntry) {
   for (const std::string node : {"1", "2"}) {
     EXPECT_EQ(Play(LedByThree("mbit 10") + "kill " + node + "\n" + BulkLoad(1, "at 3 mib 4") +
-                   "c1 is done\nkill 3\nstart " + node + "\nsome leader within 4500\nleaders 2"),
+                   "c1 is done\nrun 200\nkill 3\nstart " + node + "\nsome leader within 4500\nleaders 2"),
               "");
   }
 }

@@ -452,6 +452,9 @@ Profile DrawProfile(uint64_t seed, size_t nodes) {
     if (resize && nodes == 0 && random.Chance(0.5)) GrowFromOne(&profile, &random);
   }
   if (profile.restore && random.Chance(0.5)) AwaitRestore(&profile);
+  if (profile.network.mode == LinkMode::kStream && random.Chance(0.2)) {
+    profile.network.mbit = profile.clients.large_tasks > 0 ? 10'000 : random.Between(10, 100);
+  }
   return profile;
 }
 

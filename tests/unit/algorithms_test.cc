@@ -110,6 +110,30 @@ TEST_F(HeartbeatMonitorTest, AnEchoThatWaitedWhileThisProcessWasPausedProvesNoth
   EXPECT_FALSE(monitor_.LinkUp(kTwo, At(3000)));
 }
 
+// A heartbeat goes out every 100 ms. Each number says how many of them the next echo lags behind.
+absl::Duration TimeoutAfterLags(HeartbeatMonitor monitor, const std::vector<uint64_t>& lags, bool brisk = false) {
+  absl::Time now = At(0);
+  for (const uint64_t lag : lags) {
+    now += absl::Milliseconds(100);
+    const HeartbeatMonitor::Beat own = monitor.Next(kTwo, now);
+    if (brisk) monitor.OnTraffic({.peer = kTwo, .brisk = true}, now);
+    monitor.Heard(kTwo, now, Came::kDirectly);
+    monitor.HeardHeartbeat(kTwo, {.sequence = own.sequence, .echo_life = own.life, .echo = own.sequence - lag}, now,
+                           Came::kDirectly);
+  }
+  return monitor.SuspectedFrom(kTwo) - now;
+}
+
+TEST_F(HeartbeatMonitorTest, OnlyACongestedLinkGetsALongerTimeout) {
+  const absl::Duration usual = absl::Milliseconds(400);
+  EXPECT_EQ(TimeoutAfterLags(monitor_, {0, 1, 1, 1}), usual);
+  EXPECT_EQ(TimeoutAfterLags(monitor_, {0, 1, 2, 2}), 5 * usual);
+  EXPECT_EQ(TimeoutAfterLags(monitor_, {0, 1, 2, 2, 0}), usual) << "after a short pause";
+  EXPECT_EQ(TimeoutAfterLags(monitor_, {0, 1, 2, 2, 2, 2, 2, 2, 0}), 5 * usual) << "it may return";
+  EXPECT_EQ(TimeoutAfterLags(monitor_, {1, 2, 2, 2, 2, 2, 2, 2}), usual) << "the link is only long";
+  EXPECT_EQ(TimeoutAfterLags(monitor_, {0, 1, 2, 2, 2, 2, 2, 2}, /*brisk=*/true), usual);
+}
+
 TEST_F(HeartbeatMonitorTest, AnEchoOfAHeartbeatThatWasNeverSentProvesNothing) {
   monitor_.Next(kTwo, At(0));
   monitor_.HeardHeartbeat(kTwo, Beat(1, 7, 7), At(10), Came::kDirectly);

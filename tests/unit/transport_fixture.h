@@ -218,7 +218,9 @@ inline Envelope HelloOf(uint32_t source, uint32_t target, uint32_t members) {
   LocalIdentity identity{
       .self = NodeId{source}, .incarnation = Incarnation{1000 + source}, .advertised_address = "x", .members = {}};
   for (uint32_t id = 1; id <= members; ++id) identity.members.push_back(NodeId{id});
-  return MakeHello(identity, {"c1"}, NodeId{target});
+  auto hello = MakeHello(identity, {"c1"}, NodeId{target});
+  hello.mutable_hello()->clear_paces();  // a peer that a test controls sends no receipts
+  return hello;
 }
 
 // A peer that dials a node. The test controls each of its messages.

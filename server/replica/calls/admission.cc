@@ -65,13 +65,13 @@ bool ClientCalls::TakesOn(const Call& call) const {
   const bool enqueue = std::holds_alternative<WriteCall>(call.request) && call.command_class == CommandClass::kNewWork;
   // Large enqueues leave room for small ones, which pass them.
   uint64_t work = calls_.enqueue_work() - (call.large ? 0 : calls_.large_work());
-  if (!call.large && !call.crowded && LinkFull()) work -= calls_.crowded_work();
+  if (!call.large && !call.crowded && protocol_.monitor().AnyLinkFull(now_.monotonic)) work -= calls_.crowded_work();
   return !enqueue || call.in_doubt || static_cast<double>(work) < enqueue_limit_.limit();
 }
 
 void ClientCalls::Add(Call call) {
   call.large = IsLarge(call);
-  call.crowded = IsCrowded(call);
+  call.crowded = calls_.IsCrowded(call, options_.limits.batch_bytes / 16);
   if (leaderless_since_ && protocol_.QuorumSeemsDown()) call.stays = true;  // no other node would serve its caller
   if (SendsAwayAtOnce(call)) {
     step_.Reply(call.id, Ended(*sends_away_));

@@ -34,9 +34,10 @@ bool CallTable::HasRoomFor(CommandClass command_class) const {
   return calls_.size() < factor * kCallsMax && bytes_ < factor * kCallBytesMax;
 }
 
-uint64_t CallTable::BytesAhead(const Call& call) const {
+bool CallTable::IsCrowded(const Call& call, uint64_t bytes) const {
+  if (call.large || call.command_class != CommandClass::kNewWork || call.command.empty()) return false;
   const auto queue = queue_bytes_.find(QueueOfEnqueue(call.command));
-  return queue == queue_bytes_.end() ? 0 : queue->second;
+  return (queue == queue_bytes_.end() ? 0 : queue->second) + call.command.size() > bytes;
 }
 
 Call& CallTable::Add(Call call) {

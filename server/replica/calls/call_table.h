@@ -130,8 +130,8 @@ class CallTable {
   uint64_t enqueue_work() const { return enqueue_work_; }
   uint64_t large_work() const { return large_work_; }  // the part of large ones
   uint64_t crowded_work() const { return crowded_work_; }
-  // The bytes of the unfinished enqueues that are for the same queue as this call.
-  uint64_t BytesAhead(const Call& call) const;
+  // Rule 24: many small enqueues fill a link as a large one does. Whether this is one, and its queue's exceed `bytes`.
+  bool IsCrowded(const Call& call, uint64_t bytes) const;
 
   // Adds the call in state kWaiting.
   Call& Add(Call call);

@@ -189,8 +189,6 @@ class ClientCalls {
 
   // heavy_calls.cc
   bool IsLarge(const Call& call) const;
-  bool IsCrowded(const Call& call) const;
-  bool LinkFull() const { return protocol_.monitor().AnyLinkFull(now_.monotonic); }
   bool HasRoomForLeases() const;
   // About how many bytes of payloads the call will write or read when it is applied; 0 if they are few.
   uint64_t HeavyBytes(Call& call) const;

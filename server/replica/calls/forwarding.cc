@@ -81,7 +81,8 @@ void ClientCalls::ForwardUnanswered() {
   if (now_.monotonic < forward_check_at_) return;
   forward_check_at_ = now_.monotonic + kForwardAgainAfter * options_.prepare_timeout;
   if (!protocol_.standing().follows()) return;
-  const int patience = LinkFull() ? kForwardAgainOnFullLinkAfter : kForwardAgainAfter;
+  const int patience =
+      protocol_.monitor().AnyLinkFull(now_.monotonic) ? kForwardAgainOnFullLinkAfter : kForwardAgainAfter;
   const absl::Time late_from = std::max(answers_lost_until_, now_.monotonic - patience * options_.prepare_timeout);
   // Dequeues can wait for long without being lost. So they have a limit of their own, and take turns.
   size_t waiting = 0;

@@ -28,14 +28,8 @@ bool ClientCalls::IsLarge(const Call& call) const {
   return call.command.size() > options_.limits.batch_bytes / 4 && call.command_class == CommandClass::kNewWork;
 }
 
-// Rule 24: many small enqueues fill a link as a large one does.
-bool ClientCalls::IsCrowded(const Call& call) const {
-  if (call.large || call.command_class != CommandClass::kNewWork || call.command.empty()) return false;
-  return calls_.BytesAhead(call) + call.command.size() > options_.limits.batch_bytes / 16;
-}
-
 uint64_t ClientCalls::HeavyBytes(Call& call) const {
-  if (call.large || (call.crowded && LinkFull())) return call.command.size();
+  if (call.large || (call.crowded && protocol_.monitor().AnyLinkFull(now_.monotonic))) return call.command.size();
   if (call.dequeue() == nullptr) return MovedBytes(call.command);
   const auto ready = ready_.find(call.dequeue()->lease.queue());
   if (ready == ready_.end()) return 0;

@@ -52,6 +52,7 @@ class Links {
   void AddPeer(NodeId peer);
 
   void On(PeerMessage& event);
+  void On(const PeerRefusedConnection& event) { monitor_.Refused(event.peer); }
   void OnConnected(const PeerConnected& event);
   void OnDisconnected(NodeId peer);
   void OnMailboxPush(NodeId from, peer::v1::MailboxPush& push);
