@@ -4,10 +4,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cstdlib>
 #include <iostream>
 
 #include "absl/synchronization/mutex.h"
 #include "client/cli/base/command.h"
+#include "client/cli/base/grpc_lifetime.h"
 #include "client/cli/base/interruptible_input.h"
 #include "client/cli/base/output.h"
 #include "common/bundled_zones.h"
@@ -51,5 +53,9 @@ int main(int argc, char** argv) {
                              .in_has_data = HasData(STDIN_FILENO),
                              .err_is_terminal = isatty(STDERR_FILENO) == 1,
                              .out_is_terminal = isatty(STDOUT_FILENO) == 1};
-  return fila::cli::Run(argc, argv, console);
+  const int code = fila::cli::Run(argc, argv, console);
+  if (fila::cli::EndGrpc()) return code;
+  std::cout.flush();
+  err.flush();
+  std::_Exit(code);
 }

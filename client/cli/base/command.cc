@@ -4,6 +4,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "client/cli/base/grpc_lifetime.h"
 #include "client/cli/base/output.h"
 #include "client/failure.h"
 #include "common/proto_time.h"
@@ -12,6 +13,7 @@
 namespace fila::cli {
 
 client::Options OptionsOf(const Common& common) {
+  KeepGrpc();
   client::Options options;
   options.servers = common.servers;
   options.timeout = common.timeout;
