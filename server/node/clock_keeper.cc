@@ -60,6 +60,7 @@ ClockKeeper::ClockKeeper(api::Backend* node, store::Store* store, Published* pub
       store_(store),
       published_(published),
       events_(events),
+      heartbeat_timeout_(heartbeat_timeout),
       settling_time_(3 * heartbeat_timeout),
       records_([node](std::string command, absl::Duration limit, api::Done done) {
         node->SubmitToStay(CommandClass::kFollowUp, std::move(command), limit, 0, std::move(done));
@@ -103,12 +104,16 @@ void ClockKeeper::Look() {
   const int64_t recorded_us = dates->newest().lag_us();
   WallTime& wall_time = published_->wall_time();
   wall_time.NoteOwnClock(cluster_us, now.wall);
-  if (!ClocksDiffer(own_lag_us, recorded_us) && now.monotonic < compare_at_) return;
+  if (!differs_since_ && !ClocksDiffer(own_lag_us, recorded_us) && now.monotonic < compare_at_) return;
   compare_at_ = now.monotonic + kAllClocksInterval;
   if (confirmed_us_ == 0) confirmed_us_ = wall_time.own_step().at_us;
 
   const std::optional<int64_t> lag_us = AgreedLagUs(node_->ClusterStatus(), recorded_us);
-  const bool outvoted = lag_us && ClocksDiffer(own_lag_us, *lag_us);
+  const bool differs = lag_us && ClocksDiffer(own_lag_us, *lag_us);
+  if (lag_us && !differs) differs_since_.reset();
+  if (differs && !differs_since_) differs_since_ = now.monotonic;
+  // If all clocks step together, this node sees its own step before the others' heartbeats report theirs.
+  const bool outvoted = differs && now.monotonic - *differs_since_ >= heartbeat_timeout_;
   majority_base_us_ = outvoted ? cluster_us + *lag_us - absl::ToUnixMicros(now.monotonic) : 0;
   if (!lag_us) return;
   if (!ClocksDiffer(*lag_us, recorded_us)) {
@@ -122,6 +127,12 @@ void ClockKeeper::Record(const Dates& dates, int64_t lag_us) {
   storage::v1::Command command;
   storage::v1::ClockCommand& clock = *command.mutable_clock();
   clock.set_seen_revision(dates.revision());
+  if (dates.revision() == 0 && lag_us > 0 && published_->wall_time().began_behind()) {
+    // An older version fell behind, and nobody knows when. An empty span says so: see Dates::BehindSinceUs.
+    const std::optional<CallOutcome> marked = records_.Make(command.SerializeAsString(), kRecordTime);
+    if (!marked || !marked->result.clock()) return;
+    clock.set_seen_revision(1);
+  }
   clock.set_lag_us(std::abs(lag_us) < kClockToleranceUs / 2 ? 0 : lag_us);
   // If this machine's clock made the same step, this node knows exactly which entries came after it.
   const WallTime::Step own = published_->wall_time().own_step();

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <thread>
 
 #include "absl/status/statusor.h"
@@ -63,6 +64,7 @@ class ClockKeeper {
   store::Store* const store_;
   Published* const published_;
   EventHub* const events_;
+  const absl::Duration heartbeat_timeout_;
   const absl::Duration settling_time_;
   OwnCalls records_;
   // The majority's time minus this machine's monotonic clock; 0 unless this machine's wall clock differs from it.
@@ -72,6 +74,7 @@ class ClockKeeper {
   // Only for the thread.
   absl::Time compare_at_ = absl::InfinitePast();  // monotonic
   int64_t confirmed_us_ = 0;                      // the last cluster time at which the clocks were as recorded
+  std::optional<absl::Time> differs_since_;       // monotonic; set while this machine's clock is not the majority's
   std::thread thread_;
 };
 

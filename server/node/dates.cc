@@ -7,11 +7,21 @@
 #include "server/queue/rows/cluster_span.h"
 
 namespace fila::node {
+namespace {
+
+int64_t DateIn(const storage::v1::StoredClock& clock, int spans, int64_t cluster_us) {
+  const auto next = std::partition_point(clock.spans().begin() + 1, clock.spans().begin() + spans,
+                                         [cluster_us](const auto& span) { return span.from_us() <= cluster_us; });
+  return std::max<int64_t>(cluster_us + (next - 1)->lag_us(), 1);
+}
+
+}  // namespace
 
 // At least as much time has passed since a moment as the leaders have counted. If its date says otherwise, the clocks
 // were ahead then, and were set back since. So such a span gets the lag that follows from today's clocks.
 Dates::Dates(storage::v1::StoredClock stored) : stored_(std::move(stored)) {
   if (stored_.spans().empty()) stored_.add_spans();
+  recorded_ = stored_;
   int64_t most_us = newest().lag_us();
   for (auto span = stored_.mutable_spans()->rbegin(); span != stored_.mutable_spans()->rend(); ++span) {
     if (span->lag_us() > most_us + kClockToleranceUs) span->set_lag_us(most_us);
@@ -27,7 +37,9 @@ int64_t Dates::lag_us() const { return std::abs(newest().lag_us()) > kClockToler
 int64_t Dates::BehindSinceUs() const {
   auto span = stored_.spans().rbegin();
   while (span + 1 != stored_.spans().rend() && (span + 1)->lag_us() > kClockToleranceUs) ++span;
-  return span->from_us();
+  const bool unknown = span + 1 != stored_.spans().rend() && span + 2 != stored_.spans().rend() &&
+                       (span + 1)->from_us() == stored_.spans(0).from_us();
+  return unknown ? 0 : span->from_us();
 }
 
 int64_t Dates::ToWall(int64_t cluster_us) const {
@@ -39,10 +51,16 @@ int64_t Dates::AgeUs(int64_t since_us, int64_t now_us) const {
   return std::max<int64_t>(DateOf(now_us, caught_up_spans_) - DateOf(since_us, caught_up_spans_), 0);
 }
 
-int64_t Dates::DateOf(int64_t cluster_us, int spans) const {
-  const auto next = std::partition_point(stored_.spans().begin() + 1, stored_.spans().begin() + spans,
-                                         [cluster_us](const auto& span) { return span.from_us() <= cluster_us; });
-  return std::max<int64_t>(cluster_us + (next - 1)->lag_us(), 1);
+int64_t Dates::DateOf(int64_t cluster_us, int spans) const { return DateIn(stored_, spans, cluster_us); }
+
+int64_t Dates::LatestDateBy(int64_t cluster_us) const {
+  if (cluster_us == 0) return 0;
+  int64_t latest_us = DateIn(recorded_, recorded_.spans_size(), cluster_us);
+  for (int i = 1; i < recorded_.spans_size() && recorded_.spans(i).from_us() <= cluster_us; ++i) {
+    const storage::v1::ClockSpan& next = recorded_.spans(i);
+    latest_us = std::max(latest_us, next.from_us() - next.skipped_us() + recorded_.spans(i - 1).lag_us());
+  }
+  return latest_us;
 }
 
 int64_t Dates::FirstAt(int64_t wall_us, int spans) const {
@@ -61,7 +79,8 @@ void Dates::Show(storage::v1::CommandResult* result) const {
   if (result->has_lease()) {
     for (storage::v1::LeasedTaskOutcome& task : *result->mutable_lease()->mutable_tasks()) {
       task.set_deadline_us(ToWall(task.deadline_us()));
-      task.set_enqueued_us(ToWall(task.enqueued_us()));
+      // Workers derive idempotency keys from this, so it must not move when the clocks are set back.
+      task.set_enqueued_us(DateIn(recorded_, recorded_.spans_size(), task.enqueued_us()));
     }
   } else if (result->has_update()) {
     for (storage::v1::LeaseUpdate& update : *result->mutable_update()->mutable_updates()) {
@@ -94,8 +113,9 @@ void Dates::Show(storage::v1::TaskPage* page) const {
   page->set_applied_us(ToWall(page->applied_us()));
 }
 
+// Workers compare these with a delivery's enqueue time, so a revocation must not seem older than an earlier task.
 void Dates::Show(storage::v1::RevocationPage* page) const {
-  for (int64_t& revoked_us : *page->mutable_revoked_us()) revoked_us = ToWall(revoked_us);
+  for (int64_t& revoked_us : *page->mutable_revoked_us()) revoked_us = LatestDateBy(revoked_us);
 }
 
 // Users see only how long each lease has lasted.

@@ -28,7 +28,8 @@ class Dates {
   const storage::v1::ClockSpan& newest() const { return *stored_.spans().rbegin(); }
   // How far cluster time is behind now; 0 within the tolerance.
   int64_t lag_us() const;
-  // If it is behind: the cluster time since which it has been.
+  // If it is behind: the cluster time since which it has been. 0 if it already was when the record began, which is
+  // stored as a first span of no length.
   int64_t BehindSinceUs() const;
 
   // The date of a past time, or when a future one will come without a catch-up. Keeps 0, which means no time.
@@ -48,12 +49,15 @@ class Dates {
   void Take(int64_t cluster_now_us, storage::v1::TaskQuery* query) const;
 
  private:
+  // The latest date that the clocks had shown by then, even if they were set back before.
+  int64_t LatestDateBy(int64_t cluster_us) const;
   // ToWall and ToCluster, as if there were only so many spans.
   int64_t DateOf(int64_t cluster_us, int spans) const;
   int64_t FirstAt(int64_t wall_us, int spans) const;
 
-  storage::v1::StoredClock stored_;  // has at least one span
-  int caught_up_spans_ = 1;          // how many there were after the last catch-up
+  storage::v1::StoredClock stored_;    // has at least one span
+  storage::v1::StoredClock recorded_;  // the same, but not corrected for clocks that were set back later
+  int caught_up_spans_ = 1;            // how many there were after the last catch-up
 };
 
 }  // namespace fila::node

@@ -43,7 +43,7 @@ class WallTime {
     const int64_t lag_us = absl::ToUnixMicros(wall) - cluster_us;
     if (std::abs(lag_us - own_lag_us_.load(std::memory_order_relaxed)) <= kClockToleranceUs / 2) return;
     const std::lock_guard lock(mutex_);
-    own_lag_us_ = lag_us;
+    if (own_lag_us_.exchange(lag_us) == kNoLagUs) began_behind_ = lag_us > kClockToleranceUs;
     own_step_us_ = cluster_us;
   }
   // The last step of this machine's clock against cluster time. The first reading counts as one.
@@ -51,6 +51,8 @@ class WallTime {
     const std::lock_guard lock(mutex_);
     return {.at_us = own_step_us_, .lag_us = own_lag_us_};
   }
+  // Whether cluster time was behind this machine's clock at the first reading.
+  bool began_behind() const { return began_behind_; }
 
  private:
   static constexpr int64_t kNoLagUs = INT64_MAX / 2;
@@ -59,6 +61,7 @@ class WallTime {
   std::atomic<bool> has_dates_{false};
   std::shared_ptr<const Dates> dates_;
   std::atomic<int64_t> own_lag_us_{kNoLagUs};
+  std::atomic<bool> began_behind_{false};
   int64_t own_step_us_ = 0;
 };
 

@@ -187,6 +187,36 @@ class Dates(unittest.TestCase):
         self.assertRaisesRegex(Refused, "CLOCKS_DISAGREE", c.call, "cluster:catchUpClock", {})
         self.assertNotIn("clocks_moved", "".join(map(c.log, c.ids)))
 
+    def test_deliver_at_is_right_just_after_all_clocks_step(self) -> None:
+        c = self.enterContext(ClocksCluster(0))
+        for night in 1, 2, 3:
+            c.set_clocks(night * NIGHT)
+            names, until = [], time.monotonic() + 0.6  # each node looks at its clock three times
+            while time.monotonic() < until:
+                names.append(f"{night}-{len(names)}")
+                c.add(names[-1], node=len(names) % 3 + 1, deliver_at=in_hours(14 * night + 1))
+            c.await_lag(14 * night)
+            self.assertEqual({hours_from_now(c.task(name)["due_time"]) for name in names}, {14 * night + 1})
+
+    def test_a_delivery_keeps_its_enqueue_time_and_can_be_revoked(self) -> None:
+        c = self.enterContext(ClocksCluster(NIGHT, ids=(1,)))
+        c.add("t")
+        first = c.lease("q")
+        c.update("nack", first, delay="0.001s")
+        c.set_clocks(0)
+        c.await_lag(-14)
+        self.assertEqual(c.lease("q")["enqueue_time"], first["enqueue_time"])
+        c.call("scopes/app:revoke", {"keys": ["k"]})
+        checked = c.call("queues/q/tasks:checkRevoked", {"scope": "app", "tasks": [{"task_id": "t", "key": "k"}]})
+        self.assertEqual(hours_from_now(checked["revoke_times"]["t"]), hours_from_now(first["enqueue_time"]))
+
+    def test_the_preview_warns_of_deliver_at_and_open_sets(self) -> None:
+        c = self.sleep_for_a_night(ids=(1,))
+        c.fila("set", "open", "s", "zip", "--queue", "z", "--abandon-after", "1h")
+        preview = c.fila("cluster", "catch-up", "--dry-run")
+        self.assertIn("before its deliver_at", preview)
+        self.assertIn("abandoned or forgotten: 1 (an open set loses its follow-up", preview)
+
     def test_clocks_that_were_ahead_are_set_back(self) -> None:
         c = self.enterContext(ClocksCluster(NIGHT, ids=(1,)))
         c.add("before", delay="3600s")

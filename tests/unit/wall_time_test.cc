@@ -107,6 +107,18 @@ TEST_F(ClockChanges, DatesFromClocksThatWereAheadAreCorrected) {
   EXPECT_EQ(dates().ToWall(kStartUs), kStartUs) << "setting the clocks back for a while spoils no earlier date";
 }
 
+TEST_F(ClockChanges, AnEmptyFirstSpanMeansThatTheLagIsOfUnknownAge) {
+  Command mark;
+  mark.mutable_clock();
+  EXPECT_TRUE(RunOne(mark).clock());
+  SetClocks(kNightUs);
+  EXPECT_EQ(dates().BehindSinceUs(), 0);
+  EXPECT_EQ(dates().ToWall(kStartUs), kStartUs);
+  CatchUp(kNightUs);
+  const int64_t morning_us = SetClocks(kNightUs);
+  EXPECT_EQ(dates().BehindSinceUs(), morning_us);
+}
+
 TEST_F(ClockChanges, ALeaseKeepsWhatItHadLeftWhateverTheStep) {
   Run({Enqueue({"a"})});
   for (const int64_t step_us : {5 * kSecondUs, 50 * kSecondUs, kNightUs}) {

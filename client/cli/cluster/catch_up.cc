@@ -29,7 +29,7 @@ std::string DescribeEffect(const v1::CatchUpEffect& effect) {
   const auto add = [&text](const char* what, uint64_t count, uint64_t early = 0) {
     if (count == 0) return;
     absl::StrAppend(&text, "    ", what, ": ", count);
-    if (early != 0) absl::StrAppend(&text, " (", early, " too early: added since it fell behind)");
+    if (early != 0) absl::StrAppend(&text, " (", early, " too early, if added since it fell behind)");
     text += "\n";
   };
   add("tasks that become due", effect.due(), effect.due_early());
@@ -49,14 +49,18 @@ std::string DescribeCatchUp(const v1::CatchUpClockResponse& preview) {
   }
   std::string effects;
   for (const v1::CatchUpEffect& effect : preview.queues()) effects += DescribeEffect(effect);
-  if (preview.sets_forgotten() != 0)
-    absl::StrAppend(&effects, "  sets that are forgotten: ", preview.sets_forgotten(), "\n");
+  if (preview.sets_forgotten() != 0) {
+    absl::StrAppend(&effects, "  sets that are abandoned or forgotten: ", preview.sets_forgotten(),
+                    " (an open set loses its follow-up task)\n");
+  }
   if (preview.incomplete()) effects += "  and more; there was too much to count\n";
-  return absl::StrCat("cluster time is ", StepOf(preview), " behind the nodes' clocks. A catch-up ends ",
-                      effects.empty() ? "nothing at once.\n" : "this at once:\n", effects,
-                      "All other delays, ttls, retention times and dedup windows end ", StepOf(preview), " sooner,\n",
-                      "also those that began since it fell behind. Rate limits refill.\n",
-                      "Workers keep their leases. A catch-up can't be undone.\n");
+  return absl::StrCat("cluster time is ", StepOf(preview), " behind the nodes' clocks.\n",
+                      "A catch-up makes all delays, ttls, retention times and dedup windows end that much sooner.\n",
+                      "That is too early for those that began since it fell behind: such a task runs up to\n",
+                      StepOf(preview), " before its deliver_at. Open sets are abandoned sooner too.\n",
+                      effects.empty() ? "" : "This happens at once:\n", effects,
+                      "Rate limits refill, and workers keep their leases.\n",
+                      "A catch-up can't be undone. If older tasks can wait, you don't need one.\n");
 }
 
 bool UserAgrees(const Common& common, Console& console) {
