@@ -15,7 +15,7 @@ class Congestion {
  public:
   // An echo has come `age` after its heartbeat. On an empty link, the ages differ by at most `spread`.
   void OnEcho(absl::Duration age, absl::Duration spread, absl::Time now) {
-    shortest_ = std::min(shortest_, age);
+    shortest_ = now - late_since_ > kNewRouteAfter ? age : std::min(shortest_, age);
     const bool late = age > shortest_ + spread && now > brisk_at_ + kLasting;
     late_since_ = late ? std::min(late_since_, now) : absl::InfiniteFuture();
     if (now - late_since_ >= kLasting) expected_until_ = now + kReturnsWithin;
@@ -38,6 +38,8 @@ class Congestion {
   static constexpr absl::Duration kLasting = absl::Milliseconds(400);
   // TCP empties a buffer from time to time, and then fills it again.
   static constexpr absl::Duration kReturnsWithin = absl::Seconds(5);
+  // If no echo is in time for so long, the link has probably become longer.
+  static constexpr absl::Duration kNewRouteAfter = absl::Minutes(10);
 
   absl::Duration shortest_ = absl::InfiniteDuration();
   absl::Time late_since_ = absl::InfiniteFuture();

@@ -33,7 +33,7 @@ class HeartbeatPace {
   absl::Time NextAfter(absl::Time now) const { return now + interval_ / (now < dense_until_ ? kDensity : 1); }
 
  private:
-  static constexpr size_t kLargeBytes = 16 << 10;
+  static constexpr size_t kLargeBytes = 64 << 10;
   static constexpr int kDensity = 5;
   static constexpr int kDenseIntervals = 8;
 

@@ -1,7 +1,5 @@
 #include "server/transport/pacer.h"
 
-#include <algorithm>
-
 #include "server/transport/mesh.h"
 
 namespace fila::transport {
@@ -13,7 +11,6 @@ using peer::v1::Envelope;
 // if the link was faster a moment ago.
 constexpr absl::Duration kReportEvery = absl::Milliseconds(25);
 constexpr uint64_t kUnaskedReceiptBytes = 16 << 10;
-constexpr absl::Duration kSlowMessage = absl::Milliseconds(50);
 constexpr absl::Duration kMeasureOver = absl::Milliseconds(200);
 constexpr double kBriskBytesPerSecond = 2e6;
 
@@ -28,8 +25,8 @@ Envelope Pacer::NextFrame(absl::Time now) {
   }
   window_.RestartIfIdle(now);
   Envelope frame = outbox_.Pop(window_.frame_bytes());
-  backlog_since_ = outbox_.Empty() ? absl::InfiniteFuture() : std::min(backlog_since_, now);
-  if (window_.OnSent(frame.ByteSizeLong(), now)) frame.mutable_pacing()->set_wants_receipt(true);
+  const auto backlog = outbox_.Empty() ? SendWindow::Backlog::kNone : SendWindow::Backlog::kSome;
+  if (window_.OnSent(frame.ByteSizeLong(), backlog, now)) frame.mutable_pacing()->set_wants_receipt(true);
   if (window_.LinkIsFull(now)) frame.mutable_pacing()->set_link_full(true);
   return frame;
 }
@@ -39,7 +36,6 @@ absl::StatusOr<Pacer::Arrival> Pacer::OnFrame(Envelope frame, absl::Time now) {
   const peer::v1::Pacing& pacing = frame.pacing();
   window_.OnReceipt(pacing.receipt(), now);
   if (pacing.has_piece() || LaneOf(frame) == Lane::kBulk) CountBulk(frame, now);
-  if (partial_.empty()) all_whole_at_ = now;
   if (frame.has_pacing()) arrival.traffic = ReportOf(frame, now);
   if (pacing.has_piece()) {
     if (absl::Status status = Assemble(pacing.piece(), &arrival.message); !status.ok()) return status;
@@ -87,12 +83,10 @@ bool Pacer::MeasureBrisk(absl::Time now) {
 }
 
 std::optional<PeerTraffic> Pacer::ReportOf(const Envelope& frame, absl::Time now) {
-  // A small buffer drops packets before any receipt is late.
-  const bool slow = now > std::min(all_whole_at_, backlog_since_) + kSlowMessage;
   const PeerTraffic traffic{.peer = NodeId{frame.source()},
                             .arriving = frame.pacing().has_piece(),
                             .entries = frame.pacing().piece().entries(),
-                            .full = frame.pacing().link_full() || window_.LinkIsFull(now) || slow};
+                            .full = frame.pacing().link_full() || window_.LinkIsFull(now)};
   const bool news = (traffic.arriving && !reported_.arriving) || (traffic.entries && !reported_.entries);
   if (!news && now < reported_at_ + kReportEvery) return std::nullopt;
   reported_at_ = now;

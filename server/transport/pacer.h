@@ -48,11 +48,9 @@ class Pacer {
   std::optional<peer::v1::Envelope> header_;
   Outbox outbox_;
   SendWindow window_;
-  absl::Time backlog_since_ = absl::InfiniteFuture();
 
   std::map<uint64_t, std::string> partial_;  // by Piece.message
   uint64_t partial_bytes_ = 0;               // their sizes once complete
-  absl::Time all_whole_at_;
   uint64_t received_frames_ = 0;
   uint64_t received_bytes_ = 0;
   uint64_t confirmed_bytes_ = 0;

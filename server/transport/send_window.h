@@ -17,6 +17,8 @@ namespace fila::transport {
 // Not thread-safe. Invariant: while the window is closed, a receipt is due.
 class SendWindow {
  public:
+  enum class Backlog : uint8_t { kNone, kSome };  // behind a frame
+
   bool IsOpen() const { return sent_bytes_ - received_bytes_ < limit_ || asked_bytes_ <= received_bytes_; }
   // A larger message goes in pieces of this size.
   size_t frame_bytes() const;
@@ -27,7 +29,7 @@ class SendWindow {
   // Call this before a frame is made.
   void RestartIfIdle(absl::Time now);
   // Counts a frame. Returns whether it must ask for a receipt.
-  bool OnSent(size_t bytes, absl::Time now);
+  bool OnSent(size_t bytes, Backlog backlog, absl::Time now);
   // The peer has so many frames. Ignores a number that is not new, or was never sent.
   void OnReceipt(uint64_t frames, absl::Time now);
 
@@ -47,12 +49,14 @@ class SendWindow {
   absl::Duration shortest_ = absl::InfiniteDuration();  // round trip
   absl::Time measured_at_ = absl::InfinitePast();
   absl::Duration target_ = absl::InfiniteDuration();
-  absl::Time above_min_at_ = absl::InfiniteFuture();  // when the limit last was
+  absl::Time in_time_at_ = absl::InfiniteFuture();  // the last receipt within the target
+  absl::Time backlog_since_ = absl::InfiniteFuture();
   absl::Time full_until_ = absl::InfinitePast();
   std::deque<Frame> unconfirmed_;
   uint64_t received_frames_ = 0;
   uint64_t sent_bytes_ = 0;
   uint64_t asked_bytes_ = 0;
+  absl::Time asked_at_ = absl::InfinitePast();
   uint64_t received_bytes_ = 0;
 };
 

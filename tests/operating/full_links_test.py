@@ -15,15 +15,15 @@ MBIT = 10
 
 
 class FullLink(unittest.TestCase):
-    def start(self, *flags):
-        self.cluster = self.enterContext(WiredCluster(flags=flags))
-        wait_until("the last node leads", lambda: self.cluster.leader() == 3)
+    def start(self, ids=(1, 2, 3)):
+        self.cluster = self.enterContext(WiredCluster(ids))
+        wait_until("the last node leads", lambda: self.cluster.leader() == ids[-1])
         self.elections = self.cluster.elections()
         return self.cluster
 
     def tearDown(self):
         if hasattr(self, "cluster"):
-            self.assertEqual(self.cluster.elections(), self.elections, self.cluster.log(3))
+            self.assertEqual(self.cluster.elections(), self.elections, self.cluster.log(self.cluster.ids[-1]))
 
     def add(self, count, size=1_000_000, *flags, queue="scans"):
         payload = self.cluster.folder / "payload"
@@ -34,6 +34,10 @@ class FullLink(unittest.TestCase):
     def test_large_tasks(self):
         self.start().throttle(MBIT)
         self.add(4)
+
+    def test_four_followers(self):
+        self.start((1, 2, 3, 4, 5)).throttle(MBIT)
+        self.add(3)
 
     def test_small_tasks_through_a_follower(self):
         self.start().throttle(MBIT)

@@ -113,6 +113,12 @@ TEST(FullLinks, AnElectionEndsAlthoughANodeLacksALargeEntry) {
   }
 }
 
+TEST(FullLinks, OneLargeTaskOnALongLinkDelaysNoFailover) {
+  EXPECT_EQ(Play(LedByThree("mbit 1000 delay 20") + BulkLoad(1, "at 3 kib 500") +
+                 "c1 is done\ncut 3 1\ncut 3 2\nleader 2 within 650"),
+            "");
+}
+
 TEST(FullLinks, ALongLinkIsFilledToo) {
   EXPECT_EQ(Play(LedByThree("mbit 100 delay 80") + BulkLoad(12, "at 3 mib 1") + "c1 is done within 3200"), "");
 }

@@ -132,6 +132,9 @@ TEST_F(HeartbeatMonitorTest, OnlyACongestedLinkGetsALongerTimeout) {
   EXPECT_EQ(TimeoutAfterLags(monitor_, {0, 1, 2, 2, 2, 2, 2, 2, 0}), 5 * usual) << "it may return";
   EXPECT_EQ(TimeoutAfterLags(monitor_, {1, 2, 2, 2, 2, 2, 2, 2}), usual) << "the link is only long";
   EXPECT_EQ(TimeoutAfterLags(monitor_, {0, 1, 2, 2, 2, 2, 2, 2}, /*brisk=*/true), usual);
+  std::vector<uint64_t> rerouted(7000, 2);
+  rerouted[0] = 0;
+  EXPECT_EQ(TimeoutAfterLags(monitor_, rerouted), usual);
 }
 
 TEST_F(HeartbeatMonitorTest, AnEchoOfAHeartbeatThatWasNeverSentProvesNothing) {

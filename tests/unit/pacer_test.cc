@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -76,15 +77,21 @@ TEST_F(Pacers, AnOlderPeerGetsWholeMessagesWithoutSendingReceipts) {
 }
 
 TEST_F(Pacers, TheWindowShrinksWithADelayAndRecoversIfThatIsNotItsOwn) {
-  EXPECT_GT(WindowAfter(6, 1), 1U << 20);
-  EXPECT_LT(WindowAfter(14, 250), 64U << 10);
-  EXPECT_GT(WindowAfter(16, 250), 1U << 20);
+  for (const int ms : {250, 160}) {
+    EXPECT_GT(WindowAfter(6, 1), 1U << 20);
+    size_t smallest = SIZE_MAX;
+    for (int i = 0; i < 20; ++i) smallest = std::min(smallest, WindowAfter(1, ms));
+    EXPECT_LT(smallest, 64U << 10) << ms;
+    EXPECT_GT(WindowAfter(10, ms), 1U << 20) << ms;
+  }
 }
 
 TEST_F(Pacers, AfterAPauseOnlyAShortLinkIsMeasuredAgain) {
   for (const int ms : {40, 1}) {
     WindowAfter(8, ms);
     while (sender_.HasFrame()) RoundTrip(ms);
+    sender_.Push(Entry(100 << 10));  // far less than the window
+    RoundTrip(ms);
     now_ += absl::Seconds(1);
     EXPECT_EQ(WindowAfter(1, ms) > 1U << 20, ms == 40);
   }
