@@ -168,7 +168,7 @@ class Gate(bootsteps.Step):  # type: ignore[misc]
 def _on_error_of_child(request: Any, on_error: Callable[..., object], *arguments: Any, **options: Any) -> None:
     """A cold shutdown cancels a task with SIGTERM. Billiard 4.3 reports the SystemExit as a failure, which Celery would
     ack. Without an ack, the task returns when the channel closes."""
-    if request.acknowledged or not request._already_cancelled:
+    if request.acknowledged or not getattr(request, "_already_cancelled", False):
         on_error(*arguments, **options)
 
 
