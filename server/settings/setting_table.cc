@@ -205,7 +205,7 @@ std::vector<NodeSetting> ClusterSettings() {
                       {ms, absl::Seconds(10)}),
       DurationSetting("heartbeat_timeout",
                       "silence after which a node is considered down; must exceed heartbeat_interval plus the round "
-                      "trip to the farthest node",
+                      "trip to the farthest node; five times as long on a congested link",
                       &NodeConfig::heartbeat_timeout, {ms, minute}),
       DurationSetting("election_timeout", "how long an election waits for nodes with higher ids",
                       &NodeConfig::election_timeout, {ms, minute}),
