@@ -25,13 +25,15 @@ class Congestion {
   // The nodes' own bulk messages delay heartbeats too. But while they move briskly, TCP soon repairs a loss.
   void OnTraffic(const PeerTraffic& traffic, absl::Time now) {
     if (traffic.brisk) brisk_at_ = now;
+    // The first burst can overflow a buffer before anything is late.
+    within_message_ = traffic.arriving && now > brisk_at_ + kLasting;
     if (!traffic.full || now <= brisk_at_ + kLasting) return;
     expected_until_ = std::max(expected_until_, now + kLasting);
     congested_ = true;
   }
 
   // As of the last news.
-  bool congested() const { return congested_; }
+  bool congested() const { return congested_ || within_message_; }
 
  private:
   // The late echoes after a pause of either process come all at once.
@@ -46,6 +48,7 @@ class Congestion {
   absl::Time expected_until_ = absl::InfinitePast();
   absl::Time brisk_at_ = absl::InfinitePast();
   bool congested_ = false;
+  bool within_message_ = false;
 };
 
 }  // namespace fila

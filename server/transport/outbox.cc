@@ -14,6 +14,8 @@ using peer::v1::Envelope;
 
 // For the tag and length of the field that wraps an envelope.
 constexpr size_t kWrapperBytesMax = 16;
+// Fits into TCP's smallest window, so the peer soon knows that a message has begun.
+constexpr size_t kFirstPieceBytes = 1024;
 
 const Envelope& Unrouted(const Envelope& envelope) {
   return envelope.has_route() ? envelope.route().inner() : envelope;
@@ -98,6 +100,7 @@ Envelope Outbox::CutPiece(Bulk* bulk, uint64_t number, size_t bytes_max) {
   if (bulk->sent == 0) {
     bulk->serialized = bulk->envelope.SerializeAsString();
     bulk->envelope.clear_body();
+    bytes_max = std::min(bytes_max, kFirstPieceBytes);
   }
   Envelope frame = bulk->envelope;
   peer::v1::Piece& piece = *frame.mutable_pacing()->mutable_piece();

@@ -36,10 +36,11 @@ absl::StatusOr<Pacer::Arrival> Pacer::OnFrame(Envelope frame, absl::Time now) {
   const peer::v1::Pacing& pacing = frame.pacing();
   window_.OnReceipt(pacing.receipt(), now);
   if (pacing.has_piece() || LaneOf(frame) == Lane::kBulk) CountBulk(frame, now);
-  if (frame.has_pacing()) arrival.traffic = ReportOf(frame, now);
   if (pacing.has_piece()) {
     if (absl::Status status = Assemble(pacing.piece(), &arrival.message); !status.ok()) return status;
-  } else if (pacing.receipt() == 0) {
+  }
+  if (frame.has_pacing()) arrival.traffic = ReportOf(frame, now);
+  if (!pacing.has_piece() && pacing.receipt() == 0) {
     frame.clear_pacing();  // a relay sends the envelope on
     arrival.message = std::move(frame);
   }
@@ -84,10 +85,10 @@ bool Pacer::MeasureBrisk(absl::Time now) {
 
 std::optional<PeerTraffic> Pacer::ReportOf(const Envelope& frame, absl::Time now) {
   const PeerTraffic traffic{.peer = NodeId{frame.source()},
-                            .arriving = frame.pacing().has_piece(),
+                            .arriving = !partial_.empty(),
                             .entries = frame.pacing().piece().entries(),
                             .full = frame.pacing().link_full() || window_.LinkIsFull(now)};
-  const bool news = (traffic.arriving && !reported_.arriving) || (traffic.entries && !reported_.entries);
+  const bool news = traffic.arriving != reported_.arriving || (traffic.entries && !reported_.entries);
   if (!news && now < reported_at_ + kReportEvery) return std::nullopt;
   reported_at_ = now;
   reported_ = traffic;

@@ -37,13 +37,13 @@ void SendWindow::RestartIfIdle(absl::Time now) {
 bool SendWindow::OnSent(size_t bytes, Backlog backlog, absl::Time now) {
   sent_bytes_ += bytes;
   unconfirmed_.push_back({.end = sent_bytes_, .in_flight = sent_bytes_ - received_bytes_, .sent_at = now});
-  // A small buffer drops packets before any receipt is late. But a new window needs some round trips to open.
+  const bool begins_burst = backlog == Backlog::kSome && backlog_since_ > now && now > measured_at_ + kIdleAfter;
   backlog_since_ = backlog == Backlog::kNone ? absl::InfiniteFuture() : std::min(backlog_since_, now);
-  if (now - backlog_since_ > kLongBacklog + kOpeningRoundTrips * shortest_) full_until_ = now + kFullFor;
   const uint64_t unasked = sent_bytes_ - asked_bytes_;
   // Without a receipt, the end of a burst would count as on its way during the pause that follows.
   const bool ends_burst = backlog == Backlog::kNone && unasked >= kLimitMin;
-  if (unasked < limit_ / kReceiptsPerWindow && !ends_burst && now < asked_at_ + kAskEvery) return false;
+  if (unasked < limit_ / kReceiptsPerWindow && !begins_burst && !ends_burst && now < asked_at_ + kAskEvery)
+    return false;
   asked_at_ = now;
   asked_bytes_ = sent_bytes_;
   return true;
@@ -58,6 +58,8 @@ void SendWindow::OnReceipt(uint64_t frames, absl::Time now) {
   const absl::Duration round_trip = std::max(now - frame.sent_at, absl::Microseconds(1));
   shortest_ = std::min(shortest_, round_trip);
   AdjustTarget(round_trip, now);
+  // A small buffer drops packets before any receipt is late. But a new window needs some round trips to open.
+  if (now - backlog_since_ > kLongBacklog + kOpeningRoundTrips * shortest_) full_until_ = now + kFullFor;
   if (frame.in_flight < kLimitMin) return;  // too little to say anything about the bandwidth
   measured_at_ = now;
   // It at most doubles, because a throttled link lets a first burst through at full speed.

@@ -36,7 +36,7 @@ class FullLink(unittest.TestCase):
         self.add(4)
 
     def test_four_followers(self):
-        self.start((1, 2, 3, 4, 5)).throttle(MBIT)
+        self.start((1, 2, 3, 4, 5)).throttle(MBIT, buffer="burst 256k latency 20ms")  # at first, it seems fast
         self.add(3)
 
     def test_small_tasks_through_a_follower(self):

@@ -115,7 +115,13 @@ TEST(FullLinks, AnElectionEndsAlthoughANodeLacksALargeEntry) {
 
 TEST(FullLinks, OneLargeTaskOnALongLinkDelaysNoFailover) {
   EXPECT_EQ(Play(LedByThree("mbit 1000 delay 20") + BulkLoad(1, "at 3 kib 500") +
-                 "c1 is done\ncut 3 1\ncut 3 2\nleader 2 within 650"),
+                 "c1 is done\ncut 3 1\ncut 3 2\nevent leader_timeout within 430\nleader 2"),
+            "");
+}
+
+TEST(FullLinks, FollowersWaitForTheRestOfAMessageThatHasBegun) {
+  EXPECT_EQ(Play(LedByThree("mbit 10") + BulkLoad(1, "at 3 mib 1") +
+                 "run 5\ncut 3 > 1\ncut 3 > 2\nrun 700\nnever leader_timeout"),
             "");
 }
 
