@@ -9,8 +9,10 @@
 #include "absl/strings/str_cat.h"
 #include "common/log.h"
 #include "common/quoted.h"
+#include "server/journal/data_directory.h"
 #include "server/node/clock.h"
 #include "server/node/fault.h"
+#include "server/store/reserve.h"
 
 namespace fila::node {
 namespace {
@@ -94,7 +96,9 @@ void Housekeeper::CheckDisk() {
     return;
   }
   disk_unreadable_ = false;
-  const bool crossed = gauge_.Update(*free_bytes);
+  // Taking the reserve must not make a disk low. But a disk must be low by the time that it is critical.
+  const uint64_t reserve = store::ReserveBytes(absl::StrCat(options_.data_dir, "/", journal::kStoreFolder));
+  const bool crossed = gauge_.Update(*free_bytes + std::min(reserve, options_.min_free_disk / 2));
   critical_gauge_.Update(*free_bytes);
   const uint64_t needed = store_->space().needed;
   const replica::DiskSpace space{.low = gauge_.low(),

@@ -10,8 +10,11 @@
 
 namespace fila::store {
 
-// Gives the reserve about this size, up to 64 MiB. It only grows if that leaves the disk plenty of room.
+// Gives the reserve about this size, up to 80 MiB. It only grows if that leaves the disk plenty of room.
 void FitReserve(const std::string& directory, uint64_t bytes);
+
+// 0 if there is none.
+uint64_t ReserveBytes(const std::string& directory);
 
 // Returns whether there was one.
 bool SpendReserve(const std::string& directory);
