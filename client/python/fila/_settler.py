@@ -17,6 +17,7 @@ from fila.v1 import queue_pb2
 
 CALL_SECONDS = 5.0  # for one call that settles tasks; it is repeated
 REFUSED_SECONDS = 10.0  # until a task is tried again whose next tasks were refused
+QUIET_SECONDS = 60.0  # between warnings that a queue's tasks wait for their next tasks
 ACK_CALLS = 2  # at the same time; more calls would only be smaller
 ACKS_APART = 0.02  # seconds
 CALL_LEASES = 1000
@@ -38,6 +39,7 @@ class Settler:
         self._calls = calls
         self._queue = queue
         self._held = held
+        self._quiet_until = _clock.now()
         self._acks = _Acks(queue, self.call, can_wait)
 
     async def settle(self, task: Task, settlement: Settlement) -> None:
@@ -90,7 +92,9 @@ class Settler:
                     return await self._return(task, nack)
                 if not error.maybe_done and (task not in self._held or task.timed_out):
                     return int(queue_pb2.ACK_STATUS_STALE_LEASE)
-                log.warning("task %s waits until its next tasks are added: %s", task.id, error)
+                if _clock.now() >= self._quiet_until:
+                    self._quiet_until = _clock.now() + QUIET_SECONDS
+                    log.warning("task %s waits until its next tasks are added: %s", task.id, error)
         _log_problem(task.id, "" if request.lease.result_problem else response.result_problem)
         return int(response.status)
 
