@@ -3,5 +3,5 @@ fila_layer(NAME fila_api
     dequeue_call.cc enqueue_bundle.cc enqueue_stream_call.cc events_call.cc introduce_call.cc health_service.cc queue_service.cc read_call.cc reflection_catalog.cc
     reflection_service.cc replier.cc schedule_service.cc server.cc snapshot_call.cc wait_call.cc entry.cc set_service.cc
     large_enqueues.cc method_table.cc broadcast_hub.cc broadcast_service.cc
-    worker_calls.cc worker_service.cc stored.cc revoke_calls.cc
+    worker_calls.cc worker_service.cc stored.cc revoke_calls.cc refused_completions.cc
   LINK fila_connections fila_requests absl::cleanup absl::synchronization)

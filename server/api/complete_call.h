@@ -4,12 +4,14 @@
 
 #include "fila/v1/queue.pb.h"
 #include "server/api/call.h"
+#include "server/api/refused_completions.h"
 #include "server/requests/validation.h"
 
 namespace fila::api {
 
 grpc::ServerUnaryReactor* StartCompletion(const Arrival& arrival, const v1::CompleteAndEnqueueRequest& request,
-                                          CompletionPlan&& plan, v1::CompleteAndEnqueueResponse* response);
+                                          CompletionPlan&& plan, v1::CompleteAndEnqueueResponse* response,
+                                          RefusedCompletions* refused);
 
 }  // namespace fila::api
 

@@ -51,6 +51,13 @@ class EntryService final : public MethodTable {
     AddThrough<Request, Plan, Response>(method, DoorOf(method, deadline), planner, handler);
   }
 
+  // The same for a handler that has state.
+  template <typename Request, typename Plan, typename Response>
+  void Unary(const char* method, Planner<Request, Plan> planner,
+             std::function<grpc::ServerUnaryReactor*(const Arrival&, const Request&, Plan&&, Response*)> handler) {
+    AddThrough<Request, Plan, Response>(method, DoorOf(method, Deadline::kChecked), planner, std::move(handler));
+  }
+
   // The next three are for schedules and sets. The entry reads them as in stored.h, and the handlers get only those
   // that the caller may use. They run on the thread for blocking reads, except for `answer`.
 

@@ -78,7 +78,12 @@ void AddQueueMethods(EntryService* service) {
   service->Unary("Ack", &PlanAck, &UpdateLeases<v1::AckRequest, v1::AckResponse>);
   service->Unary("Nack", &PlanNack, &UpdateLeases<v1::NackRequest, v1::NackResponse>);
   service->Unary("ExtendLease", &PlanNamedExtend, &UpdateLeases<v1::ExtendLeaseRequest, v1::ExtendLeaseResponse>);
-  service->Unary("CompleteAndEnqueue", &PlanCompletion, &StartCompletion);
+  const std::function complete = [refused = std::make_shared<RefusedCompletions>()](
+                                     const Arrival& arrival, const v1::CompleteAndEnqueueRequest& request,
+                                     CompletionPlan&& plan, v1::CompleteAndEnqueueResponse* response) {
+    return StartCompletion(arrival, request, std::move(plan), response, refused.get());
+  };
+  service->Unary("CompleteAndEnqueue", &PlanCompletion, complete);
   service->Unary("WaitTask", &PlanWait, &WaitCall::Start);
   AddRevokeMethods(service);
 }

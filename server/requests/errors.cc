@@ -65,7 +65,7 @@ Error FromCallEnd(CallEnd end) {
               .reason = "DISK_LOW",
               .message =
                   "Too many nodes are low on disk space (min_free_disk); nothing was done. "
-                  "Let workers empty the queues, or free disk space, then retry.",
+                  "Let workers empty the queues, free disk space or lower min_free_disk, then retry.",
               .retry_after = absl::Seconds(10)};
     case CallEnd::kStopping:
       return {.code = StatusCode::UNAVAILABLE,

@@ -87,6 +87,7 @@ class Limit(Space):
     def test_a_refused_worker_pauses_between_its_tries_and_keeps_its_work(self):
         c = self.cluster = self.enterContext(Cluster((1,)))
         c.client.enqueue("fetch", "url")
+        c.client.enqueue_many("parse", [PAGE] * 3)
         self.restart_low()
         runs = []
         self.work("fetch", lambda task: runs.append(time.monotonic()) or fila.Done(then=[("parse", PAGE[:5000])]))
@@ -95,7 +96,19 @@ class Limit(Space):
         c.stop(1)
         c.start_all()
         wait_until("it is done", lambda: self.count("fetch") == 0)
-        self.assertEqual((len(runs), self.count("parse")), (1, 1))
+        self.assertEqual((len(runs), self.count("parse")), (1, 4))
+
+    def test_repeats_stay_out_of_the_log_until_the_next_stage_works(self):
+        c = self.cluster = self.enterContext(Cluster((1,)))
+        c.client.enqueue_many("default", ["url"] * 8)
+        c.client.enqueue_many("parse", [PAGE] * 3)
+        self.restart_low()
+        self.work("default", lambda task: fila.Done(then=[("parse", PAGE)]), 8)
+        wait_until("each has tried three times", lambda: self.refusals() >= 24)
+        logged = sum(path.read_bytes().count(PAGE[:32]) for path in self.disk(1).glob("journal/*.seg"))
+        self.work("parse", lambda task: None)
+        wait_until("all are done", lambda: self.count("default") == 0)
+        self.assertIn(logged, range(3 + 8, 3 + 16))
 
 
 class SmallDisks(Space):
@@ -130,6 +143,29 @@ class SmallDisks(Space):
         self.work("first", lambda task: fila.Done("ok", then=[("second", task.payload)]))
         self.work("second", lambda task: "x" * 400)
         wait_until("all are done", lambda: self.count("second", "kept") == 1000)
+
+    def test_a_pipeline_that_enlarges_its_tasks_drains_once_the_disk_is_only_low(self):
+        c = self.start((1,))
+        c.client.enqueue_many("first", [PAGE[:50_000]] * 300)
+        self.leave(1, 100)
+        wait_until("the disk is low", lambda: "disk low" in c.fila("status"))
+        with self.assertLogs("fila") as logs:
+            self.work("first", lambda task: fila.Done(then=[("second", PAGE[:52_000])]))
+            self.work("second", lambda task: None)
+            wait_until("a call has given up", lambda: "waits until" in "".join(logs.output))
+            before = self.refusals()
+            wait_until("more have", lambda: self.refusals() > before + 300)
+        self.assertEqual(sum("waits until its next tasks" in line for line in logs.output), 1)
+        self.leave(1, 400)
+        wait_until("all are done", lambda: self.count("first") == 0)
+
+    def test_the_reserve_counts_as_free_and_exceeds_a_segment(self):
+        c, reserve = self.start((1,), mebibytes=1500), self.disk(1) / "store/RESERVE"
+        c.client.enqueue_many("pages", [PAGE] * 160)
+        wait_until("it has its reserve", lambda: reserve.exists() and reserve.stat().st_size >= (64 + 8) * MIB)
+        self.leave(1, 200)
+        wait_until("the disk is low", lambda: "disk low" in c.fila("status"))
+        wait_until("it has room", lambda: self.leave(1, 500) or "disk low" not in c.fila("status"))
 
     def fill(self, ids):
         c = self.start(ids, "--min_free_disk", "64MiB", mebibytes=1000)

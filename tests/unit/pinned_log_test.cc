@@ -37,7 +37,7 @@ constexpr Pin kPins[] = {
     {6, 0xd5731777e6e76295, 0x125d29daec5ef7a3, 0x896178248d6dd2e7, 0xadf845c48c9c7a8c},  // 0eaba79
     {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 40540e68
     {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 2a00ce77
-    {9, 0xace64385876b39f4, 0xef3c6eae68e55b09, 0xf2705eacce62f022, 0xcec0fcc3c7fbe0d8},
+    {9, 0x8f70a29064cf0a36, 0x5329ae6468347ebf, 0x4e1e867ba692c3d5, 0x1749098abd178a0c},
     {0, 0x585d6542cfa03fe5, 0xb8d31e19ae99eea5, 0xfe21bdce869d4a98, 0x086df284f2055ad9},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");

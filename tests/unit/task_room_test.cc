@@ -24,7 +24,7 @@ class TaskRoomTest : public MachineFixture {
     *command.mutable_complete()->mutable_ack() = Ack(task.task_id(), task.token()).ack();
     while (count-- > 0) {
       *command.mutable_complete()->add_follow_ups() =
-          EnqueueTasks({Task(std::to_string(++made_), std::string(bytes, 'x'))}, "next").enqueue();
+          EnqueueTasks({Task(std::to_string(++made_), std::string(bytes, 'x'))}, next_).enqueue();
     }
     return OnDisk(command).complete();
   }
@@ -47,15 +47,18 @@ class TaskRoomTest : public MachineFixture {
   int DrainWithResults(size_t bytes) {
     return Drain([&](const auto& task) { OnDisk(WithResult(task, bytes)); });
   }
+  void FillNext() { Run({EnqueueTasks({Task("backlog", std::string(1 << 20, 'x'))}, "next")}); }
   void KeepHistory() {
     Configure([](auto* settings) { settings->set_keep_done_us(kWindowUs); });
   }
 
   storage::v1::DiskLevel level_ = storage::v1::DISK_LEVEL_LOW;
   int made_ = 0;
+  std::string next_ = "next";
 };
 
-TEST_F(TaskRoomTest, NextTasksMustFitIntoWhatTheirTaskFrees) {
+TEST_F(TaskRoomTest, NextTasksForALongQueueMustFitIntoWhatTheirTaskFrees) {
+  FillNext();
   Add(1, kLarge);
   const LeasedTaskOutcome task = TakeOne();
   EXPECT_TRUE(Complete(task, 2 * kLarge).disk_low());
@@ -63,6 +66,40 @@ TEST_F(TaskRoomTest, NextTasksMustFitIntoWhatTheirTaskFrees) {
   EXPECT_EQ(Counts().leased, 1U);
   EXPECT_EQ(Complete(task, kLarge).added_size(), 1);
   EXPECT_EQ(Complete(task, 2 * kLarge).status(), storage::v1::LEASE_STATUS_ALREADY_DONE);
+}
+
+TEST_F(TaskRoomTest, AQueueWithoutWorkersTakesLittle) {
+  Add(2, 1);
+  EXPECT_FALSE(Complete(TakeOne(), kLarge, 16).disk_low());
+  EXPECT_TRUE(Complete(TakeOne(), kLarge).disk_low());
+}
+
+TEST_F(TaskRoomTest, AQueueThatFeedsItselfStopsGrowing) {
+  next_ = "q";
+  Add(1, 1);
+  Drain([&](const auto& task) { Complete(task, 8 * kLarge, 2); });
+  EXPECT_EQ(Counts().bytes, 16U << 20);
+}
+
+TEST_F(TaskRoomTest, AShortQueueLetsNothingLargeStay) {
+  next_ = "q";
+  Add(1, 1);
+  KeepHistory();
+  const LeasedTaskOutcome task = TakeOne();
+  EXPECT_TRUE(Complete(task, kLarge).disk_low());
+  EXPECT_FALSE(Complete(task, 4000).disk_low());
+}
+
+TEST_F(TaskRoomTest, CompletionsThatNoLongerWaitDoNotStopTheirQueue) {
+  FillNext();
+  Add(50, 1);
+  const auto wait_once = [&](const auto& task) {
+    next_ = "next";
+    EXPECT_TRUE(Complete(task, 8 * kLarge).disk_low());
+    next_ += task.task_id();
+    EXPECT_FALSE(Complete(task, 8 * kLarge).disk_low());
+  };
+  EXPECT_EQ(Drain(wait_once), 50);
 }
 
 TEST_F(TaskRoomTest, TheLastOfADiskTakesOnlyMuchSmallerTasks) {
@@ -74,12 +111,14 @@ TEST_F(TaskRoomTest, TheLastOfADiskTakesOnlyMuchSmallerTasks) {
 }
 
 TEST_F(TaskRoomTest, OlderRulesIgnoreTheDisk) {
+  FillNext();
   rules_version_ = kApplyVersionOfDiskLevels - 1;
   Add(1, 1);
   EXPECT_EQ(Complete(TakeOne(), kLarge).added_size(), 1);
 }
 
 TEST_F(TaskRoomTest, ARefusedCompletionCostsNoAttemptButALaterFailureDoes) {
+  FillNext();
   Add(1, 1);
   Configure([](auto* settings) { settings->set_max_attempts(1); });
   for (const bool expires : {true, false}) {
@@ -97,6 +136,7 @@ TEST_F(TaskRoomTest, ARefusedCompletionCostsNoAttemptButALaterFailureDoes) {
 }
 
 TEST_F(TaskRoomTest, WorkersThatGiveUpDoNotRunThroughTheBacklog) {
+  FillNext();
   Add(50, 1);
   for (const bool releases : {true, false}) {
     const auto give_up = [&](const auto& task) {
@@ -130,6 +170,7 @@ TEST_F(TaskRoomTest, AStoppedQueueTriesOneTaskAndGoesOnIfThatFreesSpace) {
 }
 
 TEST_F(TaskRoomTest, RefusedCompletionsDoNotPileUp) {
+  FillNext();
   Add(50, 1);
   EXPECT_EQ(Drain([&](const auto& task) { Complete(task, 1 << 20); }), 17);
 }
@@ -147,11 +188,13 @@ TEST_F(TaskRoomTest, APlainAckPassesBesideARefusedResult) {
 }
 
 TEST_F(TaskRoomTest, AHistoryFreesNothingButStopsNoDrain) {
+  FillNext();
   Add(50, kLarge);
   KeepHistory();
   EXPECT_TRUE(Complete(TakeOne(), kLarge).disk_low());
-  EXPECT_EQ(DrainWithResults(500), 49);
-  EXPECT_EQ(Counts().kept, 49U);
+  Add(450, 1);
+  for (int i = 0; i < 5; ++i) DrainWithResults(4096);
+  EXPECT_EQ(Counts().kept, 499U);
 }
 
 TEST_F(TaskRoomTest, APurgeAddsNothingToTheHistory) {

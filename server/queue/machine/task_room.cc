@@ -17,6 +17,16 @@ constexpr uint64_t kLateResultsBytesMax = uint64_t{64} << 20;
 constexpr uint64_t kWaitingBytesMax = uint64_t{16} << 20;
 constexpr uint64_t kWaitingTasksMax = 256;
 
+// A pipeline frees space only at its end. So a stage can add data while the next ones keep up, and don't keep it.
+bool PassesThrough(const storage::v1::CompleteCommand& command, uint64_t growth, QueueCache* queues) {
+  const auto is_kept = [queues](const storage::v1::EnqueueCommand& next) {
+    const CachedQueue* target = queues->Find(next.queue());
+    return target != nullptr && HistoryGrows(*target, static_cast<uint64_t>(GrowthOf(next)));
+  };
+  if (growth > kLastingBytesMax && std::ranges::any_of(command.follow_ups(), is_kept)) return false;
+  return FirstForLongQueue(command, queues) < 0;
+}
+
 }  // namespace
 
 // The rest of a backlog may well free space. So a queue that has stopped tries one task now and then, and goes on if
@@ -41,13 +51,18 @@ size_t TaskMachine::AdmitDeliveries(CachedQueue* queue) {
 bool TaskMachine::AdmitCompletion(CachedQueue* queue, const storage::v1::CompleteCommand& command, TaskRow* row) {
   if (!entry_.disk_low()) return true;
   const storage::v1::Lease& lease = command.ack().leases(0);
-  int64_t growth = GrowthOf(*queue, *row, lease, entry_.disk);
-  for (const storage::v1::EnqueueCommand& next : command.follow_ups()) growth += GrowthOf(next);
-  if (growth <= 0) return true;
-  if (std::exchange(row->lacked_room, true)) return false;
+  const int64_t of_ack = GrowthOf(*queue, *row, lease, entry_.disk);
+  int64_t sum = of_ack;
+  for (const storage::v1::EnqueueCommand& next : command.follow_ups()) sum += GrowthOf(next);
+  const auto growth = static_cast<uint64_t>(std::max<int64_t>(sum, 0));
+  const uint64_t weight = std::max(growth / (kWaitingBytesMax / kGrowthBytesMax), kGrowthBytesMax / kWaitingTasksMax);
   queues_.Touch(queue);
-  queue->row.growth += std::max(static_cast<uint64_t>(growth) / (kWaitingBytesMax / kGrowthBytesMax),
-                                kGrowthBytesMax / kWaitingTasksMax);
+  if (growth == 0 || (of_ack <= 0 && !entry_.disk_critical() && PassesThrough(command, growth, &queues_))) {
+    if (row->lacked_room) queue->row.growth -= std::min(queue->row.growth, weight);
+    return true;
+  }
+  if (std::exchange(row->lacked_room, true)) return false;
+  queue->row.growth += weight;
   states_.Put(*queue, lease.task_id(), *row);
   return false;
 }

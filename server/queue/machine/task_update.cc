@@ -122,7 +122,11 @@ void TaskMachine::CompleteTask(const storage::v1::CompleteCommand& command, stor
     return;
   }
   outcome->clear_added();
-  if (!AdmitCompletion(queue, command, &row)) return outcome->set_disk_low(true);
+  if (!AdmitCompletion(queue, command, &row)) {
+    // As above, the last element stands for the task that is in the way.
+    for (int i = FirstForLongQueue(command, &queues_); i >= 0; --i) outcome->add_added();
+    return outcome->set_disk_low(true);
+  }
   storage::v1::LeaseUpdateOutcome acked;
   Ack(command.ack(), &acked);
   for (const storage::v1::EnqueueCommand& next : command.follow_ups()) enqueuer_.Enqueue(next, outcome->add_added());

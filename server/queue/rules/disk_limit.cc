@@ -3,12 +3,11 @@
 #include <algorithm>
 
 #include "common/history_bytes.h"
+#include "common/short_queue.h"
 
 namespace fila::queue {
 namespace {
 
-// What a task's rows take beside its content.
-constexpr uint64_t kTaskFrameBytes = 128;
 constexpr uint64_t kSmallChangeBytes = 1024;
 constexpr uint64_t kShrinkFactor = 16;
 
@@ -18,13 +17,16 @@ int64_t SlackBytes(storage::v1::DiskLevel level) {
   return level == storage::v1::DISK_LEVEL_CRITICAL ? 0 : static_cast<int64_t>(kSmallChangeBytes);
 }
 
+bool HistoryGrows(const CachedQueue& queue, uint64_t bytes) {
+  return queue.settings.keep_done_us() > 0 &&
+         queue.row.history.bytes + bytes + kSmallChangeBytes < HistoryBytesMax(queue.settings);
+}
+
 int64_t GrowthOf(const CachedQueue& queue, const TaskRow& task, const storage::v1::Lease& ack,
                  storage::v1::DiskLevel level) {
-  const uint64_t result = ack.result().size();
-  // A full history drops as much as it takes.
-  const bool history_grows =
-      queue.settings.keep_done_us() > 0 &&
-      queue.row.history.bytes + task.content_bytes + result + kSmallChangeBytes < HistoryBytesMax(queue.settings);
+  const bool counts = level == storage::v1::DISK_LEVEL_CRITICAL || ack.result().size() > kLastingBytesMax;
+  const uint64_t result = counts ? ack.result().size() : 0;
+  const bool history_grows = HistoryGrows(queue, task.content_bytes + result);
   const bool remembered = queue.settings.dedup_window_us() != 0 || !task.replace_key.empty();
   const uint64_t added = (remembered ? result : 0) + (history_grows ? result : 0);
   uint64_t freed = history_grows ? 0 : task.content_bytes;
@@ -41,6 +43,14 @@ int64_t GrowthOf(const storage::v1::EnqueueCommand& enqueue) {
     for (const storage::v1::Header& header : task.headers()) bytes += header.name().size() + header.value().size();
   }
   return static_cast<int64_t>(bytes);
+}
+
+int FirstForLongQueue(const storage::v1::CompleteCommand& command, QueueCache* queues) {
+  for (int i = 0; i < command.follow_ups_size(); ++i) {
+    const CachedQueue* target = queues->Find(command.follow_ups(i).queue());
+    if (target != nullptr && !IsShortQueue(target->row.tasks(), target->row.leased, target->row.bytes)) return i;
+  }
+  return -1;
 }
 
 }  // namespace fila::queue

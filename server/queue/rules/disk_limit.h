@@ -17,17 +17,25 @@ namespace fila::queue {
 inline constexpr uint64_t kGrowthBytesMax = uint64_t{1} << 20;
 // A run whose work found no room counts as this much growth, so that workers don't go through a backlog in vain.
 inline constexpr uint64_t kWastedRunBytes = kGrowthBytesMax / 16;
+// Until the disk is critical, each task can leave this much behind: as its result, or in the history of a next queue.
+inline constexpr uint64_t kLastingBytesMax = 4096;
 
 inline bool HasOutgrownDisk(const QueueRow& queue) { return queue.growth >= kGrowthBytesMax; }
 
-// What a change can add without counting as growth. It lets small results and a few more headers pass.
+// What a change can add without counting as growth. It lets a few more headers pass.
 int64_t SlackBytes(storage::v1::DiskLevel level);
+
+// Whether a task of this size would add to the queue's history. A full history drops as much as it takes.
+bool HistoryGrows(const CachedQueue& queue, uint64_t bytes);
 
 // The bytes that the end of a task adds, less those that it frees and the slack. Never positive for a plain ack.
 int64_t GrowthOf(const CachedQueue& queue, const TaskRow& task, const storage::v1::Lease& ack,
                  storage::v1::DiskLevel level);
 // The bytes that new tasks add.
 int64_t GrowthOf(const storage::v1::EnqueueCommand& enqueue);
+
+// The position of the first next task whose queue holds too much (short_queue.h), or -1.
+int FirstForLongQueue(const storage::v1::CompleteCommand& command, QueueCache* queues);
 
 }  // namespace fila::queue
 
