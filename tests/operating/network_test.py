@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """Real nodes with slow name servers, odd hosts files and late addresses. Needs root, for a network of its own."""
 
-import contextlib
 import os
 import pathlib
 import re

@@ -111,7 +111,8 @@ TEST_F(HeartbeatMonitorTest, AnEchoThatWaitedWhileThisProcessWasPausedProvesNoth
 }
 
 // A heartbeat goes out every 100 ms. Each number says how many of them the next echo lags behind.
-absl::Duration TimeoutAfterLags(HeartbeatMonitor monitor, const std::vector<uint64_t>& lags, bool brisk = false) {
+absl::Duration TimeoutAfterLags(const std::vector<uint64_t>& lags, bool brisk = false) {
+  HeartbeatMonitor monitor({.interval = absl::Milliseconds(100), .timeout = absl::Milliseconds(400)}, {kTwo});
   absl::Time now = At(0);
   for (const uint64_t lag : lags) {
     now += absl::Milliseconds(100);
@@ -126,15 +127,15 @@ absl::Duration TimeoutAfterLags(HeartbeatMonitor monitor, const std::vector<uint
 
 TEST_F(HeartbeatMonitorTest, OnlyACongestedLinkGetsALongerTimeout) {
   const absl::Duration usual = absl::Milliseconds(400);
-  EXPECT_EQ(TimeoutAfterLags(monitor_, {0, 1, 1, 1}), usual);
-  EXPECT_EQ(TimeoutAfterLags(monitor_, {0, 1, 2, 2}), 5 * usual);
-  EXPECT_EQ(TimeoutAfterLags(monitor_, {0, 1, 2, 2, 0}), usual) << "after a short pause";
-  EXPECT_EQ(TimeoutAfterLags(monitor_, {0, 1, 2, 2, 2, 2, 2, 2, 0}), 5 * usual) << "it may return";
-  EXPECT_EQ(TimeoutAfterLags(monitor_, {1, 2, 2, 2, 2, 2, 2, 2}), usual) << "the link is only long";
-  EXPECT_EQ(TimeoutAfterLags(monitor_, {0, 1, 2, 2, 2, 2, 2, 2}, /*brisk=*/true), usual);
+  EXPECT_EQ(TimeoutAfterLags({0, 1, 1, 1}), usual);
+  EXPECT_EQ(TimeoutAfterLags({0, 1, 2, 2}), 5 * usual);
+  EXPECT_EQ(TimeoutAfterLags({0, 1, 2, 2, 0}), usual) << "after a short pause";
+  EXPECT_EQ(TimeoutAfterLags({0, 1, 2, 2, 2, 2, 2, 2, 0}), 5 * usual) << "it may return";
+  EXPECT_EQ(TimeoutAfterLags({1, 2, 2, 2, 2, 2, 2, 2}), usual) << "the link is only long";
+  EXPECT_EQ(TimeoutAfterLags({0, 1, 2, 2, 2, 2, 2, 2}, /*brisk=*/true), usual);
   std::vector<uint64_t> rerouted(7000, 2);
   rerouted[0] = 0;
-  EXPECT_EQ(TimeoutAfterLags(monitor_, rerouted), usual);
+  EXPECT_EQ(TimeoutAfterLags(rerouted), usual);
 }
 
 TEST_F(HeartbeatMonitorTest, AnEchoOfAHeartbeatThatWasNeverSentProvesNothing) {
