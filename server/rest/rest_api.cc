@@ -14,6 +14,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "common/quoted.h"
+#include "grpc/grpc.h"
 #include "grpcpp/channel.h"
 #include "server/requests/authorization.h"
 #include "server/requests/errors.h"
@@ -28,12 +29,23 @@ namespace {
 // They convert between JSON and messages, so a large response does not hold up all others.
 constexpr int kThreads = 2;
 
+// The calls stay in this process, so they need no socket. The threads of a default queue would poll all of gRPC's
+// sockets, and wake for the traffic of its other callers.
+grpc::CompletionQueue NonPollingQueue() {
+  grpc_completion_queue_attributes attributes{};
+  attributes.version = GRPC_CQ_CURRENT_VERSION;
+  attributes.cq_completion_type = GRPC_CQ_NEXT;
+  attributes.cq_polling_type = GRPC_CQ_NON_POLLING;
+  const grpc_completion_queue_factory* const factory = grpc_completion_queue_factory_lookup(&attributes);
+  return grpc::CompletionQueue(grpc_completion_queue_create(factory, &attributes, nullptr));
+}
+
 class GrpcRestApi final : public RestApi {
  public:
   GrpcRestApi(const std::shared_ptr<grpc::Channel>& channel, const security::Access* access, size_t waiting_max)
       : access_(access),
         env_{.stub = grpc::GenericStub(channel),
-             .queue = {},
+             .queue = NonPollingQueue(),
              .waiting_max = waiting_max,
              .begun = [this] { OnBegun(); },
              .ended = [this] { OnEnded(); }} {

@@ -2,9 +2,12 @@
 """Uses a node's HTTP port as real clients and proxies do."""
 
 import concurrent.futures
+import contextlib
 import email.utils
 import gzip
 import json
+import pathlib
+import re
 import socket
 import sys
 import time
@@ -13,7 +16,7 @@ import urllib.request
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import http, named, need, output_of, run, wait_until
+from harness import free_ports, http, named, need, output_of, run, wait_until
 from harness.cluster import Cluster, caller
 from harness.nginx import nginx
 
@@ -302,15 +305,42 @@ def answers_have_what_the_description_requires(node):
     assert {"task_id", "lease_token", "enqueue_time"} < set(leased["required"])
 
 
+def wakeups(pid, names):
+    """How often the threads with these names have waited."""
+    counts = {}
+    for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(OSError):  # gRPC's threads come and go
+            status = dict(re.findall(r"(\w+):\s(.*)", (thread / "status").read_text()))
+            counts[status["Name"]] = counts.get(status["Name"], 0) + int(status["voluntary_ctxt_switches"])
+    return sum(counts[name] for name in names)
+
+
+def unused_ports_sleep_through_grpc_calls(_):
+    threads, calls = ("http", "http_api", "http_medium", "http_large", "gateway"), 200
+    with contextlib.closing(Cluster((1,), ("--json_port", free_ports(1)))) as node:
+        node.start(1)
+        node.wait_ready()
+        node.call("queues/mail/tasks", {})  # before any gRPC connection exists
+        before = wakeups(node.processes[1].pid, threads)
+        for _ in range(calls):
+            node.client.enqueue("mail", "hello")
+        woken = wakeups(node.processes[1].pid, threads) - before
+        assert woken < calls / 10, woken  # the end of the HTTP call may count
+        assert node.call("queues/mail")["ready"] == str(calls + 1)
+        node.stop(1)
+
+
 TESTS = (a_duration_can_have_any_number_of_digits, answers_name_the_cluster_and_its_leader_and_another_is_refused,
          answers_have_what_the_description_requires,
          nothing_selects_more_than_was_meant, an_error_names_the_field_and_its_form, a_plus_is_a_space_only_in_text,
          payloads_can_be_text_or_json, chunked_bodies_are_read_within_limits, head_is_get_without_the_body,
-         a_wait_outlasts_the_request_timeout,
+         a_wait_outlasts_the_request_timeout, unused_ports_sleep_through_grpc_calls,
          a_browser_needs_a_name_of_the_node, a_node_with_tokens_takes_any_name, the_description_agrees_with_the_node)
 WITH_OTHER_PROGRAMS = (a_quiet_event_stream_passes_nginx, node_go_and_curl_add_and_find_tasks)
 
 
 if __name__ == "__main__":
-    with Cluster((1,), ("--http_allowed_hosts", "fila.example")) as shared:
+    with contextlib.closing(Cluster((1,), ("--http_allowed_hosts", "fila.example"))) as shared:
+        shared.start(1)
+        shared.wait_ready()
         sys.exit(run(named("HttpPrograms", WITH_OTHER_PROGRAMS, shared) | named("Http", TESTS, shared), jobs=3))

@@ -27,6 +27,8 @@ TheLibrariesAreNew() {
 
 TheQuickTestsPass() { inside ./run-tests.sh --quick && inside ./run-tests.sh --built build/release unit-deadlines; }
 
+HttpPasses() { inside ./run-tests.sh --built build/release http-short; }
+
 AnOutsideProjectUsesTheLibrary() { inside ./run-tests.sh --built build/release cpp-library; }
 
 # One test of python-package is skipped (exit code 77): only Debian 12's protoc makes the same stubs as ours.
@@ -38,6 +40,7 @@ PythonAndCeleryPass() {
 begin_suite Newest sid
 run ItIsBare && run TheLibrariesAreNew || exit 1
 run TheQuickTestsPass
+run HttpPasses
 run AnOutsideProjectUsesTheLibrary
 run PythonAndCeleryPass
 ((failures == 0))
