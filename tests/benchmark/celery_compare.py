@@ -28,7 +28,7 @@ from typing import Callable, Iterator
 sys.path.append(f"{sys.path[0]}/..")
 
 from harness import FILAD, TOP, wait_until
-from harness.cluster import Cluster
+from workloads.nodes import DefaultCluster
 
 HERE = pathlib.Path(__file__).resolve().parent
 RABBITMQ = pathlib.Path("/usr/lib/rabbitmq/bin")
@@ -182,7 +182,7 @@ def main() -> None:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="celery-", dir=TOP / "build")))
         rabbitmq = Rabbitmq(stack, folder, options.base_port + len(NODES))
         ports = range(options.base_port, options.base_port + len(NODES))
-        cluster = stack.enter_context(Cluster(NODES, folder=folder, ports=ports, handover_seconds=None))
+        cluster = stack.enter_context(DefaultCluster(NODES, folder=folder, ports=ports))
         brokers = [("fila", f"fila://{cluster.servers}"), ("rabbitmq", rabbitmq.url)]
         for number in range(options.rounds):
             for load, events in itertools.product(LOADS, (NO_EVENTS, UNHEARD, MONITORED)):

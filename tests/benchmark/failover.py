@@ -15,7 +15,7 @@ import tempfile
 sys.path.append(f"{sys.path[0]}/..")
 
 from harness import TOP, wait_until
-from harness.cluster import Cluster
+from workloads.nodes import DefaultCluster
 from ratios import with_spread
 
 FAULTS = {"is stopped": signal.SIGTERM, "is killed": signal.SIGKILL, "hangs": signal.SIGSTOP}
@@ -26,7 +26,6 @@ def longest_gap_ms(cluster, fault, per_second):
     def stored():
         return cluster.client.get_queue("bench").ready
 
-    wait_until("the last node leads", lambda: cluster.leader() == 3)
     cluster.fila("queue", "create", "bench")
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         bench = pool.submit(cluster.json, "bench", f"--rate={per_second}", f"--messages={SECONDS * per_second}",
@@ -51,7 +50,7 @@ def main():
         gaps = []
         for _ in range(options.rounds):
             with (tempfile.TemporaryDirectory(dir=TOP / "build") as folder,  # on a disk, where a sync costs something
-                  Cluster(folder=pathlib.Path(folder), handover_seconds=None) as cluster):
+                  DefaultCluster(folder=pathlib.Path(folder)) as cluster):
                 gaps.append(longest_gap_ms(cluster, fault, options.per_second))
         print(f"| {name} | {with_spread(gaps, ' ms')} |", flush=True)
 

@@ -13,20 +13,24 @@ import time
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import Skipped, wait_until
+from harness import Skipped
 from harness.network import WiredCluster, enter_own_network
 from ratios import with_spread
+from workloads.nodes import DefaultCluster
 
 SIZES = {"1 KB": 1000, "100 KB": 100_000, "1 MB": 1_000_000}
 SECONDS = 10  # that the link needs
+
+
+class Cluster(DefaultCluster, WiredCluster):
+    """Default nodes, each behind a link of its own."""
 
 
 def measure(mbit, size):
     """Returns the share of the link, the longest wait in seconds, and the number of elections."""
     allowed = mbit * 1_000_000 / 8 / 2
     count = max(1, round(SECONDS * allowed / size))
-    with WiredCluster() as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
-        wait_until("the last node leads", lambda: cluster.leader() == 3)
+    with Cluster() as cluster, concurrent.futures.ThreadPoolExecutor(1) as pool:
         payload = cluster.folder / "payload"
         payload.write_bytes(os.urandom(size))
         cluster.throttle(mbit)

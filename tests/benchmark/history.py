@@ -13,7 +13,7 @@ import time
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness.cluster import Cluster
+from workloads.nodes import DefaultCluster
 from workloads.processes import go_program, output_of
 
 BATCH = 100_000  # tasks that wait at a time
@@ -22,13 +22,13 @@ READS = 30
 DONE = "queues/bulk/tasks?filter.states=TASK_STATE_ACKED&with_preview=true"
 
 
-def fill(cluster: Cluster, tasks: int) -> None:
+def fill(cluster: DefaultCluster, tasks: int) -> None:
     for _ in range(tasks // BATCH):
         for options in (("--groups", GROUPS, "--random-ids"), ("--drain",)):
             output_of(go_program("bulk"), "--server", cluster.address(1), "--tasks", BATCH, *options)
 
 
-def milliseconds(cluster: Cluster, paths: list[str]) -> float:
+def milliseconds(cluster: DefaultCluster, paths: list[str]) -> float:
     def timed(path: str) -> float:
         began = time.monotonic()
         cluster.call(path)
@@ -37,7 +37,7 @@ def milliseconds(cluster: Cluster, paths: list[str]) -> float:
     return statistics.median(map(timed, paths))
 
 
-def measure(cluster: Cluster, tasks: int) -> dict[str, float]:
+def measure(cluster: DefaultCluster, tasks: int) -> dict[str, float]:
     """Each read is of another part of the history, so that no cache has it."""
     spread = [cluster.call(f"{DONE}&page_size=1&page_token={tasks * (part + 1) // READS}")["tasks"][0]["task"]
               for part in range(READS)]
@@ -58,7 +58,7 @@ def main() -> None:
                         help=f"rising multiples of {BATCH:,} (default: %(default)s)")
     sizes = parser.parse_args().sizes
     columns = []
-    with Cluster((1,)) as cluster:
+    with DefaultCluster((1,)) as cluster:
         # A short dedup window leaves only the history to grow.
         cluster.fila("queue", "create", "bulk", "--keep-done", "1d", "--keep-done-bytes", "100GiB",
                      "--dedup-window", "1s")

@@ -24,7 +24,8 @@ import grpc
 
 sys.path.append(f"{sys.path[0]}/..")
 
-import harness.cluster
+import harness
+from workloads.nodes import DefaultCluster
 from fila.v1 import admin_pb2, admin_pb2_grpc, queue_pb2, queue_pb2_grpc
 
 PAYLOAD = os.urandom(1 << 20)
@@ -52,17 +53,6 @@ class Refused(Exception):
     """Its text names the answer."""
 
 
-class Cluster(harness.cluster.Cluster):  # type: ignore[misc]
-    """With the legacy gateway."""
-
-    def __init__(self, programs: pathlib.Path) -> None:
-        super().__init__(programs=programs)
-        self.json_ports = {node: harness.free_ports(1) for node in self.ids}
-
-    def start(self, node: int) -> None:
-        super().start(node, "--json_port", self.json_ports[node])
-
-
 @contextlib.asynccontextmanager
 async def sent(ports: list[int], number: int, *parts: bytes,
                limit: int = 1 << 16) -> AsyncIterator[asyncio.StreamReader]:
@@ -79,14 +69,14 @@ async def sent(ports: list[int], number: int, *parts: bytes,
 class Callers:
     """The loads. Each method is one call of caller `number`."""
 
-    def __init__(self, cluster: Cluster, ids: list[int], connections: int) -> None:
+    def __init__(self, cluster: DefaultCluster, ids: list[int], connections: int) -> None:
         addresses = [cluster.address(node) for node in ids]
         channels = [grpc.aio.insecure_channel(address, OPTIONS) for address in addresses * connections]
         self.queues: list[Any] = [queue_pb2_grpc.QueueServiceStub(channel) for channel in channels]
         self.admins: list[Any] = [admin_pb2_grpc.AdminServiceStub(channel) for channel in channels]
         self.channels, self.addresses = channels, addresses
         self.http_ports = [cluster.http_port(node) for node in ids]
-        self.json_ports = [cluster.json_ports[node] for node in ids]
+        self.json_ports = [cluster.json_port(node) for node in ids]
         self.ids: list[str] = []
 
     def queue(self, number: int) -> Any:
@@ -271,8 +261,7 @@ def main() -> None:
     options = parser.parse_args()
     if not set(options.loads) <= {*LOADS, "mix"}:
         parser.error(f"the loads are {', '.join(LOADS)} and mix")
-    with Cluster(options.programs.resolve()) as cluster:
-        harness.wait_until("node 3 leads", lambda: cluster.leader() == 3)
+    with DefaultCluster(programs=options.programs.resolve()) as cluster:
         ours, theirs = multiprocessing.Pipe()
         prober = multiprocessing.get_context("spawn").Process(target=probe, args=(cluster.address(1), theirs))
         prober.start()

@@ -13,13 +13,13 @@ import time
 sys.path.append(f"{sys.path[0]}/..")
 
 from harness import FILA, output_of  # noqa: E402
-from harness.cluster import Cluster  # noqa: E402
+from workloads.nodes import DefaultCluster  # noqa: E402
 from features.post.endpoints import build_receiver, new_secret, program  # noqa: E402
 
 CURL_SHARE = 30  # curl gets this many times fewer tasks, to keep the run short
 
 
-def tasks_per_second(cluster: Cluster, fila: str, tasks: int, *flags: str) -> float:
+def tasks_per_second(cluster: DefaultCluster, fila: str, tasks: int, *flags: str) -> float:
     """Includes the start of the worker, which fails unless every task is acknowledged."""
     cluster.fila("enqueue", text=("x" * 256 + "\n") * tasks)
     began = time.monotonic()
@@ -36,7 +36,7 @@ def main() -> None:
     parser.add_argument("--against", metavar="FILA", help="the program to compare to, instead of curl")
     options = parser.parse_args()
     secret = new_secret()
-    with (Cluster(environment={"FILA_WEBHOOK_SECRET": secret}) as cluster,
+    with (DefaultCluster(environment={"FILA_WEBHOOK_SECRET": secret}) as cluster,
           program(secret, build_receiver(cluster.folder)) as url):
         curl = f"exec curl -fsS --noproxy '*' --data-binary @- {url}unsigned"
         for flags, share in (("--parallel 1", 10), ("--parallel 1 --prefetch 200", 2), ("--parallel 32", 1),

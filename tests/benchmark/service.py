@@ -23,7 +23,8 @@ from typing import Iterator, NamedTuple
 
 sys.path.append(f"{sys.path[0]}/..")
 
-import harness.cluster
+import harness
+from workloads.nodes import DefaultCluster
 from workloads.lines import draw
 
 import fila
@@ -126,7 +127,7 @@ def work(servers: str, began: float, seconds: int) -> tuple[collections.Counter[
     return done, waited
 
 
-def prepare(cluster: harness.cluster.Cluster, per_second: int) -> None:
+def prepare(cluster: DefaultCluster, per_second: int) -> None:
     """With the default dedup window, the ids of finished tasks would pile up for the first ten minutes."""
     cluster.fila("queue", "create", QUEUE, "--rate-per-group", str(RATE), "--retry-delay", "2s", "--dedup-window", "1m")
     for customer, share in enumerate(shares()):
@@ -154,7 +155,7 @@ def p99_ms(samples: list[float]) -> float:
     return 1000 * sorted(samples)[len(samples) * 99 // 100] if samples else 1000.0 * WINDOW_SECONDS
 
 
-def measure(cluster: harness.cluster.Cluster, seconds: int, per_second: int) -> list[Series]:
+def measure(cluster: DefaultCluster, seconds: int, per_second: int) -> list[Series]:
     windows = range(seconds // WINDOW_SECONDS)
     nodes = [process.pid for process in cluster.processes.values()]
     memory, disk, used = [], [], [processor_seconds(nodes)]
@@ -205,7 +206,7 @@ def main() -> int:
     if options.seconds < 4 * WINDOW_SECONDS or options.per_second < CALLS_PER_SECOND:
         parser.error(f"--seconds is at least {4 * WINDOW_SECONDS}, and --per-second at least {CALLS_PER_SECOND}")
     with tempfile.TemporaryDirectory(dir=harness.TOP / "build") as folder:  # on a disk, where a sync costs something
-        with harness.cluster.Cluster(programs=options.programs, folder=pathlib.Path(folder)) as cluster:
+        with DefaultCluster(programs=options.programs, folder=pathlib.Path(folder)) as cluster:
             prepare(cluster, options.per_second)
             all_series = measure(cluster, options.seconds, options.per_second)
     options.chart.write_text(draw({series.title: series.values for series in all_series}, WINDOW_SECONDS))

@@ -8,14 +8,14 @@ import sys
 sys.path.append(f"{sys.path[0]}/..")
 
 from harness import TOP, output_of
-from harness.cluster import Cluster
+from workloads.nodes import DefaultCluster
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--memory-tasks", type=int, default=1_000_000, help="default: %(default)s")
     tasks = str(parser.parse_args().memory_tasks)
-    with Cluster(handover_seconds=None) as cluster:
+    with DefaultCluster() as cluster:
         output_of(TOP / "client/typescript/build.sh", cluster.folder)
         program = shutil.copy(TOP / "tests/benchmark/typescript.mjs", cluster.folder)
         environment = cluster.environment | {"FILA_HTTP_SERVERS": ",".join(map(cluster.url, cluster.ids))}

@@ -21,8 +21,8 @@ from google.protobuf.json_format import MessageToDict
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness.cluster import Cluster
 from harness.tls import Authority
+from workloads.nodes import DefaultCluster
 from fila.v1 import queue_pb2, queue_pb2_grpc
 
 MINUTE = {"seconds": 60}
@@ -40,7 +40,7 @@ def trusting(authority: str) -> ssl.SSLContext | None:
 class Callers(contextlib.AsyncExitStack):
     """Each call connects first, and then returns its future answer."""
 
-    def __init__(self, node: Cluster, authority: str) -> None:
+    def __init__(self, node: DefaultCluster, authority: str) -> None:
         super().__init__()
         self._node, self._authority = node, authority
 
@@ -64,7 +64,7 @@ class Callers(contextlib.AsyncExitStack):
 
 
 async def peak_mib(protocol: str, kind: str, count: int, *, tls: bool) -> int:
-    with contextlib.closing(Cluster((1,), ("--connections_per_address_max", count + 10))) as node:
+    with contextlib.closing(DefaultCluster((1,), ("--connections_per_address_max", count + 10))) as node:
         authority, trust = Authority(node.folder / "authority"), []
         if tls:
             certificate, key = authority.issue()

@@ -122,9 +122,13 @@ class Cluster(fila.testing.Cluster):
         if peers is not None:
             addresses = peers if isinstance(peers, dict) else {peer: self.address(peer) for peer in peers}
             place[place.index("--peers") + 1] = ",".join(f"{addresses[peer]}:{peer}" for peer in peers if peer != node)
-        words = [*self._command, *place, "--json_port", 0, *self._handover, *self.flags, *flags]
+        words = [*self._command, *place, *self._base_flags(node), *self.flags, *flags]
         self.processes[node] = self._start(node, [str(word) for word in words],
                                            own_environment() | self.node_environment)
+
+    def _base_flags(self, node):
+        """Where the nodes of tests differ from filad's defaults."""
+        return ["--json_port", 0, *self._handover]
 
     def relist(self, *ids):
         """set_ids(), then restarts those of them that run, one at a time. Waits until each voter is ready."""

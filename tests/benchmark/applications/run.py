@@ -19,11 +19,11 @@ import sys
 import tempfile
 from typing import NamedTuple
 
-sys.path.append(f"{sys.path[0]}/../..")
+sys.path.extend([f"{sys.path[0]}/..", f"{sys.path[0]}/../.."])
 
 import peers
 from harness import PROGRAMS, TOP, output_of
-from harness.cluster import Cluster
+from workloads.nodes import DefaultCluster
 
 import fila
 
@@ -90,7 +90,7 @@ class Version:
         def calls():
             return sum(cluster.metric(node, "fila_batch_calls_sum") or 0 for node in cluster.ids)
 
-        with Cluster(programs=self.programs, handover_seconds=None) as cluster:
+        with DefaultCluster(programs=self.programs) as cluster:
             cluster.client.configure_queue("tasks", rate_per_group=row.rate or None, time_limit=time_limit)
             if row.role == "work":
                 groups = (number % row.groups if row.groups else "" for number in range(BACKLOG))

@@ -10,8 +10,9 @@ import tempfile
 import time
 from typing import Iterator, Optional
 
-import harness.cluster
 from harness import TOP, wait_until
+
+from .nodes import DefaultCluster
 
 FLOOR = TOP / "build/release/bin/bench_floor"
 
@@ -78,11 +79,10 @@ class Cluster:
 @contextlib.contextmanager
 def cluster_in(folder: pathlib.Path, programs: pathlib.Path, port: int, nodes: int) -> Iterator[Cluster]:
     """Starts the nodes on the data in `folder`, and waits until the last one leads."""
-    started = harness.cluster.Cluster(tuple(range(1, nodes + 1)), programs=programs, folder=folder,
-                                      ports=range(port, port + nodes), flags=("--http_port", 0), handover_seconds=None)
-    with started:
+    with DefaultCluster(tuple(range(1, nodes + 1)), programs=programs, folder=folder,
+                        ports=range(port, port + nodes)) as started:
         cluster = Cluster(programs, started.address(nodes))
-        wait_until("the last node leads", lambda: cluster.is_led_by(nodes))
+        wait_until("the leader reaches all nodes", lambda: cluster.is_led_by(nodes))
         started.check_running()  # one that has ended found its port in use, so another cluster has answered
         yield cluster
 
@@ -110,8 +110,8 @@ def new_distant_cluster(data: pathlib.Path, programs: pathlib.Path, port: int, r
                         leader: int) -> Iterator[Cluster]:
     """Only the links between the nodes are delayed. The client is next to the leader."""
     with tempfile.TemporaryDirectory(dir=data) as folder, delayed(port, round_trip_ms, pathlib.Path(folder)) as far:
-        nodes = harness.cluster.Cluster(programs=programs, folder=pathlib.Path(folder), ports=range(port, port + 3),
-                                        flags=("--http_port", 0, "--preempt", "false"))
+        nodes = DefaultCluster(programs=programs, folder=pathlib.Path(folder), ports=range(port, port + 3),
+                               flags=() if leader == 3 else ("--preempt", "false"))
         with contextlib.closing(nodes):
             for node in nodes.ids:
                 nodes.start(node, peers=dict(zip(nodes.ids, far)))
