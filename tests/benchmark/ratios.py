@@ -22,7 +22,7 @@ Results = dict[tuple[Row, pathlib.Path], list[Found]]  # of each row and build, 
 
 SIZES = {"rounds": (5, 1), "seconds": (5, 1), "backlog": (300_000, 24_000), "stored": (35_000_000, 1_000_000),
          "listed": (5_000_000, 200_000)}  # the default, and that of --quick
-CHARTED = [*(Load(256, tasks) for tasks in (1, 16, 64, 1000)), Load(256, 1000, cycle=True)]
+CHARTED = [*(Load(256, tasks) for tasks in (1, 16, 64, 1000)), Load(256, 1000, "cycle")]
 
 
 def positive(text: str) -> int:
@@ -36,8 +36,8 @@ def parse() -> argparse.Namespace:
                                      epilog="rows:\n" + "".join(f"  {row.name:20}{row.workload}\n" for row in ROWS))
     parser.add_argument("rows", nargs="*", metavar="ROW", help="names or patterns, such as '*-drain' (default: all)")
     parser.add_argument("--programs", action="append", type=lambda text: pathlib.Path(text).resolve(), metavar="DIR",
-                        help="folder with filad and fila (default: build/release/bin); give it twice to compare two "
-                             "builds, the older one first")
+                        help="folder with filad and fila (default: build/release/bin); repeat it to compare the last "
+                             "build with each of the others")
     parser.add_argument("--quick", action="store_true", help="small sizes, for a first look")
     for name, meaning in (("rounds", "how often to measure each row"), ("seconds", "length of a timed measurement"),
                           ("backlog", "tasks to add and drain"), ("stored", "tasks in the large store"),
@@ -54,8 +54,8 @@ def parse() -> argparse.Namespace:
     for name, sizes in SIZES.items():
         setattr(options, name, getattr(options, name) or sizes[options.quick])
     options.programs = options.programs or [TOP / "build/release/bin"]
-    if len(options.programs) > 2 or len(set(options.programs)) < len(options.programs):
-        parser.error("--programs takes one folder, or two different ones")
+    if len(set(options.programs)) < len(options.programs):
+        parser.error("--programs names a folder twice")
     for folder in options.programs:
         if not (folder / "filad").exists() or not (folder / "fila").exists():
             parser.error(f"there is no filad and fila in {folder}")
@@ -67,7 +67,7 @@ def parse() -> argparse.Namespace:
 
 
 def compare(options: argparse.Namespace, setup: Setup) -> None:
-    """Lets compare/run measure all rounds of the rows about other systems. It prints a table for each payload size."""
+    """Lets compare/run measure all rounds of the rows that need it. It prints tables for each payload size."""
     wanted = [row.compared for row in options.rows if row.compared]
     if options.chart:
         wanted += [("fila,rabbitmq,nats", load) for load in CHARTED]
@@ -77,8 +77,7 @@ def compare(options: argparse.Namespace, setup: Setup) -> None:
         command = [TOP / "tests/benchmark/compare/run", "--rounds", options.rounds, "--seconds", options.seconds,
                    "--programs", ",".join(map(str, options.programs)), "--data-dir", setup.data,
                    "--json", setup.compared(size), "--payload-bytes", size,
-                   "--systems", ",".join({"fila-grpc", *systems}),
-                   "--in-progress", ",".join(f"{'cycle-' * load.cycle}{load.in_progress}" for load in loads),
+                   "--systems", ",".join(systems), "--loads", ",".join(map(str, loads)),
                    *(["--chart", options.chart] if options.chart and size == CHARTED[0].payload_bytes else [])]
         if subprocess.run([str(word) for word in command], check=False).returncode != 0:
             raise Failure("the comparison with other systems failed")
@@ -92,7 +91,7 @@ def measure(options: argparse.Namespace, results: Results) -> None:
     compare(options, setup)
     for number in range(options.rounds):
         for row in options.rows:
-            for programs in options.programs[::-1 if number % 2 else 1]:  # neither build is always first
+            for programs in options.programs[::-1 if number % 2 else 1]:  # no build is always first
                 found = row.measure(Round(setup, programs, number))
                 results.setdefault((row, programs), []).append(found)
                 against = f" against {rounded(found.reference)}{row.unit}" if found.reference else ""
@@ -137,7 +136,7 @@ def verdict_of(row: Row, rounds: list[Found]) -> str:
 def print_table(options: argparse.Namespace, results: Results) -> None:
     *older, newest = options.programs
     lines = [["workload", "reference", "figure", "median, p99", "ratio", "target",
-              *(["older figure", "older median, p99", "older ratio", "figure / older"] if older else [])]]
+              *(title for programs in older for title in (str(programs), "median, p99", "ratio", "figure / older"))]]
     lines.append(["---"] * len(lines[0]))
     for row in options.rows:
         if any((row, programs) not in results for programs in options.programs):

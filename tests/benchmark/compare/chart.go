@@ -69,10 +69,7 @@ func drawChart(results []*result) string {
 	curves := make([][]point, len(results))
 	var rates, latencies []float64
 	for i, r := range results {
-		for _, load := range loads {
-			if load.cycle {
-				continue
-			}
+		for _, load := range loadsOf(enqueues) {
 			one := point{median(sorted(r.rounds[load], func(f figures) float64 { return f.perSecond })),
 				median(sorted(r.rounds[load], func(f figures) float64 { return ms(f.p99) }))}
 			curves[i] = append(curves[i], one)
@@ -80,10 +77,8 @@ func drawChart(results []*result) string {
 		}
 	}
 	var counts []string
-	for _, load := range loads {
-		if !load.cycle {
-			counts = append(counts, fmt.Sprint(load.tasks))
-		}
+	for _, load := range loadsOf(enqueues) {
+		counts = append(counts, fmt.Sprint(load.tasks))
 	}
 	x, y := newAxis(rates, left, right), newAxis(latencies, floor, top)
 

@@ -31,6 +31,10 @@ type cluster struct {
 	directory string
 	processes []*os.Process
 	running   sync.WaitGroup
+
+	user       *syscall.Credential // of the processes; nil: ours
+	stopSignal syscall.Signal
+	entries    func() (uint64, error) // only for Fila: the length of its log
 }
 
 func newCluster(ctx context.Context, tree, data string) (*cluster, error) {
@@ -39,7 +43,7 @@ func newCluster(ctx context.Context, tree, data string) (*cluster, error) {
 		return nil, err
 	}
 	ctx, fail := context.WithCancelCause(ctx)
-	return &cluster{ctx: ctx, fail: fail, tree: tree, directory: directory}, nil
+	return &cluster{ctx: ctx, fail: fail, tree: tree, directory: directory, stopSignal: syscall.SIGKILL}, nil
 }
 
 // run starts a process that must not end by itself. Its output goes to NAME.log.
@@ -54,7 +58,7 @@ func (c *cluster) run(name string, environment []string, program string, argumen
 	command.Env = append(os.Environ(), environment...)
 	command.Stdout, command.Stderr = log, log
 	// In a group of its own, so that Ctrl-C reaches only this program, and so that its children can be killed with it.
-	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: c.stopSignal, Credential: c.user}
 	if err := command.Start(); err != nil {
 		return err
 	}
@@ -73,7 +77,7 @@ func (c *cluster) inTree(path string) string { return filepath.Join(c.tree, path
 // remove kills the processes and deletes their data.
 func (c *cluster) remove() {
 	for _, process := range c.processes {
-		syscall.Kill(-process.Pid, syscall.SIGKILL)
+		syscall.Kill(-process.Pid, c.stopSignal)
 	}
 	c.running.Wait()
 	if err := os.RemoveAll(c.directory); err != nil {

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	library "fila.example/fila"
 	fila "fila.example/fila/filapb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -27,9 +28,10 @@ const (
 )
 
 // startFilaNodes returns the addresses of the nodes, and a connection to the last one, which leads.
+// Their settings are the defaults, so all three ports are open.
 func startFilaNodes(ctx context.Context, c *cluster) ([]string, *grpc.ClientConn, string, error) {
 	filad := filepath.Join(c.programs, "filad")
-	first := freePorts(nodesOfCluster)
+	first := freePorts(3 * nodesOfCluster) // gRPC, JSON, HTTP
 	var servers []string
 	for id := 1; id <= nodesOfCluster; id++ {
 		var peers []string
@@ -38,20 +40,27 @@ func startFilaNodes(ctx context.Context, c *cluster) ([]string, *grpc.ClientConn
 				peers = append(peers, fmt.Sprintf("%s:%d", local(first+peer-1), peer))
 			}
 		}
-		name := fmt.Sprintf("node%d", id)
-		servers = append(servers, local(first+id-1))
-		err := c.run(name, nil, filad, "--id", strconv.Itoa(id), "--port", strconv.Itoa(first+id-1), "--peers", strings.Join(peers, ","),
-			"--data_dir", filepath.Join(c.directory, name), "--json_port", "0", "--http_port", "0")
+		name, port := fmt.Sprintf("node%d", id), first+id-1
+		servers = append(servers, local(port))
+		err := c.run(name, nil, filad, "--id", strconv.Itoa(id), "--port", strconv.Itoa(port), "--peers", strings.Join(peers, ","),
+			"--data_dir", filepath.Join(c.directory, name), "--json_port", strconv.Itoa(port+nodesOfCluster),
+			"--http_port", strconv.Itoa(port+2*nodesOfCluster))
 		if err != nil {
 			return nil, nil, "", err
 		}
 	}
-	connection, err := grpc.NewClient(servers[nodesOfCluster-1], grpc.WithTransportCredentials(insecure.NewCredentials()))
+	connection, err := dialFila(servers[nodesOfCluster-1])
 	if err != nil {
 		return nil, nil, "", err
 	}
+	context.AfterFunc(ctx, func() { connection.Close() })
+	api := fila.NewClusterServiceClient(connection)
+	c.entries = func() (uint64, error) {
+		status, err := api.GetClusterStatus(ctx, &fila.GetClusterStatusRequest{})
+		return status.GetCommitIndex(), err
+	}
 	err = until(ctx, func(ctx context.Context) error {
-		status, err := fila.NewClusterServiceClient(connection).GetClusterStatus(ctx, &fila.GetClusterStatusRequest{})
+		status, err := api.GetClusterStatus(ctx, &fila.GetClusterStatusRequest{})
 		if err != nil {
 			return err
 		}
@@ -76,9 +85,16 @@ func startFilaNodes(ctx context.Context, c *cluster) ([]string, *grpc.ClientConn
 	return servers, connection, words[1], nil
 }
 
+func dialFila(address string) (*grpc.ClientConn, error) {
+	return grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+}
+
 func startFila(ctx context.Context, c *cluster) (target, error) {
 	_, connection, version, err := startFilaNodes(ctx, c)
 	return target{version, func(ctx context.Context, l load) (figures, error) {
+		if l.kind == connections {
+			return driveClients(ctx, c, l, func() (client, error) { return connectUnary(connection.Target(), l) })
+		}
 		q, err := openFilaQueue(ctx, fila.NewQueueServiceClient(connection), l)
 		if err != nil {
 			return figures{}, err
@@ -86,6 +102,19 @@ func startFila(ctx context.Context, c *cluster) (target, error) {
 		defer q.close()
 		return drive(ctx, q, l)
 	}}, err
+}
+
+// connectUnary returns a producer that calls Enqueue for each task.
+func connectUnary(address string, l load) (client, error) {
+	connection, err := dialFila(address)
+	api, name := fila.NewQueueServiceClient(connection), l.queueName()
+	return client{
+		enqueue: func(ctx context.Context, payload []byte) error {
+			_, err := api.Enqueue(ctx, &fila.EnqueueRequest{Queue: name, Task: &fila.NewTask{Payload: payload}})
+			return err
+		},
+		close: func() { connection.Close() },
+	}, err
 }
 
 // filaQueue sends all tasks through one stream, and puts those that wait at the same time into one message.
@@ -117,9 +146,9 @@ func openFilaQueue(ctx context.Context, api fila.QueueServiceClient, l load) (*f
 		return nil, err
 	}
 	// At most l.tasks tasks are on their way, so no send to these channels blocks.
-	q := &filaQueue{ctx: ctx, fail: fail, name: queueName(l), api: api, waiting: make(chan filaTask, l.tasks),
+	q := &filaQueue{ctx: ctx, fail: fail, name: l.queueName(), api: api, waiting: make(chan filaTask, l.tasks),
 		sent: make(chan filaMessage, l.tasks)}
-	q.threads.Go(func() { fail(q.send(stream)) })
+	q.threads.Go(func() { fail(q.send(stream, l.payloadBytes)) })
 	q.threads.Go(func() { fail(q.receive(stream)) })
 	return q, nil
 }
@@ -137,7 +166,7 @@ func (q *filaQueue) enqueue(ctx context.Context, payload []byte) error {
 	}
 }
 
-func (q *filaQueue) send(stream fila.QueueService_EnqueueStreamClient) error {
+func (q *filaQueue) send(stream fila.QueueService_EnqueueStreamClient, payloadBytes int) error {
 	for sequence := uint64(1); ; sequence++ {
 		tasks := take(q.ctx, q.waiting, min(tasksOfMessageMax, bytesOfMessageMax/payloadBytes))
 		if tasks == nil {
@@ -224,21 +253,42 @@ func (q *filaQueue) close() {
 	q.threads.Wait()
 }
 
-func queueName(l load) string {
-	if l.cycle {
-		return fmt.Sprintf("cycle-%d", l.tasks)
-	}
-	return fmt.Sprintf("enqueue-%d", l.tasks)
+// startFilaGo measures with the Go library of this tree, whichever build the nodes are.
+func startFilaGo(ctx context.Context, c *cluster) (target, error) {
+	servers, _, version, err := startFilaNodes(ctx, c)
+	return target{version, func(ctx context.Context, l load) (figures, error) {
+		return driveClients(ctx, c, l, func() (client, error) { return connectFilaGo(servers, l.queueName()) })
+	}}, err
+}
+
+func connectFilaGo(servers []string, name string) (client, error) {
+	own, err := library.Dial(library.Config{Servers: servers})
+	return client{
+		enqueue: func(ctx context.Context, payload []byte) error {
+			_, err := own.Enqueue(ctx, name, library.Task{Payload: payload})
+			return err
+		},
+		serve: func(ctx context.Context, handle func([]byte)) error {
+			// Without a Grace, it would try for a minute to acknowledge tasks at nodes that have failed.
+			worker := library.Worker{Client: own, Queue: name, Concurrency: slotsOfWorker, Grace: time.Second}
+			worker.Handler = func(_ context.Context, task *library.Delivery) ([]byte, error) {
+				handle(task.Payload)
+				return nil, nil
+			}
+			return worker.Run(ctx)
+		},
+		close: func() { own.Close() },
+	}, err
 }
 
 // startFilaLibrary measures with `fila bench`, which uses the C++ library.
 func startFilaLibrary(ctx context.Context, c *cluster) (target, error) {
 	servers, _, version, err := startFilaNodes(ctx, c)
 	return target{version, func(ctx context.Context, l load) (figures, error) {
-		arguments := []string{"--server", strings.Join(servers, ","), "bench", "--json", "--payload-bytes", strconv.Itoa(payloadBytes),
+		arguments := []string{"--server", strings.Join(servers, ","), "bench", "--json", "--payload-bytes", strconv.Itoa(l.payloadBytes),
 			"--concurrency", strconv.Itoa(l.tasks), "--duration", measurementLength.String(),
-			"--warm-up", fmt.Sprintf("%dms", measurementLength.Milliseconds()/4)}
-		if l.cycle {
+			"--warm-up", fmt.Sprintf("%dms", warmUpLength().Milliseconds())}
+		if l.kind == cycles {
 			arguments = append(arguments, "--mode", "cycle")
 		}
 		out, err := output(ctx, nil, filepath.Join(c.programs, "fila"), arguments...)
@@ -251,7 +301,7 @@ func startFilaLibrary(ctx context.Context, c *cluster) (target, error) {
 			P99       float64 `json:"p99_ms"`
 		}
 		err = json.Unmarshal(out, &found)
-		return figures{found.PerSecond, duration(found.P50), duration(found.P99)}, err
+		return figures{perSecond: found.PerSecond, p50: duration(found.P50), p99: duration(found.P99)}, err
 	}}, err
 }
 

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -24,6 +23,7 @@ type contender struct {
 	title   string // %s is the version
 	promise string // what its confirmation means
 	start   func(context.Context, *cluster) (target, error)
+	kinds   []kind // of the loads that it can take
 }
 
 func (c contender) family() string {
@@ -37,16 +37,12 @@ type target struct {
 	measure func(context.Context, load) (figures, error)
 }
 
-// load is one measurement: so many tasks are in progress at any time.
-type load struct {
-	tasks int
-	cycle bool // also deliver and acknowledge each task
-}
-
 // figures are what one measurement found.
 type figures struct {
 	perSecond float64
 	p50, p99  time.Duration
+	// Of all servers, per task. Only everyday loads have these.
+	processorUs, wakeUps, entries float64
 }
 
 // result is what all rounds found about a contender.
@@ -56,21 +52,26 @@ type result struct {
 	rounds   map[load][]figures
 }
 
+const synced, unconfirmed = "synced to disk on a majority", "; acks are not confirmed"
+
+var allKinds = slices.Concat(peak, everyday)
+
 var contenders = []contender{
-	{"fila-grpc", "Fila %s, plain gRPC", "synced to disk on a majority", startFila},
-	{"fila-library", "Fila %s, C++ library", "synced to disk on a majority", startFilaLibrary},
-	{"rabbitmq", "RabbitMQ %s, quorum queue", "synced to disk on a majority; acks are not confirmed", startRabbitmq},
-	{"nats-syncs", "NATS %s JetStream, sync_interval: always", "synced to disk on a majority; acks are not confirmed", startNatsAlways},
-	{"nats-defaults", "NATS %s JetStream, default settings", "in memory on a majority; synced every 2 minutes; acks are not confirmed", startNatsDefault},
+	{"fila-grpc", "Fila %s, plain gRPC", synced, startFila, []kind{enqueues, cycles, connections}},
+	{"fila-library", "Fila %s, C++ library", synced, startFilaLibrary, peak},
+	{"fila-go", "Fila %s, Go library", synced, startFilaGo, []kind{light}},
+	{"rabbitmq", "RabbitMQ %s, quorum queue", synced + unconfirmed, startRabbitmq, allKinds},
+	{"nats-syncs", "NATS %s JetStream, sync_interval: always", synced + unconfirmed, startNatsAlways, allKinds},
+	{"nats-defaults", "NATS %s JetStream, default settings",
+		"in memory on a majority; synced every 2 minutes" + unconfirmed, startNatsDefault, allKinds},
+	{"river", "River on one PostgreSQL %s", "synced to one disk", startRiver, []kind{light}},
 }
 
-var loads []load
+func (c contender) lacks(k kind) bool { return !slices.Contains(c.kinds, k) }
 
-func (l load) String() string {
-	if l.cycle {
-		return fmt.Sprintf("full cycle, %d in progress", l.tasks)
-	}
-	return fmt.Sprintf("enqueue, %d in progress", l.tasks)
+// measuredWith returns the lines that can take loads of this kind.
+func measuredWith(results []*result, k kind) []*result {
+	return slices.DeleteFunc(slices.Clone(results), func(r *result) bool { return r.lacks(k) })
 }
 
 func init() {
@@ -86,14 +87,12 @@ func main() {
 	data := flag.String("data-dir", "", "")
 	chart := flag.String("chart", "", "")
 	programs := flag.String("programs", "", "folders with filad and fila, separated by commas")
-	inProgress := flag.String("in-progress", "", "the loads, such as 1,64,cycle-64")
+	words := flag.String("loads", "", "such as 1,64,cycle-64")
 	jsonPath := flag.String("json", "", "")
-	flag.IntVar(&payloadBytes, "payload-bytes", 256, "")
+	payloadBytes := flag.Int("payload-bytes", 0, "0: depends on the load")
 	flag.Parse()
-	for word := range strings.SplitSeq(*inProgress, ",") {
-		digits, cycle := strings.CutPrefix(word, "cycle-")
-		tasks, _ := strconv.Atoi(digits) // ./run has checked it
-		if one := (load{tasks, cycle}); !slices.Contains(loads, one) {
+	for word := range strings.SplitSeq(*words, ",") {
+		if one := parseLoad(word, *payloadBytes); !slices.Contains(loads, one) {
 			loads = append(loads, one)
 		}
 	}
@@ -102,21 +101,28 @@ func main() {
 	measurementLength = time.Duration(*seconds) * time.Second
 
 	results := choose(strings.Split(*systems, ","), strings.Split(*programs, ","))
-	done, code := 0, 0
+	for _, l := range loads {
+		if len(measuredWith(results, l.kind)) == 0 {
+			fmt.Fprintf(os.Stderr, "compare: none of these systems can take %s (see --help)\n", l.queueName())
+			os.Exit(2)
+		}
+	}
+	done, code, order := 0, 0, slices.Clone(results)
 	for done < *rounds && code == 0 {
-		if code = measureAll(ctx, results, fmt.Sprintf("round %d of %d: ", done+1, *rounds), *tree, *data); code == 0 {
+		if code = measureAll(ctx, order, fmt.Sprintf("round %d of %d: ", done+1, *rounds), *tree, *data); code == 0 {
 			done++
 		}
+		slices.Reverse(order) // none is always first
 	}
 	// What was measured before a failure or Ctrl-C is not lost.
 	if done > 0 {
-		if err := errors.Join(os.WriteFile(*chart, []byte(drawChart(results)), 0o644), writeRounds(*jsonPath, results)); err != nil {
+		fmt.Print(drawTables(results))
+		fmt.Printf("Rounds: %d (medians, with minimum and maximum). Processors: %d, shared by the servers and the client.\n",
+			done, runtime.NumCPU())
+		if err := errors.Join(writeChart(*chart, results), writeRounds(*jsonPath, results)); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			code = 1
 		}
-		fmt.Print(drawTable(results))
-		fmt.Printf("\nRounds: %d (medians, with minimum and maximum). Processors: %d, shared by three nodes and the client. "+
-			"Payloads: %d bytes.\nChart: %s\n", done, runtime.NumCPU(), payloadBytes, *chart)
 	}
 	os.Exit(code)
 }
@@ -143,6 +149,15 @@ func choose(systems, builds []string) []*result {
 	return results
 }
 
+// writeChart saves the chart, if one of its loads was measured.
+func writeChart(path string, results []*result) error {
+	if len(loadsOf(enqueues)) == 0 {
+		return nil
+	}
+	fmt.Println("Chart:", path)
+	return os.WriteFile(path, []byte(drawChart(measuredWith(results, enqueues))), 0o644)
+}
+
 // writeRounds saves the figures of each round, if there is a path.
 func writeRounds(path string, results []*result) error {
 	if path == "" {
@@ -153,7 +168,8 @@ func writeRounds(path string, results []*result) error {
 		for _, l := range loads {
 			for round, f := range r.rounds[l] {
 				all = append(all, map[string]any{"system": r.system, "title": r.title, "programs": r.programs, "promise": r.promise, "round": round,
-					"in_progress": l.tasks, "cycle": l.cycle, "throughput_per_s": f.perSecond, "p50_ms": ms(f.p50), "p99_ms": ms(f.p99)})
+					"load": l.queueName(), "throughput_per_s": f.perSecond, "p50_ms": ms(f.p50), "p99_ms": ms(f.p99),
+					"processor_us": f.processorUs, "wake_ups": f.wakeUps, "entries": f.entries})
 			}
 		}
 	}
@@ -166,23 +182,29 @@ func writeRounds(path string, results []*result) error {
 
 // measureAll measures every contender once, and returns the exit code.
 func measureAll(ctx context.Context, results []*result, round, tree, data string) int {
-	for _, one := range results {
-		fmt.Fprint(os.Stderr, round)
-		err := one.measure(ctx, tree, data)
-		if ctx.Err() != nil {
-			fmt.Fprintln(os.Stderr, "stopped")
-			return 130
-		}
-		if err != nil {
-			fmt.Fprintf(os.Stderr, "%s failed: %v\n", one.system, err)
-			return 1
+	for _, series := range [][]kind{everyday, peak} {
+		for _, one := range results {
+			chosen := slices.DeleteFunc(loadsOf(series...), func(l load) bool { return one.lacks(l.kind) })
+			if len(chosen) == 0 {
+				continue
+			}
+			fmt.Fprint(os.Stderr, round)
+			err := one.measure(ctx, chosen, tree, data)
+			if ctx.Err() != nil {
+				fmt.Fprintln(os.Stderr, "stopped")
+				return 130
+			}
+			if err != nil {
+				fmt.Fprintf(os.Stderr, "%s failed: %v\n", one.system, err)
+				return 1
+			}
 		}
 	}
 	return 0
 }
 
-// measure starts a cluster, runs all loads once, and removes every trace of it.
-func (r *result) measure(ctx context.Context, tree, data string) error {
+// measure starts a cluster, runs the loads once, and removes every trace of it.
+func (r *result) measure(ctx context.Context, loads []load, tree, data string) error {
 	nodes, err := newCluster(ctx, tree, data)
 	if err != nil {
 		return err

@@ -13,8 +13,6 @@ import (
 
 const answerSecondsMax = 30
 
-var payloadBytes int
-
 // Each payload is another piece of these bytes, so that no system can compress it, alone or with its neighbours.
 var noise = func() []byte {
 	bytes := make([]byte, 8<<20)
@@ -22,8 +20,22 @@ var noise = func() []byte {
 	return bytes
 }()
 
-// How long each load is measured. A quarter of that time goes before, to warm up.
+// randomBytes returns a piece of the noise, which the caller must not change.
+func randomBytes(count int) []byte { return noise[rand.IntN(len(noise)-count):][:count] }
+
+// How long each load is measured.
 var measurementLength time.Duration
+
+func warmUpLength() time.Duration { return measurementLength / 4 }
+
+// withPatience returns the context of one measurement. It fails if the measurement is long overdue.
+func withPatience(ctx context.Context) (context.Context, context.CancelCauseFunc) {
+	ctx, fail := context.WithCancelCause(ctx)
+	time.AfterFunc(warmUpLength()+measurementLength+answerSecondsMax*time.Second, func() {
+		fail(fmt.Errorf("no answer within %d s", answerSecondsMax))
+	})
+	return ctx, fail
+}
 
 // queue is an empty queue of a system.
 type queue interface {
@@ -42,16 +54,12 @@ type caller struct {
 	acked     chan struct{}
 }
 
-// drive puts a load on a queue. All systems are measured by this code.
+// drive puts a peak load on a queue. All systems are measured by this code.
 func drive(ctx context.Context, q queue, l load) (figures, error) {
-	begin := time.Now().Add(measurementLength / 4)
+	begin := time.Now().Add(warmUpLength())
 	end := begin.Add(measurementLength)
-	ctx, fail := context.WithCancelCause(ctx)
+	ctx, fail := withPatience(ctx)
 	defer fail(nil)
-	timer := time.AfterFunc(time.Until(end)+answerSecondsMax*time.Second, func() {
-		fail(fmt.Errorf("no answer within %d s", answerSecondsMax))
-	})
-	defer timer.Stop()
 
 	callers := make([]caller, l.tasks)
 	var calling, working sync.WaitGroup
@@ -59,7 +67,7 @@ func drive(ctx context.Context, q queue, l load) (figures, error) {
 		callers[i] = caller{number: uint32(i), acked: make(chan struct{}, 1)}
 	}
 	workContext, stopWork := context.WithCancel(ctx)
-	if l.cycle {
+	if l.kind == cycles {
 		working.Go(func() {
 			err := q.work(workContext, func(payload []byte) { finish(callers, payload) })
 			if workContext.Err() == nil {
@@ -81,14 +89,18 @@ func drive(ctx context.Context, q queue, l load) (figures, error) {
 	if err != nil {
 		return figures{}, err
 	}
-	return summarize(callers)
+	var all []time.Duration
+	for i := range callers {
+		all = append(all, callers[i].latencies...)
+	}
+	return summarize(all, measurementLength)
 }
 
 // run has one task after the other in progress, and records those that are finished between begin and end.
 func (c *caller) run(ctx context.Context, q queue, l load, begin, end time.Time) error {
-	payload := make([]byte, payloadBytes)
+	payload := make([]byte, l.payloadBytes)
 	for sequence := uint32(1); ; sequence++ {
-		copy(payload, noise[rand.IntN(len(noise)-payloadBytes):])
+		copy(payload, randomBytes(l.payloadBytes))
 		binary.BigEndian.PutUint32(payload, c.number)
 		binary.BigEndian.PutUint32(payload[4:], sequence)
 		c.waiting.Store(sequence)
@@ -96,7 +108,7 @@ func (c *caller) run(ctx context.Context, q queue, l load, begin, end time.Time)
 		if err := q.enqueue(ctx, payload); err != nil {
 			return err
 		}
-		if l.cycle {
+		if l.kind == cycles {
 			select {
 			case <-c.acked:
 			case <-ctx.Done():
@@ -121,17 +133,13 @@ func finish(callers []caller, payload []byte) {
 	}
 }
 
-func summarize(callers []caller) (figures, error) {
-	var all []time.Duration
-	for i := range callers {
-		all = append(all, callers[i].latencies...)
-	}
+func summarize(all []time.Duration, took time.Duration) (figures, error) {
 	if len(all) == 0 {
-		return figures{}, fmt.Errorf("no task was finished within %v", measurementLength)
+		return figures{}, fmt.Errorf("no task was finished within %v", took)
 	}
 	slices.Sort(all)
 	return figures{
-		perSecond: float64(len(all)) / measurementLength.Seconds(),
+		perSecond: float64(len(all)) / took.Seconds(),
 		p50:       all[len(all)/2],
 		p99:       all[len(all)*99/100],
 	}, nil

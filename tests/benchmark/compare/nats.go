@@ -59,6 +59,14 @@ func startNats(ctx context.Context, c *cluster, setting string) (target, error) 
 			return figures{}, err
 		}
 		defer q.close()
+		if l.kind == light {
+			if _, err := q.js.CreateConsumer(ctx, q.name, jetstream.ConsumerConfig{Durable: "worker"}); err != nil {
+				return figures{}, err
+			}
+		}
+		if l.kind.isEveryday() {
+			return driveClients(ctx, c, l, q.newClient)
+		}
 		return drive(ctx, q, l)
 	}}, err
 }
@@ -72,7 +80,7 @@ type natsQueue struct {
 }
 
 func openNatsQueue(ctx context.Context, addresses map[string]string, l load) (*natsQueue, error) {
-	q := &natsQueue{name: queueName(l), tasks: l.tasks}
+	q := &natsQueue{name: l.queueName(), tasks: l.tasks}
 	if err := q.connect(addresses["node1"]); err != nil {
 		return nil, err
 	}
@@ -128,15 +136,44 @@ func (q *natsQueue) work(ctx context.Context, done func([]byte)) error {
 	if err != nil {
 		return err
 	}
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	consuming, err := consumer.Consume(func(task jetstream.Msg) {
+	return consume(ctx, consumer, func(task jetstream.Msg, fail context.CancelCauseFunc) {
 		if err := task.Ack(); err != nil {
 			fail(err)
 			return
 		}
 		done(task.Data())
 	})
+}
+
+func (q *natsQueue) newClient() (client, error) {
+	own := &natsQueue{name: q.name}
+	return client{own.enqueue, own.serve, own.close}, own.connect(q.connection.ConnectedUrl())
+}
+
+// serve shares one consumer with the other workers, and prefetches as the library does by default.
+func (q *natsQueue) serve(ctx context.Context, handle func([]byte)) error {
+	consumer, err := q.js.Consumer(ctx, q.name, "worker")
+	if err != nil {
+		return err
+	}
+	slots := make(chan struct{}, slotsOfWorker)
+	return consume(ctx, consumer, func(task jetstream.Msg, fail context.CancelCauseFunc) {
+		slots <- struct{}{}
+		go func() {
+			handle(task.Data())
+			if err := task.Ack(); err != nil {
+				fail(err)
+			}
+			<-slots
+		}()
+	})
+}
+
+// consume passes one task after the other to receive, until ctx ends or receive reports a failure.
+func consume(ctx context.Context, from jetstream.Consumer, receive func(jetstream.Msg, context.CancelCauseFunc)) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	consuming, err := from.Consume(func(task jetstream.Msg) { receive(task, fail) })
 	if err != nil {
 		return err
 	}

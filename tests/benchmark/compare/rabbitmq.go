@@ -82,6 +82,9 @@ func startRabbitmq(ctx context.Context, c *cluster) (target, error) {
 		if err := until(ctx, func(ctx context.Context) error { return checkQuorum(ctx, control, q.name) }); err != nil {
 			return figures{}, err
 		}
+		if l.kind.isEveryday() {
+			return driveClients(ctx, c, l, func() (client, error) { return connectRabbitmq(url, q.name) })
+		}
 		return drive(ctx, q, l)
 	}}, nil
 }
@@ -118,7 +121,7 @@ type rabbitmqQueue struct {
 }
 
 func openRabbitmqQueue(url string, l load) (*rabbitmqQueue, error) {
-	q := &rabbitmqQueue{name: queueName(l), prefetch: l.tasks}
+	q := &rabbitmqQueue{name: l.queueName(), prefetch: l.tasks}
 	for _, channel := range []**amqp.Channel{&q.producer, &q.worker} {
 		connection, err := amqp.Dial(url)
 		if err != nil {
@@ -179,6 +182,39 @@ func (q *rabbitmqQueue) work(ctx context.Context, done func([]byte)) error {
 			done(task.Body)
 		}
 	}
+}
+
+// connectRabbitmq needs only one connection, because a client either adds tasks or works on them.
+func connectRabbitmq(url, name string) (client, error) {
+	connection, err := amqp.Dial(url)
+	if err != nil {
+		return client{}, err
+	}
+	channel, err := connection.Channel()
+	if err == nil {
+		err = errors.Join(channel.Confirm(false), channel.Qos(slotsOfWorker, 0, false))
+	}
+	q := &rabbitmqQueue{name: name, producer: channel, worker: channel}
+	return client{q.enqueue, q.serve, func() { connection.Close() }}, err
+}
+
+// serve starts a handler for each delivery. The channel's prefetch limits their number.
+func (q *rabbitmqQueue) serve(ctx context.Context, handle func([]byte)) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	deliveries, err := q.worker.ConsumeWithContext(ctx, q.name, "", false, false, false, false, nil)
+	if err != nil {
+		return err
+	}
+	for task := range deliveries {
+		go func() {
+			handle(task.Body)
+			if err := task.Ack(false); err != nil {
+				fail(err)
+			}
+		}()
+	}
+	return errors.Join(errors.New("RabbitMQ ended the delivery of tasks"), context.Cause(ctx))
 }
 
 func (q *rabbitmqQueue) close() {

@@ -10,8 +10,64 @@ import (
 	"unicode/utf8"
 )
 
-// drawTable returns a table in Markdown, aligned for the terminal as well.
-func drawTable(results []*result) string {
+// drawTables returns one table for all peak loads, and one for each everyday load.
+func drawTables(results []*result) string {
+	var text strings.Builder
+	if columns := loadsOf(peak...); len(columns) > 0 {
+		fmt.Fprintf(&text, "Payloads of %d bytes:\n\n%s\n", columns[0].payloadBytes,
+			markdown(peakRows(measuredWith(results, columns[0].kind), columns)))
+	}
+	for _, l := range loadsOf(everyday...) {
+		fmt.Fprintf(&text, "Payloads of %d bytes. Costs are per task, of all servers. × compares with the first line.\n\n%s\n",
+			l.payloadBytes, markdown(everydayRows(measuredWith(results, l.kind), l)))
+	}
+	return text.String()
+}
+
+func everydayRows(results []*result, l load) [][]string {
+	until := map[kind]string{light: "handler", connections: "confirmation"}[l.kind]
+	columns := []struct {
+		title string
+		value func(figures) float64
+	}{
+		{"tasks per second", func(f figures) float64 { return f.perSecond }},
+		{"ms to the " + until, func(f figures) float64 { return ms(f.p50) }},
+		{"p99", func(f figures) float64 { return ms(f.p99) }},
+		{"processor time, µs", func(f figures) float64 { return f.processorUs }},
+		{"wake-ups", func(f figures) float64 { return f.wakeUps }},
+		{"log entries", func(f figures) float64 { return f.entries }},
+	}
+	rows := [][]string{{l.String()}}
+	for _, column := range columns {
+		rows[0] = append(rows[0], column.title)
+	}
+	for i, r := range results {
+		row := []string{r.title}
+		for _, column := range columns {
+			cell := spread(r.rounds[l], column.value, "")
+			if column.value(r.rounds[l][0]) == 0 {
+				cell = ""
+			} else if i > 0 {
+				cell += fmt.Sprintf(" ×%.2f", ratio(r.rounds[l], results[0].rounds[l], column.value))
+			}
+			row = append(row, cell)
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// ratio returns the median of the ratios within each round.
+func ratio(rounds, reference []figures, value func(figures) float64) float64 {
+	var ratios []float64
+	for i := range min(len(rounds), len(reference)) {
+		ratios = append(ratios, value(rounds[i])/value(reference[i]))
+	}
+	slices.Sort(ratios)
+	return median(ratios)
+}
+
+func peakRows(results []*result, loads []load) [][]string {
 	rows := [][]string{{"", "a confirmed task is"}}
 	for _, l := range loads {
 		rows[0] = append(rows[0], l.String())
@@ -23,6 +79,11 @@ func drawTable(results []*result) string {
 		}
 		rows = append(rows, row)
 	}
+	return rows
+}
+
+// markdown returns a table that is aligned for the terminal as well.
+func markdown(rows [][]string) string {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {

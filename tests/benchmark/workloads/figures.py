@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import functools
 import json
+import math
 import os
 import pathlib
 import re
@@ -35,8 +36,11 @@ class Load(NamedTuple):
     """A measurement of compare/run."""
 
     payload_bytes: int
-    in_progress: int
-    cycle: bool = False
+    tasks: int
+    kind: str = "enqueue"
+
+    def __str__(self) -> str:
+        return f"{self.kind}-{self.tasks}"
 
 
 class Speed(NamedTuple):
@@ -107,8 +111,8 @@ class Round:
         return floor_of(self.setup, self.number, round_trip_ms, tasks_per_message, in_progress, payload_bytes)
 
     @functools.cache
-    def backlog(self, kind: str, *filling: str, times: int = 1) -> Backlog:
-        tasks = times * self.setup.backlog
+    def backlog(self, kind: str, *filling: str, times: float = 1) -> Backlog:
+        tasks = math.ceil(times * self.setup.backlog)
         groups = ("--groups", tasks // TASKS_OF_GROUP)
         options = {"plain": (), "priorities": ("--priorities", 10)}.get(kind, groups)
         settings = {"ordered": ("--ordered-groups", "yes"), "rates": ("--rate-per-group", 20, "--burst-per-group", 1)}
@@ -159,9 +163,8 @@ class Round:
         with self.filled_node(self.setup.listed) as cluster:
             return self.setup.listed / cluster.seconds_of("task", "list", "--queue", "stored", "--header", "no=such")
 
-    def compared_at(self, system: str, load: Load) -> Speed:
+    def compared_at(self, system: str, load: Load) -> dict[str, Any]:
         """`system` is a line of compare/run's table."""
-        wanted = (system, self.number, load.in_progress, load.cycle)
-        return speed_in(next(line for line in json.loads(self.setup.compared(load.payload_bytes).read_text())
-                             if (line["system"], line["round"], line["in_progress"], line["cycle"]) == wanted
-                             and line["programs"] in ("", str(self.programs))))
+        return next(line for line in json.loads(self.setup.compared(load.payload_bytes).read_text())
+                    if (line["system"], line["round"], line["load"]) == (system, self.number, str(load))
+                    and line["programs"] in ("", str(self.programs)))

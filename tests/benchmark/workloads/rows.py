@@ -3,12 +3,14 @@
 import dataclasses
 from typing import Callable, NamedTuple, Optional
 
-from .figures import Load, Round, Speed
+from .figures import Load, Round, Speed, speed_in
 
 KIB = 1 << 10
 NATS = ("nats-defaults", "NATS without syncs")
 AT_RANDOM = "--random-groups"
 RABBITMQ = ("rabbitmq", "RabbitMQ")
+LIGHT = ("fila-go", Load(4 * KIB, 100, "light"))
+CONNECTIONS = ("fila-grpc", Load(4 * KIB, 64, "connections"))
 
 
 class Found(NamedTuple):
@@ -25,7 +27,7 @@ class Row:
     target: Optional[float]  # for the ratio: the most for a time, otherwise the least
     measure: Callable[[Round], Found]
     unit: str = "/s"
-    compared: Optional[tuple[str, Load]] = None  # what compare/run has to measure besides Fila
+    compared: Optional[tuple[str, Load]] = None  # the systems and the load for compare/run
 
 
 def rate(ours: Speed, theirs: Optional[Speed] = None, scale: float = 1) -> Found:
@@ -62,8 +64,17 @@ def large(name: str, size: str, payload_bytes: int) -> Row:
 def other(name: str, workload: str, system: tuple[str, str], target: Optional[float], load: Load,
           figure: Callable[[Speed, Speed], Found] = rate) -> Row:
     return Row(f"others-{name}", workload, system[1], target,
-               lambda r: figure(r.compared_at("fila-grpc", load), r.compared_at(system[0], load)),
-               "/s" if figure is rate else " ms", (system[0], load))
+               lambda r: figure(*(speed_in(r.compared_at(line, load)) for line in ("fila-grpc", system[0]))),
+               "/s" if figure is rate else " ms", (f"fila-grpc,{system[0]}", load))
+
+
+def alone(name: str, workload: str, compared: tuple[str, Load], figure: str, unit: str) -> Row:
+    """One of compare/run's figures for Fila, without a reference. It is for comparing builds."""
+    def measure(r: Round) -> Found:
+        figures = r.compared_at(*compared)
+        return Found(figures[figure], None, speed_in(figures))
+
+    return Row(name, workload, "", None, measure, unit, compared)
 
 
 def links(ms: int) -> list[Row]:
@@ -86,6 +97,16 @@ ROWS = [
     Row("plain-add", "adding plain tasks", "", None, lambda r: Found(r.backlog("plain").add)),
     Row("plain-drain", "draining them", "", None, lambda r: Found(r.backlog("plain").drain)),
     Row("plain-cycle", "full cycle, 1,000 in progress", "", None, lambda r: rate(r.bench("cycle", 1000))),
+    alone("plain-stream", "one stream, 1,000 in progress", ("fila-grpc", Load(256, 1000)), "throughput_per_s", "/s"),
+    Row("plain-library", "the same with the library", "", None, lambda r: rate(r.bench("library", 1000))),
+    alone("light-handler", "100 tasks of 4 KiB a second, time to the handler", LIGHT, "p50_ms", " ms"),
+    alone("light-processor", "the nodes' processor time for each", LIGHT, "processor_us", " µs"),
+    alone("light-wake-ups", "the nodes' wake-ups for each", LIGHT, "wake_ups", " wake-ups"),
+    alone("light-entries", "log entries for each", LIGHT, "entries", " entries"),
+    alone("connections", "unary enqueues of 4 KiB from 64 connections", CONNECTIONS, "throughput_per_s", "/s"),
+    alone("connections-cost", "the nodes' processor time for each", CONNECTIONS, "processor_us", " µs"),
+    Row("fresh-drain", "draining random groups, 4 KiB, a tenth of the backlog", "", None,
+        lambda r: Found(r.backlog("groups", AT_RANDOM, f"--payload-bytes={4 * KIB}", times=0.1).drain)),
     Row("history", "full cycle with a history", "without", 0.7,
         lambda r: rate(r.cycle_with_history(), r.bench("cycle", 1000))),
     Row("history-full", "the same at its limit of 32 MiB", "without", 0.7,
@@ -127,7 +148,7 @@ ROWS = [
     other("64-p99", "256 bytes, 64 in progress, p99", NATS, 1, Load(256, 64), p99),
     other("256", "256 bytes, 256 in progress", NATS, 1.2, Load(256, 256)),
     other("large", "64 KiB, 64 in progress", NATS, 1.2, Load(64 * KIB, 64)),
-    other("large-cycle", "64 KiB, 64 in progress, full cycle", NATS, 1.2, Load(64 * KIB, 64, cycle=True)),
+    other("large-cycle", "64 KiB, 64 in progress, full cycle", NATS, 1.2, Load(64 * KIB, 64, "cycle")),
     other("large-p99", "64 KiB, one at a time, p99", RABBITMQ, 1, Load(64 * KIB, 1), p99),
     *links(2),
     *links(20),
