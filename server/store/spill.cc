@@ -9,7 +9,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "rocksdb/convenience.h"
-#include "rocksdb/sst_file_writer.h"
 #include "server/queue/rows/rows.h"
 #include "server/store/rocks_options.h"
 #include "server/store/rocks_slice.h"
@@ -83,13 +82,13 @@ rocksdb::Status WriteFile(Rows rows, const std::string& path, const rocksdb::Opt
   std::error_code error;
   std::filesystem::remove(path, error);
   if (error) return rocksdb::Status::IOError("remove " + path, error.message());
-  rocksdb::SstFileWriter writer(rocksdb::EnvOptions(options), options);
-  rocksdb::Status status = writer.Open(path);
+  const std::unique_ptr<rocksdb::SstFileWriter> writer = NewFileWriter(options);
+  rocksdb::Status status = writer->Open(path);
   for (const auto& [key, row] : rows) {
     if (!status.ok()) return status;
-    status = row.deleted ? writer.Delete(ToSlice(key)) : writer.Put(ToSlice(key), ToSlice(row.value()));
+    status = row.deleted ? writer->Delete(ToSlice(key)) : writer->Put(ToSlice(key), ToSlice(row.value()));
   }
-  return status.ok() ? writer.Finish() : status;
+  return status.ok() ? writer->Finish() : status;
 }
 
 // The ids of finished tasks are forgotten in the order of their keys. This drops the files that have nothing else, if
@@ -127,6 +126,11 @@ absl::Status Spill(const RowBuffer& rows, const std::string& directory, rocksdb:
   DropForgotten(rows, db);
   FitCache(db);
   return added;
+}
+
+std::unique_ptr<rocksdb::SstFileWriter> NewFileWriter(const rocksdb::Options& options) {
+  return std::make_unique<rocksdb::SstFileWriter>(rocksdb::EnvOptions(options), options, /*column_family=*/nullptr,
+                                                  /*invalidate_page_cache=*/false);
 }
 
 absl::Status AddFiles(const std::vector<std::string>& paths, rocksdb::DB* db) {

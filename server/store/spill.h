@@ -5,11 +5,13 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "rocksdb/db.h"
+#include "rocksdb/sst_file_writer.h"
 #include "server/store/row_buffer.h"
 
 namespace fila::store {
@@ -27,6 +29,10 @@ constexpr size_t SpillBytesOf(uint32_t node_id) {
 // Large groups of rows of one queue have files of their own. A queue's new tasks come after its earlier ones, so
 // RocksDB can place their files at the lowest level at once, and compaction never has to rewrite them.
 absl::Status Spill(const RowBuffer& rows, const std::string& directory, rocksdb::DB* db);
+
+// Writes a file for AddFiles, and leaves it in the system's file cache. Workers soon ask for most of its tasks, and all
+// queues wait while one of them is read from the disk.
+std::unique_ptr<rocksdb::SstFileWriter> NewFileWriter(const rocksdb::Options& options);
 
 // Moves finished files into the database, all or nothing. Without hard links, it copies them.
 absl::Status AddFiles(const std::vector<std::string>& paths, rocksdb::DB* db);

@@ -1,7 +1,7 @@
 #include "server/store/state_copy.h"
 
 #include <filesystem>
-#include <optional>
+#include <memory>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -173,7 +173,7 @@ class RocksStateWriter final : public StateWriter {
     }
     if (!file_) {
       files_.push_back(absl::StrCat(directory_, "/incoming-", files_.size(), ".sst"));
-      file_.emplace(rocksdb::EnvOptions(), options_);
+      file_ = NewFileWriter(options_);
       const rocksdb::Status status = file_->Open(files_.back());
       if (!status.ok()) return ToStatus(status, "write");
     }
@@ -189,7 +189,7 @@ class RocksStateWriter final : public StateWriter {
 
   const std::string directory_;
   rocksdb::Options options_;
-  std::optional<rocksdb::SstFileWriter> file_;
+  std::unique_ptr<rocksdb::SstFileWriter> file_;
   std::vector<std::string> files_;
   ChunkReader chunks_;
   StateTotals totals_;

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -272,6 +273,42 @@ TEST_F(StoreTest, CompactionNeedNotRewriteABacklog) {
     ++contents;
   }
   EXPECT_EQ(contents, 6U);
+}
+
+// How much of the tables in `directory` is in the system's file cache.
+size_t CachedTableBytes(const std::filesystem::path& directory) {
+  const auto page_bytes = static_cast<size_t>(getpagesize());
+  size_t cached = 0;
+  for (const auto& file : std::filesystem::directory_iterator(directory)) {
+    if (file.path().extension() != ".sst") continue;
+    const int fd = open(file.path().c_str(), O_RDONLY | O_CLOEXEC);
+    void* const mapped = mmap(nullptr, file.file_size(), PROT_READ, MAP_SHARED, fd, 0);
+    std::vector<unsigned char> pages(file.file_size() / page_bytes + 1);
+    EXPECT_EQ(mincore(mapped, file.file_size(), pages.data()), 0) << file.path();
+    for (const unsigned char page : pages) cached += (page & 1U) * page_bytes;
+    munmap(mapped, file.file_size());
+    close(fd);
+  }
+  return cached;
+}
+
+TEST_F(StoreTest, AFreshBacklogAndItsCopyStayInTheFileCache) {
+  constexpr size_t kTasks = 1000;
+  std::mt19937 random(1);
+  std::string payload(8000, '\0');
+  std::ranges::generate(payload, [&] { return static_cast<char>(random()); });  // so that it can't be compressed
+  const size_t most = kTasks * payload.size() * 9 / 10;
+  for (size_t i = 0; i < kTasks; ++i) Apply({log_.Batch(kStartUs, {EnqueueTasks({Task(std::to_string(i), payload)})})});
+  ASSERT_EQ(store_->Flush(), absl::OkStatus());
+  EXPECT_GT(CachedTableBytes(directory_ / "state"), most);
+
+  const std::unique_ptr<StateReader> reader = store_->CopyState().value();
+  const std::unique_ptr<StateWriter> writer = StateWriter::Create(directory_ / "copy").value();
+  for (std::string chunk = reader->Next().value(); !chunk.empty(); chunk = reader->Next().value()) {
+    ASSERT_EQ(writer->Add(chunk), absl::OkStatus());
+  }
+  ASSERT_EQ(writer->Finish(reader->totals(), reader->applied()), absl::OkStatus());
+  EXPECT_GT(CachedTableBytes(directory_ / "copy"), most);
 }
 
 TEST_F(StoreTest, MoreQueuesAndGroupsMakeNoMoreFiles) {
