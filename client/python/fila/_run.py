@@ -193,7 +193,8 @@ class _Shift:
         try:
             while not self._stopping:
                 wanted, prefetch = self._reserve.wanted(self._busy_slots())
-                if wanted and len(self._jobs) < UNSETTLED_MOST and not self._holding_groups and not self._returning:
+                has_room = len(self._jobs) < UNSETTLED_MOST and self._settler.keeps_up
+                if wanted and has_room and not self._holding_groups and not self._returning:
                     await self._take(wanted, prefetch)
                 else:
                     await self._change()

@@ -22,6 +22,8 @@ ACK_CALLS = 2  # at the same time; more calls would only be smaller
 ACKS_APART = 0.02  # seconds
 CALL_LEASES = 1000
 ACK_BYTES = 1 << 20
+# With the results of a full reserve, this stays below the 64 MiB that a cluster still takes when its disks are low.
+UNSENT_BYTES_MOST = 8 << 20
 
 log = logging.getLogger("fila")
 S = TypeVar("S")
@@ -41,6 +43,11 @@ class Settler:
         self._held = held
         self._quiet_until = _clock.now()
         self._acks = _Acks(queue, self.call, can_wait)
+
+    @property
+    def keeps_up(self) -> bool:
+        """False while results pile up, because handlers make them faster than the cluster stores them."""
+        return self._acks.unsent_bytes < UNSENT_BYTES_MOST
 
     async def settle(self, task: Task, settlement: Settlement) -> None:
         self.unconfirmed[task] = not isinstance(settlement, queue_pb2.NackRequest)
@@ -142,6 +149,7 @@ class _Acks:
     """
 
     def __init__(self, queue: str, settle: Callable[[Any], Awaitable[Any]], can_wait: Callable[[], bool]) -> None:
+        self.unsent_bytes = 0  # of results
         self._can_wait = can_wait
         self._queue = queue
         self._settle = settle
@@ -152,6 +160,7 @@ class _Acks:
         """The status; None if the call was refused."""
         answer: "asyncio.Future[Optional[int]]" = asyncio.get_running_loop().create_future()
         self._waiting.append((lease, answer))
+        self.unsent_bytes += len(lease.result)
         if len(self._calls) < self._calls_wanted():
             call = asyncio.ensure_future(self._send())
             self._calls.add(call)
@@ -171,6 +180,7 @@ class _Acks:
             while self._waiting and len(batch) < CALL_LEASES and size < ACK_BYTES:
                 batch.append(self._waiting.popleft())
                 size += len(batch[-1][0].result)
+            self.unsent_bytes -= size
             try:
                 leases = [lease for lease, _ in batch]
                 response = await self._settle(queue_pb2.AckRequest(queue=self._queue, leases=leases))

@@ -104,6 +104,24 @@ class Workers(unittest.IsolatedAsyncioTestCase):
             await run
         self.assertEqual(begun, [("block", 1), ("last", 1)])
 
+    async def test_take_no_more_tasks_while_their_results_pile_up(self) -> None:
+        cluster = self.enterContext(Cluster(ids=(1,)))
+        last = cluster.client.enqueue_many("pages", ["x"] * 100)[-1]
+        leased = []
+
+        @fila.worker("pages", concurrency=20, prefetch=1)
+        async def handle(task: fila.Task) -> str:
+            leased.append(cluster.client.get_queue("pages").leased)
+            return "x" * 1000
+
+        with mock.patch.multiple("fila._settler", ACK_BYTES=1000, UNSENT_BYTES_MOST=10_000):
+            async with fila.aio.Client(cluster.servers) as client:
+                run = asyncio.create_task(client.run(handle, signals=False, stuck=None))
+                await client.wait(last, 2 * PATIENCE_SECONDS)
+                client.stop()
+                await run
+        self.assertLessEqual(max(leased), 21 + 10 + 2)  # in hand, unsent, and in calls
+
     def test_return_tasks_only_if_handlers_block_beyond_their_patience(self) -> None:
         for patience, step, late in (0.25, 0.1, 2), (6, 0.1, 0), (URGENT_SECONDS, 0.04, 0):
             with mock.patch("fila._handlers._clock") as clock:
