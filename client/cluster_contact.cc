@@ -11,6 +11,8 @@ namespace {
 
 // Long, because a question can wait behind calls on a slow link. No decision waits for this.
 constexpr absl::Duration kQuestionTimeout = absl::Seconds(20);
+// Time for a delivery that has begun to arrive. The largest has about 4 MiB, which take 3.4 s at 10 Mbit/s.
+constexpr absl::Duration kDeliveryTime = absl::Seconds(10);
 // The time between new connections to one address.
 constexpr absl::Duration kRenewalPause = absl::Seconds(2);
 
@@ -58,6 +60,7 @@ bool Cluster::Unanswered(const Peer& peer, absl::Duration longer_than) {
 bool Cluster::MayBeSlow(const Peer& peer) const {
   absl::Duration allowed = 2 * patience_.round_trip();
   if (!peer.unreachable) allowed += TimeToUpload(peer) + patience_.Doubt(std::chrono::steady_clock::now());
+  if (!peer.unreachable && peer.node->IsDelivering()) allowed += kDeliveryTime;
   return peer.asked && !Unanswered(peer, allowed);
 }
 

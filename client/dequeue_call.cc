@@ -16,6 +16,33 @@ namespace {
 // to end.
 absl::Duration GiveBackTimeout(const Core& core) { return absl::Seconds(2) + 2 * core.cluster.round_trip(); }
 
+// One attempt of a dequeue. A node sends the headers together with the tasks, so they show that a delivery has begun.
+// Deletes itself.
+class DeliveryWatch final : public grpc::ClientUnaryReactor {
+ public:
+  DeliveryWatch(Stubs& connection, std::function<void(grpc::Status)> done)
+      : connection_(connection), done_(std::move(done)) {}
+
+ private:
+  // gRPC calls both exactly once and in this order, even if the call fails.
+  void OnReadInitialMetadataDone(bool /*ok*/) override { ++connection_.arriving(); }
+  void OnDone(const grpc::Status& status) override {
+    --connection_.arriving();
+    done_(status);
+    delete this;
+  }
+
+  Stubs& connection_;
+  const std::function<void(grpc::Status)> done_;
+};
+
+void StartDequeue(Stubs& connection, grpc::ClientContext* context, const v1::DequeueRequest* request,
+                  v1::DequeueResponse* response, std::function<void(grpc::Status)> done) {
+  auto* const watch = new DeliveryWatch(connection, std::move(done));
+  connection.queue().async()->Dequeue(context, request, response, watch);
+  watch->StartCall();
+}
+
 }  // namespace
 
 // Owned by its callbacks until the last one has run.

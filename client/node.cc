@@ -91,6 +91,11 @@ size_t Node::unanswered_bytes() {
   return bytes;
 }
 
+bool Node::IsDelivering() {
+  std::lock_guard lock(mutex_);
+  return connections_.front().stubs.arriving() > 0;
+}
+
 Failure Node::Reconsider(Failure failure, uint64_t token_version) {
   const bool unknown = absl::IsUnauthenticated(failure.status);
   const bool refused = unknown || absl::IsPermissionDenied(failure.status);

@@ -43,6 +43,8 @@ class Stubs {
   v1::SetService::Stub& set() { return set_; }
   v1::WorkerService::Stub& worker() { return worker_; }
   v1::ClusterService::Stub& cluster() { return cluster_; }
+  // Counts the dequeues whose answers have begun to arrive, but are not complete.
+  std::atomic<int>& arriving() { return arriving_; }
 
  private:
   v1::QueueService::Stub queue_;
@@ -51,6 +53,7 @@ class Stubs {
   v1::SetService::Stub set_;
   v1::WorkerService::Stub worker_;
   v1::ClusterService::Stub cluster_;
+  std::atomic<int> arriving_{0};
 };
 
 // Thread-safe. Connects on the first call. All calls share the main connection, until there are so many polls that they
@@ -82,6 +85,8 @@ class Node {
   void Close();
   // The size of the requests of the unfinished calls.
   size_t unanswered_bytes();
+  // Whether tasks are arriving on the main connection. Other answers wait behind them.
+  bool IsDelivering();
 
   // Pass every failed call through this. Nodes check a connection's certificate for as long as it is open, so a call
   // can be refused although the files were renewed. Such a failure becomes one to retry. `token_version`: from

@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import json
 import os
 import subprocess
 import sys
@@ -53,6 +54,11 @@ class WiredCluster(Cluster):
         for name in map(self._name, ids or self.ids):
             output_of("tc", "-n", name, "qdisc", "replace", "dev", "wire", *limit)
             output_of("tc", "qdisc", "replace", "dev", name, *limit)
+
+    def sent_bytes(self, node):
+        """All that has crossed this node's link to the switch."""
+        link, = json.loads(output_of("ip", "-json", "-stats", "link", "show", self._name(node)))
+        return link["stats64"]["rx"]["bytes"]
 
     def elections(self):
         return sum(self.log(node).count(" epoch_start ") for node in self.ids)

@@ -52,9 +52,13 @@ class FullLink(unittest.TestCase):
     def test_deliveries(self):
         cluster = self.start()
         self.add(8)
-        cluster.throttle(MBIT)
+        for node in cluster.ids:
+            wait_until("it has the tasks", lambda: cluster.metric(node, 'fila_queue_bytes{queue="scans"}') == 8_000_000)
+        cluster.throttle(MBIT, buffer="burst 64k latency 300ms")
+        before = cluster.sent_bytes(3)
         cluster.fila("work", "--queue=scans", "--count=8", "--parallel=4", "--wait=30s", "--exec=cat >/dev/null")
         self.assertEqual(cluster.task_ids("scans"), set())
+        self.assertLess(cluster.sent_bytes(3) - before, 9_000_000, "a delivery was sent again")
 
     def test_a_backup_through_a_deep_buffer(self):
         cluster = self.start()
