@@ -41,6 +41,13 @@ struct ReadyCount {
   uint64_t others = 0;  // of `ready`, those that are no suspects
   std::map<std::string, Allowed> limited = {};  // the workers that can't get all of them
   uint64_t task_bytes = 0;                      // the average size of the queue's tasks
+  uint64_t backlog = 0;                         // `ready`, and those that a pause or a limit holds back
+};
+
+// A dequeue has so many more live leases, or fewer.
+struct LeaseChange {
+  uint64_t request = 0;  // HashOfRequest
+  int64_t leases = 0;
 };
 
 // A task that is ready again because its lease has expired.
@@ -97,6 +104,9 @@ struct Hints {
   std::vector<TaskTime> times = {};  // for the metrics; without those of temporary queues
   int64_t catch_up_us = 0;           // the cluster time that the leader must move on to; 0: none
   bool clock_changed = false;        // the row of kind kClock
+  // These are exact, and in order. With `leases_loaded`, they count from zero, as in the first hints of a task state.
+  std::vector<LeaseChange> leases = {};
+  bool leases_loaded = false;
 };
 
 }  // namespace fila::queue

@@ -3,7 +3,7 @@ fila_layer(NAME fila_replica
     follower.cc formation.cc handover.cc heartbeats.cc journal_reads.cc leader.cc log.cc staging.cc state_copy.cc status.cc
     time_sync.cc traffic.cc wire.cc
     calls/admission.cc calls/batches.cc calls/call_table.cc calls/dequeues.cc calls/forwarding.cc calls/reads.cc
-    calls/write_section.cc calls/sending_away.cc
+    calls/write_section.cc calls/sending_away.cc calls/task_supply.cc
     links/links.cc links/mailboxes.cc links/routing.cc
     damaged_state.cc member_change.cc membership.cc voters.cc
     disk_claims.cc old_copy.cc calls/heavy_calls.cc address_book.cc introductions.cc set_aside.cc advice.cc

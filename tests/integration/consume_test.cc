@@ -83,6 +83,33 @@ TEST(Consume, AQueueIsWorkedOffAlthoughTheLeaderDies) {
   killer.join();
 }
 
+TEST(Consume, ATaskForAWaitingWorkerCostsTwoEntries) {
+  Cluster cluster(3);
+  cluster.StartAll();
+  const int leader = cluster.WaitForLeader();
+  ASSERT_NE(leader, 0);
+  Api& follower = cluster.api(leader % 3 + 1);
+  const auto committed = [&] {
+    v1::GetClusterStatusResponse status;
+    EXPECT_TRUE(cluster.api(leader).Status(&status).ok());
+    return status.commit_index();
+  };
+  // The first round also finds out that the queue is empty, and in any round the worker can come late.
+  int round = 0;
+  EXPECT_TRUE(WaitUntil(kPatience, [&] {
+    const uint64_t before = committed();
+    std::set<std::string> done;
+    std::thread worker([&] { Consume(follower, 1, &done); });
+    v1::DequeueRequest poll = Ask("q", 1, absl::Milliseconds(20));
+    poll.set_worker_id("poller");
+    poll.set_request_id(absl::StrCat(++round));
+    std::vector<v1::LeasedTask> none;
+    const bool added = follower.Dequeue(poll, &none).ok() && follower.Enqueue("q", absl::StrCat(round), "").ok();
+    worker.join();
+    return added && done.size() == 1 && committed() == before + 2;
+  }));
+}
+
 // A worker took 100 tasks and began one. However its stream ends, the others come to the next worker long before their
 // leases expire, as if they had never been delivered.
 void ExpectTheOthersAtOnce(const std::function<void(Cluster&, int node, grpc::ClientContext&)>& end) {

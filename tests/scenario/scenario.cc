@@ -6,11 +6,13 @@
 #include <memory>
 #include <optional>
 #include <sstream>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/violation.h"
 #include "tests/simulation/world.h"
@@ -20,6 +22,7 @@ namespace {
 
 constexpr Micros kPatience = 10 * kSecond;
 constexpr Micros kDeadline = 5 * kSecond;  // of a call
+constexpr Micros kSettling = 50 * kMillisecond;
 constexpr size_t kTraceLinesShown = 40;
 
 using Words = std::vector<std::string>;
@@ -170,6 +173,7 @@ class Stage {
       return Require(!world_.checks().IsMember(NodeOf(words[2]).who()), "it is admitted");
     }
     if (verb == "not") return Require(!NodeOf(words[2]).view().member, "it is a member");
+    if (verb == "entries") return Entries(words[1]);
     if (verb == "dequeues") return Dequeues(std::move(words));
     Call(words);
   }
@@ -328,6 +332,13 @@ class Stage {
     Require(unsynced <= most, absl::StrCat(unsynced, " entries wait"));
   }
 
+  void Entries(const std::string& expected) {
+    world_.RunUntil(world_.now() + kSettling);
+    const LogIndex last = world_.oracle().last_index();
+    const LogIndex added = last - std::exchange(entries_seen_, last);
+    Require(expected == "any" || added == std::stoul(expected), absl::StrCat(added, " entries"));
+  }
+
   void Dequeues(Words words) {
     words[0] = "dequeue";
     for (size_t left = std::stoul(words[1]); left > 0; --left) {
@@ -352,12 +363,16 @@ class Stage {
       if (words[i] == "kib") padding = std::stoul(words[i + 1]) << 10;
       if (words[i] == "into") wish.queue = words[i + 1];
       if (words[i] == "group") wish.group = words[i + 1];
+      if (words[i] == "priority") wish.priority = static_cast<uint32_t>(std::stoul(words[i + 1]));
+      if (words[i] == "most") wish.max_tasks = static_cast<uint32_t>(std::stoul(words[i + 1]));
       if (words[i] == "key") key = words[i + 1];
       if (words[i] == "for") wish.delay = Milliseconds(words[i + 1]);
     }
     if (words[0] == "enqueue") {
       wish.kind = CallKind::kEnqueue;
-      wish.tasks = {{.task_id = words[2], .payload = "payload of " + words[2] + std::string(padding, ' ')}};
+      for (const std::string& id : Words(absl::StrSplit(words[2], ','))) {
+        wish.tasks.push_back({.task_id = id, .payload = "payload of " + id + std::string(padding, ' ')});
+      }
       wish.tasks[0].replace_key = key;
     } else if (words[0] == "dequeue") {
       wish.kind = CallKind::kDequeue;
@@ -450,6 +465,7 @@ class Stage {
   std::map<std::string, uint64_t> events_seen_;
   std::map<std::string, std::function<void(Node&)>> late_copies_;  // of those changes
   std::map<NodeId, std::shared_ptr<const Image>> images_;
+  LogIndex entries_seen_ = 0;
   std::optional<Micros> within_;  // of the current line
 };
 

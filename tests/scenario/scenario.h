@@ -54,8 +54,10 @@
 //   enqueue a t1 at 1 [mib 8]      call `a` adds task t1 at node 1, with a payload of 8 MiB
 //     [kib 8] [into q]             of 8 KiB, or for queue q
 //     [group x] [key k]            in group x, or with the replace key k
-//     [for 500]                    with a delay
+//     [for 500] [priority 5]       with a delay, or a priority
+//   enqueue a t1,t2 at 1           several tasks in one call
 //   dequeue b at 2 [wait 500] [lease 300] [request r]  call `b` takes a task; with the same r, it gets the same
+//     [most 8]                     it asks for up to 8 tasks
 //   dequeues 3000 at 1 wait 500    the same 3,000 times, in calls without a name
 //   ack c t1 of b at 3             call `c` acknowledges t1 with the token that call `b` got; or: nack
 //   release c t1 of b at 3         a nack for a task that was not begun
@@ -94,6 +96,7 @@
 //
 // What must hold now, or for a while:
 //   a is open                      the call has not ended
+//   entries 2 · entries any        after 50 ms, the log has grown by so many entries since the last such line
 //   leaders 1                      so many have led so far
 //   never request_cs               no node has traced such an event
 //   unsynced 1 at most 2           so many entries wait for node 1's disk

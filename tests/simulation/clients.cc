@@ -183,6 +183,7 @@ void Clients::Submit(const Call& call, const Wish& wish) {
       Mark(call.marker, &dequeue.lease);
       if (node.view().leader == node.id())
         visible_before_[call.marker] = {node.view().accepted, world_->oracle().last_index()};
+      leased_before_[call.marker] = world_->oracle().LeasesOf(call);
       node.Deliver(std::move(dequeue));
       break;
     }
@@ -264,6 +265,7 @@ void Clients::OnReply(const Node& node, const replica::Reply& reply) {
       known_ = std::max(known_, world_->oracle().CheckAnswer(call));
       if (!failures_expected_) world_->oracle().CheckNotPutOff(call);
       if (call.result.lease().tasks().empty()) CheckNothingReady(node, call);
+      if (call.kind == CallKind::kDequeue) CheckNoLeaseMissed(call);
     }
   }
   End(&call, ending);
@@ -303,6 +305,15 @@ void Clients::CheckNothingReady(const Node& node, const Call& call) const {
   throw Violation("18 an empty dequeue reflects what was visible before it",
                   absl::StrCat(Describe(call), " got nothing at index ", node.view().applied, ", but entry ", visible,
                                " was applied before it began"));
+}
+
+void Clients::CheckNoLeaseMissed(const Call& call) const {
+  std::set<uint64_t> missed = leased_before_.at(call.marker);
+  for (const auto& task : call.result.lease().tasks()) missed.erase(task.token());
+  for (const uint64_t token : missed) {
+    if (!world_->oracle().LeasesOf(call).contains(token)) continue;
+    throw Violation("10 a repeated dequeue gets its live leases", absl::StrCat(Describe(call), " lacks token ", token));
+  }
 }
 
 void Clients::OnProcessDown(NodeId node) {

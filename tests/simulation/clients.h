@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -86,6 +87,7 @@ class Clients : public ClientSide {
   void CheckTransfer(const Node& node, const Call& call) const;
   void CheckRead(const Node& node, const Call& call, const CallOutcome& outcome);
   void CheckNothingReady(const Node& node, const Call& call) const;
+  void CheckNoLeaseMissed(const Call& call) const;
   void ExpectAnswerBy(Ticket ticket, absl::Time deadline);
 
   World* world_;
@@ -97,6 +99,7 @@ class Clients : public ClientSide {
   std::vector<NodeId> targets_;         // of transfers
   // For each dequeue that began at a leader: its epoch, and the newest entry that any node had applied.
   std::map<Ticket, std::pair<Epoch, LogIndex>> visible_before_;
+  std::map<Ticket, std::set<uint64_t>> leased_before_;  // the tokens that a dequeue's request had when it began
   LogIndex known_ = 0;
   bool failures_expected_ = true;
   size_t open_ = 0;

@@ -723,6 +723,16 @@ LogIndex QueueOracle::CheckAnswer(const Call& call) const {
                                                                  : "but its committed command had another result"));
 }
 
+std::set<uint64_t> QueueOracle::LeasesOf(const Call& call) const {
+  std::set<uint64_t> tokens;
+  if (call.request_id.empty()) return tokens;
+  for (const auto& [key, task] : tasks_) {
+    if (task.state != Task::State::kLeased || task.queue != call.queue) continue;
+    if (task.worker_id == call.worker_id && task.request_id == call.request_id) tokens.insert(task.token);
+  }
+  return tokens;
+}
+
 void QueueOracle::CheckNotPutOff(const Call& call) const {
   const auto found = put_off_.find(call.marker);
   // A new leader may know without a proposal that the queue is empty.

@@ -59,6 +59,8 @@ class QueueOracle {
   // Checks that the answer to `call` is the result of its committed command. Returns the command's index, or 0 for a
   // dequeue that got no task.
   LogIndex CheckAnswer(const Call& call) const;
+  // The tokens of the live leases that the dequeue's request has got.
+  std::set<uint64_t> LeasesOf(const Call& call) const;
   // Only holds where no call is sent twice.
   void CheckNotPutOff(const Call& call) const;
   // 9: a call that certainly failed is not in the log.

@@ -23,6 +23,27 @@ Command FullEnqueue() {
   return command;
 }
 
+std::string Undelayed(const Command& command) {
+  std::string text;
+  CountUndelayedTasks(command.SerializeAsString(),
+                      [&](std::string_view queue, uint64_t tasks) { text.append(queue) += std::to_string(tasks); });
+  return text;
+}
+
+TEST(EnqueueParser, UndelayedTasksAreCountedInEachCommandThatBringsThem) {
+  Command command = FullEnqueue();  // its first task has a delay
+  command.mutable_enqueue()->set_queue("q");
+  command.mutable_enqueue()->add_tasks()->set_priority(1);
+  EXPECT_EQ(Undelayed(command), "q3");
+  const storage::v1::EnqueueCommand part = command.enqueue();
+  for (int i = 0; i < 2; ++i) *command.mutable_enqueue_several()->add_parts() = part;
+  EXPECT_EQ(Undelayed(command), "q3q3");
+  command.mutable_complete()->mutable_ack()->add_leases();
+  EXPECT_EQ(Undelayed(command), "");
+  *command.mutable_complete()->add_follow_ups() = part;
+  EXPECT_EQ(Undelayed(command), "q3");
+}
+
 TEST(EnqueueParser, EveryFieldIsReadAsProtobufReadsIt) {
   const Command command = FullEnqueue();
   const std::string bytes = command.SerializeAsString();

@@ -4,6 +4,7 @@
 
 #include "common/invariant.h"
 #include "server/queue/rows/cluster_span.h"
+#include "server/queue/rows/hash.h"
 #include "server/queue/rows/lookup.h"
 #include "server/queue/rules/first_release.h"
 
@@ -25,6 +26,7 @@ void Unlist(std::string_view request_key, uint64_t token, Ledger* ledger) {
 }  // namespace
 
 void LeaseBook::Load() {
+  hints_.leases_loaded = true;
   std::vector<std::string> names;
   const std::string from(DueKey(RowKind::kLeaseDue, 0, 0, &key_));
   ledger_.Scan(from, DueKey(RowKind::kLeaseDue, kNever, kNoSequence, &end_key_), [&](auto key, auto value) {
@@ -35,7 +37,9 @@ void LeaseBook::Load() {
   for (const std::string& bytes : names) {
     const TaskName name = DecodeTaskName(bytes);
     TaskRow row;
-    if (FindRows(ledger_.table(), name.queue, name.task_id, &key_, &row_bytes_, &row)) holdings_.Add(name.queue, row);
+    if (!FindRows(ledger_.table(), name.queue, name.task_id, &key_, &row_bytes_, &row)) continue;
+    holdings_.Add(name.queue, row);
+    if (!row.request_id.empty()) Report(row.worker_id, row.request_id, 1);
   }
 }
 
@@ -97,6 +101,7 @@ void LeaseBook::AddRequest(const CachedQueue& queue, const storage::v1::LeaseCom
   RequestKey(RowKind::kRequest, queue.row.number, command.worker_id(), command.request_id(), &key_);
   ledger_.Put(key_, Encoded(leases, &value_));
   PutRequestState(queue, command.worker_id(), command.request_id(), {.live = leases.size()});
+  Report(command.worker_id(), command.request_id(), std::ssize(leases));
 }
 
 std::optional<RequestStateRow> LeaseBook::RepeatRequest(const CachedQueue& queue,
@@ -123,7 +128,14 @@ bool LeaseBook::ReachedNobody(const CachedQueue& queue, const TaskRow& row, uint
   return request.ReachedNobody();
 }
 
+void LeaseBook::Report(std::string_view worker_id, std::string_view request_id, int64_t leases) {
+  const uint64_t request = HashOfRequest(worker_id, request_id);
+  if (hints_.leases.empty() || hints_.leases.back().request != request) hints_.leases.push_back({.request = request});
+  hints_.leases.back().leases += leases;
+}
+
 void LeaseBook::DropFromRequest(const CachedQueue& queue, const TaskRow& row) {
+  Report(row.worker_id, row.request_id, -1);
   RequestStateRow request = RequestOf(queue, row);
   if (--request.live > 0 && IsOfFirstRelease(entry_.version)) {
     Unlist(RequestKey(RowKind::kRequest, queue.row.number, row.worker_id, row.request_id, &key_), row.token, &ledger_);

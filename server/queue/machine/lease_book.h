@@ -11,6 +11,7 @@
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/machine/applied_entry.h"
 #include "server/queue/machine/clock_book.h"
+#include "server/queue/outcome.h"
 #include "server/queue/rows/queue_cache.h"
 #include "server/queue/rules/holdings.h"
 #include "server/queue/rules/lease_deadlines.h"
@@ -20,8 +21,8 @@ namespace fila::queue {
 // Not thread-safe.
 class LeaseBook {
  public:
-  LeaseBook(const AppliedEntry& entry, Ledger& ledger, Holdings& holdings, const ClockBook& clock)
-      : entry_(entry), ledger_(ledger), holdings_(holdings), clock_(clock) {}
+  LeaseBook(const AppliedEntry& entry, Ledger& ledger, Holdings& holdings, const ClockBook& clock, Hints& hints)
+      : entry_(entry), ledger_(ledger), holdings_(holdings), clock_(clock), hints_(hints) {}
 
   // Reads all leases into memory. Call this once, at the start or after a restore.
   void Load();
@@ -48,6 +49,7 @@ class LeaseBook {
   LeaseDeadlines& deadlines() { return deadlines_; }
 
  private:
+  void Report(std::string_view worker_id, std::string_view request_id, int64_t leases);
   void DropFromRequest(const CachedQueue& queue, const TaskRow& row);
   // The request that got the task's lease.
   RequestStateRow RequestOf(const CachedQueue& queue, const TaskRow& row);
@@ -60,6 +62,7 @@ class LeaseBook {
   Ledger& ledger_;
   Holdings& holdings_;
   const ClockBook& clock_;
+  Hints& hints_;
   LeaseDeadlines deadlines_;
   std::string key_;
   std::string end_key_;

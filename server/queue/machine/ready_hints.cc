@@ -19,10 +19,10 @@ constexpr int64_t kRoomLookUs = 1'000'000;
 void ReadyHints::Note(const CachedQueue& queue) {
   ReadyCount& hint = by_queue_[queue.name];
   if (entry_.disk_low() && HasOutgrownDisk(queue.row)) {
-    hint = {.queue = queue.name, .next_us = entry_.now_us + kRoomLookUs};
+    hint = {.queue = queue.name, .next_us = entry_.now_us + kRoomLookUs, .backlog = queue.row.ready};
     return;
   }
-  hint = {.queue = queue.name, .ready = rules_.Deliverable(queue, entry_.now_us)};
+  hint = {.queue = queue.name, .ready = rules_.Deliverable(queue, entry_.now_us), .backlog = queue.row.ready};
   if (hint.ready > 0) hint.others = std::min(hint.ready, OthersDeliverable(queue));
   hint.ready = std::min(hint.ready, hint.others + queue.row.suspects);
   NoteLimitedWorkers(queue, &hint);

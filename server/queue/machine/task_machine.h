@@ -198,7 +198,7 @@ class TaskMachine {
   ReadyIndex ready_{entry_, ledger_, meta_, lane_heads_, rules_, lanes_};
   ReadyHints ready_hints_{entry_, holdings_, lane_index_, rules_};
   ClockBook clock_{entry_, ledger_, hints_};
-  LeaseBook leases_{entry_, ledger_, holdings_, clock_};
+  LeaseBook leases_{entry_, ledger_, holdings_, clock_, hints_};
   Repeats repeats_{entry_, ledger_, meta_, queues_};
   SetBook sets_{entry_, ledger_, meta_};
   KeyIndex keys_{entry_, ledger_};

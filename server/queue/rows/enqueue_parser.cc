@@ -150,6 +150,22 @@ bool ReadTask(std::string_view in, EnqueueView* view) {
   return read;
 }
 
+// Calls `field(number, bytes)` for the strings and messages at the start of `in`. Returns the tag after them, or 0.
+template <typename OnField>
+uint64_t ReadLeadingBytes(std::string_view in, const OnField& field) {
+  for (WireReader reader(in); !reader.done();) {
+    const uint64_t tag = reader.Varint();
+    if ((tag & 7) != kBytes) return tag;
+    field(tag >> 3, reader.Bytes());
+  }
+  return 0;
+}
+
+// The delay is a task's first number.
+bool HasDelay(std::string_view task) {
+  return ReadLeadingBytes(task, [](auto, auto) {}) == Tag(storage::v1::TaskToAdd::kDelayUsFieldNumber, kVarint);
+}
+
 // Resets every field, but keeps the memory of the lists.
 void Clear(EnqueueView* view) {
   view->tasks.clear();
@@ -239,6 +255,29 @@ void ViewEnqueue(const storage::v1::EnqueueCommand& command, EnqueueView* view) 
                            .max_delay_us = task.max_delay_us()});
     for (const storage::v1::Header& header : task.headers()) view->headers.push_back({header.name(), header.value()});
   }
+}
+
+void CountUndelayedTasks(std::string_view command, absl::FunctionRef<void(std::string_view, uint64_t)> report) {
+  namespace v1 = storage::v1;
+  const auto count = [report](std::string_view enqueue) {
+    std::string_view queue;
+    uint64_t tasks = 0;
+    ReadLeadingBytes(enqueue, [&](uint64_t field, std::string_view bytes) {
+      if (field == v1::EnqueueCommand::kQueueFieldNumber) queue = bytes;
+      if (field == v1::EnqueueCommand::kTasksFieldNumber && !HasDelay(bytes)) ++tasks;
+    });
+    if (tasks > 0) report(queue, tasks);
+  };
+  const auto count_each = [&count](std::string_view body, uint64_t of_field) {
+    ReadLeadingBytes(body, [&](uint64_t field, std::string_view bytes) {
+      if (field == of_field) count(bytes);
+    });
+  };
+  ReadLeadingBytes(command, [&](uint64_t kind, std::string_view body) {
+    if (kind == v1::Command::kEnqueue) count(body);
+    if (kind == v1::Command::kEnqueueSeveral) count_each(body, v1::EnqueueSeveralCommand::kPartsFieldNumber);
+    if (kind == v1::Command::kComplete) count_each(body, v1::CompleteCommand::kFollowUpsFieldNumber);
+  });
 }
 
 }  // namespace fila::queue

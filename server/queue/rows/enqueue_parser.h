@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "fila/storage/v1/command.pb.h"
 
 namespace fila::queue {
@@ -68,6 +69,10 @@ bool ReadBatch(std::string_view body, uint32_t* apply_version, std::vector<std::
 bool ReadEnqueue(std::string_view command, EnqueueView* view);
 // The same view of a command that protobuf has parsed.
 void ViewEnqueue(const storage::v1::EnqueueCommand& command, EnqueueView* view);
+
+// Reports how many tasks without a delay a storage::v1::Command brings to which queue, if any. Covers enqueues and the
+// next tasks of an ack. Checks nothing, so the numbers are only good for a guess.
+void CountUndelayedTasks(std::string_view command, absl::FunctionRef<void(std::string_view, uint64_t)> report);
 
 }  // namespace fila::queue
 

@@ -37,6 +37,11 @@ inline uint64_t Hash64(std::string_view bytes, uint64_t seed) {
   return HashFold(HashFold(rest[0] ^ kB ^ hash, rest[1] ^ kA) ^ kB, hash ^ kA);
 }
 
+// Identifies a dequeue and its repeats.
+inline uint64_t HashOfRequest(std::string_view worker_id, std::string_view request_id) {
+  return Hash64(request_id, Hash64(worker_id, 0));
+}
+
 }  // namespace fila::queue
 
 #endif  // FILA_SERVER_QUEUE_ROWS_HASH_H_

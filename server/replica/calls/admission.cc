@@ -239,8 +239,7 @@ void ClientCalls::Admit(Call& call, DequeueCall& dequeue) {
   dequeue.read_rounds = ReadRoundsBegun() + 1;
   // Most dequeues get tasks and never need their round. For the others, it is best over before their wait ends.
   read_round_at_ = std::min(read_round_at_, now_.monotonic + options_.heartbeat_interval);
-  // An earlier attempt may have leases. Only the log can tell, so ask it even if no task is ready.
-  if (dequeue.may_repeat && !dequeue.tried) return ProposeLease(call);
+  if (SkipsParking(call)) return ProposeLease(call);
   calls_.Move(&call, Call::State::kParked);
   check_queues_.insert(dequeue.lease.queue());
 }
@@ -302,21 +301,15 @@ void ClientCalls::GiveUp(Call& call, CallEnd end) {
   Answer(call, Ended(end));
 }
 
-// If there are as many dequeues in progress as ready tasks, these will take them all. If there are fewer, it is not
-// sure: the payloads can be too large for one answer. Then the log tells.
+// If the dequeues in progress may leave a task, the log tells.
 //
-// To answer "nothing" without the log is a read of ready_, and must be linearizable like any other: a client may have
+// To answer "nothing" without the log is a read of supply_, and must be linearizable like any other: a client may have
 // seen a task in an entry whose hints have not arrived here, or under a newer leader.
 void ClientCalls::EndParking(Call& call) {
   if (call.wait_until > now_.monotonic) return;
   const DequeueCall& dequeue = *call.dequeue();
-  const std::string& queue = dequeue.lease.queue();
-  const auto ready = ready_.find(queue);
-  const auto asked = asked_.find(queue);
-  const uint64_t others = asked == asked_.end() ? 0 : asked->second.calls;
-  const bool nothing_left = ready != ready_.end() && ready->second.tasks <= others;
   const bool in_time = call.deadline > now_.monotonic;
-  if (!nothing_left && in_time) return ProposeLease(call);
+  if (!supply_.HasNothingLeft(dequeue.lease.queue()) && in_time) return ProposeLease(call);
   const bool current = read_rounds_ >= dequeue.read_rounds && protocol_.standing().applied >= dequeue.commit;
   if (current) return Answer(call, NothingReady());
   if (!in_time) return Answer(call, Ended(WhyNotDone(call)));
@@ -393,8 +386,7 @@ void ClientCalls::ReturnToWaiting() {
   held_heavy_.clear();
   held_queues_.clear();
   check_queues_.clear();
-  asked_.clear();
-  ready_.clear();
+  supply_ = {};
   reads_waiting_.clear();
   read_round_.reset();
   std::vector<Call*> foreign;
@@ -404,10 +396,7 @@ void ClientCalls::ReturnToWaiting() {
                            (call.state == Call::State::kConfirming && call.read() && call.read()->index);
     if (under_way) return;
     if (call.origin != kNoNode) return foreign.push_back(&call);
-    if (DequeueCall* dequeue = call.dequeue(); dequeue != nullptr && call.state == Call::State::kAdmitted) {
-      if (call.cancelled) return unwanted.push_back(&call);
-      dequeue->tried = false;  // it never came into the log
-    }
+    if (call.dequeue() && call.state == Call::State::kAdmitted && call.cancelled) return unwanted.push_back(&call);
     calls_.Move(&call, Call::State::kWaiting);
   });
   for (Call* call : unwanted) calls_.Erase(*call);
@@ -422,7 +411,7 @@ absl::Time ClientCalls::NextWake() const {
   const auto sooner = [&wake, this](absl::Time at) {
     if (at > now_.monotonic) wake = std::min(wake, at);
   };
-  if (!more_at_.empty()) sooner(more_at_.begin()->first);
+  sooner(supply_.next_reopening());
   sooner(gathering_.until());
   if (section_.held()) sooner(held_until_);
   if (section_.phase() == RicartAgrawala::Phase::kWanted) {

@@ -50,7 +50,13 @@ LogIndex ClientCalls::FormBatchesOf(std::deque<CallNumber>* admitted) {
     std::vector<CallNumber> numbers;
     Proposal weight;
     uint64_t enqueue_bytes = 0;
-    while (!admitted->empty() && numbers.size() < options_.limits.batch_commands) {
+    std::optional<size_t> arrived;  // the number of calls before those that HandOff adds
+    while (numbers.size() < options_.limits.batch_commands) {
+      if (admitted->empty() && !arrived) {
+        arrived = numbers.size();
+        HandOff(admitted);
+      }
+      if (admitted->empty()) break;
       const CallNumber number = admitted->front();
       Call* call = calls_.Find(number);
       const bool fits = call == nullptr || batch.size() + call->command.size() <= options_.limits.batch_bytes;
@@ -58,6 +64,7 @@ LogIndex ClientCalls::FormBatchesOf(std::deque<CallNumber>* admitted) {
       admitted->pop_front();
       if (call == nullptr || (admitted == &admitted_ && Hold(*call, &weight))) continue;
       AppendCommand(call->command, &batch);
+      supply_.NoteCommand(call->command);
       calls_.Move(call, Call::State::kProposed);
       call->may_be_logged = true;
       numbers.push_back(number);
@@ -65,8 +72,9 @@ LogIndex ClientCalls::FormBatchesOf(std::deque<CallNumber>* admitted) {
     }
     if (numbers.empty()) continue;
     const LogPosition entry = protocol_.ProposeBatch(std::move(batch));
-    gathering_.OnProposed({.index = entry.index, .calls = numbers.size(), .enqueue_bytes = enqueue_bytes},
-                          now_.monotonic);
+    supply_.OnProposed(entry.index);
+    const size_t calls = arrived.value_or(numbers.size());
+    gathering_.OnProposed({.index = entry.index, .calls = calls, .enqueue_bytes = enqueue_bytes}, now_.monotonic);
     Await(entry, std::move(numbers));
     proposals_[entry.index].leases = weight.leases;
     proposals_[entry.index].heavy_bytes = weight.heavy_bytes;
@@ -81,10 +89,14 @@ void ClientCalls::Await(const LogPosition& entry, std::vector<CallNumber> calls)
 }
 
 void ClientCalls::OnApplied(Applied& event) {
+  requests_.OnApplied(event.state.index, event.hints);
+  supply_.OnApplied(event.state.index);
+  next_due_us_ = event.hints.next_due_us;
   if (protocol_.standing().serves()) {
     for (const queue::ReadyCount& hint : event.hints.ready) {
       const bool held_back = hint.next_us != 0;
-      NoteReady(hint, held_back ? protocol_.AtClusterTime(hint.next_us) : absl::InfiniteFuture());
+      supply_.NoteReady(hint, held_back ? protocol_.AtClusterTime(hint.next_us) : absl::InfiniteFuture());
+      if (calls_.OldestParked(hint.queue) != nullptr) check_queues_.insert(hint.queue);
     }
   }
   for (queue::EntryResult& result : event.results) Finish(result, event.hints);
@@ -149,7 +161,6 @@ void ClientCalls::ResubmitDropped(LogIndex skipped_through) {
       } else {
         if (DequeueCall* dequeue = call->dequeue(); dequeue != nullptr) {
           dequeue->may_repeat = true;  // the entry may still be committed, in another node's log
-          dequeue->tried = false;
         }
         calls_.Move(call, Call::State::kWaiting);
       }

@@ -28,7 +28,9 @@
 #include "server/algorithms/ricart_agrawala.h"
 #include "server/replica/calls/call_table.h"
 #include "server/replica/calls/gathering.h"
+#include "server/replica/calls/live_requests.h"
 #include "server/replica/calls/protocol.h"
+#include "server/replica/calls/task_supply.h"
 #include "server/replica/replica.h"
 #include "server/replica/step_context.h"
 
@@ -83,7 +85,8 @@ class ClientCalls {
   void OnApplied(Applied& event);
   // The task state was replaced by a copy from another node, which reflects the entries up to `index`.
   void OnStateReplaced(LogIndex index) {
-    ready_.clear();
+    supply_.ForgetReady();
+    requests_.OnStateReplaced();
     ResubmitDropped(index);
   }
   void On(StoreLag& event) { store_behind_ = event.behind; }
@@ -105,14 +108,6 @@ class ClientCalls {
     std::vector<CallNumber> calls;
     bool leases = false;
     uint64_t heavy_bytes = 0;  // the sum of HeavyBytes
-  };
-  // What a queue can deliver.
-  struct Deliverable {
-    uint64_t tasks = 0;
-    absl::Time more_at = absl::InfiniteFuture();
-    uint64_t others = 0;  // these three as in queue::ReadyCount
-    std::map<std::string, queue::Allowed> limited = {};
-    uint64_t task_bytes = 0;
   };
   // Reads that share one round of heartbeats, which proves that this node still leads.
   struct ReadRound {
@@ -207,11 +202,13 @@ class ClientCalls {
   // dequeues.cc
   void EndWait(Call& call);
   void AdmitDequeues();
-  void ProposeLease(Call& call);
+  // Whether a dequeue that has just arrived goes into the log, whatever the hints say is ready.
+  bool SkipsParking(Call& call);
+  // Adds leases for the tasks of the entry that is being formed from `admitted`.
+  void HandOff(std::deque<CallNumber>* admitted);
+  void ProposeLease(Call& call) { ProposeLease(call, &admitted_); }
+  void ProposeLease(Call& call, std::deque<CallNumber>* admitted);
   void ProposeAgain(Call& call);
-  bool MayHaveReady(const std::string& queue) const;
-  bool IsHeldBack(const storage::v1::LeaseCommand& lease) const;
-  void NoteReady(const queue::ReadyCount& hint, absl::Time more_at = absl::InfiniteFuture());
   void NoLongerAsked(Call& call);
   void FinishDequeue(Call& call, storage::v1::CommandResult& result, const queue::Hints& hints);
   void Release(const storage::v1::LeaseOutcome& leases);
@@ -223,6 +220,7 @@ class ClientCalls {
 
   CallTable calls_;
   AnsweredDequeues answered_;
+  LiveRequests requests_;
   bool stopping_ = false;
   bool waiting_traced_ = false;
   AimdLimit enqueue_limit_;  // for CallTable::enqueue_work
@@ -251,15 +249,10 @@ class ClientCalls {
   bool store_behind_ = false;
   std::map<LogIndex, Proposal> proposals_;
   Gathering gathering_{options_.gather_interval};
-  std::map<std::string, Deliverable> ready_;              // by queue, as last applied; missing: unknown
-  std::set<std::pair<absl::Time, std::string>> more_at_;  // when queues can deliver again, because of their rate
-  struct Asked {
-    uint64_t tasks = 0;
-    uint64_t calls = 0;  // without repeats, which may get what they had before
-  };
-  std::map<std::string, Asked> asked_;  // by queue: what leases in progress ask for
+  TaskSupply supply_;
+  int64_t next_due_us_ = 0;             // as in queue::Hints
   std::set<std::string> check_queues_;  // queues whose parked dequeues may now get tasks
-  std::set<CallNumber> overdue_;        // parked past their wait, because ready_ may be stale
+  std::set<CallNumber> overdue_;        // parked past their wait, because supply_ may be stale
   uint64_t last_release_ = 0;
 
   std::vector<CallNumber> reads_waiting_;  // for the next round

@@ -8,8 +8,6 @@
 namespace fila::replica {
 namespace {
 
-constexpr size_t kReadyKnownMax = 100'000;
-
 std::string LeaseBytes(const storage::v1::LeaseCommand& lease) {
   storage::v1::Command command;
   *command.mutable_lease() = lease;
@@ -27,77 +25,57 @@ void ClientCalls::EndWait(Call& call) {
 // Rule 18: proposes no more leases than there are ready tasks, for the oldest waiting dequeue first.
 void ClientCalls::AdmitDequeues() {
   if (!protocol_.standing().admits) return;
-  for (; !more_at_.empty() && more_at_.begin()->first <= now_.monotonic; more_at_.erase(more_at_.begin())) {
-    const std::string& queue = more_at_.begin()->second;
-    ready_.erase(queue);
-    check_queues_.insert(queue);
-  }
+  for (std::string& queue : supply_.TakeReopened(now_.monotonic)) check_queues_.insert(std::move(queue));
   for (const std::string& queue : std::exchange(check_queues_, {})) {
     for (Call* next = calls_.OldestParked(queue); next != nullptr;
          next = calls_.OldestParked(queue, next->number + 1)) {
-      if (!MayHaveReady(queue)) break;
-      if (!IsHeldBack(next->dequeue()->lease)) ProposeLease(*next);
+      if (!supply_.MayHaveReady(queue)) break;
+      if (!supply_.IsHeldBack(next->dequeue()->lease)) ProposeLease(*next);
     }
   }
 }
 
-void ClientCalls::ProposeLease(Call& call) {
+bool ClientCalls::SkipsParking(Call& call) {
+  const DequeueCall& dequeue = *call.dequeue();
+  const std::string& queue = dequeue.lease.queue();
+  if (supply_.HasComing(queue) && calls_.OldestParked(queue) == nullptr) return true;
+  if (!dequeue.may_repeat) return false;
+  if (requests_.MayHaveLeases(dequeue.lease)) return true;  // only the log can deliver them again
+  // A worker often asks right behind its ack, which makes room in a group or under a limit. No hint shows that yet.
+  if (supply_.HasBacklog(queue) && !(admitted_.empty() && in_section_.empty() && proposals_.empty())) return true;
+  // Nor does one show a task whose delay or lease has just ended, and this caller does not wait for the next.
+  const bool due = next_due_us_ != 0 && protocol_.AtClusterTime(next_due_us_) <= now_.monotonic;
+  return due && call.wait_until <= now_.monotonic;
+}
+
+// The leases come last, so they choose among all tasks of the entry. They are ordinary commands, which every version
+// applies under all rules of the queue. One that finds nothing is parked again, at the place that its number gives it.
+void ClientCalls::HandOff(std::deque<CallNumber>* admitted) {
+  for (const auto& [queue, tasks] : supply_.forming()) {
+    for (Call* next = calls_.OldestParked(queue); next != nullptr && tasks > 0;
+         next = calls_.OldestParked(queue, next->number + 1)) {
+      if (!supply_.IsHeldBack(next->dequeue()->lease)) ProposeLease(*next, admitted);
+    }
+  }
+}
+
+void ClientCalls::ProposeLease(Call& call, std::deque<CallNumber>* admitted) {
   DequeueCall& dequeue = *call.dequeue();
-  Asked& asked = asked_[dequeue.lease.queue()];
-  asked.tasks += dequeue.lease.max_tasks();
-  asked.calls += dequeue.may_repeat ? 0 : 1;
+  supply_.NoteAsked(dequeue);
+  requests_.OnProposed(dequeue.lease);
   dequeue.asked_in_round = serving_round_;
-  dequeue.tried = true;
   call.command = LeaseBytes(dequeue.lease);
   calls_.Move(&call, Call::State::kAdmitted);
-  admitted_.push_back(call.number);
+  admitted->push_back(call.number);
 }
 
-// If the number of ready tasks is unknown, one lease at a time finds it out.
-bool ClientCalls::MayHaveReady(const std::string& queue) const {
-  const auto ready = ready_.find(queue);
-  const auto asked_for = asked_.find(queue);
-  const uint64_t asked = asked_for == asked_.end() ? 0 : asked_for->second.tasks;
-  return ready == ready_.end() ? asked == 0 : ready->second.tasks > asked;
-}
-
-// Whether the ready tasks are only for other workers, because of suspects.
-bool ClientCalls::IsHeldBack(const storage::v1::LeaseCommand& lease) const {
-  const auto ready = ready_.find(lease.queue());
-  if (ready == ready_.end()) return false;
-  const auto limit = ready->second.limited.find(lease.worker_id());
-  if (limit == ready->second.limited.end()) return false;
-  const auto asked = asked_.find(lease.queue());
-  return limit->second == queue::Allowed::kNothing ||
-         ready->second.others <= (asked == asked_.end() ? 0 : asked->second.tasks);
-}
-
-void ClientCalls::NoteReady(const queue::ReadyCount& hint, absl::Time more_at) {
-  const std::string& queue = hint.queue;
-  if (ready_.size() >= kReadyKnownMax) ready_.clear();  // unknown again until a lease is tried
-  Deliverable& known = ready_[queue];
-  if (known.more_at != more_at) {
-    more_at_.erase({known.more_at, queue});
-    if (more_at != absl::InfiniteFuture()) more_at_.emplace(more_at, queue);
-  }
-  known = {.tasks = hint.ready,
-           .more_at = more_at,
-           .others = hint.others,
-           .limited = hint.limited,
-           .task_bytes = hint.task_bytes};
-  if (calls_.OldestParked(queue) != nullptr) check_queues_.insert(queue);
-}
-
-// The call has ended or was applied, so the tasks it asked for no longer count in asked_.
+// The call has ended or was applied, so the tasks it asked for no longer count.
 void ClientCalls::NoLongerAsked(Call& call) {
   DequeueCall* dequeue = call.dequeue();
   const uint64_t asked_in_round = dequeue ? std::exchange(dequeue->asked_in_round, 0) : 0;
   if (asked_in_round == 0 || asked_in_round != serving_round_) return;
-  const auto asked = asked_.find(dequeue->lease.queue());
-  if (asked == asked_.end()) return;
-  asked->second.tasks -= std::min<uint64_t>(asked->second.tasks, dequeue->lease.max_tasks());
-  asked->second.calls -= std::min<uint64_t>(asked->second.calls, dequeue->may_repeat ? 0 : 1);
-  if (asked->second.tasks == 0) asked_.erase(asked);
+  supply_.NoLongerAsked(*dequeue);
+  requests_.OnFinished(dequeue->lease);
   check_queues_.insert(dequeue->lease.queue());
 }
 
@@ -118,7 +96,7 @@ void ClientCalls::FinishDequeue(Call& call, storage::v1::CommandResult& result, 
       std::lower_bound(hints.ready.begin(), hints.ready.end(), queue,
                        [](const queue::ReadyCount& one, const std::string& of) { return one.queue < of; });
   const bool hinted = hint != hints.ready.end() && hint->queue == queue;
-  if (!hinted) NoteReady({.queue = queue});
+  if (!hinted) supply_.NoteNoneReady(queue);
   // The state machine names the queue if it found tasks. So these were all too late: try again.
   const bool only_late = !result.lease().queue().empty();
   const bool in_time = call.deadline > now_.monotonic && !call.cancelled && !stopping_;
@@ -134,7 +112,6 @@ void ClientCalls::FinishDequeue(Call& call, storage::v1::CommandResult& result, 
 void ClientCalls::ProposeAgain(Call& call) {
   if (call.cancelled) return Answer(call, NothingReady());
   if (protocol_.standing().serves()) return ProposeLease(call);
-  call.dequeue()->tried = false;
   calls_.Move(&call, Call::State::kWaiting);
 }
 

@@ -38,7 +38,6 @@ void ToWire(const Call& call, DequeueCall& dequeue, const Now& now, peer::v1::Fo
   wire.set_may_repeat(dequeue.may_repeat);
   wire.set_wait_us(std::max<int64_t>(0, absl::ToInt64Microseconds(call.wait_until - now.monotonic)));
   dequeue.may_repeat = true;  // for the case that it is sent again
-  dequeue.tried = false;
 }
 
 void ToWire(const Call&, const ReadCall&, const Now&, peer::v1::Forward* forward) { forward->set_read_index(true); }

@@ -31,10 +31,7 @@ bool ClientCalls::IsLarge(const Call& call) const {
 uint64_t ClientCalls::HeavyBytes(Call& call) const {
   if (call.large || (call.crowded && protocol_.monitor().AnyLinkFull(now_.monotonic))) return call.command.size();
   if (call.dequeue() == nullptr) return MovedBytes(call.command);
-  const auto ready = ready_.find(call.dequeue()->lease.queue());
-  if (ready == ready_.end()) return 0;
-  const uint64_t tasks = std::min<uint64_t>(call.dequeue()->lease.max_tasks(), ready->second.tasks);
-  const uint64_t bytes = tasks * ready->second.task_bytes;
+  const uint64_t bytes = supply_.ProbableBytes(call.dequeue()->lease);
   return bytes > options_.limits.batch_bytes / 4 ? bytes : 0;
 }
 

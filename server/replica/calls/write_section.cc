@@ -5,7 +5,7 @@
 //
 // Classic mode: every node whose clients write asks for the section, brings its batch, and leaves once that is
 // committed. The leader asks on behalf of its own clients, leases and releases, and all that nodes in cached mode
-// forward.
+// forward. The leases that hand a batch's new tasks to waiting workers are part of that batch, whoever brings it.
 #include <algorithm>
 #include <utility>
 
@@ -32,8 +32,8 @@ void ClientCalls::OnEpochLost() { ForgetSection(kNoNode); }
 
 void ClientCalls::OnServing(Epoch epoch) {
   serving_round_ = epoch.round;
-  ready_.clear();
-  asked_.clear();
+  supply_ = {};
+  requests_.OnServing(protocol_.standing().commit);
 }
 
 // An epoch has begun, or this node has stopped leading.

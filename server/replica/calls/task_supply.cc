@@ -1,0 +1,128 @@
+#include "server/replica/calls/task_supply.h"
+
+#include <algorithm>
+
+#include "server/queue/rows/enqueue_parser.h"
+
+namespace fila::replica {
+namespace {
+
+constexpr size_t kReadyKnownMax = 100'000;
+constexpr size_t kComingEntriesMax = 8;
+
+}  // namespace
+
+void TaskSupply::NoteReady(const queue::ReadyCount& hint, absl::Time more_at) {
+  if (ready_.size() >= kReadyKnownMax) ready_.clear();  // unknown again until a lease is tried
+  Known& known = ready_[hint.queue];
+  if (known.more_at != more_at) {
+    more_at_.erase({known.more_at, hint.queue});
+    if (more_at != absl::InfiniteFuture()) more_at_.emplace(more_at, hint.queue);
+  }
+  known = {.hint = hint, .more_at = more_at};
+}
+
+void TaskSupply::NoteNoneReady(const std::string& queue) {
+  const queue::ReadyCount* before = HintOf(queue);
+  NoteReady({.queue = queue, .backlog = before == nullptr ? 0 : before->backlog}, absl::InfiniteFuture());
+}
+
+std::vector<std::string> TaskSupply::TakeReopened(absl::Time now) {
+  std::vector<std::string> queues;
+  for (; next_reopening() <= now; more_at_.erase(more_at_.begin())) {
+    ready_.erase(queues.emplace_back(more_at_.begin()->second));
+  }
+  return queues;
+}
+
+void TaskSupply::NoteCommand(std::string_view command) {
+  queue::CountUndelayedTasks(command, [this](std::string_view queue, uint64_t tasks) {
+    auto coming = forming_.find(queue);
+    if (coming == forming_.end()) coming = forming_.emplace(queue, 0).first;
+    // What holds older tasks back will probably hold these too. They may be of another group, so one lease tries.
+    const queue::ReadyCount* hint = HintOf(queue);
+    coming->second = hint != nullptr && hint->backlog > hint->ready ? 1 : coming->second + tasks;
+  });
+}
+
+void TaskSupply::OnProposed(LogIndex index) {
+  if (forming_.empty()) return;
+  proposed_.emplace_back(index, std::exchange(forming_, {}));
+  if (proposed_.size() > kComingEntriesMax) proposed_.pop_front();
+}
+
+void TaskSupply::OnApplied(LogIndex index) {
+  while (!proposed_.empty() && proposed_.front().first <= index) proposed_.pop_front();
+}
+
+void TaskSupply::NoteAsked(const DequeueCall& dequeue) {
+  uint64_t wanted = dequeue.lease.max_tasks();
+  Asked& asked = asked_[dequeue.lease.queue()];
+  asked.tasks += wanted;
+  asked.calls += dequeue.may_repeat ? 0 : 1;
+  const auto take_from = [&](TasksByQueue& entry) {
+    const auto coming = entry.find(dequeue.lease.queue());
+    if (coming == entry.end()) return;
+    const uint64_t taken = std::min(wanted, coming->second);
+    coming->second -= taken;
+    wanted -= taken;
+  };
+  for (auto& [index, entry] : proposed_) take_from(entry);
+  take_from(forming_);
+}
+
+void TaskSupply::NoLongerAsked(const DequeueCall& dequeue) {
+  const auto asked = asked_.find(dequeue.lease.queue());
+  if (asked == asked_.end()) return;
+  asked->second.tasks -= std::min<uint64_t>(asked->second.tasks, dequeue.lease.max_tasks());
+  asked->second.calls -= std::min<uint64_t>(asked->second.calls, dequeue.may_repeat ? 0 : 1);
+  if (asked->second.tasks == 0) asked_.erase(asked);
+}
+
+bool TaskSupply::MayHaveReady(const std::string& queue) const {
+  const queue::ReadyCount* hint = HintOf(queue);
+  return (hint == nullptr ? 1 : hint->ready) > AskedOf(queue).tasks;
+}
+
+bool TaskSupply::HasNothingLeft(const std::string& queue) const {
+  const queue::ReadyCount* hint = HintOf(queue);
+  return hint != nullptr && hint->ready <= AskedOf(queue).calls;
+}
+
+bool TaskSupply::HasComing(const std::string& queue) const {
+  const auto has_some = [&queue](const TasksByQueue& entry) {
+    const auto coming = entry.find(queue);
+    return coming != entry.end() && coming->second > 0;
+  };
+  return has_some(forming_) || std::ranges::any_of(proposed_, [&](const auto& one) { return has_some(one.second); });
+}
+
+bool TaskSupply::HasBacklog(const std::string& queue) const {
+  const queue::ReadyCount* hint = HintOf(queue);
+  return hint != nullptr && hint->backlog > 0;
+}
+
+bool TaskSupply::IsHeldBack(const storage::v1::LeaseCommand& lease) const {
+  const queue::ReadyCount* hint = HintOf(lease.queue());
+  if (hint == nullptr) return false;
+  const auto limit = hint->limited.find(lease.worker_id());
+  if (limit == hint->limited.end()) return false;
+  return limit->second == queue::Allowed::kNothing || hint->others <= AskedOf(lease.queue()).tasks;
+}
+
+uint64_t TaskSupply::ProbableBytes(const storage::v1::LeaseCommand& lease) const {
+  const queue::ReadyCount* hint = HintOf(lease.queue());
+  return hint == nullptr ? 0 : std::min<uint64_t>(lease.max_tasks(), hint->ready) * hint->task_bytes;
+}
+
+const queue::ReadyCount* TaskSupply::HintOf(std::string_view queue) const {
+  const auto known = ready_.find(queue);
+  return known == ready_.end() ? nullptr : &known->second.hint;
+}
+
+TaskSupply::Asked TaskSupply::AskedOf(const std::string& queue) const {
+  const auto asked = asked_.find(queue);
+  return asked == asked_.end() ? Asked() : asked->second;
+}
+
+}  // namespace fila::replica

@@ -1,0 +1,208 @@
+// A waiting dequeue gets its task in the entry that adds it, and waits without an entry. scenario.h explains the words.
+#include <string>
+
+#include "absl/strings/substitute.h"
+#include "gtest/gtest.h"
+#include "tests/scenario/scenario.h"
+
+namespace fila::sim {
+namespace {
+
+// Begins with a leader that has found the queue empty.
+std::string PlayIdle(const std::string& story, const std::string& world = "") {
+  return Play("nodes 3 " + world + R"(
+    start 1 2 3
+    leader 3
+    dequeue first at 3
+    first got nothing
+    entries any
+  )" + story);
+}
+
+TEST(Handoff, ATaskCostsTwoEntriesWhereverItsCallersAre) {
+  constexpr char kStory[] = R"(
+    dequeue a at $0 wait 4000 most 8 request r1
+    run 1000
+    enqueue b t1 at $1
+    a got t1 attempt 1
+    dequeue c at $0 wait 4000 most 7 request r2
+    entries 1
+    ack d t1 of a at $0
+    d says ok
+    entries 1
+  )";
+  for (const char* mode : {"", "classic"}) {
+    for (const int worker : {1, 3}) {
+      for (const int producer : {2, 3}) EXPECT_EQ(PlayIdle(absl::Substitute(kStory, worker, producer), mode), "");
+    }
+  }
+}
+
+TEST(Handoff, PollingAnIdleQueueCostsNoEntry) {
+  EXPECT_EQ(PlayIdle(R"(
+    dequeue a at 1 wait 1000 request r1
+    dequeue b at 3 request r2
+    a got nothing
+    b got nothing
+    entries 0
+  )"),
+            "");
+}
+
+TEST(Handoff, ABatchGoesToTheOldestDequeues) {
+  EXPECT_EQ(PlayIdle(R"(
+    dequeue a at 3 wait 4000
+    dequeue b at 3 wait 4000
+    dequeue c at 3 wait 4000
+    run 5
+    enqueue d t1,t2 at 1
+    a got t1 attempt 1
+    b got t2 attempt 1
+    entries 1
+    c is open
+  )"),
+            "");
+}
+
+TEST(Handoff, ALargeDequeueInProgressDoesNotCoverLaterTasks) {
+  EXPECT_EQ(PlayIdle(R"(
+    dequeue a at 3 wait 4000 most 8
+    dequeue b at 3 wait 4000 most 8
+    jam 3 20
+    enqueue c t1 at 3
+    run 5
+    enqueue d t2 at 3
+    a got t1 attempt 1
+    b got t2 attempt 1
+    entries 2
+  )"),
+            "");
+}
+
+TEST(Handoff, TheHighestPriorityOfAnEntryGoesFirst) {
+  EXPECT_EQ(PlayIdle(R"(
+    dequeue a at 3 wait 4000
+    run 5
+    enqueue b t1 at 3
+    enqueue c t2 at 3 priority 5
+    a got t2 attempt 1
+    entries 1
+  )"),
+            "");
+}
+
+TEST(Handoff, ADequeueThatFindsNothingKeepsItsPlace) {
+  EXPECT_EQ(PlayIdle(R"(
+    enqueue a t1 at 3 group x
+    pause p group x at 3
+    p is done
+    dequeue b at 3 wait 4000
+    dequeue c at 3 wait 4000
+    entries any
+    enqueue d t1 at 3 group x
+    d is done again
+    enqueue e t2 at 3 group x
+    e is done
+    enqueue f t3 at 3 for 500
+    entries 3
+    enqueue g t4 at 3 group y
+    b got t4 attempt 1
+    entries 1
+    c is open
+    c got t3 attempt 1
+  )"),
+            "");
+}
+
+TEST(Handoff, TheTaskOfACancelledCallerGoesToTheNext) {
+  EXPECT_EQ(PlayIdle(R"(
+    dequeue a at 3 wait 4000 lease 30000
+    dequeue b at 3 wait 4000
+    jam 3 20
+    enqueue c t1 at 3
+    run 5
+    cancel a
+    b got t1 attempt 1 within 50
+  )"),
+            "");
+}
+
+TEST(Handoff, ARepeatGetsItsLeaseAtOnceAndIsFreeAfterTheAck) {
+  EXPECT_EQ(PlayIdle(R"(
+    dequeue a at 1 wait 4000 request r
+    enqueue b t1 at 3
+    a got t1 attempt 1
+    dequeue c at 2 wait 4000 request r
+    c got t1 attempt 1 within 5
+    ack d t1 of c at 3
+    entries any
+    dequeue e at 2 request r
+    e got nothing
+    entries 0
+  )"),
+            "");
+}
+
+TEST(Handoff, ARepeatGetsALeaseThatIsNotAppliedYet) {
+  EXPECT_EQ(PlayIdle(R"(
+    dequeue a at 3 wait 4000 request r
+    jam 3 20
+    enqueue b t1 at 3
+    run 5
+    dequeue c at 2 wait 4000 request r
+    c got t1 attempt 1 within 30
+  )"),
+            "");
+}
+
+TEST(Handoff, ARepeatGetsALeaseThatTheNextLeaderHasNotAppliedYet) {
+  EXPECT_EQ(PlayIdle(R"(
+    dequeue a at 3 wait 4000 lease 30000 request r
+    jam 2 300
+    enqueue b t1 at 3
+    a got t1 attempt 1
+    kill 3
+    leader 2
+    dequeue c at 2 wait 4000
+    dequeue d at 2 wait 4000 request r
+    d got t1 attempt 1 within 400
+  )"),
+            "");
+}
+
+TEST(Handoff, ARepeatGetsALeaseFromBeforeARestart) {
+  EXPECT_EQ(PlayIdle(R"(
+    dequeue a at 3 wait 4000 lease 30000 request r
+    enqueue b t1 at 3
+    a got t1 attempt 1
+    run 50
+    flush 1 2 3
+    run 50
+    kill 1 2 3
+    start 1 2 3
+    leader 3
+    dequeue c at 3
+    c got nothing
+    dequeue d at 3 wait 4000 request r
+    d got t1 attempt 1 within 5
+  )"),
+            "");
+}
+
+TEST(Handoff, ADequeueSharesTheEntryThatFreesItsTask) {
+  EXPECT_EQ(PlayIdle(R"(
+    enqueue a t1 at 3 group x
+    pause p group x at 3
+    p is done
+    dequeue b at 3
+    entries any
+    resume c group x at 3
+    dequeue d at 3 wait 4000 request r
+    d got t1 attempt 1
+    entries 1
+  )"),
+            "");
+}
+
+}  // namespace
+}  // namespace fila::sim
