@@ -218,5 +218,30 @@ TEST(Handoff, ADequeueSharesTheEntryThatFreesItsTask) {
             "");
 }
 
+TEST(Handoff, ALateDequeueFollowsAnEnqueueThatIsNotAppliedYet) {
+  EXPECT_EQ(PlayIdle(R"(
+    jam 3 200
+    enqueue a t1 at 3
+    run 5
+    dequeue b at 3 wait 4000
+    entries 2
+    b got t1 attempt 1
+  )"),
+            "");
+}
+
+TEST(Handoff, ADequeueWithoutAWaitGetsATaskThatHasJustBecomeDue) {
+  EXPECT_EQ(PlayIdle(R"(
+    enqueue a t1 at 3 for 20
+    a is done
+    stall 1 40
+    stall 2 40
+    run 21
+    dequeue b at 3 request r
+    b got t1 attempt 1
+  )"),
+            "");
+}
+
 }  // namespace
 }  // namespace fila::sim
