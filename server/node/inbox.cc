@@ -30,32 +30,36 @@ constexpr Bound BoundOf(Lane lane) {
 
 bool Inbox::Push(Lane lane, uint64_t bytes, Arrival&& arrival) {
   const Bound bound = BoundOf(lane);
-  {
-    std::lock_guard lock(mutex_);
-    Load& load = loads_[static_cast<size_t>(lane)];
-    if (load.events >= bound.events || load.bytes + bytes > bound.bytes) return false;
-    load.events += 1;
-    load.bytes += bytes;
-    (lane == Lane::kPeers ? front_ : calls_).push_back(std::move(arrival));
-  }
-  changed_.notify_one();
+  std::unique_lock lock(mutex_);
+  Load& load = loads_[static_cast<size_t>(lane)];
+  if (load.events >= bound.events || load.bytes + bytes > bound.bytes) return false;
+  load.events += 1;
+  load.bytes += bytes;
+  (lane == Lane::kPeers ? front_ : calls_).push_back(std::move(arrival));
+  Wake(std::move(lock));
   return true;
 }
 
 void Inbox::PushOwn(replica::Event event) {
-  {
-    std::lock_guard lock(mutex_);
-    front_.push_back({.event = std::move(event), .done = nullptr});
-  }
-  changed_.notify_one();
+  std::unique_lock lock(mutex_);
+  front_.push_back({.event = std::move(event), .done = nullptr});
+  Wake(std::move(lock));
 }
 
 void Inbox::PushBehindCalls(Arrival arrival) {
-  {
-    std::lock_guard lock(mutex_);
-    calls_.push_back(std::move(arrival));
-  }
-  changed_.notify_one();
+  std::unique_lock lock(mutex_);
+  calls_.push_back(std::move(arrival));
+  Wake(std::move(lock));
+}
+
+void Inbox::Wake(std::unique_lock<std::mutex> lock) {
+  if (turn_ != Turn::kFree || !std::exchange(asleep_, false)) return;
+  lock.unlock();  // or the thread would wake up only to wait for the lock
+  alarm_.Ring();
+}
+
+void Inbox::SetAlarm(absl::Time at) {
+  if (std::exchange(alarm_at_, at) != at) alarm_.Set(at - MonotonicNow());
 }
 
 bool Inbox::HasSomething() const {
@@ -69,8 +73,12 @@ bool Inbox::Take(std::optional<absl::Time> wake_at, std::vector<Arrival>* arriva
     wake_at_ = wake_at.value_or(absl::InfiniteFuture());
     turn_ = Turn::kFree;
     while (turn_ == Turn::kBorrowed || (!HasSomething() && MonotonicNow() < wake_at_)) {
-      sleeps_until_ = turn_ == Turn::kBorrowed ? absl::InfiniteFuture() : wake_at_;
-      changed_.wait_until(lock, ToSteady(sleeps_until_));
+      SetAlarm(turn_ == Turn::kBorrowed ? absl::InfiniteFuture() : wake_at_);
+      asleep_ = true;
+      lock.unlock();
+      const bool expired = alarm_.Sleep();
+      lock.lock();
+      if (expired) alarm_at_.reset();
     }
     turn_ = Turn::kLoop;
     if (closed_) return false;
@@ -99,21 +107,17 @@ bool Inbox::Borrow() {
 }
 
 void Inbox::GiveBack(absl::Time wake_at) {
-  {
-    std::lock_guard lock(mutex_);
-    turn_ = Turn::kFree;
-    wake_at_ = wake_at;
-    if (!HasSomething() && wake_at >= sleeps_until_) return;
-  }
-  changed_.notify_one();
+  std::unique_lock lock(mutex_);
+  turn_ = Turn::kFree;
+  wake_at_ = wake_at;
+  if (HasSomething()) return Wake(std::move(lock));
+  SetAlarm(wake_at);
 }
 
 void Inbox::Close() {
-  {
-    std::lock_guard lock(mutex_);
-    closed_ = true;
-  }
-  changed_.notify_one();
+  std::unique_lock lock(mutex_);
+  closed_ = true;
+  Wake(std::move(lock));
 }
 
 }  // namespace fila::node

@@ -8,13 +8,13 @@
 #ifndef FILA_SERVER_NODE_INBOX_H_
 #define FILA_SERVER_NODE_INBOX_H_
 
-#include <condition_variable>
 #include <cstdint>
 #include <mutex>
 #include <optional>
 #include <vector>
 
 #include "absl/time/time.h"
+#include "server/node/alarm_clock.h"
 #include "server/replica/event.h"
 #include "server/requests/backend.h"
 
@@ -77,13 +77,17 @@ class Inbox {
     uint64_t bytes = 0;
   };
   bool HasSomething() const;
+  // While the turn is borrowed, this is left to GiveBack.
+  void Wake(std::unique_lock<std::mutex> lock);
+  void SetAlarm(absl::Time at);
 
   std::mutex mutex_;
-  std::condition_variable changed_;
+  AlarmClock alarm_;
+  std::optional<absl::Time> alarm_at_;  // empty: it must be set again
+  bool asleep_ = false;                 // nobody has rung since Take began to sleep
   bool closed_ = false;
   Turn turn_ = Turn::kLoop;
   absl::Time wake_at_;          // when Take must return
-  absl::Time sleeps_until_;     // when it looks at wake_at_ again
   std::vector<Arrival> front_;  // events of the node and its peers
   std::vector<Arrival> calls_;
   Load loads_[3];  // by Lane, of what waits above

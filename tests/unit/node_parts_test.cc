@@ -132,6 +132,17 @@ TEST(Inbox, ABorrowedRoundCanSetAnEarlierTimer) {
   EXPECT_TRUE(arrivals.empty());
 }
 
+TEST(AlarmClock, ALaterTimeReplacesOneThatHasCome) {
+  const AlarmClock alarm;
+  alarm.Set(-absl::Seconds(1));
+  EXPECT_TRUE(alarm.Sleep());
+  alarm.Set(absl::InfiniteDuration());
+  alarm.Ring();
+  EXPECT_FALSE(alarm.Sleep());
+  alarm.Set(absl::Milliseconds(1));
+  EXPECT_TRUE(alarm.Sleep()) << "a ring ends only one sleep";
+}
+
 TEST(Inbox, ACloseEndsTheWait) {
   Inbox inbox;
   std::thread closer([&inbox] { inbox.Close(); });
