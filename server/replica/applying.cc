@@ -36,7 +36,8 @@ void Replica::Impl::ApplyCommitted() {
 }
 
 void Replica::Impl::HandToApply(Entry entry) {
-  apply_not_before_ = now_.monotonic + options_.gather_interval;
+  const bool relaxed = !readers_.Present(now_.monotonic) && entry.body->size() <= options_.limits.relaxed_bytes;
+  apply_not_before_ = now_.monotonic + (relaxed ? options_.relaxed_interval : options_.gather_interval);
   to_apply_.Give(entry.header.index, entry.body->size(), now_.monotonic);
   const bool wanted = calls_.AwaitsResultOf(entry.header.index);
   out_.apply.push_back({.entry = std::move(entry), .results_wanted = wanted});

@@ -50,6 +50,7 @@ Replica::Impl::Impl(Options options, Recovered recovered)
 Effects Replica::Impl::Step(const Now& now, Event event) {
   now_ = now;
   if (std::holds_alternative<Stop>(event)) Remember();
+  if (std::holds_alternative<SubmitRead>(event)) readers_.OnRead(now_.monotonic);
   std::visit(
       [this](auto& e) {
         if constexpr (requires { RecoverFor(e); }) {
@@ -223,6 +224,7 @@ void Replica::Impl::Receive(NodeId from, peer::v1::Envelope& envelope, Came came
     case Body::kHandover:
       return OnHandover(from, envelope.handover());
     case Body::kForward:
+      if (envelope.forward().read_index()) peers_.at(from).readers.OnRead(now_.monotonic);
       return calls_.OnForward(from, *envelope.mutable_forward());
     case Body::kForwardReply:
       return calls_.OnForwardReply(from, *envelope.mutable_forward_reply());
@@ -307,14 +309,13 @@ absl::Time Replica::Impl::NextWake() const {
     sooner(NextBatchAt());
     for (const auto& [id, peer] : peers_) {
       sooner(links_.monitor().LinkUpUntil(id));  // the quorum may be lost then
-      if (peer.next <= log_.last_index()) sooner(peer.timer.last_sent_at() + options_.gather_interval);
     }
   } else if (to_apply_.last_given() < commit_) {
     sooner(apply_not_before_);
   }
   if (handover_) sooner(handover_->give_up_at);
   if (departure_ && departure_->ticket != 0) sooner(departure_->until);
-  sooner(send_commit_at_);
+  sooner(pump_at_);
   if (Serving() && next_due_us_ != 0) {
     sooner(std::max(time_.clock().MonotonicAt(next_due_us_), due_proposed_at_ + kDueAgainAfter));
   }

@@ -383,8 +383,8 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void SendBarrier(int64_t cluster_time_us);
   void AdvanceCommit();
   void StartServing();
-  // Whether faster followers make a quorum without this one.
-  bool IsSpare(NodeId id) const;
+  // When this follower should get the entries that it lacks: at once, unless faster ones make a quorum without it.
+  absl::Time PrepareDueAt(NodeId id) const;
   void Pump();
   void SendCommit(NodeId id, Peer& peer);
   void PumpPeer(NodeId id, Peer& peer);
@@ -520,7 +520,8 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   std::map<NodeId, uint64_t> asked_whether_leading_;  // by peer: the first heartbeat whose echo counts as an answer
   int64_t next_due_us_ = 0;
   absl::Time due_proposed_at_ = absl::InfinitePast();
-  absl::Time send_commit_at_ = absl::InfiniteFuture();
+  absl::Time pump_at_ = absl::InfiniteFuture();  // when a message that Pump has put off is due
+  Readers readers_;
   absl::Time apply_not_before_ = absl::InfinitePast();  // unless somebody waits for it
 };
 

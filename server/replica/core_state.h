@@ -19,6 +19,7 @@
 #include "server/replica/calls/protocol.h"
 #include "server/replica/log.h"
 #include "server/replica/prepare_timer.h"
+#include "server/replica/readers.h"
 #include "server/replica/replica.h"
 
 namespace fila::replica {
@@ -72,6 +73,8 @@ struct Peer {
   uint64_t bytes_in_flight = 0;  // sent, and not yet prepared
   SentSync sync;
   LogIndex sent_commit = 0;
+  absl::Time lacks_commit_since;  // if sent_commit is behind
+  Readers readers;
   PrepareTimer timer;
   absl::Time handover_failed_at = absl::InfinitePast();
   bool other_history = false;      // a hash that it has named differs from this log's

@@ -91,7 +91,7 @@ void Replica::Impl::StepDown(const char* why) {
   if (!Following()) role_ = Follower{};
   handover_.reset();
   bully_.Reset();
-  send_commit_at_ = absl::InfiniteFuture();
+  pump_at_ = absl::InfiniteFuture();
   calls_.ReturnToWaiting();
 }
 

@@ -11,7 +11,7 @@
 namespace fila::replica {
 namespace {
 
-// How long a new commit index waits for the next PREPARE before it is sent alone.
+// How long a new commit index waits for the next PREPARE before it is sent alone, to a follower with readers.
 constexpr absl::Duration kSendCommitAfter = absl::Milliseconds(3);
 
 }  // namespace
@@ -148,9 +148,11 @@ bool Replica::Impl::WindowOpen() const {
 void Replica::Impl::AdvanceCommit() {
   if (!Leading()) return;
   if (const LogIndex decided = Decide(); decided > commit_) {
+    for (auto& [id, peer] : peers_) {
+      if (peer.sent_commit >= commit_) peer.lacks_commit_since = now_.monotonic;
+    }
     commit_ = decided;
     committed_at_ = now_.monotonic;
-    send_commit_at_ = std::min(send_commit_at_, now_.monotonic + kSendCommitAfter);
   }
   if (!Serving() && commit_ >= leadership()->barrier) StartServing();
 }
@@ -266,31 +268,50 @@ void Replica::Impl::SendSyncParts(NodeId to, LogIndex stage_base, uint64_t base_
   }
 }
 
-bool Replica::Impl::IsSpare(NodeId id) const {
+absl::Time Replica::Impl::PrepareDueAt(NodeId id) const {
   const auto rank = [this](NodeId of) { return std::pair(peers_.at(of).timer.Expected(now_.monotonic), of); };
   size_t faster = 0;
+  size_t quick = 0;
   for (const auto& [other, peer] : peers_) {
-    if (rank(other) < rank(id) && peer.flow == Flow::kStream && Reachable(other) && Counts(other)) ++faster;
+    if (rank(id) <= rank(other) || peer.flow != Flow::kStream || !Reachable(other) || !Counts(other)) continue;
+    ++faster;
+    quick += rank(other).first < options_.gather_interval ? 1 : 0;
   }
-  return faster + 1 >= Quorum();
+  if (faster + 1 < Quorum()) return absl::InfinitePast();
+
+  const Peer& spare = peers_.at(id);
+  const absl::Time gathered = spare.timer.last_sent_at() + options_.gather_interval;
+  if (quick + 1 < Quorum() || handover_ || spare.readers.Present(now_.monotonic)) return gathered;
+  uint64_t bytes = 0;
+  for (LogIndex index = spare.next; index <= log_.last_index(); ++index) {
+    if (!log_.HasBody(index)) return gathered;
+    bytes += log_.At(index).header.size;
+    if (bytes > options_.limits.relaxed_bytes) return gathered;
+  }
+  absl::Time relaxed = spare.timer.last_sent_at() + options_.relaxed_interval;
+  if (commit_ < log_.last_index()) {  // it steps in if the others are late
+    const absl::Time proposed = time_.clock().MonotonicAt(log_.At(commit_ + 1).header.cluster_time_us);
+    relaxed = std::min(relaxed, proposed + std::min(2 * rank(id).first, options_.gather_interval));
+  }
+  return std::max(gathered, relaxed);
 }
 
 void Replica::Impl::Pump() {
   if (!Leading()) return;
-  bool commit_unsent = false;
+  pump_at_ = absl::InfiniteFuture();
+  const auto is_due = [this](absl::Time at) {
+    if (at > now_.monotonic) pump_at_ = std::min(pump_at_, at);
+    return at <= now_.monotonic;
+  };
   for (auto& [id, peer] : peers_) {
     if (peer.flow != Flow::kStream || !Reachable(id)) continue;
-    const bool sent_lately = now_.monotonic < peer.timer.last_sent_at() + options_.gather_interval;
-    if (peer.next <= log_.last_index() && sent_lately && IsSpare(id)) continue;
+    if (peer.next <= log_.last_index() && !is_due(PrepareDueAt(id))) continue;
     PumpPeer(id, peer);
     if (peer.sent_commit >= commit_ || peer.flow != Flow::kStream) continue;
-    if (now_.monotonic >= send_commit_at_) {
-      SendCommit(id, peer);
-    } else {
-      commit_unsent = true;
-    }
+    const absl::Duration relaxed = std::max(options_.relaxed_interval, kSendCommitAfter);
+    const bool awaited = handover_ || peer.readers.Present(now_.monotonic);
+    if (is_due(peer.lacks_commit_since + (awaited ? kSendCommitAfter : relaxed))) SendCommit(id, peer);
   }
-  if (!commit_unsent) send_commit_at_ = absl::InfiniteFuture();
 }
 
 void Replica::Impl::SendCommit(NodeId id, Peer& peer) {

@@ -47,6 +47,8 @@ struct Limits {
   // A node this close behind the leader is ready to take over: it gets the rest while the leader finishes its open
   // calls.
   LogIndex handover_lag = 256;
+  // More than this is no light load, and does not wait for the relaxed_interval.
+  uint64_t relaxed_bytes = 32 << 10;
   uint32_t identities_per_page = 1000;  // in a PROMISE
   // How much of the log stays in memory. Older bodies and identities are read from the journal.
   uint64_t body_bytes_kept = uint64_t{24} << 20;
@@ -87,6 +89,9 @@ struct Options {
   // followers that the quorum doesn't need (rule 10), and applying on a follower (rule 11). It also limits how long
   // the leader holds enqueues for a fuller batch (calls/gathering.h). Zero turns all three off.
   absl::Duration gather_interval = absl::Milliseconds(4);
+  // Under light load, the first two can wait this long, and so can a new commit index. That doesn't hold for a follower
+  // whose clients read, because they may be waiting for a task's end.
+  absl::Duration relaxed_interval = absl::Milliseconds(40);
   absl::Duration time_sync_interval = absl::Seconds(5);
   // How often a node writes down the clocks (rule 17) and what its peers have claimed (rule 14).
   absl::Duration remember_interval = absl::Seconds(10);

@@ -51,9 +51,10 @@ Profile QuietProfile(const Words& words, PlantedBug bug) {
   profile.network.delay = {100, 100};
   profile.disk = {.sync = {200, 200}, .apply = {50, 50}, .read = {50, 50}, .flush_chance = 0};
   profile.options.heartbeat_interval = absl::Milliseconds(20);
-  profile.options.gather_interval = absl::ZeroDuration();
+  profile.options.gather_interval = profile.options.relaxed_interval = absl::ZeroDuration();
   for (size_t i = 2; i < words.size(); ++i) {
     if (words[i] == "gather") profile.options.gather_interval = absl::Milliseconds(std::stol(words[i + 1]));
+    if (words[i] == "relaxed") profile.options.relaxed_interval = absl::Milliseconds(std::stol(words[i + 1]));
     if (words[i] == "heartbeat") profile.options.heartbeat_interval = absl::Milliseconds(std::stol(words[i + 1]));
     if (words[i] == "jitter") profile.network.delay.high += std::stol(words[i + 1]) * kMillisecond;
     if (words[i] == "without") profile.options.preempt = false;

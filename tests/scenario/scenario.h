@@ -13,6 +13,7 @@
 //     jitter 4                     and how much longer it may take
 //     heartbeat 25                 the interval instead of 20; the timeout is 100
 //     gather 4                     the gather_interval instead of 0
+//     relaxed 40                   the relaxed_interval instead of 0
 //     window 1000                  the queues' dedup window
 //     lag 0                        how many entries a node may lack and still take over
 //     singly                       a node gets an entry once it has synced the one before

@@ -1,6 +1,7 @@
 // Rule 10, told by cases: a follower that the quorum doesn't need. scenario.h explains the words.
 #include <string>
 
+#include "absl/strings/substitute.h"
 #include "gtest/gtest.h"
 #include "tests/scenario/scenario.h"
 
@@ -35,6 +36,71 @@ TEST(SpareFollower, TakesOverFromOneWhoseDiskHangs) {
       enqueue c t3 at 3
       c is done within 2
     )"),
+              "");
+  }
+}
+
+// Both followers got an entry 10 ms ago, which is longer than the gather_interval.
+std::string UnderLightLoad(const std::string& story, const std::string& world = "") {
+  return Play("nodes 3 gather 4 relaxed 40 " + world + R"(
+    start 1 2 3
+    leader 3
+    run 100
+    enqueue a t1 at 3
+    a is on 3 disks
+    run 10
+  )" + story);
+}
+
+TEST(SpareFollower, WaitsLongerUnderLightLoad) {
+  EXPECT_EQ(UnderLightLoad(R"(
+    enqueue b t2 at 3
+    b is on 2 disks
+    committed 1 within 80
+    committed 2 within 80
+  )"),
+            "");
+}
+
+TEST(SpareFollower, DoesNotWaitLongerForLargeTasksOrSlowDisks) {
+  EXPECT_EQ(UnderLightLoad("enqueue b t2 at 3 kib 64\n b is on 3 disks"), "");
+  EXPECT_EQ(UnderLightLoad(R"(
+    enqueue b t2 at 3
+    b is done
+    run 10
+    enqueue c t3 at 3
+    c is on 3 disks
+  )",
+                           "sync 15"),
+            "");
+}
+
+TEST(SpareFollower, StepsInAtOnceUnderLightLoadToo) {
+  for (const std::string fault : {"stall 1 400", "stall 2 400", "cut 1 3", "cut 2 3"}) {
+    EXPECT_EQ(UnderLightLoad(fault + "\n enqueue b t2 at 3\n b is done within 2"), "") << fault;
+  }
+}
+
+TEST(SpareFollower, StaysCloseIfItsClientsRead) {
+  for (const std::string node : {"1", "2"}) {
+    EXPECT_EQ(UnderLightLoad(absl::Substitute(R"(
+      enqueue b t2 at 3
+      b is done
+      read r at $0
+      r is done within 2
+      run 10
+      enqueue c t3 at 3
+      c is done
+      committed $0 within 5
+    )",
+                                              node)),
+              "");
+  }
+}
+
+TEST(SpareFollower, DoesNotHoldUpAHandover) {
+  for (const std::string node : {"1", "2"}) {
+    EXPECT_EQ(UnderLightLoad("enqueue b t2 at 3\n b is done\n transfer e to " + node + " at 3\n e is done within 8"),
               "");
   }
 }
