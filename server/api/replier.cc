@@ -60,7 +60,8 @@ void Replier::Add(Item item) {
     const bool quiet = now - std::exchange(last_added_, now) > kSilence;
     // After a burst, the next outcome probably begins another one, and one response can answer them all.
     const bool was_quiet = std::exchange(last_was_quiet_, quiet);
-    const bool alone = quiet && was_quiet && idle_ && items_.empty() && !handling_here_ && IsQuick(item);
+    const bool shares = !was_quiet && !item.outcome.result.has_lease();
+    const bool alone = quiet && !shares && idle_ && items_.empty() && !handling_here_ && IsQuick(item);
     if (!ended_ && !alone) {
       items_.push_back(std::move(item));
       const bool asleep = std::exchange(idle_, false);

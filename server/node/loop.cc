@@ -185,6 +185,10 @@ void Loop::Perform() {
   if (const auto peers = std::exchange(round_.peers, std::nullopt)) outputs_.mesh->SetPeers(*peers);
   for (peer::v1::Envelope& envelope : round_.send) outputs_.mesh->Send(std::move(envelope));
   round_.send.clear();
+  // A task that went straight to a waiting worker: its handler should not wait while the producer is answered.
+  if (answers_.size() == 2 && answers_[0].second.result.has_enqueue() && answers_[1].second.result.has_lease()) {
+    std::swap(answers_[0], answers_[1]);
+  }
   for (auto& [done, outcome] : answers_) done(std::move(outcome));
   answers_.clear();
   if (!round_.apply.empty()) outputs_.applier->Post(std::exchange(round_.apply, {}));
