@@ -52,6 +52,9 @@ func newLink(address string, security *security, options ...grpc.DialOption) (*l
 		grpc.WithContextDialer(dial),
 		grpc.WithAuthority(address), // a node's certificate must be valid for the host in its own address
 		grpc.WithIdleTimeout(time.Minute),
+		// With windows that adapt, gRPC pings the node after each answer, which doubles the packets of a lone call.
+		grpc.WithInitialWindowSize(4 << 20),
+		grpc.WithInitialConnWindowSize(16 << 20),
 		// A killed node returns within a second, so don't wait for longer.
 		grpc.WithConnectParams(grpc.ConnectParams{
 			MinConnectTimeout: connectTimeout,
