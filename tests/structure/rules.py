@@ -61,7 +61,7 @@ INTERFACES = {
 PURE = ("server/algorithms/", "server/replica/", "server/queue/")
 # Where a library's headers can be included. These libraries are slow to compile or belong to one layer.
 LIBRARIES = {
-    r"grpcpp/|grpc/|.*\.grpc\.pb\.h": ("server/api/", "server/requests/errors.", "server/transport/", "server/security/credentials.", "server/connections/stream_meter.cc", "server/rest/call.", "server/rest/rest_api.cc", "common/library_log.cc", "client/"),
+    r"grpcpp/|grpc/|.*\.grpc\.pb\.h": ("server/api/", "server/requests/errors.", "server/transport/", "server/security/credentials.", "server/connections/stream_meter.cc", "server/rest/call.", "server/rest/rest_api.cc", "server/grpc_threads.cc", "common/library_log.cc", "client/"),
     r"rocksdb/": ("server/store/",),
     r"glog/": ("common/log.h",),
     r"isa-l": ("common/",),
