@@ -10,7 +10,7 @@ namespace fila::connections {
 namespace {
 
 // The test's thread polls, and a second one has rested through some looks at the load.
-class PollerGateTest : public testing::Test {
+class PollerGateTest : public ::testing::Test {
  protected:
   static std::chrono::nanoseconds Used() { return std::chrono::hours(++looks_) * (busy_ ? 1 : 0); }
 
