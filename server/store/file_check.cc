@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "rocksdb/sst_file_reader.h"
 #include "server/store/rocks_open.h"
@@ -23,10 +24,17 @@ std::map<std::string, int> LevelsByFile(rocksdb::DB* db) {
   return levels;
 }
 
+rocksdb::Status VerifyTable(const std::string& path, const rocksdb::Options& options) {
+  rocksdb::SstFileReader reader(options);
+  const rocksdb::Status opened = reader.Open(path);
+  return opened.ok() ? reader.VerifyChecksum() : opened;
+}
+
 }  // namespace
 
 absl::StatusOr<uint64_t> FileCheck::Next() {
   if (left_.empty()) {
+    checked_before_ = std::exchange(checked_, {});
     db_->GetLiveFilesMetaData(&left_);
     if (absl::Status status = CheckManifest(); !status.ok()) return status;
     return 0;
@@ -52,9 +60,13 @@ absl::Status FileCheck::CheckManifest() {
 
 absl::Status FileCheck::CheckTable(const rocksdb::LiveFileMetaData& file) {
   const std::string path = db_->GetName() + file.name;
-  rocksdb::SstFileReader reader(MakeRocksOptions());
-  rocksdb::Status status = reader.Open(path);
-  if (status.ok()) status = reader.VerifyChecksum();
+  // A new file is still in the file cache, which says nothing about what the disk has.
+  rocksdb::Options options = MakeRocksOptions();
+  options.use_direct_reads = !checked_before_.contains(file.name);
+  checked_.insert(file.name);
+  rocksdb::Status status = VerifyTable(path, options);
+  const bool refused = status.IsNotSupported() || absl::StrContains(status.ToString(), "Invalid argument");
+  if (refused) status = VerifyTable(path, MakeRocksOptions());  // not every file system reads directly
   return ToStatus(status, absl::StrCat("check ", path));
 }
 

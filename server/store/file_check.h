@@ -3,6 +3,7 @@
 #define FILA_SERVER_STORE_FILE_CHECK_H_
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,8 @@ class FileCheck {
 
   rocksdb::DB* const db_;
   std::vector<rocksdb::LiveFileMetaData> left_;
+  std::set<std::string> checked_;  // in this round
+  std::set<std::string> checked_before_;
 };
 
 }  // namespace fila::store

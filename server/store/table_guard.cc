@@ -1,6 +1,5 @@
 #include "server/store/table_guard.h"
 
-#include <array>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -23,10 +22,17 @@ constexpr uint8_t kHashIndexBit = 0x80;  // in a block's last byte
 
 // RocksDB itself reports all other problems.
 bool AnnouncesHashIndex(const rocksdb::FSRandomAccessFile& file, uint64_t size) {
-  std::array<char, kFooterBytes> scratch{};
+  // Direct reads need whole, aligned blocks.
+  const size_t block = file.use_direct_io() ? file.GetRequiredBufferAlignment() : 64;
+  std::string memory(3 * block, '\0');
+  char* const scratch = memory.data() + (block - reinterpret_cast<uintptr_t>(memory.data()) % block);
   rocksdb::Slice bytes;
   const auto read = [&](uint64_t at, size_t count) {
-    return file.Read(at, count, {}, &bytes, scratch.data(), nullptr).ok() && bytes.size() == count;
+    const size_t skip = at % block;
+    if (!file.Read(at - skip, 2 * block, {}, &bytes, scratch, nullptr).ok() || bytes.size() < skip + count)
+      return false;
+    bytes.remove_prefix(skip);
+    return true;
   };
   if (size < kFooterBytes || !read(size - kFooterBytes, kFooterBytes)) return false;
   if (bytes[kFooterFormatAt] != kGuardedFormat) return false;

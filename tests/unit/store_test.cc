@@ -311,6 +311,27 @@ TEST_F(StoreTest, AFreshBacklogAndItsCopyStayInTheFileCache) {
   EXPECT_GT(CachedTableBytes(directory_ / "copy"), most);
 }
 
+TEST_F(StoreTest, ANewFileIsCheckedOnTheDiskAndStaysCached) {
+  const auto usage = [] {
+    rusage used{};
+    getrusage(RUSAGE_SELF, &used);
+    return used;
+  };
+  std::mt19937 random(1);
+  std::string payload(1'000'000, '\0');
+  std::ranges::generate(payload, [&] { return static_cast<char>(random()); });
+  const rusage before = usage();
+  Apply({log_.Batch(kStartUs, {EnqueueTasks({Task("a", payload)})})});
+  ASSERT_EQ(store_->Flush(), absl::OkStatus());
+  const rusage written = usage();
+  while (!store_->CheckNextFile().last) {
+  }
+  // A file system in memory counts no blocks in either direction.
+  const int64_t blocks = std::min<int64_t>(written.ru_oublock - before.ru_oublock, std::ssize(payload) / 512);
+  EXPECT_GE(usage().ru_inblock - written.ru_inblock, blocks);
+  EXPECT_GT(CachedTableBytes(directory_ / "state"), payload.size());
+}
+
 TEST_F(StoreTest, MoreQueuesAndGroupsMakeNoMoreFiles) {
   std::vector<storage::v1::TaskToAdd> tasks = {Task("plain", std::string(2000, 'x'))};
   for (int i = 0; i < 10; ++i) {
