@@ -20,6 +20,9 @@ void Replica::Impl::ApplyCommitted() {
   if (disk_.state().accepted != accepted_ || reads_.IsPending(PendingRead::Purpose::kApply)) return;
   if (copier_.BlocksApplying()) return;
   const LogIndex end = std::min(commit_, IntactThrough(disk_.state().last_index));
+  if (onlookers_.Present(now_.monotonic)) {
+    apply_not_before_ = std::min(apply_not_before_, now_.monotonic + options_.gather_interval);
+  }
   // A follower on which no call waits lets a few entries gather, and applies them together.
   const LogIndex next = to_apply_.last_given() + 1;
   const bool can_wait = Following() && calls_.empty() && now_.monotonic < apply_not_before_;
@@ -36,7 +39,7 @@ void Replica::Impl::ApplyCommitted() {
 }
 
 void Replica::Impl::HandToApply(Entry entry) {
-  const bool relaxed = !readers_.Present(now_.monotonic) && entry.body->size() <= options_.limits.relaxed_bytes;
+  const bool relaxed = !onlookers_.Present(now_.monotonic) && entry.body->size() <= options_.limits.relaxed_bytes;
   apply_not_before_ = now_.monotonic + (relaxed ? options_.relaxed_interval : options_.gather_interval);
   to_apply_.Give(entry.header.index, entry.body->size(), now_.monotonic);
   const bool wanted = calls_.AwaitsResultOf(entry.header.index);

@@ -18,8 +18,8 @@
 #include "server/queue/apply_version.h"
 #include "server/replica/calls/protocol.h"
 #include "server/replica/log.h"
+#include "server/replica/onlookers.h"
 #include "server/replica/prepare_timer.h"
-#include "server/replica/readers.h"
 #include "server/replica/replica.h"
 
 namespace fila::replica {
@@ -74,7 +74,7 @@ struct Peer {
   SentSync sync;
   LogIndex sent_commit = 0;
   absl::Time lacks_commit_since;  // if sent_commit is behind
-  Readers readers;
+  Onlookers onlookers;
   PrepareTimer timer;
   absl::Time handover_failed_at = absl::InfinitePast();
   bool other_history = false;      // a hash that it has named differs from this log's

@@ -11,7 +11,7 @@
 namespace fila::replica {
 namespace {
 
-// How long a new commit index waits for the next PREPARE before it is sent alone, to a follower with readers.
+// How long a new commit index waits for the next PREPARE before it is sent alone, to a follower with onlookers.
 constexpr absl::Duration kSendCommitAfter = absl::Milliseconds(3);
 
 }  // namespace
@@ -281,7 +281,7 @@ absl::Time Replica::Impl::PrepareDueAt(NodeId id) const {
 
   const Peer& spare = peers_.at(id);
   const absl::Time gathered = spare.timer.last_sent_at() + options_.gather_interval;
-  if (quick + 1 < Quorum() || handover_ || spare.readers.Present(now_.monotonic)) return gathered;
+  if (quick + 1 < Quorum() || handover_ || spare.onlookers.Present(now_.monotonic)) return gathered;
   uint64_t bytes = 0;
   for (LogIndex index = spare.next; index <= log_.last_index(); ++index) {
     if (!log_.HasBody(index)) return gathered;
@@ -309,7 +309,7 @@ void Replica::Impl::Pump() {
     PumpPeer(id, peer);
     if (peer.sent_commit >= commit_ || peer.flow != Flow::kStream) continue;
     const absl::Duration relaxed = std::max(options_.relaxed_interval, kSendCommitAfter);
-    const bool awaited = handover_ || peer.readers.Present(now_.monotonic);
+    const bool awaited = handover_ || peer.onlookers.Present(now_.monotonic);
     if (is_due(peer.lacks_commit_since + (awaited ? kSendCommitAfter : relaxed))) SendCommit(id, peer);
   }
 }

@@ -98,6 +98,17 @@ TEST(SpareFollower, StaysCloseIfItsClientsRead) {
   }
 }
 
+TEST(SpareFollower, ShowsWhatWasWrittenThroughIt) {
+  constexpr char kStory[] = R"(
+    enqueue b t2 at 3
+    committed $0 within 80
+    enqueue c t3 at $0
+    c is done
+    committed $0 within 5
+  )";
+  for (const int node : {1, 2}) EXPECT_EQ(UnderLightLoad(absl::Substitute(kStory, node)), "");
+}
+
 TEST(SpareFollower, DoesNotHoldUpAHandover) {
   for (const std::string node : {"1", "2"}) {
     EXPECT_EQ(UnderLightLoad("enqueue b t2 at 3\n b is done\n transfer e to " + node + " at 3\n e is done within 8"),
