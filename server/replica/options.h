@@ -47,6 +47,8 @@ struct Limits {
   // A node this close behind the leader is ready to take over: it gets the rest while the leader finishes its open
   // calls.
   LogIndex handover_lag = 256;
+  // A shorter lease or time limit does not begin before its task is committed (TaskSupply::MayHandOff).
+  int64_t handoff_run_us = 10'000'000;
   // More than this is no light load, and does not wait for the relaxed_interval.
   uint64_t relaxed_bytes = 32 << 10;
   uint32_t identities_per_page = 1000;  // in a PROMISE
@@ -90,7 +92,7 @@ struct Options {
   // the leader holds enqueues for a fuller batch (calls/gathering.h). Zero turns all three off.
   absl::Duration gather_interval = absl::Milliseconds(4);
   // Under light load, the first two can wait this long, and so can a new commit index. That doesn't hold for a follower
-  // whose clients read, because they may be waiting for a task's end.
+  // that has Onlookers.
   absl::Duration relaxed_interval = absl::Milliseconds(40);
   absl::Duration time_sync_interval = absl::Seconds(5);
   // How often a node writes down the clocks (rule 17) and what its peers have claimed (rule 14).

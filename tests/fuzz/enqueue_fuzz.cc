@@ -11,7 +11,7 @@ namespace fila::fuzz {
 namespace {
 
 void CheckCommand(std::string_view bytes) {
-  queue::CountUndelayedTasks(bytes, [](auto, uint64_t tasks) { FILA_INVARIANT(tasks > 0, "only tasks count"); });
+  queue::CountTasksToHandOff(bytes, 1000, [](auto, uint64_t tasks) { FILA_INVARIANT(tasks > 0, "only tasks count"); });
   queue::EnqueueView view;
   const bool read = queue::ReadEnqueue(bytes, &view);
   storage::v1::Command command;

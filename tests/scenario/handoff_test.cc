@@ -38,6 +38,26 @@ TEST(Handoff, ATaskCostsTwoEntriesWhereverItsCallersAre) {
   }
 }
 
+TEST(Handoff, AnOutageCostsNeitherAnOnlyAttemptNorAShortRun) {
+  constexpr char kStory[] = R"(
+    enqueue later t0 at 3 for 60000
+    dequeue a at 3 wait 4000 lease $1
+    run 50
+    limit g $0 at 3
+    g is done
+    stall 1 500
+    stall 2 500
+    enqueue b t1 at 3
+    a got t1 attempt 1
+    run 100
+    nack c t1 of a at 3
+    c says ok
+  )";
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, "attempts 1", 400)), "");
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, "time 200", 400)), "");
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, "attempts 5", 200)), "");
+}
+
 TEST(Handoff, ForgettingATaskWaitsASecondForAnotherEntry) {
   constexpr char kStory[] = R"(
     dequeue a at 3 wait 4000

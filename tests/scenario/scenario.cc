@@ -51,6 +51,7 @@ Profile QuietProfile(const Words& words, PlantedBug bug) {
   profile.network.delay = {100, 100};
   profile.disk = {.sync = {200, 200}, .apply = {50, 50}, .read = {50, 50}, .flush_chance = 0};
   profile.options.heartbeat_interval = absl::Milliseconds(20);
+  profile.options.limits.handoff_run_us = 300 * kMillisecond;
   profile.options.gather_interval = profile.options.relaxed_interval = absl::ZeroDuration();
   for (size_t i = 2; i < words.size(); ++i) {
     if (words[i] == "gather") profile.options.gather_interval = absl::Milliseconds(std::stol(words[i + 1]));
@@ -392,6 +393,12 @@ class Stage {
       configure->set_queue("default");
       configure->mutable_settings()->set_deliveries_per_1000s(static_cast<uint32_t>(std::stoul(words[2]) * 1000));
       configure->mutable_settings()->set_burst(1);
+    } else if (words[0] == "limit") {
+      wish.kind = CallKind::kOperate;
+      storage::v1::ConfigureQueueCommand* configure = wish.command.mutable_configure_queue();
+      configure->set_queue("default");
+      if (words[2] == "time") configure->mutable_settings()->set_time_limit_us(Milliseconds(words[3]));
+      if (words[2] == "attempts") configure->mutable_settings()->set_max_attempts(std::stoi(words[3]));
     } else if (words[0] == "skip") {
       wish.kind = CallKind::kOperate;
       wish.command.mutable_clock()->set_catch_up(true);

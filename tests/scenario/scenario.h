@@ -65,6 +65,7 @@
 //   snooze c t1 of b for 300 at 3  a nack that snoozes the task and its whole group
 //   rate g 10 at 3                 call `g` lets the queue deliver ten tasks per second
 //   rate g 10 group x at 3         the same for group x
+//   limit g attempts 1 at 3        call `g` gives each task one attempt; or: time 200
 //   pause g group x at 3           or: resume
 //   skip k 60000 at 1              call `k` lets cluster time catch up by a minute; later ones are copies of it
 //   read d at 2

@@ -246,6 +246,7 @@ Profile DrawWithFixedVoters(uint64_t seed, size_t nodes) {
   profile.faults_until = random.Between(kSecond, 3 * kSecond);
   profile.faults_while_forming = random.Chance(0.1);
   SetTimeouts(&profile, &random);
+  profile.options.limits.handoff_run_us = 50 * kMillisecond;  // the simulated leases are short
   if (random.Chance(0.6)) SetLimits(&profile, &random);
   SetNetwork(&profile, &random);
   SetDisk(&profile, &random);

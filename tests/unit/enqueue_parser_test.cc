@@ -25,7 +25,7 @@ Command FullEnqueue() {
 
 std::string Undelayed(const Command& command) {
   std::string text;
-  CountUndelayedTasks(command.SerializeAsString(),
+  CountTasksToHandOff(command.SerializeAsString(), 1000,
                       [&](std::string_view queue, uint64_t tasks) { text.append(queue) += std::to_string(tasks); });
   return text;
 }
@@ -33,7 +33,11 @@ std::string Undelayed(const Command& command) {
 TEST(EnqueueParser, UndelayedTasksAreCountedInEachCommandThatBringsThem) {
   Command command = FullEnqueue();  // its first task has a delay
   command.mutable_enqueue()->set_queue("q");
-  command.mutable_enqueue()->add_tasks()->set_priority(1);
+  for (const int limit_us : {999, 1000}) {
+    storage::v1::TaskToAdd* limited = command.mutable_enqueue()->add_tasks();
+    limited->set_priority(1);
+    limited->set_time_limit_us(limit_us);
+  }
   EXPECT_EQ(Undelayed(command), "q3");
   const storage::v1::EnqueueCommand part = command.enqueue();
   for (int i = 0; i < 2; ++i) *command.mutable_enqueue_several()->add_parts() = part;

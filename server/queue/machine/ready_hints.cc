@@ -18,11 +18,16 @@ constexpr int64_t kRoomLookUs = 1'000'000;
 
 void ReadyHints::Note(const CachedQueue& queue) {
   ReadyCount& hint = by_queue_[queue.name];
+  hint = {.queue = queue.name,
+          .backlog = queue.row.ready,
+          .max_attempts = queue.settings.max_attempts(),
+          .lease_us = queue.settings.lease_duration_us(),
+          .time_limit_us = queue.settings.time_limit_us()};
   if (entry_.disk_low() && HasOutgrownDisk(queue.row)) {
-    hint = {.queue = queue.name, .next_us = entry_.now_us + kRoomLookUs, .backlog = queue.row.ready};
+    hint.next_us = entry_.now_us + kRoomLookUs;
     return;
   }
-  hint = {.queue = queue.name, .ready = rules_.Deliverable(queue, entry_.now_us), .backlog = queue.row.ready};
+  hint.ready = rules_.Deliverable(queue, entry_.now_us);
   if (hint.ready > 0) hint.others = std::min(hint.ready, OthersDeliverable(queue));
   hint.ready = std::min(hint.ready, hint.others + queue.row.suspects);
   NoteLimitedWorkers(queue, &hint);

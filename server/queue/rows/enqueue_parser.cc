@@ -150,20 +150,30 @@ bool ReadTask(std::string_view in, EnqueueView* view) {
   return read;
 }
 
-// Calls `field(number, bytes)` for the strings and messages at the start of `in`. Returns the tag after them, or 0.
+// Calls `field(number, bytes)` for the strings and messages at the start of `in`.
 template <typename OnField>
-uint64_t ReadLeadingBytes(std::string_view in, const OnField& field) {
+void ReadLeadingBytes(std::string_view in, const OnField& field) {
   for (WireReader reader(in); !reader.done();) {
     const uint64_t tag = reader.Varint();
-    if ((tag & 7) != kBytes) return tag;
+    if ((tag & 7) != kBytes) return;
     field(tag >> 3, reader.Bytes());
   }
-  return 0;
 }
 
-// The delay is a task's first number.
-bool HasDelay(std::string_view task) {
-  return ReadLeadingBytes(task, [](auto, auto) {}) == Tag(storage::v1::TaskToAdd::kDelayUsFieldNumber, kVarint);
+bool HasDelayOrShorterLimit(std::string_view task, int64_t limit_us) {
+  using storage::v1::TaskToAdd;
+  for (WireReader reader(task); !reader.done();) {
+    const uint64_t tag = reader.Varint();
+    if (tag == Tag(TaskToAdd::kDelayUsFieldNumber, kVarint)) return true;
+    if (tag == Tag(TaskToAdd::kTimeLimitUsFieldNumber, kVarint))
+      return static_cast<int64_t>(reader.Varint()) < limit_us;
+    if ((tag & 7) == kBytes) {
+      reader.Bytes();
+    } else {
+      reader.Varint();
+    }
+  }
+  return false;
 }
 
 // Resets every field, but keeps the memory of the lists.
@@ -257,14 +267,15 @@ void ViewEnqueue(const storage::v1::EnqueueCommand& command, EnqueueView* view) 
   }
 }
 
-void CountUndelayedTasks(std::string_view command, absl::FunctionRef<void(std::string_view, uint64_t)> report) {
+void CountTasksToHandOff(std::string_view command, int64_t shortest_limit_us,
+                         absl::FunctionRef<void(std::string_view, uint64_t)> report) {
   namespace v1 = storage::v1;
-  const auto count = [report](std::string_view enqueue) {
+  const auto count = [&](std::string_view enqueue) {
     std::string_view queue;
     uint64_t tasks = 0;
     ReadLeadingBytes(enqueue, [&](uint64_t field, std::string_view bytes) {
       if (field == v1::EnqueueCommand::kQueueFieldNumber) queue = bytes;
-      if (field == v1::EnqueueCommand::kTasksFieldNumber && !HasDelay(bytes)) ++tasks;
+      if (field == v1::EnqueueCommand::kTasksFieldNumber && !HasDelayOrShorterLimit(bytes, shortest_limit_us)) ++tasks;
     });
     if (tasks > 0) report(queue, tasks);
   };

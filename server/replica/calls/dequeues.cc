@@ -38,7 +38,8 @@ void ClientCalls::AdmitDequeues() {
 bool ClientCalls::SkipsParking(Call& call) {
   const DequeueCall& dequeue = *call.dequeue();
   const std::string& queue = dequeue.lease.queue();
-  if (supply_.HasComing(queue) && calls_.OldestParked(queue) == nullptr) return true;
+  const bool is_next = supply_.HasComing(queue) && calls_.OldestParked(queue) == nullptr;
+  if (is_next && supply_.MayHandOff(dequeue.lease, options_.limits.handoff_run_us)) return true;
   if (!dequeue.may_repeat) return false;
   if (requests_.MayHaveLeases(dequeue.lease)) return true;  // only the log can deliver them again
   // A worker often asks right behind its ack, which makes room in a group or under a limit. No hint shows that yet.
@@ -54,6 +55,7 @@ void ClientCalls::HandOff(std::deque<CallNumber>* admitted) {
   for (const auto& [queue, tasks] : supply_.forming()) {
     for (Call* next = calls_.OldestParked(queue); next != nullptr && tasks > 0;
          next = calls_.OldestParked(queue, next->number + 1)) {
+      if (!supply_.MayHandOff(next->dequeue()->lease, options_.limits.handoff_run_us)) break;  // none overtakes it
       if (!supply_.IsHeldBack(next->dequeue()->lease)) ProposeLease(*next, admitted);
     }
   }

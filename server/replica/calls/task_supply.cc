@@ -24,7 +24,10 @@ void TaskSupply::NoteReady(const queue::ReadyCount& hint, absl::Time more_at) {
 
 void TaskSupply::NoteNoneReady(const std::string& queue) {
   const queue::ReadyCount* before = HintOf(queue);
-  NoteReady({.queue = queue, .backlog = before == nullptr ? 0 : before->backlog}, absl::InfiniteFuture());
+  queue::ReadyCount none = before != nullptr ? *before : queue::ReadyCount{.queue = queue};
+  none.ready = none.others = 0;
+  none.limited.clear();
+  NoteReady(none, absl::InfiniteFuture());
 }
 
 std::vector<std::string> TaskSupply::TakeReopened(absl::Time now) {
@@ -35,8 +38,8 @@ std::vector<std::string> TaskSupply::TakeReopened(absl::Time now) {
   return queues;
 }
 
-void TaskSupply::NoteCommand(std::string_view command) {
-  queue::CountUndelayedTasks(command, [this](std::string_view queue, uint64_t tasks) {
+void TaskSupply::NoteCommand(std::string_view command, int64_t shortest_run_us) {
+  queue::CountTasksToHandOff(command, shortest_run_us, [this](std::string_view queue, uint64_t tasks) {
     auto coming = forming_.find(queue);
     if (coming == forming_.end()) coming = forming_.emplace(queue, 0).first;
     // What holds older tasks back will probably hold these too. They may be of another group, so one lease tries.
@@ -95,6 +98,13 @@ bool TaskSupply::HasComing(const std::string& queue) const {
     return coming != entry.end() && coming->second > 0;
   };
   return has_some(forming_) || std::ranges::any_of(proposed_, [&](const auto& one) { return has_some(one.second); });
+}
+
+bool TaskSupply::MayHandOff(const storage::v1::LeaseCommand& lease, int64_t shortest_run_us) const {
+  const queue::ReadyCount* hint = HintOf(lease.queue());
+  if (hint == nullptr || hint->max_attempts == 1) return false;
+  const int64_t lease_us = lease.default_duration() && hint->lease_us > 0 ? hint->lease_us : lease.lease_duration_us();
+  return lease_us >= shortest_run_us && (hint->time_limit_us == 0 || hint->time_limit_us >= shortest_run_us);
 }
 
 bool TaskSupply::HasBacklog(const std::string& queue) const {

@@ -36,8 +36,8 @@ class TaskSupply {
   std::vector<std::string> TakeReopened(absl::Time now);
   absl::Time next_reopening() const { return more_at_.empty() ? absl::InfiniteFuture() : more_at_.begin()->first; }
 
-  // A serialised command joins the entry that is being formed.
-  void NoteCommand(std::string_view command);
+  // A serialised command joins the entry that is being formed. Tasks with a shorter time limit don't count.
+  void NoteCommand(std::string_view command, int64_t shortest_run_us);
   // That entry's coming tasks. NoteAsked lowers the numbers, but keeps the queues.
   const TasksByQueue& forming() const { return forming_; }
   void OnProposed(LogIndex index);
@@ -52,6 +52,9 @@ class TaskSupply {
   // Whether they certainly leave none. One can't count on more than a task for each, because payloads can be large.
   bool HasNothingLeft(const std::string& queue) const;
   bool HasComing(const std::string& queue) const;
+  // Whether the lease can follow coming tasks. If an outage holds up their entry, it runs down meanwhile. That must not
+  // cost a task its only attempt, and a short outage must cost nothing.
+  bool MayHandOff(const storage::v1::LeaseCommand& lease, int64_t shortest_run_us) const;
   // Also counts the tasks that a pause or a limit holds back.
   bool HasBacklog(const std::string& queue) const;
   // Whether the ready tasks are only for other workers, because of suspects.
