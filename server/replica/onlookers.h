@@ -1,4 +1,4 @@
-// Tells whether clients may look at a node's own task state, which must then stay close to the leader's (rule 10). Pure.
+// Tells whether clients may look at a node's own task state, which must then stay current (rule 10). Pure.
 #ifndef FILA_SERVER_REPLICA_ONLOOKERS_H_
 #define FILA_SERVER_REPLICA_ONLOOKERS_H_
 
@@ -13,7 +13,7 @@ class Onlookers {
  public:
   // A WaitTask call begins with a linearizable read, and then watches the node's state for up to a minute.
   void OnRead(absl::Time now) { until_ = now + absl::Minutes(1); }
-  // Whoever writes through a node expects to see the change there, as the web page does.
+  // A client that writes through a node expects to see the change there, as the web page does.
   void OnWrite(absl::Time now) { until_ = std::max(until_, now + absl::Milliseconds(100)); }
   bool Present(absl::Time now) const { return now < until_; }
 

@@ -70,8 +70,8 @@ bool ReadEnqueue(std::string_view command, EnqueueView* view);
 // The same view of a command that protobuf has parsed.
 void ViewEnqueue(const storage::v1::EnqueueCommand& command, EnqueueView* view);
 
-// Reports how many tasks a storage::v1::Command brings to which queue, if any, apart from those with a delay or a shorter time limit. Covers enqueues and the
-// next tasks of an ack. Checks nothing, so the numbers are only good for a guess.
+// Reports how many tasks a storage::v1::Command brings to which queue, except those with a delay or a shorter time
+// limit. Covers enqueues and the next tasks of an ack. Checks nothing, so the numbers are only good for a guess.
 void CountTasksToHandOff(std::string_view command, int64_t shortest_limit_us,
                          absl::FunctionRef<void(std::string_view, uint64_t)> report);
 
