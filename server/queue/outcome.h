@@ -108,7 +108,6 @@ struct Hints {
   std::vector<TaskTime> times = {};  // for the metrics; without those of temporary queues
   int64_t catch_up_us = 0;           // the cluster time that the leader must move on to; 0: none
   bool clock_changed = false;        // the row of kind kClock
-  int64_t due_slack_us = 0;          // an entry only for the due rows can come this long after next_due_us
   // These are exact, and in order. With `leases_loaded`, they count from zero, as in the first hints of a task state.
   std::vector<LeaseChange> leases = {};
   bool leases_loaded = false;

@@ -54,7 +54,7 @@ void Replica::Impl::WatchLag() {
 void Replica::Impl::On(Applied& event) {
   applied_ = event.state;
   to_apply_.OnApplied(applied_.index, now_.monotonic);
-  next_due_us_ = event.hints.next_due_us + event.hints.due_slack_us;
+  next_due_us_ = event.hints.next_due_us;
   // Rule 17: the next entry's time finishes the catch-up.
   if (event.hints.catch_up_us != 0 && Leading()) {
     time_.CatchUp(event.hints.catch_up_us);

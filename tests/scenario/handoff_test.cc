@@ -58,20 +58,6 @@ TEST(Handoff, AnOutageCostsNeitherAnOnlyAttemptNorAShortRun) {
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, "attempts 5", 200)), "");
 }
 
-TEST(Handoff, ForgettingATaskWaitsASecondForAnotherEntry) {
-  constexpr char kStory[] = R"(
-    dequeue a at 3 wait 4000
-    enqueue b t1 at 3
-    a got t1 attempt 1
-    ack c t1 of a at 3
-    run 800
-    entries 2
-    run 200
-    entries 1
-  )";
-  EXPECT_EQ(PlayIdle(kStory, "window 300"), "");
-}
-
 TEST(Handoff, PollingAnIdleQueueCostsNoEntry) {
   EXPECT_EQ(PlayIdle(R"(
     dequeue a at 1 wait 1000 request r1

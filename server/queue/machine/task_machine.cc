@@ -4,17 +4,10 @@
 #include <utility>
 
 #include "common/invariant.h"
-#include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/hash.h"
 #include "server/queue/rules/first_release.h"
 
 namespace fila::queue {
-namespace {
-
-// Forgetting gets an entry of its own only after so long without any.
-constexpr int64_t kForgetAloneAfterUs = 1'000'000;
-
-}  // namespace
 
 TaskMachine::TaskMachine(Table* table, PlantedBug bug) : entry_{.bug = bug}, ledger_(table) {
   if (ledger_.Get(KindKey(RowKind::kMeta, &key_), &value_)) meta_ = DecodeMeta(value_);
@@ -226,18 +219,12 @@ void TaskMachine::NoteTime(const CachedQueue& queue, TaskPhase phase, int64_t si
 Hints TaskMachine::TakeHints() {
   Hints hints = std::exchange(hints_, {});
   hints.ready = ready_hints_.Take();
-  int64_t due_us = std::min({meta_.delay_due_us, meta_.expiry_due_us, meta_.group_due_us, sweeper_.NextUs()});
+  int64_t due_us =
+      std::min({meta_.delay_due_us, meta_.forget_due_us, meta_.expiry_due_us, meta_.group_due_us, sweeper_.NextUs()});
   if (leases_.deadlines().earliest_us() != kNever) {
     due_us = std::min(due_us, std::max(leases_.deadlines().earliest_us(), meta_.lease_floor_us));
   }
-  // Each ack makes a row due when its dedup window ends. Every batch begins by forgetting, so that can wait for other
-  // work, unless the last batch has left some over.
-  const int64_t last_us = meta_.applied.cluster_time_us;
-  const int64_t forget_us = meta_.forget_due_us;
-  const int64_t latest_us = forget_us <= last_us ? forget_us : std::max(forget_us, Later(last_us, kForgetAloneAfterUs));
-  const int64_t first_us = std::min(due_us, forget_us);
-  hints.next_due_us = first_us == kNever ? 0 : first_us;
-  hints.due_slack_us = std::min(due_us, latest_us) - first_us;
+  hints.next_due_us = due_us == kNever ? 0 : due_us;
   hints.catch_up_us = clock_.catch_up_us();
   return hints;
 }
