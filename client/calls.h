@@ -17,6 +17,7 @@ namespace fila::client {
   }
 
 FILA_CLIENT_CALL(EnqueueBatch, queue)
+FILA_CLIENT_CALL(Dequeue, queue)
 FILA_CLIENT_CALL(Ack, queue)
 FILA_CLIENT_CALL(CompleteAndEnqueue, queue)
 FILA_CLIENT_CALL(WaitTask, queue)

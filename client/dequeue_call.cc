@@ -36,7 +36,7 @@ class DeliveryWatch final : public grpc::ClientUnaryReactor {
   const std::function<void(grpc::Status)> done_;
 };
 
-void StartDequeue(Stubs& connection, grpc::ClientContext* context, const v1::DequeueRequest* request,
+void StartWatched(Stubs& connection, grpc::ClientContext* context, const v1::DequeueRequest* request,
                   v1::DequeueResponse* response, std::function<void(grpc::Status)> done) {
   auto* const watch = new DeliveryWatch(connection, std::move(done));
   connection.queue().async()->Dequeue(context, request, response, watch);
@@ -56,7 +56,7 @@ class DequeueCall : public std::enable_shared_from_this<DequeueCall> {
     const auto plan = CallPlan{.timeout = wait + core_.options.timeout,
                                .load = wait > absl::ZeroDuration() ? Load::kPoll : Load::kCall};
     auto first = Dequeue::Run(
-        core_, plan, StartDequeue, request_,
+        core_, plan, StartWatched, request_,
         [self = shared_from_this()](absl::StatusOr<v1::DequeueResponse> response, CallNotes) {
           self->OnAnswer(std::move(response));
         },
@@ -93,7 +93,7 @@ class DequeueCall : public std::enable_shared_from_this<DequeueCall> {
     request_.clear_wait();
     request_.clear_prefetch();
     request_.set_max_tasks(1);
-    Dequeue::Run(core_, {.timeout = GiveBackTimeout(core_)}, StartDequeue, request_,
+    Dequeue::Run(core_, {.timeout = GiveBackTimeout(core_)}, StartWatched, request_,
                  [self = shared_from_this(), failure](absl::StatusOr<v1::DequeueResponse> response, CallNotes) {
                    if (!response.ok()) return self->Finish(failure);
                    self->GiveBack(*response, failure);
