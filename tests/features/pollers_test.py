@@ -8,7 +8,7 @@ import sys
 
 sys.path.append(f"{sys.path[0]}/..")
 
-from harness import named, run
+from harness import Skipped, named, run
 from harness.cluster import Cluster
 
 
@@ -22,8 +22,15 @@ def kicks_of_pollers(pid):
     return kicks
 
 
+def grpc_has_pollers(pid):
+    """Newer versions of gRPC run callbacks on a pool of their own."""
+    return "libgrpc++.so.1.51" in pathlib.Path(f"/proc/{pid}/maps").read_text()
+
+
 def one_thread_serves_a_lone_caller():
     with Cluster((1,)) as node:
+        if not grpc_has_pollers(node.processes[1].pid):
+            raise Skipped("the gate is for gRPC 1.51")
         for _ in range(300):
             node.client.enqueue("mail", "hello")
         kicks = kicks_of_pollers(node.processes[1].pid)
