@@ -108,6 +108,7 @@ struct Hints {
   std::vector<TaskTime> times = {};  // for the metrics; without those of temporary queues
   int64_t catch_up_us = 0;           // the cluster time that the leader must move on to; 0: none
   bool clock_changed = false;        // the row of kind kClock
+  int64_t urgent_due_us = 0;         // like next_due_us, but without what is only to be forgotten; 0: there is none
   // These are exact, and in order. With `leases_loaded`, they count from zero, as in the first hints of a task state.
   std::vector<LeaseChange> leases = {};
   bool leases_loaded = false;

@@ -12,6 +12,17 @@ namespace {
 
 // So many entries are a batch already. A follower that catches up must not pause between its batches.
 constexpr LogIndex kEntriesGatheredMax = 64;
+constexpr int kRelaxedIntervalsToForget = 5;
+
+// Rule 18: when due rows need an entry of their own; 0: never. Each task makes a row due when its dedup window ends,
+// and any batch forgets it. So that waits until there has been no entry for `quiet`, unless a batch has left rows over.
+int64_t EntryNeededAtUs(const Applied& applied, absl::Duration quiet) {
+  const queue::Hints& hints = applied.hints;
+  const int64_t last_us = applied.state.cluster_time_us;
+  if (hints.next_due_us <= last_us) return hints.next_due_us;
+  const int64_t forget_us = std::max(hints.next_due_us, last_us + absl::ToInt64Microseconds(quiet));
+  return hints.urgent_due_us == 0 ? forget_us : std::min(forget_us, hints.urgent_due_us);
+}
 
 }  // namespace
 
@@ -54,7 +65,7 @@ void Replica::Impl::WatchLag() {
 void Replica::Impl::On(Applied& event) {
   applied_ = event.state;
   to_apply_.OnApplied(applied_.index, now_.monotonic);
-  next_due_us_ = event.hints.next_due_us;
+  next_due_us_ = EntryNeededAtUs(event, kRelaxedIntervalsToForget * options_.relaxed_interval);
   // Rule 17: the next entry's time finishes the catch-up.
   if (event.hints.catch_up_us != 0 && Leading()) {
     time_.CatchUp(event.hints.catch_up_us);

@@ -58,6 +58,26 @@ TEST(Handoff, AnOutageCostsNeitherAnOnlyAttemptNorAShortRun) {
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, "attempts 5", 200)), "");
 }
 
+TEST(Handoff, ForgettingATaskWaitsForAnotherEntryButADelayDoesNot) {
+  const std::string acked = R"(
+    dequeue a at 3 wait 4000
+    enqueue b t1 at 3
+    a got t1 attempt 1
+    ack c t1 of a at 3
+    c says ok
+  )";
+  constexpr char kWorld[] = "window 60 relaxed 40";
+  EXPECT_EQ(PlayIdle(acked + "run 120\n entries 2\n entries 1", kWorld), "");
+  EXPECT_EQ(PlayIdle(acked + "run 70\n enqueue d t1 at 3\n d is done first\n run 400\n entries 3", kWorld), "");
+  EXPECT_EQ(PlayIdle(acked + R"(
+    enqueue d t2 at 3 for 90
+    dequeue e at 3 wait 4000
+    e got t2 attempt 1 within 100
+  )",
+                     kWorld),
+            "");
+}
+
 TEST(Handoff, PollingAnIdleQueueCostsNoEntry) {
   EXPECT_EQ(PlayIdle(R"(
     dequeue a at 1 wait 1000 request r1

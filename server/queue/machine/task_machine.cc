@@ -219,11 +219,12 @@ void TaskMachine::NoteTime(const CachedQueue& queue, TaskPhase phase, int64_t si
 Hints TaskMachine::TakeHints() {
   Hints hints = std::exchange(hints_, {});
   hints.ready = ready_hints_.Take();
-  int64_t due_us =
-      std::min({meta_.delay_due_us, meta_.forget_due_us, meta_.expiry_due_us, meta_.group_due_us, sweeper_.NextUs()});
+  int64_t due_us = std::min({meta_.delay_due_us, meta_.expiry_due_us, meta_.group_due_us, sweeper_.NextUs()});
   if (leases_.deadlines().earliest_us() != kNever) {
     due_us = std::min(due_us, std::max(leases_.deadlines().earliest_us(), meta_.lease_floor_us));
   }
+  hints.urgent_due_us = due_us == kNever ? 0 : due_us;
+  due_us = std::min(due_us, meta_.forget_due_us);
   hints.next_due_us = due_us == kNever ? 0 : due_us;
   hints.catch_up_us = clock_.catch_up_us();
   return hints;

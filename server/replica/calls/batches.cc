@@ -91,7 +91,7 @@ void ClientCalls::Await(const LogPosition& entry, std::vector<CallNumber> calls)
 void ClientCalls::OnApplied(Applied& event) {
   requests_.OnApplied(event.state.index, event.hints);
   supply_.OnApplied(event.state.index);
-  next_due_us_ = event.hints.next_due_us;
+  urgent_due_us_ = event.hints.urgent_due_us;
   if (protocol_.standing().serves()) {
     for (const queue::ReadyCount& hint : event.hints.ready) {
       const bool held_back = hint.next_us != 0;

@@ -250,7 +250,7 @@ class ClientCalls {
   std::map<LogIndex, Proposal> proposals_;
   Gathering gathering_{options_.gather_interval};
   TaskSupply supply_;
-  int64_t next_due_us_ = 0;             // as in queue::Hints
+  int64_t urgent_due_us_ = 0;           // as in queue::Hints
   std::set<std::string> check_queues_;  // queues whose parked dequeues may now get tasks
   std::set<CallNumber> overdue_;        // parked past their wait, because supply_ may be stale
   uint64_t last_release_ = 0;

@@ -45,7 +45,7 @@ bool ClientCalls::SkipsParking(Call& call) {
   // A worker often asks right behind its ack, which makes room in a group or under a limit. No hint shows that yet.
   if (supply_.HasBacklog(queue) && !(admitted_.empty() && in_section_.empty() && proposals_.empty())) return true;
   // Nor does one show a task whose delay or lease has just ended, and this caller does not wait for the next.
-  const bool due = next_due_us_ != 0 && protocol_.AtClusterTime(next_due_us_) <= now_.monotonic;
+  const bool due = urgent_due_us_ != 0 && protocol_.AtClusterTime(urgent_due_us_) <= now_.monotonic;
   return due && call.wait_until <= now_.monotonic;
 }
 

@@ -5,7 +5,7 @@
 //
 // Classic mode: every node whose clients write asks for the section, brings its batch, and leaves once that is
 // committed. The leader asks on behalf of its own clients, leases and releases, and all that nodes in cached mode
-// forward. The leases that hand a batch's new tasks to waiting workers are part of that batch, whoever brings it.
+// forward. The leases that hand a batch's new tasks to waiting workers are part of that batch, even a follower's.
 #include <algorithm>
 #include <utility>
 
