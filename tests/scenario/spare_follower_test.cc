@@ -52,6 +52,13 @@ std::string UnderLightLoad(const std::string& story, const std::string& world = 
   )" + story);
 }
 
+// The same, once the leader has learnt how long its followers take.
+std::string AfterManyTasks(const std::string& story) {
+  std::string before;
+  for (int i = 0; i < 10; ++i) absl::SubstituteAndAppend(&before, "run 100\n enqueue w$0 u$0 at 3\n", i);
+  return UnderLightLoad(before + "run 10\n" + story);
+}
+
 TEST(SpareFollower, WaitsLongerUnderLightLoad) {
   EXPECT_EQ(UnderLightLoad(R"(
     enqueue b t2 at 3
@@ -77,7 +84,7 @@ TEST(SpareFollower, DoesNotWaitLongerForLargeTasksOrSlowDisks) {
 
 TEST(SpareFollower, StepsInAtOnceUnderLightLoadToo) {
   for (const std::string fault : {"stall 1 400", "stall 2 400", "cut 1 3", "cut 2 3"}) {
-    EXPECT_EQ(UnderLightLoad(fault + "\n enqueue b t2 at 3\n b is done within 2"), "") << fault;
+    EXPECT_EQ(AfterManyTasks(fault + "\n enqueue b t2 at 3\n b is done within 2"), "") << fault;
   }
 }
 
@@ -110,10 +117,18 @@ TEST(SpareFollower, ShowsWhatWasWrittenThroughIt) {
 }
 
 TEST(SpareFollower, DoesNotHoldUpAHandover) {
-  for (const std::string node : {"1", "2"}) {
-    EXPECT_EQ(UnderLightLoad("enqueue b t2 at 3\n b is done\n transfer e to " + node + " at 3\n e is done within 8"),
-              "");
-  }
+  // One slow sync makes node 1 the spare for a while.
+  EXPECT_EQ(AfterManyTasks(R"(
+    run 100
+    stall 1 3
+    enqueue b t2 at 3
+    run 10
+    enqueue c t3 at 3
+    c is on 2 disks
+    transfer e to 1 at 3
+    e is done within 8
+  )"),
+            "");
 }
 
 }  // namespace
