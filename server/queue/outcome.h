@@ -42,10 +42,12 @@ struct ReadyCount {
   std::map<std::string, Allowed> limited = {};  // the workers that can't get all of them
   uint64_t task_bytes = 0;                      // the average size of the queue's tasks
   uint64_t backlog = 0;                         // `ready`, and those that a pause or a limit holds back
+  bool exists = false;
   // From the queue's settings; 0: not set.
   uint32_t max_attempts = 0;
   int64_t lease_us = 0;
   int64_t time_limit_us = 0;
+  int64_t ttl_us = 0;
 };
 
 // A dequeue has so many more live leases, or fewer.

@@ -11,7 +11,7 @@ namespace fila::fuzz {
 namespace {
 
 void CheckCommand(std::string_view bytes) {
-  queue::CountTasksToHandOff(bytes, 1000, [](auto, uint64_t tasks) { FILA_INVARIANT(tasks > 0, "only tasks count"); });
+  queue::FindNewTasks(bytes, [](auto, const auto& tasks) { FILA_INVARIANT(tasks.count > 0, "only tasks count"); });
   queue::EnqueueView view;
   const bool read = queue::ReadEnqueue(bytes, &view);
   storage::v1::Command command;

@@ -8,11 +8,12 @@
 namespace fila::sim {
 namespace {
 
-// Begins with a leader that has found the queue empty.
+// Begins with a leader that has found nothing ready in the queue.
 std::string PlayIdle(const std::string& story, const std::string& world = "") {
   return Play("nodes 3 " + world + R"(
     start 1 2 3
     leader 3
+    enqueue later t0 at 3 for 60000
     dequeue first at 3
     first got nothing
     entries any
@@ -40,7 +41,6 @@ TEST(Handoff, ATaskCostsTwoEntriesWhereverItsCallersAre) {
 
 TEST(Handoff, AnOutageCostsNeitherAnOnlyAttemptNorAShortRun) {
   constexpr char kStory[] = R"(
-    enqueue later t0 at 3 for 60000
     dequeue a at 3 wait 4000 lease $1
     run 50
     limit g $0 at 3
@@ -56,6 +56,46 @@ TEST(Handoff, AnOutageCostsNeitherAnOnlyAttemptNorAShortRun) {
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, "attempts 1", 400)), "");
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, "time 200", 400)), "");
   EXPECT_EQ(PlayIdle(absl::Substitute(kStory, "attempts 5", 200)), "");
+}
+
+TEST(Handoff, AnOutageStartsNoTaskAfterItsTtl) {
+  constexpr char kStory[] = R"(
+    limit g ttl $0 at 3
+    dequeue a at 3 wait 2000 lease 1000
+    run 50
+    stall 1 500
+    stall 2 500
+    enqueue b t1 at 3 ttl $1
+    a got $2
+  )";
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 400, 0, "nothing")), "");
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 0, 400, "nothing")), "");
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, 0, 1000, "t1 attempt 1")), "");
+}
+
+TEST(Handoff, ATaskWithAShortLimitIsNotTakenInPlaceOfAnother) {
+  constexpr char kStory[] = R"(
+    dequeue a at 3 wait 4000 lease 1000
+    run 5
+    enqueue b t1 at 3 $0
+    enqueue c t2 at 3
+    a got t1 attempt 1
+    entries $1
+  )";
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, "time 200", 2)), "");
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, "time 300 ttl 999", 2)), "");
+  EXPECT_EQ(PlayIdle(absl::Substitute(kStory, "time 300 ttl 1000", 1)), "");
+}
+
+TEST(Handoff, ATaskThatCreatesItsQueueIsLeasedOnceTheSettingsAreKnown) {
+  EXPECT_EQ(PlayThree(R"(
+    dequeue a at 3 wait 4000
+    entries any
+    enqueue b t1 at 3
+    a got t1 attempt 1
+    entries 2
+  )"),
+            "");
 }
 
 TEST(Handoff, ForgettingATaskWaitsForAnotherEntryButADelayDoesNot) {

@@ -368,6 +368,8 @@ class Stage {
       if (words[i] == "priority") wish.priority = static_cast<uint32_t>(std::stoul(words[i + 1]));
       if (words[i] == "most") wish.max_tasks = static_cast<uint32_t>(std::stoul(words[i + 1]));
       if (words[i] == "key") key = words[i + 1];
+      if (words[i] == "ttl") wish.ttl = Milliseconds(words[i + 1]);
+      if (words[i] == "time") wish.time_limit = Milliseconds(words[i + 1]);
       if (words[i] == "for") wish.delay = Milliseconds(words[i + 1]);
     }
     if (words[0] == "enqueue") {
@@ -398,6 +400,7 @@ class Stage {
       storage::v1::ConfigureQueueCommand* configure = wish.command.mutable_configure_queue();
       configure->set_queue("default");
       if (words[2] == "time") configure->mutable_settings()->set_time_limit_us(Milliseconds(words[3]));
+      if (words[2] == "ttl") configure->mutable_settings()->set_default_ttl_us(Milliseconds(words[3]));
       if (words[2] == "attempts") configure->mutable_settings()->set_max_attempts(std::stoi(words[3]));
     } else if (words[0] == "skip") {
       wish.kind = CallKind::kOperate;

@@ -56,6 +56,7 @@
 //     [kib 8] [into q]             of 8 KiB, or for queue q
 //     [group x] [key k]            in group x, or with the replace key k
 //     [for 500] [priority 5]       with a delay, or a priority
+//     [ttl 200] [time 200]         with a ttl, or a time limit
 //   enqueue a t1,t2 at 1           several tasks in one call
 //   dequeue b at 2 [wait 500] [lease 300] [request r]  call `b` takes a task; with the same r, it gets the same
 //     [most 8]                     it asks for up to 8 tasks
@@ -65,7 +66,7 @@
 //   snooze c t1 of b for 300 at 3  a nack that snoozes the task and its whole group
 //   rate g 10 at 3                 call `g` lets the queue deliver ten tasks per second
 //   rate g 10 group x at 3         the same for group x
-//   limit g attempts 1 at 3        call `g` gives each task one attempt; or: time 200
+//   limit g attempts 1 at 3        call `g` gives each task one attempt; or: time 200, ttl 200
 //   pause g group x at 3           or: resume
 //   skip k 60000 at 1              call `k` lets cluster time catch up by a minute; later ones are copies of it
 //   read d at 2

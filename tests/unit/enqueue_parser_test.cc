@@ -25,8 +25,11 @@ Command FullEnqueue() {
 
 std::string Undelayed(const Command& command) {
   std::string text;
-  CountTasksToHandOff(command.SerializeAsString(), 1000,
-                      [&](std::string_view queue, uint64_t tasks) { text.append(queue) += std::to_string(tasks); });
+  FindNewTasks(command.SerializeAsString(), [&](std::string_view queue, const NewTasks& tasks) {
+    text.append(queue) += std::to_string(tasks.count);
+    EXPECT_EQ(tasks.time_limit_us, 999);
+    EXPECT_EQ(tasks.ttl_us, 4000);
+  });
   return text;
 }
 
@@ -37,15 +40,16 @@ TEST(EnqueueParser, UndelayedTasksAreCountedInEachCommandThatBringsThem) {
     storage::v1::TaskToAdd* limited = command.mutable_enqueue()->add_tasks();
     limited->set_priority(1);
     limited->set_time_limit_us(limit_us);
+    limited->set_ttl_us(5000 - limit_us);
   }
-  EXPECT_EQ(Undelayed(command), "q3");
+  EXPECT_EQ(Undelayed(command), "q4");
   const storage::v1::EnqueueCommand part = command.enqueue();
   for (int i = 0; i < 2; ++i) *command.mutable_enqueue_several()->add_parts() = part;
-  EXPECT_EQ(Undelayed(command), "q3q3");
+  EXPECT_EQ(Undelayed(command), "q4q4");
   command.mutable_complete()->mutable_ack()->add_leases();
   EXPECT_EQ(Undelayed(command), "");
   *command.mutable_complete()->add_follow_ups() = part;
-  EXPECT_EQ(Undelayed(command), "q3");
+  EXPECT_EQ(Undelayed(command), "q4");
 }
 
 TEST(EnqueueParser, EveryFieldIsReadAsProtobufReadsIt) {

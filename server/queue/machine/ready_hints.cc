@@ -20,9 +20,11 @@ void ReadyHints::Note(const CachedQueue& queue) {
   ReadyCount& hint = by_queue_[queue.name];
   hint = {.queue = queue.name,
           .backlog = queue.row.ready,
+          .exists = true,
           .max_attempts = queue.settings.max_attempts(),
           .lease_us = queue.settings.lease_duration_us(),
-          .time_limit_us = queue.settings.time_limit_us()};
+          .time_limit_us = queue.settings.time_limit_us(),
+          .ttl_us = queue.settings.default_ttl_us()};
   if (entry_.disk_low() && HasOutgrownDisk(queue.row)) {
     hint.next_us = entry_.now_us + kRoomLookUs;
     return;

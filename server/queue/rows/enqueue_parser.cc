@@ -160,20 +160,21 @@ void ReadLeadingBytes(std::string_view in, const OnField& field) {
   }
 }
 
-bool HasDelayOrShorterLimit(std::string_view task, int64_t limit_us) {
+NewTasks ReadNewTask(std::string_view in) {
   using storage::v1::TaskToAdd;
-  for (WireReader reader(task); !reader.done();) {
+  NewTasks task{.count = 1};
+  for (WireReader reader(in); !reader.done();) {
     const uint64_t tag = reader.Varint();
-    if (tag == Tag(TaskToAdd::kDelayUsFieldNumber, kVarint)) return true;
-    if (tag == Tag(TaskToAdd::kTimeLimitUsFieldNumber, kVarint))
-      return static_cast<int64_t>(reader.Varint()) < limit_us;
     if ((tag & 7) == kBytes) {
       reader.Bytes();
-    } else {
-      reader.Varint();
+      continue;
     }
+    const auto value = static_cast<int64_t>(reader.Varint());
+    if (tag == Tag(TaskToAdd::kDelayUsFieldNumber, kVarint)) return {};
+    if (tag == Tag(TaskToAdd::kTimeLimitUsFieldNumber, kVarint)) task.time_limit_us = value;
+    if (tag == Tag(TaskToAdd::kTtlUsFieldNumber, kVarint)) task.ttl_us = value;
   }
-  return false;
+  return task;
 }
 
 // Resets every field, but keeps the memory of the lists.
@@ -267,17 +268,22 @@ void ViewEnqueue(const storage::v1::EnqueueCommand& command, EnqueueView* view) 
   }
 }
 
-void CountTasksToHandOff(std::string_view command, int64_t shortest_limit_us,
-                         absl::FunctionRef<void(std::string_view, uint64_t)> report) {
+void NewTasks::Add(const NewTasks& more) {
+  count += more.count;
+  time_limit_us = std::min(time_limit_us, more.time_limit_us);
+  ttl_us = std::min(ttl_us, more.ttl_us);
+}
+
+void FindNewTasks(std::string_view command, absl::FunctionRef<void(std::string_view, const NewTasks&)> report) {
   namespace v1 = storage::v1;
   const auto count = [&](std::string_view enqueue) {
     std::string_view queue;
-    uint64_t tasks = 0;
+    NewTasks tasks;
     ReadLeadingBytes(enqueue, [&](uint64_t field, std::string_view bytes) {
       if (field == v1::EnqueueCommand::kQueueFieldNumber) queue = bytes;
-      if (field == v1::EnqueueCommand::kTasksFieldNumber && !HasDelayOrShorterLimit(bytes, shortest_limit_us)) ++tasks;
+      if (field == v1::EnqueueCommand::kTasksFieldNumber) tasks.Add(ReadNewTask(bytes));
     });
-    if (tasks > 0) report(queue, tasks);
+    if (tasks.count > 0) report(queue, tasks);
   };
   const auto count_each = [&count](std::string_view body, uint64_t of_field) {
     ReadLeadingBytes(body, [&](uint64_t field, std::string_view bytes) {

@@ -70,10 +70,19 @@ bool ReadEnqueue(std::string_view command, EnqueueView* view);
 // The same view of a command that protobuf has parsed.
 void ViewEnqueue(const storage::v1::EnqueueCommand& command, EnqueueView* view);
 
-// Reports how many tasks a storage::v1::Command brings to which queue, except those with a delay or a shorter time
-// limit. Covers enqueues and the next tasks of an ack. Checks nothing, so the numbers are only good for a guess.
-void CountTasksToHandOff(std::string_view command, int64_t shortest_limit_us,
-                         absl::FunctionRef<void(std::string_view, uint64_t)> report);
+// Tasks without a delay, for one queue.
+struct NewTasks {
+  uint64_t count = 0;
+  // The shortest that a task asks for.
+  int64_t time_limit_us = INT64_MAX;
+  int64_t ttl_us = INT64_MAX;
+
+  void Add(const NewTasks& more);
+};
+
+// Reports what a storage::v1::Command brings to which queue. Covers enqueues and the next tasks of an ack. Checks
+// nothing, so the numbers are only good for a guess.
+void FindNewTasks(std::string_view command, absl::FunctionRef<void(std::string_view, const NewTasks&)> report);
 
 }  // namespace fila::queue
 

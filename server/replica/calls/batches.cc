@@ -64,7 +64,7 @@ LogIndex ClientCalls::FormBatchesOf(std::deque<CallNumber>* admitted) {
       admitted->pop_front();
       if (call == nullptr || (admitted == &admitted_ && Hold(*call, &weight))) continue;
       AppendCommand(call->command, &batch);
-      supply_.NoteCommand(call->command, options_.limits.handoff_run_us);
+      supply_.NoteCommand(call->command);
       calls_.Move(call, Call::State::kProposed);
       call->may_be_logged = true;
       numbers.push_back(number);

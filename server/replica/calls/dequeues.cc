@@ -53,7 +53,7 @@ bool ClientCalls::SkipsParking(Call& call) {
 // applies under all rules of the queue. One that finds nothing is parked again, at the place that its number gives it.
 void ClientCalls::HandOff(std::deque<CallNumber>* admitted) {
   for (const auto& [queue, tasks] : supply_.forming()) {
-    for (Call* next = calls_.OldestParked(queue); next != nullptr && tasks > 0;
+    for (Call* next = calls_.OldestParked(queue); next != nullptr && tasks.count > 0;
          next = calls_.OldestParked(queue, next->number + 1)) {
       if (!supply_.MayHandOff(next->dequeue()->lease, options_.limits.handoff_run_us)) break;  // none overtakes it
       if (!supply_.IsHeldBack(next->dequeue()->lease)) ProposeLease(*next, admitted);

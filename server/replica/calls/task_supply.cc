@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "server/queue/rows/enqueue_parser.h"
-
 namespace fila::replica {
 namespace {
 
@@ -38,13 +36,14 @@ std::vector<std::string> TaskSupply::TakeReopened(absl::Time now) {
   return queues;
 }
 
-void TaskSupply::NoteCommand(std::string_view command, int64_t shortest_run_us) {
-  queue::CountTasksToHandOff(command, shortest_run_us, [this](std::string_view queue, uint64_t tasks) {
+void TaskSupply::NoteCommand(std::string_view command) {
+  queue::FindNewTasks(command, [this](std::string_view queue, const queue::NewTasks& tasks) {
     auto coming = forming_.find(queue);
-    if (coming == forming_.end()) coming = forming_.emplace(queue, 0).first;
+    if (coming == forming_.end()) coming = forming_.emplace(queue, queue::NewTasks()).first;
+    coming->second.Add(tasks);
     // What holds older tasks back will probably hold these too. They may be of another group, so one lease tries.
     const queue::ReadyCount* hint = HintOf(queue);
-    coming->second = hint != nullptr && hint->backlog > hint->ready ? 1 : coming->second + tasks;
+    if (hint != nullptr && hint->backlog > hint->ready) coming->second.count = 1;
   });
 }
 
@@ -66,8 +65,8 @@ void TaskSupply::NoteAsked(const DequeueCall& dequeue) {
   const auto take_from = [&](TasksByQueue& entry) {
     const auto coming = entry.find(dequeue.lease.queue());
     if (coming == entry.end()) return;
-    const uint64_t taken = std::min(wanted, coming->second);
-    coming->second -= taken;
+    const uint64_t taken = std::min(wanted, coming->second.count);
+    coming->second.count -= taken;
     wanted -= taken;
   };
   for (auto& [index, entry] : proposed_) take_from(entry);
@@ -92,19 +91,24 @@ bool TaskSupply::HasNothingLeft(const std::string& queue) const {
   return hint != nullptr && hint->ready <= AskedOf(queue).calls;
 }
 
-bool TaskSupply::HasComing(const std::string& queue) const {
-  const auto has_some = [&queue](const TasksByQueue& entry) {
-    const auto coming = entry.find(queue);
-    return coming != entry.end() && coming->second > 0;
+queue::NewTasks TaskSupply::ComingTo(const std::string& queue) const {
+  queue::NewTasks all;
+  const auto add = [&](const TasksByQueue& entry) {
+    if (const auto coming = entry.find(queue); coming != entry.end()) all.Add(coming->second);
   };
-  return has_some(forming_) || std::ranges::any_of(proposed_, [&](const auto& one) { return has_some(one.second); });
+  for (const auto& [index, entry] : proposed_) add(entry);
+  add(forming_);
+  return all;
 }
 
 bool TaskSupply::MayHandOff(const storage::v1::LeaseCommand& lease, int64_t shortest_run_us) const {
   const queue::ReadyCount* hint = HintOf(lease.queue());
-  if (hint == nullptr || hint->max_attempts == 1) return false;
+  if (hint == nullptr || !hint->exists || hint->max_attempts == 1) return false;
   const int64_t lease_us = lease.default_duration() && hint->lease_us > 0 ? hint->lease_us : lease.lease_duration_us();
-  return lease_us >= shortest_run_us && (hint->time_limit_us == 0 || hint->time_limit_us >= shortest_run_us);
+  queue::NewTasks tasks = ComingTo(lease.queue());  // the lease may get any of them
+  if (hint->time_limit_us > 0) tasks.Add({.time_limit_us = hint->time_limit_us});
+  if (hint->ttl_us > 0) tasks.Add({.ttl_us = hint->ttl_us});
+  return std::min(lease_us, tasks.time_limit_us) >= shortest_run_us && tasks.ttl_us >= lease_us;
 }
 
 bool TaskSupply::HasBacklog(const std::string& queue) const {

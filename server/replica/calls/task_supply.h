@@ -18,6 +18,7 @@
 
 #include "absl/time/time.h"
 #include "server/queue/outcome.h"
+#include "server/queue/rows/enqueue_parser.h"
 #include "server/replica/calls/call_table.h"
 
 namespace fila::replica {
@@ -25,7 +26,7 @@ namespace fila::replica {
 // Not thread-safe.
 class TaskSupply {
  public:
-  using TasksByQueue = std::map<std::string, uint64_t, std::less<>>;
+  using TasksByQueue = std::map<std::string, queue::NewTasks, std::less<>>;
 
   // `more_at`: when the queue's rate lets it deliver again.
   void NoteReady(const queue::ReadyCount& hint, absl::Time more_at);
@@ -36,8 +37,8 @@ class TaskSupply {
   std::vector<std::string> TakeReopened(absl::Time now);
   absl::Time next_reopening() const { return more_at_.empty() ? absl::InfiniteFuture() : more_at_.begin()->first; }
 
-  // A serialised command joins the entry that is being formed. Tasks with a shorter time limit don't count.
-  void NoteCommand(std::string_view command, int64_t shortest_run_us);
+  // A serialised command joins the entry that is being formed.
+  void NoteCommand(std::string_view command);
   // That entry's coming tasks. NoteAsked lowers the numbers, but keeps the queues.
   const TasksByQueue& forming() const { return forming_; }
   void OnProposed(LogIndex index);
@@ -51,9 +52,9 @@ class TaskSupply {
   bool MayHaveReady(const std::string& queue) const;
   // Whether they certainly leave none. One can't count on more than a task for each, because payloads can be large.
   bool HasNothingLeft(const std::string& queue) const;
-  bool HasComing(const std::string& queue) const;
+  bool HasComing(const std::string& queue) const { return ComingTo(queue).count > 0; }
   // Whether the lease can follow coming tasks. If an outage holds up their entry, it runs down meanwhile. That must not
-  // cost a task its only attempt, and a short outage must cost nothing.
+  // cost a task its only attempt or start it after its ttl, and a short outage must cost nothing.
   bool MayHandOff(const storage::v1::LeaseCommand& lease, int64_t shortest_run_us) const;
   // Also counts the tasks that a pause or a limit holds back.
   bool HasBacklog(const std::string& queue) const;
@@ -74,6 +75,7 @@ class TaskSupply {
 
   // Null if unknown.
   const queue::ReadyCount* HintOf(std::string_view queue) const;
+  queue::NewTasks ComingTo(const std::string& queue) const;
   Asked AskedOf(const std::string& queue) const;
 
   std::map<std::string, Known, std::less<>> ready_;
