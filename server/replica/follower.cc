@@ -84,6 +84,7 @@ void Replica::Impl::OnPrepare(NodeId from, peer::v1::Prepare& prepare) {
     time_.Observe(prepare.entries(prepare.entries_size() - 1).cluster_time_us());
   }
   if (epoch != accepted_) return AskForSyncSoon();
+  OnCommitIndex(epoch, prepare.commit());  // first, so that it reaches the journal with the new entries
   ExtendBy(from, epoch, prepare.mutable_entries());
   OnCommitIndex(epoch, prepare.commit());
 }

@@ -319,6 +319,13 @@ TEST(DisagreeingDisks, AMajorityThatServesGoesOn) {
   ExpectOutcomes(&DiskStory::MinorityGetsDisksFromStaging, {"idle", "gone on"});
 }
 
+// In these, the only commit index that sets a follower apart from staging comes with its last entry.
+TEST(DisagreeingDisks, AFollowerKeepsTheCommitIndexOfItsLastPrepare) {
+  for (const uint64_t seed : {726, 2383, 4547}) {
+    EXPECT_EQ(DiskStory(seed, PlantedBug::kNone).MinorityGetsDisksFromStaging(), "gone on");
+  }
+}
+
 TEST(DisagreeingDisks, AnIdleLeaderShowsItsRivalToAllVoters) {
   ExpectOutcomes(&DiskStory::OnlySomeVotersAreAccused, {"gave up a side"});
 }
