@@ -282,6 +282,7 @@ absl::Time Replica::Impl::PrepareDueAt(NodeId id) const {
   const Peer& spare = peers_.at(id);
   const absl::Time gathered = spare.timer.last_sent_at() + options_.gather_interval;
   if (quick + 1 < Quorum() || handover_ || spare.onlookers.Present(now_.monotonic)) return gathered;
+  if (log_.last_index() - commit_ >= options_.limits.batches_in_flight) return gathered;  // no light load
   uint64_t bytes = 0;
   for (LogIndex index = spare.next; index <= log_.last_index(); ++index) {
     if (!log_.HasBody(index)) return gathered;

@@ -82,6 +82,13 @@ TEST(SpareFollower, DoesNotWaitLongerForLargeTasksOrSlowDisks) {
             "");
 }
 
+TEST(SpareFollower, DoesNotWaitLongerOnceFourBatchesAreUncommitted) {
+  // One slow sync makes node 1 the spare. A commit takes just over 3 ms.
+  std::string story = "run 100\n stall 1 15\n enqueue b t2 at 3\n run 20\n";
+  for (int i = 1; i <= 8; ++i) absl::SubstituteAndAppend(&story, "rate g$0 $0 at 3\n run 1\n", i);
+  EXPECT_EQ(UnderLightLoad(story + "message prepare 3->1 within 1", "delay 1 sync 1"), "");
+}
+
 TEST(SpareFollower, StepsInAtOnceUnderLightLoadToo) {
   for (const std::string fault : {"stall 1 400", "stall 2 400", "cut 1 3", "cut 2 3"}) {
     EXPECT_EQ(AfterManyTasks(fault + "\n enqueue b t2 at 3\n b is done within 2"), "") << fault;
