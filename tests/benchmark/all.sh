@@ -25,7 +25,8 @@ on_cluster() (
 
 fila_build_for_tests release filad fila bench_floor >&2 || exit 1
 measure $here/ratios.py --rounds 3 --seconds 3 --stored 3000000 --listed 1000000 --chart docs/pictures/compare.svg
-measure $here/compare/run --no-build --rounds 3 --systems fila,rabbitmq,nats,river --loads light-100,connections-64
+measure $here/compare/run --no-build --rounds 3 --seconds 8 --systems fila,rabbitmq,nats,river \
+  --loads light-100,connections-64
 measure $here/service.py --chart docs/pictures/service.svg
 measure $here/history.py
 measure on_cluster $here/group_rate.py --concurrency 1 --beside nothing ungrouped --handler-ms 0 10 --prefetch default
