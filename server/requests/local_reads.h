@@ -35,6 +35,8 @@ struct QueueStats {
   uint64_t demand = 0;  // for autoscalers
   uint64_t kept = 0;    // ended tasks in its history
   uint64_t kept_bytes = 0;
+  std::optional<uint64_t> retrying = {};  // empty until an upgrade has counted them
+  uint64_t retrying_delayed = 0;
 };
 
 struct QueueStatsPage {
@@ -53,6 +55,8 @@ class LocalReads {
 
   virtual absl::StatusOr<QueueStatsPage> GetQueue(const std::string& queue) = 0;
   virtual absl::StatusOr<QueueStatsPage> ListQueues(const std::string& from, uint32_t queues_max) = 0;
+  // The same, much faster: only the names and the numbers of tasks.
+  virtual absl::StatusOr<QueueStatsPage> ListQueueCounts(const std::string& from, uint32_t queues_max) = 0;
   // Returns one task, or none if the queue does not have it.
   virtual absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string& queue, const std::string& task_id) = 0;
   // Returns schedules by name, starting at `from`.
