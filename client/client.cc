@@ -231,6 +231,18 @@ absl::StatusOr<v1::ListCausesResponse> Client::ListCauses(v1::ListCausesRequest 
   return Make(*core_, Effect::kRead, StartListCauses, std::move(request));
 }
 
+absl::StatusOr<v1::ListFailuresResponse> Client::ListFailures(v1::ListFailuresRequest request) {
+  return Make(*core_, Effect::kRead, StartListFailures, std::move(request));
+}
+
+absl::StatusOr<v1::FindTaskResponse> Client::FindTask(v1::FindTaskRequest request) {
+  return Make(*core_, Effect::kRead, StartFindTask, std::move(request));
+}
+
+absl::StatusOr<v1::GetHealthResponse> Client::GetHealth(v1::GetHealthRequest request) {
+  return Make(*core_, Effect::kRead, StartGetHealth, std::move(request));
+}
+
 absl::StatusOr<v1::ListGroupsResponse> Client::ListGroups(v1::ListGroupsRequest request) {
   return Make(*core_, Effect::kRead, StartListGroups, std::move(request));
 }

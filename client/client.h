@@ -172,6 +172,9 @@ class Client {
   absl::StatusOr<v1::GetTaskStatusResponse> GetTaskStatus(v1::GetTaskStatusRequest request);
   absl::StatusOr<v1::ListTasksResponse> ListTasks(v1::ListTasksRequest request);
   absl::StatusOr<v1::ListCausesResponse> ListCauses(v1::ListCausesRequest request);
+  absl::StatusOr<v1::ListFailuresResponse> ListFailures(v1::ListFailuresRequest request);
+  absl::StatusOr<v1::FindTaskResponse> FindTask(v1::FindTaskRequest request);
+  absl::StatusOr<v1::GetHealthResponse> GetHealth(v1::GetHealthRequest request);
   absl::StatusOr<v1::ListGroupsResponse> ListGroups(v1::ListGroupsRequest request);
   absl::StatusOr<v1::UpdateGroupResponse> UpdateGroup(v1::UpdateGroupRequest request);
   absl::StatusOr<v1::CancelTasksResponse> CancelTasks(v1::CancelTasksRequest request);

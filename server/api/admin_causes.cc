@@ -1,24 +1,17 @@
-// AdminService.ListCauses. The rule for causes is no part of the replicated state, so the call counts the dead letters,
+// AdminService.ListCauses. The rule for causes is no part of the replicated state, so the call counts the tasks,
 // a page at a time.
 #include <algorithm>
-#include <map>
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include "common/proto_time.h"
+#include "server/api/cause_tally.h"
 #include "server/api/entry.h"
 #include "server/api/read_call.h"
 #include "server/requests/admin_validation.h"
-#include "server/requests/replies.h"
 
 namespace fila::api {
 namespace {
-
-constexpr uint32_t kCountedTasksDefault = 100'000;
-// Bounds the memory of a call if no two reasons are alike. Further causes are not listed.
-constexpr size_t kCountedCausesMax = 5000;
 
 class CauseCount {
  public:
@@ -27,7 +20,7 @@ class CauseCount {
       : backend_(backend),
         query_(std::move(query)),
         tasks_max_(request.max_tasks() == 0 ? kCountedTasksDefault : request.max_tasks()),
-        causes_max_(request.max_causes() == 0 ? kPageSizeDefault : request.max_causes()),
+        causes_max_(request.max_causes()),
         response_(response) {}
 
   bool has_more() const { return query_.from() != 0 && response_->tasks() < tasks_max_; }
@@ -53,44 +46,21 @@ class CauseCount {
   }
 
  private:
-  struct Counted {
-    uint64_t tasks = 0;
-    int64_t first_us = 0;
-    int64_t last_us = 0;
-    std::string pattern;
-    std::string task_id;
-    std::string reason;
-  };
-
   void Count(const storage::v1::TaskDetails& task) {
-    const auto& last = task.attempts().empty() ? storage::v1::AttemptDetails::default_instance() : task.attempts(0);
-    if (last.ended_us() > until_us_) return;  // it could be behind the pages that were read, so all such are left out
-    response_->set_tasks(response_->tasks() + 1);
-    if (causes_.size() == kCountedCausesMax && !causes_.contains(task.cause().kind())) return;
-    Counted& cause = causes_[task.cause().kind()];
-    if (cause.tasks++ == 0 || last.ended_us() < cause.first_us) cause.first_us = last.ended_us();
-    if (last.ended_us() < cause.last_us) return;
-    cause.last_us = last.ended_us();
-    cause.task_id = task.task_id();
-    cause.reason = ReasonOf(last);
-    cause.pattern = task.cause().pattern().empty() ? cause.reason : task.cause().pattern();
+    // A newer dead letter could be behind the pages that were read, so all such are left out.
+    if (!task.retrying() && task.failing_since_us() > until_us_) return;
+    tally_.Add(0, task);
+    response_->set_tasks(tally_.total().tasks());
   }
 
   void Finish() {
-    std::vector<std::pair<uint64_t, Counted>> sorted(causes_.begin(), causes_.end());
-    std::ranges::stable_sort(sorted, std::greater<>(), [](const auto& cause) { return cause.second.tasks; });
-    sorted.resize(std::min<size_t>(sorted.size(), causes_max_));
     response_->set_incomplete(query_.from() != 0);
-    for (const auto& [kind, counted] : sorted) {
+    for (const CountedCause* counted : tally_.Largest(causes_max_)) {
       v1::Cause* cause = response_->add_causes();
-      cause->set_id(CauseId(kind, {counted.last_us, ConditionsOf(query_), query_.from(), query_.now_us()}));
-      cause->set_kind(CauseId(kind));
-      cause->set_pattern(counted.pattern);
-      cause->set_tasks(counted.tasks);
-      *cause->mutable_first_time() = ToProto(absl::FromUnixMicros(counted.first_us));
-      *cause->mutable_last_time() = ToProto(absl::FromUnixMicros(counted.last_us));
-      cause->set_example_task_id(counted.task_id);
-      cause->set_example_reason(counted.reason);
+      counted->Describe(cause);
+      const CauseBounds bounds{counted->last_us, ConditionsOf(query_), query_.from(), query_.now_us()};
+      cause->set_id(query_.retrying() ? cause->kind() : CauseId(counted->kind, bounds));
+      cause->set_tasks(counted->counts.tasks());
     }
   }
 
@@ -100,7 +70,7 @@ class CauseCount {
   const uint32_t causes_max_;
   v1::ListCausesResponse* const response_;
   int64_t until_us_ = 0;
-  std::map<uint64_t, Counted> causes_;  // by kind
+  CauseTally tally_;
 };
 
 grpc::ServerUnaryReactor* ListCauses(const Arrival& arrival, const v1::ListCausesRequest& request,

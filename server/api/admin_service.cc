@@ -28,6 +28,10 @@ void FillQueueStats(const QueueStats& stats, const Roster& roster, Message* mess
   message->set_leased(stats.leased);
   message->set_delayed(stats.delayed);
   message->set_dead(stats.dead);
+  if (stats.retrying.has_value()) {
+    message->set_retrying(*stats.retrying);
+    message->set_retrying_delayed(stats.retrying_delayed);
+  }
   message->set_bytes(stats.bytes);
   message->set_added(stats.added);
   message->set_kept(stats.kept);
@@ -161,7 +165,8 @@ Refusal PlanChange(const Request& request, const ApiSettings&, storage::v1::Task
   if (Refusal refusal = PlanSelection(request.queue(), request.selection(), query)) return refusal;
   if (kState == storage::v1::TASK_STATE_UNSPECIFIED) return std::nullopt;
   if (!query->states().empty()) {
-    return BadField("selection.filter.states", "STATES_NOT_ALLOWED", "must be empty: this call chooses the state");
+    return BadField("selection.filter.states", "STATES_NOT_ALLOWED",
+                    "must be empty or TASK_STATE_RETRYING (8): this call chooses the state");
   }
   query->add_states(kState);
   return std::nullopt;
@@ -315,6 +320,8 @@ void AddAdminMethods(EntryService* service) {
   AddQueueChangeMethods(service);
   AddGroupMethods(service);
   AddCauseMethods(service);
+  AddFailureMethods(service);
+  AddFindMethods(service);
   AddHistoryMethods(service);
   service->Unary("GetQueueStats", &CheckOnly<&CheckGetQueueStats>, &GetQueueStats);
   service->Unary("ListQueues", &CheckOnly<&CheckListQueues>, &ListQueues);

@@ -14,6 +14,7 @@
 #include <utility>
 #include <variant>
 
+#include "server/api/allowed_queues.h"
 #include "server/api/call.h"
 #include "server/api/method_table.h"
 #include "server/api/read_call.h"
@@ -110,6 +111,23 @@ class EntryService final : public MethodTable {
         return answer(request, plan, result, response);
       };
       return ReadCall::Start(arrival, v1::READ_CONSISTENCY_LINEARIZABLE, read, reply);
+    };
+    AddThrough<Request, Plan, Response>(method, LaterDoorOf(method, Deadline::kChecked), planner, start);
+  }
+
+  // A read across queues. `Search` is made from the caller's AllowedQueues, the request, the plan and the response. Its
+  // `Step` runs on the thread for blocking reads, until it returns false.
+  template <typename Search, typename Request, typename Plan, typename Response>
+  void AcrossQueues(const char* method, Planner<Request, Plan> planner) {
+    const auto start = [](const Arrival& arrival, const Request& request, Plan&& plan, Response* response) {
+      const auto search = std::make_shared<Search>(AllowedQueues(arrival.env->backend, arrival.permit), request,
+                                                   std::move(plan), response);
+      const auto more = std::make_shared<bool>(false);
+      const auto read = [search, more](std::string*) {
+        *more = search->Step();
+        return grpc::Status::OK;
+      };
+      return ReadCall::StartInPages(arrival, request.consistency(), read, [more] { return *more; });
     };
     AddThrough<Request, Plan, Response>(method, LaterDoorOf(method, Deadline::kChecked), planner, start);
   }
@@ -263,6 +281,8 @@ void AddAdminMethods(EntryService* service);
 void AddQueueChangeMethods(EntryService* service);
 void AddGroupMethods(EntryService* service);
 void AddCauseMethods(EntryService* service);
+void AddFailureMethods(EntryService* service);
+void AddFindMethods(EntryService* service);
 void AddHistoryMethods(EntryService* service);
 void AddScheduleMethods(EntryService* service);
 void AddSetMethods(EntryService* service);

@@ -94,6 +94,7 @@ void Dates::Show(storage::v1::TaskDetails* task) const {
   task->set_due_us(ToWall(task->due_us()));
   task->set_enqueued_us(ToWall(task->enqueued_us()));
   task->set_expires_us(ToWall(task->expires_us()));
+  task->set_failing_since_us(ToWall(task->failing_since_us()));
   for (storage::v1::AttemptDetails& attempt : *task->mutable_attempts()) {
     attempt.set_leased_us(ToWall(attempt.leased_us()));
     attempt.set_ended_us(ToWall(attempt.ended_us()));
@@ -139,6 +140,8 @@ void Dates::Take(int64_t cluster_now_us, storage::v1::TaskQuery* query) const {
   if (query->max_age_us() != 0) query->set_max_age_us(reach_of(query->max_age_us()));
   if (query->has_cause())
     query->mutable_cause()->set_until_us(ToCluster(queue::Later(query->cause().until_us(), 1)) - 1);
+  if (query->failed_from_us() != 0) query->set_failed_from_us(ToCluster(query->failed_from_us()));
+  if (query->failed_before_us() != 0) query->set_failed_before_us(ToCluster(query->failed_before_us()));
   if (!query->has_history()) return;
   storage::v1::HistoryFilter& history = *query->mutable_history();
   if (history.from_us() != 0) history.set_from_us(ToCluster(history.from_us()));

@@ -42,7 +42,9 @@ struct QueuePage {
 };
 
 std::optional<QueueView> ReadQueueView(const ViewedState& state, const std::string& queue, WithDemand with_demand) {
-  std::optional<queue::QueueCounts> counts = queue::ReadQueue(state.table, queue, state.ready_times);
+  std::optional<queue::QueueCounts> counts = with_demand == WithDemand::kOnlyCounts
+                                                 ? queue::ReadQueueCounts(state.table, queue)
+                                                 : queue::ReadQueue(state.table, queue, state.ready_times);
   if (!counts.has_value()) return std::nullopt;
   queue::Demand demand{.leased = counts->leased};
   if (counts->ready > 0 && with_demand == WithDemand::kRead) {
@@ -110,6 +112,10 @@ api::QueueStatsPage ToStats(QueuePage page, int64_t now_us, const Dates* dates) 
     queue.added = view.counts.added;
     queue.kept = view.counts.kept;
     queue.kept_bytes = view.counts.kept_bytes;
+    if (view.counts.retries.has_value()) {
+      queue.retrying = view.counts.retries->tasks;
+      queue.retrying_delayed = view.counts.retries->delayed;
+    }
     queue.demand = view.demand.At(now_us);
     queue.oldest_age = since(view.counts.oldest_ready_enqueued_us);
     queue.longest_wait = since(view.counts.longest_ready_us);
@@ -140,6 +146,10 @@ class ViewReads final : public StoreReads {
 
   absl::StatusOr<api::QueueStatsPage> ListQueues(const std::string& from, uint32_t queues_max) override {
     return ReadQueuePage(from, queues_max, WithDemand::kRead);
+  }
+
+  absl::StatusOr<api::QueueStatsPage> ListQueueCounts(const std::string& from, uint32_t queues_max) override {
+    return ReadQueuePage(from, queues_max, WithDemand::kOnlyCounts);
   }
 
   absl::StatusOr<api::QueueStatsPage> ReadQueuePage(const std::string& from, uint32_t queues_max,

@@ -15,7 +15,8 @@
 namespace fila::node {
 
 // A queue's demand can take a search of its groups. With kLeftOut, it is only the number of leased tasks.
-enum class WithDemand : uint8_t { kRead, kLeftOut };
+// kOnlyCounts leaves out the ages of its tasks too.
+enum class WithDemand : uint8_t { kRead, kLeftOut, kOnlyCounts };
 
 // Adds the reads that only the node itself uses.
 class StoreReads : public api::LocalReads {

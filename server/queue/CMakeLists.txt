@@ -1,6 +1,6 @@
 fila_layer(NAME fila_queue
   SOURCES
-    machine/clock_book.cc
+    machine/clock_book.cc machine/retry_review.cc
     machine/debouncer.cc machine/enqueuer.cc machine/expiry_review.cc machine/group_gates.cc machine/history.cc
     machine/key_index.cc machine/lanes.cc machine/lease_book.cc machine/queue_book.cc machine/ready_hints.cc
     machine/ready_index.cc machine/repeats.cc machine/restorer.cc machine/revoker.cc machine/schedules.cc
@@ -15,5 +15,5 @@ fila_layer(NAME fila_queue
     rules/disk_limit.cc rules/rotation.cc rules/warnings.cc
     views/cause.cc views/clock_views.cc views/history_views.cc views/revocation_views.cc views/task_details.cc
     views/delivery_view.cc views/demand.cc views/group_views.cc views/holders.cc views/holds.cc views/lease_views.cc
-    views/ready_times.cc views/ready_times_cache.cc views/task_views.cc views/views.cc
+    views/ready_times.cc views/ready_times_cache.cc views/task_views.cc views/views.cc views/failed_tasks.cc
   LINK fila_common fila_messages absl::flat_hash_map absl::int128 absl::node_hash_map)

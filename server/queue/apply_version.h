@@ -40,7 +40,7 @@ namespace fila::queue {
 //    forgets how often a task came back; a task knows that it was purged, or dropped as a dead letter.
 // 9: a retry delay without a maximum does not stop the backoff from growing; a set takes any duplicate; the distance
 //    to the wall clock is recorded, and cluster time can catch up;
-//    a low disk limits what workers, schedules and purges add.
+//    a low disk limits what workers, schedules and purges add; retries are counted and have an index.
 inline constexpr uint32_t kApplyVersion = 9;
 inline constexpr uint32_t kApplyVersionOfRefusals = 3;
 inline constexpr uint32_t kApplyVersionOfNumberedPurges = 3;
@@ -101,6 +101,7 @@ inline constexpr uint32_t kApplyVersionOfFreshRedrives = 8;
 inline constexpr uint32_t kApplyVersionOfNotedRemovals = 8;
 inline constexpr uint32_t kApplyVersionOfDiskLevels = 9;
 inline constexpr uint32_t kApplyVersionOfLeastDelays = 9;
+inline constexpr uint32_t kApplyVersionOfRetryIndex = 9;
 inline constexpr uint32_t kApplyVersionOfAcceptedOutsiders = 9;
 inline constexpr uint32_t kApplyVersionOfClockChanges = kClockChanges.apply_version;
 static_assert(kGroupSettings.apply_version == kApplyVersionOfGroupGates);

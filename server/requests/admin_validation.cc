@@ -50,6 +50,11 @@ Refusal CheckNamedTask(const Request& request, std::string* queue) {
   return CheckConsistency(request.consistency());
 }
 
+Refusal CheckMaxCauses(uint32_t max_causes) {
+  if (max_causes <= kPageSizeMax) return std::nullopt;
+  return BadField("max_causes", "MAX_CAUSES_OUT_OF_RANGE", "must be 1-1,000; 0 means 100");
+}
+
 constexpr uint64_t kMovedBytesMax = kAnswerBytesMax;  // by one command: another queue gets copies of the payloads
 
 // Everything except which tasks.
@@ -153,17 +158,34 @@ Refusal PlanListTasks(const v1::ListTasksRequest& request, storage::v1::TaskQuer
 
 Refusal PlanListCauses(const v1::ListCausesRequest& request, const ApiSettings&, storage::v1::TaskQuery* query) {
   if (Refusal refusal = CheckQueue(request.queue())) return refusal;
-  if (!request.filter().states().empty() || !request.filter().cause().empty()) {
+  const auto is_retrying = [](int state) { return state == v1::TASK_STATE_RETRYING; };
+  if (!std::ranges::all_of(request.filter().states(), is_retrying) || !request.filter().cause().empty()) {
     return BadField("filter.states", "STATES_NOT_ALLOWED",
-                    "must be empty, as must cause: this call counts dead letters");
+                    "must be empty for dead letters, or TASK_STATE_RETRYING (8); and cause must be empty");
   }
-  if (Refusal refusal = CopyFilter(request.filter(), "filter", Among::kUnfinished, query)) return refusal;
-  if (request.max_causes() > kPageSizeMax) {
-    return BadField("max_causes", "MAX_CAUSES_OUT_OF_RANGE", "must be 1-1,000; 0 means 100");
-  }
+  if (Refusal refusal = CopyFilter(request.filter(), "filter", Among::kDead, query)) return refusal;
+  if (Refusal refusal = CheckMaxCauses(request.max_causes())) return refusal;
   query->set_queue(QueueOrDefault(request.queue()));
-  query->add_states(storage::v1::TASK_STATE_DEAD);
   query->set_with_causes(true);
+  return CheckConsistency(request.consistency());
+}
+
+Refusal PlanListFailures(const v1::ListFailuresRequest& request, const ApiSettings&, storage::v1::TaskQuery* query) {
+  v1::TaskFilter filter;
+  filter.add_states(v1::TASK_STATE_RETRYING);
+  filter.set_cause(request.cause());
+  *filter.mutable_ended_from() = request.ended_from();
+  *filter.mutable_ended_before() = request.ended_before();
+  if (Refusal refusal = CopyFilter(filter, "request", Among::kUnfinished, query)) return refusal;
+  if (Refusal refusal = CheckMaxCauses(request.max_causes())) return refusal;
+  query->clear_retrying();
+  query->set_with_causes(true);
+  return CheckConsistency(request.consistency());
+}
+
+Refusal CheckFindTask(const v1::FindTaskRequest& request, std::string* task_id) {
+  if (!IsTaskId(request.task_id())) return BadTaskId("task_id");
+  *task_id = request.task_id();
   return CheckConsistency(request.consistency());
 }
 
@@ -216,10 +238,9 @@ Refusal PlanRedrive(const v1::RedriveTasksRequest& request, const ApiSettings& s
     return BadField("filter.states", "STATES_NOT_ALLOWED", "must be empty: only dead letters can be redriven");
   }
   if (Refusal r = CopyTaskIds(request.task_ids(), "task_ids", query->mutable_task_ids())) return r;
-  if (Refusal r = CopyFilter(request.filter(), "filter", Among::kUnfinished, query)) return r;
+  if (Refusal r = CopyFilter(request.filter(), "filter", Among::kDead, query)) return r;
   if (Refusal r = ReadPageToken(request.page_token(), "page_token", query)) return r;
   query->set_queue(QueueOrDefault(request.queue()));
-  if (query->states().empty()) query->add_states(storage::v1::TASK_STATE_DEAD);
   query->set_max_tasks(request.max_tasks() == 0 ? kRedriveTasksMax : request.max_tasks());
   if (!request.to_queue().empty() && !request.dry_run()) query->set_max_bytes(kMovedBytesMax);
   const bool plain = !request.has_filter() && !request.dry_run() && request.to_queue().empty() && request.rate() == 0;
@@ -249,6 +270,12 @@ std::string CommandFor(const v1::CancelTasksRequest&, const storage::v1::TaskQue
   storage::v1::CancelCommand* cancel = made.mutable_cancel();
   cancel->set_queue(query.queue());
   *cancel->mutable_states() = query.states();
+  if (query.retrying() && query.states().empty()) {  // one that has died meanwhile stays a dead letter
+    for (const auto state :
+         {storage::v1::TASK_STATE_READY, storage::v1::TASK_STATE_LEASED, storage::v1::TASK_STATE_DELAYED}) {
+      cancel->add_states(state);
+    }
+  }
   for (const storage::v1::TaskDetails& task : page.tasks()) {
     storage::v1::SeenTask* seen = cancel->add_tasks();
     seen->set_task_id(task.task_id());

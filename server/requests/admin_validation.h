@@ -39,6 +39,10 @@ Refusal PlanListTasks(const v1::ListTasksRequest& request, storage::v1::TaskQuer
 // The query is that for the first part.
 Refusal PlanListCauses(const v1::ListCausesRequest& request, const ApiSettings& settings,
                        storage::v1::TaskQuery* query);
+// The query has neither a queue nor a state.
+Refusal PlanListFailures(const v1::ListFailuresRequest& request, const ApiSettings& settings,
+                         storage::v1::TaskQuery* query);
+Refusal CheckFindTask(const v1::FindTaskRequest& request, std::string* task_id);
 // The plan is the request with its defaults filled in.
 Refusal PlanListGroups(const v1::ListGroupsRequest& request, const ApiSettings& settings, v1::ListGroupsRequest* plan);
 

@@ -45,6 +45,8 @@ constexpr MethodRule kMethodRules[] = {
     {"fila.v1.AdminService.GetTaskStatus", security::Permission::kStatus, kQueue, kQuiet, "GET",
      "/v1/queues/{queue}/statuses/{task_id}"},
     {"fila.v1.AdminService.ListCauses", kAdmin, kQueue, kQuiet, "GET", "/v1/queues/{queue}/causes"},
+    {"fila.v1.AdminService.ListFailures", kAdmin, kLaterQueue, kQuiet, "GET", "/v1/failures"},
+    {"fila.v1.AdminService.FindTask", kAdmin, kLaterQueue, kQuiet, "GET", "/v1/tasks/{task_id}"},
     {"fila.v1.AdminService.ListGroups", kAdmin, kQueue, kQuiet, "GET", "/v1/queues/{queue}/groups"},
     {"fila.v1.AdminService.UpdateGroup", kAdmin, kQueue, kAudited, "PATCH", "/v1/queues/{queue}/groups/{group}",
      "settings"},

@@ -194,6 +194,7 @@ void FillTask(const std::string& queue, const storage::v1::TaskDetails& details,
   if (details.time_limit_us() != 0) *task->mutable_time_limit() = ToProto(absl::Microseconds(details.time_limit_us()));
   task->set_set(details.set());
   task->set_snoozes(details.snoozes());
+  task->set_retrying(details.retrying());
   task->set_snooze_reason(details.snooze_reason());
   task->set_replace_key(details.replace_key());
   task->set_replaced_by(details.replaced_by());

@@ -34,13 +34,21 @@ Refusal CopyStates(const v1::TaskFilter& filter, const std::string& field, Among
   const bool ended =
       among == Among::kHistory || (among == Among::kEither && std::ranges::any_of(filter.states(), IsEnded));
   if (ended) query->mutable_history();
+  if (among == Among::kDead && filter.states().empty()) query->add_states(storage::v1::TASK_STATE_DEAD);
   for (const int state : filter.states()) {
     if (ended && !IsEnded(state)) {
       return BadField(field, "STATE_NOT_LISTED",
                       "must be only TASK_STATE_ACKED (4) or CANCELLED (6): the history has no other tasks");
     }
     if (!v1::TaskState_IsValid(state) || state == v1::TASK_STATE_UNSPECIFIED || (!ended && IsEnded(state))) {
-      return BadField(field, "STATE_NOT_LISTED", "must be TASK_STATE_READY (1), LEASED (2), DELAYED (3) or DEAD (5)");
+      return BadField(field, "STATE_NOT_LISTED",
+                      "must be TASK_STATE_READY (1), LEASED (2), DELAYED (3), DEAD (5) or RETRYING (8)");
+    }
+    if (state == v1::TASK_STATE_RETRYING) {
+      if (filter.states_size() != 1)
+        return BadField(field, "STATES_NOT_ALLOWED", "can't mix TASK_STATE_RETRYING (8) with other states");
+      query->set_retrying(true);
+      continue;
     }
     const bool of_cause = state == v1::TASK_STATE_DEAD_OF_CAUSE;
     query->add_states(of_cause ? storage::v1::TASK_STATE_DEAD : static_cast<storage::v1::TaskState>(state));
@@ -52,8 +60,9 @@ Refusal CopyStates(const v1::TaskFilter& filter, const std::string& field, Among
 Refusal CopyCause(const v1::TaskFilter& filter, const std::string& field, storage::v1::TaskQuery* query) {
   const auto marks = std::ranges::count(filter.states(), v1::TASK_STATE_DEAD_OF_CAUSE);
   if (filter.cause().empty() && marks == 0) return std::nullopt;
-  if (marks != 1 || filter.states_size() != 1) {
-    return BadField(field + ".states", "CAUSE_WITHOUT_STATE", "must be only TASK_STATE_DEAD_OF_CAUSE (7) for a cause");
+  if (!query->retrying() && (marks != 1 || filter.states_size() != 1)) {
+    return BadField(field + ".states", "CAUSE_WITHOUT_STATE",
+                    "must be only TASK_STATE_DEAD_OF_CAUSE (7) or RETRYING (8) for a cause");
   }
   const std::vector<absl::string_view> parts = absl::StrSplit(filter.cause(), '-');
   std::array<uint64_t, 5> numbers = {};
@@ -65,15 +74,17 @@ Refusal CopyCause(const v1::TaskFilter& filter, const std::string& field, storag
   }
   if (!valid) {
     return BadField(field + ".cause", "CAUSE_INVALID",
-                    "must be the id or kind of a cause, as `fila dlq causes` shows it");
+                    "must be the id or kind of a cause, as `fila failure list` or `fila dlq causes` shows it");
   }
+  // The bounds in an id are about the dead letters that were counted.
+  if (parts.size() == 1 || query->retrying()) numbers = {numbers[0], INT64_MAX};
   if (numbers[2] != 0 && numbers[2] != ConditionsOf(*query)) {
     return BadField(
         field + ".cause", "CAUSE_OF_OTHER_FILTER",
         "must come with the filters that it was counted with, such as a group; others would choose other tasks");
   }
   query->mutable_cause()->set_kind(numbers[0]);
-  query->mutable_cause()->set_until_us(parts.size() == 1 ? INT64_MAX : static_cast<int64_t>(numbers[1]));
+  query->mutable_cause()->set_until_us(static_cast<int64_t>(numbers[1]));
   query->mutable_cause()->set_before_place(numbers[3] == 0 ? UINT64_MAX : numbers[3]);
   query->set_now_us(static_cast<int64_t>(numbers[4]));
   return std::nullopt;
@@ -93,14 +104,22 @@ Refusal CopyEndTime(const google::protobuf::Timestamp& from, std::string field, 
 
 Refusal CopyHistoryFields(const v1::TaskFilter& filter, const std::string& field, storage::v1::TaskQuery* query) {
   if (!HasHistoryFields(filter)) return std::nullopt;
-  if (!query->has_history()) {
+  const bool failed =
+      query->retrying() || (query->states_size() == 1 && query->states(0) == storage::v1::TASK_STATE_DEAD);
+  if (!query->has_history() && (!failed || filter.history_number() != 0)) {
     return BadField(field + ".states", "ONLY_IN_HISTORY",
-                    "must be TASK_STATE_ACKED (4) or CANCELLED (6) for ended_from, ended_before or history_number");
+                    "must be TASK_STATE_ACKED (4) or CANCELLED (6) for ended_from, ended_before or history_number. "
+                    "The times also work with only DEAD (5), or only RETRYING (8)");
   }
   int64_t from_us = 0;
   int64_t before_us = 0;
   if (Refusal refusal = CopyEndTime(filter.ended_from(), field + ".ended_from", &from_us)) return refusal;
   if (Refusal refusal = CopyEndTime(filter.ended_before(), field + ".ended_before", &before_us)) return refusal;
+  if (failed) {
+    query->set_failed_from_us(from_us);
+    query->set_failed_before_us(before_us);
+    return std::nullopt;
+  }
   query->mutable_history()->set_from_us(from_us);
   query->mutable_history()->set_before_us(before_us);
   query->mutable_history()->set_number(filter.history_number());
@@ -153,6 +172,7 @@ uint32_t ConditionsOf(const storage::v1::TaskQuery& query) {
   if (query.has_priority()) conditions.set_priority(query.priority());
   conditions.set_min_age_us(query.min_age_us());
   conditions.set_max_age_us(query.max_age_us());
+  conditions.set_failed_from_us(query.failed_from_us() != 0 ? 1 : 0);  // "two hours ago" is another time in each call
   return conditions.ByteSizeLong() == 0 ? 0 : Crc32c(conditions.SerializeAsString()) | 1U;
 }
 

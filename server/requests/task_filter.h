@@ -15,6 +15,7 @@ namespace fila::api {
 // Which tasks a call can choose from.
 enum class Among {
   kUnfinished,
+  kDead,    // unless the filter has states
   kEither,  // the history, if the filter's states say so
   kHistory,
 };

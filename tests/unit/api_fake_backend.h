@@ -128,6 +128,9 @@ class FakeBackend : public Backend, public LocalReads {
     if (found == queues_.end()) return absl::NotFoundError(queue);
     return QueueStatsPage{.queues = {found->second}, .next = "", .index = 77};
   }
+  absl::StatusOr<QueueStatsPage> ListQueueCounts(const std::string& from, uint32_t queues_max) override {
+    return ListQueues(from, queues_max);
+  }
   absl::StatusOr<QueueStatsPage> ListQueues(const std::string& from, uint32_t queues_max) override {
     std::lock_guard lock(mutex_);
     QueueStatsPage page{.queues = {}, .next = "", .index = 77};

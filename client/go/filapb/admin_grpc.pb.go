@@ -33,6 +33,8 @@ const (
 	AdminService_GetTaskStatus_FullMethodName = "/fila.v1.AdminService/GetTaskStatus"
 	AdminService_ListTasks_FullMethodName     = "/fila.v1.AdminService/ListTasks"
 	AdminService_ListCauses_FullMethodName    = "/fila.v1.AdminService/ListCauses"
+	AdminService_ListFailures_FullMethodName  = "/fila.v1.AdminService/ListFailures"
+	AdminService_FindTask_FullMethodName      = "/fila.v1.AdminService/FindTask"
 	AdminService_ListGroups_FullMethodName    = "/fila.v1.AdminService/ListGroups"
 	AdminService_UpdateGroup_FullMethodName   = "/fila.v1.AdminService/UpdateGroup"
 	AdminService_CancelTasks_FullMethodName   = "/fila.v1.AdminService/CancelTasks"
@@ -86,8 +88,12 @@ type AdminServiceClient interface {
 	// them, and does not count as an attempt. With the states ACKED or CANCELLED, it lists the queue's history instead:
 	// the ended tasks that it keeps, the newest first.
 	ListTasks(ctx context.Context, in *ListTasksRequest, opts ...grpc.CallOption) (*ListTasksResponse, error)
-	// Groups the dead letters of a queue by why their last attempt failed.
+	// Groups the dead letters of a queue, or its retries, by why their last attempt failed.
 	ListCauses(ctx context.Context, in *ListCausesRequest, opts ...grpc.CallOption) (*ListCausesResponse, error)
+	// Groups the dead letters and retries of all queues by their cause. It sees the queues for which the caller has `admin`.
+	ListFailures(ctx context.Context, in *ListFailuresRequest, opts ...grpc.CallOption) (*ListFailuresResponse, error)
+	// Looks for a task id in all queues for which the caller has `admin`. In each, it finds what GetTask finds.
+	FindTask(ctx context.Context, in *FindTaskRequest, opts ...grpc.CallOption) (*FindTaskResponse, error)
 	// Lists the groups of a queue that have the most tasks.
 	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
 	// Gives one group a rate or limit of its own, or pauses or resumes it. The group need not have tasks. Its settings
@@ -99,7 +105,7 @@ type AdminServiceClient interface {
 	// Ends the leases of tasks, for example because a worker hangs. They go back to the queue, and the attempts don't
 	// count. The same worker can get them again.
 	ReleaseTasks(ctx context.Context, in *ReleaseTasksRequest, opts ...grpc.CallOption) (*ReleaseTasksResponse, error)
-	// Makes delayed tasks ready now.
+	// Makes delayed tasks ready now. With the state RETRYING in its filter, scheduled and snoozed tasks go on waiting.
 	RunTasks(ctx context.Context, in *RunTasksRequest, opts ...grpc.CallOption) (*RunTasksResponse, error)
 	// Returns dead letters to their queue. Each keeps its id and enqueue time, so it is delivered before all tasks that
 	// were added after it. Attempt numbers continue, but the task gets max_attempts new attempts. NOT_FOUND if the queue
@@ -240,6 +246,26 @@ func (c *adminServiceClient) ListCauses(ctx context.Context, in *ListCausesReque
 	return out, nil
 }
 
+func (c *adminServiceClient) ListFailures(ctx context.Context, in *ListFailuresRequest, opts ...grpc.CallOption) (*ListFailuresResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListFailuresResponse)
+	err := c.cc.Invoke(ctx, AdminService_ListFailures_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) FindTask(ctx context.Context, in *FindTaskRequest, opts ...grpc.CallOption) (*FindTaskResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FindTaskResponse)
+	err := c.cc.Invoke(ctx, AdminService_FindTask_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminServiceClient) ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListGroupsResponse)
@@ -363,8 +389,12 @@ type AdminServiceServer interface {
 	// them, and does not count as an attempt. With the states ACKED or CANCELLED, it lists the queue's history instead:
 	// the ended tasks that it keeps, the newest first.
 	ListTasks(context.Context, *ListTasksRequest) (*ListTasksResponse, error)
-	// Groups the dead letters of a queue by why their last attempt failed.
+	// Groups the dead letters of a queue, or its retries, by why their last attempt failed.
 	ListCauses(context.Context, *ListCausesRequest) (*ListCausesResponse, error)
+	// Groups the dead letters and retries of all queues by their cause. It sees the queues for which the caller has `admin`.
+	ListFailures(context.Context, *ListFailuresRequest) (*ListFailuresResponse, error)
+	// Looks for a task id in all queues for which the caller has `admin`. In each, it finds what GetTask finds.
+	FindTask(context.Context, *FindTaskRequest) (*FindTaskResponse, error)
 	// Lists the groups of a queue that have the most tasks.
 	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
 	// Gives one group a rate or limit of its own, or pauses or resumes it. The group need not have tasks. Its settings
@@ -376,7 +406,7 @@ type AdminServiceServer interface {
 	// Ends the leases of tasks, for example because a worker hangs. They go back to the queue, and the attempts don't
 	// count. The same worker can get them again.
 	ReleaseTasks(context.Context, *ReleaseTasksRequest) (*ReleaseTasksResponse, error)
-	// Makes delayed tasks ready now.
+	// Makes delayed tasks ready now. With the state RETRYING in its filter, scheduled and snoozed tasks go on waiting.
 	RunTasks(context.Context, *RunTasksRequest) (*RunTasksResponse, error)
 	// Returns dead letters to their queue. Each keeps its id and enqueue time, so it is delivered before all tasks that
 	// were added after it. Attempt numbers continue, but the task gets max_attempts new attempts. NOT_FOUND if the queue
@@ -432,6 +462,12 @@ func (UnimplementedAdminServiceServer) ListTasks(context.Context, *ListTasksRequ
 }
 func (UnimplementedAdminServiceServer) ListCauses(context.Context, *ListCausesRequest) (*ListCausesResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListCauses not implemented")
+}
+func (UnimplementedAdminServiceServer) ListFailures(context.Context, *ListFailuresRequest) (*ListFailuresResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ListFailures not implemented")
+}
+func (UnimplementedAdminServiceServer) FindTask(context.Context, *FindTaskRequest) (*FindTaskResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method FindTask not implemented")
 }
 func (UnimplementedAdminServiceServer) ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListGroups not implemented")
@@ -694,6 +730,42 @@ func _AdminService_ListCauses_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_ListFailures_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListFailuresRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).ListFailures(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_ListFailures_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).ListFailures(ctx, req.(*ListFailuresRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_FindTask_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FindTaskRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).FindTask(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_FindTask_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).FindTask(ctx, req.(*FindTaskRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_ListGroups_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListGroupsRequest)
 	if err := dec(in); err != nil {
@@ -892,6 +964,14 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListCauses",
 			Handler:    _AdminService_ListCauses_Handler,
+		},
+		{
+			MethodName: "ListFailures",
+			Handler:    _AdminService_ListFailures_Handler,
+		},
+		{
+			MethodName: "FindTask",
+			Handler:    _AdminService_FindTask_Handler,
 		},
 		{
 			MethodName: "ListGroups",

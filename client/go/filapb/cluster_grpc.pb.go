@@ -22,6 +22,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	ClusterService_GetClusterStatus_FullMethodName   = "/fila.v1.ClusterService/GetClusterStatus"
+	ClusterService_GetHealth_FullMethodName          = "/fila.v1.ClusterService/GetHealth"
 	ClusterService_ReplaceMember_FullMethodName      = "/fila.v1.ClusterService/ReplaceMember"
 	ClusterService_IntroduceNode_FullMethodName      = "/fila.v1.ClusterService/IntroduceNode"
 	ClusterService_AddMember_FullMethodName          = "/fila.v1.ClusterService/AddMember"
@@ -41,6 +42,9 @@ const (
 type ClusterServiceClient interface {
 	// What this node knows about the cluster. Every node answers at once, with or without a leader.
 	GetClusterStatus(ctx context.Context, in *GetClusterStatusRequest, opts ...grpc.CallOption) (*GetClusterStatusResponse, error)
+	// Says what is wrong with the nodes and with the work in the queues, the worst first. It answers from what this node
+	// knows, also without a leader.
+	GetHealth(ctx context.Context, in *GetHealthRequest, opts ...grpc.CallOption) (*GetHealthResponse, error)
 	// Lets a node vote again after its disk was wiped or replaced. Until then the node copies the log, but counts in no
 	// quorum. Without `recover`, a majority of the other members must be up. Repeating the call does no harm. NOT_FOUND:
 	// no voter has this id. FAILED_PRECONDITION: NODE_NOT_REACHABLE (start it first), NODE_SET_ASIDE, MEMBERS_CHANGED or
@@ -112,6 +116,16 @@ func (c *clusterServiceClient) GetClusterStatus(ctx context.Context, in *GetClus
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetClusterStatusResponse)
 	err := c.cc.Invoke(ctx, ClusterService_GetClusterStatus_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterServiceClient) GetHealth(ctx context.Context, in *GetHealthRequest, opts ...grpc.CallOption) (*GetHealthResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetHealthResponse)
+	err := c.cc.Invoke(ctx, ClusterService_GetHealth_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -234,6 +248,9 @@ func (c *clusterServiceClient) CatchUpClock(ctx context.Context, in *CatchUpCloc
 type ClusterServiceServer interface {
 	// What this node knows about the cluster. Every node answers at once, with or without a leader.
 	GetClusterStatus(context.Context, *GetClusterStatusRequest) (*GetClusterStatusResponse, error)
+	// Says what is wrong with the nodes and with the work in the queues, the worst first. It answers from what this node
+	// knows, also without a leader.
+	GetHealth(context.Context, *GetHealthRequest) (*GetHealthResponse, error)
 	// Lets a node vote again after its disk was wiped or replaced. Until then the node copies the log, but counts in no
 	// quorum. Without `recover`, a majority of the other members must be up. Repeating the call does no harm. NOT_FOUND:
 	// no voter has this id. FAILED_PRECONDITION: NODE_NOT_REACHABLE (start it first), NODE_SET_ASIDE, MEMBERS_CHANGED or
@@ -304,6 +321,9 @@ type UnimplementedClusterServiceServer struct{}
 func (UnimplementedClusterServiceServer) GetClusterStatus(context.Context, *GetClusterStatusRequest) (*GetClusterStatusResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method GetClusterStatus not implemented")
 }
+func (UnimplementedClusterServiceServer) GetHealth(context.Context, *GetHealthRequest) (*GetHealthResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method GetHealth not implemented")
+}
 func (UnimplementedClusterServiceServer) ReplaceMember(context.Context, *ReplaceMemberRequest) (*ReplaceMemberResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ReplaceMember not implemented")
 }
@@ -366,6 +386,24 @@ func _ClusterService_GetClusterStatus_Handler(srv interface{}, ctx context.Conte
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ClusterServiceServer).GetClusterStatus(ctx, req.(*GetClusterStatusRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ClusterService_GetHealth_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetHealthRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).GetHealth(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_GetHealth_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).GetHealth(ctx, req.(*GetHealthRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -528,6 +566,10 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetClusterStatus",
 			Handler:    _ClusterService_GetClusterStatus_Handler,
+		},
+		{
+			MethodName: "GetHealth",
+			Handler:    _ClusterService_GetHealth_Handler,
 		},
 		{
 			MethodName: "ReplaceMember",

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "server/queue/machine/retry_review.h"
 #include "server/queue/rows/lookup.h"
 #include "server/queue/rows/row_kinds.h"
 
@@ -70,7 +71,7 @@ void Restorer::RestoreRow(std::string_view key, std::string_view value) {
 void Restorer::Complete() {
   MetaRow restored = DecodeMeta(restore_.counters());
   restored.applied = meta_.applied;
-  restored.kept_version = std::max(restored.kept_version, meta_.kept_version);
+  RaiseKeptVersion(meta_.kept_version, &restored);
   const bool own_floor = entry_.version >= kApplyVersionOfOwnLeaseFloor;  // the other cluster's clock may be ahead
   restored.lease_floor_us = own_floor ? meta_.lease_floor_us : std::max(restored.lease_floor_us, meta_.lease_floor_us);
   restored.next_token = std::max(restored.next_token, meta_.next_token);

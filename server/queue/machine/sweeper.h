@@ -1,6 +1,6 @@
 // Deletes the rows of the tasks that a purge has removed, and of deleted queues. It goes in small steps, so that no
 // call has to wait for it. The same steps bring new settings to the groups, lanes and tasks of a large queue, and take
-// old tasks out of its history.
+// old tasks out of its history. They also pace the review of older retries.
 #ifndef FILA_SERVER_QUEUE_MACHINE_SWEEPER_H_
 #define FILA_SERVER_QUEUE_MACHINE_SWEEPER_H_
 
@@ -12,6 +12,7 @@
 #include "server/queue/machine/group_gates.h"
 #include "server/queue/machine/history.h"
 #include "server/queue/machine/lanes.h"
+#include "server/queue/machine/retry_review.h"
 #include "server/queue/machine/task_states.h"
 #include "server/queue/rows/queue_cache.h"
 
@@ -30,7 +31,8 @@ class Sweeper {
         gates_(gates),
         history_(history),
         states_(states),
-        expiry_review_(expiry_review) {}
+        expiry_review_(expiry_review),
+        retry_review_(ledger, meta, queues, states) {}
 
   void Plan(uint32_t queue);
   // Only from kApplyVersionOfSweepTurns on.
@@ -56,6 +58,7 @@ class Sweeper {
   History& history_;
   TaskStates& states_;
   ExpiryReview& expiry_review_;
+  RetryReview retry_review_;
   std::string key_;
   std::string end_key_;
   std::string value_;

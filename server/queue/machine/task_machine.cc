@@ -112,7 +112,7 @@ void TaskMachine::ApplyBatch(const std::string& body, EntryResult* result) {
 }
 
 void TaskMachine::KeepVersion(uint32_t version) {
-  meta_.kept_version = version;
+  RaiseKeptVersion(version, &meta_);
   entry_.version = std::max(entry_.version, version);
   if (!ledger_.uncounted().Get(KindKey(RowKind::kRequestState, &key_), &value_)) return;
   ledger_.PutUnhashed(key_, std::string(1, static_cast<char>(FormatOfKeptVersion(version))));

@@ -45,6 +45,27 @@ void TaskStates::ChangeExpiry(CachedQueue* queue, std::string_view task_id, Task
   if (untouched && row->lane != 0) ready_.DropCopy(task_id, *row);
 }
 
+void TaskStates::IndexOldRetry(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
+  if (row->in_retry_index || !IsRetriedAfterFailure(*row)) return;
+  queues_.Touch(queue);
+  UpdateRetryIndex(queue, task_id, row);
+  Put(*queue, task_id, *row);
+}
+
+void TaskStates::UpdateRetryIndex(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
+  const bool belongs = IsRetriedAfterFailure(*row) && entry_.version >= kApplyVersionOfRetryIndex;
+  if (belongs && row->state == TaskState::kDelayed) ++queue->row.retries.delayed;
+  if (belongs == std::exchange(row->in_retry_index, belongs)) return;
+  SequenceKey(RowKind::kRetrying, queue->row.number, row->sequence, &key_);
+  if (belongs) {
+    ++queue->row.retries.tasks;
+    ledger_.Put(key_, task_id);
+  } else {
+    --queue->row.retries.tasks;
+    ledger_.Delete(key_);
+  }
+}
+
 // Attempts have a row of their own, so that tasks which succeed at once don't pay for them.
 void TaskStates::RememberAttempt(const CachedQueue& queue, const TaskRow& row, const EndOfAttempt& how) {
   const TaskPlace place{.queue = queue.row.number, .sequence = row.sequence};
@@ -125,6 +146,7 @@ void TaskStates::Lease(CachedQueue* queue, const Candidate& candidate, TaskRow* 
   leases_.SetDeadline(*queue, LeaseDuration(*queue, command), row);
   row->worker_id = command.worker_id();
   row->request_id = command.request_id();
+  UpdateRetryIndex(queue, candidate.task_id, row);
   Put(*queue, candidate.task_id, *row);
   leases_.Add(*queue, candidate.task_id, *row);
 }
@@ -166,6 +188,7 @@ void TaskStates::RemoveAll(CachedQueue* queue) {
   row.freed_worker.reset();
   row.suspect_search = {};
   row.rotation = {};
+  row.retries = {};
   row.free_from.reset();
   row.expiry_review.reset();
   row.lanes = 0;
@@ -211,6 +234,7 @@ void TaskStates::Leave(CachedQueue* queue, TaskRow* row) {
       return leases_.Drop(*queue, row);
     case TaskState::kDelayed:
       --counts.delayed;
+      if (row->in_retry_index) --counts.retries.delayed;
       if (IsRetry(*row)) lanes_.Change(queue, row->lane, [](LaneRow* lane) { --lane->busy; });
       return ledger_.Delete(DueKey(RowKind::kDelayDue, row->due_us, row->sequence, &key_));
     case TaskState::kDead:
@@ -237,6 +261,7 @@ void TaskStates::MakeReady(CachedQueue* queue, std::string_view task_id, TaskRow
   ++queue->row.ready;
   row->position = ready_.PositionInRotation(*queue, *row);
   if (row->suspicion != Suspicion::kNone) row->era = queue->row.removed_below;
+  UpdateRetryIndex(queue, task_id, row);
   Put(*queue, task_id, *row);
   ready_.Add(queue, task_id, *row);
 }
@@ -249,6 +274,7 @@ void TaskStates::MarkDead(CachedQueue* queue, std::string_view task_id, TaskRow*
   const int64_t retention_us = queue->settings.dead_retention_us();
   if (retention_us > 0) SetExpiry(*queue, task_id, Later(entry_.now_us, retention_us), row);
   row->state = TaskState::kDead;
+  UpdateRetryIndex(queue, task_id, row);
   row->suspicion = Suspicion::kNone;
   Put(*queue, task_id, *row);
   ledger_.Put(SequenceKey(RowKind::kDead, queue->row.number, row->sequence, &key_), task_id);
@@ -289,6 +315,7 @@ void TaskStates::MakeDelayed(CachedQueue* queue, std::string_view task_id, TaskR
   keys_.NoteWaiting(queue, *row);
   row->state = TaskState::kDelayed;
   row->due_us = due_us;
+  UpdateRetryIndex(queue, task_id, row);
   Put(*queue, task_id, *row);
   ledger_.Put(DueKey(RowKind::kDelayDue, due_us, row->sequence, &key_),
               Encoded(TaskName{queue->row.number, task_id}, &value_));
@@ -318,10 +345,11 @@ void TaskStates::Retire(CachedQueue* queue, std::string_view task_id, TaskRow* r
     }
   }
   const bool keyed = !row->replace_key.empty() && !IsRemoved(queue->row, *row);
+  row->state = TaskState::kEnded;
+  UpdateRetryIndex(queue, task_id, row);
   if ((queue->settings.dedup_window_us() == 0 && !keyed) || queue->deleted()) {
     return ledger_.Delete(TaskKey(number, task_id, &key_));
   }
-  row->state = TaskState::kEnded;
   row->last_end = end;
   row->due_us = 0;
   row->lane = 0;

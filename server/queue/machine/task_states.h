@@ -76,6 +76,8 @@ class TaskStates {
   void Put(const CachedQueue& queue, std::string_view task_id, const TaskRow& row);
   // Stores a task with a time that comes from its queue's settings, or with 0. It stays in its state.
   void ChangeExpiry(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t expires_us);
+  // Adds a task of an older version to the index of retries, if it belongs there. It stays in its state.
+  void IndexOldRetry(CachedQueue* queue, std::string_view task_id, TaskRow* row);
   // Call this while the task is still leased.
   void RememberAttempt(const CachedQueue& queue, const TaskRow& row, const EndOfAttempt& how);
 
@@ -108,6 +110,8 @@ class TaskStates {
   void End(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end);
 
  private:
+  // Call this with the task's new state, before it is stored.
+  void UpdateRetryIndex(CachedQueue* queue, std::string_view task_id, TaskRow* row);
   void MakeDelayed(CachedQueue* queue, std::string_view task_id, TaskRow* row, int64_t due_us);
   // Deletes what the task needed to be delivered, and remembers its id until the dedup window ends.
   void Retire(CachedQueue* queue, std::string_view task_id, TaskRow* row, LeaseEnd end, bool in_history);

@@ -10,6 +10,8 @@ namespace {
 constexpr int kPriorityBits = 4;
 // Added to the `lanes` of a lane that has fields of format 8.
 constexpr uint64_t kWithRotation = uint64_t{1} << 32;
+// Added to the number of a queue that has retries. Their counts follow it.
+constexpr uint64_t kWithRetries = uint64_t{1} << 32;
 
 void WriteRotation(const RotationRow& rotation, RowWriter* writer) {
   writer->Varint(rotation.tasks << 1 | (rotation.rests ? 1U : 0U));
@@ -82,7 +84,11 @@ HistoryRow ReadHistoryRow(RowReader* reader) {
 
 void Encode(const QueueRow& row, std::string* out) {
   RowWriter writer(out);
-  writer.Varint(row.number);
+  writer.Varint(row.number | (row.retries.tasks != 0 ? kWithRetries : 0));
+  if (row.retries.tasks != 0) {
+    writer.Varint(row.retries.tasks);
+    writer.Varint(row.retries.delayed);
+  }
   writer.Varint(row.ready);
   writer.Varint(row.leased);
   writer.Varint(row.delayed);
@@ -132,7 +138,9 @@ void Encode(const QueueRow& row, std::string* out) {
 QueueRow DecodeQueue(std::string_view bytes) {
   RowReader reader(bytes);
   QueueRow row;
-  row.number = static_cast<uint32_t>(reader.Varint());
+  const uint64_t number = reader.Varint();
+  row.number = static_cast<uint32_t>(number);
+  if ((number & kWithRetries) != 0) row.retries = {.tasks = reader.Varint(), .delayed = reader.Varint()};
   row.ready = reader.Varint();
   row.leased = reader.Varint();
   row.delayed = reader.Varint();

@@ -34,7 +34,7 @@ bool HasReadyTime(const TaskRow& row) { return row.state == TaskState::kReady &&
 bool HasFormat8Fields(const TaskRow& row) {
   return row.position != 0 || row.ttl_of_queue || row.added_after_us != 0 || row.max_delay_us != 0 ||
          !row.outrun_by.empty() || !row.revoke_key.empty() || row.removal != Removal::kNone ||
-         row.snoozes_forgiven != 0 || row.skipped_us != 0 || row.lacked_room;
+         row.snoozes_forgiven != 0 || row.skipped_us != 0 || row.lacked_room || row.in_retry_index;
 }
 
 // These follow the newer fields, in the same way.
@@ -74,7 +74,7 @@ void WriteNewerFields(const TaskRow& row, RowWriter* writer) {
   writer->Varint(row.position);
   writer->Byte(static_cast<uint8_t>((row.ttl_of_queue ? 1U : 0U) | static_cast<unsigned>(row.removal) << 1 |
                                     (row.snoozes_forgiven != 0 ? 8U : 0U) | (row.lacked_room ? 0x20U : 0U) |
-                                    (row.skipped_us != 0 ? 0x10U : 0U)));
+                                    (row.skipped_us != 0 ? 0x10U : 0U) | (row.in_retry_index ? 0x40U : 0U)));
   if (row.snoozes_forgiven != 0) writer->Varint(row.snoozes_forgiven);
   if (row.skipped_us != 0) writer->Varint(static_cast<uint64_t>(row.skipped_us));
   writer->Varint(static_cast<uint64_t>(row.added_after_us));
@@ -110,6 +110,7 @@ void ReadNewerFields(RowReader* reader, TaskRow* row) {
   row->ttl_of_queue = (more_flags & 1U) != 0;
   row->removal = static_cast<Removal>(more_flags >> 1 & 3U);
   row->lacked_room = (more_flags & 0x20U) != 0;
+  row->in_retry_index = (more_flags & 0x40U) != 0;
   if ((more_flags & 8U) != 0) row->snoozes_forgiven = static_cast<uint32_t>(reader->Varint());
   if ((more_flags & 0x10U) != 0) row->skipped_us = static_cast<int64_t>(reader->Varint());
   row->added_after_us = static_cast<int64_t>(reader->Varint());
@@ -154,7 +155,12 @@ void Encode(const MetaRow& row, std::string* out) {
   writer.Varint(row.kept_version);
   writer.Varint(row.sweeps);
   writer.Varint(row.sweep_from);
-  if (row.group_due_us != kNever) writer.Varint(static_cast<uint64_t>(row.group_due_us));
+  if (row.group_due_us != kNever || row.retry_review.has_value())
+    writer.Varint(static_cast<uint64_t>(row.group_due_us));
+  if (!row.retry_review.has_value()) return;
+  writer.String(row.retry_review->queue);
+  writer.Varint(row.retry_review->from);
+  writer.Varint(row.retry_review->to);
 }
 
 MetaRow DecodeMeta(std::string_view bytes) {
@@ -189,6 +195,8 @@ MetaRow DecodeMeta(std::string_view bytes) {
   row.sweeps = reader.Varint();
   row.sweep_from = static_cast<uint32_t>(reader.Varint());
   if (!reader.empty()) row.group_due_us = static_cast<int64_t>(reader.Varint());
+  if (reader.empty()) return row;
+  row.retry_review = {.queue = std::string(reader.String()), .from = reader.Varint(), .to = reader.Varint()};
   return row;
 }
 

@@ -23,6 +23,7 @@
 //   A queue sequence         how a task's attempts ended; only if one ended without an ack
 //   a queue sequence hash    a stack trace of these attempts
 //   Z queue sequence         a dead task
+//   e queue sequence         a task that has failed and is being retried
 //   d queue ~number          an ended task in the queue's history. Its rows of kinds P, c, A and a stay until it goes
 //   i queue hash ~number     leads to it from its id, or from its group
 //   u queue era order        a ready suspect, by priority, attempt and sequence, with its lane. `era` is the queue's
@@ -119,6 +120,7 @@ enum class RowKind : char {
   kRevoked = 'v',
   kRevokedRing = 'o',
   kClock = 't',
+  kRetrying = 'e',
 };
 
 // How many of a task's newest attempts are remembered, and how much of a nack's reason. This keeps the row below 16 KB.
@@ -180,6 +182,13 @@ std::string_view RequestKey(RowKind kind, uint32_t queue, std::string_view worke
 uint64_t SequenceOf(std::string_view sequence_key);
 int64_t DueTimeOf(std::string_view due_key);
 
+// How far the retries of older versions have been added to the index (retry_review.h).
+struct RetryReviewRow {
+  std::string queue = {};  // those before it, by name, are done
+  uint64_t from = 0;       // its next place
+  uint64_t to = 0;         // tasks from this place on are newer than the index
+};
+
 // The state machine's counters, and how far it has applied the log.
 struct MetaRow {
   AppliedState applied;
@@ -197,6 +206,7 @@ struct MetaRow {
   uint64_t sweeps = 0;             // rows of kind kSweep
   uint32_t sweep_from = 0;         // the first of them from this queue on is next
   int64_t group_due_us = kNever;   // no row of kind kGroupDue is earlier
+  std::optional<RetryReviewRow> retry_review;
 
   // Rows of kind kForgetDue before this are never read again. During a restore, they come before these counters.
   int64_t forgotten_until_us() const { return next_queue == 1 ? 0 : forget_due_us; }
@@ -244,6 +254,12 @@ struct HistoryRow {
   int64_t look_us = 0;       // the time of its newest row of kind kForgetDue
 };
 
+// A queue's rows of kind kRetrying.
+struct RetryCounts {
+  uint64_t tasks = 0;
+  uint64_t delayed = 0;
+};
+
 struct QueueRow {
   uint32_t number = 0;
   uint64_t ready = 0;
@@ -282,6 +298,7 @@ struct QueueRow {
   HistoryRow history;
   uint64_t growth = 0;  // bytes that its workers have added to a low disk (disk_limit.h)
   int64_t held_us = 0;  // since then, that has stopped its deliveries; 0: it has not
+  RetryCounts retries;
 
   // Ready tasks without priority and group, except suspects.
   uint64_t plain_ready() const { return ready - laned - suspects; }
@@ -366,6 +383,7 @@ struct TaskRow {
   int64_t time_limit_us = 0;       // its own; 0: that of the queue applies
   bool at_time_limit = false;      // leased: the deadline is the end of the time limit
   bool lacked_room = false;        // leased: a low disk has refused its completion
+  bool in_retry_index = false;     // has a row of kind kRetrying
   Removal removal = Removal::kNone;
   Suspicion suspicion = Suspicion::kNone;
   bool alone = false;  // a leased suspect: its worker gets no other task
@@ -399,6 +417,12 @@ struct TaskRow {
 };
 // Whether a delayed task failed or was snoozed before, and was not redriven since.
 inline bool IsRetry(const TaskRow& row) { return row.token != 0 && row.last_end != LeaseEnd::kNone; }
+// What users see as "retrying": it has failed since it was added or redriven, goes on, and is not snoozed.
+inline bool IsRetriedAfterFailure(const TaskRow& row) {
+  if (row.state == TaskState::kEnded || row.state == TaskState::kDead || row.last_end == LeaseEnd::kSnoozed)
+    return false;
+  return row.attempt > row.attempts_forgiven + (row.state == TaskState::kLeased ? 1U : 0U);
+}
 void Encode(const TaskRow& row, std::string* out);
 TaskRow DecodeTask(std::string_view bytes);
 // Suspects with fewer attempts come first, so that the innocent don't wait for the culprit's attempts.

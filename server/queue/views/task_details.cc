@@ -24,6 +24,18 @@ storage::v1::AttemptEnd ToProto(AttemptEnd end) {
   return storage::v1::ATTEMPT_END_UNSPECIFIED;
 }
 
+storage::v1::AttemptDetails* ShowAttempt(const AttemptRow& row, storage::v1::TaskDetails* task) {
+  storage::v1::AttemptDetails* attempt = task->add_attempts();
+  attempt->set_attempt(row.attempt);
+  attempt->set_worker_id(row.worker_id.data(), row.worker_id.size());
+  attempt->set_leased_us(row.leased_us);
+  attempt->set_ended_us(row.ended_us);
+  attempt->set_end(ToProto(row.end));
+  attempt->set_reason(row.reason.data(), row.reason.size());
+  if (row.progress.has_value()) FillProgress(*row.progress, attempt->mutable_progress());
+  return attempt;
+}
+
 }  // namespace
 
 storage::v1::TaskPage StartPage(const Table& table, const QueueRow& queue) {
@@ -42,16 +54,20 @@ void FillAttempts(const Table& table, TaskPlace place, Attempts which, storage::
   const size_t from = which == Attempts::kLast && !attempts.empty() ? attempts.size() - 1 : 0;
   for (size_t i = from; i < attempts.size(); ++i) {
     const AttemptRow& row = attempts[i];
-    storage::v1::AttemptDetails* attempt = task->add_attempts();
-    attempt->set_attempt(row.attempt);
-    attempt->set_worker_id(row.worker_id.data(), row.worker_id.size());
-    attempt->set_leased_us(row.leased_us);
-    attempt->set_ended_us(row.ended_us);
-    attempt->set_end(ToProto(row.end));
-    attempt->set_reason(row.reason.data(), row.reason.size());
-    if (row.progress.has_value()) FillProgress(*row.progress, attempt->mutable_progress());
+    storage::v1::AttemptDetails* attempt = ShowAttempt(row, task);
     if (which == Attempts::kAllWithTraces) attempt->set_stack_trace(FindStackTrace(table, place, row));
   }
+}
+
+void FillFailure(const Table& table, uint32_t queue, const TaskRow& row, storage::v1::TaskDetails* task) {
+  std::string bytes;
+  const std::vector<AttemptRow> attempts = FindAttempts(table, {queue, row.sequence}, &bytes);
+  if (attempts.empty()) return;
+  ShowAttempt(attempts.back(), task);
+  const auto first = std::find_if(attempts.begin(), attempts.end() - 1, [&row](const AttemptRow& attempt) {
+    return row.state != TaskState::kDead && attempt.attempt > row.attempts_forgiven;
+  });
+  task->set_failing_since_us(first->ended_us);
 }
 
 void FillContent(std::string_view content, storage::v1::TaskDetails* task) {
@@ -90,6 +106,7 @@ void FillTask(const Table& table, std::string_view task_id, const TaskRow& row, 
   task->set_time_limit_us(row.time_limit_us);
   task->set_content_bytes(row.content_bytes);
   task->set_snoozes(row.snoozes);
+  task->set_retrying(IsRetriedAfterFailure(row));
   if (row.snoozes != 0 && row.state != TaskState::kEnded) task->set_snooze_reason(row.snooze_reason);
   if (!row.replace_key.empty()) task->set_replace_key(row.replace_key);
   if (row.state != TaskState::kEnded) task->set_set(FindSetName(table, row.member_of));

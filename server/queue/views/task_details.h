@@ -23,6 +23,8 @@ storage::v1::TaskPage StartPage(const Table& table, const QueueRow& queue);
 void FillTask(const Table& table, std::string_view task_id, const TaskRow& row, storage::v1::TaskDetails* task);
 enum class Attempts { kLast, kAllWithTraces };
 void FillAttempts(const Table& table, TaskPlace place, Attempts which, storage::v1::TaskDetails* task);
+// The last attempt of a dead letter or retry, and `failing_since_us`.
+void FillFailure(const Table& table, uint32_t queue, const TaskRow& row, storage::v1::TaskDetails* task);
 void FillContent(std::string_view content, storage::v1::TaskDetails* task);
 // As much of the content as the query asks for.
 void FillContent(std::string_view content, const storage::v1::TaskQuery& query, storage::v1::TaskDetails* task);

@@ -6,6 +6,7 @@
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/lookup.h"
 #include "server/queue/views/cause.h"
+#include "server/queue/views/failed_tasks.h"
 #include "server/queue/views/history_views.h"
 #include "server/queue/views/task_details.h"
 #include "server/queue/views/views.h"
@@ -16,6 +17,7 @@ namespace {
 // Whether a task is wanted, by everything but its lane and headers.
 bool Matches(const storage::v1::TaskQuery& query, const TaskRow& row, int64_t now_us) {
   if (row.state == TaskState::kEnded || !Wants(query, StateOf(row))) return false;
+  if (query.retrying() && !IsRetriedAfterFailure(row)) return false;
   if (!query.worker_id().empty() && row.worker_id != query.worker_id()) return false;
   const int64_t age_us = std::max<int64_t>(now_us - row.enqueued_us, 0);
   return age_us >= query.min_age_us() && (query.max_age_us() == 0 || age_us <= query.max_age_us());
@@ -26,31 +28,16 @@ bool HasCause(const storage::v1::CauseFilter& wanted, const storage::v1::TaskDet
   return task.cause().kind() == wanted.kind() && died_us <= wanted.until_us() && place < wanted.before_place();
 }
 
-PlacedTasks FindDead(const Table& table, const QueueRow& queue, uint64_t from) {
-  PlacedTasks dead{.tasks = {}, .next = kNoSequence};
-  if (queue.dead == 0) return dead;
-  std::string first;
-  std::string last;
-  SequenceKey(RowKind::kDead, queue.number, std::max(from, queue.dead_from), &first);
-  SequenceKey(RowKind::kDead, queue.number, kNoSequence, &last);
-  table.Scan(first, last, [&](auto key, auto value) {
-    if (dead.tasks.size() == kTasksReadMax) {
-      dead.next = SequenceOf(key);
-      return false;
-    }
-    dead.tasks.push_back(
-        {.sequence = SequenceOf(key), .in_line = false, .task_id = std::string(value), .first_row = {}});
-    return true;
-  });
-  return dead;
+bool FailedInSpan(const storage::v1::TaskQuery& query, const storage::v1::TaskDetails& task) {
+  const int64_t last_us = task.attempts().empty() ? 0 : task.attempts(0).ended_us();
+  return last_us >= query.failed_from_us() &&
+         (query.failed_before_us() == 0 || task.failing_since_us() < query.failed_before_us());
 }
 
 // The tasks that may be wanted. Most tasks of a long queue are ready, and those past its head certainly are.
 PlacedTasks FindCandidates(const Table& table, const QueueRow& queue, const storage::v1::TaskQuery& query) {
-  if (query.states_size() == 1 && query.states(0) == storage::v1::TASK_STATE_DEAD) {
-    return FindDead(table, queue, query.from());
-  }
-  const uint64_t line_to = Wants(query, storage::v1::TASK_STATE_READY) ? kNoSequence : queue.head;
+  if (std::optional<PlacedTasks> failed = FindFailed(table, queue, query)) return *std::move(failed);
+  const uint64_t line_to = Wants(query, storage::v1::TASK_STATE_READY) && !query.retrying() ? kNoSequence : queue.head;
   const uint64_t from = std::max({query.from(), queue.oldest, queue.removed_below});
   return FindPlaced(table, queue.number, {.from = from, .to = kNoSequence, .line_to = line_to}, kTasksReadMax);
 }
@@ -75,10 +62,13 @@ class PageFiller {
   void Add(std::string_view task_id, const TaskRow& row, std::string_view content = {}) {
     if (!Matches(query_, row, now_us_) || !IsInLane(row)) return;
     storage::v1::TaskDetails found;
-    const auto fill_attempt = [&] { FillAttempts(table_, {queue_.number, row.sequence}, Attempts::kLast, &found); };
     const bool by_cause = query_.has_cause() || query_.with_causes();
+    const bool by_failure = by_cause || query_.failed_from_us() != 0 || query_.failed_before_us() != 0;
+    if (by_failure) {
+      FillFailure(table_, queue_.number, row, &found);
+      if (!FailedInSpan(query_, found)) return;
+    }
     if (by_cause) {
-      fill_attempt();
       *found.mutable_cause() = CauseOf(found);
       if (query_.has_cause() && !HasCause(query_.cause(), found, row.sequence)) return;
     }
@@ -89,7 +79,9 @@ class PageFiller {
     }
     chosen_bytes_ += row.content_bytes;
     FillTask(table_, task_id, row, &found);
-    if (!by_cause && (row.attempt > 0 || row.state == TaskState::kDead)) fill_attempt();
+    if (!by_failure && (row.attempt > 0 || row.state == TaskState::kDead)) {
+      FillAttempts(table_, {queue_.number, row.sequence}, Attempts::kLast, &found);
+    }
     FillContent(content, query_, &found);
     *page_->add_tasks() = std::move(found);
   }
@@ -170,6 +162,7 @@ std::optional<storage::v1::TaskPage> ReadTasks(const Table& table, const storage
       page.set_next(task.sequence);
       return page;
     }
+    page.set_looked_at(page.looked_at() + 1);
     // The scan has brought short contents along. Looking at them first saves the lookup of most tasks.
     const std::string_view content = task.first_row.empty() ? std::string_view() : ContentIn(task.first_row);
     if (!content.empty() && !HasHeaders(query, content)) continue;

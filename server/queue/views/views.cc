@@ -6,6 +6,7 @@
 #include "common/invariant.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/lookup.h"
+#include "server/queue/views/failed_tasks.h"
 #include "server/queue/views/ready_times.h"
 #include "server/queue/views/ready_times_cache.h"
 
@@ -21,7 +22,7 @@ std::string_view AfterKind(RowKind kind, std::string* key) {
   return *key;
 }
 
-QueueCounts CountsOf(const Table& table, const QueueRow& queue, const ReadyTimes& times) {
+QueueCounts CountsOf(const Table& table, std::string_view name, const QueueRow& queue, const ReadyTimes& times) {
   std::string key;
   std::string bytes;
   storage::v1::StoredQueueSettings stored;
@@ -40,7 +41,8 @@ QueueCounts CountsOf(const Table& table, const QueueRow& queue, const ReadyTimes
           .kept_bytes = queue.history.bytes,
           .oldest_ready_enqueued_us = times.enqueued_us,
           .longest_ready_us = times.ready_us,
-          .settings = std::move(*stored.mutable_settings())};
+          .settings = std::move(*stored.mutable_settings()),
+          .retries = KnowsAllRetries(table, name) ? std::optional(queue.retries) : std::nullopt};
 }
 
 }  // namespace
@@ -55,7 +57,13 @@ AppliedState ReadApplied(const Table& table) {
 std::optional<QueueCounts> ReadQueue(const Table& table, std::string_view queue, ReadyTimesCache* cache) {
   const std::optional<QueueRow> row = FindQueue(table, queue);
   if (!row.has_value()) return std::nullopt;
-  return CountsOf(table, *row, cache != nullptr ? cache->Find(table, queue, *row) : FindReadyTimes(table, *row));
+  return CountsOf(table, queue, *row, cache != nullptr ? cache->Find(table, queue, *row) : FindReadyTimes(table, *row));
+}
+
+std::optional<QueueCounts> ReadQueueCounts(const Table& table, std::string_view queue) {
+  const std::optional<QueueRow> row = FindQueue(table, queue);
+  if (!row.has_value()) return std::nullopt;
+  return CountsOf(table, queue, *row, {});
 }
 
 void VisitQueues(const Table& table, std::string_view from, const QueueVisitor& visit) {

@@ -35,6 +35,7 @@ struct QueueCounts {
   std::optional<int64_t> oldest_ready_enqueued_us;  // cluster time; of the task that is next in line
   std::optional<int64_t> longest_ready_us = {};     // when the task that has been ready for longest became ready
   storage::v1::QueueSettings settings;
+  std::optional<RetryCounts> retries = {};  // empty until an upgrade has counted them
 };
 
 // How far the log is applied; all zero if nothing was.
@@ -42,6 +43,8 @@ AppliedState ReadApplied(const Table& table);
 
 // Empty if there is no such queue. `cache` can be null.
 std::optional<QueueCounts> ReadQueue(const Table& table, std::string_view queue, ReadyTimesCache* cache = nullptr);
+// The same without the times of its ready tasks, which take a search.
+std::optional<QueueCounts> ReadQueueCounts(const Table& table, std::string_view queue);
 
 // Visits the queues by name, starting at `from`, until the visitor returns false.
 using QueueVisitor = std::function<bool(std::string_view queue, const QueueCounts& counts)>;

@@ -26,6 +26,7 @@ TASK_STATE_DEAD_OF_CAUSE: TaskState
 TASK_STATE_DELAYED: TaskState
 TASK_STATE_LEASED: TaskState
 TASK_STATE_READY: TaskState
+TASK_STATE_RETRYING: TaskState
 TASK_STATE_UNSPECIFIED: TaskState
 WAIT_KIND_DELAY: WaitKind
 WAIT_KIND_DISK_LOW: WaitKind
@@ -159,6 +160,50 @@ class EraseTasksResponse(_message.Message):
     next_page_token: str
     def __init__(self, erased: _Optional[int] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
+class Failure(_message.Message):
+    __slots__ = ["dead", "example_queue", "example_reason", "example_task_id", "first_time", "kind", "last_time", "pattern", "queues", "retrying", "total_queues"]
+    DEAD_FIELD_NUMBER: _ClassVar[int]
+    EXAMPLE_QUEUE_FIELD_NUMBER: _ClassVar[int]
+    EXAMPLE_REASON_FIELD_NUMBER: _ClassVar[int]
+    EXAMPLE_TASK_ID_FIELD_NUMBER: _ClassVar[int]
+    FIRST_TIME_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    LAST_TIME_FIELD_NUMBER: _ClassVar[int]
+    PATTERN_FIELD_NUMBER: _ClassVar[int]
+    QUEUES_FIELD_NUMBER: _ClassVar[int]
+    RETRYING_FIELD_NUMBER: _ClassVar[int]
+    TOTAL_QUEUES_FIELD_NUMBER: _ClassVar[int]
+    dead: int
+    example_queue: str
+    example_reason: str
+    example_task_id: str
+    first_time: _timestamp_pb2.Timestamp
+    kind: str
+    last_time: _timestamp_pb2.Timestamp
+    pattern: str
+    queues: _containers.RepeatedCompositeFieldContainer[QueueFailures]
+    retrying: int
+    total_queues: int
+    def __init__(self, kind: _Optional[str] = ..., pattern: _Optional[str] = ..., dead: _Optional[int] = ..., retrying: _Optional[int] = ..., first_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., example_queue: _Optional[str] = ..., example_task_id: _Optional[str] = ..., example_reason: _Optional[str] = ..., queues: _Optional[_Iterable[_Union[QueueFailures, _Mapping]]] = ..., total_queues: _Optional[int] = ...) -> None: ...
+
+class FindTaskRequest(_message.Message):
+    __slots__ = ["consistency", "task_id"]
+    CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
+    TASK_ID_FIELD_NUMBER: _ClassVar[int]
+    consistency: ReadConsistency
+    task_id: str
+    def __init__(self, task_id: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ...) -> None: ...
+
+class FindTaskResponse(_message.Message):
+    __slots__ = ["incomplete", "index", "tasks"]
+    INCOMPLETE_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    TASKS_FIELD_NUMBER: _ClassVar[int]
+    incomplete: bool
+    index: int
+    tasks: _containers.RepeatedCompositeFieldContainer[Task]
+    def __init__(self, tasks: _Optional[_Iterable[_Union[Task, _Mapping]]] = ..., incomplete: bool = ..., index: _Optional[int] = ...) -> None: ...
+
 class GetQueueStatsRequest(_message.Message):
     __slots__ = ["consistency", "queue"]
     CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
@@ -168,7 +213,7 @@ class GetQueueStatsRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ...) -> None: ...
 
 class GetQueueStatsResponse(_message.Message):
-    __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "demand", "enqueues_paused", "index", "kept", "kept_bytes", "leased", "oldest_age", "oldest_task_id", "queue", "ready", "settings", "temporary", "waits_for", "workers"]
+    __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "demand", "enqueues_paused", "index", "kept", "kept_bytes", "leased", "oldest_age", "oldest_task_id", "queue", "ready", "retrying", "retrying_delayed", "settings", "temporary", "waits_for", "workers"]
     ADDED_FIELD_NUMBER: _ClassVar[int]
     BYTES_FIELD_NUMBER: _ClassVar[int]
     DEAD_FIELD_NUMBER: _ClassVar[int]
@@ -184,6 +229,8 @@ class GetQueueStatsResponse(_message.Message):
     OLDEST_TASK_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     READY_FIELD_NUMBER: _ClassVar[int]
+    RETRYING_DELAYED_FIELD_NUMBER: _ClassVar[int]
+    RETRYING_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
     TEMPORARY_FIELD_NUMBER: _ClassVar[int]
     WAITS_FOR_FIELD_NUMBER: _ClassVar[int]
@@ -203,11 +250,13 @@ class GetQueueStatsResponse(_message.Message):
     oldest_task_id: str
     queue: str
     ready: int
+    retrying: int
+    retrying_delayed: int
     settings: QueueSettings
     temporary: bool
     waits_for: _containers.RepeatedCompositeFieldContainer[WaitReason]
     workers: int
-    def __init__(self, queue: _Optional[str] = ..., ready: _Optional[int] = ..., leased: _Optional[int] = ..., delayed: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., index: _Optional[int] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., deliveries_paused: bool = ..., enqueues_paused: bool = ..., bytes: _Optional[int] = ..., added: _Optional[int] = ..., demand: _Optional[int] = ..., workers: _Optional[int] = ..., oldest_task_id: _Optional[str] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ..., kept: _Optional[int] = ..., kept_bytes: _Optional[int] = ..., temporary: bool = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., ready: _Optional[int] = ..., leased: _Optional[int] = ..., delayed: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., index: _Optional[int] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., deliveries_paused: bool = ..., enqueues_paused: bool = ..., bytes: _Optional[int] = ..., added: _Optional[int] = ..., demand: _Optional[int] = ..., workers: _Optional[int] = ..., oldest_task_id: _Optional[str] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ..., kept: _Optional[int] = ..., kept_bytes: _Optional[int] = ..., temporary: bool = ..., retrying: _Optional[int] = ..., retrying_delayed: _Optional[int] = ...) -> None: ...
 
 class GetTaskRequest(_message.Message):
     __slots__ = ["consistency", "history_number", "queue", "task_id"]
@@ -337,6 +386,40 @@ class ListCausesResponse(_message.Message):
     index: int
     tasks: int
     def __init__(self, causes: _Optional[_Iterable[_Union[Cause, _Mapping]]] = ..., tasks: _Optional[int] = ..., incomplete: bool = ..., index: _Optional[int] = ...) -> None: ...
+
+class ListFailuresRequest(_message.Message):
+    __slots__ = ["cause", "consistency", "ended_before", "ended_from", "max_causes", "max_tasks"]
+    CAUSE_FIELD_NUMBER: _ClassVar[int]
+    CONSISTENCY_FIELD_NUMBER: _ClassVar[int]
+    ENDED_BEFORE_FIELD_NUMBER: _ClassVar[int]
+    ENDED_FROM_FIELD_NUMBER: _ClassVar[int]
+    MAX_CAUSES_FIELD_NUMBER: _ClassVar[int]
+    MAX_TASKS_FIELD_NUMBER: _ClassVar[int]
+    cause: str
+    consistency: ReadConsistency
+    ended_before: _timestamp_pb2.Timestamp
+    ended_from: _timestamp_pb2.Timestamp
+    max_causes: int
+    max_tasks: int
+    def __init__(self, ended_from: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., ended_before: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., cause: _Optional[str] = ..., max_causes: _Optional[int] = ..., max_tasks: _Optional[int] = ..., consistency: _Optional[_Union[ReadConsistency, str]] = ...) -> None: ...
+
+class ListFailuresResponse(_message.Message):
+    __slots__ = ["dead", "failures", "incomplete", "incomplete_queues", "index", "queues_left_out", "retrying"]
+    DEAD_FIELD_NUMBER: _ClassVar[int]
+    FAILURES_FIELD_NUMBER: _ClassVar[int]
+    INCOMPLETE_FIELD_NUMBER: _ClassVar[int]
+    INCOMPLETE_QUEUES_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    QUEUES_LEFT_OUT_FIELD_NUMBER: _ClassVar[int]
+    RETRYING_FIELD_NUMBER: _ClassVar[int]
+    dead: int
+    failures: _containers.RepeatedCompositeFieldContainer[Failure]
+    incomplete: bool
+    incomplete_queues: _containers.RepeatedScalarFieldContainer[str]
+    index: int
+    queues_left_out: bool
+    retrying: int
+    def __init__(self, failures: _Optional[_Iterable[_Union[Failure, _Mapping]]] = ..., dead: _Optional[int] = ..., retrying: _Optional[int] = ..., incomplete: bool = ..., incomplete_queues: _Optional[_Iterable[str]] = ..., queues_left_out: bool = ..., index: _Optional[int] = ...) -> None: ...
 
 class ListGroupsRequest(_message.Message):
     __slots__ = ["by_name", "consistency", "group", "max_groups", "only_restricted", "page_token", "queue"]
@@ -499,6 +582,16 @@ class PurgeQueueResponse(_message.Message):
     index: int
     def __init__(self, cancelled: _Optional[int] = ..., index: _Optional[int] = ...) -> None: ...
 
+class QueueFailures(_message.Message):
+    __slots__ = ["dead", "queue", "retrying"]
+    DEAD_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    RETRYING_FIELD_NUMBER: _ClassVar[int]
+    dead: int
+    queue: str
+    retrying: int
+    def __init__(self, queue: _Optional[str] = ..., dead: _Optional[int] = ..., retrying: _Optional[int] = ...) -> None: ...
+
 class QueueSettings(_message.Message):
     __slots__ = ["dead_letter_retention", "dedup_window", "default_ttl", "expired_tasks", "keep_done", "keep_done_bytes", "lease_duration", "max_attempts", "max_bytes", "max_leased", "max_leased_per_group", "max_tasks", "ordered_groups", "rate", "rate_per_group", "retry_delay", "retry_delay_max", "time_limit"]
     DEAD_LETTER_RETENTION_FIELD_NUMBER: _ClassVar[int]
@@ -540,7 +633,7 @@ class QueueSettings(_message.Message):
     def __init__(self, lease_duration: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_attempts: _Optional[int] = ..., retry_delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., retry_delay_max: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., dedup_window: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., default_ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., expired_tasks: _Optional[_Union[ExpiredTasks, str]] = ..., ordered_groups: bool = ..., dead_letter_retention: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_tasks: _Optional[int] = ..., max_bytes: _Optional[int] = ..., max_leased: _Optional[int] = ..., rate: _Optional[_Union[Rate, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_leased_per_group: _Optional[int] = ..., rate_per_group: _Optional[_Union[Rate, _Mapping]] = ..., keep_done: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., keep_done_bytes: _Optional[int] = ...) -> None: ...
 
 class QueueSummary(_message.Message):
-    __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "demand", "enqueues_paused", "kept", "kept_bytes", "leased", "oldest_age", "queue", "ready", "settings", "temporary", "workers"]
+    __slots__ = ["added", "bytes", "dead", "delayed", "deliveries_paused", "demand", "enqueues_paused", "kept", "kept_bytes", "leased", "oldest_age", "queue", "ready", "retrying", "retrying_delayed", "settings", "temporary", "workers"]
     ADDED_FIELD_NUMBER: _ClassVar[int]
     BYTES_FIELD_NUMBER: _ClassVar[int]
     DEAD_FIELD_NUMBER: _ClassVar[int]
@@ -554,6 +647,8 @@ class QueueSummary(_message.Message):
     OLDEST_AGE_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     READY_FIELD_NUMBER: _ClassVar[int]
+    RETRYING_DELAYED_FIELD_NUMBER: _ClassVar[int]
+    RETRYING_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
     TEMPORARY_FIELD_NUMBER: _ClassVar[int]
     WORKERS_FIELD_NUMBER: _ClassVar[int]
@@ -570,10 +665,12 @@ class QueueSummary(_message.Message):
     oldest_age: _duration_pb2.Duration
     queue: str
     ready: int
+    retrying: int
+    retrying_delayed: int
     settings: QueueSettings
     temporary: bool
     workers: int
-    def __init__(self, queue: _Optional[str] = ..., ready: _Optional[int] = ..., leased: _Optional[int] = ..., delayed: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., deliveries_paused: bool = ..., enqueues_paused: bool = ..., bytes: _Optional[int] = ..., added: _Optional[int] = ..., demand: _Optional[int] = ..., workers: _Optional[int] = ..., kept: _Optional[int] = ..., kept_bytes: _Optional[int] = ..., temporary: bool = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., ready: _Optional[int] = ..., leased: _Optional[int] = ..., delayed: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., settings: _Optional[_Union[QueueSettings, _Mapping]] = ..., deliveries_paused: bool = ..., enqueues_paused: bool = ..., bytes: _Optional[int] = ..., added: _Optional[int] = ..., demand: _Optional[int] = ..., workers: _Optional[int] = ..., kept: _Optional[int] = ..., kept_bytes: _Optional[int] = ..., temporary: bool = ..., retrying: _Optional[int] = ..., retrying_delayed: _Optional[int] = ...) -> None: ...
 
 class Rate(_message.Message):
     __slots__ = ["burst", "default_burst", "per_second"]
@@ -698,7 +795,7 @@ class RunTasksResponse(_message.Message):
     def __init__(self, started: _Optional[int] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
 class Task(_message.Message):
-    __slots__ = ["age", "attempt", "due_time", "end_reason", "end_time", "enqueue_time", "expire_time", "group", "history_number", "last_attempt", "lease_time", "priority", "progress", "queue", "replace_key", "replaced_by", "set", "snooze_reason", "snoozes", "state", "task_id", "time_limit", "waits_for", "worker_id"]
+    __slots__ = ["age", "attempt", "due_time", "end_reason", "end_time", "enqueue_time", "expire_time", "group", "history_number", "last_attempt", "lease_time", "priority", "progress", "queue", "replace_key", "replaced_by", "retrying", "set", "snooze_reason", "snoozes", "state", "task_id", "time_limit", "waits_for", "worker_id"]
     AGE_FIELD_NUMBER: _ClassVar[int]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     DUE_TIME_FIELD_NUMBER: _ClassVar[int]
@@ -715,6 +812,7 @@ class Task(_message.Message):
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     REPLACED_BY_FIELD_NUMBER: _ClassVar[int]
     REPLACE_KEY_FIELD_NUMBER: _ClassVar[int]
+    RETRYING_FIELD_NUMBER: _ClassVar[int]
     SET_FIELD_NUMBER: _ClassVar[int]
     SNOOZES_FIELD_NUMBER: _ClassVar[int]
     SNOOZE_REASON_FIELD_NUMBER: _ClassVar[int]
@@ -739,6 +837,7 @@ class Task(_message.Message):
     queue: str
     replace_key: str
     replaced_by: str
+    retrying: bool
     set: str
     snooze_reason: str
     snoozes: int
@@ -747,7 +846,7 @@ class Task(_message.Message):
     time_limit: _duration_pb2.Duration
     waits_for: _containers.RepeatedCompositeFieldContainer[WaitReason]
     worker_id: str
-    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_attempt: _Optional[_Union[Attempt, _Mapping]] = ..., priority: _Optional[int] = ..., group: _Optional[str] = ..., expire_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ..., snoozes: _Optional[int] = ..., snooze_reason: _Optional[str] = ..., replace_key: _Optional[str] = ..., replaced_by: _Optional[str] = ..., history_number: _Optional[int] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., lease_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_reason: _Optional[str] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., task_id: _Optional[str] = ..., state: _Optional[_Union[TaskState, str]] = ..., attempt: _Optional[int] = ..., enqueue_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_attempt: _Optional[_Union[Attempt, _Mapping]] = ..., priority: _Optional[int] = ..., group: _Optional[str] = ..., expire_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., time_limit: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., set: _Optional[str] = ..., progress: _Optional[_Union[TaskProgress, _Mapping]] = ..., waits_for: _Optional[_Iterable[_Union[WaitReason, _Mapping]]] = ..., snoozes: _Optional[int] = ..., snooze_reason: _Optional[str] = ..., replace_key: _Optional[str] = ..., replaced_by: _Optional[str] = ..., history_number: _Optional[int] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., lease_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_reason: _Optional[str] = ..., retrying: bool = ...) -> None: ...
 
 class TaskFilter(_message.Message):
     __slots__ = ["cause", "ended_before", "ended_from", "group", "headers", "history_number", "max_age", "min_age", "priority", "states", "worker_id"]

@@ -78,6 +78,16 @@ class AdminServiceStub(object):
                 request_serializer=fila_dot_v1_dot_admin__pb2.ListCausesRequest.SerializeToString,
                 response_deserializer=fila_dot_v1_dot_admin__pb2.ListCausesResponse.FromString,
                 )
+        self.ListFailures = channel.unary_unary(
+                '/fila.v1.AdminService/ListFailures',
+                request_serializer=fila_dot_v1_dot_admin__pb2.ListFailuresRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_admin__pb2.ListFailuresResponse.FromString,
+                )
+        self.FindTask = channel.unary_unary(
+                '/fila.v1.AdminService/FindTask',
+                request_serializer=fila_dot_v1_dot_admin__pb2.FindTaskRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_admin__pb2.FindTaskResponse.FromString,
+                )
         self.ListGroups = channel.unary_unary(
                 '/fila.v1.AdminService/ListGroups',
                 request_serializer=fila_dot_v1_dot_admin__pb2.ListGroupsRequest.SerializeToString,
@@ -217,7 +227,21 @@ class AdminServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def ListCauses(self, request, context):
-        """Groups the dead letters of a queue by why their last attempt failed.
+        """Groups the dead letters of a queue, or its retries, by why their last attempt failed.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListFailures(self, request, context):
+        """Groups the dead letters and retries of all queues by their cause. It sees the queues for which the caller has `admin`.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def FindTask(self, request, context):
+        """Looks for a task id in all queues for which the caller has `admin`. In each, it finds what GetTask finds.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -255,7 +279,7 @@ class AdminServiceServicer(object):
         raise NotImplementedError('Method not implemented!')
 
     def RunTasks(self, request, context):
-        """Makes delayed tasks ready now.
+        """Makes delayed tasks ready now. With the state RETRYING in its filter, scheduled and snoozed tasks go on waiting.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -347,6 +371,16 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.ListCauses,
                     request_deserializer=fila_dot_v1_dot_admin__pb2.ListCausesRequest.FromString,
                     response_serializer=fila_dot_v1_dot_admin__pb2.ListCausesResponse.SerializeToString,
+            ),
+            'ListFailures': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListFailures,
+                    request_deserializer=fila_dot_v1_dot_admin__pb2.ListFailuresRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_admin__pb2.ListFailuresResponse.SerializeToString,
+            ),
+            'FindTask': grpc.unary_unary_rpc_method_handler(
+                    servicer.FindTask,
+                    request_deserializer=fila_dot_v1_dot_admin__pb2.FindTaskRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_admin__pb2.FindTaskResponse.SerializeToString,
             ),
             'ListGroups': grpc.unary_unary_rpc_method_handler(
                     servicer.ListGroups,
@@ -603,6 +637,40 @@ class AdminService(object):
         return grpc.experimental.unary_unary(request, target, '/fila.v1.AdminService/ListCauses',
             fila_dot_v1_dot_admin__pb2.ListCausesRequest.SerializeToString,
             fila_dot_v1_dot_admin__pb2.ListCausesResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def ListFailures(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.AdminService/ListFailures',
+            fila_dot_v1_dot_admin__pb2.ListFailuresRequest.SerializeToString,
+            fila_dot_v1_dot_admin__pb2.ListFailuresResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def FindTask(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.AdminService/FindTask',
+            fila_dot_v1_dot_admin__pb2.FindTaskRequest.SerializeToString,
+            fila_dot_v1_dot_admin__pb2.FindTaskResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 

@@ -15,19 +15,21 @@ from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x15\x66ila/v1/cluster.proto\x12\x07\x66ila.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"Y\n\x13\x43\x61tchUpClockRequest\x12\x15\n\rvalidate_only\x18\x01 \x01(\x08\x12+\n\x08max_step\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"\x92\x01\n\x14\x43\x61tchUpClockResponse\x12&\n\x03lag\x18\x01 \x01(\x0b\x32\x19.google.protobuf.Duration\x12&\n\x06queues\x18\x02 \x03(\x0b\x32\x16.fila.v1.CatchUpEffect\x12\x16\n\x0esets_forgotten\x18\x03 \x01(\x04\x12\x12\n\nincomplete\x18\x04 \x01(\x08\"\xac\x01\n\rCatchUpEffect\x12\r\n\x05queue\x18\x01 \x01(\t\x12\x0b\n\x03\x64ue\x18\x02 \x01(\x04\x12\x11\n\tdue_early\x18\x03 \x01(\x04\x12\x0f\n\x07\x65xpired\x18\x04 \x01(\x04\x12\x15\n\rexpired_early\x18\x05 \x01(\x04\x12\x14\n\x0c\x64\x65\x61\x64_dropped\x18\x06 \x01(\x04\x12\x17\n\x0fhistory_dropped\x18\x07 \x01(\x04\x12\x15\n\rids_forgotten\x18\x08 \x01(\x04\"\'\n\x15VerifyReplicasRequest\x12\x0e\n\x06repair\x18\x01 \x01(\x08\"P\n\x16VerifyReplicasResponse\x12\r\n\x05index\x18\x01 \x01(\x04\x12\'\n\x08replicas\x18\x02 \x03(\x0b\x32\x15.fila.v1.ReplicaState\"a\n\x0cReplicaState\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12,\n\tcondition\x18\x02 \x01(\x0e\x32\x19.fila.v1.ReplicaCondition\x12\x12\n\ndifference\x18\x03 \x01(\t\"&\n\x15\x43reateSnapshotRequest\x12\r\n\x05local\x18\x01 \x01(\x08\"\xd4\x01\n\x16\x43reateSnapshotResponse\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\x12\r\n\x05index\x18\x02 \x01(\x04\x12\r\n\x05tasks\x18\x03 \x01(\x04\x12\x17\n\x0f\x63ommitted_index\x18\x04 \x01(\x04\x12-\n\tlast_time\x18\x05 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x12\n\ncluster_id\x18\x06 \x01(\t\x12\x32\n\x0elast_wall_time\x18\x07 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\"\x19\n\x17GetClusterStatusRequest\"\xb6\x03\n\x06Member\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x0f\n\x07\x61\x64\x64ress\x18\x02 \x01(\t\x12!\n\x04role\x18\x03 \x01(\x0e\x32\x13.fila.v1.MemberRole\x12\x11\n\treachable\x18\x04 \x01(\x08\x12\x16\n\x0eprepared_index\x18\x05 \x01(\x04\x12\x17\n\x0f\x63ommitted_index\x18\x06 \x01(\x04\x12\x11\n\tcondition\x18\x07 \x01(\t\x12/\n\x0c\x63lock_offset\x18\x08 \x01(\x0b\x32\x19.google.protobuf.Duration\x12.\n\x0b\x63lock_error\x18\t \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x10\n\x08relay_id\x18\n \x01(\r\x12\x0f\n\x07version\x18\x0b \x01(\t\x12\x15\n\rfeature_level\x18\x0c \x01(\r\x12\'\n\nmembership\x18\r \x01(\x0e\x32\x13.fila.v1.Membership\x12\r\n\x05unfit\x18\x0e \x01(\t\x12\x10\n\x08http_url\x18\x0f \x01(\t\x12\x14\n\x0cpeer_address\x18\x10 \x01(\t\x12\x15\n\rother_history\x18\x11 \x01(\x08\"<\n\tTaskRates\x12\x10\n\x08\x65nqueued\x18\x01 \x01(\x01\x12\x0e\n\x06leased\x18\x02 \x01(\x01\x12\r\n\x05\x61\x63ked\x18\x03 \x01(\x01\"\xe5\x03\n\x18GetClusterStatusResponse\x12\x12\n\ncluster_id\x18\x01 \x01(\t\x12\x11\n\tleader_id\x18\x02 \x01(\r\x12\r\n\x05\x65poch\x18\x03 \x01(\t\x12\x14\n\x0c\x63ommit_index\x18\x04 \x01(\x04\x12 \n\x07members\x18\x05 \x03(\x0b\x32\x0f.fila.v1.Member\x12\x0f\n\x07node_id\x18\x06 \x01(\r\x12!\n\x05rates\x18\x07 \x01(\x0b\x32\x12.fila.v1.TaskRates\x12\x17\n\x0frestore_problem\x18\x08 \x01(\t\x12#\n\nnon_voters\x18\t \x03(\x0b\x32\x0f.fila.v1.Member\x12\x1b\n\x13\x63onfiguration_index\x18\n \x01(\x04\x12\x10\n\x08warnings\x18\x0b \x03(\t\x12\x11\n\tset_aside\x18\x0c \x01(\x08\x12\x10\n\x08restored\x18\r \x01(\x08\x12\x0f\n\x07lineage\x18\x0e \x01(\x0c\x12\x33\n\x0flast_write_time\x18\x0f \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x1a\n\x12recovery_source_id\x18\x10 \x01(\r\x12\x33\n\x10\x63luster_time_lag\x18\x19 \x01(\x0b\x32\x19.google.protobuf.Duration\"8\n\x14IntroduceNodeRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x0f\n\x07\x61\x64\x64ress\x18\x02 \x01(\t\".\n\x15IntroduceNodeResponse\x12\x15\n\ralready_known\x18\x01 \x01(\x08\"~\n\x10\x41\x64\x64MemberRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x15\n\rvalidate_only\x18\x02 \x01(\x08\x12%\n\x18seen_configuration_index\x18\x03 \x01(\x04H\x00\x88\x01\x01\x42\x1b\n\x19_seen_configuration_index\"J\n\x11\x41\x64\x64MemberResponse\x12\x16\n\x0e\x61lready_member\x18\x01 \x01(\x08\x12\r\n\x05index\x18\x02 \x01(\x04\x12\x0e\n\x06voters\x18\x03 \x03(\r\"j\n\x13RemoveMemberRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12%\n\x18seen_configuration_index\x18\x02 \x01(\x04H\x00\x88\x01\x01\x42\x1b\n\x19_seen_configuration_index\"I\n\x14RemoveMemberResponse\x12\x12\n\nnot_member\x18\x01 \x01(\x08\x12\r\n\x05index\x18\x02 \x01(\x04\x12\x0e\n\x06voters\x18\x03 \x03(\r\"|\n\x14ReplaceMemberRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12%\n\x18seen_configuration_index\x18\x02 \x01(\x04H\x00\x88\x01\x01\x12\x0f\n\x07recover\x18\x03 \x01(\x08\x42\x1b\n\x19_seen_configuration_index\">\n\x15ReplaceMemberResponse\x12\x16\n\x0e\x61lready_member\x18\x01 \x01(\x08\x12\r\n\x05index\x18\x02 \x01(\x04\",\n\x19TransferLeadershipRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\"/\n\x1aTransferLeadershipResponse\x12\x11\n\tleader_id\x18\x01 \x01(\r\"N\n\x12WatchEventsRequest\x12\x0e\n\x06recent\x18\x01 \x01(\r\x12\x13\n\x0brecent_only\x18\x02 \x01(\x08\x12\x13\n\x0blogged_only\x18\x03 \x01(\x08\"5\n\x13WatchEventsResponse\x12\x1e\n\x06\x65vents\x18\x01 \x03(\x0b\x32\x0e.fila.v1.Event\"\x89\x01\n\x05\x45vent\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x0f\n\x07lamport\x18\x02 \x01(\x04\x12\x30\n\x0c\x63luster_time\x18\x03 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x0c\n\x04name\x18\x04 \x01(\t\x12\x0e\n\x06\x64\x65tail\x18\x05 \x01(\t\x12\x0e\n\x06logged\x18\x06 \x01(\x08*\x90\x01\n\x10ReplicaCondition\x12!\n\x1dREPLICA_CONDITION_UNSPECIFIED\x10\x00\x12\x1a\n\x16REPLICA_CONDITION_SAME\x10\x01\x12\x1d\n\x19REPLICA_CONDITION_DIFFERS\x10\x02\x12\x1e\n\x1aREPLICA_CONDITION_REPAIRED\x10\x03*\x8d\x01\n\nMemberRole\x12\x1b\n\x17MEMBER_ROLE_UNSPECIFIED\x10\x00\x12\x18\n\x14MEMBER_ROLE_FOLLOWER\x10\x01\x12\x19\n\x15MEMBER_ROLE_CANDIDATE\x10\x02\x12\x16\n\x12MEMBER_ROLE_LEADER\x10\x03\x12\x15\n\x11MEMBER_ROLE_BLANK\x10\x04*\x85\x01\n\nMembership\x12\x1a\n\x16MEMBERSHIP_UNSPECIFIED\x10\x00\x12\x14\n\x10MEMBERSHIP_VOTER\x10\x01\x12\x16\n\x12MEMBERSHIP_JOINING\x10\x02\x12\x16\n\x12MEMBERSHIP_REMOVED\x10\x03\x12\x15\n\x11MEMBERSHIP_ABSENT\x10\x04\x32\xba\x06\n\x0e\x43lusterService\x12W\n\x10GetClusterStatus\x12 .fila.v1.GetClusterStatusRequest\x1a!.fila.v1.GetClusterStatusResponse\x12N\n\rReplaceMember\x12\x1d.fila.v1.ReplaceMemberRequest\x1a\x1e.fila.v1.ReplaceMemberResponse\x12N\n\rIntroduceNode\x12\x1d.fila.v1.IntroduceNodeRequest\x1a\x1e.fila.v1.IntroduceNodeResponse\x12\x42\n\tAddMember\x12\x19.fila.v1.AddMemberRequest\x1a\x1a.fila.v1.AddMemberResponse\x12K\n\x0cRemoveMember\x12\x1c.fila.v1.RemoveMemberRequest\x1a\x1d.fila.v1.RemoveMemberResponse\x12]\n\x12TransferLeadership\x12\".fila.v1.TransferLeadershipRequest\x1a#.fila.v1.TransferLeadershipResponse\x12J\n\x0bWatchEvents\x12\x1b.fila.v1.WatchEventsRequest\x1a\x1c.fila.v1.WatchEventsResponse0\x01\x12S\n\x0e\x43reateSnapshot\x12\x1e.fila.v1.CreateSnapshotRequest\x1a\x1f.fila.v1.CreateSnapshotResponse0\x01\x12Q\n\x0eVerifyReplicas\x12\x1e.fila.v1.VerifyReplicasRequest\x1a\x1f.fila.v1.VerifyReplicasResponse\x12K\n\x0c\x43\x61tchUpClock\x12\x1c.fila.v1.CatchUpClockRequest\x1a\x1d.fila.v1.CatchUpClockResponseb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x15\x66ila/v1/cluster.proto\x12\x07\x66ila.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"Y\n\x13\x43\x61tchUpClockRequest\x12\x15\n\rvalidate_only\x18\x01 \x01(\x08\x12+\n\x08max_step\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"\x92\x01\n\x14\x43\x61tchUpClockResponse\x12&\n\x03lag\x18\x01 \x01(\x0b\x32\x19.google.protobuf.Duration\x12&\n\x06queues\x18\x02 \x03(\x0b\x32\x16.fila.v1.CatchUpEffect\x12\x16\n\x0esets_forgotten\x18\x03 \x01(\x04\x12\x12\n\nincomplete\x18\x04 \x01(\x08\"\xac\x01\n\rCatchUpEffect\x12\r\n\x05queue\x18\x01 \x01(\t\x12\x0b\n\x03\x64ue\x18\x02 \x01(\x04\x12\x11\n\tdue_early\x18\x03 \x01(\x04\x12\x0f\n\x07\x65xpired\x18\x04 \x01(\x04\x12\x15\n\rexpired_early\x18\x05 \x01(\x04\x12\x14\n\x0c\x64\x65\x61\x64_dropped\x18\x06 \x01(\x04\x12\x17\n\x0fhistory_dropped\x18\x07 \x01(\x04\x12\x15\n\rids_forgotten\x18\x08 \x01(\x04\"\'\n\x15VerifyReplicasRequest\x12\x0e\n\x06repair\x18\x01 \x01(\x08\"P\n\x16VerifyReplicasResponse\x12\r\n\x05index\x18\x01 \x01(\x04\x12\'\n\x08replicas\x18\x02 \x03(\x0b\x32\x15.fila.v1.ReplicaState\"a\n\x0cReplicaState\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12,\n\tcondition\x18\x02 \x01(\x0e\x32\x19.fila.v1.ReplicaCondition\x12\x12\n\ndifference\x18\x03 \x01(\t\"&\n\x15\x43reateSnapshotRequest\x12\r\n\x05local\x18\x01 \x01(\x08\"\xd4\x01\n\x16\x43reateSnapshotResponse\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\x12\r\n\x05index\x18\x02 \x01(\x04\x12\r\n\x05tasks\x18\x03 \x01(\x04\x12\x17\n\x0f\x63ommitted_index\x18\x04 \x01(\x04\x12-\n\tlast_time\x18\x05 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x12\n\ncluster_id\x18\x06 \x01(\t\x12\x32\n\x0elast_wall_time\x18\x07 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\"\x19\n\x17GetClusterStatusRequest\"\x80\x04\n\x06Member\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x0f\n\x07\x61\x64\x64ress\x18\x02 \x01(\t\x12!\n\x04role\x18\x03 \x01(\x0e\x32\x13.fila.v1.MemberRole\x12\x11\n\treachable\x18\x04 \x01(\x08\x12\x16\n\x0eprepared_index\x18\x05 \x01(\x04\x12\x17\n\x0f\x63ommitted_index\x18\x06 \x01(\x04\x12\x11\n\tcondition\x18\x07 \x01(\t\x12/\n\x0c\x63lock_offset\x18\x08 \x01(\x0b\x32\x19.google.protobuf.Duration\x12.\n\x0b\x63lock_error\x18\t \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x10\n\x08relay_id\x18\n \x01(\r\x12\x0f\n\x07version\x18\x0b \x01(\t\x12\x15\n\rfeature_level\x18\x0c \x01(\r\x12\'\n\nmembership\x18\r \x01(\x0e\x32\x13.fila.v1.Membership\x12\r\n\x05unfit\x18\x0e \x01(\t\x12\x10\n\x08http_url\x18\x0f \x01(\t\x12\x14\n\x0cpeer_address\x18\x10 \x01(\t\x12\x15\n\rother_history\x18\x11 \x01(\x08\x12.\n\ndown_since\x18\x12 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x18\n\x10\x64own_since_start\x18\x13 \x01(\x08\"<\n\tTaskRates\x12\x10\n\x08\x65nqueued\x18\x01 \x01(\x01\x12\x0e\n\x06leased\x18\x02 \x01(\x01\x12\r\n\x05\x61\x63ked\x18\x03 \x01(\x01\"\xe5\x03\n\x18GetClusterStatusResponse\x12\x12\n\ncluster_id\x18\x01 \x01(\t\x12\x11\n\tleader_id\x18\x02 \x01(\r\x12\r\n\x05\x65poch\x18\x03 \x01(\t\x12\x14\n\x0c\x63ommit_index\x18\x04 \x01(\x04\x12 \n\x07members\x18\x05 \x03(\x0b\x32\x0f.fila.v1.Member\x12\x0f\n\x07node_id\x18\x06 \x01(\r\x12!\n\x05rates\x18\x07 \x01(\x0b\x32\x12.fila.v1.TaskRates\x12\x17\n\x0frestore_problem\x18\x08 \x01(\t\x12#\n\nnon_voters\x18\t \x03(\x0b\x32\x0f.fila.v1.Member\x12\x1b\n\x13\x63onfiguration_index\x18\n \x01(\x04\x12\x10\n\x08warnings\x18\x0b \x03(\t\x12\x11\n\tset_aside\x18\x0c \x01(\x08\x12\x10\n\x08restored\x18\r \x01(\x08\x12\x0f\n\x07lineage\x18\x0e \x01(\x0c\x12\x33\n\x0flast_write_time\x18\x0f \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x1a\n\x12recovery_source_id\x18\x10 \x01(\r\x12\x33\n\x10\x63luster_time_lag\x18\x19 \x01(\x0b\x32\x19.google.protobuf.Duration\"8\n\x14IntroduceNodeRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x0f\n\x07\x61\x64\x64ress\x18\x02 \x01(\t\".\n\x15IntroduceNodeResponse\x12\x15\n\ralready_known\x18\x01 \x01(\x08\"~\n\x10\x41\x64\x64MemberRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x15\n\rvalidate_only\x18\x02 \x01(\x08\x12%\n\x18seen_configuration_index\x18\x03 \x01(\x04H\x00\x88\x01\x01\x42\x1b\n\x19_seen_configuration_index\"J\n\x11\x41\x64\x64MemberResponse\x12\x16\n\x0e\x61lready_member\x18\x01 \x01(\x08\x12\r\n\x05index\x18\x02 \x01(\x04\x12\x0e\n\x06voters\x18\x03 \x03(\r\"j\n\x13RemoveMemberRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12%\n\x18seen_configuration_index\x18\x02 \x01(\x04H\x00\x88\x01\x01\x42\x1b\n\x19_seen_configuration_index\"I\n\x14RemoveMemberResponse\x12\x12\n\nnot_member\x18\x01 \x01(\x08\x12\r\n\x05index\x18\x02 \x01(\x04\x12\x0e\n\x06voters\x18\x03 \x03(\r\"|\n\x14ReplaceMemberRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12%\n\x18seen_configuration_index\x18\x02 \x01(\x04H\x00\x88\x01\x01\x12\x0f\n\x07recover\x18\x03 \x01(\x08\x42\x1b\n\x19_seen_configuration_index\">\n\x15ReplaceMemberResponse\x12\x16\n\x0e\x61lready_member\x18\x01 \x01(\x08\x12\r\n\x05index\x18\x02 \x01(\x04\",\n\x19TransferLeadershipRequest\x12\x0f\n\x07node_id\x18\x01 \x01(\r\"/\n\x1aTransferLeadershipResponse\x12\x11\n\tleader_id\x18\x01 \x01(\r\"N\n\x12WatchEventsRequest\x12\x0e\n\x06recent\x18\x01 \x01(\r\x12\x13\n\x0brecent_only\x18\x02 \x01(\x08\x12\x13\n\x0blogged_only\x18\x03 \x01(\x08\"5\n\x13WatchEventsResponse\x12\x1e\n\x06\x65vents\x18\x01 \x03(\x0b\x32\x0e.fila.v1.Event\"\x89\x01\n\x05\x45vent\x12\x0f\n\x07node_id\x18\x01 \x01(\r\x12\x0f\n\x07lamport\x18\x02 \x01(\x04\x12\x30\n\x0c\x63luster_time\x18\x03 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\x0c\n\x04name\x18\x04 \x01(\t\x12\x0e\n\x06\x64\x65tail\x18\x05 \x01(\t\x12\x0e\n\x06logged\x18\x06 \x01(\x08\"\x12\n\x10GetHealthRequest\";\n\rAffectedQueue\x12\r\n\x05queue\x18\x01 \x01(\t\x12\r\n\x05tasks\x18\x02 \x01(\x04\x12\x0c\n\x04text\x18\x03 \x01(\t\"\xc0\x01\n\rHealthProblem\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12#\n\x05level\x18\x02 \x01(\x0e\x32\x14.fila.v1.HealthLevel\x12\r\n\x05title\x18\x03 \x01(\t\x12\x0c\n\x04text\x18\x04 \x01(\t\x12\x0f\n\x07\x63ommand\x18\x05 \x03(\t\x12&\n\x06queues\x18\x06 \x03(\x0b\x32\x16.fila.v1.AffectedQueue\x12\x14\n\x0ctotal_queues\x18\x07 \x01(\r\x12\x10\n\x08node_ids\x18\x08 \x03(\r\"\x86\x01\n\x11GetHealthResponse\x12#\n\x05level\x18\x01 \x01(\x0e\x32\x14.fila.v1.HealthLevel\x12(\n\x08problems\x18\x02 \x03(\x0b\x32\x16.fila.v1.HealthProblem\x12\x0e\n\x06queues\x18\x03 \x01(\r\x12\x12\n\nincomplete\x18\x04 \x01(\x08*\x90\x01\n\x10ReplicaCondition\x12!\n\x1dREPLICA_CONDITION_UNSPECIFIED\x10\x00\x12\x1a\n\x16REPLICA_CONDITION_SAME\x10\x01\x12\x1d\n\x19REPLICA_CONDITION_DIFFERS\x10\x02\x12\x1e\n\x1aREPLICA_CONDITION_REPAIRED\x10\x03*\x8d\x01\n\nMemberRole\x12\x1b\n\x17MEMBER_ROLE_UNSPECIFIED\x10\x00\x12\x18\n\x14MEMBER_ROLE_FOLLOWER\x10\x01\x12\x19\n\x15MEMBER_ROLE_CANDIDATE\x10\x02\x12\x16\n\x12MEMBER_ROLE_LEADER\x10\x03\x12\x15\n\x11MEMBER_ROLE_BLANK\x10\x04*\x85\x01\n\nMembership\x12\x1a\n\x16MEMBERSHIP_UNSPECIFIED\x10\x00\x12\x14\n\x10MEMBERSHIP_VOTER\x10\x01\x12\x16\n\x12MEMBERSHIP_JOINING\x10\x02\x12\x16\n\x12MEMBERSHIP_REMOVED\x10\x03\x12\x15\n\x11MEMBERSHIP_ABSENT\x10\x04*\x8e\x01\n\x0bHealthLevel\x12\x1c\n\x18HEALTH_LEVEL_UNSPECIFIED\x10\x00\x12\x15\n\x11HEALTH_LEVEL_GOOD\x10\x01\x12\x15\n\x11HEALTH_LEVEL_NOTE\x10\x02\x12\x18\n\x14HEALTH_LEVEL_WARNING\x10\x03\x12\x19\n\x15HEALTH_LEVEL_CRITICAL\x10\x04\x32\xfe\x06\n\x0e\x43lusterService\x12W\n\x10GetClusterStatus\x12 .fila.v1.GetClusterStatusRequest\x1a!.fila.v1.GetClusterStatusResponse\x12\x42\n\tGetHealth\x12\x19.fila.v1.GetHealthRequest\x1a\x1a.fila.v1.GetHealthResponse\x12N\n\rReplaceMember\x12\x1d.fila.v1.ReplaceMemberRequest\x1a\x1e.fila.v1.ReplaceMemberResponse\x12N\n\rIntroduceNode\x12\x1d.fila.v1.IntroduceNodeRequest\x1a\x1e.fila.v1.IntroduceNodeResponse\x12\x42\n\tAddMember\x12\x19.fila.v1.AddMemberRequest\x1a\x1a.fila.v1.AddMemberResponse\x12K\n\x0cRemoveMember\x12\x1c.fila.v1.RemoveMemberRequest\x1a\x1d.fila.v1.RemoveMemberResponse\x12]\n\x12TransferLeadership\x12\".fila.v1.TransferLeadershipRequest\x1a#.fila.v1.TransferLeadershipResponse\x12J\n\x0bWatchEvents\x12\x1b.fila.v1.WatchEventsRequest\x1a\x1c.fila.v1.WatchEventsResponse0\x01\x12S\n\x0e\x43reateSnapshot\x12\x1e.fila.v1.CreateSnapshotRequest\x1a\x1f.fila.v1.CreateSnapshotResponse0\x01\x12Q\n\x0eVerifyReplicas\x12\x1e.fila.v1.VerifyReplicasRequest\x1a\x1f.fila.v1.VerifyReplicasResponse\x12K\n\x0c\x43\x61tchUpClock\x12\x1c.fila.v1.CatchUpClockRequest\x1a\x1d.fila.v1.CatchUpClockResponseb\x06proto3')
 
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, globals())
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'fila.v1.cluster_pb2', globals())
 if _descriptor._USE_C_DESCRIPTORS == False:
 
   DESCRIPTOR._options = None
-  _REPLICACONDITION._serialized_start=3063
-  _REPLICACONDITION._serialized_end=3207
-  _MEMBERROLE._serialized_start=3210
-  _MEMBERROLE._serialized_end=3351
-  _MEMBERSHIP._serialized_start=3354
-  _MEMBERSHIP._serialized_end=3487
+  _REPLICACONDITION._serialized_start=3550
+  _REPLICACONDITION._serialized_end=3694
+  _MEMBERROLE._serialized_start=3697
+  _MEMBERROLE._serialized_end=3838
+  _MEMBERSHIP._serialized_start=3841
+  _MEMBERSHIP._serialized_end=3974
+  _HEALTHLEVEL._serialized_start=3977
+  _HEALTHLEVEL._serialized_end=4119
   _CATCHUPCLOCKREQUEST._serialized_start=99
   _CATCHUPCLOCKREQUEST._serialized_end=188
   _CATCHUPCLOCKRESPONSE._serialized_start=191
@@ -47,37 +49,45 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _GETCLUSTERSTATUSREQUEST._serialized_start=991
   _GETCLUSTERSTATUSREQUEST._serialized_end=1016
   _MEMBER._serialized_start=1019
-  _MEMBER._serialized_end=1457
-  _TASKRATES._serialized_start=1459
-  _TASKRATES._serialized_end=1519
-  _GETCLUSTERSTATUSRESPONSE._serialized_start=1522
-  _GETCLUSTERSTATUSRESPONSE._serialized_end=2007
-  _INTRODUCENODEREQUEST._serialized_start=2009
-  _INTRODUCENODEREQUEST._serialized_end=2065
-  _INTRODUCENODERESPONSE._serialized_start=2067
-  _INTRODUCENODERESPONSE._serialized_end=2113
-  _ADDMEMBERREQUEST._serialized_start=2115
-  _ADDMEMBERREQUEST._serialized_end=2241
-  _ADDMEMBERRESPONSE._serialized_start=2243
-  _ADDMEMBERRESPONSE._serialized_end=2317
-  _REMOVEMEMBERREQUEST._serialized_start=2319
-  _REMOVEMEMBERREQUEST._serialized_end=2425
-  _REMOVEMEMBERRESPONSE._serialized_start=2427
-  _REMOVEMEMBERRESPONSE._serialized_end=2500
-  _REPLACEMEMBERREQUEST._serialized_start=2502
-  _REPLACEMEMBERREQUEST._serialized_end=2626
-  _REPLACEMEMBERRESPONSE._serialized_start=2628
-  _REPLACEMEMBERRESPONSE._serialized_end=2690
-  _TRANSFERLEADERSHIPREQUEST._serialized_start=2692
-  _TRANSFERLEADERSHIPREQUEST._serialized_end=2736
-  _TRANSFERLEADERSHIPRESPONSE._serialized_start=2738
-  _TRANSFERLEADERSHIPRESPONSE._serialized_end=2785
-  _WATCHEVENTSREQUEST._serialized_start=2787
-  _WATCHEVENTSREQUEST._serialized_end=2865
-  _WATCHEVENTSRESPONSE._serialized_start=2867
-  _WATCHEVENTSRESPONSE._serialized_end=2920
-  _EVENT._serialized_start=2923
-  _EVENT._serialized_end=3060
-  _CLUSTERSERVICE._serialized_start=3490
-  _CLUSTERSERVICE._serialized_end=4316
+  _MEMBER._serialized_end=1531
+  _TASKRATES._serialized_start=1533
+  _TASKRATES._serialized_end=1593
+  _GETCLUSTERSTATUSRESPONSE._serialized_start=1596
+  _GETCLUSTERSTATUSRESPONSE._serialized_end=2081
+  _INTRODUCENODEREQUEST._serialized_start=2083
+  _INTRODUCENODEREQUEST._serialized_end=2139
+  _INTRODUCENODERESPONSE._serialized_start=2141
+  _INTRODUCENODERESPONSE._serialized_end=2187
+  _ADDMEMBERREQUEST._serialized_start=2189
+  _ADDMEMBERREQUEST._serialized_end=2315
+  _ADDMEMBERRESPONSE._serialized_start=2317
+  _ADDMEMBERRESPONSE._serialized_end=2391
+  _REMOVEMEMBERREQUEST._serialized_start=2393
+  _REMOVEMEMBERREQUEST._serialized_end=2499
+  _REMOVEMEMBERRESPONSE._serialized_start=2501
+  _REMOVEMEMBERRESPONSE._serialized_end=2574
+  _REPLACEMEMBERREQUEST._serialized_start=2576
+  _REPLACEMEMBERREQUEST._serialized_end=2700
+  _REPLACEMEMBERRESPONSE._serialized_start=2702
+  _REPLACEMEMBERRESPONSE._serialized_end=2764
+  _TRANSFERLEADERSHIPREQUEST._serialized_start=2766
+  _TRANSFERLEADERSHIPREQUEST._serialized_end=2810
+  _TRANSFERLEADERSHIPRESPONSE._serialized_start=2812
+  _TRANSFERLEADERSHIPRESPONSE._serialized_end=2859
+  _WATCHEVENTSREQUEST._serialized_start=2861
+  _WATCHEVENTSREQUEST._serialized_end=2939
+  _WATCHEVENTSRESPONSE._serialized_start=2941
+  _WATCHEVENTSRESPONSE._serialized_end=2994
+  _EVENT._serialized_start=2997
+  _EVENT._serialized_end=3134
+  _GETHEALTHREQUEST._serialized_start=3136
+  _GETHEALTHREQUEST._serialized_end=3154
+  _AFFECTEDQUEUE._serialized_start=3156
+  _AFFECTEDQUEUE._serialized_end=3215
+  _HEALTHPROBLEM._serialized_start=3218
+  _HEALTHPROBLEM._serialized_end=3410
+  _GETHEALTHRESPONSE._serialized_start=3413
+  _GETHEALTHRESPONSE._serialized_end=3547
+  _CLUSTERSERVICE._serialized_start=4122
+  _CLUSTERSERVICE._serialized_end=5016
 # @@protoc_insertion_point(module_scope)

@@ -7,6 +7,11 @@ from google.protobuf import message as _message
 from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
+HEALTH_LEVEL_CRITICAL: HealthLevel
+HEALTH_LEVEL_GOOD: HealthLevel
+HEALTH_LEVEL_NOTE: HealthLevel
+HEALTH_LEVEL_UNSPECIFIED: HealthLevel
+HEALTH_LEVEL_WARNING: HealthLevel
 MEMBERSHIP_ABSENT: Membership
 MEMBERSHIP_JOINING: Membership
 MEMBERSHIP_REMOVED: Membership
@@ -41,6 +46,16 @@ class AddMemberResponse(_message.Message):
     index: int
     voters: _containers.RepeatedScalarFieldContainer[int]
     def __init__(self, already_member: bool = ..., index: _Optional[int] = ..., voters: _Optional[_Iterable[int]] = ...) -> None: ...
+
+class AffectedQueue(_message.Message):
+    __slots__ = ["queue", "tasks", "text"]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    TASKS_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    tasks: int
+    text: str
+    def __init__(self, queue: _Optional[str] = ..., tasks: _Optional[int] = ..., text: _Optional[str] = ...) -> None: ...
 
 class CatchUpClockRequest(_message.Message):
     __slots__ = ["max_step", "validate_only"]
@@ -164,6 +179,42 @@ class GetClusterStatusResponse(_message.Message):
     warnings: _containers.RepeatedScalarFieldContainer[str]
     def __init__(self, cluster_id: _Optional[str] = ..., leader_id: _Optional[int] = ..., epoch: _Optional[str] = ..., commit_index: _Optional[int] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ..., rates: _Optional[_Union[TaskRates, _Mapping]] = ..., restore_problem: _Optional[str] = ..., non_voters: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., configuration_index: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ..., set_aside: bool = ..., restored: bool = ..., lineage: _Optional[bytes] = ..., last_write_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., recovery_source_id: _Optional[int] = ..., cluster_time_lag: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
+class GetHealthRequest(_message.Message):
+    __slots__ = []
+    def __init__(self) -> None: ...
+
+class GetHealthResponse(_message.Message):
+    __slots__ = ["incomplete", "level", "problems", "queues"]
+    INCOMPLETE_FIELD_NUMBER: _ClassVar[int]
+    LEVEL_FIELD_NUMBER: _ClassVar[int]
+    PROBLEMS_FIELD_NUMBER: _ClassVar[int]
+    QUEUES_FIELD_NUMBER: _ClassVar[int]
+    incomplete: bool
+    level: HealthLevel
+    problems: _containers.RepeatedCompositeFieldContainer[HealthProblem]
+    queues: int
+    def __init__(self, level: _Optional[_Union[HealthLevel, str]] = ..., problems: _Optional[_Iterable[_Union[HealthProblem, _Mapping]]] = ..., queues: _Optional[int] = ..., incomplete: bool = ...) -> None: ...
+
+class HealthProblem(_message.Message):
+    __slots__ = ["command", "kind", "level", "node_ids", "queues", "text", "title", "total_queues"]
+    COMMAND_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    LEVEL_FIELD_NUMBER: _ClassVar[int]
+    NODE_IDS_FIELD_NUMBER: _ClassVar[int]
+    QUEUES_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    TITLE_FIELD_NUMBER: _ClassVar[int]
+    TOTAL_QUEUES_FIELD_NUMBER: _ClassVar[int]
+    command: _containers.RepeatedScalarFieldContainer[str]
+    kind: str
+    level: HealthLevel
+    node_ids: _containers.RepeatedScalarFieldContainer[int]
+    queues: _containers.RepeatedCompositeFieldContainer[AffectedQueue]
+    text: str
+    title: str
+    total_queues: int
+    def __init__(self, kind: _Optional[str] = ..., level: _Optional[_Union[HealthLevel, str]] = ..., title: _Optional[str] = ..., text: _Optional[str] = ..., command: _Optional[_Iterable[str]] = ..., queues: _Optional[_Iterable[_Union[AffectedQueue, _Mapping]]] = ..., total_queues: _Optional[int] = ..., node_ids: _Optional[_Iterable[int]] = ...) -> None: ...
+
 class IntroduceNodeRequest(_message.Message):
     __slots__ = ["address", "node_id"]
     ADDRESS_FIELD_NUMBER: _ClassVar[int]
@@ -179,12 +230,14 @@ class IntroduceNodeResponse(_message.Message):
     def __init__(self, already_known: bool = ...) -> None: ...
 
 class Member(_message.Message):
-    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "feature_level", "http_url", "membership", "node_id", "other_history", "peer_address", "prepared_index", "reachable", "relay_id", "role", "unfit", "version"]
+    __slots__ = ["address", "clock_error", "clock_offset", "committed_index", "condition", "down_since", "down_since_start", "feature_level", "http_url", "membership", "node_id", "other_history", "peer_address", "prepared_index", "reachable", "relay_id", "role", "unfit", "version"]
     ADDRESS_FIELD_NUMBER: _ClassVar[int]
     CLOCK_ERROR_FIELD_NUMBER: _ClassVar[int]
     CLOCK_OFFSET_FIELD_NUMBER: _ClassVar[int]
     COMMITTED_INDEX_FIELD_NUMBER: _ClassVar[int]
     CONDITION_FIELD_NUMBER: _ClassVar[int]
+    DOWN_SINCE_FIELD_NUMBER: _ClassVar[int]
+    DOWN_SINCE_START_FIELD_NUMBER: _ClassVar[int]
     FEATURE_LEVEL_FIELD_NUMBER: _ClassVar[int]
     HTTP_URL_FIELD_NUMBER: _ClassVar[int]
     MEMBERSHIP_FIELD_NUMBER: _ClassVar[int]
@@ -202,6 +255,8 @@ class Member(_message.Message):
     clock_offset: _duration_pb2.Duration
     committed_index: int
     condition: str
+    down_since: _timestamp_pb2.Timestamp
+    down_since_start: bool
     feature_level: int
     http_url: str
     membership: Membership
@@ -214,7 +269,7 @@ class Member(_message.Message):
     role: MemberRole
     unfit: str
     version: str
-    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., relay_id: _Optional[int] = ..., version: _Optional[str] = ..., feature_level: _Optional[int] = ..., membership: _Optional[_Union[Membership, str]] = ..., unfit: _Optional[str] = ..., http_url: _Optional[str] = ..., peer_address: _Optional[str] = ..., other_history: bool = ...) -> None: ...
+    def __init__(self, node_id: _Optional[int] = ..., address: _Optional[str] = ..., role: _Optional[_Union[MemberRole, str]] = ..., reachable: bool = ..., prepared_index: _Optional[int] = ..., committed_index: _Optional[int] = ..., condition: _Optional[str] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_error: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., relay_id: _Optional[int] = ..., version: _Optional[str] = ..., feature_level: _Optional[int] = ..., membership: _Optional[_Union[Membership, str]] = ..., unfit: _Optional[str] = ..., http_url: _Optional[str] = ..., peer_address: _Optional[str] = ..., other_history: bool = ..., down_since: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., down_since_start: bool = ...) -> None: ...
 
 class RemoveMemberRequest(_message.Message):
     __slots__ = ["node_id", "seen_configuration_index"]
@@ -321,4 +376,7 @@ class MemberRole(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
 
 class Membership(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class HealthLevel(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []

@@ -20,6 +20,11 @@ class ClusterServiceStub(object):
                 request_serializer=fila_dot_v1_dot_cluster__pb2.GetClusterStatusRequest.SerializeToString,
                 response_deserializer=fila_dot_v1_dot_cluster__pb2.GetClusterStatusResponse.FromString,
                 )
+        self.GetHealth = channel.unary_unary(
+                '/fila.v1.ClusterService/GetHealth',
+                request_serializer=fila_dot_v1_dot_cluster__pb2.GetHealthRequest.SerializeToString,
+                response_deserializer=fila_dot_v1_dot_cluster__pb2.GetHealthResponse.FromString,
+                )
         self.ReplaceMember = channel.unary_unary(
                 '/fila.v1.ClusterService/ReplaceMember',
                 request_serializer=fila_dot_v1_dot_cluster__pb2.ReplaceMemberRequest.SerializeToString,
@@ -73,6 +78,14 @@ class ClusterServiceServicer(object):
 
     def GetClusterStatus(self, request, context):
         """What this node knows about the cluster. Every node answers at once, with or without a leader.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetHealth(self, request, context):
+        """Says what is wrong with the nodes and with the work in the queues, the worst first. It answers from what this node
+        knows, also without a leader.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -188,6 +201,11 @@ def add_ClusterServiceServicer_to_server(servicer, server):
                     request_deserializer=fila_dot_v1_dot_cluster__pb2.GetClusterStatusRequest.FromString,
                     response_serializer=fila_dot_v1_dot_cluster__pb2.GetClusterStatusResponse.SerializeToString,
             ),
+            'GetHealth': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetHealth,
+                    request_deserializer=fila_dot_v1_dot_cluster__pb2.GetHealthRequest.FromString,
+                    response_serializer=fila_dot_v1_dot_cluster__pb2.GetHealthResponse.SerializeToString,
+            ),
             'ReplaceMember': grpc.unary_unary_rpc_method_handler(
                     servicer.ReplaceMember,
                     request_deserializer=fila_dot_v1_dot_cluster__pb2.ReplaceMemberRequest.FromString,
@@ -258,6 +276,23 @@ class ClusterService(object):
         return grpc.experimental.unary_unary(request, target, '/fila.v1.ClusterService/GetClusterStatus',
             fila_dot_v1_dot_cluster__pb2.GetClusterStatusRequest.SerializeToString,
             fila_dot_v1_dot_cluster__pb2.GetClusterStatusResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def GetHealth(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/fila.v1.ClusterService/GetHealth',
+            fila_dot_v1_dot_cluster__pb2.GetHealthRequest.SerializeToString,
+            fila_dot_v1_dot_cluster__pb2.GetHealthResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
 

@@ -16,6 +16,13 @@ MISSED_TICKS_UNSPECIFIED: MissedTicks
 OVERLAP_ALLOW: Overlap
 OVERLAP_SKIP: Overlap
 OVERLAP_UNSPECIFIED: Overlap
+RUN_OUTCOME_CANCELLED: RunOutcome
+RUN_OUTCOME_DEAD: RunOutcome
+RUN_OUTCOME_DONE: RunOutcome
+RUN_OUTCOME_RETRYING: RunOutcome
+RUN_OUTCOME_RUNNING: RunOutcome
+RUN_OUTCOME_UNSPECIFIED: RunOutcome
+RUN_OUTCOME_WAITING: RunOutcome
 
 class CreateScheduleRequest(_message.Message):
     __slots__ = ["replace", "schedule"]
@@ -68,7 +75,8 @@ class ListSchedulesResponse(_message.Message):
     def __init__(self, schedules: _Optional[_Iterable[_Union[ListedSchedule, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., index: _Optional[int] = ...) -> None: ...
 
 class ListedSchedule(_message.Message):
-    __slots__ = ["last_time", "next_time", "paused", "problem", "schedule", "skipped", "tasks"]
+    __slots__ = ["last_run", "last_time", "next_time", "paused", "problem", "schedule", "skipped", "tasks"]
+    LAST_RUN_FIELD_NUMBER: _ClassVar[int]
     LAST_TIME_FIELD_NUMBER: _ClassVar[int]
     NEXT_TIME_FIELD_NUMBER: _ClassVar[int]
     PAUSED_FIELD_NUMBER: _ClassVar[int]
@@ -76,6 +84,7 @@ class ListedSchedule(_message.Message):
     SCHEDULE_FIELD_NUMBER: _ClassVar[int]
     SKIPPED_FIELD_NUMBER: _ClassVar[int]
     TASKS_FIELD_NUMBER: _ClassVar[int]
+    last_run: ScheduleRun
     last_time: _timestamp_pb2.Timestamp
     next_time: _timestamp_pb2.Timestamp
     paused: bool
@@ -83,7 +92,7 @@ class ListedSchedule(_message.Message):
     schedule: Schedule
     skipped: int
     tasks: int
-    def __init__(self, schedule: _Optional[_Union[Schedule, _Mapping]] = ..., paused: bool = ..., next_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., tasks: _Optional[int] = ..., problem: _Optional[str] = ..., skipped: _Optional[int] = ...) -> None: ...
+    def __init__(self, schedule: _Optional[_Union[Schedule, _Mapping]] = ..., paused: bool = ..., next_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., last_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., tasks: _Optional[int] = ..., problem: _Optional[str] = ..., skipped: _Optional[int] = ..., last_run: _Optional[_Union[ScheduleRun, _Mapping]] = ...) -> None: ...
 
 class PauseScheduleRequest(_message.Message):
     __slots__ = ["name"]
@@ -145,8 +154,21 @@ class Schedule(_message.Message):
     time_zone: str
     def __init__(self, name: _Optional[str] = ..., cron: _Optional[str] = ..., every: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., time_zone: _Optional[str] = ..., queue: _Optional[str] = ..., task: _Optional[_Union[_queue_pb2.NewTask, _Mapping]] = ..., missed: _Optional[_Union[MissedTicks, str]] = ..., overlap: _Optional[_Union[Overlap, str]] = ...) -> None: ...
 
+class ScheduleRun(_message.Message):
+    __slots__ = ["outcome", "reason", "task_id"]
+    OUTCOME_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    TASK_ID_FIELD_NUMBER: _ClassVar[int]
+    outcome: RunOutcome
+    reason: str
+    task_id: str
+    def __init__(self, task_id: _Optional[str] = ..., outcome: _Optional[_Union[RunOutcome, str]] = ..., reason: _Optional[str] = ...) -> None: ...
+
 class MissedTicks(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
 
 class Overlap(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class RunOutcome(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
