@@ -62,6 +62,16 @@ void RunViews(CountedMachine* machine) {
   machine->View("view of sets", [](const Table& table) { ReadSets(table, "", 100); });
   machine->View("view of schedules", [](const Table& table) { ReadSchedules(table, Numbered(9), 100); });
   machine->View("view of due schedules", [](const Table& table) { ReadDueSchedules(table, kNever, 10); });
+  for (const bool retrying : {false, true}) {
+    storage::v1::TaskQuery query;
+    query.set_queue("q");
+    query.set_max_tasks(1000);
+    query.set_with_causes(true);
+    query.set_newest_first(true);
+    query.set_retrying(retrying);
+    if (!retrying) query.add_states(storage::v1::TASK_STATE_DEAD);
+    machine->View("view of failures", [&](const Table& table) { ReadTasks(table, query); });
+  }
   for (const auto state : {storage::v1::TASK_STATE_READY, storage::v1::TASK_STATE_LEASED,
                            storage::v1::TASK_STATE_DELAYED, storage::v1::TASK_STATE_DEAD}) {
     storage::v1::TaskQuery query;

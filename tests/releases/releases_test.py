@@ -116,8 +116,21 @@ class StoredData:
             self.check_reads(node)
         self.nodes.fila("cluster", "verify")
         self.check_repeats()
+        self.check_retries()
         self.check_work_goes_on()
         self.nodes.fila("cluster", "verify")
+
+    def check_retries(self):
+        """No release has counted them."""
+        wait_until("they are counted",
+                   lambda: all("retrying" in one for one in self.nodes.call("ListQueues")["queues"]))
+        for queue in ("stored", "journal"):
+            retries = [one["task"]["task_id"] for one in self.tasks_of(queue)
+                       if self.nodes.task(queue, one["task"]["task_id"], 1)["task"]["retrying"]]
+            listed = self.nodes.call("ListTasks", queue=queue, filter={"states": ["TASK_STATE_RETRYING"]})["tasks"]
+            self.assertTrue(retries)
+            self.assertCountEqual([one["task"]["task_id"] for one in listed], retries)
+            self.assertEqual(self.nodes.call("GetQueueStats", queue=queue)["retrying"], str(len(retries)))
 
     def check_reads(self, node):
         for expected in self.expected["tasks"]:

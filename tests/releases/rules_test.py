@@ -78,6 +78,21 @@ class RulesFrom2a00ce77(Upgrade):
         failed, leased = map(datetime.datetime.fromisoformat, (first["end_time"], second["lease_time"]))
         return (leased - failed).total_seconds()
 
+    def check_retries(self, queue, upgraded):
+        """New nodes choose just the retries, and old ones refuse. The counts wait for the last node."""
+        c = self.cluster
+        c.fila("queue", "update", queue, "--retry-delay", "1h")
+        c.run("work", "--queue", queue, "--count", "1", "--exec", "false")
+        c.call(f"queues/{queue}/tasks", {"delay": "86400s"})
+        run = f"queues/{queue}/tasks:run", {"selection": {"filter": {"states": [8]}}}
+        if upgraded < 3:
+            self.assertRaises(Refused, c.call, *run, node=3)
+            self.assertNotIn("retrying", c.call(f"queues/{queue}", node=1))
+        else:
+            wait_until("old retries are counted", lambda: c.call("queues/step-1", node=1).get("retrying") == "1")
+        self.assertEqual(c.call("failures", node=1)["retrying"], str(upgraded))
+        self.assertEqual(c.call(*run, node=1)["started"], "1")
+
     def test_sets_and_retries_change_with_the_last_node(self):
         for node in self.upgraded_nodes("2a00ce77"):
             name = f"step-{node}"
@@ -87,6 +102,7 @@ class RulesFrom2a00ce77(Upgrade):
                           self.answer(f"queues/{name}/tasks", {"task_id": "flaky", "set": name}))
             self.assertIn("'lag': '0s'" if node == 3 else "UPGRADE_NEEDED", self.answer("cluster:catchUpClock", {}))
             self.assertEqual("0.6.0" in self.cluster.run("cluster", "catch-up").stderr, node != 3)
+            self.check_retries(name, node)
             self.cluster.fila("cluster", "verify")
 
 

@@ -11,6 +11,7 @@
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/hash.h"
 #include "server/queue/rows/map_table.h"
+#include "server/queue/views/views.h"
 #include "tests/unit/machine_helper.h"
 
 namespace fila::queue::testing {
@@ -37,8 +38,8 @@ constexpr Pin kPins[] = {
     {6, 0xd5731777e6e76295, 0x125d29daec5ef7a3, 0x896178248d6dd2e7, 0xadf845c48c9c7a8c},  // 0eaba79
     {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 40540e68
     {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 2a00ce77
-    {9, 0x8f70a29064cf0a36, 0x5329ae6468347ebf, 0x4e1e867ba692c3d5, 0x1749098abd178a0c},
-    {0, 0x585d6542cfa03fe5, 0xb8d31e19ae99eea5, 0xfe21bdce869d4a98, 0x086df284f2055ad9},
+    {9, 0x807f4cf94d136dce, 0x4b183004d7cf6b71, 0x877911a8471897bf, 0x7c8d70446016326f},
+    {0, 0xaf1edeb4cb7195be, 0xb8d31e19ae99eea5, 0x6f5c32f0fc7a6edd, 0x41543886f1de07fb},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");
 
@@ -101,6 +102,7 @@ class PinnedNode {
       std::vector<Command> batch(1 + commands_.Below(4));
       for (Command& command : batch) command = commands_.Next(table_, version, now_us_);
       Apply(batch);
+      if (left % 10 == 0 && version >= kApplyVersionOfRetryIndex) CheckRetries();
       if (left % 100 != 1) continue;
       for (const auto& [key, value] : table_.rows()) pin.rows = Hash64(value, Hash64(key, pin.rows));
     }
@@ -133,6 +135,27 @@ class PinnedNode {
       ClearNewerFields(version_, &result);
       pin.results = Hash64(result.SerializeAsString(), pin.results);
     }
+  }
+
+  // Whatever the commands did, the counts and the index say what the tasks themselves say.
+  void CheckRetries() {
+    VisitQueues(table_, "", [this](std::string_view queue, const QueueCounts& counts) {
+      if (!counts.retries.has_value()) return true;
+      storage::v1::TaskQuery query;
+      query.set_queue(std::string(queue));
+      query.set_max_tasks(1000);
+      const storage::v1::TaskPage all = ReadTasks(table_, query).value();
+      RetryCounts found;
+      for (const storage::v1::TaskDetails& task : all.tasks()) {
+        found.tasks += task.retrying() ? 1 : 0;
+        found.delayed += task.retrying() && task.state() == storage::v1::TASK_STATE_DELAYED ? 1 : 0;
+      }
+      query.set_retrying(true);
+      EXPECT_EQ(ReadTasks(table_, query)->looked_at(), found.tasks);
+      EXPECT_EQ(counts.retries->tasks, found.tasks);
+      EXPECT_EQ(counts.retries->delayed, found.delayed);
+      return true;
+    });
   }
 
   void RestoreElsewhere() {

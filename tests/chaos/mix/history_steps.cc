@@ -67,6 +67,23 @@ void CausesChooseWhatTheyShowed(Story& s) {
   s.Call("RedriveTasks", of_cause("causes.id", 1)).Is("redriven dead", "1 2");
 }
 
+void RetriesRunWithoutScheduledTasks(Story& s) {
+  s.Call("EnqueueBatch", "tasks { task_id: '$q' } tasks { delay { seconds: 86400 } }");
+  s.Call("Nack", StrCat(Take(s).Leases(), "delay { seconds: 86400 } reason: 'the gateway is down'"))
+      .Settled("results.status", 1);
+  s.Call("GetQueueStats").Is("delayed retrying retrying_delayed", "2 1 1");
+  const std::string retries = "filter { states: TASK_STATE_RETRYING }";
+  const std::string kind = s.Call("ListCauses", retries).Is("causes.tasks", "1").Text("causes.kind");
+  s.Call("ListFailures", StrCat("cause: '", kind, "' ended_from { seconds: 1 } ended_before { seconds: 99999999999 } ",
+                                "max_causes: 1 max_tasks: 100000 consistency: READ_CONSISTENCY_LINEARIZABLE"))
+      .Is("failures.example_reason", "the gateway is down");
+  s.Call("FindTask", "task_id: '$q' consistency: READ_CONSISTENCY_LINEARIZABLE").Is("tasks.retrying", "true");
+  s.Call("ReleaseTasks", StrCat("selection {", retries, "}")).Is("released", "0");
+  s.Call("RunTasks", StrCat("selection {", retries, "}"));
+  s.Call("GetQueueStats").Is("ready delayed retrying retrying_delayed", "1 1 1 0");
+  s.Call("GetHealth").Counts("level", 1);
+}
+
 void GroupsAreListedByName(Story& s) {
   s.Call("EnqueueBatch", "tasks { group: 'c' } tasks { group: 'c' } tasks { group: 'b' } tasks { group: 'a' }");
   const Reply first = s.Call("ListGroups", "by_name: true max_groups: 2").Is("groups.group", "a b");
@@ -79,6 +96,7 @@ void GroupsAreListedByName(Story& s) {
 std::vector<Step> HistorySteps() {
   return {{"EndedTasksAreKept", EndedTasksAreKept},
           {"CausesChooseWhatTheyShowed", CausesChooseWhatTheyShowed},
+          {"RetriesRunWithoutScheduledTasks", RetriesRunWithoutScheduledTasks},
           {"GroupsAreListedByName", GroupsAreListedByName}};
 }
 

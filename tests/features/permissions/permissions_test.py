@@ -58,6 +58,8 @@ CASES = {
     "ListTasks": [Case(MAIL, "admin:mail")],
     "GetTaskStatus": [Case(MAIL | {"task_id": "one"}, "status:mail")],
     "ListCauses": [Case(MAIL, "admin:mail")],
+    "ListFailures": [Case({}, "admin:mail")],
+    "FindTask": [Case({"task_id": "one"}, "admin:mail")],
     "RerunTask": [Case(MAIL | {"task_id": "none"}, "admin:mail", True, Code.NOT_FOUND)],
     "EraseTasks": [Case(CHOSEN, "admin:mail", True)],
     "ListGroups": [Case(MAIL, "admin:mail")],
@@ -91,6 +93,7 @@ CASES = {
     "Publish": [Case({"channel": "mail", "messages": [{}]}, "broadcast:mail")],
     "Listen": [Case({"channel": "mail"}, "listen:mail")],
     "GetClusterStatus": [Case({}, "")],
+    "GetHealth": [Case({}, "monitor:*")],
     "WatchEvents": [Case({"recent": 1, "recent_only": True}, "monitor:*")],
     "TransferLeadership": [Case({"node_id": 9}, "admin:*", True, Code.NOT_FOUND)],
     "ReplaceMember": [Case({"node_id": 9}, "admin:*", True, Code.NOT_FOUND)],
@@ -145,12 +148,13 @@ def has(caller, need):
 
 
 def code_of(name, response):
-    """Four methods end with OK, and refuse in their response."""
+    """Some methods end with OK, and refuse in their response."""
     if name == "EnqueueStream" and response.results:
         return CODES[response.results[0].result.error.code]
     if name == "EnqueueBatch":
         return CODES[max(result.error.code for result in response.results)]
-    hidden = (name == "ListSchedules" and not response.schedules) or (name == "ListSets" and not response.sets)
+    lists = {"ListSchedules": "schedules", "ListSets": "sets", "ListFailures": "failures", "FindTask": "tasks"}
+    hidden = name in lists and not getattr(response, lists[name])
     return Code.PERMISSION_DENIED if hidden else Code.OK
 
 
@@ -207,6 +211,11 @@ class Permissions(unittest.TestCase):
         for name in ("Enqueue", "CreateSchedule", "OpenSet"):
             self.assertEqual(self.over_grpc(name, CASES[name][0].request, ROOT), Code.OK, name)
 
+    def fail_a_task(self):
+        """So that ListFailures has something to hide."""
+        self.cluster.fila("enqueue", "--queue", "mail", "fails")
+        self.cluster.run("work", "--queue", "mail", "--count", "1", "--exec", "false")
+
     def cases(self, call):
         names = METHODS.keys() - (ONLY_GRPC if call == self.over_http else set())
         return [(name, case) for name in sorted(names) for case in CASES[name]]
@@ -215,6 +224,8 @@ class Permissions(unittest.TestCase):
         wrong = []
         self.prepare()
         for name, case in self.cases(call):
+            if name == "ListFailures":
+                self.fail_a_task()
             for caller in STRANGERS + CALLERS:
                 admitted = caller in CALLERS and all(has(caller, need) for need in case.needs.split())
                 refusal = Code.PERMISSION_DENIED if caller in CALLERS else Code.UNAUTHENTICATED
