@@ -198,6 +198,23 @@ absl::StatusOr<std::pair<std::string, Response>> AskAny(Core& core, typename Pol
   }
 }
 
+template <typename Response, typename Request>
+absl::StatusOr<Response> AskCredibleFirst(Core& core, typename Poll<Request, Response>::Start start,
+                                          const Request& request) {
+  std::string first;
+  if (const std::lock_guard lock(core.credible.mutex); std::chrono::steady_clock::now() < core.credible.until) {
+    first = core.credible.address;
+  }
+  if (first.empty() && core.options.servers.size() > 1) {
+    const absl::StatusOr<ServerStatus> credible = AskMostCredible(core);
+    if (!credible.ok()) return credible.status();
+    first = credible->address;
+  }
+  auto answer = AskAny<Response>(core, start, request, first);
+  if (!answer.ok()) return answer.status();
+  return std::move(answer->second);
+}
+
 }  // namespace
 
 absl::StatusOr<ServerStatus> AskMostCredible(Core& core) {
@@ -215,18 +232,11 @@ absl::StatusOr<ServerStatus> AskMostCredible(Options options) {
 }
 
 absl::StatusOr<v1::ListQueuesResponse> AskForQueues(Core& core, const v1::ListQueuesRequest& request) {
-  std::string first;
-  if (const std::lock_guard lock(core.credible.mutex); std::chrono::steady_clock::now() < core.credible.until) {
-    first = core.credible.address;
-  }
-  if (first.empty() && core.options.servers.size() > 1) {
-    const absl::StatusOr<ServerStatus> credible = AskMostCredible(core);
-    if (!credible.ok()) return credible.status();
-    first = credible->address;
-  }
-  auto answer = AskAny<v1::ListQueuesResponse>(core, StartListQueues, request, first);
-  if (!answer.ok()) return answer.status();
-  return std::move(answer->second);
+  return AskCredibleFirst<v1::ListQueuesResponse>(core, StartListQueues, request);
+}
+
+absl::StatusOr<v1::GetHealthResponse> AskForHealth(Core& core, const v1::GetHealthRequest& request) {
+  return AskCredibleFirst<v1::GetHealthResponse>(core, StartGetHealth, request);
 }
 
 }  // namespace fila::client

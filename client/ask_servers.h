@@ -20,6 +20,7 @@ absl::StatusOr<ServerStatus> AskMostCredible(Options options);
 
 // Asks the most credible server first. Blocks.
 absl::StatusOr<v1::ListQueuesResponse> AskForQueues(Core& core, const v1::ListQueuesRequest& request);
+absl::StatusOr<v1::GetHealthResponse> AskForHealth(Core& core, const v1::GetHealthRequest& request);
 
 }  // namespace fila::client
 

@@ -240,7 +240,7 @@ absl::StatusOr<v1::FindTaskResponse> Client::FindTask(v1::FindTaskRequest reques
 }
 
 absl::StatusOr<v1::GetHealthResponse> Client::GetHealth(v1::GetHealthRequest request) {
-  return Make(*core_, Effect::kRead, StartGetHealth, std::move(request));
+  return AskForHealth(*core_, request);
 }
 
 absl::StatusOr<v1::ListGroupsResponse> Client::ListGroups(v1::ListGroupsRequest request) {

@@ -1,4 +1,4 @@
-foreach(layer algorithms queue schedules journal replica store migration security transport connections requests api gateway metrics http rest web node settings)
+foreach(layer algorithms queue schedules journal replica store migration security transport connections requests api gateway health metrics http rest web node settings)
   add_subdirectory(${layer})
 endforeach()
 

@@ -38,11 +38,7 @@ http::Response Monitoring::Metrics() {
 
 std::string Monitoring::Render() {
   const std::shared_ptr<const api::Roster> roster = census_.Look();
-  metrics::Reading reading = node_.Read([&roster](std::string_view queue) -> std::optional<uint32_t> {
-    const std::optional<api::Attendance> attendance = roster->AttendanceOf(queue);
-    if (!attendance.has_value()) return std::nullopt;
-    return attendance->workers;
-  });
+  metrics::Reading reading = node_.Read([&roster](std::string_view queue) { return roster->WorkersOf(queue); });
   reading.version = Version();
   reading.streams_open = server_.open_streams();
   reading.rejections = api::SentErrors().Read();

@@ -6,8 +6,10 @@
 #include "server/api/entry.h"
 #include "server/api/events_call.h"
 #include "server/api/introduce_call.h"
+#include "server/api/read_call.h"
 #include "server/api/snapshot_call.h"
 #include "server/requests/member_errors.h"
+#include "server/requests/worker_census.h"
 
 namespace fila::api {
 namespace {
@@ -16,6 +18,18 @@ grpc::ServerUnaryReactor* GetClusterStatus(const Arrival& arrival, const v1::Get
                                            v1::GetClusterStatusResponse* response) {
   *response = arrival.env->backend->ClusterStatus();
   return FinishAtOnce(arrival.context, arrival.env->backend, arrival.lamport, grpc::Status::OK);
+}
+
+grpc::ServerUnaryReactor* GetHealth(const Arrival& arrival, const v1::GetHealthRequest&, NoPlan&&,
+                                    v1::GetHealthResponse* response) {
+  return ReadCall::Start(arrival, v1::READ_CONSISTENCY_LOCAL, [env = arrival.env, response](std::string*) {
+    std::shared_ptr<const Roster> roster;  // a shared answer needs none
+    *response = env->backend->Health([&](std::string_view queue) {
+      if (roster == nullptr) roster = env->census->Look();
+      return roster->WorkersOf(queue);
+    });
+    return grpc::Status::OK;
+  });
 }
 
 template <typename Request, typename Command>
@@ -166,6 +180,7 @@ class VerifyCall final : public grpc::ServerUnaryReactor {
 
 void AddClusterMethods(EntryService* service) {
   service->Unary("GetClusterStatus", nullptr, &GetClusterStatus, Deadline::kIgnored);
+  service->Unary("GetHealth", nullptr, &GetHealth);
   service->Unary("ReplaceMember", nullptr, &ReplaceMember);
   service->Unary("IntroduceNode", nullptr, &IntroduceNode);
   service->Unary("AddMember", nullptr, &AddMember);

@@ -1,5 +1,6 @@
 #include "server/metrics/catalog.h"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <utility>
@@ -108,6 +109,38 @@ template <auto QueueReading::*field>
 Samples QueueNumbers(const Measured& node) {
   Samples samples;
   for (const QueueReading& queue : node.reading.queues.shown) samples.push_back(Of(queue.*field, {queue.queue}));
+  return samples;
+}
+
+Samples QueueRetries(const Measured& node) {
+  Samples samples;
+  for (const QueueReading& queue : node.reading.queues.shown) {
+    if (queue.retrying.has_value()) samples.push_back(Of(*queue.retrying, {queue.queue}));
+  }
+  return samples;
+}
+
+// Only for the queues that have histograms, whose series don't come and go.
+template <auto TaskTotals::*field>
+Samples QueueTotals(const Measured& node) {
+  Samples samples;
+  for (const QueueReading& queue : node.reading.queues.shown) {
+    if (queue.waited.has_value()) samples.push_back(Of(queue.totals.*field, {queue.queue}));
+  }
+  return samples;
+}
+
+Samples QueueProblems(const Measured& node) {
+  Samples samples;
+  for (const auto& [kind, problem] : node.reading.queues.problems) {
+    for (const auto& [queue, tasks] : problem.worst) samples.push_back(Of(std::max<uint64_t>(tasks, 1), {queue, kind}));
+  }
+  return samples;
+}
+
+Samples ProblemQueues(const Measured& node) {
+  Samples samples;
+  for (const auto& [kind, problem] : node.reading.queues.problems) samples.push_back(Of(problem.queues, {kind}));
   return samples;
 }
 
@@ -278,6 +311,32 @@ std::vector<Metric> TaskMetrics() {
   };
 }
 
+std::vector<Metric> HealthMetrics() {
+  return {
+      Metric("fila_queue_problem", Type::kGauge, {"queue", "kind"},
+             "Tasks that a problem affects, at least 1, for the worst 100 queues that have it.", QueueProblems),
+      Metric("fila_problem_queues", Type::kGauge, {"kind"}, "Queues that have a problem.", ProblemQueues),
+      Metric("fila_health_incomplete", Type::kGauge, {},
+             "1 if some queues or schedules are not judged, because they are too many or unreadable.",
+             [](const Measured& node) { return Samples{Of(node.reading.queues.judged_in_part)}; }),
+      Metric("fila_queue_retrying_tasks", Type::kGauge, {"queue"},
+             "Tasks that have failed and are being retried. They also count in fila_queue_tasks.", QueueRetries),
+      Metric("fila_queue_tasks_acked_total", Type::kCounter, {"queue"},
+             "Tasks acknowledged, for the first 200 queues by name.", QueueTotals<&TaskTotals::acked>),
+      Metric("fila_queue_attempts_failed_total", Type::kCounter, {"queue"},
+             "Nacks, expired leases and exceeded time limits, for the first 200 queues by name.",
+             QueueTotals<&TaskTotals::failed>),
+      Metric("fila_queue_tasks_dead_total", Type::kCounter, {"queue"},
+             "New dead letters, for the first 200 queues by name.", QueueTotals<&TaskTotals::dead>),
+      Metric("fila_queue_tasks_expired_total", Type::kCounter, {"queue"},
+             "Tasks past their ttl, dead or dropped, for the first 200 queues by name.",
+             QueueTotals<&TaskTotals::expired>),
+      Metric("fila_queue_tasks_refused_total", Type::kCounter, {"queue"},
+             "Tasks refused by a pause or a limit, for the first 200 queues by name.",
+             QueueTotals<&TaskTotals::refused>),
+  };
+}
+
 std::vector<Metric> CallMetrics() {
   return {
       Metric("fila_calls_open", Type::kGauge, {}, "Calls of this node's clients that wait for an answer.",
@@ -341,8 +400,8 @@ std::vector<Metric> ClockMetrics() {
 std::span<const Metric> Catalog() {
   static const auto* all = [] {
     auto* metrics = new std::vector<Metric>;
-    for (const std::vector<Metric>& topic :
-         {ClusterMetrics(), LogMetrics(), TaskMetrics(), CallMetrics(), SectionMetrics(), ClockMetrics()}) {
+    for (const std::vector<Metric>& topic : {ClusterMetrics(), LogMetrics(), TaskMetrics(), HealthMetrics(),
+                                             CallMetrics(), SectionMetrics(), ClockMetrics()}) {
       metrics->insert(metrics->end(), topic.begin(), topic.end());
     }
     return metrics;

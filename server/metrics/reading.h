@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,6 +14,7 @@
 
 #include "absl/time/time.h"
 #include "common/ids.h"
+#include "common/task_event.h"
 #include "server/metrics/instruments.h"
 
 namespace fila::metrics {
@@ -26,6 +28,8 @@ inline constexpr size_t kUnattendedShownMax = 100;
 inline constexpr size_t kQueuesCountedMax = 10'000;
 // ...and of temporary ones beside them.
 inline constexpr size_t kTemporaryCountedMax = 100'000;
+// Number of queues that are named for each kind of problem.
+inline constexpr size_t kTroubledShownMax = 100;
 
 // The workers of a queue on all nodes; empty: not known.
 using WorkersOf = std::function<std::optional<uint32_t>(std::string_view queue)>;
@@ -56,12 +60,22 @@ struct QueueReading {
   std::optional<Distribution> ran = {};
   uint64_t bytes = 0;       // of its tasks
   uint64_t kept_bytes = 0;  // of its history
+  std::optional<uint64_t> retrying = {};
+  TaskTotals totals = {};
+};
+
+// One kind of problem that server/health finds.
+struct ProblemReading {
+  uint64_t queues = 0;
+  std::vector<std::pair<std::string, uint64_t>> worst;  // queues, and their affected tasks
 };
 
 struct QueuesReading {
-  std::vector<QueueReading> shown;           // as QueueChoice has chosen them
-  uint64_t hidden = 0;                       // the other queues that were counted
-  std::optional<absl::Duration> oldest_age;  // the highest of all these, except temporary ones
+  std::vector<QueueReading> shown;                      // as QueueChoice has chosen them
+  uint64_t hidden = 0;                                  // the other queues that were counted
+  std::optional<absl::Duration> oldest_age;             // the highest of all these, except temporary ones
+  std::map<std::string, ProblemReading> problems = {};  // by kind
+  bool judged_in_part = false;
 };
 
 struct Reading {

@@ -34,6 +34,9 @@ Node::Node(HousekeeperOptions housekeeping, replica::Options options, replica::R
       events_(options.id, [this](int64_t cluster_us) { return published_.wall_time().ToWall(cluster_us); }),
       reads_(StoreReads::Of(
           store, [this] { return published_.ClusterTimeUs(MonotonicNow()); }, &published_.wall_time())),
+      survey_(
+          reads_.get(), [this] { return absl::FromUnixMicros(published_.ClusterTimeUs(MonotonicNow())); },
+          [this] { return ready(); }),
       clocks_(this, store, &published_, &events_, options.heartbeat_timeout),
       loop_(std::move(options), std::move(recovered), &inbox_, &published_, &events_, &instruments_),
       housekeeper_(std::move(housekeeping), store, journal,
@@ -308,7 +311,7 @@ void Node::OnApplied(replica::Applied applied, uint64_t bytes) {
   housekeeper_.OnApplied(bytes);
   if (!replaying_) {
     Count(applied.hints.counts);
-    times_.Add(applied.hints.times);
+    survey_.Count(applied.hints, absl::FromUnixMicros(applied.state.cluster_time_us));
   }
   replaying_ = applied.state.index < recovered_last_;
   if (!recovery_announced_ && applied.state.index >= recovered_commit_) {

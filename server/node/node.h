@@ -25,7 +25,6 @@
 #include "server/metrics/instruments.h"
 #include "server/metrics/reading.h"
 #include "server/metrics/task_rates.h"
-#include "server/metrics/task_times.h"
 #include "server/node/applier.h"
 #include "server/node/clock_keeper.h"
 #include "server/node/event_hub.h"
@@ -34,6 +33,7 @@
 #include "server/node/job_thread.h"
 #include "server/node/loop.h"
 #include "server/node/published.h"
+#include "server/node/queue_survey.h"
 #include "server/node/restorer.h"
 #include "server/node/state_transfer.h"
 #include "server/node/store_reads.h"
@@ -123,6 +123,7 @@ class Node final : public api::Backend, public transport::PeerEvents {
     return events_.Watch(scope, recent_max, std::move(wake));
   }
   api::LocalReads& reads() override { return *reads_; }
+  v1::GetHealthResponse Health(const metrics::WorkersOf& workers_of) override;
   absl::StatusOr<std::unique_ptr<api::SnapshotSource>> ReadSnapshot(const v1::CreateSnapshotRequest& request) override;
   absl::StatusOr<v1::VerifyReplicasResponse> VerifyReplicas(bool repair, absl::Duration limit) override {
     return verifier_.Verify(repair, limit);
@@ -166,7 +167,6 @@ class Node final : public api::Backend, public transport::PeerEvents {
   void NoteUpgrade();
   void StartJournal();
   void Count(const queue::TaskCounts& counts);
-  metrics::QueuesReading ReadQueues(const metrics::WorkersOf& workers_of);
 
   const std::string data_dir_;
   const bool has_peers_;
@@ -179,11 +179,11 @@ class Node final : public api::Backend, public transport::PeerEvents {
 
   metrics::Instruments instruments_;
   metrics::TaskRates rates_{&instruments_};
-  metrics::TaskTimes times_;
   EventHub events_;
   Inbox inbox_;
   Published published_;
   const std::unique_ptr<StoreReads> reads_;
+  QueueSurvey survey_;
   ClockKeeper clocks_;
   Loop loop_;
   std::atomic<Ticket> last_ticket_{0};

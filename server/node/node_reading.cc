@@ -1,10 +1,10 @@
-// The part of a node's metrics that is read on request, not counted as it happens.
+// The part of a node's metrics and health that is read on request, not counted as it happens.
 #include <algorithm>
+#include <filesystem>
 #include <string>
 
-#include "common/logged_view.h"
 #include "common/proto_time.h"
-#include "server/metrics/queue_choice.h"
+#include "server/health/verdict.h"
 #include "server/node/clock.h"
 #include "server/node/node.h"
 
@@ -12,9 +12,6 @@ namespace fila::node {
 namespace {
 
 using metrics::Role;
-
-// A read blocks the apply thread, so it returns only this many queues.
-constexpr uint32_t kQueuesPerReadMax = 100;
 
 Role RoleOf(const replica::View& view) {
   switch (view.role) {
@@ -95,7 +92,7 @@ metrics::Reading Node::Read(const metrics::WorkersOf& workers_of) {
   ReadMembers(status, &reading);
   reading.cluster_time_lag = FromProto(status.cluster_time_lag());
   reading.tasks = store_->task_count();
-  reading.queues = ReadQueues(workers_of);
+  reading.queues = survey_.Read(workers_of);
   reading.store_damaged = store_->damage().found();
   reading.store_repairs = store_repairs_;
   if (const absl::StatusOr<uint64_t> free = FreeDiskBytes(data_dir_); free.ok()) reading.disk_free_bytes = *free;
@@ -105,37 +102,14 @@ metrics::Reading Node::Read(const metrics::WorkersOf& workers_of) {
   return reading;
 }
 
-// A queue that can't be read counts as hidden, and any other failure ends the list. The store logs both.
-metrics::QueuesReading Node::ReadQueues(const metrics::WorkersOf& workers_of) {
-  metrics::QueueChoice choice;
-  const uint64_t reading = times_.BeginReading();
-  const WithDemand demand = workers_of ? WithDemand::kRead : WithDemand::kLeftOut;
-  std::string from;
-  do {
-    absl::StatusOr<api::QueueStatsPage> page = reads_->ReadQueuePage(from, kQueuesPerReadMax, demand);
-    if (!page.ok()) {
-      if (page.status().GetPayload(kUnreadableQueue).has_value()) choice.AddUnreadable();
-      from = std::string(page.status().GetPayload(kQueueAfterUnreadable).value_or(absl::Cord()));
-      continue;
-    }
-    for (const api::QueueStats& queue : page->queues) {
-      choice.Add({.queue = queue.queue,
-                  .ready = queue.ready,
-                  .leased = queue.leased,
-                  .delayed = queue.delayed,
-                  .dead = queue.dead,
-                  .demand = queue.demand,
-                  .oldest_age = queue.longest_wait,
-                  .temporary = queue.settings.temporary(),
-                  .workers = workers_of ? workers_of(queue.queue) : std::nullopt,
-                  .number = queue.number,
-                  .bytes = queue.bytes,
-                  .kept_bytes = queue.kept_bytes});
-    }
-    from = std::move(page->next);
-  } while (!from.empty() && !choice.has_enough());
-  times_.Read(reading, choice.first());
-  return std::move(choice).Finish();
+v1::GetHealthResponse Node::Health(const metrics::WorkersOf& workers_of) {
+  const std::shared_ptr<const health::Findings> findings = survey_.Judge(workers_of);
+  health::NodeFacts nodes{.status = ClusterStatus(), .now = absl::Now()};
+  std::error_code unknown;
+  if (const auto disk = std::filesystem::space(data_dir_, unknown); !unknown && disk.capacity > 0) {
+    nodes.disk_free_share = static_cast<double>(disk.available) / static_cast<double>(disk.capacity);
+  }
+  return health::Verdict(nodes, findings.get());
 }
 
 void Node::Count(const queue::TaskCounts& counts) {

@@ -31,6 +31,7 @@ void Node::InstallState() {
   NoteRestoreState();
   NoteUpgrade();
   clocks_.LoadDates();
+  survey_.OnStateReplaced();
   store_unusable_ = false;
   const queue::AppliedState state = store_->applied();
   if (damage.found()) {

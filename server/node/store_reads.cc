@@ -117,6 +117,7 @@ api::QueueStatsPage ToStats(QueuePage page, int64_t now_us, const Dates* dates) 
       queue.retrying_delayed = view.counts.retries->delayed;
     }
     queue.demand = view.demand.At(now_us);
+    queue.demand_now = view.demand.At(now_us, 0);
     queue.oldest_age = since(view.counts.oldest_ready_enqueued_us);
     queue.longest_wait = since(view.counts.longest_ready_us);
     queue.settings = std::move(view.counts.settings);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/ids.h"
+#include "common/task_event.h"
 #include "common/task_time.h"
 #include "fila/storage/v1/command.pb.h"
 
@@ -114,6 +115,7 @@ struct Hints {
   // These are exact, and in order. With `leases_loaded`, they count from zero, as in the first hints of a task state.
   std::vector<LeaseChange> leases = {};
   bool leases_loaded = false;
+  std::vector<TaskEvent> events = {};  // in order; without those of temporary queues
 };
 
 }  // namespace fila::queue

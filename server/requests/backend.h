@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -129,6 +130,10 @@ class Backend {
 
   // The rest reads the local state, and blocks on the disk.
   virtual LocalReads& reads() = 0;
+  // The argument counts the workers of a queue, if that is known.
+  virtual v1::GetHealthResponse Health(const std::function<std::optional<uint32_t>(std::string_view)>& /*workers_of*/) {
+    return {};
+  }
   // FAILED_PRECONDITION: the cluster is itself being restored. NOT_FOUND: for a local one, this node has no log.
   virtual absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadSnapshot(const v1::CreateSnapshotRequest& request) = 0;
   // Compares the nodes' task states, and repairs them if asked to. Blocks for up to `limit`. RESOURCE_EXHAUSTED:

@@ -78,6 +78,7 @@ constexpr MethodRule kMethodRules[] = {
 
     // Every caller must be able to find the next leader.
     {"fila.v1.ClusterService.GetClusterStatus", std::nullopt, kAllQueues, kQuiet, "GET", "/v1/cluster"},
+    {"fila.v1.ClusterService.GetHealth", kMonitor, kAllQueues, kQuiet, "GET", "/v1/health"},
     {"fila.v1.ClusterService.WatchEvents", kMonitor, kAllQueues, kQuiet, "GET", "/v1/cluster/events"},
     {"fila.v1.ClusterService.TransferLeadership", kAdmin, kAllQueues, kAudited, "POST", "/v1/cluster:transfer", "*"},
     {"fila.v1.ClusterService.ReplaceMember", kAdmin, kAllQueues, kAudited, "POST", "/v1/cluster:replace", "*"},

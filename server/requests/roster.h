@@ -42,6 +42,10 @@ class Roster {
 
   // Empty unless the roster is complete.
   std::optional<Attendance> AttendanceOf(std::string_view queue) const;
+  std::optional<uint32_t> WorkersOf(std::string_view queue) const {
+    const std::optional<Attendance> attendance = AttendanceOf(queue);
+    return attendance.has_value() ? std::optional(attendance->workers) : std::nullopt;
+  }
   // By WorkerKey.
   const std::map<std::string, Seats>& workers() const { return workers_; }
   // The key of the worker that has the leases of this id. Those without an id belong to the queue's only worker without

@@ -26,11 +26,12 @@ ARROWS = {
     "server/api": {"server/requests", "server/connections", "server/schedules", "server/security", "common", "protos"},
     "server/gateway": {"server/requests", "server/connections", "server/security", "common", "protos"},
     "server/settings": {"common"},
+    "server/health": {"common", "protos"},
     "server/metrics": {"common", "protos"},
     "server/http": {"server/connections", "server/security", "common"},
     "server/rest": {"server/requests", "server/connections", "server/http", "server/security", "common", "protos"},
     "server/web": {"server/http", "common"},
-    "server/node": {"server/migration", "server/replica", "server/journal", "server/schedules", "server/store", *QUEUE, "common", "protos"},
+    "server/node": {"server/health", "server/migration", "server/replica", "server/journal", "server/schedules", "server/store", *QUEUE, "common", "protos"},
     "client": {"common", "protos"},
     "client/cli": COMMAND,
     "client/cli/base": COMMAND,
@@ -46,6 +47,7 @@ ARROWS = {
 INTERFACES = {
     "server/node": {"server/metrics/instruments.h", "server/metrics/queue_choice.h", "server/metrics/reading.h", "server/metrics/task_rates.h", "server/metrics/task_times.h", "server/requests/backend.h", "server/transport/mesh.h", "server/transport/peer_events.h",
                     "server/requests/local_reads.h", "server/transport/state_copy.h"},
+    "server/health": {"server/requests/local_reads.h"},
     # The handshake refuses nodes whose rules are too old.
     "server/transport": {"server/queue/apply_version.h"},
     # `fila apply` checks a file by the nodes' own rules.

@@ -1,4 +1,4 @@
-// `fila status`: the nodes and the queues, as one node sees them.
+// `fila status`: what is wrong, the nodes and the queues, as one node sees them.
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -24,6 +24,7 @@
 #include "client/cli/base/table.h"
 #include "client/cli/cluster/nodes.h"
 #include "client/cli/cluster/sides.h"
+#include "client/cli/cluster/status_health.h"
 #include "common/proto_time.h"
 #include "common/save_first.h"
 #include "common/version.h"
@@ -37,6 +38,7 @@ struct StatusSettings {
 };
 
 constexpr uint32_t kQueuesMax = 1000;
+constexpr size_t kQueuesBeyondMax = 10;  // each takes a call
 // A smaller lag is normal, because entries are always in flight.
 constexpr uint64_t kLagShownMin = 100;
 constexpr auto kPeriod = std::chrono::seconds(1);
@@ -80,6 +82,8 @@ struct Seen {
   absl::StatusOr<v1::ListQueuesResponse> queues;
   absl::Time at;
   std::vector<Side> sides;
+  absl::StatusOr<v1::GetHealthResponse> health;
+  std::vector<v1::QueueSummary> beyond = {};  // troubled queues after the end of `queues`
 };
 
 enum class Ink { kPlain, kBold, kGreen, kYellow, kRed };
@@ -223,41 +227,47 @@ std::string GrowthOf(const v1::QueueSummary& queue, const Seen& seen, const Seen
   return "-";
 }
 
-// A pause leaves no demand beyond the leased tasks.
-bool LacksWorkers(const v1::QueueSummary& queue) {
-  return queue.has_workers() && queue.workers() == 0 && queue.demand() > queue.leased();
+Ink InkOf(v1::HealthLevel level) {
+  if (level == v1::HEALTH_LEVEL_CRITICAL) return Ink::kRed;
+  if (level == v1::HEALTH_LEVEL_WARNING) return Ink::kYellow;
+  return level == v1::HEALTH_LEVEL_GOOD ? Ink::kGreen : Ink::kPlain;
 }
 
-std::string WorkerAdviceOf(const v1::ListQueuesResponse& queues, const Console& console) {
-  constexpr size_t kNamesMax = 5;
-  std::vector<std::string> names;
-  for (const v1::QueueSummary& queue : queues.queues()) {
-    if (LacksWorkers(queue)) names.push_back(queue.queue());
-  }
-  if (names.empty()) return "";
-  const std::string more = names.size() > kNamesMax ? absl::StrCat(" and ", names.size() - kNamesMax, " more") : "";
-  names.resize(std::min(names.size(), kNamesMax));
-  const std::string advice = absl::StrCat("ready tasks, but no worker: ", absl::StrJoin(names, ", "), more);
-  return Painter(console).Line(advice, Ink::kYellow) + "\n";
+std::string HealthOf(const Seen& seen, const Console& console) {
+  const Painter painter(console);
+  std::string text;
+  for (const Graded& line : HealthLines(seen.health))
+    absl::StrAppend(&text, painter.Line(line.text, InkOf(line.level)), "\n");
+  return text;
 }
 
 // The queues, as far as the answering node has applied the log. `before`: an earlier look, or null.
 std::string QueuesOf(const Seen& seen, const Seen* before, const Console& console) {
   const v1::ListQueuesResponse& queues = *seen.queues;
   if (queues.queues().empty()) return "no queues yet\n";
-  std::vector<std::vector<std::string>> rows = {{"queue", "ready", "leased", "delayed", "dead", "oldest", "workers"}};
+  std::vector<std::vector<std::string>> rows = {
+      {"queue", "ready", "leased", "delayed", "dead", "oldest", "workers", "retrying"}};
   if (before != nullptr) rows[0].push_back("growth");
+  // Troubled queues come first, because a terminal or kQueuesMax can cut the list.
+  const std::vector<Graded> troubled = TroubledQueues(seen.health);
+  const auto rank = [&](const v1::QueueSummary& queue) {
+    return std::ranges::find(troubled, queue.queue(), &Graded::text);
+  };
+  std::vector<v1::QueueSummary> listed = seen.beyond;
+  listed.insert(listed.end(), queues.queues().begin(), queues.queues().end());
+  std::ranges::stable_sort(listed, {}, rank);
   std::vector<Ink> inks;
-  for (const v1::QueueSummary& queue : queues.queues()) {
+  for (const v1::QueueSummary& queue : listed) {
     const bool paused = queue.deliveries_paused() || queue.enqueues_paused();
     rows.push_back({absl::StrCat(queue.queue(), paused ? " (paused)" : ""), absl::StrCat(queue.ready()),
                     absl::StrCat(queue.leased()), absl::StrCat(queue.delayed()), absl::StrCat(queue.dead()),
                     queue.ready() > 0 ? Age(queue.oldest_age()) : "-",
-                    queue.has_workers() ? absl::StrCat(queue.workers()) : "?"});
+                    queue.has_workers() ? absl::StrCat(queue.workers()) : "?",
+                    queue.has_retrying() ? absl::StrCat(queue.retrying()) : "?"});
     if (before != nullptr) rows.back().push_back(GrowthOf(queue, seen, *before));
-    inks.push_back(queue.dead() > 0 || LacksWorkers(queue) ? Ink::kYellow : Ink::kPlain);
+    inks.push_back(rank(queue) == troubled.end() ? Ink::kPlain : InkOf(rank(queue)->level));
   }
-  std::string text = Painter(console).Table(std::move(rows), inks) + WorkerAdviceOf(queues, console);
+  std::string text = Painter(console).Table(std::move(rows), inks);
   if (!queues.next_page_token().empty()) absl::StrAppend(&text, "(more: fila queue list)\n");
   const uint64_t newest = NewestOf(seen.status);
   if (newest > queues.index() + kLagShownMin) {
@@ -293,6 +303,21 @@ void AddVersions(const Common& common, v1::GetClusterStatusResponse* status) {
   }
 }
 
+// A page token is the name of the page's first queue.
+void AddTroubledBeyond(client::Client& client, Seen* seen) {
+  if (!seen->queues.ok() || seen->queues->next_page_token().empty()) return;
+  for (const Graded& name : TroubledQueues(seen->health)) {
+    if (name.text < seen->queues->next_page_token()) continue;
+    v1::ListQueuesRequest request;
+    request.set_page_size(1);
+    request.set_page_token(name.text);
+    const auto page = client.ListLocalQueues(std::move(request));
+    if (!page.ok() || page->queues().empty() || page->queues(0).queue() != name.text) return;
+    seen->beyond.push_back(page->queues(0));
+    if (seen->beyond.size() == kQueuesBeyondMax) return;
+  }
+}
+
 absl::StatusOr<Seen> Look(const Common& common, client::Client& client) {
   auto status = client.GetClusterStatus();
   if (!status.ok()) return status.status();
@@ -300,10 +325,13 @@ absl::StatusOr<Seen> Look(const Common& common, client::Client& client) {
   v1::ListQueuesRequest request;
   request.set_page_size(kQueuesMax);
   std::vector<Side> sides = FindSides(common, *status);
-  return Seen{.status = *std::move(status),
-              .queues = client.ListLocalQueues(std::move(request)),
-              .at = absl::Now(),
-              .sides = std::move(sides)};
+  Seen seen{.status = *std::move(status),
+            .queues = client.ListLocalQueues(std::move(request)),
+            .at = absl::Now(),
+            .sides = std::move(sides),
+            .health = client.GetHealth({})};
+  if (common.format != Format::kJson) AddTroubledBeyond(client, &seen);
+  return seen;
 }
 
 // The complete output.
@@ -313,6 +341,7 @@ std::string Describe(const Seen& seen, const Seen* before, Format format, const 
     nlohmann::ordered_json json = ToJson(status);
     json["queues"] = seen.queues.ok() ? ToJson(*seen.queues)["queues"] : nlohmann::ordered_json::array();
     json["sides"] = SidesToJson(seen.sides);
+    json["health"] = seen.health.ok() ? ToJson(*seen.health) : nlohmann::ordered_json();
     return Print(json) + "\n";
   }
   const std::string leader = status.leader_id() == 0 ? "none" : absl::StrCat("node ", status.leader_id());
@@ -322,7 +351,7 @@ std::string Describe(const Seen& seen, const Seen* before, Format format, const 
   const char* origin = status.restored() ? "this cluster was restored from a backup\n" : "";
   const std::string_view why(seen.queues.status().message().data(), seen.queues.status().message().size());
   return absl::StrCat(Painter(console).Line(heading, status.leader_id() == 0 ? Ink::kRed : Ink::kPlain), "\n", origin,
-                      RatesOf(status.rates()), "\n\n", NodesOf(seen, console), "\n",
+                      RatesOf(status.rates()), "\n\n", HealthOf(seen, console), "\n", NodesOf(seen, console), "\n",
                       seen.queues.ok() ? QueuesOf(seen, before, console) : absl::StrCat("queues: ", Escape(why), "\n"));
 }
 

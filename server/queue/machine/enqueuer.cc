@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/invariant.h"
+#include "server/queue/machine/task_events.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/hash.h"
@@ -153,7 +154,8 @@ std::optional<EnqueueExceptionKind> Enqueuer::WhyRefused(CachedQueue* queue, con
     const EnqueueExceptionKind why = queue->settings.enqueues_paused() ? storage::v1::ENQUEUE_EXCEPTION_KIND_PAUSED
                                                                        : storage::v1::ENQUEUE_EXCEPTION_KIND_FULL;
     repeats_.KeepRefusal(queue, task.task_id, command.call, why);
-    ++counts_.refused;
+    ++hints_.counts.refused;
+    NoteEvent(*queue, queue->settings.enqueues_paused() ? TaskEvent::kRefusedPaused : TaskEvent::kRefusedFull, hints_);
     return why;
   }
   return repeats_.KeptRefusal(*queue, task.task_id, command.call);

@@ -42,13 +42,13 @@ class Enqueuer {
   };
   using Loads = std::map<std::string_view, Load>;  // by queue
 
-  Enqueuer(const AppliedEntry& entry, const Ledger& ledger, QueueCache& queues, TaskCounts& counts, Repeats& repeats,
+  Enqueuer(const AppliedEntry& entry, const Ledger& ledger, QueueCache& queues, Hints& hints, Repeats& repeats,
            SetBook& sets, KeyIndex& keys, TaskStates& states, Debouncer& debouncer, Revoker& revoker,
            QueueBook& queue_book)
       : entry_(entry),
         ledger_(ledger),
         queues_(queues),
-        counts_(counts),
+        hints_(hints),
         repeats_(repeats),
         sets_(sets),
         keys_(keys),
@@ -96,7 +96,7 @@ class Enqueuer {
   const AppliedEntry& entry_;
   const Ledger& ledger_;
   QueueCache& queues_;
-  TaskCounts& counts_;
+  Hints& hints_;
   Repeats& repeats_;
   SetBook& sets_;
   KeyIndex& keys_;

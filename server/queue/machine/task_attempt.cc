@@ -1,5 +1,6 @@
 // Rule 18: attempts end, tasks die after too many, and redrives bring them back.
 #include "common/invariant.h"
+#include "server/queue/machine/task_events.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/content.h"
@@ -29,9 +30,10 @@ void TaskMachine::EndAttempt(CachedQueue* queue, std::string_view task_id, TaskR
     case AttemptEnd::kTooLate:
       FILA_INVARIANT(false, "a task without a lease has an attempt that ends");
   }
+  const uint32_t attempts = row->attempt - row->attempts_forgiven;
+  NoteEvent(*queue, attempts == 1 ? TaskEvent::kFailedFirst : TaskEvent::kFailedAgain, hints_);
   if (dies) return states_.MarkDead(queue, task_id, row);
   row->suspicion = SuspicionAfter(*queue, how.end, *row);
-  const uint32_t attempts = row->attempt - row->attempts_forgiven;
   const int64_t first_us = queue->settings.retry_delay_us();
   const int64_t most_us = queue->settings.retry_delay_max_us();
   const bool timed_out = how.end == AttemptEnd::kTimedOut && entry_.version >= kApplyVersionOfTimeoutDelays;

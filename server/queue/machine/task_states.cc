@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/cut_text.h"
+#include "server/queue/machine/task_events.h"
 #include "server/queue/rows/attempts.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/content.h"
@@ -88,6 +89,7 @@ void TaskStates::CountNew(CachedQueue* queue, TaskRow* row) {
   row->sequence = meta_.next_sequence++;
   ++meta_.task_count;
   ++hints_.counts.enqueued;
+  NoteEvent(*queue, TaskEvent::kAdded, hints_);
   queues_.Touch(queue);
   queue->row.bytes += row->content_bytes;
   if (entry_.version >= kApplyVersionOfAddedCounts) ++queue->row.added;
@@ -281,10 +283,12 @@ void TaskStates::MarkDead(CachedQueue* queue, std::string_view task_id, TaskRow*
   queue->row.dead_from = std::min(queue->row.dead_from, row->sequence);
   ++queue->row.dead;
   ++hints_.counts.dead;
+  NoteEvent(*queue, queue->row.dead == 1 ? TaskEvent::kFirstDead : TaskEvent::kMoreDead, hints_);
   hints_.dead.push_back({queue->name, std::string(task_id), row->attempt});
 }
 
 void TaskStates::EndTooLate(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
+  if (row->state != TaskState::kDead) NoteEvent(*queue, TaskEvent::kExpired, hints_);
   if (queue->settings.drop_expired() || row->state == TaskState::kDead) {
     ++hints_.counts.too_late;
     row->dropped = row->state != TaskState::kDead && entry_.version >= kApplyVersionOfNotedDrops;

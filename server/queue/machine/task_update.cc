@@ -4,6 +4,7 @@
 
 #include "common/cut_text.h"
 #include "common/invariant.h"
+#include "server/queue/machine/task_events.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/token_bucket.h"
@@ -98,6 +99,7 @@ void TaskMachine::Ack(const storage::v1::AckCommand& command, storage::v1::Lease
         row->result = lease.result();
         if (entry_.version >= kApplyVersionOfResultProblems) row->result_problem = lease.result_problem();
         ++hints_.counts.acked;
+        NoteEvent(*queue, TaskEvent::kAcked, hints_);
         states_.End(queue, lease.task_id(), row, LeaseEnd::kAcked);
       },
       outcome);

@@ -1,0 +1,199 @@
+#include "server/health/queue_rules.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "server/health/words.h"
+
+namespace fila::health {
+namespace {
+
+constexpr uint64_t kFailuresMin = 3;
+// Without a count of retries, we assume that none waits for longer.
+constexpr absl::Duration kBackoffAssumedMax = absl::Hours(2);
+constexpr absl::Duration kRefusalShownMin = absl::Minutes(1);
+constexpr absl::Duration kLossShown = absl::Hours(24);
+constexpr uint64_t kManyDead = 1'000;
+constexpr uint64_t kFinishedPerDeadMin = 10;
+constexpr absl::Duration kIdleWait = absl::Seconds(30);
+constexpr absl::Duration kLongWait = absl::Minutes(1);
+constexpr absl::Duration kVeryLongWait = absl::Minutes(10);
+// Workers hang if they take this many times longer than ever. It takes some runs to know what is usual.
+constexpr int kHangFactor = 3;
+constexpr uint64_t kRunsKnownMin = 20;
+
+uint64_t Less(uint64_t a, uint64_t b) { return a - std::min(a, b); }
+uint64_t OpenTasks(const api::QueueStats& stats) { return stats.ready + stats.leased + stats.delayed; }
+// Unlike the acks in an Activity, this survives a restart.
+uint64_t FinishedTasks(const api::QueueStats& stats) { return Less(stats.added, OpenTasks(stats) + stats.dead); }
+uint64_t DeliverableTasks(const api::QueueStats& stats) { return Less(stats.demand_now, stats.leased); }
+absl::Duration WaitOf(const QueueFacts& queue) { return queue.stats.longest_wait.value_or(absl::ZeroDuration()); }
+absl::Duration StillFor(const QueueFacts& queue) {
+  return std::min(queue.now - queue.activity.moved_at, queue.watched);
+}
+
+// During an upgrade, this is an estimate.
+uint64_t RetriesOf(const QueueFacts& queue) {
+  if (queue.stats.retrying.has_value()) return *queue.stats.retrying;
+  const Activity& seen = queue.activity;
+  if (queue.now - seen.attempts.bad_at() > kBackoffAssumedMax) return 0;
+  return std::min(OpenTasks(queue.stats), (seen.totals.acked == 0 ? seen.attempts : seen.tasks).recent_bad());
+}
+
+bool IsFailing(const QueueFacts& queue, uint64_t retries) {
+  const Activity& seen = queue.activity;
+  const bool repeatedly = seen.attempts.streak() >= kFailuresMin;
+  if (seen.tasks.IsOftenBad(queue.now) || (repeatedly && seen.tasks.IsBad(queue.now))) return true;
+  // The node has seen no success since it started, so it goes by the stored counts.
+  if (seen.acked_at == absl::InfinitePast()) {
+    return IsLongStreak(retries, static_cast<double>(FinishedTasks(queue.stats))) &&
+           (repeatedly || retries >= kFailuresMin || queue.failures_of_a_retry() >= kFailuresMin);
+  }
+  // New tasks succeed, but many older ones keep failing.
+  return retries >= kBadOutcomesMin && IsLargeShare(static_cast<double>(retries), seen.acks_of_hour) &&
+         seen.attempts.IsOftenBad(queue.now);
+}
+
+std::optional<Finding> JudgeFailures(const QueueFacts& queue) {
+  const Activity& seen = queue.activity;
+  const uint64_t retries = RetriesOf(queue);
+  const bool failed_lately = queue.now - seen.attempts.bad_at() < kNewsSpan;
+  const uint64_t died = failed_lately ? std::min(queue.stats.dead, seen.deaths.At(queue.now)) : 0;
+  if (retries + died == 0) return std::nullopt;
+  const bool counted = queue.stats.retrying.has_value();
+  std::string text = absl::StrCat(Counted(retries, "task"), retries == 1 ? " is" : " are", " being retried.");
+  if (queue.stats.settings.deliveries_paused() || !IsFailing(queue, retries)) {
+    if (retries == 0 || !counted) return std::nullopt;
+    return Finding{Trouble::kRetrying, retries, text};
+  }
+  if (retries == 0 || !counted) text = absl::StrCat(Counted(seen.attempts.recent_bad(), "attempt"), " failed lately.");
+  if (died > 0) absl::StrAppend(&text, " ", Counted(died, "task"), " failed for good.");
+  if (seen.attempts.HasStopped(queue.now) && seen.acked_at != absl::InfinitePast()) {
+    absl::StrAppend(&text, " None has succeeded for ", Lasting(queue.now - seen.acked_at), ".");
+  }
+  return Finding{Trouble::kFailing, retries + died, text};
+}
+
+Finding Lately(Trouble trouble, uint64_t tasks, const char* verb, absl::Duration since) {
+  return {trouble, tasks,
+          absl::StrCat("At least ", Counted(tasks, "task"), " ", verb, ", the last ", Lasting(since), " ago.")};
+}
+
+// Batches and large tasks are refused before the limit is reached.
+bool IsNearLimit(uint64_t used, uint64_t limit) { return limit > 0 && used >= limit - limit / 10; }
+
+std::optional<Finding> JudgeRefusals(const QueueFacts& queue) {
+  const api::QueueStats& stats = queue.stats;
+  if (stats.settings.enqueues_paused()) {
+    const uint64_t refused = queue.activity.refused_by_pause.At(queue.now);
+    if (refused == 0) return std::nullopt;
+    return Finding{Trouble::kPausedRefusing, refused, absl::StrCat(Counted(refused, "task"), " refused.")};
+  }
+  const Trend& intake = queue.activity.intake;
+  const absl::Duration since = queue.now - intake.bad_at();
+  const bool full = IsNearLimit(OpenTasks(stats) + stats.dead, stats.settings.max_tasks()) ||
+                    IsNearLimit(stats.bytes, stats.settings.max_bytes());
+  if (since >= (full ? kNewsSpan : kRefusalShownMin)) return std::nullopt;
+  if (!intake.IsBad(queue.now) && !(full && intake.HasStopped(queue.now))) return std::nullopt;
+  return Lately(Trouble::kRefusing, intake.recent_bad(), "refused", since);
+}
+
+std::optional<Finding> JudgeExpiries(const QueueFacts& queue) {
+  const Trend& expiries = queue.activity.expiries;
+  const absl::Duration since = queue.now - expiries.bad_at();
+  if (since >= kNewsSpan || !expiries.IsBad(queue.now)) return std::nullopt;
+  return Lately(Trouble::kExpiring, expiries.recent_bad(), "expired", since);
+}
+
+bool WorkersHang(const QueueFacts& queue) {
+  const api::QueueStats& stats = queue.stats;
+  const absl::Duration patience = std::max(kVeryLongWait, kHangFactor * queue.activity.longest_run);
+  if (stats.leased == 0 || StillFor(queue) <= patience) return false;
+  const bool in_the_way =
+      DeliverableTasks(stats) > 0 || stats.leased == stats.settings.max_leased() || stats.settings.ordered_groups();
+  // Workers can also have prefetched all that waits. But one long task that holds up nothing is no alarm.
+  return (stats.leased > 1 && queue.activity.totals.acked >= kRunsKnownMin) ||
+         (in_the_way && WaitOf(queue) > kLongWait);
+}
+
+// A batch that will soon be done is no problem.
+bool IsFallingBehind(const QueueFacts& queue) {
+  if (WaitOf(queue) > kVeryLongWait) return true;
+  const double drained_soon = queue.activity.drain.PerSecond(queue.now) * absl::ToDoubleSeconds(kVeryLongWait);
+  return std::min(WaitOf(queue), queue.watched) > kLongWait && drained_soon < static_cast<double>(queue.stats.ready);
+}
+
+bool IsHoldOfGroup(const storage::v1::Hold& hold) {
+  return hold.kind() == storage::v1::Hold::KIND_GROUP_PAUSE || hold.kind() == storage::v1::Hold::KIND_GROUP_SNOOZE ||
+         hold.kind() == storage::v1::Hold::KIND_GROUP_ORDER;
+}
+
+// The long wait of a task that is held back says nothing about the workers.
+std::optional<Trouble> WhyHeld(const QueueFacts& queue) {
+  const api::QueueStats& stats = queue.stats;
+  if (DeliverableTasks(stats) >= stats.ready) return std::nullopt;
+  const std::optional<storage::v1::TaskDetails> oldest = queue.oldest_task();
+  if (!oldest.has_value()) return stats.demand == 0 ? Trouble::kHeldBack : Trouble::kLimited;
+  if (std::ranges::any_of(oldest->holds(), IsHoldOfGroup)) return Trouble::kHeldBack;
+  // A limit has room for a moment whenever a task ends, and a rate whenever it has earned a delivery.
+  const bool has_room = DeliverableTasks(stats) > stats.leased && stats.leased > 0 && stats.demand_now == stats.demand;
+  if (oldest->holds().empty() && has_room) return std::nullopt;
+  return Trouble::kLimited;
+}
+
+std::optional<Finding> JudgeWaits(const QueueFacts& queue) {
+  const api::QueueStats& stats = queue.stats;
+  if (stats.settings.deliveries_paused()) return std::nullopt;
+  const auto waiting = [&](Trouble trouble) {
+    return Finding{trouble, stats.ready,
+                   absl::StrCat(Counted(stats.ready, "task"), " ready, the oldest for ", Lasting(WaitOf(queue)), ".")};
+  };
+  if (queue.workers == 0U && stats.demand > stats.leased) return waiting(Trouble::kNoWorker);
+  if (WorkersHang(queue)) {
+    return Finding{Trouble::kStalled, stats.ready + stats.leased,
+                   absl::StrCat("Workers hold ", Counted(stats.leased, "task"), ", and have finished none for ",
+                                Lasting(StillFor(queue)), ".")};
+  }
+  if (WaitOf(queue) <= kIdleWait) return std::nullopt;
+  const uint64_t deliverable = DeliverableTasks(stats);
+  if (deliverable > 0 && stats.leased == 0 && StillFor(queue) > kIdleWait) return waiting(Trouble::kStalled);
+  if (const std::optional<Trouble> held = WhyHeld(queue)) return waiting(*held);
+  if (IsFallingBehind(queue)) return waiting(Trouble::kSlow);
+  return std::nullopt;
+}
+
+std::optional<Finding> JudgeDead(const QueueFacts& queue) {
+  const uint64_t dead = queue.stats.dead;
+  if (dead == 0) return std::nullopt;
+  const Activity& seen = queue.activity;
+  const bool of_outage = dead >= kBadOutcomesMin && queue.now - seen.lost_at < kLossShown;
+  const bool unrepaired =
+      seen.died_at > seen.acked_at && queue.now - seen.died_at < kLossShown && seen.LosesTasks(queue.now);
+  const bool many = dead >= kManyDead || dead * kFinishedPerDeadMin > FinishedTasks(queue.stats);
+  return Finding{many || of_outage || unrepaired ? Trouble::kDead : Trouble::kFewDead, dead,
+                 absl::StrCat(Counted(dead, "task"), " failed for good.")};
+}
+
+std::optional<Finding> JudgePause(const QueueFacts& queue) {
+  const api::QueueStats& stats = queue.stats;
+  if (stats.settings.deliveries_paused()) {
+    return Finding{Trouble::kPaused, stats.ready, absl::StrCat(Counted(stats.ready, "task"), " ready.")};
+  }
+  if (stats.settings.enqueues_paused()) return Finding{Trouble::kPaused, 0, "It takes no new tasks."};
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::vector<Finding> JudgeQueue(const QueueFacts& queue) {
+  std::vector<Finding> found;
+  if (queue.stats.settings.temporary()) return found;
+  for (const auto rule : {JudgeFailures, JudgeRefusals, JudgeExpiries, JudgeWaits, JudgeDead, JudgePause}) {
+    if (std::optional<Finding> finding = rule(queue)) found.push_back(*std::move(finding));
+  }
+  std::ranges::sort(found, {}, &Finding::trouble);
+  return found;
+}
+
+}  // namespace fila::health
