@@ -108,7 +108,8 @@ std::optional<Finding> JudgeExpiries(const QueueFacts& queue) {
 
 bool WorkersHang(const QueueFacts& queue) {
   const api::QueueStats& stats = queue.stats;
-  const absl::Duration patience = std::max(kVeryLongWait, kHangFactor * queue.activity.longest_run);
+  const absl::Duration allowed = absl::Microseconds(stats.settings.time_limit_us());
+  const absl::Duration patience = std::max({kVeryLongWait, allowed, kHangFactor * queue.activity.longest_run});
   if (stats.leased == 0 || StillFor(queue) <= patience) return false;
   const bool in_the_way =
       DeliverableTasks(stats) > 0 || stats.leased == stats.settings.max_leased() || stats.settings.ordered_groups();

@@ -41,8 +41,11 @@ class SurveyLookups {
     return std::move(page->oldest);
   }
 
+  // In a paused queue, that is on purpose and does not count.
   bool IsOpen(const std::string& queue, const std::string& task_id) {
     if (++runs_ > kLookupsMax) return false;
+    const absl::StatusOr<api::QueueStatsPage> page = reads_.GetQueue(queue);
+    if (!page.ok() || page->queues.front().settings.deliveries_paused()) return false;
     storage::v1::TaskQuery query;
     query.add_task_ids(task_id);
     const std::optional<storage::v1::TaskDetails> task = First(queue, std::move(query));

@@ -118,6 +118,7 @@ void Close(Story& s) { s.stats.settings.set_enqueues_paused(true); }
 void Uncounted(Story& s) { s.stats.retrying.reset(); }
 void Redrive(Story& s) { s.stats.dead = 0; }
 void Limit(Story& s) { s.stats.settings.set_max_tasks(100); }
+void AllowAnHour(Story& s) { s.stats.settings.set_time_limit_us(absl::ToInt64Microseconds(Hours(1))); }
 void Temporary(Story& s) { s.stats.settings.set_temporary(true); }
 
 struct Row {
@@ -219,6 +220,7 @@ TEST(QueueHealth, WorkersAreBlamedOnlyForTasksThatTheyCouldTake) {
       {"workers are unknown", waiting.Workers(std::nullopt), "stalled"},
       {"just restarted", waiting.Restart(), ""},
       {"workers hang", backlog.Later(Minutes(11)), "stalled"},
+      {"within the time limit", backlog.With(AllowAnHour).Later(Minutes(11)), "slow"},
       {"one long task", Busy().Waiting(0, Seconds(0), 1).Later(Hours(1)), ""},
       {"a backlog stays", backlog, "slow"},
       {"a backlog drains", backlog.Leased(2'000), ""},

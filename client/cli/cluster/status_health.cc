@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "client/cli/base/output.h"
@@ -33,6 +34,11 @@ void AddDetail(const std::string& text, std::vector<Graded>* lines) {
   }
 }
 
+std::string QuotedIfNeeded(const std::string& word) {
+  const auto is_plain = [](unsigned char c) { return absl::ascii_isalnum(c) || c == '-' || c == '_' || c == '.'; };
+  return std::ranges::all_of(word, is_plain) ? word : ShellWord(word);
+}
+
 void AddProblemLines(const v1::HealthProblem& problem, std::vector<Graded>* lines) {
   const bool note = problem.level() == v1::HEALTH_LEVEL_NOTE;
   lines->push_back({absl::StrCat(note ? "  note: " : "  ", Escape(problem.title())), problem.level()});
@@ -47,7 +53,7 @@ void AddProblemLines(const v1::HealthProblem& problem, std::vector<Graded>* line
   }
   if (problem.command().empty()) return;
   lines->push_back({"    try: fila"});
-  for (const std::string& word : problem.command()) absl::StrAppend(&lines->back().text, " ", ShellWord(word));
+  for (const std::string& word : problem.command()) absl::StrAppend(&lines->back().text, " ", QuotedIfNeeded(word));
 }
 
 }  // namespace
