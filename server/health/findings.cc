@@ -40,7 +40,7 @@ constexpr Wording kWordings[] = {
      "dead letter"},
     {Trouble::kFewDead, "few_dead", v1::HEALTH_LEVEL_NOTE, "# in @", "", "failure list", "dead letter"},
     {Trouble::kRetrying, "retrying", v1::HEALTH_LEVEL_NOTE, "# to retry in @",
-     "If the cause is fixed, you can run the retries now.", "task run @ --retrying"},
+     "If the cause is fixed, you can run the retries now.", "task run --queue @ --retrying"},
     {Trouble::kLimited, "limited", v1::HEALTH_LEVEL_NOTE, "A limit or pause holds back tasks in @", "", ""},
     {Trouble::kHeldBack, "held_back", v1::HEALTH_LEVEL_NOTE, "Held back: @", "", ""},
     {Trouble::kPaused, "paused", v1::HEALTH_LEVEL_NOTE, "Paused: @", "", ""},
@@ -66,6 +66,7 @@ v1::HealthProblem Summarize(const Wording& wording, const std::vector<v1::Affect
                                 *wording.advice == '\0' ? "" : " ", wording.advice));
   const std::string argument = worst.starts_with('-') ? "--queue=" + worst : worst;
   for (const absl::string_view word : absl::StrSplit(wording.command, ' ', absl::SkipEmpty())) {
+    if (word == "--queue" && argument != worst) continue;
     problem.add_command(word == "@" ? argument : std::string(word));
   }
   problem.set_total_queues(static_cast<uint32_t>(queues.size()));

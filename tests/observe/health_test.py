@@ -46,7 +46,7 @@ class Health(unittest.TestCase):
             node.call(f"queues/{queue}/tasks", {})
             node.fila("work", "--queue", queue)
         until(node, "retrying")
-        self.assertIn("try: fila task run payments --retrying\n", node.fila("status"))
+        self.assertIn("try: fila task run --queue payments --retrying\n", node.fila("status"))
 
     def test_refused_and_expired_tasks_count_but_dropped_dead_letters_do_not(self) -> None:
         node = self.enterContext(Cluster((1,)))
