@@ -76,16 +76,21 @@ class EntryService final : public MethodTable {
     AddThrough<Request, NoPlan, Response>(method, LaterDoorOf(method, Deadline::kChecked), planner, start);
   }
 
-  // The plan is the size of the page.
+  // The plan is the size of the page. `complete` can read more about the items, which the caller may all see.
   template <typename Request, typename Size, typename Page, typename Response>
-  void ListStored(const char* method, Planner<Request, Size> planner, void (*fill)(const Page&, Response*)) {
-    const auto start = [fill](const Arrival& arrival, const Request& request, Size&& size, Response* response) {
+  void ListStored(const char* method, Planner<Request, Size> planner, void (*fill)(const Page&, Response*),
+                  void (*complete)(LocalReads&, Response*) = nullptr) {
+    const auto start = [fill, complete](const Arrival& arrival, const Request& request, Size&& size,
+                                        Response* response) {
       const auto page = std::make_shared<Page>();
       const auto more = std::make_shared<bool>(false);
-      const auto read = [arrival, &request, size = static_cast<int>(size), page, more, fill, response](std::string*) {
+      const auto read = [arrival, &request, size = static_cast<int>(size), page, more, fill, complete,
+                         response](std::string*) {
         if (!*more) page->set_next(request.page_token());
         grpc::Status status = Stored<Page>::List(arrival.env->backend, arrival.permit, size, page.get(), more.get());
-        if (status.ok() && !*more) fill(std::exchange(*page, {}), response);
+        if (!status.ok() || *more) return status;
+        fill(std::exchange(*page, {}), response);
+        if (complete != nullptr) complete(arrival.env->backend->reads(), response);
         return status;
       };
       return ReadCall::StartView(arrival, request.consistency(), response, read, [more] { return *more; });

@@ -1,6 +1,7 @@
 // fila.v1.ScheduleService.
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/time/clock.h"
 #include "common/proto_time.h"
@@ -68,6 +69,45 @@ void ListSchedules(const SchedulePage& page, v1::ListSchedulesResponse* response
   response->set_index(page.index());
 }
 
+v1::RunOutcome RunOutcomeOf(const storage::v1::TaskDetails& task) {
+  if (task.retrying()) return v1::RUN_OUTCOME_RETRYING;
+  switch (task.state()) {
+    case storage::v1::TASK_STATE_READY:
+    case storage::v1::TASK_STATE_DELAYED:
+      return v1::RUN_OUTCOME_WAITING;
+    case storage::v1::TASK_STATE_LEASED:
+      return v1::RUN_OUTCOME_RUNNING;
+    case storage::v1::TASK_STATE_ENDED:
+      return v1::RUN_OUTCOME_DONE;
+    case storage::v1::TASK_STATE_DEAD:
+      return v1::RUN_OUTCOME_DEAD;
+    case storage::v1::TASK_STATE_CANCELLED:
+      return v1::RUN_OUTCOME_CANCELLED;
+    default:
+      return v1::RUN_OUTCOME_UNSPECIFIED;
+  }
+}
+
+// An id and a reason add at most 400 bytes to each schedule. That fits, because a page ends at half of kAnswerBytesMax.
+void AddLastRuns(LocalReads& reads, v1::ListSchedulesResponse* response) {
+  std::vector<TaskName> names;
+  std::vector<v1::ScheduleRun*> runs;
+  for (v1::ListedSchedule& listed : *response->mutable_schedules()) {
+    if (!listed.has_last_time()) continue;
+    v1::ScheduleRun* run = runs.emplace_back(listed.mutable_last_run());
+    run->set_task_id(schedules::TaskIdOf(listed.schedule().name(), FromProto(listed.last_time())));
+    names.push_back({.queue = listed.schedule().queue(), .task_id = run->task_id()});
+  }
+  const std::vector<storage::v1::TaskDetails> tasks = reads.FindOutlines(names);
+  for (size_t i = 0; i < runs.size(); ++i) {
+    const v1::RunOutcome outcome = RunOutcomeOf(tasks[i]);
+    runs[i]->set_outcome(outcome);
+    if (outcome == v1::RUN_OUTCOME_CANCELLED) runs[i]->set_reason(WhyCancelled(tasks[i]));
+    const bool failed = outcome == v1::RUN_OUTCOME_RETRYING || outcome == v1::RUN_OUTCOME_DEAD;
+    if (failed && !tasks[i].attempts().empty()) runs[i]->set_reason(ReasonOf(tasks[i].attempts(0)));
+  }
+}
+
 storage::v1::ChangeScheduleCommand* BeginChange(const SchedulePage& found, storage::v1::Command* command) {
   storage::v1::ChangeScheduleCommand* change = command->mutable_change_schedule();
   change->set_name(found.schedules(0).name());
@@ -129,7 +169,7 @@ void AddScheduleMethods(EntryService* service) {
     return CheckScheduleName(request.name(), "name");
   };
   service->Unary("CreateSchedule", plan, &CreateSchedule);
-  service->ListStored<v1::ListSchedulesRequest, int>("ListSchedules", &PlanListSchedules, &ListSchedules);
+  service->ListStored<v1::ListSchedulesRequest, int>("ListSchedules", &PlanListSchedules, &ListSchedules, &AddLastRuns);
   service->ChangeStored("PauseSchedule", check_name, &PauseSchedule,
                         &AnswerChange<v1::PauseScheduleRequest, v1::PauseScheduleResponse>);
   service->ChangeStored("ResumeSchedule", check_name, &ResumeSchedule,

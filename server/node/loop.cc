@@ -45,6 +45,7 @@ Loop::Loop(replica::Options options, replica::Recovered recovered, Inbox* inbox,
       published_(published),
       resized_(recovered.log.metadata.resized),
       replica_(std::move(options), std::move(recovered)),
+      down_times_(ReadClocks().wall),
       recorder_(events),
       meter_(instruments),
       turned_at_ns_(absl::ToUnixNanos(MonotonicNow())) {
@@ -76,6 +77,7 @@ void Loop::RunRound(std::vector<Arrival>* arrivals) {
   Perform();
   if (MonotonicNow() >= next_tick_) {
     outputs_.tick(replica_.view());
+    ClusterStatus();  // keeps down_times_ current while nobody asks
     next_tick_ = MonotonicNow() + kTickInterval;
   }
   if (stopping_ && calls_.empty() && outputs_.idle) std::exchange(outputs_.idle, nullptr)();
@@ -83,7 +85,10 @@ void Loop::RunRound(std::vector<Arrival>* arrivals) {
 
 v1::GetClusterStatusResponse Loop::ClusterStatus() const {
   std::lock_guard lock(replica_mutex_);
-  return replica_.ClusterStatus(ReadClocks());
+  const replica::Now now = ReadClocks();
+  v1::GetClusterStatusResponse status = replica_.ClusterStatus(now);
+  down_times_.Update(now.wall, &status);
+  return status;
 }
 
 replica::View Loop::ReplicaView() const {

@@ -17,6 +17,7 @@
 #include "server/journal/journal.h"
 #include "server/metrics/instruments.h"
 #include "server/node/applier.h"
+#include "server/node/down_times.h"
 #include "server/node/event_recorder.h"
 #include "server/node/inbox.h"
 #include "server/node/published.h"
@@ -100,6 +101,7 @@ class Loop {
 
   mutable std::mutex replica_mutex_;  // held during each round's steps, and to read the replica
   replica::Replica replica_;
+  mutable DownTimes down_times_;      // under replica_mutex_
   LogIndex voters_before_stall_ = 0;  // guarded by replica_mutex_, as the next
   absl::Time stall_ended_at_ = absl::InfinitePast();
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "server/queue/views/group_views.h"
 #include "server/queue/views/holds.h"
 #include "server/queue/views/lease_views.h"
+#include "server/queue/views/outline_view.h"
 #include "server/queue/views/revocation_views.h"
 #include "server/queue/views/views.h"
 
@@ -85,6 +87,27 @@ absl::Status FillQueuePage(store::LockedStore* locked, const std::string& from, 
   }
   if (next < names.size()) page->next = names[next];
   return absl::OkStatus();
+}
+
+void FillOutlines(store::LockedStore* locked, const std::vector<api::TaskName>& names,
+                  std::vector<storage::v1::TaskDetails>* tasks) {
+  std::set<std::string> unreadable;
+  queue::Work work;
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (unreadable.contains(names[i].queue)) continue;
+    if (work.Reaches(queue::kBudget)) {
+      locked->GiveWay();
+      work = {};
+    }
+    const absl::Status status = locked->Read({"task", names[i].queue}, [&](const ViewedState& state) {
+      const queue::Meter meter(state.table);
+      (*tasks)[i] = queue::ReadOutline(meter, names[i].queue, names[i].task_id);
+      work = work + meter.work();
+    });
+    if (status.ok()) continue;
+    (*tasks)[i].Clear();
+    unreadable.insert(names[i].queue);
+  }
 }
 
 // `now_us`: cluster time, to compute ages. The time of the last entry would stand still while nothing is written.
@@ -193,6 +216,19 @@ class ViewReads final : public StoreReads {
     return ReadOfQueue("groups", queue, [&](const ViewedState& state) {
       return queue::ReadGroups(state.table, state.holdings, queue, from);
     });
+  }
+
+  std::vector<storage::v1::TaskDetails> FindOutlines(const std::vector<api::TaskName>& names) override {
+    std::vector<storage::v1::TaskDetails> tasks(names.size());
+    const auto read = [&](store::LockedStore* locked) {
+      FillOutlines(locked, names, &tasks);
+      return absl::OkStatus();
+    };
+    store_->WithLock(read).IgnoreError();
+    if (const auto known = dates()) {
+      for (storage::v1::TaskDetails& task : tasks) known->Show(&task);
+    }
+    return tasks;
   }
 
   absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& from, int schedules_max) override {

@@ -13,6 +13,7 @@ fila_layer(NAME fila_queue
     rows/row_keys.cc rows/rows.cc rows/row_kinds.cc rows/table_rules.cc rows/token_bucket.cc
     rules/delivery_rules.cc rules/holdings.cc rules/lane_heads.cc rules/lane_index.cc rules/lease_deadlines.cc
     rules/disk_limit.cc rules/rotation.cc rules/warnings.cc
+    views/outline_view.cc
     views/cause.cc views/clock_views.cc views/history_views.cc views/revocation_views.cc views/task_details.cc
     views/delivery_view.cc views/demand.cc views/group_views.cc views/holders.cc views/holds.cc views/lease_views.cc
     views/ready_times.cc views/ready_times_cache.cc views/task_views.cc views/views.cc views/failed_tasks.cc

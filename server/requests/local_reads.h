@@ -48,6 +48,11 @@ struct QueueStatsPage {
   storage::v1::TaskDetails oldest = {};  // only from GetQueue: the id, state and holds of the oldest waiting task
 };
 
+struct TaskName {
+  std::string queue;
+  std::string task_id;
+};
+
 // Thread-safe. Each read blocks on the disk, and sees a consistent state. Only a list that passes the budget
 // (server/queue/rows/meter.h) is read in parts, and its later parts can be newer. NOT_FOUND: there is no such queue.
 class LocalReads {
@@ -60,6 +65,8 @@ class LocalReads {
   virtual absl::StatusOr<QueueStatsPage> ListQueueCounts(const std::string& from, uint32_t queues_max) = 0;
   // Returns one task, or none if the queue does not have it.
   virtual absl::StatusOr<storage::v1::TaskPage> GetTask(const std::string& queue, const std::string& task_id) = 0;
+  // Returns each task as server/queue/views/outline_view.h does. One that can't be read is empty too.
+  virtual std::vector<storage::v1::TaskDetails> FindOutlines(const std::vector<TaskName>& names) = 0;
   // Returns schedules by name, starting at `from`.
   virtual absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& from, int schedules_max) = 0;
   // The same for sets.

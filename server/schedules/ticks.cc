@@ -97,10 +97,6 @@ absl::Time SkipMissed(const Schedule& schedule, const Times& times, absl::Time n
   }
 }
 
-std::string TaskIdOf(const std::string& schedule, absl::Time tick) {
-  return absl::StrCat(schedule, "@", absl::FormatTime("%Y-%m-%dT%H:%M:%E*SZ", tick, absl::UTCTimeZone()));
-}
-
 void PlanTick(const ScheduleState& state, absl::Time now, Tick* tick) {
   tick->set_schedule(state.name());
   tick->set_number(state.number());
@@ -133,6 +129,10 @@ bool IsAhead(const ScheduleState& schedule, absl::Time now) {
   if (absl::FromUnixMicros(schedule.ticked_us()) > latest) return true;
   const absl::StatusOr<Times> times = Times::Of(schedule.schedule());
   return times.ok() && absl::FromUnixMicros(schedule.next_us()) > times->After(latest);
+}
+
+std::string TaskIdOf(const std::string& schedule, absl::Time tick) {
+  return absl::StrCat(schedule, "@", absl::FormatTime("%Y-%m-%dT%H:%M:%E*SZ", tick, absl::UTCTimeZone()));
 }
 
 std::string PlanTicks(const storage::v1::SchedulePage& due, absl::Time now) {

@@ -24,6 +24,9 @@ absl::StatusOr<absl::Time> NextTick(const storage::v1::Schedule& schedule, absl:
 // Whether it ticked by a clock that was far ahead, so its next tick may be far in the future.
 bool IsAhead(const storage::v1::ScheduleState& schedule, absl::Time now);
 
+// The id of the task that a tick adds.
+std::string TaskIdOf(const std::string& schedule, absl::Time tick);
+
 // The serialized command for what these schedules are due for. One that is ahead only gets its next tick corrected.
 std::string PlanTicks(const storage::v1::SchedulePage& due, absl::Time now);
 

@@ -9,6 +9,7 @@
 #include "server/queue/views/group_views.h"
 #include "server/queue/views/holds.h"
 #include "server/queue/views/lease_views.h"
+#include "server/queue/views/outline_view.h"
 #include "server/queue/views/revocation_views.h"
 #include "server/queue/views/views.h"
 #include "tests/bounded/states.h"
@@ -49,6 +50,7 @@ void RunViews(CountedMachine* machine) {
   });
   machine->View("view of queues", [](const Table& table) { FindQueueNames(table, "", 100); });
   machine->View("view of a task", [](const Table& table) { ReadTask(table, "q", Numbered(0)); });
+  machine->View("view of an outline", [](const Table& table) { ReadOutline(table, "q", Numbered(0)); });
   machine->View("view of groups", [&](const Table& table) { ReadGroups(table, machine->holdings(), "q", ""); });
   machine->View("view of leases", [](const Table& table) { ReadLeases(table, "", ""); });
   machine->View("view of holders", [&](const Table& table) { ReadHolders(table, machine->holdings(), ""); });

@@ -161,6 +161,9 @@ class FakeBackend : public Backend, public LocalReads {
   absl::StatusOr<v1::VerifyReplicasResponse> VerifyReplicas(bool /*repair*/, absl::Duration /*limit*/) override {
     return absl::UnimplementedError("");
   }
+  std::vector<storage::v1::TaskDetails> FindOutlines(const std::vector<TaskName>& names) override {
+    return std::vector<storage::v1::TaskDetails>(names.size());
+  }
   storage::v1::SchedulePage schedules;  // what ListSchedules returns, from the name on
   absl::StatusOr<storage::v1::SchedulePage> ListSchedules(const std::string& from, int schedules_max) override {
     storage::v1::SchedulePage page;

@@ -120,6 +120,13 @@ void FillResult(const TaskRow& row, storage::v1::TaskDetails* task) {
   task->set_result_problem(row.result_problem.data(), row.result_problem.size());
 }
 
+void FillRemoval(const TaskRow& row, storage::v1::TaskDetails* task) {
+  task->set_too_late(row.dropped);
+  if (row.removal == Removal::kPurged) task->set_removal(storage::v1::KEPT_END_PURGED);
+  if (row.removal == Removal::kRetention) task->set_removal(storage::v1::KEPT_END_RETENTION);
+  task->set_replaced_by(row.replaced_by.data(), row.replaced_by.size());
+}
+
 bool Wants(const storage::v1::TaskQuery& query, storage::v1::TaskState state) {
   return query.states().empty() ||
          std::find(query.states().begin(), query.states().end(), state) != query.states().end();

@@ -29,6 +29,8 @@ void FillContent(std::string_view content, storage::v1::TaskDetails* task);
 // As much of the content as the query asks for.
 void FillContent(std::string_view content, const storage::v1::TaskQuery& query, storage::v1::TaskDetails* task);
 void FillResult(const TaskRow& row, storage::v1::TaskDetails* task);
+// Why an ended task was cancelled, as far as its row says.
+void FillRemoval(const TaskRow& row, storage::v1::TaskDetails* task);
 
 bool Wants(const storage::v1::TaskQuery& query, storage::v1::TaskState state);
 // Whether the query looks at headers, or returns some content.

@@ -125,10 +125,7 @@ std::optional<storage::v1::TaskPage> ReadTask(const Table& table, std::string_vi
   FillTask(table, task_id, row, task);
   if (row.state == TaskState::kEnded) {
     FillResult(row, task);
-    task->set_too_late(row.dropped);
-    if (row.removal == Removal::kPurged) task->set_removal(storage::v1::KEPT_END_PURGED);
-    if (row.removal == Removal::kRetention) task->set_removal(storage::v1::KEPT_END_RETENTION);
-    task->set_replaced_by(row.replaced_by.data(), row.replaced_by.size());
+    FillRemoval(row, task);
     return page;
   }
   FillAttempts(table, {of->number, row.sequence}, Attempts::kAllWithTraces, task);
