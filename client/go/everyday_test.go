@@ -10,6 +10,7 @@ import (
 	"fila.example/fila/filapb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
 )
 
 func TestEverydayCallsNeedNoProtobuf(t *testing.T) {
@@ -18,6 +19,7 @@ func TestEverydayCallsNeedNoProtobuf(t *testing.T) {
 	t.Run("Cancel", func(t *testing.T) { checkCancel(t, client) })
 	t.Run("Queues", func(t *testing.T) { checkQueues(t, client) })
 	t.Run("Schedules", func(t *testing.T) { checkSchedules(t, client) })
+	t.Run("Retries", func(t *testing.T) { checkRetries(t, client) })
 	t.Run("Warnings", func(t *testing.T) { checkWarnings(t, servers) })
 }
 
@@ -69,6 +71,22 @@ func checkQueues(t *testing.T, client *fila.Client) {
 	check(client.Enqueue(ctx, "new", fila.Task{Delay: time.Minute}))
 	if queue, err := client.GetQueue(ctx, "new"); err != nil || queue != (fila.Queue{Name: "new", Delayed: 1, Settings: wanted}) {
 		t.Errorf("got %+v, %v", queue, err)
+	}
+}
+
+func checkRetries(t *testing.T, client *fila.Client) {
+	check, ctx, api := succeeds(t), t.Context(), filapb.NewQueueServiceClient(client.Conn())
+	check(client.SetSchedule(ctx, fila.Schedule{Name: "bill", Queue: "bills", Every: time.Second, SkipOverlap: true}))
+	taken, err := api.Dequeue(ctx, &filapb.DequeueRequest{Queue: "bills", Wait: durationpb.New(20 * time.Second)})
+	check(taken, err)
+	lease := &filapb.LeaseRef{TaskId: taken.Tasks[0].TaskId, LeaseToken: taken.Tasks[0].LeaseToken}
+	check(api.Nack(ctx, &filapb.NackRequest{Queue: "bills", Leases: []*filapb.LeaseRef{lease}, Reason: "down"}))
+	if queue, err := client.GetQueue(ctx, "bills"); err != nil || queue.Retrying != 1 {
+		t.Errorf("got %+v, %v", queue, err)
+	}
+	got, err := client.ListSchedules(ctx)
+	if err != nil || got[0].LastOutcome != "retrying" || got[0].LastReason != "down" || got[0].LastTaskID != lease.TaskId {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }
 

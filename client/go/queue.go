@@ -47,6 +47,8 @@ type Queue struct {
 	Ready, Leased, Delayed, Dead     int64
 	Settings                         QueueSettings
 	DeliveriesPaused, EnqueuesPaused bool
+	// The failed tasks among the delayed, ready and leased ones. 0 until all nodes have 0.6.0.
+	Retrying int64
 }
 
 // GetQueue returns a queue, or ErrQueueNotFound. It needs the permission `monitor` or `admin`.
@@ -58,6 +60,7 @@ func (c *Client) GetQueue(ctx context.Context, queue string) (Queue, error) {
 	return Queue{
 		Name: stats.Queue, Ready: int64(stats.Ready), Leased: int64(stats.Leased), Delayed: int64(stats.Delayed), Dead: int64(stats.Dead),
 		Settings: settingsOf(stats.Settings), DeliveriesPaused: stats.DeliveriesPaused, EnqueuesPaused: stats.EnqueuesPaused,
+		Retrying: int64(stats.GetRetrying()),
 	}, nil
 }
 

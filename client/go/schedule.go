@@ -3,6 +3,7 @@ package fila
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"fila.example/fila/filapb"
@@ -54,6 +55,10 @@ type ScheduleStatus struct {
 	Tasks int64
 	// Why its next tick is late, if it is.
 	Problem string
+	// The task of LastAt is "waiting", "running", "retrying", "done", "dead" or "cancelled". Empty if that is unknown.
+	LastOutcome string
+	// Why that task failed or was cancelled, and its id.
+	LastReason, LastTaskID string
 }
 
 // SetSchedule creates a schedule, or replaces the one with this name, so a program can call it at each start. It returns
@@ -90,6 +95,7 @@ func (c *Client) ListSchedules(ctx context.Context) ([]ScheduleStatus, error) {
 			schedules = append(schedules, ScheduleStatus{
 				Schedule: scheduleOf(listed.Schedule), Paused: listed.Paused, Tasks: int64(listed.Tasks), Problem: listed.Problem,
 				NextAt: timeOrZero(listed.NextTime), LastAt: timeOrZero(listed.LastTime),
+				LastOutcome: outcomeOfRun(listed.LastRun), LastReason: listed.LastRun.GetReason(), LastTaskID: listed.LastRun.GetTaskId(),
 			})
 		}
 		if request.PageToken = response.NextPageToken; request.PageToken == "" {
@@ -126,6 +132,13 @@ func (c *Client) DeleteSchedule(ctx context.Context, name string) error {
 }
 
 func (c *conn) schedules() filapb.ScheduleServiceClient { return filapb.NewScheduleServiceClient(c) }
+
+func outcomeOfRun(run *filapb.ScheduleRun) string {
+	if run.GetOutcome() == filapb.RunOutcome_RUN_OUTCOME_UNSPECIFIED {
+		return ""
+	}
+	return strings.ToLower(strings.TrimPrefix(filapb.RunOutcome_name[int32(run.Outcome)], "RUN_OUTCOME_"))
+}
 
 func scheduleOf(m *filapb.Schedule) Schedule {
 	task := m.GetTask()

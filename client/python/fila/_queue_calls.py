@@ -20,7 +20,7 @@ _KINDS = {field.name: str(field.type) for field in dataclasses.fields(QueueSetti
 def get_queue(call: Callable[[Any], Steps[Any]], queue: str) -> Steps[Queue]:
     stats = yield from call(admin_pb2.GetQueueStatsRequest(queue=_arguments.queue_name(queue)))
     return Queue(stats.queue, stats.ready, stats.leased, stats.delayed, stats.dead, _settings_of(stats.settings),
-                 stats.deliveries_paused, stats.enqueues_paused)
+                 stats.deliveries_paused, stats.enqueues_paused, stats.retrying)
 
 
 def configure_queue(call: Callable[[Any], Steps[Any]], queue: str, given: Mapping[str, Any]) -> Steps[QueueSettings]:

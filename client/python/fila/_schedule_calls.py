@@ -17,6 +17,7 @@ PAGE_SCHEDULES = 1000
 
 _MISSED = {name.rpartition("_")[2].lower(): number for name, number in schedule_pb2.MissedTicks.items() if number}
 _OVERLAP = {name.rpartition("_")[2].lower(): number for name, number in schedule_pb2.Overlap.items() if number}
+_OUTCOMES = {number: name.rpartition("_")[2].lower() for name, number in schedule_pb2.RunOutcome.items() if number}
 
 
 class ScheduleCalls:
@@ -89,4 +90,5 @@ def _schedule_of(listed: schedule_pb2.ListedSchedule) -> Schedule:
         schedule.cron, _seconds_in(schedule, "every"), schedule.time_zone,
         next((word for word in _MISSED if _MISSED[word] == schedule.missed), "latest"),
         next((word for word in _OVERLAP if _OVERLAP[word] == schedule.overlap), "allow"),
-        listed.paused, time_in(listed, "next_time"), time_in(listed, "last_time"), listed.tasks, listed.problem)
+        listed.paused, time_in(listed, "next_time"), time_in(listed, "last_time"), listed.tasks, listed.problem,
+        _OUTCOMES.get(listed.last_run.outcome, ""), listed.last_run.reason, listed.last_run.task_id)

@@ -26,3 +26,7 @@ class Schedule:
     last_at: Optional[datetime] = None  # the newest tick that added a task
     tasks: int = 0  # how many tasks its ticks have added
     problem: str = ""  # why its next tick is late, if it is
+    # The task of `last_at` is "waiting", "running", "retrying", "done", "dead" or "cancelled". Empty if unknown.
+    last_outcome: str = ""
+    last_reason: str = ""  # why that task failed or was cancelled
+    last_task_id: str = ""  # its id

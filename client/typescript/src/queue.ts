@@ -54,6 +54,8 @@ export interface QueueStats {
   leased: number;
   delayed: number;
   dead: number;
+  /** The failed tasks among the delayed, ready and leased ones. Absent until all nodes have 0.6.0. */
+  retrying?: number;
   settings: QueueSettings;
 }
 
@@ -74,7 +76,7 @@ interface StatusMessage extends Ending {
   progress?: {done: string; total: string; note: string};
 }
 
-type StatsMessage = Record<"ready" | "leased" | "delayed" | "dead", string> & {settings: Record<string, unknown>};
+type StatsMessage = Record<"ready" | "leased" | "delayed" | "dead", string> & {retrying?: string; settings: Record<string, unknown>};
 
 /** What a queue uses of its client. */
 interface Owner {
@@ -179,7 +181,7 @@ export class Queue<Data = unknown, Result = unknown> {
     const found = await unlessUnknown(this.client.calls.call<StatsMessage>("GET", this.path));
     return found && {
       ready: Number(found.ready), leased: Number(found.leased), delayed: Number(found.delayed), dead: Number(found.dead),
-      settings: settingsIn(found.settings),
+      ...found.retrying && {retrying: Number(found.retrying)}, settings: settingsIn(found.settings),
     };
   }
 

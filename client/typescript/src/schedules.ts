@@ -27,6 +27,11 @@ export interface Schedule extends ScheduleOptions {
   nextAt?: Date;
   /** The newest tick that added a task. */
   lastAt?: Date;
+  /** What has become of that task, if it is known. */
+  lastOutcome?: "waiting" | "running" | "retrying" | "done" | "dead" | "cancelled";
+  /** Why it failed or was cancelled. */
+  lastReason?: string;
+  lastTaskId?: string;
   /** Why its next tick is late, if it is. */
   problem: string;
 }
@@ -36,6 +41,7 @@ interface Listed {
   paused: boolean;
   next_time?: string;
   last_time?: string;
+  last_run?: Record<"task_id" | "outcome" | "reason", string>;
   problem: string;
 }
 
@@ -59,12 +65,16 @@ export class Schedules {
   }
 
   async list(): Promise<Schedule[]> {
-    return (await listAll<Listed>(this.calls, "schedules", "schedules")).map(({schedule, ...listed}) => ({
+    return (await listAll<Listed>(this.calls, "schedules", "schedules")).map(({schedule, last_run: run, ...listed}) => ({
       name: schedule.name, queue: schedule.queue, cron: schedule.cron, timeZone: schedule.time_zone || undefined,
       every: schedule.every === undefined ? undefined : millisecondsIn(schedule.every),
       missed: wordIn(schedule.missed).replace("unspecified", "latest") as Schedule["missed"],
       overlap: wordIn(schedule.overlap) === "skip" ? "skip" : "allow",
       paused: listed.paused, nextAt: dateIn(listed.next_time), lastAt: dateIn(listed.last_time), problem: listed.problem,
+      ...run && {
+        lastOutcome: (wordIn(run.outcome).replace("unspecified", "") || undefined) as Schedule["lastOutcome"],
+        lastReason: run.reason, lastTaskId: run.task_id,
+      },
     }));
   }
 

@@ -336,6 +336,18 @@ export async function settingsAndSchedulesReadAsTheyWereWritten() {
   await assert.rejects(schedules.delete(name), {code: "NOT_FOUND"});
 }
 
+export async function aFailedTickShowsInItsQueueAndSchedule() {
+  await queue.configure({retryDelay: 3600000});
+  assert.equal((await queue.stats()).retrying, 0);
+  await client.schedules.set(name, queue.task(1), {every: 1000, overlap: "skip"});
+  const worker = queue.work(() => Promise.reject(new Error("down")));
+  await until(async () => (await queue.stats()).retrying === 1);
+  await worker.stop();
+  const found = (await client.schedules.list()).find((each) => each.name === name);
+  assert.deepEqual([found.lastOutcome, found.lastReason], ["retrying", (await queue.status(found.lastTaskId)).reason]);
+  await client.schedules.delete(name);
+}
+
 /** Runs `use` with a queue at a stand-in, whose `answer` maps a request to an HTTP status and a body. */
 async function withStandIn(status, answer, use) {
   const server = createServer(async (request, response) => {

@@ -37,6 +37,8 @@ export interface QueueStats {
     leased: number;
     delayed: number;
     dead: number;
+    /** The failed tasks among the delayed, ready and leased ones. Absent until all nodes have 0.6.0. */
+    retrying?: number;
     settings: QueueSettings;
 }
 /** What a queue uses of its client. */

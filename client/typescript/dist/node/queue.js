@@ -102,7 +102,7 @@ class Queue {
         const found = await unlessUnknown(this.client.calls.call("GET", this.path));
         return found && {
             ready: Number(found.ready), leased: Number(found.leased), delayed: Number(found.delayed), dead: Number(found.dead),
-            settings: (0, settings_js_1.settingsIn)(found.settings),
+            ...found.retrying && { retrying: Number(found.retrying) }, settings: (0, settings_js_1.settingsIn)(found.settings),
         };
     }
     /** Changes these settings, and returns all. Null restores a default. It creates the queue if necessary, and needs `admin`. */

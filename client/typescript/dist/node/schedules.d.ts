@@ -19,6 +19,11 @@ export interface Schedule extends ScheduleOptions {
     nextAt?: Date;
     /** The newest tick that added a task. */
     lastAt?: Date;
+    /** What has become of that task, if it is known. */
+    lastOutcome?: "waiting" | "running" | "retrying" | "done" | "dead" | "cancelled";
+    /** Why it failed or was cancelled. */
+    lastReason?: string;
+    lastTaskId?: string;
     /** Why its next tick is late, if it is. */
     problem: string;
 }

@@ -26,12 +26,16 @@ class Schedules {
         return (0, encoding_js_1.dateIn)(answer.next_time);
     }
     async list() {
-        return (await (0, calls_js_1.listAll)(this.calls, "schedules", "schedules")).map(({ schedule, ...listed }) => ({
+        return (await (0, calls_js_1.listAll)(this.calls, "schedules", "schedules")).map(({ schedule, last_run: run, ...listed }) => ({
             name: schedule.name, queue: schedule.queue, cron: schedule.cron, timeZone: schedule.time_zone || undefined,
             every: schedule.every === undefined ? undefined : (0, encoding_js_1.millisecondsIn)(schedule.every),
             missed: (0, encoding_js_1.wordIn)(schedule.missed).replace("unspecified", "latest"),
             overlap: (0, encoding_js_1.wordIn)(schedule.overlap) === "skip" ? "skip" : "allow",
             paused: listed.paused, nextAt: (0, encoding_js_1.dateIn)(listed.next_time), lastAt: (0, encoding_js_1.dateIn)(listed.last_time), problem: listed.problem,
+            ...run && {
+                lastOutcome: ((0, encoding_js_1.wordIn)(run.outcome).replace("unspecified", "") || undefined),
+                lastReason: run.reason, lastTaskId: run.task_id,
+            },
         }));
     }
     /** Ticks during the pause are skipped for good. */

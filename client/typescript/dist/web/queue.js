@@ -90,7 +90,7 @@ export class Queue {
         const found = await unlessUnknown(this.client.calls.call("GET", this.path));
         return found && {
             ready: Number(found.ready), leased: Number(found.leased), delayed: Number(found.delayed), dead: Number(found.dead),
-            settings: settingsIn(found.settings),
+            ...found.retrying && { retrying: Number(found.retrying) }, settings: settingsIn(found.settings),
         };
     }
     async configure(changes) {

@@ -19,12 +19,16 @@ export class Schedules {
         return dateIn(answer.next_time);
     }
     async list() {
-        return (await listAll(this.calls, "schedules", "schedules")).map(({ schedule, ...listed }) => ({
+        return (await listAll(this.calls, "schedules", "schedules")).map(({ schedule, last_run: run, ...listed }) => ({
             name: schedule.name, queue: schedule.queue, cron: schedule.cron, timeZone: schedule.time_zone || undefined,
             every: schedule.every === undefined ? undefined : millisecondsIn(schedule.every),
             missed: wordIn(schedule.missed).replace("unspecified", "latest"),
             overlap: wordIn(schedule.overlap) === "skip" ? "skip" : "allow",
             paused: listed.paused, nextAt: dateIn(listed.next_time), lastAt: dateIn(listed.last_time), problem: listed.problem,
+            ...run && {
+                lastOutcome: (wordIn(run.outcome).replace("unspecified", "") || undefined),
+                lastReason: run.reason, lastTaskId: run.task_id,
+            },
         }));
     }
     async pause(name) {
