@@ -43,9 +43,10 @@ class CommandLine {
     fila.Duration("--timeout", common_.timeout, "time limit for one request, including retries", absl::Milliseconds(1),
                   absl::Hours(24));
     app_.footer(kCommandFooter);  // subcommands copy it when they are added
-    for (const auto declare : {DeclareEnqueue, DeclareWork, DeclareStatus, DeclareHealth, DeclareQueue, DeclareWorker,
-                               DeclareTask, DeclareSet, DeclareGroup, DeclareSchedule, DeclareDlq, DeclareExport,
-                               DeclareApply, DeclareCluster, DeclareBench, DeclareInspect, DeclareCompletion}) {
+    for (const auto declare :
+         {DeclareEnqueue, DeclareWork, DeclareStatus, DeclareHealth, DeclareQueue, DeclareWorker, DeclareTask,
+          DeclareSet, DeclareGroup, DeclareSchedule, DeclareFailure, DeclareDlq, DeclareExport, DeclareApply,
+          DeclareCluster, DeclareBench, DeclareInspect, DeclareCompletion}) {
       declare(fila);
     }
     app_.footer("");

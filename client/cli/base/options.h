@@ -124,6 +124,7 @@ void DeclareTasks(Command task);
 void DeclareImport(Command task);
 void DeclareSet(Command fila);
 void DeclareSchedule(Command fila);
+void DeclareFailure(Command fila);
 void DeclareDlq(Command fila);
 void DeclareGroup(Command fila);
 void DeclareExport(Command fila);

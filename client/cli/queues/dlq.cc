@@ -103,7 +103,7 @@ int RunDlqList(const Common& common, const DlqSettings& settings, Console& conso
   if (settings.tasks.cause.empty()) request.mutable_filter()->add_states(v1::TASK_STATE_DEAD);
   request.set_with_preview(common.format == Format::kPeople);
   for (const auto& page : Pages(client, &client::Client::ListTasks, request)) {
-    if (!page.ok()) return FailNamed(console, "dlq list", WithUpgradeHint(page.status()));
+    if (!page.ok()) return FailNamed(console, "dlq list", WithUpgradeHint(page.status(), settings.tasks));
     for (const v1::ListedTask& listed : page->tasks()) {
       if (common.format == Format::kJson) {
         console.out << Print(ToJson(listed.task())) << '\n';
@@ -127,12 +127,12 @@ int RunDlqCauses(const Common& common, const DlqSettings& settings, Console& con
   request.set_max_causes(static_cast<uint32_t>(settings.tasks.limit));
   request.set_max_tasks(settings.counted_max);
   const auto listed = client.ListCauses(std::move(request));
-  if (!listed.ok()) return FailNamed(console, "dlq causes", WithUpgradeHint(listed.status()));
+  if (!listed.ok()) return FailNamed(console, "dlq causes", WithUpgradeHint(listed.status(), settings.tasks));
   std::vector<std::vector<std::string>> rows = {{"cause", "tasks", "last died", "example", "reason"}};
   uint64_t shown = 0;
   for (const v1::Cause& cause : listed->causes()) {
     if (common.format == Format::kJson) console.out << Print(ToJson(cause)) << '\n';
-    const std::string& reason = cause.tasks() == 1 ? cause.example_reason() : cause.pattern();
+    const std::string& reason = cause.example_reason();
     rows.push_back({cause.id(), absl::StrCat(cause.tasks()), TimeText(cause.last_time()), cause.example_task_id(),
                     reason.empty() ? "-" : reason});
     shown += cause.tasks();
@@ -158,12 +158,15 @@ int RunDlqCancel(const Common& common, const DlqSettings& settings, Console& con
 
 int RunDlqRedrive(const Common& common, const DlqSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
+  if (const auto known = CheckNodeKnowsSpan(client, settings.tasks); !known.ok()) {
+    return FailNamed(console, "dlq redrive", known);
+  }
   v1::RedriveTasksResponse sum;
   const absl::Status status =
       settings.tasks.task_ids.empty() ? RedriveFound(client, settings, &sum) : RedriveNamed(client, settings, &sum);
   if (!status.ok()) {
     if (sum.redriven() > 0) console.err << "fila: dlq redrive: " << sum.redriven() << " tasks were redriven, then:\n";
-    return FailNamed(console, "dlq redrive", WithUpgradeHint(status));
+    return FailNamed(console, "dlq redrive", WithUpgradeHint(status, settings.tasks));
   }
   if (common.format == Format::kJson) {
     console.out << Print(ToJson(sum)) << std::endl;
@@ -196,16 +199,19 @@ void DeclareDlq(Command fila) {
   const Command list = dlq.Add("list", "show the dead letters of a queue, oldest first", to, RunDlqList);
   list.Queue("--queue,queue", to.tasks.queue, "queue [default]");
   DeclareFilter(list, to.tasks);
+  DeclareSpan(list, to.tasks, "died");
   DeclareCause(list, to.tasks);
   const Command causes = dlq.Add("causes", "show why they failed, the most frequent cause first", to, RunDlqCauses);
   causes.Queue("--queue,queue", to.tasks.queue, "queue [default]");
   DeclareFilter(causes, to.tasks);
+  DeclareSpan(causes, to.tasks, "died");
   causes.Number("--limit", to.tasks.limit, "show at most this many causes [100]", 1, kPageSize);
   causes.Number("--max-tasks", to.counted_max, "count at most this many dead letters [100000]", 1, kCountMax);
   const Command redrive = dlq.Add("redrive", "return dead letters to their queue", to, RunDlqRedrive);
   redrive.Queue("--queue,queue", to.tasks.queue, "queue [default]");
   redrive.Texts("--task-id", to.tasks.task_ids, "return only this task; can be repeated [all]", TaskIdProblem);
   DeclareFilter(redrive, to.tasks);
+  DeclareSpan(redrive, to.tasks, "died");
   DeclareCause(redrive, to.tasks);
   redrive.Queue("--to", to.to_queue, "put them into this queue instead");
   redrive.Rate(to.rate, "at most this many per second, as 0.5 [all at once]", 0.001);
@@ -214,11 +220,13 @@ void DeclareDlq(Command fila) {
   cancel.Queue("--queue,queue", to.tasks.queue, "queue [default]");
   cancel.Texts("--task-id", to.tasks.task_ids, "cancel only this task; can be repeated", TaskIdProblem);
   DeclareFilter(cancel, to.tasks);
+  DeclareSpan(cancel, to.tasks, "died");
   DeclareCause(cancel, to.tasks);
   cancel.Flag("--all", to.tasks.all, "all dead letters, if nothing else says which");
   cancel.Flag("--dry-run", to.tasks.dry_run, "change nothing, only count");
   cancel.Check([&to](const Console&) {
-    return SaysWhichTasks(to.tasks) ? "" : "cancel: say which dead letters: use --cause, another filter, or --all";
+    return SaysWhichTasks(to.tasks) ? SpanProblem(to.tasks)
+                                    : "cancel: say which dead letters: use --cause, another filter, or --all";
   });
 }
 

@@ -144,7 +144,10 @@ void Leftovers::TasksOfSchedule(const std::string& schedule) {
 void Leftovers::QueueAmongIds(const TasksSettings& tasks) {
   if (!tasks.queue.empty() || tasks.task_ids.empty()) return;
   const std::string& word = tasks.task_ids.front();
-  if (!IsQueueName(word) || !StatsForNotes(client_, word)) return;
+  if (!IsQueueName(word) || !StatsForNotes(client_, word)) {
+    if (tasks.task_ids.size() == 1 && !Get(word).has_task()) NoteTaskFind(console_, word);
+    return;
+  }
   Note(console_, Quoted(word), " was read as the id of a task in queue default; did you mean --queue ", word, "?");
 }
 

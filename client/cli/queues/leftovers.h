@@ -29,7 +29,7 @@ class Leftovers {
   // Those that are stricter than a group's own.
   void LimitsOfQueue(const v1::GroupSettings& own);
   void TasksOfSchedule(const std::string& schedule);
-  // For `fila task cancel mail 17`, which names two tasks.
+  // For `fila task cancel mail 17`, which names two tasks, and for a task of another queue.
   void QueueAmongIds(const TasksSettings& tasks);
 
  private:

@@ -20,6 +20,9 @@ void Note(const Console& console, const Words&... words) {
   console.err << absl::StrCat("fila: ", Escape(absl::StrCat(words...)), "\n") << std::flush;
 }
 
+// For a task that is not in the default queue, if the user has named no queue.
+void NoteTaskFind(const Console& console, const std::string& task_id);
+
 // "1 task", "2 tasks"
 std::string NumberOf(uint64_t number, const char* noun);
 

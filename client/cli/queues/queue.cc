@@ -16,7 +16,7 @@ namespace {
 
 const std::vector<std::string>& Headings() {
   static const auto& headings = *new std::vector<std::string>{"queue",  "ready",  "leased", "delayed", "dead",
-                                                              "oldest", "paused", "demand", "workers"};
+                                                              "oldest", "paused", "demand", "workers", "retrying"};
   return headings;
 }
 
@@ -36,7 +36,8 @@ std::vector<std::string> Row(const Counts& counts) {
           counts.ready() > 0 ? Age(counts.oldest_age()) : "-",
           PausedIn(counts),
           counts.has_demand() ? absl::StrCat(counts.demand()) : "?",
-          counts.has_workers() ? absl::StrCat(counts.workers()) : "?"};
+          counts.has_workers() ? absl::StrCat(counts.workers()) : "?",
+          counts.has_retrying() ? absl::StrCat(counts.retrying()) : "?"};
 }
 
 // One word, such as "1.5GiB", so that scripts can split a row.
@@ -77,6 +78,12 @@ std::string OldestTable(const v1::GetQueueStatsResponse& stats) {
   return Table(rows, Numbers::kLeft) + "\n";
 }
 
+std::string RetriesLine(const v1::GetQueueStatsResponse& stats) {
+  if (stats.retrying_delayed() == 0) return "";
+  return absl::StrCat("retries are ", stats.retrying_delayed(),
+                      " of its delayed tasks; to see why they failed: fila failure list ", stats.queue(), "\n");
+}
+
 int RunQueueStats(const Common& common, const std::string& queue, Console& console) {
   client::Client client(OptionsOf(common));
   v1::GetQueueStatsRequest request;
@@ -90,7 +97,7 @@ int RunQueueStats(const Common& common, const std::string& queue, Console& conso
                 << (stats->kept() == 0 ? ""
                                        : absl::StrCat("its history has ", stats->kept(), " ended tasks, in ",
                                                       stats->kept_bytes(), " bytes\n"))
-                << "\n"
+                << RetriesLine(*stats) << "\n"
                 << OldestTable(*stats) << SettingsTable(stats->settings()) << std::flush;
   }
   return kExitDone;

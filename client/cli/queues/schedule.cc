@@ -2,6 +2,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/pages.h"
 #include "client/cli/base/report.h"
@@ -41,6 +42,14 @@ std::string TimesOf(const v1::Schedule& schedule) {
   return absl::StrCat(schedule.cron(), schedule.time_zone().empty() ? "" : " ", schedule.time_zone());
 }
 
+std::string LastRunOf(const v1::ListedSchedule& listed) {
+  if (!listed.has_last_time()) return "-";
+  const v1::ScheduleRun& run = listed.last_run();
+  if (run.outcome() == v1::RUN_OUTCOME_UNSPECIFIED || !v1::RunOutcome_IsValid(run.outcome())) return "unknown";
+  return absl::StrCat(absl::AsciiStrToLower(absl::StripPrefix(v1::RunOutcome_Name(run.outcome()), "RUN_OUTCOME_")),
+                      run.reason().empty() ? "" : ": ", run.reason());
+}
+
 std::vector<std::string> Row(const v1::ListedSchedule& listed) {
   const v1::Schedule& schedule = listed.schedule();
   return {schedule.name(),
@@ -48,7 +57,8 @@ std::vector<std::string> Row(const v1::ListedSchedule& listed) {
           schedule.queue(),
           listed.paused() ? "paused" : TimeOf(listed.next_time()),
           absl::StrCat(listed.tasks(), listed.skipped() == 0 ? "" : absl::StrCat(" (", listed.skipped(), " skipped)")),
-          listed.problem().empty() ? "-" : listed.problem()};
+          listed.problem().empty() ? "-" : listed.problem(),
+          LastRunOf(listed)};
 }
 
 template <typename Request>
@@ -101,7 +111,7 @@ int RunScheduleCreate(const Common& common, const ScheduleSettings& settings, Co
 
 int RunScheduleList(const Common& common, Console& console) {
   client::Client client(OptionsOf(common));
-  std::vector<std::vector<std::string>> rows = {{"schedule", "when", "queue", "next", "tasks", "problem"}};
+  std::vector<std::vector<std::string>> rows = {{"schedule", "when", "queue", "next", "tasks", "problem", "last run"}};
   for (const auto& page : Pages(client, &client::Client::ListSchedules)) {
     if (!page.ok()) return Fail(console, "schedule list", page.status());
     for (const v1::ListedSchedule& schedule : page->schedules()) {

@@ -1,4 +1,4 @@
-// `fila task get`, `status` and `rerun`: the commands for one task.
+// `fila task get`, `find`, `status` and `rerun`: the commands for one task.
 #include "client/cli/queues/task.h"
 
 #include <algorithm>
@@ -53,6 +53,7 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   std::vector<std::vector<std::string>> facts = {{"task", task.task_id()}, {"queue", task.queue()}};
   facts.push_back({"state", StateOf(task)});
   facts.push_back({"attempts", absl::StrCat(task.attempt())});
+  if (task.retrying()) facts.push_back({"last error", ErrorCell(task)});
   facts.push_back({"enqueued", TimeText(task.enqueue_time())});
   if (task.has_end_time()) facts.push_back({"ended", TimeText(task.end_time())});
   if (task.has_lease_time()) facts.push_back({"took", Took(task.lease_time(), task.end_time())});
@@ -107,6 +108,41 @@ void PrintTask(const v1::GetTaskResponse& got, Console& console) {
   if (!ended || !text.empty()) console.out << '\n' << DataForOut(console, text) << '\n';
 }
 
+int FailForTask(const TaskSettings& settings, Console& console, const std::string& what, const absl::Status& status) {
+  const int exit_code = FailNamed(console, what, status);
+  if (exit_code == kExitNothing && settings.queue.empty()) NoteTaskFind(console, settings.task_id);
+  return exit_code;
+}
+
+int RunTaskFind(const Common& common, const TaskSettings& settings, Console& console) {
+  client::Client client(OptionsOf(common));
+  v1::FindTaskRequest request;
+  request.set_task_id(settings.task_id);
+  const auto found = client.FindTask(std::move(request));
+  if (absl::IsUnimplemented(found.status())) {
+    return Fail(console, "task find",
+                absl::FailedPreconditionError(
+                    "this needs version 0.6.0 on the node; until then, use fila task list --all-queues"));
+  }
+  if (!found.ok()) return Fail(console, "task find", found.status());
+  std::vector<std::vector<std::string>> rows = {{"queue", "state", "enqueued", "attempts", "error"}};
+  for (const v1::Task& task : found->tasks()) {
+    if (common.format == Format::kJson) console.out << Print(ToJson(task)) << '\n';
+    rows.push_back(
+        {task.queue(), StateOf(task), TimeText(task.enqueue_time()), absl::StrCat(task.attempt()), ErrorCell(task)});
+  }
+  if (found->tasks().empty()) {
+    Note(console, "task find: found no task ", Quoted(settings.task_id),
+         "; a queue without a history forgets ended tasks after its dedup window");
+  } else if (common.format == Format::kPeople) {
+    console.out << SparseTable(std::move(rows), 1) << std::flush;
+    Note(console, "for details: fila task get --queue ", found->tasks(0).queue(),
+         " --task-id=", ShellWord(settings.task_id));
+  }
+  if (found->incomplete()) Note(console, "not all queues were searched, so others may have this id");
+  return found->tasks().empty() ? kExitNothing : kExitDone;
+}
+
 int RunTaskGet(const Common& common, const TaskSettings& settings, Console& console) {
   client::Client client(OptionsOf(common));
   v1::GetTaskRequest request;
@@ -114,7 +150,7 @@ int RunTaskGet(const Common& common, const TaskSettings& settings, Console& cons
   request.set_task_id(settings.task_id);
   request.set_history_number(settings.history_number);
   const auto got = client.GetTask(std::move(request));
-  if (!got.ok()) return FailNamed(console, "task get", got.status());
+  if (!got.ok()) return FailForTask(settings, console, "task get", got.status());
   if (common.format == Format::kJson) {
     console.out << Print(ToJson(*got)) << '\n';
   } else {
@@ -145,7 +181,7 @@ int RunTaskStatus(const Common& common, const TaskSettings& settings, Console& c
   request.set_queue(settings.queue);
   request.set_task_id(settings.task_id);
   const auto status = client.GetTaskStatus(std::move(request));
-  if (!status.ok()) return FailNamed(console, "task status", WithUpgradeHint(status.status()));
+  if (!status.ok()) return FailForTask(settings, console, "task status", WithUpgradeHint(status.status()));
   return Report<v1::GetTaskStatusResponse>(common, console, "task status", status,
                                            [&console](const auto& got) { return StatusText(got, console); });
 }
@@ -197,6 +233,11 @@ std::string ProgressOf(const v1::TaskProgress& progress) {
   if (progress.done() == 0 && progress.total() == 0 && !progress.note().empty()) return progress.note();
   return absl::StrCat(progress.done(), progress.total() == 0 ? "" : absl::StrCat("/", progress.total()),
                       progress.note().empty() ? "" : " ", progress.note());
+}
+
+std::string ErrorCell(const v1::Task& task) {
+  if (!task.retrying() && task.state() != v1::TASK_STATE_DEAD) return "-";
+  return task.last_attempt().reason().empty() ? HowItEnded(task.last_attempt()) : task.last_attempt().reason();
 }
 
 std::string WaitLabel(const v1::WaitReason& reason) {
@@ -257,6 +298,9 @@ void DeclareTask(Command fila) {
   };
   add("get", "show a task: what it waits for, its attempts and its payload", RunTaskGet);
   add("status", "show only the state and the result of a task; the permission status is enough", RunTaskStatus);
+  task.Add("find", "look for a task's id in all queues", to, RunTaskFind)
+      .Text("--task-id,task-id", to.task_id, "id of the task", TaskIdProblem)
+      .Required();
   DeclareTasks(task);
   add("rerun", "add a copy of a task from the queue's history", RunTaskRerun)
       .Text("--new-id", to.new_task_id, "id of the copy [a new UUID]", TaskIdProblem);

@@ -15,6 +15,9 @@ std::string TimeText(const google::protobuf::Timestamp& time);
 // Such as "1.25s".
 std::string Took(const google::protobuf::Timestamp& from, const google::protobuf::Timestamp& to);
 
+// Why a retry or a dead letter last failed; "-" for other tasks.
+std::string ErrorCell(const v1::Task& task);
+
 // Such as "group snooze, until 2026-12-24 18:30:00.000 UTC".
 std::string WaitLabel(const v1::WaitReason& reason);
 

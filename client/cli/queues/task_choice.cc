@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "client/failure.h"
 #include "common/proto_time.h"
@@ -15,8 +16,18 @@ namespace {
 
 bool IsEndedState(const std::string& state) { return state == "done" || state == "acked" || state == "cancelled"; }
 
+bool ChoosesOnly(const TasksSettings& settings, const std::string& state) {
+  return !settings.states.empty() && std::ranges::count(settings.states, state) == std::ssize(settings.states);
+}
+
+bool HasSpanOfFailures(const TasksSettings& settings) {
+  return !ChoosesEnded(settings) && (settings.since.given() || settings.until.given());
+}
+
 std::string TakePastTime(const std::string& text, PastTime& to) {
+  to.text = text;
   if (const absl::StatusOr<absl::Duration> ago = ParseDuration(text); ago.ok()) {
+    to.moment = absl::Now() - *ago;
     return Store(text, DurationIn(text, absl::Milliseconds(1), 10 * kScheduleMax), to.ago);
   }
   // Without a date, this finds the next such time after the one that it is given.
@@ -37,20 +48,24 @@ v1::TaskFilter FilterOf(const TasksSettings& settings) {
   for (const std::string& name : settings.states) {
     v1::TaskState state = v1::TASK_STATE_UNSPECIFIED;
     std::ignore = v1::TaskState_Parse("TASK_STATE_" + absl::AsciiStrToUpper(name == "done" ? "acked" : name), &state);
-    filter.add_states(state);
+    if (std::ranges::count(filter.states(), state) == 0) filter.add_states(state);
   }
   for (const auto& [name, value] : settings.headers) (*filter.mutable_headers())[name] = value;
   filter.set_worker_id(settings.worker_id);
   if (settings.priority.has_value()) filter.set_priority(*settings.priority);
   filter.set_group(settings.group);
-  const absl::Duration min_age = std::max(settings.min_age, settings.until.ago);
+  // Only in the history do ages count from a task's end. They are better there, as they need no right clock here.
+  const auto is_age = [&](const PastTime& time) { return ChoosesEnded(settings) && time.ago > absl::ZeroDuration(); };
+  const absl::Duration min_age =
+      is_age(settings.until) ? std::max(settings.min_age, settings.until.ago) : settings.min_age;
   if (min_age > absl::ZeroDuration()) *filter.mutable_min_age() = ToProto(min_age);
-  if (settings.since.ago > absl::ZeroDuration()) *filter.mutable_max_age() = ToProto(settings.since.ago);
-  if (settings.since.moment.has_value()) *filter.mutable_ended_from() = ToProto(*settings.since.moment);
-  if (settings.until.moment.has_value()) *filter.mutable_ended_before() = ToProto(*settings.until.moment);
+  if (is_age(settings.since)) *filter.mutable_max_age() = ToProto(settings.since.ago);
+  if (settings.since.moment && !is_age(settings.since)) *filter.mutable_ended_from() = ToProto(*settings.since.moment);
+  if (settings.until.moment && !is_age(settings.until))
+    *filter.mutable_ended_before() = ToProto(*settings.until.moment);
   filter.set_history_number(settings.history_number);
-  if (settings.cause.empty()) return filter;
   filter.set_cause(settings.cause);
+  if (settings.cause.empty() || ChoosesOnly(settings, "retrying")) return filter;
   filter.clear_states();
   filter.add_states(v1::TASK_STATE_DEAD_OF_CAUSE);
   return filter;
@@ -60,23 +75,44 @@ bool SaysWhichTasks(const TasksSettings& settings) {
   return settings.all || !settings.task_ids.empty() || FilterOf(settings).ByteSizeLong() > 0;
 }
 
-bool ChoosesEnded(const TasksSettings& settings) { return std::ranges::any_of(settings.states, IsEndedState); }
-
-std::string ChoiceOfTasksProblem(const TasksSettings& settings, bool ended) {
-  if (ended && !std::ranges::all_of(settings.states, IsEndedState)) {
-    return "--state: done and cancelled tasks are in the history, so they can't be listed together with others";
-  }
-  if (!ended && (settings.since.given() || settings.until.given())) {
-    return "--since: and --until are about when a task ended; add --state done or --state cancelled";
-  }
-  const bool others = std::ranges::any_of(settings.states, [](const std::string& state) { return state != "dead"; });
-  return !settings.cause.empty() && others ? "--cause: only dead letters have one, so leave --state out" : "";
+bool ChoosesEnded(const TasksSettings& settings) {
+  return settings.in_history || std::ranges::any_of(settings.states, IsEndedState);
 }
 
-absl::Status WithUpgradeHint(const absl::Status& status) {
+std::string SpanProblem(const TasksSettings& settings) {
+  const bool backwards = settings.until.given() && settings.until.moment < settings.since.moment;
+  return backwards && HasSpanOfFailures(settings) ? "--until: is before --since" : "";
+}
+
+std::string ChoiceOfTasksProblem(const TasksSettings& settings) {
+  if (std::string problem = SpanProblem(settings); !problem.empty()) return problem;
+  if (ChoosesEnded(settings) && !std::ranges::all_of(settings.states, IsEndedState)) {
+    return "--state: done and cancelled tasks are in the history, so they can't be listed together with others";
+  }
+  if (ChoosesOnly(settings, "retrying") || ChoosesOnly(settings, "dead")) return "";
+  if (std::ranges::count(settings.states, "retrying") > 0) return "--retrying: can't be combined with another --state";
+  if (!settings.cause.empty()) return settings.states.empty() ? "" : "--cause: only dead letters and retries have one";
+  if (!HasSpanOfFailures(settings)) return "";
+  return "--since: and --until are about when a task failed or ended; add --retrying, or --state dead, done or "
+         "cancelled";
+}
+
+absl::Status WithUpgradeHint(const absl::Status& status, const TasksSettings& settings) {
   const std::string reason = client::ReasonOf(status);
-  if (!absl::IsUnimplemented(status) && reason != "STATE_NOT_LISTED" && reason != "STATES_NOT_ALLOWED") return status;
-  return absl::FailedPreconditionError("causes and the history need version 0.4.0 on the node; nothing was done");
+  const bool refused = reason == "STATE_NOT_LISTED" || reason == "STATES_NOT_ALLOWED" || reason == "ONLY_IN_HISTORY";
+  if (!refused && !absl::IsUnimplemented(status)) return status;
+  const char* need = "causes and the history need version 0.4.0";
+  if (HasSpanOfFailures(settings)) need = "--since and --until for dead letters need version 0.6.0";
+  if (ChoosesOnly(settings, "retrying")) need = "telling retries from other tasks needs version 0.6.0";
+  return absl::FailedPreconditionError(absl::StrCat(need, " on the node; nothing was done"));
+}
+
+absl::Status CheckNodeKnowsSpan(client::Client& client, const TasksSettings& settings) {
+  if (!HasSpanOfFailures(settings)) return absl::OkStatus();
+  v1::ListCausesRequest request;
+  request.set_queue(settings.queue);
+  request.set_max_tasks(1);
+  return WithUpgradeHint(client.ListCauses(std::move(request)).status(), settings);
 }
 
 void DeclareFilter(Command command, TasksSettings& to) {
@@ -91,10 +127,21 @@ void DeclareCause(Command command, TasksSettings& to) {
   command.Text("--cause", to.cause, "only the dead letters with this cause, from fila dlq causes", NameProblem);
 }
 
-void DeclareEndTimes(Command command, TasksSettings& to) {
-  command.Value("--since", "only tasks that ended since then: 2h for two hours ago, or a time, as 2026-12-24 18:30",
+void DeclareRetries(Command command, TasksSettings& to) {
+  command.OnFlag("--retrying", "only tasks that have failed and are being retried",
+                 [&to] { to.states.emplace_back("retrying"); });
+  command.Text("--cause", to.cause,
+               "only tasks with this cause, from fila failure list: retries with --retrying or in task run, otherwise "
+               "dead letters",
+               NameProblem);
+}
+
+void DeclareSpan(Command command, TasksSettings& to, const std::string& verb) {
+  command.Check([&to](const Console&) { return SpanProblem(to); });
+  command.Value("--since",
+                "only tasks that " + verb + " since then: 2h for two hours ago, or a time, as 2026-12-24 18:30",
                 [&to](const std::string& text) { return TakePastTime(text, to.since); });
-  command.Value("--until", "only tasks that ended before then; as --since",
+  command.Value("--until", "only tasks that " + verb + " before then; as --since",
                 [&to](const std::string& text) { return TakePastTime(text, to.until); });
 }
 

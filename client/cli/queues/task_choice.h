@@ -1,4 +1,4 @@
-// The options that choose tasks, for `fila task` and `fila dlq`.
+// The options that choose tasks, for `fila task`, `fila dlq` and `fila failure`.
 #ifndef FILA_CLIENT_CLI_QUEUES_TASK_CHOICE_H_
 #define FILA_CLIENT_CLI_QUEUES_TASK_CHOICE_H_
 
@@ -14,10 +14,11 @@ namespace fila::cli {
 
 // A time, or how long ago.
 struct PastTime {
-  bool given() const { return moment.has_value() || ago != absl::ZeroDuration(); }
+  bool given() const { return moment.has_value(); }
 
-  std::optional<absl::Time> moment;
-  absl::Duration ago;
+  std::optional<absl::Time> moment;  // by this machine's clock
+  absl::Duration ago;                // zero if a time was given
+  std::string text;                  // as it was typed
 };
 
 // Which tasks to list or change.
@@ -31,10 +32,11 @@ struct TasksSettings {
   std::string group;
   absl::Duration min_age = absl::ZeroDuration();
   std::string cause;
-  // Only in the history.
+  // Only for the history, dead letters and retries.
   PastTime since;
   PastTime until;
   uint64_t history_number = 0;
+  bool in_history = false;  // even without states
 
   uint64_t limit = 100;  // to list; 0: all
   bool with_payload = false;
@@ -46,17 +48,24 @@ struct TasksSettings {
 v1::TaskFilter FilterOf(const TasksSettings& settings);
 // Whether the options say which tasks: by id, by a filter, or with --all.
 bool SaysWhichTasks(const TasksSettings& settings);
-// Whether the states are those of the history.
+// Whether the tasks are those of the history.
 bool ChoosesEnded(const TasksSettings& settings);
-// What is wrong with the combination of the options, or nothing. `ended`: the command reads the history.
-std::string ChoiceOfTasksProblem(const TasksSettings& settings, bool ended);
+// What is wrong with the combination of the options, or nothing.
+std::string ChoiceOfTasksProblem(const TasksSettings& settings);
+// The same for --since and --until alone.
+std::string SpanProblem(const TasksSettings& settings);
 
-// Says in plain words if an older node has refused a cause or the history, or does not know the call.
-absl::Status WithUpgradeHint(const absl::Status& status);
+// Says in plain words if an older node has refused this choice of tasks, or does not know the call.
+absl::Status WithUpgradeHint(const absl::Status& status, const TasksSettings& settings = {});
+// Call this before a change. A node older than 0.4.0 would ignore a span, and change all dead letters.
+absl::Status CheckNodeKnowsSpan(client::Client& client, const TasksSettings& settings);
 
 void DeclareFilter(Command command, TasksSettings& to);
 void DeclareCause(Command command, TasksSettings& to);
-void DeclareEndTimes(Command command, TasksSettings& to);
+// --retrying, and a --cause that also applies to retries.
+void DeclareRetries(Command command, TasksSettings& to);
+// --since and --until. `verb` is for the help, such as "died". A later Check must call SpanProblem.
+void DeclareSpan(Command command, TasksSettings& to, const std::string& verb);
 // `fila task cancel`, which `fila dlq cancel` is a form of.
 int RunTaskCancel(const Common& common, const TasksSettings& settings, Console& console);
 

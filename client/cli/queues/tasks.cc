@@ -39,6 +39,7 @@ std::vector<std::string> Row(const v1::ListedTask& listed, const TasksSettings& 
   row.push_back(PreviewCell(listed));
   row.push_back(task.snoozes() == 0 ? "-" : absl::StrCat(task.snoozes()));
   row.push_back(task.replace_key().empty() ? "-" : task.replace_key());
+  row.push_back(ErrorCell(task));
   return row;
 }
 
@@ -69,8 +70,14 @@ nlohmann::ordered_json JsonOf(const v1::ListedTask& listed, const TasksSettings&
   return settings.with_payload ? ToJson(listed) : ToJson(listed.task());
 }
 
+void NoteCauseWithoutState(const TasksSettings& settings, const Console& console) {
+  if (settings.cause.empty() || !settings.states.empty()) return;
+  Note(console, "--cause alone chooses dead letters; for retries, add --retrying");
+}
+
 void NoteWhatIsLeft(const Common& common, const TasksSettings& settings, Console& console, const std::string& command,
                     uint64_t changed) {
+  if (changed == 0) NoteCauseWithoutState(settings, console);
   const bool missed = changed < settings.task_ids.size();
   if (command == "cancel" && !missed) return;
   Leftovers left(common, console, settings.queue);
@@ -87,6 +94,9 @@ int ChangeTasks(const Common& common, const TasksSettings& settings, Console& co
                 const std::string& done, absl::StatusOr<Response> (client::Client::*call)(Request),
                 uint64_t (Response::*count)() const, void (Response::*set_count)(uint64_t)) {
   client::Client client(OptionsOf(common));
+  if (const auto known = CheckNodeKnowsSpan(client, settings); !known.ok()) {
+    return FailNamed(console, "task " + command, known);
+  }
   Request request;
   request.set_queue(settings.queue);
   v1::TaskSelection& selection = *request.mutable_selection();
@@ -105,7 +115,7 @@ int ChangeTasks(const Common& common, const TasksSettings& settings, Console& co
     const absl::StatusOr<Response> response = (client.*call)(request);
     if (!response.ok()) {
       if (changed > 0) console.err << "fila: task " << command << ": " << changed << " tasks are done, then:\n";
-      const int exit_code = FailNamed(console, "task " + command, WithUpgradeHint(response.status()));
+      const int exit_code = FailNamed(console, "task " + command, WithUpgradeHint(response.status(), settings));
       if (exit_code == kExitNothing) Leftovers(common, console, settings.queue).QueueAmongIds(settings);
       return exit_code;
     }
@@ -163,7 +173,7 @@ int RunTaskList(const Common& common, const TasksSettings& settings, Console& co
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {{"task", "state", "age", "attempts", "worker"}};
   if (settings.with_payload) rows.front().push_back("payload");
-  rows.front().insert(rows.front().end(), {"set", "progress", "payload", "snoozes", "replace key"});
+  rows.front().insert(rows.front().end(), {"set", "progress", "payload", "snoozes", "replace key", "error"});
   const bool ended = ChoosesEnded(settings);
   if (ended) rows = {{"task", "number", "state", "ended", "attempts", "took", "worker", "group", "why", "payload"}};
   if (settings.all_queues) rows.front().insert(rows.front().begin(), "queue");
@@ -183,14 +193,15 @@ int RunTaskList(const Common& common, const TasksSettings& settings, Console& co
   for (const std::string& queue : *queues) {
     const absl::StatusOr<bool> cut = ListQueue(client, queue, settings, common.format, show);
     if (settings.all_queues && absl::IsNotFound(cut.status())) continue;  // deleted meanwhile
-    if (!cut.ok()) return FailNamed(console, "task list", WithUpgradeHint(cut.status()));
+    if (!cut.ok()) return FailNamed(console, "task list", WithUpgradeHint(cut.status(), settings));
     cut_short = cut_short || *cut;
   }
   if (common.format == Format::kPeople) {
-    console.out << (rows.size() == 1 ? std::string("no tasks\n") : SparseTable(std::move(rows), 5));
+    console.out << (rows.size() == 1 ? std::string("no tasks\n") : SparseTable(std::move(rows), ended ? 5 : 6));
   }
   console.out.flush();
   if (ended && !found && !settings.all_queues) NoteMissingHistory(client, settings.queue, console);
+  if (!found) NoteCauseWithoutState(settings, console);
   if (cut_short) {
     console.err << "fila: only the first " << settings.limit << (settings.all_queues ? " of each queue" : "")
                 << " are shown; --limit 0 shows all" << std::endl;
@@ -204,8 +215,19 @@ int RunTaskRelease(const Common& common, const TasksSettings& settings, Console&
 }
 
 int RunTaskRun(const Common& common, const TasksSettings& settings, Console& console) {
-  return ChangeTasks(common, settings, console, "run", "made ready", &client::Client::RunTasks,
-                     &v1::RunTasksResponse::started, &v1::RunTasksResponse::set_started);
+  v1::GetQueueStatsResponse before;
+  if (settings.task_ids.empty() && FilterOf(settings).ByteSizeLong() == 0) {
+    client::Client client(OptionsForNotes(common));
+    before = StatsForNotes(client, settings.queue).value_or(before);
+  }
+  const int exit_code = ChangeTasks(common, settings, console, "run", "made ready", &client::Client::RunTasks,
+                                    &v1::RunTasksResponse::started, &v1::RunTasksResponse::set_started);
+  if (exit_code == kExitDone && before.retrying() > 0 && before.delayed() > before.retrying_delayed()) {
+    Note(console, "--all includes ",
+         NumberOf(before.delayed() - before.retrying_delayed(), "scheduled or snoozed task"),
+         "; to run only retries: fila task run --queue ", before.queue(), " --retrying");
+  }
+  return exit_code;
 }
 
 int RunTaskErase(const Common& common, const TasksSettings& settings, Console& console) {
@@ -252,8 +274,12 @@ void DeclareTasks(Command task) {
     command.Texts("--task-id,task-id", to.task_ids, "ids of the tasks", TaskIdProblem).List();
     command.Flag("--all", to.all, "all tasks, if nothing else says which");
     command.Flag("--dry-run", to.dry_run, "change nothing, only count");
+    if (run == RunTaskCancel || run == RunTaskRun) DeclareRetries(command, to);
+    if (run != RunTaskRelease) DeclareSpan(command, to, run == RunTaskErase ? "ended" : "failed");
     command.Check([&to, name, run](const Console&) {
-      return SaysWhichTasks(to) ? ChoiceOfTasksProblem(to, run == RunTaskErase)
+      to.in_history = run == RunTaskErase;
+      if (run == RunTaskRun && (!to.cause.empty() || to.since.given() || to.until.given())) to.states = {"retrying"};
+      return SaysWhichTasks(to) ? ChoiceOfTasksProblem(to)
                                 : absl::StrCat(name, ": say which tasks: name them, filter them, or use --all");
     });
     return command;
@@ -261,28 +287,31 @@ void DeclareTasks(Command task) {
   const Command list =
       add("list", "show unfinished tasks, oldest first; with --state done or cancelled: the history, newest first",
           RunTaskList);
-  add_states(list, {"ready", "leased", "delayed", "dead", "done", "cancelled"});
-  DeclareCause(list, to);
-  DeclareEndTimes(list, to);
+  add_states(list, {"ready", "leased", "delayed", "retrying", "dead", "done", "cancelled"});
+  DeclareRetries(list, to);
+  DeclareSpan(list, to, "failed or ended");
   list.Texts("--task-id", to.task_ids, "in the history: only the tasks that have had this id", TaskIdProblem);
   list.Check([&to](const Console&) -> std::string {
     if (to.all_queues && !to.queue.empty()) return "--all-queues: can't be used with --queue";
     if (to.task_ids.size() > (ChoosesEnded(to) ? 1 : 0)) {
       return "--task-id: give one, with --state done or cancelled; fila task get shows any task";
     }
-    return ChoiceOfTasksProblem(to, ChoosesEnded(to));
+    return ChoiceOfTasksProblem(to);
   });
   list.Flag("--payload", to.with_payload,
             "show payloads even if they are not text; with --json: whole, and with headers");
   list.Number("--limit", to.limit, "show at most this many; 0: all [100]", 0, kAny);
   list.Flag("--all-queues", to.all_queues, "show the tasks of every queue; --limit applies to each");
   const Command cancel = add_change("cancel", "cancel tasks: they are never delivered again", RunTaskCancel);
-  DeclareCause(add_states(cancel, {"ready", "leased", "delayed", "dead"}), to);
+  add_states(cancel, {"ready", "leased", "delayed", "retrying", "dead"});
   add_change("release", "take tasks away from their workers; stop a hung worker first, or it gets them again",
              RunTaskRelease);
-  add_change("run", "make delayed tasks ready now", RunTaskRun);
+  add_change("run", "make delayed tasks ready now; with --retrying, scheduled ones go on waiting", RunTaskRun)
+      .Texts("--state", to.states, "the same as --retrying",
+             [](const std::string& text) { return ChoiceProblem(text, {"retrying"}); })
+      .Type("TEXT:{retrying}");
   const Command erase = add_change("erase", "remove ended tasks from the queue's history", RunTaskErase);
-  DeclareEndTimes(add_states(erase, {"done", "cancelled"}), to);
+  add_states(erase, {"done", "cancelled"});
   erase.Number("--number", to.history_number, "only the task with this number in the history", 1, kAny);
 }
 

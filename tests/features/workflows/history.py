@@ -103,7 +103,7 @@ class Causes(Case):
         self.assertEqual([(cause["tasks"], cause["pattern"]) for cause in (busy, gone, denied)],
                          [(count, f"the endpoint answered {status}: customer # at #")
                           for count, status in ((20, 503), (10, 404), (5, 401))])
-        self.assertRegex(c.fila("dlq", "causes", "hooks"), rf"\n{gone['id']} +10 .* answered 404: customer # at #\n")
+        self.assertRegex(c.fila("dlq", "causes", "hooks"), rf"\n{gone['id']} +10 .* 404: customer 429 at 10.0.0.29\n")
         self.fail_tasks("hooks", ["the endpoint answered 401: customer 9 at example.com"])
         self.assertEqual(len(c.json("dlq", "list", "hooks", "--cause", denied["kind"])), 6)
         self.assertEqual(len(c.json("task", "list", "--queue", "hooks", "--cause", denied["id"])), 5)

@@ -144,7 +144,8 @@ class Workers(unittest.TestCase):
         worker = self.work("doomed", "--lease", "1h", "--parallel", "2", "--exec", REPORT_AND_HANG)
         self.until_listed("doomed", lambda worker: worker["waiting"] and worker["tasks"])
         self.assertIn("No worker takes tasks from unattended\n", cluster.fila("status"))
-        self.assertRegex(cluster.fila("queue", "list"), r"workers .*\nmail .* 1 +\S+B +-\npaused .* 0 +\S+B +-\n")
+        self.assertRegex(cluster.fila("queue", "list"),
+                         r"workers .*\nmail .* 1 +0 +\S+B +-\npaused .* 0 +0 +\S+B +-\n")
         worker.kill()
         wait_until("it no longer counts", lambda: self.count() == 0)
         self.assertEqual(self.listed()["doomed"]["leased"], "1", "its task is still leased")
