@@ -15,6 +15,8 @@ namespace fila {
 namespace {
 
 constexpr int kUnavailable = 503;
+// The search for stalls can read tens of thousands of rows.
+constexpr absl::Duration kStallsAgeMax = absl::Seconds(50);
 
 }  // namespace
 
@@ -39,6 +41,11 @@ http::Response Monitoring::Metrics() {
 std::string Monitoring::Render() {
   const std::shared_ptr<const api::Roster> roster = census_.Look();
   metrics::Reading reading = node_.Read([&roster](std::string_view queue) { return roster->WorkersOf(queue); });
+  if (const absl::Time now = node::MonotonicNow(); now - stalls_at_ > kStallsAgeMax) {
+    stalls_ = node_.ReadStalls();
+    stalls_at_ = now;
+  }
+  reading.stalls = stalls_;
   reading.version = Version();
   reading.streams_open = server_.open_streams();
   reading.rejections = api::SentErrors().Read();

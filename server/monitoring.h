@@ -46,6 +46,8 @@ class Monitoring {
   std::mutex mutex_;  // held while the metrics are rendered
   std::string text_;
   absl::Time made_at_ = absl::InfinitePast();  // monotonic
+  metrics::Stalls stalls_;
+  absl::Time stalls_at_ = absl::InfinitePast();  // monotonic
 };
 
 }  // namespace fila

@@ -45,6 +45,12 @@ template <auto Instruments::*field>
 Samples Field(const Measured& node) {
   return SamplesOf(node.instruments.*field);
 }
+template <Stalls::Figures Stalls::*field>
+Samples Field(const Measured& node) {
+  Samples samples;
+  for (const auto& [label, value] : node.reading.stalls.*field) samples.push_back(Of(value, {label}));
+  return samples;
+}
 
 std::string Name(NodeId id) { return absl::StrCat(ToInt(id)); }
 
@@ -337,6 +343,27 @@ std::vector<Metric> HealthMetrics() {
   };
 }
 
+std::vector<Metric> StallMetrics() {
+  return {
+      Metric("fila_queue_longest_lease_seconds", Type::kGauge, {"queue"},
+             "Longest running attempt without a time limit.", Field<&Stalls::leased_seconds>),
+      Metric("fila_queue_longest_snoozing_seconds", Type::kGauge, {"queue"},
+             "Age of the oldest task without a ttl that was snoozed ten times or more.",
+             Field<&Stalls::snoozed_seconds>),
+      Metric("fila_queue_longest_debounce_seconds", Type::kGauge, {"queue"},
+             "Age of the oldest task without a max_delay that has been replaced for ten times its delay.",
+             Field<&Stalls::debounced_seconds>),
+      Metric("fila_queue_set_idle_ratio", Type::kGauge, {"queue"},
+             "Highest share of its abandon_after for which an open set has been idle, by the queue of its follow-up.",
+             Field<&Stalls::set_idle_ratio>),
+      Metric("fila_queue_paused_schedules", Type::kGauge, {"queue"}, "Paused schedules.",
+             Field<&Stalls::paused_schedules>),
+      Metric("fila_search_incomplete", Type::kGauge, {"of"},
+             "1 if the search for work that stands still saw only some of the leases, delays, sets or schedules.",
+             Field<&Stalls::partial>),
+  };
+}
+
 std::vector<Metric> CallMetrics() {
   return {
       Metric("fila_calls_open", Type::kGauge, {}, "Calls of this node's clients that wait for an answer.",
@@ -401,7 +428,7 @@ std::span<const Metric> Catalog() {
   static const auto* all = [] {
     auto* metrics = new std::vector<Metric>;
     for (const std::vector<Metric>& topic : {ClusterMetrics(), LogMetrics(), TaskMetrics(), HealthMetrics(),
-                                             CallMetrics(), SectionMetrics(), ClockMetrics()}) {
+                                             StallMetrics(), CallMetrics(), SectionMetrics(), ClockMetrics()}) {
       metrics->insert(metrics->end(), topic.begin(), topic.end());
     }
     return metrics;

@@ -16,6 +16,7 @@
 #include "common/ids.h"
 #include "common/task_event.h"
 #include "server/metrics/instruments.h"
+#include "server/metrics/stalls.h"
 
 namespace fila::metrics {
 
@@ -105,6 +106,7 @@ struct Reading {
 
   uint64_t tasks = 0;  // unacknowledged tasks
   QueuesReading queues;
+  Stalls stalls;
   std::optional<uint64_t> disk_free_bytes;
   uint64_t min_free_disk = 0;
   uint64_t store_bytes = 0;

@@ -76,6 +76,8 @@ class Node final : public api::Backend, public transport::PeerEvents {
   // most one round of the loop, and for reads of the local state. Without `workers_of`, the queues have neither
   // workers nor their real demand, which makes this cheaper.
   metrics::Reading Read(const metrics::WorkersOf& workers_of = nullptr);
+  // The part of the metrics that takes a search (stall_survey.h).
+  metrics::Stalls ReadStalls();
   const metrics::Instruments& instruments() const { return instruments_; }
   // Why a restore keeps the node from being ready, for people; empty if none does. Any thread; never blocks.
   std::string restore_problem() const;

@@ -7,6 +7,7 @@
 #include "server/health/verdict.h"
 #include "server/node/clock.h"
 #include "server/node/node.h"
+#include "server/node/stall_survey.h"
 
 namespace fila::node {
 namespace {
@@ -110,6 +111,11 @@ v1::GetHealthResponse Node::Health(const metrics::WorkersOf& workers_of) {
     nodes.disk_free_share = static_cast<double>(disk.available) / static_cast<double>(disk.capacity);
   }
   return health::Verdict(nodes, findings.get());
+}
+
+metrics::Stalls Node::ReadStalls() {
+  if (!ready()) return {};  // its leases may have ended long ago
+  return SurveyStalls(store_, published_.ClusterTimeUs(MonotonicNow()), published_.wall_time().dates().get());
 }
 
 void Node::Count(const queue::TaskCounts& counts) {

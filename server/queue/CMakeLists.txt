@@ -17,4 +17,5 @@ fila_layer(NAME fila_queue
     views/cause.cc views/clock_views.cc views/history_views.cc views/revocation_views.cc views/task_details.cc
     views/delivery_view.cc views/demand.cc views/group_views.cc views/holders.cc views/holds.cc views/lease_views.cc
     views/ready_times.cc views/ready_times_cache.cc views/task_views.cc views/views.cc views/failed_tasks.cc
+    views/stall_views.cc
   LINK fila_common fila_messages absl::flat_hash_map absl::int128 absl::node_hash_map)

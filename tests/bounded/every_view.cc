@@ -11,6 +11,7 @@
 #include "server/queue/views/lease_views.h"
 #include "server/queue/views/outline_view.h"
 #include "server/queue/views/revocation_views.h"
+#include "server/queue/views/stall_views.h"
 #include "server/queue/views/views.h"
 #include "tests/bounded/states.h"
 
@@ -54,6 +55,8 @@ void RunViews(CountedMachine* machine) {
   machine->View("view of groups", [&](const Table& table) { ReadGroups(table, machine->holdings(), "q", ""); });
   machine->View("view of leases", [](const Table& table) { ReadLeases(table, "", ""); });
   machine->View("view of holders", [&](const Table& table) { ReadHolders(table, machine->holdings(), ""); });
+  machine->View("view of leased stalls", [&](const Table& table) { ReadLeasedStalls(table, machine->holdings(), ""); });
+  machine->View("view of delayed stalls", [](const Table& table) { ReadDelayedStalls(table, ""); });
   machine->View("view of revocations", [](const Table& table) {
     storage::v1::RevocationQuery query;
     query.set_queue("q");

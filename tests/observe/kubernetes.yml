@@ -15,7 +15,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kubernetes-pods, app: fila, namespace: jobs, instance: a2}
             exp_annotations:
-              summary: "a2 does not answer; one more, and a cluster of three stops"
+              summary: "a2 does not answer; one more, and a cluster of three stops. Start it, or read its log"
               runbook: "docs/operate/troubleshooting.md#a-node-is-down-or-cut-off"
   - name: a pending pod is missed by all others, unlike one with a cut link
     interval: 1m
@@ -30,8 +30,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kubernetes-pods, namespace: jobs, peer: "2"}
             exp_annotations:
-              summary: "node 2 does not answer; one more, and a cluster of three stops"
+              summary: "node 2 does not answer; one more, and a cluster of three stops. Start it, or read its log"
               runbook: "docs/operate/troubleshooting.md#a-node-is-down-or-cut-off"
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="FilaPeerUnreachable", alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{instance="b1"}', value: 1}]
   - name: a cluster whose pods are all down has no leader, even beside one that has
     interval: 1m
     input_series:

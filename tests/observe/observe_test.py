@@ -80,7 +80,7 @@ def every_alert_rule_can_be_evaluated(cluster):
 
 def alerts_tell_a_working_cluster_from_a_broken_one(cluster):
     # There are a dead letter and tasks without a worker; and the disk of the machine may be full or slow.
-    expected = {"FilaTasksDie", "FilaQueueHasNoWorker", "FilaDiskLow", "FilaSyncSlow"}
+    expected = {"FilaTasksDie", "FilaDeadLettersWait", "FilaQueueHasNoWorker", "FilaDiskLow", "FilaSyncSlow"}
     assert cluster.alerts() <= expected, cluster.alerts()
     cluster.kill(1)
     wait_until("an alert says that a node is down", lambda: "FilaNodeDown" in cluster.alerts())
@@ -102,6 +102,10 @@ def alerts_report_the_lag_of_cluster_time(_):
     output_of("promtool", "test", "rules", TOP / "tests/observe/cluster_time.yml")
 
 
+def alerts_for_work_need_neither_new_nodes_nor_series_of_each_queue(_):
+    output_of("promtool", "test", "rules", TOP / "tests/observe/work.yml")
+
+
 def alerts_keep_clusters_apart(_):
     output_of("promtool", "test", "rules", TOP / "tests/observe/two_clusters.yml")
 
@@ -119,7 +123,7 @@ def alerts_find_a_failed_reload(_):
 
 
 TESTS = (every_panel_has_data, every_alert_rule_can_be_evaluated, an_alert_names_the_queue_without_a_worker,
-         alerts_report_the_lag_of_cluster_time,
+         alerts_report_the_lag_of_cluster_time, alerts_for_work_need_neither_new_nodes_nor_series_of_each_queue,
          alerts_tell_a_working_cluster_from_a_broken_one, alerts_keep_clusters_apart, alerts_find_the_pods_of_kubernetes,
          alerts_find_an_unfinished_change_of_the_voters, alerts_find_a_failed_reload)
 

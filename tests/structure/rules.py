@@ -45,7 +45,7 @@ ARROWS = {
 }
 # Single headers that a folder can include as well, such as the interfaces between node, api and transport.
 INTERFACES = {
-    "server/node": {"server/metrics/instruments.h", "server/metrics/queue_choice.h", "server/metrics/reading.h", "server/metrics/task_rates.h", "server/metrics/task_times.h", "server/requests/backend.h", "server/transport/mesh.h", "server/transport/peer_events.h",
+    "server/node": {"server/metrics/instruments.h", "server/metrics/queue_choice.h", "server/metrics/reading.h", "server/metrics/stalls.h", "server/metrics/task_rates.h", "server/metrics/task_times.h", "server/requests/backend.h", "server/transport/mesh.h", "server/transport/peer_events.h",
                     "server/requests/local_reads.h", "server/transport/state_copy.h"},
     "server/health": {"server/requests/local_reads.h"},
     # The handshake refuses nodes whose rules are too old.
