@@ -45,7 +45,7 @@ class CommandLine {
     app_.footer(kCommandFooter);  // subcommands copy it when they are added
     for (const auto declare :
          {DeclareEnqueue, DeclareWork, DeclareStatus, DeclareHealth, DeclareQueue, DeclareWorker, DeclareTask,
-          DeclareSet, DeclareGroup, DeclareSchedule, DeclareFailure, DeclareDlq, DeclareExport, DeclareApply,
+          DeclareSet, DeclareGroup, DeclareSchedule, DeclareDlq, DeclareFailure, DeclareExport, DeclareApply,
           DeclareCluster, DeclareBench, DeclareInspect, DeclareCompletion}) {
       declare(fila);
     }
