@@ -186,7 +186,7 @@ groups:
       - alert: FilaTasksDie
         # A new queue, or one beyond the first 200, has no counter that could show that its dead letters are old.
         expr: >-
-          max without (kind) (fila:queue_problem{kind="dead"}) and on (job, namespace, cluster) increase(fila_tasks_dead_total[15m]) > 0
+          max without (kind) (fila:queue_problem{kind=~"dead|few_dead"}) and on (job, namespace, cluster) increase(fila_tasks_dead_total[15m]) > 0
           unless on (job, namespace, cluster, queue) (increase(fila_queue_tasks_dead_total[15m]) == 0 and fila_queue_tasks_dead_total offset 15m)
           unless on (job, namespace, cluster, queue) fila:queue_problem{kind=~"failing|expiring"}
           or max by (job, namespace, cluster) (increase(fila_tasks_dead_total[15m])) > 0 and fila:unjudged
@@ -194,14 +194,6 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "tasks of {{ with $labels.queue }}queue {{ . }}{{ else }}some queue{{ end }} became dead letters within 15 minutes. Find the cause with fila failure list, then redrive them"
-          runbook: "docs/operate/troubleshooting.md#my-task-keeps-failing"
-      - alert: FilaDeadLettersWait
-        # It looks back, so that a restart does not begin the day again.
-        expr: max without (kind) (max_over_time(fila:queue_problem{kind=~"dead|few_dead"}[5m]))
-        for: 1d
-        labels: {severity: info}
-        annotations:
-          summary: "queue {{ $labels.queue }} has had dead letters for a day. Redrive or cancel them; fila dlq causes {{ $labels.queue }} says why they died"
           runbook: "docs/operate/troubleshooting.md#my-task-keeps-failing"
       - alert: FilaTasksExpire
         expr: >-
@@ -280,6 +272,16 @@ groups:
         annotations:
           summary: "workers of queue {{ $labels.queue }} take tasks, and return them all unstarted. Check whether they keep restarting"
           runbook: "docs/operate/troubleshooting.md#my-task-is-always-postponed"
+      - alert: FilaLimitTooLow
+        expr: >-
+          max without (kind) (fila:queue_problem_wait_seconds{kind="limited"} > 600
+          and fila:queue_problem > fila:queue_problem offset 10m)
+          unless on (job, namespace, cluster, queue) fila:queue_problem{kind="failing"}
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "tasks arrive faster than the limits of queue {{ $labels.queue }} let them run. Check the limits with fila queue stats {{ $labels.queue }}"
+          runbook: "docs/operate/troubleshooting.md#my-task-is-not-delivered"
       - alert: FilaTasksHeldBack
         expr: >-
           max without (kind) (fila:queue_problem_wait_seconds{kind="held_back"}) > 1800

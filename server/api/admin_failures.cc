@@ -1,5 +1,5 @@
-// AdminService.ListFailures. The queues take turns, each with its newest tasks first. So a million old dead letters hide
-// neither last night's, nor those of another queue.
+// AdminService.ListFailures. The queues take turns, each with its newest tasks first. So a million old dead letters
+// hide neither last night's, nor those of another queue.
 #include <algorithm>
 #include <deque>
 #include <functional>

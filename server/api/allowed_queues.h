@@ -12,7 +12,8 @@
 
 namespace fila::api {
 
-// Each read blocks on the disk. One that fails finds nothing, so that a damaged queue does not hide the others. Not thread-safe.
+// Each read blocks on the disk. One that fails finds nothing, so that a damaged queue does not hide the others.
+// Not thread-safe.
 class AllowedQueues {
  public:
   AllowedQueues(Backend* backend, Permit permit) : backend_(backend), permit_(std::move(permit)) {}

@@ -98,10 +98,6 @@ def ordinary_use(stage: Stage) -> Steps:
     while True:
         stage.add(100, "payments")
         stage.work(97, "payments")
-        if stage.steps == 20:
-            stage.send("nack", stage.take(1, "payments"), "payments", reject=True)
-        if stage.steps == 200:
-            stage.fila("dlq", "redrive", "payments")
         stage.fail(3, "payments")
         stage.renew(film, "films")
         stage.send("nack", stage.take(queue="polls"), "polls", snooze=True, delay="60s")

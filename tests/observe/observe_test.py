@@ -80,7 +80,7 @@ def every_alert_rule_can_be_evaluated(cluster):
 
 def alerts_tell_a_working_cluster_from_a_broken_one(cluster):
     # There are a dead letter and tasks without a worker; and the disk of the machine may be full or slow.
-    expected = {"FilaTasksDie", "FilaDeadLettersWait", "FilaQueueHasNoWorker", "FilaDiskLow", "FilaSyncSlow"}
+    expected = {"FilaTasksDie", "FilaQueueHasNoWorker", "FilaDiskLow", "FilaSyncSlow"}
     assert cluster.alerts() <= expected, cluster.alerts()
     cluster.kill(1)
     wait_until("an alert says that a node is down", lambda: "FilaNodeDown" in cluster.alerts())

@@ -108,12 +108,13 @@ def dying(stage: Stage) -> Steps:
         yield
 
 
-@Way("A few dead letters among many successes are left lying")
-def forgotten_dead_letter(stage: Stage) -> Steps:
-    stage.add(1000)
-    stage.work(999)
-    stage.send("nack", stage.take(), reject=True)
-    yield
+@Way("Tasks become dead letters")
+def one_in_a_thousand_dying(stage: Stage) -> Steps:
+    while True:
+        stage.add(1000)
+        stage.work(999)
+        stage.send("nack", stage.take(), reject=True)
+        yield
 
 
 @Way("Tasks reach their ttl, and die or are dropped")
@@ -242,6 +243,12 @@ def backlog_in_a_further_queue(stage: Stage) -> Steps:
         held = stage.take(5)
         yield
         stage.send("ack", held)
+
+
+@Way("A backlog keeps growing behind a rate or concurrency limit")
+def rate_too_low(stage: Stage) -> Steps:
+    stage.create("--rate", "10/h")
+    yield from other_work(stage)
 
 
 @Way("Workers take tasks, and always return them unstarted")

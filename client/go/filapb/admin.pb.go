@@ -1570,7 +1570,7 @@ type GetQueueStatsResponse struct {
 	// It deletes itself when it has become empty (EnqueueRequest.temporary_queue).
 	Temporary bool `protobuf:"varint,19,opt,name=temporary,proto3" json:"temporary,omitempty"`
 	// Tasks that have failed and are being retried (TASK_STATE_RETRYING). Each also counts as delayed, ready or leased.
-	// Absent until all nodes have 0.6.0, and have counted the tasks that older versions stored.
+	// Absent until all nodes have 0.6.0, and have counted older tasks. That begins with the first write after the upgrade.
 	Retrying *uint64 `protobuf:"varint,20,opt,name=retrying,proto3,oneof" json:"retrying,omitempty"`
 	// Those of them that count as delayed. The other delayed tasks are scheduled or snoozed. Absent when `retrying` is.
 	RetryingDelayed *uint64 `protobuf:"varint,21,opt,name=retrying_delayed,json=retryingDelayed,proto3,oneof" json:"retrying_delayed,omitempty"`
