@@ -46,6 +46,18 @@ json ToJson(const web::Outage& outage) {
   return {{"start", ToText(outage.start)}, {"seconds", seconds}, {"leader_id", ToInt(outage.leader)}};
 }
 
+std::string DayOf(const web::History& history) {
+  json day = {{"minutes", json::array()}};
+  for (const web::Minute& minute : history.ReadDay()) {
+    day["minutes"].emplace_back(ToJson(minute.peak))["failed_attempts"] = minute.failed_attempts;
+  }
+  return day.dump() + "\n";
+}
+
+http::Response FreshJson(std::string body) {
+  return {.content_type = "application/json", .body = std::move(body), .headers = {{"Cache-Control", "no-store"}}};
+}
+
 }  // namespace
 
 Dashboard::Dashboard(DashboardOptions options, node::Node* node, const transport::Mesh* mesh)
@@ -60,11 +72,8 @@ Dashboard::Dashboard(DashboardOptions options, node::Node* node, const transport
 
 http::Handlers Dashboard::handlers() {
   http::Handlers handlers = web::Assets([this] { return Origins(); });
-  handlers.emplace("/web/state", http::Page([this](const http::Request&) {
-                     return http::Response{.content_type = "application/json",
-                                           .body = State(),
-                                           .headers = {{"Cache-Control", "no-store"}}};
-                   }));
+  handlers.emplace("/web/state", http::Page([this](const http::Request&) { return FreshJson(State()); }));
+  handlers.emplace("/web/day", http::Page([this](const http::Request&) { return FreshJson(DayOf(history_)); }));
   return handlers;
 }
 

@@ -1,4 +1,4 @@
-// What the web page shows of this node besides the HTTP API: its last minutes, its disk, and where the pages of the
+// What the web page shows of this node besides the HTTP API: its last day, its disk, and where the pages of the
 // other nodes are. Combines information from the node, the transport and the metrics, which don't know each other.
 #ifndef FILA_SERVER_DASHBOARD_H_
 #define FILA_SERVER_DASHBOARD_H_
@@ -30,7 +30,7 @@ class Dashboard {
   // `node` and `mesh` outlive this.
   Dashboard(DashboardOptions options, node::Node* node, const transport::Mesh* mesh);
 
-  // The page with its files, and /web/state.
+  // The page with its files, /web/state and /web/day.
   http::Handlers handlers();
   // Whether `origin` is the page of another node.
   bool Trusts(const std::string& origin) const;

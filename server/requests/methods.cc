@@ -94,6 +94,7 @@ constexpr MethodRule kMethodRules[] = {
 constexpr MethodRule kPageRules[] = {
     {"/metrics", kMonitor, kAllQueues, kQuiet},
     {"/web/state", kMonitor, kAllQueues, kQuiet},
+    {"/web/day", kMonitor, kAllQueues, kQuiet},
 
     {"/healthz", std::nullopt, kPublic, kQuiet},
     {"/readyz", std::nullopt, kPublic, kQuiet},

@@ -25,9 +25,25 @@ void History::Add(absl::Time now, const Totals& totals) {
                                .tasks = totals.tasks,
                                .oldest_age = totals.oldest_age});
     if (recent_.samples.size() > kSamplesMax) recent_.samples.pop_front();
+    AddToDay(recent_.samples.back(), totals.failed - added_.failed);
   }
   added_at_ = now;
   added_ = totals;
+}
+
+void History::AddToDay(const Sample& sample, uint64_t failed_attempts) {
+  const absl::Time start = absl::UnixEpoch() + absl::Floor(sample.time - absl::UnixEpoch(), absl::Minutes(1));
+  while (!day_.empty() && day_.back().peak.time > start) day_.pop_back();  // the clock was set back
+  if (day_.empty() || day_.back().peak.time < start) day_.emplace_back().peak.time = start;
+  if (day_.size() > kMinutesMax) day_.pop_front();
+  day_.back().failed_attempts += failed_attempts;
+  Sample& peak = day_.back().peak;
+  peak.enqueued = std::max(peak.enqueued, sample.enqueued);
+  peak.leased = std::max(peak.leased, sample.leased);
+  peak.acked = std::max(peak.acked, sample.acked);
+  peak.failed = std::max(peak.failed, sample.failed);
+  peak.tasks = std::max(peak.tasks, sample.tasks);
+  peak.oldest_age = std::max(peak.oldest_age, sample.oldest_age);
 }
 
 void History::SetLeader(absl::Time now, NodeId leader, absl::Time failed_at) {
@@ -56,6 +72,11 @@ void History::SetLeader(absl::Time now, NodeId leader, absl::Time failed_at) {
 Recent History::Read() const {
   const std::lock_guard lock(mutex_);
   return recent_;
+}
+
+std::deque<Minute> History::ReadDay() const {
+  const std::lock_guard lock(mutex_);
+  return day_;
 }
 
 }  // namespace fila::web

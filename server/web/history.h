@@ -1,4 +1,4 @@
-// What the web page shows of the last minutes: rates, and times without a leader. Uses no clock.
+// What the web page shows of the last day: rates, and times without a leader. Uses no clock.
 #ifndef FILA_SERVER_WEB_HISTORY_H_
 #define FILA_SERVER_WEB_HISTORY_H_
 
@@ -16,6 +16,8 @@ namespace fila::web {
 inline constexpr absl::Duration kSampleInterval = absl::Seconds(5);
 // 15 minutes.
 inline constexpr size_t kSamplesMax = 180;
+// 24 hours and the current minute.
+inline constexpr size_t kMinutesMax = 24 * 60 + 1;
 inline constexpr size_t kOutagesMax = 50;
 
 // Counts since the start of the process, and what is in the queues now.
@@ -38,6 +40,14 @@ struct Sample {
   uint64_t tasks = 0;
   absl::Duration oldest_age;
 };
+
+// The samples of one minute of the clock.
+struct Minute {
+  // The highest of each value, because an average would hide a short spike. Its time is the start of the minute.
+  Sample peak;
+  uint64_t failed_attempts = 0;
+};
+static_assert(kMinutesMax * sizeof(Minute) < 128 << 10);
 
 // A time in which the node had no working leader, also before it noticed that. A planned handover has length 0.
 struct Outage {
@@ -62,14 +72,19 @@ class History {
   void SetLeader(absl::Time now, NodeId leader, absl::Time failed_at);
 
   Recent Read() const;
+  // Oldest first.
+  std::deque<Minute> ReadDay() const;
 
  private:
+  void AddToDay(const Sample& sample, uint64_t failed_attempts);
+
   mutable std::mutex mutex_;
   std::optional<absl::Time> added_at_;
   Totals added_;
   NodeId leader_ = kNoNode;  // the last known one
   absl::Time leader_since_;
   Recent recent_;
+  std::deque<Minute> day_;
 };
 
 }  // namespace fila::web

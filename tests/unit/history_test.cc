@@ -1,4 +1,4 @@
-// The last minutes, as the web page shows them.
+// The last day, as the web page shows them.
 #include "server/web/history.h"
 
 #include <gtest/gtest.h>
@@ -21,6 +21,29 @@ TEST(History, RatesAreThoseBetweenTwoSamples) {
   EXPECT_EQ(recent.samples[0].tasks, 3u);
   for (int i = 2; i < 1000; ++i) history.Add(At(5 * i), {});
   EXPECT_EQ(history.Read().samples.size(), kSamplesMax);
+}
+
+TEST(History, AShortSpikeKeepsItsHeightForADay) {
+  constexpr int kDay = 24 * 3600;
+  History history;
+  history.Add(At(0), {});
+  history.Add(At(5), {.failed = 500, .tasks = 9});
+  for (int second = 10; second <= kDay; second += 5) history.Add(At(second), {.failed = 510});
+  const Minute first = history.ReadDay().front();
+  EXPECT_EQ(first.peak.time, At(0));
+  EXPECT_EQ(first.peak.failed, 100);
+  EXPECT_EQ(first.peak.tasks, 9u);
+  EXPECT_EQ(first.failed_attempts, 510u);
+  history.Add(At(kDay + 60), {.failed = 510});
+  EXPECT_EQ(history.ReadDay().size(), kMinutesMax);
+  EXPECT_EQ(history.ReadDay().front().peak.failed, 0);
+}
+
+TEST(History, TheDayGoesOnWhenTheClockIsSetBack) {
+  History history;
+  for (const int second : {0, 5, 7200, 60, 65}) history.Add(At(second), {});
+  ASSERT_EQ(history.ReadDay().size(), 2u);
+  EXPECT_EQ(history.ReadDay().back().peak.time, At(60));
 }
 
 TEST(History, AnOutageEndsWithTheNextLeader) {
