@@ -17,6 +17,7 @@ import group_views
 import history_views
 import member_views
 import protocol_views
+import retry_views
 import waiting_views
 import work_views
 from harness import PROGRAMS, named, run, wait_until
@@ -207,10 +208,10 @@ def texts_have_enough_contrast(page, _):
     page.open()
     for theme in ("light", "dark"):
         set_theme(page.browser, theme)
-        for route, sign in (("", "Nodes"), ("queues", "letters"), ("queues/bills", "Why they failed"),
+        for route, sign in (("", "Nodes"), ("queues", "letters"), ("queues/bills", "Why tasks are dead"),
                             ("sets", "many-000"), ("schedules", "report"), ("protocol", "What happened"),
                             ("workers", "rack-"), ("queues/shops", "Fullest groups"), ("queues/tenants", "paused"),
-                            ("queues/past?state=ended", "purged")):
+                            ("queues/past?state=ended", "purged"), ("failures", "Run retries")):
             page.browser.execute_script("location.hash = '#/' + arguments[0]", route)
             page.wait_for(sign, "main")
             faint = page.browser.execute_script(CONTRAST)
@@ -225,7 +226,8 @@ def an_election_is_seen(page, cluster):
     page.wait_for("Node 2 leads", ".story")
     page.wait_for("Node 1 follows node 2", ".story")
     page.open()
-    page.wait_for("Node 3 is down", "h1")
+    page.wait_for("Node 3 is down", ".verdict")  # the failing queues of other tests are worse
+    page.wait_for("down since ", ".nodes")
     page.wait_for("Node 2 took over", ".changes")
     cluster.start(3)
     page.wait_for("node 3 leads")
@@ -270,7 +272,7 @@ TESTS = (the_overview_agrees_with_fila_status, a_group_of_dead_letters_is_redriv
          settings_are_changed, a_dialog_does_not_outlive_its_view, an_unknown_address_is_reported,
          markup_in_a_task_is_only_text, the_shown_command_changes_only_its_task, a_filter_lists_what_it_cancels,
          a_payload_is_shown_exactly, the_page_works_under_a_path_of_a_proxy, *work_views.TESTS,
-         *waiting_views.TESTS, *group_views.TESTS, *failure_views.TESTS, *history_views.TESTS,
+         *waiting_views.TESTS, *group_views.TESTS, *failure_views.TESTS, *history_views.TESTS, *retry_views.TESTS,
          texts_have_enough_contrast, a_hundred_thousand_events_are_smooth,
          the_past_keeps_its_leaders, a_token_is_asked_for, *member_views.TESTS, *protocol_views.TESTS,
          an_election_is_seen, the_page_survives_its_node)

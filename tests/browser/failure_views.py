@@ -34,6 +34,7 @@ def a_cause_cancels_only_what_its_row_showed(page, cluster):
     page.open("queues/hooks")
     wait_for_counts(page, "20", "10", "5")
     page.wait_for("the endpoint answered 401 for #", ".failures li:nth-child(3)")
+    page.wait_for("the endpoint answered 401 for 401-0", ".failures li:nth-child(3)")
     page.click("Cancel tasks", ".failures li:nth-child(3) button")
     page.wait_for("This affects 5 tasks.", "dialog")
     kill(cluster, "hooks", 401, numbered("late", 7))

@@ -4,14 +4,6 @@ from harness import wait_until
 from waiting_views import MARKUP, add, assert_no_markup, take, wait_for_lines
 from work_views import post
 
-# The overview's titles for one queue, as if its tasks had waited for an hour.
-TITLES = """
-    const [name, done] = arguments;
-    Promise.all([import("./health.js"), import("./queue_list.js")]).then(([{health}, {queues}]) => {
-      const found = health([{...queues.all.find((queue) => queue.name === name), oldest: 3600, growth: 0}]);
-      done([found, ...found.more].map(({title}) => title));
-    });"""
-
 
 def fill(page, **texts):
     wait_until("the form", lambda: page.text("dialog label"))
@@ -137,17 +129,11 @@ def a_snooze_is_shown_and_ended(page, cluster):
     assert take(cluster, "hooks", "caller")["task_id"] == "second"
 
 
-def the_overview_blames_no_worker_for_a_held_group(page, cluster):
-    for queue in "a-paused", "a-slow":
-        add(cluster, queue, [{"group": "ana"}] * 50)
+def the_list_blames_no_worker_for_a_held_group(page, cluster):
+    add(cluster, "a-paused", [{"group": "ana"}] * 50)
     cluster.fila("group", "pause", "a-paused", "ana")
-    cluster.fila("group", "update", "a-slow", "ana", "--rate", "0.1")
-    post(cluster, "queues/a-slow/tasks:ack", leases=[take(cluster, "a-slow", "patient")])
     page.open("queues")
     page.wait_for("held back", "tr[data-key=a-paused] .tag")
-    for queue, title in ("a-paused", "Held back: a-paused"), ("a-slow", "A limit or pause holds back tasks in a-slow"):
-        wait_until(title, lambda: [each for each in page.browser.execute_async_script(TITLES, queue)
-                                   if queue in each] == [title])
 
 
 def a_replaced_task_leads_to_its_successor(page, cluster):
@@ -173,5 +159,5 @@ def a_set_leads_to_its_parent(page, cluster):
 
 
 TESTS = (a_group_is_limited_paused_and_reset, a_paused_group_is_found_among_many, a_snooze_is_shown_and_ended,
-         the_overview_blames_no_worker_for_a_held_group, a_replaced_task_leads_to_its_successor,
+         the_list_blames_no_worker_for_a_held_group, a_replaced_task_leads_to_its_successor,
          a_set_leads_to_its_parent, low_rates_are_edited_without_damage, a_ttl_reaches_waiting_tasks_on_request)

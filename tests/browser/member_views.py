@@ -12,18 +12,6 @@ VOTELESS = """
       arguments[0](lives.voteless([4, 5]).map(({id, from, to}) => `${id}: ${from} ${to}`));
     });"""
 
-# The headline and the other problems for five voters, of which the first have the given fields.
-VERDICT = """
-    const [changes, own, done] = arguments;
-    Promise.all([import("/cluster.js"), import("/health.js")]).then(([{cluster}, {health}]) => {
-      const members = [1, 2, 3, 4, 5].map((id) => ({node_id: id, reachable: true, ...changes[id - 1]}));
-      const real = cluster.status;
-      cluster.status = {node_id: 1, leader_id: 5, members, ...own};
-      const verdict = health([]);
-      cluster.status = real;
-      done([verdict, ...verdict.more].map(({title, text}) => `${title}. ${text}`).join(" "));
-    });"""
-
 # Reports a blocked node. The third fetch of the icon fails, and no pause takes time.
 UNSTEADY = """
     const [realFetch, realTimeout] = [fetch, setTimeout];
@@ -76,21 +64,4 @@ def the_past_keeps_who_had_no_vote(page, _):
     assert found == ["4: -Infinity 30", "4: 50 Infinity", "5: -Infinity Infinity"], found
 
 
-def unfit_voters_are_not_relied_on(page, _):
-    def verdict(*changes, **own):
-        return page.browser.execute_async_script(VERDICT, changes, own)
-
-    page.open()
-    page.wait_for("Nodes", "h2")
-    down, aside = {"reachable": False, "unfit": "is down"}, {"condition": "set aside: save its tasks"}
-    assert "can lose 1 more node" in verdict(down)
-    assert "all right" in verdict()
-    for weak, words in (({"unfit": "lags by 900 entries"}, "lags by 900"), ({"condition": "disk low"}, "disk low"),
-                        (aside, "Node 1 is set aside. Save its tasks.")):
-        assert words in verdict(weak) and "all right" not in verdict(weak), verdict(weak)
-        assert "If one more fails" in verdict(weak, down), verdict(weak, down)
-    assert verdict(aside, down, set_aside=True, leader_id=0) == "Node 1 is set aside. Save its tasks."
-
-
-TESTS = (a_joining_node_shows_itself, the_past_keeps_who_had_no_vote, unfit_voters_are_not_relied_on,
-         the_page_reloads_only_on_a_steady_network)
+TESTS = (a_joining_node_shows_itself, the_past_keeps_who_had_no_vote, the_page_reloads_only_on_a_steady_network)

@@ -92,10 +92,10 @@ def a_schedule_shows_its_skipped_ticks_and_is_paused(page, cluster):
 def a_queue_has_rates_and_a_limit_per_group(page, cluster):
     def added_shows():
         post(cluster, "queues/busy/tasks:batch", tasks=[{}])
-        return page.text("tr[data-key=busy] td:nth-child(7)").endswith("/s")
+        return page.text("tr[data-key=busy] td:nth-child(8)").endswith("/s")
     page.open("queues")
     wait_until("a rate", added_shows)
-    assert page.text("tr[data-key=busy] td:nth-child(8)") == "–", "no task has ended"
+    assert page.text("tr[data-key=busy] td:nth-child(9)") == "–", "no task has ended"
     rates = page.browser.execute_async_script("""
         import("./rates.js").then(({ratesOf}) => {
           let rates;

@@ -5,6 +5,7 @@ import {option} from "./commands.js";
 import {ask} from "./dialog.js";
 import {counted} from "./format.js";
 import {hasHistory} from "./settings.js";
+import {inState} from "./task_filter.js";
 
 const post = (path, body) => call("POST", path, {body});
 
@@ -88,7 +89,7 @@ export function deleteQueue(queue, tasks, {kept}) {
 }
 
 // What can be done to several tasks.
-const CHANGES = {
+export const CHANGES = {
   redrive: {
     verb: "Redrive",
     result: "redriven",
@@ -121,6 +122,7 @@ const CHANGES = {
     method: "RunTasks",
     command: ["task", "run", "--queue"],
     text: "The delay ends now, and workers can get what waited.",
+    ofRetries: "Retries that are waiting become ready now. Scheduled and snoozed tasks keep their time.",
   },
 };
 
@@ -134,31 +136,37 @@ export const CHANGES_OF = {
   ready: ["cancel"],
   leased: ["release", "cancel"],
   delayed: ["run", "cancel"],
+  retrying: ["run", "cancel"],
   dead: ["redrive", "cancel"],
 };
 
 // The body of a call. Redriving has its own form: it chooses dead letters only.
 const selection = (kind, fields) => (kind === "redrive" ? fields : {selection: fields});
 
-// Changes the tasks page by page, or only counts them. Returns how many there were.
-async function changeAll(kind, queue, {id, filter}, dryRun, progress, signal) {
+// Changes the tasks page by page, or only counts them. Returns how many there were; `onPage` gets that number so far.
+export async function changeAll(kind, queue, {id, filter}, dryRun, onPage, signal) {
   let total = 0;
   let token = "";
   do {
     const part = id ? {task_ids: [id]} : {filter, page_token: token};
     const answer = await post(queuePath(queue, `/tasks:${kind}`), selection(kind, {...part, dry_run: dryRun}));
     total += Number(answer[CHANGES[kind].result] ?? 0);
-    progress(`${counted(total, "task")} so far …`);
+    onPage(total);
     token = answer.next_page_token;
   } while (token && !signal.aborted);
   return total;
 }
 
+const soFar = (progress) => (total) => progress(`${counted(total, "task")} so far …`);
+
+const areRetries = (states) => states?.includes("TASK_STATE_RETRYING");
+
 // The options of `fila` for a filter of the API.
 function options({states = [], headers = {}, group, worker_id: worker, min_age: age, cause}, kind) {
   return [
     ...(cause ? option("--cause", cause) : []),
-    ...(kind === "cancel" && !cause ? states : [])
+    ...(areRetries(states) ? ["--retrying"] : []),
+    ...(kind === "cancel" && !cause && !areRetries(states) ? states : [])
         .flatMap((state) => ["--state", state.replace("TASK_STATE_", "").toLowerCase()]),
     ...Object.entries(headers).flatMap(([name, value]) => option("--header", `${name}=${value}`)),
     ...(group ? option("--group", group) : []),
@@ -174,27 +182,62 @@ function wordsFor(kind, {id, filter}) {
   return words.length || kind === "redrive" ? words : ["--all"];
 }
 
-// Changes the task with this id, or all that match the filter, after showing how many there are. `which` names them.
-export function changeTasks(kind, queue, chosen, which) {
-  const {verb, text, done, method, command, danger} = CHANGES[kind];
+function questionFor(kind, queue, chosen, which) {
+  const {verb, text, ofRetries, done, method, command, danger} = CHANGES[kind];
   const {id} = chosen;
+  const runsRetries = kind === "run" && areRetries(chosen.filter?.states);
   const words = [...command, queue, ...wordsFor(kind, chosen)];
   // `fila task` of version 0.1.0 reads the id "[a,b]" as the two ids a and b.
   const misread = kind !== "redrive" && id?.startsWith("[") && id.endsWith("]");
   const request = {queue, ...selection(kind, id ? {task_ids: [id]} : chosen)};
-  return ask({
+  return {
     title: `${verb} ${which}?`,
-    text,
+    text: runsRetries ? ofRetries : text,
     verb: labelOf(kind, id ? "the task" : "the tasks"),
     danger,
     fila: misread ? null : words,
     grpcurl: [`AdminService/${method}`, request],
     count: async (progress, signal) => {
-      const total = await changeAll(kind, queue, chosen, true, progress, signal);
-      if (!total) throw new Error("No task matches any more.");
+      const total = await changeAll(kind, queue, chosen, true, soFar(progress), signal);
+      if (!total) throw new Error(runsRetries ? "None of them is delayed any more." : "No task matches any more.");
       return `This affects ${counted(total, "task")}.`;
     },
     run: async (progress, signal) =>
-        `${counted(await changeAll(kind, queue, chosen, false, progress, signal), "task")} ${done}.`,
-  });
+        `${counted(await changeAll(kind, queue, chosen, false, soFar(progress), signal), "task")} ${done}.`,
+  };
+}
+
+// Changes the task with this id, or all that match the filter, after showing how many there are. `which` names them,
+// and `quote` can be their error.
+export const changeTasks = (kind, queue, chosen, which, quote) =>
+    ask({...questionFor(kind, queue, chosen, which), quote});
+
+// "all dead tasks that match"
+export const allThatMatch = (tasks, filter) => `all ${tasks}${Object.keys(filter).length ? " that match" : ""}`;
+
+export const runRetries = (queue, filter) =>
+    changeTasks("run", queue, {filter: inState(filter, "retrying")}, allThatMatch("retries", filter));
+
+// After an outage, people come here for the retries, and would also run tomorrow's tasks. The last parameter is the
+// queue's GetQueueStatsResponse, which has no count of retries during an upgrade.
+export function runDelayed(queue, filter, {delayed = 0, retrying_delayed: retries}) {
+  const question = {
+    ...questionFor("run", queue, {filter}, allThatMatch("delayed tasks", filter)),
+    text: "Their delays end now, also those of tasks that are scheduled for later. This can't be undone.",
+    verb: "Run all",
+    danger: true,
+    instead: Number(retries) !== 0 && {label: "Run only the retries", ask: () => runRetries(queue, filter)},
+  };
+  const countBoth = async (progress, signal) => {
+    const countOf = (some) => changeAll("run", queue, {filter: some}, true, soFar(progress), signal);
+    // Retries come and go between two dry runs, but the queue's own counts are of one moment.
+    const [total, failed] = Object.keys(filter).length
+        ? [await countOf(filter), await countOf(inState(filter, "retrying"))]
+        : [Number(delayed), Number(retries)];
+    if (!total) throw new Error("No task matches any more.");
+    const early = Math.max(0, total - failed);
+    return `This runs ${counted(early, "scheduled or snoozed task")} early, and ${
+        counted(total - early, "retry", "retries")}.`;
+  };
+  return ask(retries === undefined ? question : {...question, count: countBoth});
 }

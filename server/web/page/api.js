@@ -103,9 +103,13 @@ export const read = (path, query, signal, milliseconds) =>
 export const queuePath = (queue, rest = "") => `/v1/queues/${encodeURIComponent(queue)}${rest}`;
 
 // Browsers and proxies rewrite a path with an id such as ".." or "a//b", so those go into the query.
-export const readTask = (queue, id, query, signal) =>
-    (/^\.\.?$|[/\\]/.test(id) ? read(queuePath(queue, "/tasks/-"), {...query, task_id: id}, signal)
-                              : read(queuePath(queue, `/tasks/${encodeURIComponent(id)}`), query, signal));
+const readById = (path, id, query, signal) =>
+    (/^\.\.?$|[/\\]/.test(id) ? read(`${path}/-`, {...query, task_id: id}, signal)
+                              : read(`${path}/${encodeURIComponent(id)}`, query, signal));
+
+export const readTask = (queue, id, query, signal) => readById(queuePath(queue, "/tasks"), id, query, signal);
+
+export const findTask = (id, signal) => readById("/v1/tasks", id, {}, signal);
 
 // Yields the objects of a node's event stream. This is no EventSource, because that can't send a token.
 export async function* stream(node, path, query, signal) {

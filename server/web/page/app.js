@@ -1,10 +1,12 @@
 // The frame around the views: navigation, theme, keys, and what the page has to say about itself.
 
+import {allFailures} from "./all_failures.js";
 import {useToken, way} from "./api.js";
 import {cluster, homeIsGone, nodeOf, onChange, watchCluster} from "./cluster.js";
 import {inform} from "./dialog.js";
 import {el, render} from "./dom.js";
-import {isUp} from "./health.js";
+import {findField, foundTasks} from "./find_task.js";
+import {isUp} from "./members.js";
 import {overview} from "./overview.js";
 import {protocol} from "./protocol.js";
 import {queue} from "./queue.js";
@@ -20,7 +22,7 @@ const STEADY_FETCHES = 6;
 const STEADY_PAUSE_MILLISECONDS = 500;
 const LINKS = [
   ["#/", "Overview", "1"], ["#/queues", "Queues", "2"], ["#/protocol", "Protocol", "3"], ["#/sets", "Sets", "4"],
-  ["#/schedules", "Schedules", "5"], ["#/workers", "Workers", "6"]
+  ["#/schedules", "Schedules", "5"], ["#/workers", "Workers", "6"], ["#/failures", "Failures", "7"]
 ];
 const KEYS = [
   ...LINKS.map(([, name, key]) => [key, name]),
@@ -54,6 +56,8 @@ function route() {
   const parameters = {queue: name, id: id.join("/") || undefined, query: new URLSearchParams(query.join("?"))};
   if (!first) return [overview, parameters];
   if (first === "protocol") return [protocol, parameters];
+  if (first === "failures" && !name) return [allFailures, {query: parameters.query}];
+  if (first === "tasks" && name) return [foundTasks, {id: decode(path.slice("tasks/".length))}];
   if (first === "schedules" && !name) return [scheduleTable, {}];
   if (first === "sets" && !tasks) return name ? [oneSet, {id: name}] : [setTable, {}];
   if (first === "workers" && !tasks) return name ? [oneWorker, {id: name}] : [workerTable, {query: parameters.query}];
@@ -102,7 +106,7 @@ function drawTop() {
             title: `Key ${key}`,
           },
                         name))),
-      themeButton("Light or dark (key D)"));
+      findField(), themeButton("Light or dark (key D)"));
 }
 
 function tokenForm() {
@@ -143,7 +147,7 @@ function onKey(event) {
             KEYS.map(([key, does]) => el("div", {}, el("dt", {}, does), el("dd", {class: "mono"}, key)))));
   } else if (event.key === "/") {
     event.preventDefault();
-    document.querySelector("main input")?.focus();
+    (document.querySelector("main input") ?? document.querySelector(".find input")).focus();
   }
 }
 

@@ -1,4 +1,4 @@
-// Small charts of the last minutes. They share one time axis, so what happens together stands in one line.
+// Small charts. They share one time axis, so what happens together stands in one line.
 
 import {el, svg} from "./dom.js";
 

@@ -53,6 +53,7 @@ export function inform(title, ...content) {
 class Question {
   #state;      // "busy", "ready", "stuck" (nothing can be done) or "done"
   #line = {};  // { text, bad }: how it goes
+  #replaced = false;
   #dialog = el("dialog", {"aria-labelledby": "question"});
   #closed;  // a signal that aborts with the dialog
 
@@ -60,7 +61,8 @@ class Question {
     this.action = action;
     this.#set(action.count ? "busy" : "ready", action.count && "Counting …");
     if (action.fields) this.#dialog.querySelector(".fields").append(...action.fields);
-    this.#dialog.addEventListener("close", () => finish(this.#state === "done"));
+    this.#dialog.addEventListener(
+        "close", () => finish(this.#replaced ? action.instead.ask() : this.#state === "done"));
     this.#closed = openDialog(this.#dialog);
     this.#focus();
     if (action.count) this.#count();
@@ -109,19 +111,25 @@ class Question {
     const [words, request] = commands ? commands(this.#dialog.querySelector("form")?.elements) : [fila, grpcurl];
     return words?.length !== 0 &&
         el("div", {class: "terminal", "data-key": "terminal"}, el("h3", {}, "In a terminal"),
-            words && command(filaCommand(words)), command(grpcurlCommand(...request)));
+            words && command(filaCommand(words)), request && command(grpcurlCommand(...request)));
   }
 
   #draw() {
-    const {title, text, verb, danger, fields} = this.action;
+    const {title, quote, text, verb, danger, fields, instead} = this.action;
+    const other = () => {
+      this.#replaced = true;
+      this.#dialog.close();
+    };
     const back = {type: "button", class: "quiet", "data-key": "back", onclick: () => this.#dialog.close()};
     const go = {class: danger ? "danger" : "main", "data-key": "go", disabled: this.#state !== "ready"};
     const form = {onsubmit: (event) => this.#submit(event), oninput: () => this.#draw()};
     render(this.#dialog,
-        el("form", form, el("h2", {id: "question"}, title), el("p", {}, text),
-            fields && el("div", {class: "fields", "data-kept": true}),
+        el("form", form, el("h2", {id: "question"}, title), quote && el("p", {class: "quote"}, quote),
+            el("p", {}, text), fields && el("div", {class: "fields", "data-kept": true}),
             el("p", {class: this.#line.bad ? "outcome bad" : "outcome", role: "status"}, this.#line.text),
-            this.#terminal(), el("footer", {}, el("button", back, "Back"), el("button", go, verb))));
+            this.#terminal(),
+            el("footer", {}, el("button", back, "Back"),
+                instead && el("button", {type: "button", onclick: other}, instead.label), el("button", go, verb))));
   }
 }
 
@@ -129,6 +137,9 @@ class Question {
 //
 // - title, text, verb: the question, what will happen, and the button's word; `danger` if it can't be undone
 // - fila, grpcurl: the same in a terminal, as the words after `fila` (null if none are safe), and as [method, request]
+//   (absent if no single call does it)
+// - quote: optional; a user's text that the question is about
+// - instead: optional { label, ask }; a button that leads to another question
 // - fields: optional elements of a form. Then `commands` returns [fila, grpcurl] for the form's elements;
 //   `fila` is empty while they change nothing
 // - count: optional; counts what will be affected, and returns a sentence; throws if there is nothing to do

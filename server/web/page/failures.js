@@ -1,6 +1,6 @@
-// Why tasks failed: the reason of an attempt, and the causes of a queue's dead letters. The nodes group them.
+// Why tasks failed: the reason of an attempt, and the causes of a queue's retries and dead letters.
 
-import {changeTasks, labelOf} from "./actions.js";
+import {changeTasks, labelOf, runRetries} from "./actions.js";
 import {queuePath, read} from "./api.js";
 import {el} from "./dom.js";
 import {ago, count, counted, moment} from "./format.js";
@@ -8,6 +8,14 @@ import {shortTaskLink} from "./links.js";
 import {inState, parametersOf} from "./task_filter.js";
 
 const COUNTED_TASKS_MAX = 20_000;
+
+const KINDS = {
+  retrying: {title: "Why tasks are retried", tasks: "retries", change: "run", label: "Run retries"},
+  dead: {title: "Why tasks are dead", tasks: "dead letters", change: "redrive", label: "Redrive"},
+};
+
+// The states that have causes.
+export const FAILED_STATES = Object.keys(KINDS);
 
 const ENDS = {
   ATTEMPT_END_EXPIRED: "The lease expired: the worker died, hung, or was too slow",
@@ -19,12 +27,14 @@ export function reasonOf(attempt) {
   return ENDS[attempt.end] || attempt.reason || "The worker gave no reason";
 }
 
-// Returns a ListCausesResponse with the filter that it is for, or null if the node is older than 0.4.0.
-export async function readFailures(queue, chosen, signal) {
-  const filter = {...chosen, cause: undefined};
+// Returns a ListCausesResponse with the state and filter that it is for, or null if the node is older than 0.4.0.
+export async function readFailures(queue, {state, filter: chosen, maxCauses}, signal) {
+  const filter = {...chosen};
+  delete filter.cause;
   try {
-    const query = {...parametersOf(filter), max_tasks: COUNTED_TASKS_MAX};
-    return {causes: [], ...await read(queuePath(queue, "/causes"), query, signal), filter};
+    const parameters = parametersOf(state === "dead" ? filter : inState(filter, state));
+    const query = {...parameters, max_causes: maxCauses, max_tasks: COUNTED_TASKS_MAX};
+    return {causes: [], ...await read(queuePath(queue, "/causes"), query, signal), state, filter};
   } catch (error) {
     if (error.http === 404) return null;
     throw error;
@@ -36,21 +46,27 @@ function times({first_time: first, last_time: last}) {
   return el("span", {title: `${moment(first)} to ${moment(last)}`}, from === to ? to : `first ${from}, last ${to}`);
 }
 
-// Its id chooses just the tasks that were counted, so its buttons leave those alone that die later.
-function causeRow(cause, queue, filter, {chosen, show, after}) {
+// A real reason comes first, because the pattern also hides what is the same in all tasks, such as a host.
+export function causeText(cause, queue, ...more) {
+  const {example_reason: reason, pattern} = cause;
   const single = Number(cause.tasks) === 1;
-  const reason = (single ? cause.example_reason : cause.pattern) || "The worker gave no reason";
+  return el("span", {class: "reason"}, el("span", {}, reason || pattern || "The worker gave no reason"),
+      !single && reason && pattern !== reason && el("small", {}, `and others like “${pattern}”`), more,
+      el("small", {}, times(cause), single ? ": " : ", such as ", shortTaskLink(queue, cause.example_task_id)));
+}
+
+// Its id chooses just the dead letters that were counted, so its buttons leave those alone that die later.
+function causeRow(cause, queue, {state, filter}, {chosen, show, after}) {
+  const {tasks, change: again, label} = KINDS[state];
   const change = (kind) => async () => {
-    const tasks = {filter: inState({...filter, cause: cause.id}, "dead")};
-    await changeTasks(kind, queue, tasks, `${counted(cause.tasks, "dead letter")} with “${reason}”`);
+    const some = {filter: inState({...filter, cause: cause.id}, state)};
+    await changeTasks(kind, queue, some, `the ${tasks} with this cause`, cause.example_reason);
     after();
   };
   return el("li", {"data-key": cause.kind, "aria-current": chosen?.startsWith(cause.kind) && "true"},
-      el("b", {class: "number"}, count(cause.tasks)),
-      el("span", {class: "reason"}, el("span", {title: cause.example_reason}, reason),
-          el("small", {}, times(cause), single ? ": " : ", such as ", shortTaskLink(queue, cause.example_task_id))),
-      el("span", {class: "act"}, el("button", {class: "quiet", onclick: () => show(cause.id)}, "Show tasks"),
-          el("button", {onclick: change("redrive")}, labelOf("redrive", "tasks")),
+      el("b", {class: "number"}, count(cause.tasks)), causeText(cause, queue),
+      el("span", {class: "act"}, el("button", {class: "quiet", onclick: () => show(state, cause.id)}, "Show tasks"),
+          el("button", {onclick: change(again)}, label),
           el("button", {class: "quiet", onclick: change("cancel")}, labelOf("cancel", "tasks"))));
 }
 
@@ -58,10 +74,14 @@ function causeRow(cause, queue, filter, {chosen, show, after}) {
 // and `after` is called when the dialog of an action has closed.
 export function failureTable(failures, queue, view) {
   if (!failures?.causes.length) return null;
-  const {causes, tasks, incomplete, filter} = failures;
+  const {causes, tasks, incomplete, state, filter} = failures;
   const others = causes.reduce((rest, cause) => rest - Number(cause.tasks), Number(tasks));
-  return el("section", {class: "failures", "data-key": "failures"},
-      el("h2", {}, "Why they failed", incomplete && el("small", {}, `only the oldest ${count(tasks)} are counted`)),
-      el("ul", {}, causes.map((cause) => causeRow(cause, queue, filter, view))),
-      others > 0 && el("p", {class: "empty"}, `Not shown: ${counted(others, "dead letter")} with rarer causes.`));
+  const runAll = async () => (await runRetries(queue, filter)) && view.after();
+  return el("section", {class: "failures", "data-key": state},
+      el("header", {class: "title"},
+          el("h2", {}, KINDS[state].title,
+              incomplete && el("small", {}, `only the oldest ${count(tasks)} are counted`)),
+          state === "retrying" && el("button", {onclick: runAll}, "Run all retries")),
+      el("ul", {}, causes.map((cause) => causeRow(cause, queue, failures, view))),
+      others > 0 && el("p", {class: "empty"}, `Not shown: ${counted(others, "task")} with rarer causes.`));
 }

@@ -10,8 +10,11 @@ const INDENTS_MAX = 32;  // or a deeply nested payload would become gigabytes of
 
 export const count = (number) => NUMBER.format(Number(number ?? 0));
 
+export const countIfKnown = (number) => (number === undefined ? "–" : count(number));
+
 // "1 task", "2,000 tasks"
-export const counted = (number, noun) => `${count(number)} ${noun}${Number(number) === 1 ? "" : "s"}`;
+export const counted = (number, noun, plural = `${noun}s`) =>
+    `${count(number)} ${Number(number) === 1 ? noun : plural}`;
 
 // Three digits are enough: 0.25, 12.5, 1,250.
 export function rate(perSecond) {

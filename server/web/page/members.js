@@ -10,6 +10,8 @@ const STANDINGS = {
 export const allNodes = (status) => [...status?.members ?? [], ...status?.non_voters ?? []].sort(
     (one, other) => one.node_id - other.node_id);
 
+export const isUp = (node) => Boolean(node.reachable);
+
 // Why the cluster can't rely on a node; empty if it can. Nodes before version 0.4.0 don't say so themselves.
 export const whyUnfit = (node) => node.unfit || node.condition || (node.reachable ? "" : "is down");
 

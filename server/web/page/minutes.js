@@ -1,23 +1,23 @@
-// The last minutes of the whole cluster, in charts that share one time axis.
+// The last minutes or hours of the whole cluster, in charts that share one time axis.
 
 import {sparkline} from "./chart.js";
 import {cluster, outages} from "./cluster.js";
+import {MINUTE, peaksOf, readDay, withTimes} from "./day.js";
 import {el} from "./dom.js";
 import {count, duration, moment, rate} from "./format.js";
+import {repeat} from "./live.js";
 
-const MINUTE = 60_000;
-const MINUTES_MAX = 15;
-const FAILED_SHARE_MAX = 0.1;  // some failures are normal: the tasks are retried
+// By their names in the page's address. A point of a chart is the peak of `step` minutes, so the pointer can hit it.
+const SPANS = [
+  {name: "15m", label: "15 minutes", minutes: 15},
+  {name: "3h", label: "3 hours", minutes: 180, step: 1},
+  {name: "24h", label: "24 hours", minutes: 1440, step: 10},
+];
 
 const CHARTS = [
   {name: "Added", key: "enqueued", show: (value) => `${rate(value)}/s`},
   {name: "Finished", key: "acked", show: (value) => `${rate(value)}/s`},
-  {
-    name: "Failed",
-    key: "failed",
-    show: (value) => `${rate(value)}/s`,
-    bad: (sample) => sample.failed > sample.leased * FAILED_SHARE_MAX
-  },
+  {name: "Failed", key: "failed", show: (value) => `${rate(value)}/s`},
   {name: "Tasks", key: "tasks", show: (value) => count(Math.round(value))},
   {name: "Longest wait", key: "oldest_age", show: (value) => (value ? duration(value) : "–")},
 ];
@@ -26,9 +26,9 @@ const CHARTS = [
 let hover;
 
 // From when to when the charts go. A young cluster has little to show, so its axis is shorter.
-function axis(samples) {
+function axis(samples, minutes) {
   const to = samples.at(-1)?.at ?? Date.now();
-  return {from: Math.max(to - MINUTES_MAX * MINUTE, Math.min(samples[0]?.at ?? to, to - MINUTE)), to};
+  return {from: Math.max(to - minutes * MINUTE, Math.min(samples[0]?.at ?? to, to - MINUTE)), to};
 }
 
 // The times without a leader that the charts show.
@@ -45,17 +45,32 @@ function nearest(samples, time) {
 
 function chartOf(chart, samples, shown, options) {
   const points = samples.map((sample) => ({time: sample.at, value: sample[chart.key]}));
-  return el("div", {class: shown && chart.bad?.(shown) ? "chart bad" : "chart"}, el("h2", {}, chart.name),
+  return el("div", {class: options.failing && chart.key === "failed" ? "chart bad" : "chart"}, el("h2", {}, chart.name),
       el("output", {}, shown ? chart.show(shown[chart.key]) : "–"),
       points.length > 0 && el("small", {}, `peak ${chart.show(Math.max(...points.map((point) => point.value)))}`),
       el("div", {class: "plot", onpointermove: options.onMove, onpointerleave: options.onLeave},
           sparkline({points, ...options})));
 }
 
-// `redraw` is called when the pointer moves.
-export function lastMinutes(redraw) {
-  const samples = (cluster.state?.samples ?? []).map((sample) => ({...sample, at: Date.parse(sample.time)}));
-  const {from, to} = axis(samples);
+// The samples to draw, and the milliseconds between two. The recent ones keep a long span up to date.
+function samplesIn({minutes, step}, day, recent) {
+  if (!step || !day.length) return {samples: recent, apart: (cluster.state?.interval ?? 5) * 1000};
+  const inside = day.filter(({at}) => at >= day.at(-1).at - minutes * MINUTE);
+  const apart = Math.min(step, Math.ceil((step * inside.length) / minutes)) * MINUTE;
+  const peaks = peaksOf([...inside, ...recent], apart, CHARTS.map(({key}) => key));
+  return {samples: [...peaks, ...recent.slice(-1)], apart};
+}
+
+function spanButtons(chosen, choose) {
+  const button = (span) =>
+      el("button", {class: "quiet", "aria-pressed": String(span === chosen), onclick: () => choose(span)}, span.label);
+  return el("span", {class: "states", role: "group", "aria-label": "How far back"}, SPANS.map(button));
+}
+
+function charts({span, day, problem, failing, choose, redraw}) {
+  const recent = withTimes(cluster.state?.samples ?? []);
+  const {samples, apart} = samplesIn(span, day, recent);
+  const {from, to} = axis(samples, span.minutes);
   const marks = marksIn({from, to});
   const shown = hover === undefined ? samples.at(-1) : nearest(samples, hover);
   const options = {
@@ -63,7 +78,8 @@ export function lastMinutes(redraw) {
     to,
     marks,
     hover,
-    gap: (cluster.state?.interval ?? 5) * 2500,
+    failing,
+    gap: apart * 2.5,
     onMove(event) {
       const box = event.currentTarget.getBoundingClientRect();
       hover = from + ((event.clientX - box.left) / box.width) * (to - from);
@@ -74,10 +90,36 @@ export function lastMinutes(redraw) {
       redraw();
     },
   };
-  return el("section", {"data-key": "charts", "aria-label": "The last minutes"},
+  const note = problem ?? (day.length > 0 && `Each point is the peak of ${duration(apart / 1000)}.`);
+  return el("section", {"data-key": "charts", "aria-label": "Charts"},
+      el("p", {class: "axis reach"}, el("span", {}, span.step && note), spanButtons(span, choose)),
       el("div", {class: "charts"}, CHARTS.map((chart) => chartOf(chart, samples, shown, options))),
       el("p", {class: "axis"}, el("span", {}, `${duration(Math.round((to - from) / MINUTE) * 60)} ago`),
-          hover !== undefined && shown ? el("span", {}, moment(shown.time))
+          hover !== undefined && shown ? el("span", {}, moment(shown.at))
                                        : marks.length > 0 && el("span", {class: "axis-mark"}, "no leader"),
           el("span", {}, "now")));
+}
+
+// Returns a function that makes the charts, starting with the span of this name. Calls `redraw` when they change.
+export function watchCharts(name, redraw, signal) {
+  let span = SPANS.find((one) => one.name === name) ?? SPANS[0];
+  let day = [];
+  let problem;
+  const refresh = repeat(async () => {
+    if (!span.step || cluster.denied) return;
+    try {
+      day = await readDay(signal);
+      problem = undefined;
+    } catch (error) {
+      problem = error.http === 404 ? "The node that answers keeps only 15 minutes." : error.message;
+    }
+    redraw();
+  }, MINUTE, signal);
+  const choose = (chosen) => {
+    span = chosen;
+    history.replaceState(null, "", `#/?span=${span.name}`);
+    refresh();
+    redraw();
+  };
+  return ({failing}) => charts({span, day, problem, failing, choose, redraw});
 }

@@ -2,9 +2,8 @@
 
 import {way} from "./api.js";
 import {cluster, onChange} from "./cluster.js";
-import {isUp} from "./health.js";
 import {follow} from "./live.js";
-import {allNodes, standingOf} from "./members.js";
+import {allNodes, isUp, standingOf} from "./members.js";
 
 const RECENT = 1000;  // all that a node keeps
 

@@ -5,31 +5,24 @@ import {way} from "./api.js";
 import {meter} from "./chart.js";
 import {cluster, onChange, outages, stateOf} from "./cluster.js";
 import {el, render} from "./dom.js";
-import {ago, bytes, count, duration, moment, seconds} from "./format.js";
-import {health, isUp} from "./health.js";
-import {allNodes, isSetAside, standingOf, whyUnfit} from "./members.js";
-import {lastMinutes} from "./minutes.js";
+import {ago, bytes, count, countIfKnown, duration, moment, seconds} from "./format.js";
+import {verdict, watchHealth} from "./health.js";
+import {allNodes, isSetAside, isUp, standingOf, whyUnfit} from "./members.js";
+import {watchCharts} from "./minutes.js";
 import {queues, watchQueues} from "./queue_list.js";
 
 const OUTAGES_SHOWN = 6;
 const LAG_SHOWN = 100;  // a busy follower is always some entries behind
 
-function verdict(result) {
-  return el("section", {class: `verdict ${result.level}`, "aria-live": "polite"},
-      el("h1", {}, result.href ? el("a", {href: result.href}, result.title) : result.title),
-      result.text && el("p", {}, result.text), result.advice,
-      result.more.length > 0 &&
-          el("ul", {},
-              result.more.map(
-                  (problem) => el("li", {class: problem.level},
-                      problem.href ? el("a", {href: problem.href}, problem.title) : el("b", {}, problem.title),
-                      problem.text && ` ${problem.text}`, problem.advice))));
+function downSince({down_since: since, down_since_start: orEarlier}) {
+  return since &&
+      el("time", {datetime: since, title: ago(since)}, ` since ${moment(since)}`, orEarlier && " or earlier");
 }
 
 function condition(member, leader) {
   if (isSetAside(member)) return ["bad", "set aside"];
   if (standingOf(member)) return ["wait", standingOf(member)];
-  if (!isUp(member)) return ["bad", "down"];
+  if (!isUp(member)) return ["bad", ["down", downSince(member)]];
   if (whyUnfit(member)) return ["warn", whyUnfit(member)];
   if (member.node_id === leader) return ["lead", "leads"];
   if (!leader) return ["warn", "has no leader"];
@@ -117,8 +110,9 @@ function busiest() {
           : all.length === 0
           ? el("p", {class: "empty"}, "No queue yet. Add a task: ", el("code", {}, "fila enqueue hello"))
           : el("table", {class: "top"},
-                el("thead", {}, el("tr", {}, el("th", {scope: "col"}, "Queue"), ["Ready", "Leased", "Delayed",
-                  "Dead"].map((name) => el("th", {scope: "col", class: "number"}, name)))),
+                el("thead", {},
+                    el("tr", {}, el("th", {scope: "col"}, "Queue"), ["Ready", "Leased", "Delayed", "Retries",
+                      "Dead"].map((name) => el("th", {scope: "col", class: "number"}, name)))),
                 el("tbody", {},
                     top.map((queue) => el("tr", {"data-key": queue.name},
                                 el("th", {scope: "row"},
@@ -126,6 +120,7 @@ function busiest() {
                                 el("td", {class: "number"}, count(queue.ready)),
                                 el("td", {class: "number"}, count(queue.leased)),
                                 el("td", {class: "number"}, count(queue.delayed)),
+                                el("td", {class: "number"}, countIfKnown(queue.retrying)),
                                 el("td", {class: queue.dead ? "number bad" : "number"}, count(queue.dead)))))),
       all.length > 0 &&
           el("p", {class: "follow"},
@@ -134,13 +129,20 @@ function busiest() {
 
 export const overview = {
   title: "Overview",
-  show(main, _, signal) {
+  show(main, {query}, signal) {
+    let health;
     const draw = () => {
       if (signal.aborted) return;
-      render(main, verdict(health(queues.all)),
+      const failing = health?.problems?.some(({kind}) => kind === "failing");
+      render(main, verdict(health),
           !way.tokenMissing &&
-              [lastMinutes(draw), nodes(), el("div", {class: "pair", "data-key": "pair"}, leaders(), busiest())]);
+              [charts({failing}), nodes(), el("div", {class: "pair", "data-key": "pair"}, leaders(), busiest())]);
     };
+    const charts = watchCharts(query.get("span"), draw, signal);
+    watchHealth((answer) => {
+      health = answer;
+      draw();
+    }, signal);
     onChange(draw, signal);
     watchQueues(draw, signal);
     draw();

@@ -1,12 +1,12 @@
 // One queue: its tasks by state, what they wait for, why they fail, and what can be done about it.
 
-import {CHANGES_OF, changeTasks, deleteQueue, pauseQueue, purgeQueue, resumeQueue, verbOf} from "./actions.js";
+import {allThatMatch, CHANGES_OF, changeTasks, deleteQueue, pauseQueue, purgeQueue, resumeQueue, runDelayed, runRetries, verbOf} from "./actions.js";
 import {queuePath, read} from "./api.js";
 import {filaCommand} from "./commands.js";
 import {el, render} from "./dom.js";
-import {failureTable, readFailures} from "./failures.js";
+import {FAILED_STATES, failureTable, readFailures} from "./failures.js";
 import {filterForm} from "./filter_form.js";
-import {bytes, count, counted, duration, rate, seconds} from "./format.js";
+import {bytes, count, counted, countIfKnown, duration, rate, seconds} from "./format.js";
 import {groupsOf} from "./groups.js";
 import {taskLink} from "./links.js";
 import {repeat, restAfter} from "./live.js";
@@ -20,6 +20,7 @@ import {queueWorkers, readWorkers} from "./worker_table.js";
 
 const PAGE_TASKS = 25;
 const WORKERS_SHOWN = 5;
+const CAUSES_OF_OTHER_TAB = 3;
 const REFRESH_MILLISECONDS = 3_000;
 const RECOUNT_MILLISECONDS = 30_000;
 const STATES = ["ready", "leased", "delayed", "dead"];
@@ -27,15 +28,16 @@ const MEANINGS = {
   ready: "Can be delivered now",
   leased: "Workers have them",
   delayed: "Will be ready later",
+  retrying: "Failed, and will be tried again. They also count as delayed, ready or leased",
   dead: "Failed for good",
 };
+const TABS = Object.keys(MEANINGS);
 
 class QueueView {
   #stats;  // GetQueueStatsResponse
   #rates;
-  #page;  // { tasks, next }; undefined while it is read
-  #failures = null;
-  #failuresOf = "";  // what they were read for
+  #page;           // { tasks, next }; undefined while it is read
+  #failures = {};  // state → { found, readFor }
   #problem = null;
   #wanted = PAGE_TASKS;
   #explained = false;
@@ -56,11 +58,18 @@ class QueueView {
     this.#draw();
   }
 
+  // A busy queue always has a few retries.
+  get #mostlyRetries() {
+    const {retrying = 0, ready = 0, leased = 0} = this.#stats ?? {};
+    return 2 * Number(retrying) > Number(ready) + Number(leased);
+  }
+
   // Without a choice, shows where people should look first.
   get #state() {
-    const first = STATES.find((state) => Number(this.#stats?.[state]));
-    return this.query.get("state") ?? this.#groupStart?.state ??
-        (Number(this.#stats?.dead) ? "dead" : first ?? "ready");
+    const tasks = (state) => Number(this.#stats?.[state] ?? 0);
+    const first =
+        this.#mostlyRetries && tasks("retrying") > tasks("dead") ? "retrying" : ["dead", ...STATES].find(tasks);
+    return this.query.get("state") ?? this.#groupStart?.state ?? first ?? "ready";
   }
 
   async #read() {
@@ -82,7 +91,7 @@ class QueueView {
       this.#admin = true;
       this.#groups.countIfDue();
       if (this.query.get("group")) await this.#groups.look(this.query.get("group"));
-      await this.#readFailures();
+      for (const state of FAILED_STATES) await this.#readFailures(state);
     } catch (error) {
       if (error.http !== 403) throw error;
       this.#admin = false;
@@ -111,25 +120,26 @@ class QueueView {
     this.#draw();
   }
 
-  // Counting causes is work for the node, so it happens rarely while the number of dead letters stays the same.
-  async #readFailures() {
+  // Until the reader chooses a tab, both kinds of causes show, so old dead letters can't hide today's error. Counting
+  // them is work for the node, so it happens rarely while the number of tasks stays the same.
+  async #readFailures(state) {
     const asked = String(this.query);
     const round = Math.floor(performance.now() / RECOUNT_MILLISECONDS);
-    const wanted = this.#state === "dead" ? `${this.#stats.dead} ${round} ${this.query}` : "";
-    if (wanted === this.#failuresOf) return;
-    const found = wanted ? await readFailures(this.name, filterOf(this.query), this.signal) : null;
+    const listed = state === this.#state;
+    const wanted = listed || (!this.query.has("state") && Number(this.#stats[state]) > 0);
+    const readFor = wanted && `${this.#stats[state]} ${round} ${listed} ${asked}`;
+    if (readFor === this.#failures[state]?.readFor) return;
+    const request = {state, filter: filterOf(this.query), maxCauses: listed ? undefined : CAUSES_OF_OTHER_TAB};
+    const found = wanted ? await readFailures(this.name, request, this.signal) : null;
     // Their buttons must not act on tasks that the reader has filtered out meanwhile.
-    if (asked !== String(this.query)) return;
-    this.#failures = found;
-    this.#failuresOf = wanted;
+    if (asked === String(this.query)) this.#failures[state] = {found, readFor};
   }
 
   // Keeps what the reader chose in the page's address, so it can be shared.
   #choose(key, value) {
     if (key === "state") filtersNotFor(value).forEach((name) => this.query.delete(name));
-    if (key === "cause") this.query.set("state", "dead");
-    // A cause's id belongs to the filters that it was counted with.
-    if (key !== "cause" && key !== "state") this.query.delete("cause");
+    // A cause's id belongs to the state and filters that it was counted with.
+    if (key !== "cause") this.query.delete("cause");
     if (value)
       this.query.set(key, value);
     else
@@ -137,8 +147,7 @@ class QueueView {
     const query = this.query.size ? `?${this.query}` : "";
     history.replaceState(null, "", `#/queues/${encodeURIComponent(this.name)}${query}`);
     this.#page = undefined;
-    this.#failures = null;
-    this.#failuresOf = "";
+    this.#failures = {};
     this.#wanted = PAGE_TASKS;
     this.#draw();
     this.refresh();
@@ -171,6 +180,7 @@ class QueueView {
   }
 
   #tabs() {
+    const retries = Number(this.#stats.retrying_delayed);
     const tab = (state) => {
       const number = this.#stats[state];
       const properties = {
@@ -179,7 +189,8 @@ class QueueView {
         class: state === "dead" && Number(number) ? "bad" : "",
         onclick: () => this.#choose("state", state),
       };
-      return el("button", properties, el("b", {}, count(number)), state);
+      return el("button", properties, el("b", {}, state === "retrying" ? countIfKnown(number) : count(number)), state,
+          state === "delayed" && retries > 0 && `, with ${counted(retries, "retry", "retries")}`);
     };
     const {kept, settings} = this.#stats;
     const ended = {
@@ -187,13 +198,13 @@ class QueueView {
       title: "Done or cancelled",
       onclick: () => this.#choose("state", "ended"),
     };
-    return el("div", {class: "tabs", role: "group", "aria-label": "State"}, STATES.map(tab),
+    return el("div", {class: "tabs", role: "group", "aria-label": "State"}, TABS.map(tab),
         el("button", ended, el("b", {}, hasHistory(settings) ? count(kept) : "–"), "in the history"));
   }
 
   // The tabs are out of sight after a link to a group, and their counts are those of the whole queue.
   #states(group) {
-    const states = group ? [...STATES, ...ENDED_STATES] : isEnded(this.#state) ? ENDED_STATES : [];
+    const states = group ? [...TABS, ...ENDED_STATES] : isEnded(this.#state) ? ENDED_STATES : [];
     const button = (state) => el("button",
         {class: "quiet", "aria-pressed": String(state === this.#state), onclick: () => this.#choose("state", state)},
         state);
@@ -206,26 +217,31 @@ class QueueView {
     const state = this.#state;
     const change = (kind) => () => {
       const filter = filterOf(this.query);
-      const which = `all ${state} tasks${Object.keys(filter).length ? " that match" : ""}`;
+      if (kind === "run")
+        return state === "delayed" ? runDelayed(this.name, filter, this.#stats) : runRetries(this.name, filter);
       // The other changes only concern tasks in one state anyway.
       const narrowed = kind === "cancel" || filter.cause ? inState(filter, state) : filter;
-      return changeTasks(kind, this.name, {filter: narrowed}, which);
+      return changeTasks(kind, this.name, {filter: narrowed}, allThatMatch(`${state} tasks`, filter));
     };
     return el("p", {class: "bulk"},
+        state === "delayed" && Number(this.#stats.retrying_delayed) !== 0 &&
+            this.#button("Run only the retries", () => runRetries(this.name, filterOf(this.query)), ""),
         CHANGES_OF[state].map(
             (kind) => this.#button(`${verbOf(kind)} all`, change(kind), kind === "cancel" ? "quiet" : "")));
   }
 
   #causes() {
-    const show = (id) => {
+    const show = (state, id) => {
+      this.query.set("state", state);
       this.#arriving = true;
       this.#choose("cause", id);
     };
     const after = () => {
-      this.#failuresOf = "";
+      for (const failures of Object.values(this.#failures)) failures.readFor = "";
       this.refresh();
     };
-    return failureTable(this.#failures, this.name, {chosen: this.query.get("cause"), show, after});
+    const view = {chosen: this.query.get("cause"), show, after};
+    return FAILED_STATES.map((state) => failureTable(this.#failures[state]?.found, this.name, view));
   }
 
   #why() {
@@ -287,8 +303,9 @@ class QueueView {
     }
     const groups = {chosen: this.query.get("group"), expected: this.#page?.tasks.some(({task}) => task.group)};
     render(this.main, this.#header(STATES.reduce((sum, state) => sum + Number(stats[state] ?? 0), 0)),
-        this.#problem && el("p", {class: "problem", "data-key": "problem"}, this.#problem.message), this.#why(),
-        this.#tabs(), this.#causes(),
+        this.#problem && el("p", {class: "problem", "data-key": "problem"}, this.#problem.message),
+        // The error matters more than the oldest task, which can be one for tomorrow.
+        this.#mostlyRetries ? [this.#tabs(), this.#causes(), this.#why()] : [this.#why(), this.#tabs(), this.#causes()],
         el("div", {class: "pair", "data-key": "pair"}, queueWorkers(this.name, stats, this.#workers),
             this.#groups.section(groups)),
         this.#tasks(), this.#groups.restrictedSection(),

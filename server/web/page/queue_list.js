@@ -27,12 +27,12 @@ function summary(queue, before, now) {
     ready,
     leased,
     delayed,
+    retrying: queue.retrying && Number(queue.retrying),  // undefined if that is not known
     dead,
     open,
     oldest: ready ? seconds(queue.oldest_age) : 0,
     workers: queue.workers,  // undefined if that is not known
     stranded: queue.workers === 0 && !queue.deliveries_paused && !blocked ? ready : 0,  // tasks that only lack a worker
-    heldBack: Number(queue.demand ?? Infinity) < ready + leased,  // more workers would not get them all
     blocked,
     rates,
     added: rates.added,

@@ -2,7 +2,7 @@
 
 import {pauseQueue, resumeQueue} from "./actions.js";
 import {el, render} from "./dom.js";
-import {count, counted, duration, rate} from "./format.js";
+import {count, counted, countIfKnown, duration, rate} from "./format.js";
 import {queues, watchQueues} from "./queue_list.js";
 import {perSecond} from "./rates.js";
 
@@ -12,8 +12,9 @@ const ROWS_BEYOND = 12;  // above and below the window
 const COLUMNS = [
   {key: "name", name: "Queue", show: null},
   {key: "ready", name: "Ready", show: count},
-  {key: "leased", name: "Leased", show: count},
+  {key: "leased", name: "Leased", show: count, look: "wide"},
   {key: "delayed", name: "Delayed", show: count, look: "wide"},
+  {key: "retrying", name: "Retries", show: countIfKnown, hint: "They also count as delayed, ready or leased"},
   {key: "dead", name: "Dead", show: count},
   {key: "oldest", name: "Longest wait", show: (value) => (value ? duration(value) : "–"), look: "wide"},
   {key: "added", name: "Added", show: perSecond, look: "rate", hint: "New tasks per second"},
@@ -21,11 +22,11 @@ const COLUMNS = [
   {
     key: "growth",
     name: "Growth",
-    look: "wide",
+    look: "growth",
     hint: "Tasks added minus tasks finished, per second",
     show: (value) => (Math.abs(value) < 0.005 ? "–" : `${value < 0 ? "−" : "+"}${rate(Math.abs(value))}/s`)
   },
-  {key: "workers", name: "Workers", show: (value) => (value === undefined ? "–" : count(value)), look: "wide"},
+  {key: "workers", name: "Workers", show: countIfKnown, look: "wide"},
 ];
 
 const address = (name) => `#/queues/${encodeURIComponent(name)}`;

@@ -4,8 +4,17 @@ import {call} from "./api.js";
 import {ask} from "./dialog.js";
 import {el} from "./dom.js";
 import {ago, count, duration, moment, seconds, until} from "./format.js";
-import {queueLink} from "./links.js";
+import {queueLink, taskAddress} from "./links.js";
 import {listing} from "./listing.js";
+
+const OUTCOMES = {
+  RUN_OUTCOME_WAITING: ["waiting"],
+  RUN_OUTCOME_RUNNING: ["running"],
+  RUN_OUTCOME_RETRYING: ["retrying", "bad"],
+  RUN_OUTCOME_DONE: ["done"],
+  RUN_OUTCOME_DEAD: ["dead letter", "bad"],
+  RUN_OUTCOME_CANCELLED: ["cancelled"],
+};
 
 function pauseOrResume(name, paused) {
   const [verb, command] = paused ? ["Resume", "resume"] : ["Pause", "pause"];
@@ -32,16 +41,23 @@ function nextTick({paused, problem, next_time: next}) {
   return el("td", {title: next && moment(next)}, next ? `in ${until(next)}` : "–");
 }
 
+function lastRun({schedule, last_time: last, last_run: run}) {
+  const [outcome, look] = OUTCOMES[run?.outcome] ?? [];
+  const link = outcome && el("a", {class: look, href: taskAddress(schedule.queue || "default", run.task_id)}, outcome);
+  return el("td", {class: "long last-run"}, link, link && last && ", ",
+      last ? el("span", {title: moment(last)}, ago(last)) : !link && "–",
+      run?.reason && el("small", {title: run.reason}, run.reason));
+}
+
 function cells(listed, refresh) {
-  const {schedule, paused, last_time: last} = listed;
+  const {schedule, paused} = listed;
   const skips = schedule.overlap === "OVERLAP_SKIP" || Number(listed.skipped) > 0;
   const verb = paused ? "Resume" : "Pause";
   const change = async () => (await pauseOrResume(schedule.name, paused)) && refresh();
   return [
     el("th", {scope: "row"}, schedule.name), el("td", {class: "wide long"}, times(schedule)),
-    el("td", {class: "wide long"}, queueLink(schedule.queue || "default")), nextTick(listed),
-    el("td", {class: "wide", title: last && moment(last)}, last ? ago(last) : "–"),
-    el("td", {class: "number"}, count(listed.tasks)),
+    el("td", {class: "wide long"}, queueLink(schedule.queue || "default")), nextTick(listed), lastRun(listed),
+    el("td", {class: "number wide"}, count(listed.tasks)),
     el("td", {class: "number wide", title: skips && "Ticks while the previous task had not ended"},
         skips ? count(listed.skipped) : "–"),
     el("td", {class: "act"},
@@ -53,7 +69,7 @@ export const scheduleTable = listing({
   title: "Schedules",
   noun: "schedule",
   columns: [
-    ["Schedule"], ["Ticks", "wide"], ["Queue", "wide"], ["Next tick"], ["Last task", "wide"], ["Tasks", "number"],
+    ["Schedule"], ["Ticks", "wide"], ["Queue", "wide"], ["Next tick"], ["Last run"], ["Tasks", "number wide"],
     ["Skipped", "number wide"], ["Actions", "act"]
   ],
   row: cells,

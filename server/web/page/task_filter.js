@@ -7,6 +7,7 @@ const STATES = {
   ready: ["READY"],
   leased: ["LEASED"],
   delayed: ["DELAYED"],
+  retrying: ["RETRYING"],
   dead: ["DEAD"],
   ended: ["ACKED", "CANCELLED"],
   done: ["ACKED"],
@@ -17,7 +18,7 @@ export const isEnded = (state) => ENDED_STATES.includes(state);
 
 // The filters that only some states have.
 const STATES_OF = {
-  cause: ["dead"],
+  cause: ["dead", "retrying"],
   id: ENDED_STATES,
   within: ENDED_STATES
 };
@@ -59,7 +60,8 @@ export function filterOf(query) {
 
 // The filter, for tasks in this state only. Older nodes would ignore a cause, but they refuse its state.
 export function inState(filter, state) {
-  return {...filter, states: (filter.cause ? ["DEAD_OF_CAUSE"] : STATES[state]).map((name) => `TASK_STATE_${name}`)};
+  const names = filter.cause && state === "dead" ? ["DEAD_OF_CAUSE"] : STATES[state];
+  return {...filter, states: names.map((name) => `TASK_STATE_${name}`)};
 }
 
 // A TaskFilter as parameters of a GET.

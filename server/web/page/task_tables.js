@@ -8,11 +8,17 @@ import {progressText, taskProgress} from "./progress.js";
 import {isEnded} from "./task_filter.js";
 import {waitCell} from "./waiting.js";
 
+const NOT_DELAYED = {
+  TASK_STATE_READY: "ready",
+  TASK_STATE_LEASED: "running"
+};
+
 // The column that matters most in each state: its name, and what it has for a task.
 const TIMES = {
   ready: ["Age", (task) => duration(seconds(task.age))],
   leased: ["Lease ends in", (task) => until(task.due_time)],
   delayed: ["Ready in", (task) => until(task.due_time)],
+  retrying: ["Next attempt", (task) => NOT_DELAYED[task.state] ?? `in ${until(task.due_time)}`],
   dead: ["Failed", (task) => (task.last_attempt ? ago(task.last_attempt.end_time) : "–")],
 };
 const timeOf = (state) => (isEnded(state) ? ["Ended", (task) => moment(task.end_time)] : TIMES[state]);

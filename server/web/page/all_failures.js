@@ -1,0 +1,138 @@
+// "What went wrong last night?": the causes of the retries and dead letters in all queues, for a span of time.
+
+import {hasToken} from "./api.js";
+import {cluster} from "./cluster.js";
+import {failedAttempts, readDay} from "./day.js";
+import {el, render} from "./dom.js";
+import {changeEverywhere, listFailures} from "./everywhere.js";
+import {causeText} from "./failures.js";
+import {count, counted, moment} from "./format.js";
+import {queueAddress} from "./links.js";
+import {repeat} from "./live.js";
+import {spanForm, spanOf} from "./time_span.js";
+
+const REFRESH_MILLISECONDS = 60_000;  // a node reads up to 100,000 tasks for this
+const WORKERS_MILLISECONDS = 5_000;   // a retry counts until a worker has finished it
+const QUEUES_NAMED = 3;
+const REFUSALS = {
+  403: "To see why tasks failed, you need the permission admin for their queues.",
+  404: "The node that answers is older than 0.6.0, and can't list failures.",
+};
+
+const tasksOf = ({dead = 0, retrying = 0}) => Number(dead) + Number(retrying);
+
+// "2 retries and 1 dead letter"
+function both({dead, retrying}) {
+  const parts =
+      [Number(retrying) && counted(retrying, "retry", "retries"), Number(dead) && counted(dead, "dead letter")];
+  return parts.filter(Boolean).join(" and ");
+}
+
+function where(failure) {
+  const {kind: cause, queues, total_queues: total} = failure;
+  const link = (part, i) => {
+    const query = new URLSearchParams({state: Number(part.retrying) ? "retrying" : "dead", cause});
+    return [
+      i > 0 && ", ", el("a", {href: `${queueAddress(part.queue)}?${query}`, title: both(part)}, part.queue),
+      total > 1 && `\u00a0(${count(tasksOf(part))})`
+    ];
+  };
+  return el("small", {}, `${both(failure)} in `, queues.map(link),
+      total > queues.length && ` and ${counted(total - queues.length, "more queue")}`);
+}
+
+function row(failure, change) {
+  const button = (kind, label) => el("button", {onclick: () => change(kind, failure)}, label);
+  return el("li", {"data-key": failure.kind}, el("b", {class: "number"}, count(tasksOf(failure))),
+      causeText({...failure, tasks: tasksOf(failure)}, failure.example_queue, where(failure)),
+      el("span", {class: "act"}, Number(failure.retrying) > 0 && button("run", "Run retries"), " ",
+          Number(failure.dead) > 0 && button("redrive", "Redrive")));
+}
+
+function partial({incomplete_queues: names = [], queues_left_out: leftOut}) {
+  const more = names.length > QUEUES_NAMED ? ` and ${counted(names.length - QUEUES_NAMED, "more queue")}` : "";
+  return el("p", {class: "caution", "data-key": "partial"}, "Only a part was counted.",
+      names.length > 0 && ` There are more failed tasks in ${names.slice(0, QUEUES_NAMED).join(", ")}${more}.`,
+      leftOut && " Some queues were not searched.");
+}
+
+function attemptsText(minutes, {ended_from: from, ended_before: to}) {
+  const known = failedAttempts(minutes, from ? Date.parse(from) : 0, to ? Date.parse(to) : Infinity);
+  if (!known) return "";
+  return ` The charts count ${counted(known.attempts, "failed attempt")} in this span${
+      known.since ? `, but only reach back to ${moment(known.since)}` : ""}.`;
+}
+
+function table({list, minutes, span}, change) {
+  const {failures = []} = list;
+  const others = failures.reduce((rest, failure) => rest - tasksOf(failure), tasksOf(list));
+  return [
+    list.incomplete && partial(list),
+    el("ul", {class: "failures", "data-key": "failures"}, failures.map((failure) => row(failure, change))),
+    others > 0 && el("p", {class: "empty"}, `Not shown: ${counted(others, "task")} with rarer causes.`),
+    el("p", {class: "empty"}, "Tasks that have since succeeded or were cancelled are not listed.",
+        hasToken() && " Neither are queues for which you lack the permission admin.", attemptsText(minutes, span)),
+  ];
+}
+
+class FailuresView {
+  #shown;  // { list, minutes, span, time }
+  #problem;
+  #reading = true;
+  #changed = false;  // the next read must show what the reader has done
+
+  constructor(main, query, signal) {
+    Object.assign(this, {main, query, signal});
+    this.refresh = repeat(() => this.#read(), REFRESH_MILLISECONDS, signal);
+  }
+
+  async #read() {
+    if (this.#problem?.http === 403) return;  // the node would log each refusal
+    const consistency = this.#changed ? undefined : "READ_CONSISTENCY_LOCAL";
+    this.#changed = false;
+    this.#reading = true;
+    this.#draw();
+    try {
+      const span = spanOf(this.query);
+      const list = await listFailures({...span, consistency}, this.signal);
+      const minutes = cluster.denied ? [] : await readDay(this.signal).catch(() => []);
+      this.#shown = {list, minutes, span, time: Date.now()};
+      this.#problem = null;
+    } catch (error) {
+      this.#problem = error;
+    }
+    this.#reading = false;
+    this.#draw();
+  }
+
+  async #change(kind, failure) {
+    const done = await changeEverywhere(kind, failure, this.#shown.span);
+    this.#changed = true;  // also after an error, a part can be done
+    this.refresh();
+    if (done) setTimeout(this.refresh, WORKERS_MILLISECONDS);
+  }
+
+  #summary() {
+    if (this.#reading) return "Reading …";
+    const {list, time} = this.#shown ?? {};
+    return list && `${both(list) || "No retries or dead letters"} found at ${moment(time)}`;
+  }
+
+  #draw() {
+    if (this.signal.aborted) return;
+    const refusal = REFUSALS[this.#problem?.http];
+    render(this.main,
+        el("header", {class: "title"}, el("h1", {}, "Failures"),
+            el("p", {class: "summary", role: "status"}, this.#summary()),
+            el("button", {onclick: () => this.refresh()}, "Count again")),
+        spanForm(this.query, (query) => (location.hash = `#/failures?${query}`)),
+        this.#problem &&
+            el("p", {class: refusal ? "empty" : "problem", "data-key": "problem"}, refusal ?? this.#problem.message),
+        this.#shown && table(this.#shown, (kind, failure) => this.#change(kind, failure)));
+  }
+}
+
+export const allFailures = {
+  title: "Failures",
+  show: (main, {query}, signal) => new FailuresView(main, query, signal),
+};

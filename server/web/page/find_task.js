@@ -1,0 +1,62 @@
+// Finds a task by its id alone. An id is unique only within a queue, so there can be several.
+
+import {findTask, hasToken} from "./api.js";
+import {el, render} from "./dom.js";
+import {moment} from "./format.js";
+import {taskAddress} from "./links.js";
+
+const REFUSALS = {
+  403: "To find a task, you need the permission admin for its queue.",
+  404: "The node that answers is older than 0.6.0. Look for the task on the page of its queue.",
+};
+
+export function findField() {
+  const onsubmit = (event) => {
+    event.preventDefault();
+    const address = `#/tasks/${encodeURIComponent(event.target.elements.find.value)}`;
+    event.target.reset();
+    if (location.hash === address) dispatchEvent(new Event("hashchange"));  // to search again
+    location.hash = address;
+  };
+  const label = "Find a task by id";
+  return el("form", {class: "find", role: "search", onsubmit},
+      el("input", {name: "find", placeholder: label, "aria-label": label, autocomplete: "off", required: true}));
+}
+
+// Spaces can be part of an id, but more often they were pasted with it.
+async function find(id, signal) {
+  const found = await findTask(id, signal);
+  return found.tasks?.length || [id, ""].includes(id.trim()) ? found : findTask(id.trim(), signal);
+}
+
+const addressOf = (task) => taskAddress(task.queue, task.task_id, task.history_number);
+
+function row(task) {
+  const state = task.state.replace("TASK_STATE_", "").replace("ACKED", "done").toLowerCase();
+  return el("tr", {}, el("th", {scope: "row"}, el("a", {href: addressOf(task)}, task.queue)),
+      el("td", {}, task.retrying ? "retrying" : state),
+      el("td", {}, task.enqueue_time ? moment(task.enqueue_time) : "–"));
+}
+
+function table(tasks) {
+  if (!tasks.length) {
+    return el("p", {class: "empty"}, "No task with this id was found",
+        hasToken() && " in the queues for which you have the permission admin",
+        ". A queue without a history soon forgets the tasks that have ended.");
+  }
+  return el("table", {},
+      el("thead", {}, el("tr", {}, ["Queue", "State", "Added"].map((name) => el("th", {scope: "col"}, name)))),
+      el("tbody", {}, tasks.map(row)));
+}
+
+export const foundTasks = {
+  async show(main, {id}, signal) {
+    const draw = (...content) => render(main, el("header", {class: "title"}, el("h1", {class: "mono"}, id)), content);
+    draw(el("p", {class: "empty"}, "Searching …"));
+    const {tasks = [], incomplete, error} = await find(id, signal).catch((failure) => ({error: failure}));
+    if (signal.aborted) return;
+    if (error) return draw(el("p", {class: "problem"}, REFUSALS[error.http] ?? error.message));
+    if (tasks.length === 1 && !incomplete) return location.replace(addressOf(tasks[0]));
+    draw(incomplete && el("p", {class: "caution"}, "Not all queues were searched."), table(tasks));
+  },
+};
