@@ -33,10 +33,11 @@ TOUR = [
     ("queues", "queues", "exports", 340),
     ("queue", "queues/exports?state=ready", "ana-stock", 1000),
     ("task", "queues/exports/tasks/march-ana", "HTTP 507", 590),
+    ("failures", "failures", "HTTP 507", 400),
     ("workers", "workers", "exports-1", 400),
     ("sets", "sets", "exports-april", 260),
     ("schedules", "schedules", "reminders", 260),
-    ("joining", "", "add-member 4 5", 700),
+    ("joining", "", "add-member 4 5", 740),
 ]
 # Most people's systems have a font like this one. Debian's default is much wider.
 FONTS = """<?xml version="1.0"?>
