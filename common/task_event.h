@@ -12,6 +12,7 @@ struct TaskEvent {
     kRefusedFull,
     kRefusedPaused,
     kAcked,
+    kAckedRetry,
     kFailedFirst,  // for the first time since it was added or redriven
     kFailedAgain,
     kExpired,    // its ttl has ended

@@ -6,6 +6,8 @@ namespace fila::health {
 namespace {
 
 constexpr int64_t kPacePeriodSeconds = 30;
+// An outage is over when a retry succeeds, or this many other tasks in a row.
+constexpr uint64_t kRepairStreakMin = 5;
 
 }  // namespace
 
@@ -44,16 +46,19 @@ void Activity::Add(const TaskEvent& event, absl::Time now) {
       totals.refused += count;
       return refused_by_pause.Add(count, now);
     case TaskEvent::kAcked:
+    case TaskEvent::kAckedRetry:
       totals.acked += count;
       acks_of_hour = acks_of_hour * Faded(now - acked_at, absl::Hours(1)) + count;
       acked_at = now;
       for (Trend* trend : {&tasks, &attempts, &expiries}) trend->AddGood(count, now);
+      if (event.kind == TaskEvent::kAckedRetry || attempts.good_streak() >= kRepairStreakMin) repair.AddGood(count, now);
       return;
     case TaskEvent::kFailedFirst:
       tasks.AddBad(count, now);
       [[fallthrough]];
     case TaskEvent::kFailedAgain:
       totals.failed += count;
+      repair.AddBad(count, now);
       return attempts.AddBad(count, now);
     case TaskEvent::kExpired:
       totals.expired += count;

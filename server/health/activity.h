@@ -45,6 +45,7 @@ struct Activity {
   TaskTotals totals;
   Trend tasks;     // acks against first failures, so a poison task counts once
   Trend attempts;  // acks against all failures
+  Trend repair;    // the same, without the odd new task that gets through an outage
   Trend expiries;  // acks against ttls that ended
   Trend intake;    // added tasks against those that found the queue full
   Episode deaths;

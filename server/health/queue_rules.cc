@@ -45,14 +45,17 @@ bool IsFailing(const QueueFacts& queue, uint64_t retries) {
   const Activity& seen = queue.activity;
   const bool repeatedly = seen.attempts.streak() >= kFailuresMin;
   if (seen.tasks.IsOftenBad(queue.now) || (repeatedly && seen.tasks.IsBad(queue.now))) return true;
-  // The node has seen no success since it started, so it goes by the stored counts.
+  // The node may not have seen the successes, because it has started since.
+  const uint64_t stored =
+      queue.stats.retrying.has_value() ? queue.stats.acked_while_retrying : FinishedTasks(queue.stats);
+  if (!IsLargeShare(static_cast<double>(retries), std::max(seen.acks_of_hour, static_cast<double>(stored)))) return false;
+  // It has seen no success at all, so it goes by the stored counts.
   if (seen.acked_at == absl::InfinitePast()) {
     return IsLongStreak(retries, static_cast<double>(FinishedTasks(queue.stats))) &&
            (repeatedly || retries >= kFailuresMin || queue.failures_of_a_retry() >= kFailuresMin);
   }
   // New tasks succeed, but many older ones keep failing.
-  return retries >= kBadOutcomesMin && IsLargeShare(static_cast<double>(retries), seen.acks_of_hour) &&
-         seen.attempts.IsOftenBad(queue.now);
+  return retries >= kBadOutcomesMin && seen.repair.IsOftenBad(queue.now);
 }
 
 std::optional<Finding> JudgeFailures(const QueueFacts& queue) {

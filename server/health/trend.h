@@ -34,6 +34,7 @@ class Trend {
   bool IsBad(absl::Time now) const;
 
   uint64_t streak() const { return bad_streak_; }
+  uint64_t good_streak() const { return good_streak_; }
   uint64_t recent_bad() const;
   absl::Time bad_at() const { return bad_at_; }
 

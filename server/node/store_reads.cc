@@ -138,6 +138,7 @@ api::QueueStatsPage ToStats(QueuePage page, int64_t now_us, const Dates* dates) 
     if (view.counts.retries.has_value()) {
       queue.retrying = view.counts.retries->tasks;
       queue.retrying_delayed = view.counts.retries->delayed;
+      queue.acked_while_retrying = view.counts.retries->successes;
     }
     queue.demand = view.demand.At(now_us);
     queue.demand_now = view.demand.At(now_us, 0);

@@ -35,6 +35,7 @@ struct Story {
     return With([&](Story& s) {
       s.activity.Add(TaskEvent{.kind = kind, .tasks = n}, now);
       if (kind == TaskEvent::kAdded) s.stats.added += n;
+      if (kind == TaskEvent::kAcked && stats.retrying > 0) s.stats.acked_while_retrying += n;
     });
   }
   Story Later(absl::Duration time) const {
@@ -45,7 +46,10 @@ struct Story {
   }
   Story Done(uint32_t n) const { return Saw(TaskEvent::kAdded, n).Leased(n).Saw(TaskEvent::kAcked, n); }
   Story Retries(uint64_t n) const {
-    return With([&](Story& s) { s.stats.retrying = s.stats.delayed = n; });
+    return With([&](Story& s) {
+      s.stats.retrying = s.stats.delayed = n;
+      if (n == 0) s.stats.acked_while_retrying = 0;
+    });
   }
   Story Fail(uint32_t n) const {
     return Saw(TaskEvent::kAdded, n).Saw(TaskEvent::kFailedFirst, n).Retries(stats.delayed + n);
@@ -133,6 +137,7 @@ void Check(const std::vector<Row>& rows) {
 
 TEST(QueueHealth, AnOutageShowsSoonStaysAndEndsWithTheRepair) {
   const Story night = Outage().Later(Hours(1)).Again(200).Later(Hours(1));
+  const Story quiet = Fresh().Done(200).Fail(500).Later(Minutes(1)).Again(500).Later(Minutes(1));
   Check({
       {"before", Busy(), ""},
       {"after three seconds", Outage(), "failing"},
@@ -141,6 +146,9 @@ TEST(QueueHealth, AnOutageShowsSoonStaysAndEndsWithTheRepair) {
       {"after a restart", night.Restart(), "failing"},
       {"during an upgrade", night.With(Uncounted), "failing"},
       {"while other tasks succeed", Fresh().Fail(200).Steady(100, Seconds(1), 1).Again(200).Done(1), "failing"},
+      {"the odd task gets through", quiet.Done(1).Later(Minutes(1)).Again(9).Done(1).Later(Minutes(1)), "failing"},
+      {"retries get through", quiet.Saw(TaskEvent::kAckedRetry, 3), "retrying"},
+      {"many tasks get through", quiet.Steady(10, Seconds(1), 1), "retrying"},
       {"repaired", night.Done(3), "retrying"},
       {"repaired during an upgrade", night.Done(3).With(Uncounted), ""},
       {"a failure after the repair", Fresh().Fail(200).Later(Seconds(9)).Done(5).Fail(1), "retrying"},
@@ -154,6 +162,7 @@ TEST(QueueHealth, AnOutageShowsSoonStaysAndEndsWithTheRepair) {
 
 TEST(QueueHealth, AFewFailuresAreNoAlarm) {
   const Story poisoned = Busy().Fail(3).Later(Hours(1)).Again(50);
+  const Story batch = Fresh().Steady(99, Seconds(1), 99, 1).Later(Hours(1));
   Check({
       {"a first failure", Fresh().Fail(1).Later(Hours(1)), "retrying"},
       {"that after a restart", Fresh().Fail(1).Restart(), "retrying"},
@@ -161,7 +170,10 @@ TEST(QueueHealth, AFewFailuresAreNoAlarm) {
       {"poison in an idle queue", poisoned, "retrying"},
       {"that after a restart", poisoned.Restart().Again(9), "retrying"},
       {"that when it dies", poisoned.Die(), "few_dead"},
-      {"one percent, then idle", Fresh().Steady(99, Seconds(1), 99, 1).Later(Hours(1)).Again(900), "retrying"},
+      {"one percent, then idle", batch.Again(900), "retrying"},
+      {"that after a restart", batch.Restart().Again(900), "retrying"},
+      {"that during an upgrade", batch.Restart().With(Uncounted).Again(900), ""},
+      {"a busy queue after a restart", Fresh().Steady(3'600, Seconds(1), 19, 1).Restart().Done(19).Again(20), "retrying"},
   });
 }
 

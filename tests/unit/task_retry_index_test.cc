@@ -69,6 +69,20 @@ TEST_F(RetryIndex, ATaskCountsFromItsFirstFailureToItsEnd) {
   EXPECT_EQ(Shown(), "0, 0 delayed: ");
 }
 
+TEST_F(RetryIndex, SuccessesCountWhileTheQueueHasRetries) {
+  Run({Enqueue({"before", "bad", "meanwhile", "later"})});
+  Run({Ack("before", TakeOne().token())});
+  Run({Nack("bad", TakeOne().token(), kSecondUs)});
+  Run({Ack("meanwhile", TakeOne().token())});
+  const uint64_t later = TakeOne().token();
+  Restart();
+  EXPECT_EQ(Counts().retries->successes, 1U);
+  Pass(kSecondUs);
+  Tick();
+  Run({Ack("bad", TakeOne().token()), Nack("later", later, kSecondUs)});
+  EXPECT_EQ(Counts().retries->successes, 0U);
+}
+
 TEST_F(RetryIndex, SnoozedDeadAndRedrivenTasksAreNoRetries) {
   Run({Enqueue({"a"})});
   Run({Nack("a", TakeOne().token())});

@@ -49,6 +49,9 @@ void TaskStates::ChangeExpiry(CachedQueue* queue, std::string_view task_id, Task
 void TaskStates::IndexOldRetry(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
   if (row->in_retry_index || !IsRetriedAfterFailure(*row)) return;
   queues_.Touch(queue);
+  // Older versions didn't count successes, so any task that has ended may be one.
+  QueueRow& counts = queue->row;
+  counts.retries.successes = counts.added - std::min(counts.added, counts.tasks());
   UpdateRetryIndex(queue, task_id, row);
   Put(*queue, task_id, *row);
 }
@@ -62,7 +65,7 @@ void TaskStates::UpdateRetryIndex(CachedQueue* queue, std::string_view task_id, 
     ++queue->row.retries.tasks;
     ledger_.Put(key_, task_id);
   } else {
-    --queue->row.retries.tasks;
+    if (--queue->row.retries.tasks == 0) queue->row.retries = {};
     ledger_.Delete(key_);
   }
 }

@@ -99,7 +99,8 @@ void TaskMachine::Ack(const storage::v1::AckCommand& command, storage::v1::Lease
         row->result = lease.result();
         if (entry_.version >= kApplyVersionOfResultProblems) row->result_problem = lease.result_problem();
         ++hints_.counts.acked;
-        NoteEvent(*queue, TaskEvent::kAcked, hints_);
+        NoteEvent(*queue, row->in_retry_index ? TaskEvent::kAckedRetry : TaskEvent::kAcked, hints_);
+        if (queue->row.retries.tasks > 0) ++queue->row.retries.successes;
         states_.End(queue, lease.task_id(), row, LeaseEnd::kAcked);
       },
       outcome);

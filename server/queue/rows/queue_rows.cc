@@ -88,6 +88,7 @@ void Encode(const QueueRow& row, std::string* out) {
   if (row.retries.tasks != 0) {
     writer.Varint(row.retries.tasks);
     writer.Varint(row.retries.delayed);
+    writer.Varint(row.retries.successes);
   }
   writer.Varint(row.ready);
   writer.Varint(row.leased);
@@ -140,7 +141,9 @@ QueueRow DecodeQueue(std::string_view bytes) {
   QueueRow row;
   const uint64_t number = reader.Varint();
   row.number = static_cast<uint32_t>(number);
-  if ((number & kWithRetries) != 0) row.retries = {.tasks = reader.Varint(), .delayed = reader.Varint()};
+  if ((number & kWithRetries) != 0) {
+    row.retries = {.tasks = reader.Varint(), .delayed = reader.Varint(), .successes = reader.Varint()};
+  }
   row.ready = reader.Varint();
   row.leased = reader.Varint();
   row.delayed = reader.Varint();

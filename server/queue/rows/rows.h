@@ -258,6 +258,9 @@ struct HistoryRow {
 struct RetryCounts {
   uint64_t tasks = 0;
   uint64_t delayed = 0;
+  // Tasks that were acknowledged since it last had no retries. So even a node that has just started can tell an outage
+  // from a few bad tasks among many good ones.
+  uint64_t successes = 0;
 };
 
 struct QueueRow {
