@@ -183,6 +183,13 @@ groups:
         annotations:
           summary: "most tasks of queue {{ $labels.queue }} fail. Find the cause with fila failure list"
           runbook: "docs/operate/troubleshooting.md#a-queues-tasks-are-failing"
+      - alert: FilaTaskKeepsFailing
+        expr: max without (kind) (fila:queue_problem{kind="few_failing"})
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "a task of queue {{ $labels.queue }} keeps failing, and no other has succeeded since. Find the cause with fila failure list"
+          runbook: "docs/operate/troubleshooting.md#my-task-keeps-failing"
       - alert: FilaTasksDie
         # A new queue, or one beyond the first 200, has no counter that could show that its dead letters are old.
         expr: >-
@@ -210,6 +217,16 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "queue {{ $labels.queue }} is full, and refuses new tasks. Add workers, remove its dead letters, or raise its limits"
+          runbook: "docs/operate/troubleshooting.md#an-enqueue-fails-or-hangs"
+      - alert: FilaQueueOverflows
+        # If workers finish a task only every few minutes, the queue has the two problems in turn.
+        expr: >-
+          max without (kind) (fila:queue_problem{kind=~"refusing|partly_refusing"})
+          and max without (kind) (max_over_time(fila:queue_problem{kind="partly_refusing"}[6m]))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "queue {{ $labels.queue }} refuses some tasks, because they arrive faster than workers make room. Add workers, or raise its limits"
           runbook: "docs/operate/troubleshooting.md#an-enqueue-fails-or-hangs"
       - alert: FilaQueueClosed
         expr: max without (kind) (fila:queue_problem{kind="paused_refusing"})
@@ -326,7 +343,7 @@ groups:
       - alert: FilaScheduleStuck
         expr: >-
           max without (kind) (fila:queue_problem{kind="schedule_stuck"})
-          unless on (job, namespace, cluster, queue) fila:queue_problem{kind=~"failing|refusing|no_worker|stalled|paused"}
+          unless on (job, namespace, cluster, queue) fila:queue_problem{kind=~"failing|few_failing|refusing|partly_refusing|no_worker|stalled|paused"}
         for: 5m
         labels: {severity: warning}
         annotations:

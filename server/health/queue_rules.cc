@@ -10,6 +10,8 @@ namespace fila::health {
 namespace {
 
 constexpr uint64_t kFailuresMin = 3;
+// Fewer may just have bad input, even if a quiet queue has no other tasks.
+constexpr uint64_t kOutageTasksMin = 3;
 // Without a count of retries, we assume that none waits for longer.
 constexpr absl::Duration kBackoffAssumedMax = absl::Hours(2);
 constexpr absl::Duration kRefusalShownMin = absl::Minutes(1);
@@ -75,7 +77,9 @@ std::optional<Finding> JudgeFailures(const QueueFacts& queue) {
   if (seen.attempts.HasStopped(queue.now) && seen.acked_at != absl::InfinitePast()) {
     absl::StrAppend(&text, " None has succeeded for ", Lasting(queue.now - seen.acked_at), ".");
   }
-  return Finding{Trouble::kFailing, retries + died, text};
+  if (retries + died >= kOutageTasksMin) return Finding{Trouble::kFailing, retries + died, text};
+  if (retries == 0) return std::nullopt;  // JudgeDead reports them
+  return Finding{Trouble::kFewFailing, retries + died, text};
 }
 
 Finding Lately(Trouble trouble, uint64_t tasks, const char* verb, absl::Duration since) {
@@ -99,7 +103,9 @@ std::optional<Finding> JudgeRefusals(const QueueFacts& queue) {
                     IsNearLimit(stats.bytes, stats.settings.max_bytes());
   if (since >= (full ? kNewsSpan : kRefusalShownMin)) return std::nullopt;
   if (!intake.IsBad(queue.now) && !(full && intake.HasStopped(queue.now))) return std::nullopt;
-  return Lately(Trouble::kRefusing, intake.recent_bad(), "refused", since);
+  // While workers make room, the limit may just slow down producers, as it is meant to.
+  const bool drains = queue.now - queue.activity.acked_at < kRefusalShownMin;
+  return Lately(drains ? Trouble::kPartlyRefusing : Trouble::kRefusing, intake.recent_bad(), "refused", since);
 }
 
 std::optional<Finding> JudgeExpiries(const QueueFacts& queue) {

@@ -66,6 +66,19 @@ def an_outage_alerts_through_a_restart_and_until_its_repair() -> None:
                      (58 * MINUTE, 70 * MINUTE, set()))
 
 
+def a_restart_does_not_make_an_outage_of_a_few_bad_tasks() -> None:
+    with staged() as stage:
+        stage.create("--retry-delay", "1h")
+        for _ in range(25):
+            stage.add(100)
+            stage.fail(1)
+            stage.work()
+        stage.stop(1)
+        stage.start_all().wait_ready()
+        stage.play(iter(()), 15 * MINUTE)
+        stage.expect()
+
+
 def lost_nodes_raise_no_alerts_for_their_consequences() -> None:
     with staged(20, nodes=3) as stage:
         stage.wait_ready()
@@ -123,7 +136,8 @@ def a_whole_day_of_that_raises_nothing() -> None:
 
 TESTS = (a_whole_day_of_that_raises_nothing, a_busy_cluster_with_a_few_failures_raises_nothing,
          an_outage_alerts_through_a_restart_and_until_its_repair, lost_nodes_raise_no_alerts_for_their_consequences,
-         the_table_has_every_story_and_every_alert_for_work, every_summary_says_what_to_do)
+         a_restart_does_not_make_an_outage_of_a_few_bad_tasks, the_table_has_every_story_and_every_alert_for_work,
+         every_summary_says_what_to_do)
 
 if __name__ == "__main__":
     sys.exit(run({f"Alerts.{test.__name__}": test for test in TESTS}

@@ -68,6 +68,17 @@ def failing_in_a_further_queue(stage: Stage) -> Steps:
 
 
 @Way("Most attempts fail")
+def failing_while_the_odd_task_succeeds(stage: Stage) -> Steps:
+    for _ in failing(stage):
+        yield
+        stage.fail()
+        yield
+        stage.add(priority=9)
+        stage.work(1)
+        yield
+
+
+@Way("The only task of a quiet queue keeps failing")
 def one_failing_task_in_a_quiet_queue(stage: Stage) -> Steps:
     stage.add()
     while True:
@@ -163,6 +174,18 @@ def full_for_a_schedule(stage: Stage) -> Steps:
     stage.fila("schedule", "create", "report", "--every", "1s", "--queue", QUEUE, "x")
     while True:
         await_refusal(stage)
+        yield
+
+
+@Way("A full queue takes only as many tasks as its workers finish")
+def overflowing(stage: Stage) -> Steps:
+    stage.create("--max-tasks", "10")
+    stage.add(10)
+    while True:
+        stage.work(5)
+        stage.add(5)
+        for _ in range(10):
+            stage.add_in_vain("QUEUE_FULL")
         yield
 
 

@@ -155,8 +155,9 @@ TEST(QueueHealth, AnOutageShowsSoonStaysAndEndsWithTheRepair) {
       {"cancelled", night.Retries(0), ""},
       {"paused", night.With(Pause), "retrying paused"},
       {"temporary", night.With(Temporary), ""},
-      {"the only task", Nightly().Fail(1).Again(2), "failing"},
-      {"the only task after a restart", Fresh().Fail(1).Again(2).Restart(), "failing"},
+      {"the only task", Nightly().Fail(1).Again(2), "few_failing"},
+      {"the only task after a restart", Fresh().Fail(1).Again(2).Restart(), "few_failing"},
+      {"the only three tasks", Nightly().Fail(3), "failing"},
   });
 }
 
@@ -210,6 +211,7 @@ TEST(QueueHealth, RefusalsAndExpiriesAreNewsForAWhile) {
   const Story expired = Busy().Saw(TaskEvent::kExpired, 50).Later(Minutes(5));
   Check({
       {"full", full, "refusing"},
+      {"workers make room", full.Done(9).Saw(TaskEvent::kRefusedFull, 50).Later(Seconds(5)), "partly_refusing"},
       {"drained", full.Waiting(0, Seconds(0)), ""},
       {"nobody tries any more", full.Later(Minutes(10)), ""},
       {"closed", Busy().With(Close), "paused"},

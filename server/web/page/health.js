@@ -24,6 +24,7 @@ const DEAD = {
 };
 const PLACES = {
   failing: {all: "#/failures"},
+  few_failing: {all: "#/failures"},
   retrying: {tab: "?state=retrying", all: "#/failures?span=all"},
   dead: DEAD,
   few_dead: DEAD,
