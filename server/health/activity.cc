@@ -51,7 +51,8 @@ void Activity::Add(const TaskEvent& event, absl::Time now) {
       acks_of_hour = acks_of_hour * Faded(now - acked_at, absl::Hours(1)) + count;
       acked_at = now;
       for (Trend* trend : {&tasks, &attempts, &expiries}) trend->AddGood(count, now);
-      if (event.kind == TaskEvent::kAckedRetry || attempts.good_streak() >= kRepairStreakMin) repair.AddGood(count, now);
+      if (event.kind == TaskEvent::kAckedRetry || attempts.good_streak() >= kRepairStreakMin)
+        repair.AddGood(count, now);
       return;
     case TaskEvent::kFailedFirst:
       tasks.AddBad(count, now);

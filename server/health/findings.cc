@@ -87,6 +87,7 @@ std::vector<std::string> QueueProblemKinds() {
 
 void Findings::Judge(const QueueFacts& queue) {
   ++queues;
+  if (!queue.stats.retrying.has_value() && queue.stats.delayed > 0) uncounted = true;
   for (Finding& finding : JudgeQueue(queue)) Add(queue.stats.queue, std::move(finding));
 }
 

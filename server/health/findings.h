@@ -27,6 +27,7 @@ class Findings {
   uint32_t schedules = 0;   // the same
   bool cut_short = false;   // there are more
   bool unreadable = false;  // some can't be read
+  bool uncounted = false;   // some may have retries that an upgrade has yet to count
 
  private:
   std::map<Trouble, std::vector<v1::AffectedQueue>> found_;

@@ -50,7 +50,8 @@ bool IsFailing(const QueueFacts& queue, uint64_t retries) {
   // The node may not have seen the successes, because it has started since.
   const uint64_t stored =
       queue.stats.retrying.has_value() ? queue.stats.acked_while_retrying : FinishedTasks(queue.stats);
-  if (!IsLargeShare(static_cast<double>(retries), std::max(seen.acks_of_hour, static_cast<double>(stored)))) return false;
+  if (!IsLargeShare(static_cast<double>(retries), std::max(seen.acks_of_hour, static_cast<double>(stored))))
+    return false;
   // It has seen no success at all, so it goes by the stored counts.
   if (seen.acked_at == absl::InfinitePast()) {
     return IsLongStreak(retries, static_cast<double>(FinishedTasks(queue.stats))) &&

@@ -22,6 +22,12 @@ v1::HealthProblem Incomplete(uint32_t self, const Findings* findings) {
   } else if (findings->unreadable) {
     problem.set_title("Some queues or schedules can't be read");
     problem.set_text(absl::StrCat("The log of node ", self, " says why."));
+  } else if (!findings->cut_short) {
+    problem.set_level(v1::HEALTH_LEVEL_NOTE);
+    problem.set_title("Retries are not counted yet");
+    problem.set_text("That begins with the first write after the last node's upgrade.");
+    problem.add_command("failure");
+    problem.add_command("list");
   } else {
     problem.set_level(v1::HEALTH_LEVEL_NOTE);
     problem.set_title(absl::StrCat("Only the first ", Counted(findings->queues, "queue"), " and ",
@@ -39,7 +45,7 @@ v1::GetHealthResponse Verdict(const NodeFacts& nodes, const Findings* findings) 
     std::ranges::move(findings->Problems(kQueuesNamedMax), std::back_inserter(problems));
     verdict.set_queues(findings->queues);
   }
-  verdict.set_incomplete(findings == nullptr || findings->unreadable || findings->cut_short);
+  verdict.set_incomplete(findings == nullptr || findings->unreadable || findings->cut_short || findings->uncounted);
   if (verdict.incomplete()) problems.push_back(Incomplete(nodes.status.node_id(), findings));
   std::ranges::stable_sort(problems, std::greater(), &v1::HealthProblem::level);
   const bool good = problems.empty() || problems.front().level() == v1::HEALTH_LEVEL_NOTE;

@@ -38,7 +38,7 @@ struct QueueStats {
   std::optional<uint64_t> retrying = {};  // empty until an upgrade has counted them
   uint64_t retrying_delayed = 0;
   uint64_t acked_while_retrying = 0;  // since it last had no retries
-  uint64_t demand_now = 0;  // `demand` without what rates will allow soon
+  uint64_t demand_now = 0;            // `demand` without what rates will allow soon
 };
 
 struct QueueStatsPage {

@@ -137,7 +137,7 @@ void Check(const std::vector<Row>& rows) {
 
 TEST(QueueHealth, AnOutageShowsSoonStaysAndEndsWithTheRepair) {
   const Story night = Outage().Later(Hours(1)).Again(200).Later(Hours(1));
-  const Story quiet = Fresh().Done(200).Fail(500).Later(Minutes(1)).Again(500).Later(Minutes(1));
+  const Story quiet = Fresh().Fail(500).Later(Minutes(1)).Again(500).Later(Minutes(1));
   Check({
       {"before", Busy(), ""},
       {"after three seconds", Outage(), "failing"},
@@ -147,7 +147,7 @@ TEST(QueueHealth, AnOutageShowsSoonStaysAndEndsWithTheRepair) {
       {"during an upgrade", night.With(Uncounted), "failing"},
       {"while other tasks succeed", Fresh().Fail(200).Steady(100, Seconds(1), 1).Again(200).Done(1), "failing"},
       {"the odd task gets through", quiet.Done(1).Later(Minutes(1)).Again(9).Done(1).Later(Minutes(1)), "failing"},
-      {"retries get through", quiet.Saw(TaskEvent::kAckedRetry, 3), "retrying"},
+      {"a retry gets through", quiet.Saw(TaskEvent::kAckedRetry, 1), "retrying"},
       {"many tasks get through", quiet.Steady(10, Seconds(1), 1), "retrying"},
       {"repaired", night.Done(3), "retrying"},
       {"repaired during an upgrade", night.Done(3).With(Uncounted), ""},
@@ -174,7 +174,8 @@ TEST(QueueHealth, AFewFailuresAreNoAlarm) {
       {"one percent, then idle", batch.Again(900), "retrying"},
       {"that after a restart", batch.Restart().Again(900), "retrying"},
       {"that during an upgrade", batch.Restart().With(Uncounted).Again(900), ""},
-      {"a busy queue after a restart", Fresh().Steady(3'600, Seconds(1), 19, 1).Restart().Done(19).Again(20), "retrying"},
+      {"a busy queue after a restart", Fresh().Steady(3'600, Seconds(1), 19, 1).Restart().Done(19).Again(20),
+       "retrying"},
   });
 }
 
@@ -349,6 +350,9 @@ TEST(HealthVerdict, PutsTheWorstOfManyQueuesFirst) {
 TEST(HealthVerdict, SaysWhatItHasNotSeen) {
   Findings findings;
   EXPECT_FALSE(Verdict(FiveNodes(), &findings).incomplete());
+  findings.Judge(Fresh().Retries(500).With(Uncounted).Facts());
+  EXPECT_EQ(Verdict(FiveNodes(), &findings).problems(0).title(), "Retries are not counted yet");
+  findings = {};
   findings.cut_short = true;
   EXPECT_TRUE(Verdict(FiveNodes(), &findings).incomplete());
   EXPECT_EQ(Verdict(FiveNodes(), &findings).level(), v1::HEALTH_LEVEL_GOOD);
