@@ -176,7 +176,7 @@ Refusal PlanListFailures(const v1::ListFailuresRequest& request, const ApiSettin
   filter.set_cause(request.cause());
   *filter.mutable_ended_from() = request.ended_from();
   *filter.mutable_ended_before() = request.ended_before();
-  if (Refusal refusal = CopyFilter(filter, "request", Among::kUnfinished, query)) return refusal;
+  if (Refusal refusal = CopyConditions(filter, Among::kUnfinished, query)) return refusal;
   if (Refusal refusal = CheckMaxCauses(request.max_causes())) return refusal;
   query->clear_retrying();
   query->set_with_causes(true);

@@ -28,7 +28,7 @@ Refusal CopyAge(const google::protobuf::Duration& from, std::string field, int64
 
 bool IsEnded(int state) { return state == v1::TASK_STATE_ACKED || state == v1::TASK_STATE_CANCELLED; }
 
-Refusal CopyStates(const v1::TaskFilter& filter, const std::string& field, Among among, storage::v1::TaskQuery* query) {
+Refusal CopyStates(const v1::TaskFilter& filter, Among among, storage::v1::TaskQuery* query) {
   static_assert(static_cast<int>(v1::TASK_STATE_CANCELLED) == static_cast<int>(storage::v1::TaskState_MAX),
                 "both enums have the same values");
   const bool ended =
@@ -37,16 +37,16 @@ Refusal CopyStates(const v1::TaskFilter& filter, const std::string& field, Among
   if (among == Among::kDead && filter.states().empty()) query->add_states(storage::v1::TASK_STATE_DEAD);
   for (const int state : filter.states()) {
     if (ended && !IsEnded(state)) {
-      return BadField(field, "STATE_NOT_LISTED",
+      return BadField("states", "STATE_NOT_LISTED",
                       "must be only TASK_STATE_ACKED (4) or CANCELLED (6): the history has no other tasks");
     }
     if (!v1::TaskState_IsValid(state) || state == v1::TASK_STATE_UNSPECIFIED || (!ended && IsEnded(state))) {
-      return BadField(field, "STATE_NOT_LISTED",
+      return BadField("states", "STATE_NOT_LISTED",
                       "must be TASK_STATE_READY (1), LEASED (2), DELAYED (3), DEAD (5) or RETRYING (8)");
     }
     if (state == v1::TASK_STATE_RETRYING) {
       if (filter.states_size() != 1)
-        return BadField(field, "STATES_NOT_ALLOWED", "can't mix TASK_STATE_RETRYING (8) with other states");
+        return BadField("states", "STATES_NOT_ALLOWED", "can't mix TASK_STATE_RETRYING (8) with other states");
       query->set_retrying(true);
       continue;
     }
@@ -57,11 +57,11 @@ Refusal CopyStates(const v1::TaskFilter& filter, const std::string& field, Among
 }
 
 // Call this last. Without the state, the same request would choose other tasks on an older node.
-Refusal CopyCause(const v1::TaskFilter& filter, const std::string& field, storage::v1::TaskQuery* query) {
+Refusal CopyCause(const v1::TaskFilter& filter, storage::v1::TaskQuery* query) {
   const auto marks = std::ranges::count(filter.states(), v1::TASK_STATE_DEAD_OF_CAUSE);
   if (filter.cause().empty() && marks == 0) return std::nullopt;
   if (!query->retrying() && (marks != 1 || filter.states_size() != 1)) {
-    return BadField(field + ".states", "CAUSE_WITHOUT_STATE",
+    return BadField("states", "CAUSE_WITHOUT_STATE",
                     "must be only TASK_STATE_DEAD_OF_CAUSE (7) or RETRYING (8) for a cause");
   }
   const std::vector<absl::string_view> parts = absl::StrSplit(filter.cause(), '-');
@@ -73,14 +73,14 @@ Refusal CopyCause(const v1::TaskFilter& filter, const std::string& field, storag
     valid = read.ec == std::errc() && read.ptr == end && numbers[i] <= INT64_MAX;
   }
   if (!valid) {
-    return BadField(field + ".cause", "CAUSE_INVALID",
+    return BadField("cause", "CAUSE_INVALID",
                     "must be the id or kind of a cause, as `fila failure list` or `fila dlq causes` shows it");
   }
   // The bounds in an id are about the dead letters that were counted.
   if (parts.size() == 1 || query->retrying()) numbers = {numbers[0], INT64_MAX};
   if (numbers[2] != 0 && numbers[2] != ConditionsOf(*query)) {
     return BadField(
-        field + ".cause", "CAUSE_OF_OTHER_FILTER",
+        "cause", "CAUSE_OF_OTHER_FILTER",
         "must come with the filters that it was counted with, such as a group; others would choose other tasks");
   }
   query->mutable_cause()->set_kind(numbers[0]);
@@ -102,19 +102,19 @@ Refusal CopyEndTime(const google::protobuf::Timestamp& from, std::string field, 
   return std::nullopt;
 }
 
-Refusal CopyHistoryFields(const v1::TaskFilter& filter, const std::string& field, storage::v1::TaskQuery* query) {
+Refusal CopyHistoryFields(const v1::TaskFilter& filter, storage::v1::TaskQuery* query) {
   if (!HasHistoryFields(filter)) return std::nullopt;
   const bool failed =
       query->retrying() || (query->states_size() == 1 && query->states(0) == storage::v1::TASK_STATE_DEAD);
   if (!query->has_history() && (!failed || filter.history_number() != 0)) {
-    return BadField(field + ".states", "ONLY_IN_HISTORY",
+    return BadField("states", "ONLY_IN_HISTORY",
                     "must be TASK_STATE_ACKED (4) or CANCELLED (6) for ended_from, ended_before or history_number. "
                     "The times also work with only DEAD (5), or only RETRYING (8)");
   }
   int64_t from_us = 0;
   int64_t before_us = 0;
-  if (Refusal refusal = CopyEndTime(filter.ended_from(), field + ".ended_from", &from_us)) return refusal;
-  if (Refusal refusal = CopyEndTime(filter.ended_before(), field + ".ended_before", &before_us)) return refusal;
+  if (Refusal refusal = CopyEndTime(filter.ended_from(), "ended_from", &from_us)) return refusal;
+  if (Refusal refusal = CopyEndTime(filter.ended_before(), "ended_before", &before_us)) return refusal;
   if (failed) {
     query->set_failed_from_us(from_us);
     query->set_failed_before_us(before_us);
@@ -128,32 +128,37 @@ Refusal CopyHistoryFields(const v1::TaskFilter& filter, const std::string& field
 
 }  // namespace
 
-Refusal CopyFilter(const v1::TaskFilter& filter, const std::string& field, Among among, storage::v1::TaskQuery* query) {
-  if (Refusal refusal = CopyStates(filter, field + ".states", among, query)) return refusal;
-  if (Refusal refusal = CopyHistoryFields(filter, field, query)) return refusal;
+Refusal CopyConditions(const v1::TaskFilter& filter, Among among, storage::v1::TaskQuery* query) {
+  if (Refusal refusal = CopyStates(filter, among, query)) return refusal;
+  if (Refusal refusal = CopyHistoryFields(filter, query)) return refusal;
   if (filter.headers().size() > kHeadersMax) {
-    return BadField(field + ".headers", "HEADERS_TOO_MANY", "must be 0-64 headers");
+    return BadField("headers", "HEADERS_TOO_MANY", "must be 0-64 headers");
   }
   for (const auto& [name, value] : filter.headers()) {
     storage::v1::Header* header = query->add_headers();
     header->set_name(name);
     header->set_value(value);
   }
-  if (Refusal r = CheckName(filter.worker_id(), kWorkerIdBytesMax, field + ".worker_id", "WORKER_ID_INVALID")) return r;
+  if (Refusal r = CheckName(filter.worker_id(), kWorkerIdBytesMax, "worker_id", "WORKER_ID_INVALID")) return r;
   query->set_worker_id(filter.worker_id());
   if (filter.priority() > kPriorityMax) {
-    return BadField(field + ".priority", "PRIORITY_OUT_OF_RANGE", "must be 0-9");
+    return BadField("priority", "PRIORITY_OUT_OF_RANGE", "must be 0-9");
   }
   if (filter.has_priority()) query->set_priority(filter.priority());
-  if (Refusal r = CheckName(filter.group(), kGroupBytesMax, field + ".group", "GROUP_INVALID")) return r;
+  if (Refusal r = CheckName(filter.group(), kGroupBytesMax, "group", "GROUP_INVALID")) return r;
   query->set_group(filter.group());
   int64_t min_age_us = 0;
   int64_t max_age_us = 0;
-  if (Refusal refusal = CopyAge(filter.min_age(), field + ".min_age", &min_age_us)) return refusal;
-  if (Refusal refusal = CopyAge(filter.max_age(), field + ".max_age", &max_age_us)) return refusal;
+  if (Refusal refusal = CopyAge(filter.min_age(), "min_age", &min_age_us)) return refusal;
+  if (Refusal refusal = CopyAge(filter.max_age(), "max_age", &max_age_us)) return refusal;
   query->set_min_age_us(min_age_us);
   query->set_max_age_us(max_age_us);
-  return CopyCause(filter, field, query);
+  return CopyCause(filter, query);
+}
+
+Refusal CopyFilter(const v1::TaskFilter& filter, const std::string& field, Among among, storage::v1::TaskQuery* query) {
+  if (Refusal refusal = CopyConditions(filter, among, query)) return InField(field, *std::move(refusal));
+  return std::nullopt;
 }
 
 bool IsEmpty(const v1::TaskFilter& filter) {

@@ -22,6 +22,8 @@ enum class Among {
 
 // `field` is the filter's place in the request.
 Refusal CopyFilter(const v1::TaskFilter& filter, const std::string& field, Among among, storage::v1::TaskQuery* query);
+// The same for conditions that are fields of the request itself.
+Refusal CopyConditions(const v1::TaskFilter& filter, Among among, storage::v1::TaskQuery* query);
 
 // Whether the filter has no condition, like one that is absent.
 bool IsEmpty(const v1::TaskFilter& filter);

@@ -144,7 +144,7 @@ class Outage(Case):
                       "task list --cause 0123456789ab --state ready", "failures --since 1h --until 2h", "failure run",
                       "dlq cancel --since 1h --until 2h", "failure redrive 0123456789ab-17", "failure run --cause="):
             self.said(words, code=2)
-        self.assertIn("CAUSE_INVALID", self.said("failure run gateway", code=1))
+        self.assertRegex(self.said("failure run gateway", code=1), " cause: must be .*CAUSE_INVALID")
 
     def test_a_schedule_shows_its_last_run(self) -> None:
         c = self.cluster
