@@ -55,9 +55,9 @@ void Activity::Add(const TaskEvent& event, absl::Time now) {
         repair.AddGood(count, now);
       return;
     case TaskEvent::kFailedFirst:
-      tasks.AddBad(count, now);
-      [[fallthrough]];
     case TaskEvent::kFailedAgain:
+      if (event.kind == TaskEvent::kFailedFirst) tasks.AddBad(count, now);
+      if (event.kind == TaskEvent::kFailedAgain) failed_again_at = now;
       totals.failed += count;
       repair.AddBad(count, now);
       return attempts.AddBad(count, now);

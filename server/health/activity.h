@@ -54,6 +54,7 @@ struct Activity {
   double acks_of_hour = 0;  // in about the hour before the last ack
   absl::Duration longest_run;
   absl::Time acked_at = absl::InfinitePast();
+  absl::Time failed_again_at = absl::InfinitePast();
   absl::Time died_at = absl::InfinitePast();
   absl::Time moved_at = absl::InfinitePast();  // an attempt began or ended
   absl::Time lost_at = absl::InfinitePast();   // many tasks had died while LosesTasks

@@ -24,6 +24,8 @@ constexpr absl::Duration kVeryLongWait = absl::Minutes(10);
 // Workers hang if they take this many times longer than ever. It takes some runs to know what is usual.
 constexpr int kHangFactor = 3;
 constexpr uint64_t kRunsKnownMin = 20;
+constexpr uint64_t kPrefetchedMin = 10;
+constexpr absl::Duration kPrefetchedWait = absl::Hours(1);
 
 uint64_t Less(uint64_t a, uint64_t b) { return a - std::min(a, b); }
 uint64_t OpenTasks(const api::QueueStats& stats) { return stats.ready + stats.leased + stats.delayed; }
@@ -61,6 +63,14 @@ bool IsFailing(const QueueFacts& queue, uint64_t retries) {
   return retries >= kBadOutcomesMin && seen.repair.IsOftenBad(queue.now);
 }
 
+// A deploy fails the long tasks that it interrupts. That is no outage, unless they fail again.
+bool AreOnSecondTry(const QueueFacts& queue) {
+  const api::QueueStats& stats = queue.stats;
+  const Activity& seen = queue.activity;
+  return stats.retrying.has_value() && stats.retrying_delayed == 0 && stats.leased > 0 &&
+         seen.failed_again_at <= std::min(seen.acked_at, queue.now - kNewsSpan);
+}
+
 std::optional<Finding> JudgeFailures(const QueueFacts& queue) {
   const Activity& seen = queue.activity;
   const uint64_t retries = RetriesOf(queue);
@@ -69,7 +79,7 @@ std::optional<Finding> JudgeFailures(const QueueFacts& queue) {
   if (retries + died == 0) return std::nullopt;
   const bool counted = queue.stats.retrying.has_value();
   std::string text = absl::StrCat(Counted(retries, "task"), retries == 1 ? " is" : " are", " being retried.");
-  if (queue.stats.settings.deliveries_paused() || !IsFailing(queue, retries)) {
+  if (queue.stats.settings.deliveries_paused() || (died == 0 && AreOnSecondTry(queue)) || !IsFailing(queue, retries)) {
     if (retries == 0 || !counted) return std::nullopt;
     return Finding{Trouble::kRetrying, retries, text};
   }
@@ -123,9 +133,10 @@ bool WorkersHang(const QueueFacts& queue) {
   if (stats.leased == 0 || StillFor(queue) <= patience) return false;
   const bool in_the_way =
       DeliverableTasks(stats) > 0 || stats.leased == stats.settings.max_leased() || stats.settings.ordered_groups();
-  // Workers can also have prefetched all that waits. But one long task that holds up nothing is no alarm.
-  return (stats.leased > 1 && queue.activity.totals.acked >= kRunsKnownMin) ||
-         (in_the_way && WaitOf(queue) > kLongWait);
+  if (in_the_way && WaitOf(queue) > kLongWait) return true;
+  // Workers can also have prefetched all that waits. But a few long tasks that hold up nothing are no alarm.
+  return stats.leased >= kPrefetchedMin && queue.activity.totals.acked >= kRunsKnownMin &&
+         StillFor(queue) > kPrefetchedWait;
 }
 
 // A batch that will soon be done is no problem.

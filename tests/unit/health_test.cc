@@ -47,7 +47,7 @@ struct Story {
   Story Done(uint32_t n) const { return Saw(TaskEvent::kAdded, n).Leased(n).Saw(TaskEvent::kAcked, n); }
   Story Retries(uint64_t n) const {
     return With([&](Story& s) {
-      s.stats.retrying = s.stats.delayed = n;
+      s.stats.retrying = s.stats.retrying_delayed = s.stats.delayed = n;
       if (n == 0) s.stats.acked_while_retrying = 0;
     });
   }
@@ -179,6 +179,19 @@ TEST(QueueHealth, AFewFailuresAreNoAlarm) {
   });
 }
 
+TEST(QueueHealth, LongTasksThatADeployInterruptsAreNoOutage) {
+  const Story stopped = Fresh().Steady(9, Minutes(20), 4).Later(Minutes(5)).Fail(4);
+  const auto running = [](const Story& story) {
+    return story.Leased(4).Waiting(0, Seconds(0), 4).Later(Minutes(19)).With([](Story& s) {
+      s.stats.delayed = s.stats.retrying_delayed = 0;
+    });
+  };
+  Check({
+      {"they run again", running(stopped), "retrying"},
+      {"they have failed twice", running(stopped.Again(4)), "failing"},
+  });
+}
+
 TEST(QueueHealth, RandomFailuresDoNotFlap) {
   for (const absl::Duration gap : {absl::Milliseconds(10), Seconds(1), Seconds(10)}) {
     for (const uint32_t percent : {5U, 70U}) {
@@ -236,7 +249,9 @@ TEST(QueueHealth, WorkersAreBlamedOnlyForTasksThatTheyCouldTake) {
       {"just restarted", waiting.Restart(), ""},
       {"workers hang", backlog.Later(Minutes(11)), "stalled"},
       {"within the time limit", backlog.With(AllowAnHour).Later(Minutes(11)), "slow"},
-      {"one long task", Busy().Waiting(0, Seconds(0), 1).Later(Hours(1)), ""},
+      {"two long tasks", Busy().Waiting(0, Seconds(0), 2).Later(Hours(2)), ""},
+      {"a batch of long tasks", Busy().Waiting(0, Seconds(0), 50).Later(Minutes(40)), ""},
+      {"prefetching workers hang", Busy().Waiting(0, Seconds(0), 50).Later(Hours(2)), "stalled"},
       {"a backlog stays", backlog, "slow"},
       {"a backlog drains", backlog.Leased(2'000), ""},
       {"many free groups", backlog.Held(Hold::KIND_UNSPECIFIED, 900, 900), "slow"},
