@@ -190,18 +190,6 @@ groups:
         annotations:
           summary: "a task of queue {{ $labels.queue }} keeps failing, and no other has succeeded since. Find the cause with fila failure list"
           runbook: "docs/operate/troubleshooting.md#my-task-keeps-failing"
-      - alert: FilaTasksDie
-        # A new queue, or one beyond the first 200, has no counter that could show that its dead letters are old.
-        expr: >-
-          max without (kind) (fila:queue_problem{kind=~"dead|few_dead"}) and on (job, namespace, cluster) increase(fila_tasks_dead_total[15m]) > 0
-          unless on (job, namespace, cluster, queue) (increase(fila_queue_tasks_dead_total[15m]) == 0 and fila_queue_tasks_dead_total offset 15m)
-          unless on (job, namespace, cluster, queue) fila:queue_problem{kind=~"failing|expiring"}
-          or max by (job, namespace, cluster) (increase(fila_tasks_dead_total[15m])) > 0 and fila:unjudged
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "tasks of {{ with $labels.queue }}queue {{ . }}{{ else }}some queue{{ end }} became dead letters within 15 minutes. Find the cause with fila failure list, then redrive them"
-          runbook: "docs/operate/troubleshooting.md#my-task-keeps-failing"
       - alert: FilaTasksExpire
         expr: >-
           max without (kind) (fila:queue_problem{kind="expiring"})
@@ -211,6 +199,17 @@ groups:
         annotations:
           summary: "tasks of queue {{ $labels.queue }} reach their ttl before they run. Add workers, or raise the ttl"
           runbook: "docs/operate/troubleshooting.md#tasks-expire"
+      - alert: FilaTasksDie
+        # A new queue, one beyond the first 200, and a node before 0.6.0 have only the cluster's counter.
+        expr: >-
+          (max by (job, namespace, cluster, queue) (increase(fila_queue_tasks_dead_total[15m])) > 0
+          or on (job, namespace, cluster) max by (job, namespace, cluster) (increase(fila_tasks_dead_total[15m])) > 0)
+          unless on (job, namespace, cluster, queue) ALERTS{alertname=~"FilaTasksFail|FilaTasksExpire", alertstate="firing"}
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "tasks of {{ with $labels.queue }}queue {{ . }}{{ else }}some queue{{ end }} became dead letters within 15 minutes. Find the cause with fila failure list, then redrive them"
+          runbook: "docs/operate/troubleshooting.md#my-task-keeps-failing"
       - alert: FilaQueueFull
         expr: max without (kind) (fila:queue_problem{kind="refusing"})
         for: 5m
@@ -267,9 +266,10 @@ groups:
           summary: "tasks wait in queue {{ $labels.queue }}, and its workers finish none. Check them with fila worker list {{ $labels.queue }} --tasks"
           runbook: "docs/operate/troubleshooting.md#my-task-never-ends"
       - alert: FilaTasksWaitLong
+        # Workers that come and go give a queue these problems in turn, so that none lasts long enough for its own alert.
         expr: >-
-          max without (kind) (fila:queue_problem_wait_seconds{kind="slow"}) > 600
-          unless on (job, namespace, cluster, queue) fila:queue_problem{kind="failing"}
+          max without (kind) (max_over_time(fila:queue_problem_wait_seconds{kind=~"slow|stalled|no_worker"}[2m])) > 600
+          unless on (job, namespace, cluster, queue) ALERTS{alertname=~"FilaTasksFail|FilaQueueHasNoWorker|FilaWorkersStalled", alertstate="firing"}
           or max by (job, namespace, cluster) (fila_oldest_task_age_seconds) > 600 and fila:unjudged
         for: 5m
         labels: {severity: warning}
@@ -290,9 +290,12 @@ groups:
           summary: "workers of queue {{ $labels.queue }} take tasks, and return them all unstarted. Check whether they keep restarting"
           runbook: "docs/operate/troubleshooting.md#my-task-is-always-postponed"
       - alert: FilaLimitTooLow
+        # A backlog that is fed in batches grows only from hour to hour, or from day to day.
         expr: >-
-          max without (kind) (fila:queue_problem_wait_seconds{kind="limited"} > 600
-          and fila:queue_problem > fila:queue_problem offset 10m)
+          max without (kind) (
+            fila:queue_problem_wait_seconds{kind="limited"} > 600 and fila:queue_problem > fila:queue_problem offset 10m
+            or fila:queue_problem_wait_seconds{kind="limited"} > 3600 and fila:queue_problem > fila:queue_problem offset 1h
+            or fila:queue_problem_wait_seconds{kind="limited"} > 86400 and fila:queue_problem > fila:queue_problem offset 1d)
           unless on (job, namespace, cluster, queue) fila:queue_problem{kind="failing"}
         for: 20m
         labels: {severity: warning}

@@ -36,7 +36,8 @@ def raises_only_its_alert(story: Story) -> None:
     latest = due + max(5 * MINUTE, due // 4 if due <= HOUR else 10 * MINUTE)
     with staged(MINUTE if due <= HOUR else 4 * MINUTE, flags=way.flags) as stage:
         stage.play(story(stage), latest + 12 * MINUTE)
-        stage.expect((0, due * 3 // 4, set()), (latest, latest + HOUR, {(alert.strip("`"), way.queue)}))
+        early = (2 * MINUTE, due * 3 // 4, {(way.first, way.queue)}) if way.first else (0, due * 3 // 4, set())
+        stage.expect(early, (latest, latest + HOUR, {(alert.strip("`"), way.queue)}))
 
 
 def the_table_has_every_story_and_every_alert_for_work() -> None:

@@ -17,6 +17,7 @@ class Way:
     row: str  # the first cell
     queue: str = QUEUE  # that the alert names
     flags: tuple[str, ...] = ()
+    first: str = ""  # an alert that is quicker, and gives way
 
     def __call__(self, story: Story) -> Story:
         WAYS[story] = self
@@ -80,6 +81,7 @@ def failing_while_the_odd_task_succeeds(stage: Stage) -> Steps:
 
 @Way("The only task of a quiet queue keeps failing")
 def one_failing_task_in_a_quiet_queue(stage: Stage) -> Steps:
+    stage.create("--max-attempts", "100")
     stage.add()
     while True:
         stage.fail()
@@ -103,7 +105,7 @@ def timing_out(stage: Stage) -> Steps:
         yield
 
 
-@Way("Handlers reject most tasks")
+@Way("Handlers reject most tasks", first="FilaTasksDie")
 def rejecting(stage: Stage) -> Steps:
     while True:
         stage.add(10)
@@ -126,6 +128,24 @@ def one_in_a_thousand_dying(stage: Stage) -> Steps:
         stage.work(999)
         stage.send("nack", stage.take(), reject=True)
         yield
+
+
+@Way("Tasks become dead letters")
+def dying_and_swept_away(stage: Stage) -> Steps:
+    for _ in other_work(stage):
+        stage.add()
+        stage.send("nack", stage.take(), reject=True)
+        stage.fila("dlq", "cancel", QUEUE, "--all")
+        yield
+
+
+@Way("Tasks become dead letters", queue="")
+def dying_in_one_of_many_further_queues(stage: Stage) -> Steps:
+    fill_first_places(stage)
+    for queue in "old-1", "old-2":
+        stage.add(queue=queue)
+        stage.send("nack", stage.take(queue=queue), queue, reject=True)
+    yield from dying(stage)
 
 
 @Way("Tasks reach their ttl, and die or are dropped")
@@ -266,6 +286,26 @@ def backlog_in_a_further_queue(stage: Stage) -> Steps:
         held = stage.take(5)
         yield
         stage.send("ack", held)
+
+
+@Way("Workers keep stopping and starting, and fall behind")
+def workers_come_and_go(stage: Stage) -> Steps:
+    stage.add(200)
+    while True:
+        stage.add(20)
+        if stage.steps % 4 == 0:
+            stage.work(10)
+        yield
+
+
+@Way("Hourly batches outgrow such a limit")
+def batches_outgrow_a_rate(stage: Stage) -> Steps:
+    stage.create("--rate", "10/h")
+    while True:
+        if stage.steps * stage.step_seconds % 3600 == 0:
+            stage.add(200)
+        stage.work()
+        yield
 
 
 @Way("A backlog keeps growing behind a rate or concurrency limit")

@@ -26,6 +26,9 @@ tests:
       - {series: 'fila_problem_queues{job="fila", kind="paused"}', values: 2x70}
       - {series: 'fila_oldest_task_age_seconds{job="fila"}', values: 0+60x70}
       - {series: 'fila_tasks_dead_total{job="fila"}', values: 0+1x70}
+      # A node that is cut off sees none of its deaths.
+      - {series: 'fila_queue_tasks_dead_total{job="fila", instance="1", queue="bills"}', values: 0x70}
+      - {series: 'fila_queue_tasks_dead_total{job="fila", instance="2", queue="bills"}', values: 0+1x70}
       # Its FIFO groups always have a short line.
       - {series: 'fila_queue_problem{job="fila", queue="ordered", kind="held_back"}', values: 9x70}
       - {series: 'fila_queue_oldest_task_age_seconds{job="fila", queue="ordered"}', values: 90x70}
@@ -38,4 +41,6 @@ tests:
     promql_expr_test:
       - expr: count by (alertname, queue) (ALERTS{alertstate="firing"})
         eval_time: 70m
-        exp_samples: [{labels: '{alertname="FilaQueuePaused", queue="forgotten"}', value: 1}]
+        exp_samples:
+          - {labels: '{alertname="FilaQueuePaused", queue="forgotten"}', value: 1}
+          - {labels: '{alertname="FilaTasksDie", queue="bills"}', value: 1}
