@@ -15,6 +15,7 @@ from work_views import lease, post
 
 ERROR = "pay.example:443 timed out after 5000 ms"
 ORDERS, RENEWALS = numbered("order", 20), numbered("renewal", 30)
+POLLS = "return performance.getEntriesByType('resource').filter(({name}) => name.endsWith('/v1/cluster')).length"
 
 
 @contextlib.contextmanager
@@ -242,8 +243,25 @@ def an_older_node_is_not_called_all_right(page, _):
         assert "all right" not in page.text()
 
 
+def an_open_tab_does_not_repeat_what_is_refused(page, _):
+    callers = caller("all", "all", admin=["*"]), caller("us", "us", admin=["a"])
+    with on(page, Cluster((1,)).guard("all", *callers)) as (page, cluster):
+        page.open()
+        page.wait_for("Token", "#notice")
+        page.browser.find_element("id", "token").send_keys("us\n")
+        page.wait_for("you need the permission monitor", ".verdict")
+
+        def refusals_after_polls():
+            page.browser.execute_script("performance.clearResourceTimings()")
+            wait_until("the page polls", lambda: page.browser.execute_script(POLLS) >= 3)
+            return cluster.metric(1, 'fila_rejections_total{reason="PERMISSION_DENIED"}')
+        assert refusals_after_polls() == refusals_after_polls() > 0
+    page.browser.get_log("browser")  # it has the refusals
+
+
 TESTS = (three_clicks_retry_a_failing_queue, three_clicks_retry_a_cause_in_many_queues,
          run_all_warns_of_scheduled_tasks, the_retries_of_one_cause_are_run_or_cancelled,
          a_redrive_everywhere_keeps_to_what_was_shown, a_partial_count_says_so_and_reaches_all_tasks,
          a_span_is_chosen_or_refused, a_task_is_found_by_its_id, a_schedule_shows_how_its_last_run_ended,
-         the_charts_reach_back_a_day, an_older_node_is_not_called_all_right)
+         the_charts_reach_back_a_day, an_older_node_is_not_called_all_right,
+         an_open_tab_does_not_repeat_what_is_refused)

@@ -87,7 +87,6 @@ class FailuresView {
   }
 
   async #read() {
-    if (this.#problem?.http === 403) return;  // the node would log each refusal
     const consistency = this.#changed ? undefined : "READ_CONSISTENCY_LOCAL";
     this.#changed = false;
     this.#reading = true;

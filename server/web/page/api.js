@@ -37,7 +37,14 @@ export function learnUrls({node_id: id, nodes}) {
   return way.urls.length > known;
 }
 
+// Reads that the token does not allow, by path. Nodes log and count each refusal, so an open tab would raise an alert
+// if it kept asking. It asks again when somebody uses it.
+const denials = new Map();
+addEventListener("hashchange", () => denials.clear());
+addEventListener("focus", () => denials.clear());
+
 export function useToken(token) {
+  denials.clear();
   sessionStorage.setItem(TOKEN, token);
   way.tokenMissing = false;
 }
@@ -49,12 +56,17 @@ function headers() {
   return token ? {Authorization: `Bearer ${token}`} : {};
 }
 
-async function check(response) {
-  if (response.ok) return;
+async function send(node, path, query, how) {
+  const isRead = how.method === "GET";
+  if (isRead && denials.has(path)) throw denials.get(path);
+  const response = await fetch(address(node, path, query), how);
+  if (response.ok) return response;
   if (response.status === 401) way.tokenMissing = true;
   const text = await response.text();
   const json = response.headers.get("Content-Type")?.startsWith("application/json");
-  throw new Refused(response.status, json ? JSON.parse(text) : {message: text});
+  const refused = new Refused(response.status, json ? JSON.parse(text) : {message: text});
+  if (isRead && [401, 403].includes(response.status)) denials.set(path, refused);
+  throw refused;
 }
 
 function address(node, path, query = {}) {
@@ -71,13 +83,12 @@ function address(node, path, query = {}) {
 // Calls one node, and no other. `milliseconds` replaces the usual time limit.
 export async function callNode(node, method, path, {query, body, signal, milliseconds} = {}) {
   const limit = AbortSignal.timeout(milliseconds ?? (method === "GET" ? READ_MILLISECONDS : WRITE_MILLISECONDS));
-  const response = await fetch(address(node, path, query), {
+  const response = await send(node, path, query, {
     method,
     headers: body ? {...headers(), "Content-Type": "application/json"} : headers(),
     body: body && JSON.stringify(body),
     signal: signal ? AbortSignal.any([signal, limit]) : limit,
   });
-  await check(response);
   return response.json();
 }
 
@@ -113,8 +124,7 @@ export const findTask = (id, signal) => readById("/v1/tasks", id, {}, signal);
 
 // Yields the objects of a node's event stream. This is no EventSource, because that can't send a token.
 export async function* stream(node, path, query, signal) {
-  const response = await fetch(address(node, path, query), {headers: headers(), signal});
-  await check(response);
+  const response = await send(node, path, query, {method: "GET", headers: headers(), signal});
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (;;) {

@@ -38,11 +38,8 @@ const PLACES = {
 
 // Gives `listener` each GetHealthResponse, or { error }, until the signal aborts.
 export function watchHealth(listener, signal) {
-  let health;
   const refresh = repeat(async () => {
-    if (health?.error?.http === 403) return;  // the node would log each refusal
-    health = await call("GET", "/v1/health", {signal}).catch((error) => ({error}));
-    listener(health);
+    listener(await call("GET", "/v1/health", {signal}).catch((error) => ({error})));
   }, REFRESH_MILLISECONDS, signal);
   // An election shows at once.
   let leader = cluster.status?.leader_id;

@@ -114,7 +114,6 @@ class QueueView {
   }
 
   async #readWorkers() {
-    if (this.#workers.problem?.http === 403) return;
     this.#workers = await readWorkers({queue: this.name, wanted: WORKERS_SHOWN},
         this.signal).then((list) => ({list}), (problem) => ({problem}));
     this.#draw();

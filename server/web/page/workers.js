@@ -17,7 +17,6 @@ function watchWorkers(which, listener, signal) {
   const found = {};
   const least = () => Math.max(PAUSE_MILLISECONDS, (found.list?.workers.length ?? 0) * PAUSE_PER_WORKER_MILLISECONDS);
   repeat(async () => {
-    if (found.problem?.http === 403) return;  // the node would log each refusal
     try {
       found.list = await readWorkers({...which, wanted: WORKERS_READ_MAX}, signal);
       found.problem = null;
