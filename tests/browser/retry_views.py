@@ -15,6 +15,8 @@ from work_views import lease, post
 
 ERROR = "pay.example:443 timed out after 5000 ms"
 ORDERS, RENEWALS = numbered("order", 20), numbered("renewal", 30)
+FILL_DISK = """
+    import("./cluster.js").then(({stateOf}) => arguments[0](stateOf(2) && Object.assign(stateOf(2), {disk_free: 1})));"""
 POLLS = "return performance.getEntriesByType('resource').filter(({name}) => name.endsWith('/v1/cluster')).length"
 
 
@@ -259,9 +261,31 @@ def an_open_tab_does_not_repeat_what_is_refused(page, _):
     page.browser.get_log("browser")  # it has the refusals
 
 
+def failing_nodes_show_without_a_judgement(page, _):
+    callers = caller("all", "all", admin=["*"]), caller("us", "us", admin=["a"])
+    with on(page, Cluster().guard("all", *callers)) as (page, cluster):
+        page.open()
+        page.wait_for("Token", "#notice")
+        page.browser.find_element("id", "token").send_keys("us\n")
+        cluster.kill(2)
+        page.wait_for("Node 2 is down", "h1")
+        cluster.kill(3)
+        page.wait_for("No node leads", "h1")
+    page.browser.get_log("browser")  # it has the refusals
+
+
+def another_nodes_full_disk_reaches_the_headline(page, _):
+    with on(page, Cluster()) as (page, _):
+        page.open()
+        page.wait_for("Everything is all right", "h1")
+        wait_until("the page knows node 2", lambda: page.browser.execute_async_script(FILL_DISK))
+        page.wait_for("The disk of node 2 is almost full", "h1")
+
+
 TESTS = (three_clicks_retry_a_failing_queue, three_clicks_retry_a_cause_in_many_queues,
          run_all_warns_of_scheduled_tasks, the_retries_of_one_cause_are_run_or_cancelled,
          a_redrive_everywhere_keeps_to_what_was_shown, a_partial_count_says_so_and_reaches_all_tasks,
          a_span_is_chosen_or_refused, a_task_is_found_by_its_id, a_schedule_shows_how_its_last_run_ended,
          the_charts_reach_back_a_day, an_older_node_is_not_called_all_right,
-         an_open_tab_does_not_repeat_what_is_refused)
+         an_open_tab_does_not_repeat_what_is_refused, failing_nodes_show_without_a_judgement,
+         another_nodes_full_disk_reaches_the_headline)

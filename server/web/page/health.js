@@ -1,7 +1,7 @@
 // The overview's headline. The node judges what is wrong; the page adds links, and says if it gets no judgement.
 
 import {call, way} from "./api.js";
-import {cluster, onChange} from "./cluster.js";
+import {cluster, onChange, stateOf} from "./cluster.js";
 import {filaCommand} from "./commands.js";
 import {el} from "./dom.js";
 import {ago, counted} from "./format.js";
@@ -11,6 +11,7 @@ import {startAWorker} from "./waiting.js";
 
 const REFRESH_MILLISECONDS = 2_000;
 const QUEUES_SHOWN = 5;
+const DISK_SHARE_MIN = 0.1;  // as in server/health/node_rules.cc
 const LEVELS = {
   HEALTH_LEVEL_NOTE: "note",
   HEALTH_LEVEL_WARNING: "warn",
@@ -79,6 +80,21 @@ function nodesText({members, non_voters: others, leader_id: leader}) {
   return `${up}, and node ${leader} leads.`;
 }
 
+// Every caller may read the status, so this much is known without a judgement.
+function outageLines({members, leader_id: leader}) {
+  const down = members.filter((member) => !member.reachable);
+  const lines = down.map(({node_id: id}) => ({level: "warn", title: `Node ${id} is down`}));
+  return leader ? lines : [{level: "bad", title: "No node leads"}, ...lines];
+}
+
+// A node judges only its own disk, but the page hears from all.
+function otherDisks({members, node_id: self}) {
+  const isLow = (state) => state?.disk_free < state?.disk_size * DISK_SHARE_MIN;
+  return members.filter(({node_id: id, condition}) => id !== self && !condition && isLow(stateOf(id))).map(({
+    node_id: id
+  }) => ({level: "HEALTH_LEVEL_WARNING", title: `The disk of node ${id} is almost full`}));
+}
+
 // [{ level, title, text, href, advice }]; the first is the headline.
 function linesOf(health) {
   if (way.tokenMissing) return [{level: "bad", title: "This cluster asks for a token"}];
@@ -88,13 +104,18 @@ function linesOf(health) {
     return [{level: "bad", title: "No node answers", text: `The page keeps trying.${since}`}];
   }
   if (!status || !health) return [{level: "wait", title: "Asking the cluster …"}];
-  const {error, level, problems = []} = health;
-  if (error) return [{level: "wait", title: "The cluster's health is not known", text: whyUnknown(error)}];
+  if (health.error) {
+    const text = whyUnknown(health.error);
+    return [...outageLines(status), {level: "wait", title: "The cluster's health is not known", text}];
+  }
+  const isNote = ({level}) => LEVELS[level] === "note";
+  const judged = health.problems ?? [];
+  const problems = [...judged.filter((problem) => !isNote(problem)), ...otherDisks(status), ...judged.filter(isNote)];
   const lines = problems.map(lineOf);
   const text = nodesText(status);
-  if (level === "HEALTH_LEVEL_GOOD") return [{level: "good", title: "Everything is all right", text}, ...lines];
+  if (problems.every(isNote)) return [{level: "good", title: "Everything is all right", text}, ...lines];
   // Somebody who reads about tasks wants to know that the cluster is fine.
-  const fine = text && problems.every((problem) => problem.queues?.length || LEVELS[problem.level] === "note");
+  const fine = text && problems.every((problem) => problem.queues?.length || isNote(problem));
   return fine ? [...lines, {level: "good", title: "The cluster works", text}] : lines;
 }
 
