@@ -133,7 +133,7 @@ int RunTaskFind(const Common& common, const TaskSettings& settings, Console& con
   }
   if (found->tasks().empty()) {
     Note(console, "task find: found no task ", Quoted(settings.task_id),
-         "; a queue without a history forgets ended tasks after its dedup window");
+         " in the queues that you administer; one without a history forgets ended tasks after its dedup window");
   } else if (common.format == Format::kPeople) {
     console.out << SparseTable(std::move(rows), 1) << std::flush;
     Note(console, "for details: fila task get --queue ", found->tasks(0).queue(),
