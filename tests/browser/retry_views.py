@@ -16,7 +16,8 @@ from work_views import lease, post
 ERROR = "pay.example:443 timed out after 5000 ms"
 ORDERS, RENEWALS = numbered("order", 20), numbered("renewal", 30)
 FILL_DISK = """
-    import("./cluster.js").then(({stateOf}) => arguments[0](stateOf(2) && Object.assign(stateOf(2), {disk_free: 1})));"""
+    const [done] = arguments;
+    import("./cluster.js").then(({stateOf}) => done(stateOf(2) && Object.assign(stateOf(2), {disk_free: 1})));"""
 POLLS = "return performance.getEntriesByType('resource').filter(({name}) => name.endsWith('/v1/cluster')).length"
 
 

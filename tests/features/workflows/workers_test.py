@@ -150,7 +150,8 @@ class Workers(unittest.TestCase):
         wait_until("it no longer counts", lambda: self.count() == 0)
         self.assertEqual(self.listed()["doomed"]["leased"], "1", "its task is still leased")
         cluster.add("mail", "second")
-        self.assertRegex(cluster.fila("status"), r"No worker takes tasks from mail and 1 more queue\n.*\n +Also: unattended\n")
+        self.assertRegex(cluster.fila("status"),
+                         r"No worker takes tasks from mail and 1 more queue\n.*\n +Also: unattended\n")
         cluster.fila("task", "cancel", "--queue", "mail", "first")
         wait_until("it is gone", lambda: cluster.fila("worker", "list") == "no workers\n")
 
