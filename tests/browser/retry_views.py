@@ -15,6 +15,10 @@ from work_views import lease, post
 
 ERROR = "pay.example:443 timed out after 5000 ms"
 ORDERS, RENEWALS = numbered("order", 20), numbered("renewal", 30)
+NO_HEALTH = """
+    const real = fetch;
+    window.fetch = async (url, how) =>
+        (url.pathname === "/v1/health" ? new Response("", {status: 404}) : real(url, how));"""
 FILL_DISK = """
     const [done] = arguments;
     import("./cluster.js").then(({stateOf}) => done(stateOf(2) && Object.assign(stateOf(2), {disk_free: 1})));"""
@@ -238,10 +242,7 @@ def an_older_node_is_not_called_all_right(page, _):
     with on(page, Cluster((1,))) as (page, _):
         page.open()
         page.wait_for("Everything is all right", "h1")
-        page.browser.execute_script("""
-            const real = fetch;
-            window.fetch = async (url, how) =>
-                (url.pathname === "/v1/health" ? new Response("", {status: 404}) : real(url, how));""")
+        page.browser.execute_script(NO_HEALTH)
         page.wait_for("older than 0.6.0", ".verdict")
         assert "all right" not in page.text()
 
@@ -263,16 +264,14 @@ def an_open_tab_does_not_repeat_what_is_refused(page, _):
 
 
 def failing_nodes_show_without_a_judgement(page, _):
-    callers = caller("all", "all", admin=["*"]), caller("us", "us", admin=["a"])
-    with on(page, Cluster().guard("all", *callers)) as (page, cluster):
+    with on(page, Cluster()) as (page, cluster):
         page.open()
-        page.wait_for("Token", "#notice")
-        page.browser.find_element("id", "token").send_keys("us\n")
+        page.browser.execute_script(NO_HEALTH)
+        page.wait_for("health is not known", "h1")
         cluster.kill(2)
         page.wait_for("Node 2 is down", "h1")
         cluster.kill(3)
         page.wait_for("No node leads", "h1")
-    page.browser.get_log("browser")  # it has the refusals
 
 
 def another_nodes_full_disk_reaches_the_headline(page, _):
