@@ -295,6 +295,7 @@ groups:
           max without (kind) (
             fila:queue_problem_wait_seconds{kind="limited"} > 600 and fila:queue_problem > fila:queue_problem offset 10m
             or fila:queue_problem_wait_seconds{kind="limited"} > 3600 and fila:queue_problem > fila:queue_problem offset 1h
+              and fila:queue_problem offset 1h > fila:queue_problem offset 2h
             or fila:queue_problem_wait_seconds{kind="limited"} > 86400 and fila:queue_problem > fila:queue_problem offset 1d)
           unless on (job, namespace, cluster, queue) fila:queue_problem{kind="failing"}
         for: 20m

@@ -24,7 +24,6 @@ constexpr absl::Duration kVeryLongWait = absl::Minutes(10);
 // Workers hang if they take this many times longer than ever. It takes some runs to know what is usual.
 constexpr int kHangFactor = 3;
 constexpr uint64_t kRunsKnownMin = 20;
-constexpr uint64_t kPrefetchedMin = 10;
 constexpr absl::Duration kPrefetchedWait = absl::Hours(1);
 
 uint64_t Less(uint64_t a, uint64_t b) { return a - std::min(a, b); }
@@ -67,7 +66,7 @@ bool IsFailing(const QueueFacts& queue, uint64_t retries) {
 bool AreOnSecondTry(const QueueFacts& queue) {
   const api::QueueStats& stats = queue.stats;
   const Activity& seen = queue.activity;
-  return stats.retrying.has_value() && stats.retrying_delayed == 0 && stats.leased > 0 &&
+  return stats.retrying.has_value() && stats.retrying_delayed == 0 && *stats.retrying <= stats.leased &&
          seen.failed_again_at <= std::min(seen.acked_at, queue.now - kNewsSpan);
 }
 
@@ -134,9 +133,8 @@ bool WorkersHang(const QueueFacts& queue) {
   const bool in_the_way =
       DeliverableTasks(stats) > 0 || stats.leased == stats.settings.max_leased() || stats.settings.ordered_groups();
   if (in_the_way && WaitOf(queue) > kLongWait) return true;
-  // Workers can also have prefetched all that waits. But a few long tasks that hold up nothing are no alarm.
-  return stats.leased >= kPrefetchedMin && queue.activity.totals.acked >= kRunsKnownMin &&
-         StillFor(queue) > kPrefetchedWait;
+  // Workers can also have prefetched all that waits. But they may just have long tasks, which hold up nothing.
+  return stats.leased > 1 && queue.activity.totals.acked >= kRunsKnownMin && StillFor(queue) > kPrefetchedWait;
 }
 
 // A batch that will soon be done is no problem.

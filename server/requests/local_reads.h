@@ -37,7 +37,7 @@ struct QueueStats {
   uint64_t kept_bytes = 0;
   std::optional<uint64_t> retrying = {};  // empty until an upgrade has counted them
   uint64_t retrying_delayed = 0;
-  uint64_t acked_while_retrying = 0;  // since it last had no retries
+  uint64_t acked_while_retrying = 0;  // RetryCounts::successes
   uint64_t demand_now = 0;            // `demand` without what rates will allow soon
 };
 

@@ -67,7 +67,7 @@ def an_outage_alerts_through_a_restart_and_until_its_repair() -> None:
                      (58 * MINUTE, 70 * MINUTE, set()))
 
 
-def a_restart_does_not_make_an_outage_of_a_few_bad_tasks() -> None:
+def a_restarted_node_tells_an_outage_from_a_few_bad_tasks() -> None:
     with staged() as stage:
         stage.create("--retry-delay", "1h")
         for _ in range(25):
@@ -77,7 +77,12 @@ def a_restart_does_not_make_an_outage_of_a_few_bad_tasks() -> None:
         stage.stop(1)
         stage.start_all().wait_ready()
         stage.play(iter(()), 15 * MINUTE)
-        stage.expect()
+        stage.add(200)
+        stage.fail()
+        stage.stop(1)
+        stage.start_all().wait_ready()
+        stage.play(iter(()), 15 * MINUTE)
+        stage.expect((0, 19 * MINUTE, set()), (22 * MINUTE, HOUR, {("FilaTasksFail", QUEUE)}))
 
 
 def lost_nodes_raise_no_alerts_for_their_consequences() -> None:
@@ -137,7 +142,7 @@ def a_whole_day_of_that_raises_nothing() -> None:
 
 TESTS = (a_whole_day_of_that_raises_nothing, a_busy_cluster_with_a_few_failures_raises_nothing,
          an_outage_alerts_through_a_restart_and_until_its_repair, lost_nodes_raise_no_alerts_for_their_consequences,
-         a_restart_does_not_make_an_outage_of_a_few_bad_tasks, the_table_has_every_story_and_every_alert_for_work,
+         a_restarted_node_tells_an_outage_from_a_few_bad_tasks, the_table_has_every_story_and_every_alert_for_work,
          every_summary_says_what_to_do)
 
 if __name__ == "__main__":

@@ -252,7 +252,7 @@ def no_worker_in_a_further_queue(stage: Stage) -> Steps:
     yield from no_worker(stage)
 
 
-@Way("All handlers hang, and their workers renew the leases")
+@Way("All handlers hang and renew their leases, while more tasks wait")
 def all_hang(stage: Stage) -> Steps:
     stage.add(50)
     stage.work(20)

@@ -35,7 +35,8 @@ struct Story {
     return With([&](Story& s) {
       s.activity.Add(TaskEvent{.kind = kind, .tasks = n}, now);
       if (kind == TaskEvent::kAdded) s.stats.added += n;
-      if (kind == TaskEvent::kAcked && stats.retrying > 0) s.stats.acked_while_retrying += n;
+      if (kind == TaskEvent::kAcked)
+        s.stats.acked_while_retrying = std::min(stats.acked_while_retrying + n, 10 * stats.retrying.value_or(0));
     });
   }
   Story Later(absl::Duration time) const {
@@ -188,6 +189,7 @@ TEST(QueueHealth, LongTasksThatADeployInterruptsAreNoOutage) {
   };
   Check({
       {"they run again", running(stopped), "retrying"},
+      {"others fail in their place", running(stopped.Fail(4)), "failing"},
       {"they have failed twice", running(stopped.Again(4)), "failing"},
   });
 }
@@ -249,9 +251,9 @@ TEST(QueueHealth, WorkersAreBlamedOnlyForTasksThatTheyCouldTake) {
       {"just restarted", waiting.Restart(), ""},
       {"workers hang", backlog.Later(Minutes(11)), "stalled"},
       {"within the time limit", backlog.With(AllowAnHour).Later(Minutes(11)), "slow"},
-      {"two long tasks", Busy().Waiting(0, Seconds(0), 2).Later(Hours(2)), ""},
+      {"one long task", Busy().Waiting(0, Seconds(0), 1).Later(Hours(2)), ""},
       {"a batch of long tasks", Busy().Waiting(0, Seconds(0), 50).Later(Minutes(40)), ""},
-      {"prefetching workers hang", Busy().Waiting(0, Seconds(0), 50).Later(Hours(2)), "stalled"},
+      {"workers hang with all tasks", Busy().Waiting(0, Seconds(0), 8).Later(Hours(2)), "stalled"},
       {"a backlog stays", backlog, "slow"},
       {"a backlog drains", backlog.Leased(2'000), ""},
       {"many free groups", backlog.Held(Hold::KIND_UNSPECIFIED, 900, 900), "slow"},

@@ -39,7 +39,7 @@ constexpr Pin kPins[] = {
     {7, 0x73966eb481999f92, 0xb42a8609f3a3b99d, 0xaccf722a695a48d6, 0x5b882fa402045ba5},  // 40540e68
     {8, 0x9b3d69600a1812c4, 0x486a6d68267074b7, 0x6a633da8921a21a9, 0x9867ca39a9a4caf0},  // 2a00ce77
     {9, 0xa5bc8c24998100a7, 0x4b183004d7cf6b71, 0x1e44ae507f7b7b1d, 0x7c8d70446016326f},
-    {0, 0x796a8d599ddc7a57, 0xb8d31e19ae99eea5, 0x12698c1395bcc762, 0x41543886f1de07fb},
+    {0, 0xc0847aca17b7e0be, 0xb8d31e19ae99eea5, 0x12698c1395bcc762, 0x41543886f1de07fb},
 };
 static_assert(std::size(kPins) == kApplyVersion + 1, "each apply version needs a pin");
 

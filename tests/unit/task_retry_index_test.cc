@@ -83,6 +83,14 @@ TEST_F(RetryIndex, SuccessesCountWhileTheQueueHasRetries) {
   EXPECT_EQ(Counts().retries->successes, 0U);
 }
 
+TEST_F(RetryIndex, SuccessesAreBoundedByTheRetries) {
+  FailMany(2);
+  AddMany(50, 0);
+  const LeaseOutcome taken = Take(50);
+  for (const auto& task : taken.tasks()) Run({Ack(task.task_id(), task.token())});
+  EXPECT_EQ(Counts().retries->successes, 20U);
+}
+
 TEST_F(RetryIndex, SnoozedDeadAndRedrivenTasksAreNoRetries) {
   Run({Enqueue({"a"})});
   Run({Nack("a", TakeOne().token())});

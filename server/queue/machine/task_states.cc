@@ -49,10 +49,10 @@ void TaskStates::ChangeExpiry(CachedQueue* queue, std::string_view task_id, Task
 void TaskStates::IndexOldRetry(CachedQueue* queue, std::string_view task_id, TaskRow* row) {
   if (row->in_retry_index || !IsRetriedAfterFailure(*row)) return;
   queues_.Touch(queue);
-  // Older versions didn't count successes, so any task that has ended may be one.
-  QueueRow& counts = queue->row;
-  counts.retries.successes = counts.added - std::min(counts.added, counts.tasks());
   UpdateRetryIndex(queue, task_id, row);
+  // Older versions didn't count successes. We assume that a tenth of all ended tasks came after the first retry.
+  QueueRow& counts = queue->row;
+  counts.retries.SetSuccesses((counts.added - std::min(counts.added, counts.tasks())) / 10);
   Put(*queue, task_id, *row);
 }
 

@@ -100,7 +100,7 @@ void TaskMachine::Ack(const storage::v1::AckCommand& command, storage::v1::Lease
         if (entry_.version >= kApplyVersionOfResultProblems) row->result_problem = lease.result_problem();
         ++hints_.counts.acked;
         NoteEvent(*queue, row->in_retry_index ? TaskEvent::kAckedRetry : TaskEvent::kAcked, hints_);
-        if (queue->row.retries.tasks > 0) ++queue->row.retries.successes;
+        queue->row.retries.SetSuccesses(queue->row.retries.successes + 1);
         states_.End(queue, lease.task_id(), row, LeaseEnd::kAcked);
       },
       outcome);

@@ -59,6 +59,7 @@
 #ifndef FILA_SERVER_QUEUE_ROWS_ROWS_H_
 #define FILA_SERVER_QUEUE_ROWS_ROWS_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -256,6 +257,10 @@ struct HistoryRow {
 
 // A queue's rows of kind kRetrying.
 struct RetryCounts {
+  // The bound keeps old successes from hiding an outage in a queue that always has a few retries.
+  void SetSuccesses(uint64_t count) { successes = std::min(count, kSuccessesPerRetryMax * tasks); }
+
+  static constexpr uint64_t kSuccessesPerRetryMax = 10;
   uint64_t tasks = 0;
   uint64_t delayed = 0;
   // Tasks that were acknowledged since it last had no retries. So even a node that has just started can tell an outage
