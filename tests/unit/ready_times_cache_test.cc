@@ -33,7 +33,7 @@ TEST(ReadyTimesCacheTest, OnlyAQueueThatHasChangedIsSearchedAgain) {
   EXPECT_GT(rows_read("calm"), 50U);
   EXPECT_GT(rows_read("busy"), 50U);
   add("busy", 50);
-  EXPECT_EQ(rows_read("calm"), 2U) << "its counts and its settings";
+  EXPECT_EQ(rows_read("calm"), 3U) << "its counts, its settings, and whether retries are counted";
   EXPECT_GT(rows_read("busy"), 100U);
 }
 
