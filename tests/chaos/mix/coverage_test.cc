@@ -33,12 +33,12 @@ TEST(Coverage, MethodsWithoutFieldsAndValuesOfEnumsCount) {
 }
 
 TEST(Coverage, AnExemptionEndsWhenItsPartIsUsed) {
-  const std::string stale = "no longer exempt: .RunTasks.selection.filter.states (the call chooses delayed tasks)";
-  EXPECT_FALSE(Lacks(Coverage(), "gRPC fila.v1.AdminService.RunTasks.selection.filter.states"));
+  const std::string stale = "no longer exempt: .OpenSet.task.task_id (the set chooses the id)";
+  EXPECT_FALSE(Lacks(Coverage(), "gRPC fila.v1.SetService.OpenSet.task.task_id"));
   EXPECT_FALSE(Lacks(Coverage(), stale));
-  const std::string request = "selection { filter { states: TASK_STATE_READY } }";
-  Coverage coverage = After("RunTasks", request);
-  const MethodDescriptor& method = FindMethod("RunTasks");
+  const std::string request = "task { task_id: 'mine' }";
+  Coverage coverage = After("OpenSet", request);
+  const MethodDescriptor& method = FindMethod("OpenSet");
   coverage.Add(Transport::kHttp, method, *ParseText(method.input_type(), request));
   EXPECT_TRUE(Lacks(coverage, stale));
 }
