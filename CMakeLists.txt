@@ -64,8 +64,10 @@ if(PROJECT_IS_TOP_LEVEL)
   target_compile_options(fila_flags INTERFACE "$<BUILD_INTERFACE:${WARNINGS}>")
 endif()
 target_compile_features(fila_flags INTERFACE cxx_std_20)
-target_include_directories(fila_flags INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
 target_link_libraries(fila_flags INTERFACE Threads::Threads)
+
+# Before those that a parent project has set, which may have a client/ or common/ too.
+include_directories(BEFORE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/client/cpp/include)
 
 # One layer, one target: fila_layer(NAME fila_x SOURCES … LINK …).
 function(fila_layer)
@@ -94,16 +96,14 @@ endif()
 
 add_subdirectory(protos)
 add_subdirectory(common)
-# These need ISA-L. As objects of their own, they stay out of programs that use only the client library.
-set_source_files_properties(common/crc32c.cc common/log_entry.cc DIRECTORY common PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+add_subdirectory(server/common)
+add_subdirectory(client/cpp)
 if(FILA_PROGRAMS)
   add_subdirectory(server)
-else()
-  set_source_files_properties(common/crc32c.cc common/log_entry.cc DIRECTORY common PROPERTIES HEADER_FILE_ONLY ON)
+  add_subdirectory(client/cli)
 endif()
-add_subdirectory(client)
 if(PROJECT_IS_TOP_LEVEL AND NOT TARGET fila_tsan_hooks)
-  include(client/install.cmake)
+  include(client/cpp/install.cmake)
 endif()
 if(FILA_TESTS AND FILA_PROGRAMS)
   enable_testing()

@@ -11,8 +11,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/time/clock.h"
-#include "common/logged_view.h"
-#include "common/version.h"
+#include "common/base/version.h"
+#include "server/common/logged_view.h"
 #include "server/web/assets.h"
 #include "server/web/origin.h"
 

@@ -4,9 +4,9 @@
 #include <ostream>
 #include <string_view>
 
-#include "common/library_log.h"
-#include "common/log.h"
-#include "common/quoted.h"
+#include "common/base/library_log.h"
+#include "common/text/quoted.h"
+#include "server/common/log.h"
 
 namespace fila {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
-#include "common/version.h"
+#include "common/base/version.h"
 #include "server/metrics/text.h"
 #include "server/node/clock.h"
 #include "server/requests/errors.h"

@@ -7,7 +7,7 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
 #include "client/cli/base/suggest.h"
-#include "common/version.h"
+#include "common/base/version.h"
 
 namespace fila::cli {
 namespace {

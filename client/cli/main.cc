@@ -12,8 +12,8 @@
 #include "client/cli/base/grpc_lifetime.h"
 #include "client/cli/base/interruptible_input.h"
 #include "client/cli/base/output.h"
-#include "common/bundled_zones.h"
-#include "common/library_log.h"
+#include "common/base/library_log.h"
+#include "common/time/bundled_zones.h"
 
 namespace {
 

@@ -45,7 +45,7 @@ bundle_libraries() {
 unpack_package
 mapfile -t bundled < <(libraries)
 bundle_libraries "${bundled[@]}"
-# common/bundled_zones.h looks here.
+# common/time/bundled_zones.h looks here.
 tar -C /usr/share -c --exclude=zoneinfo/{localtime,posix,right} zoneinfo | tar -C "$root/share/fila" -x
 /usr/bin/python3 -m zipfile --extract "$wheel" "$root/python"
 cp client/python/{pyproject.toml,README.md,LICENSE} "$root/python"  # so that pip can install the folder, as in a clone

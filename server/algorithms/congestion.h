@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "absl/time/time.h"
-#include "common/peer_traffic.h"
+#include "server/common/consensus/peer_traffic.h"
 
 namespace fila {
 

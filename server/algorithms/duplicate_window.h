@@ -10,7 +10,7 @@
 #include <map>
 #include <memory>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 
 namespace fila {
 

@@ -11,7 +11,7 @@
 #include <optional>
 #include <vector>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 
 namespace fila {
 

@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
-#include "common/peer_traffic.h"
+#include "common/cluster/ids.h"
 #include "server/algorithms/congestion.h"
+#include "server/common/consensus/peer_traffic.h"
 
 namespace fila {
 

@@ -8,7 +8,7 @@
 #include <algorithm>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 
 namespace fila {
 

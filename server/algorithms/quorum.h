@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <set>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 
 namespace fila {
 

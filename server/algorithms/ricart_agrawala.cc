@@ -1,6 +1,6 @@
 #include "server/algorithms/ricart_agrawala.h"
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila {
 

@@ -21,7 +21,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 
 namespace fila {
 

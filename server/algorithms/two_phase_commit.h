@@ -8,8 +8,8 @@
 #include <map>
 #include <vector>
 
-#include "common/configuration.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
+#include "server/common/consensus/configuration.h"
 
 namespace fila {
 

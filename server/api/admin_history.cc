@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "server/api/entry.h"
 #include "server/api/read_call.h"
 #include "server/requests/admin_validation.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "server/api/admin_history.h"
 #include "server/api/admin_listing.h"
 #include "server/api/entry.h"

@@ -1,8 +1,8 @@
 #include "server/api/allowed_queues.h"
 
 #include "absl/strings/cord.h"
-#include "common/logged_view.h"
 #include "server/api/admin_history.h"
+#include "server/common/logged_view.h"
 
 namespace fila::api {
 namespace {

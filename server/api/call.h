@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "common/call.h"
 #include "grpcpp/server_context.h"
 #include "grpcpp/support/server_callback.h"
 #include "server/api/broadcast_hub.h"
@@ -18,6 +17,7 @@
 #include "server/api/replier.h"
 #include "server/api/retry_pacer.h"
 #include "server/api/stream_registry.h"
+#include "server/common/tasks/call.h"
 #include "server/connections/quota.h"
 #include "server/requests/backend.h"
 #include "server/requests/errors.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "fila/storage/v1/task.pb.h"
 #include "server/requests/task_filter.h"
 

@@ -8,10 +8,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "common/logged_view.h"
-#include "common/short_queue.h"
 #include "server/api/read_call.h"
 #include "server/api/worker_calls.h"
+#include "server/common/logged_view.h"
+#include "server/common/tasks/short_queue.h"
 #include "server/requests/replies.h"
 
 namespace fila::api {

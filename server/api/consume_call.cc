@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/cut_text.h"
+#include "common/text/cut_text.h"
 #include "server/api/worker_calls.h"
 #include "server/requests/bounds.h"
 #include "server/requests/replies.h"

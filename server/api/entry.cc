@@ -1,7 +1,7 @@
 #include "server/api/entry.h"
 
 #include "absl/strings/str_replace.h"
-#include "common/ip_address.h"
+#include "server/common/net/ip_address.h"
 #include "server/requests/bounds.h"
 #include "server/security/credentials.h"
 #include "server/security/refusal_log.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/host_port.h"
+#include "common/text/host_port.h"
 #include "server/requests/bounds.h"
 #include "server/requests/member_errors.h"
 

@@ -1,7 +1,7 @@
 #include "server/api/method_table.h"
 
 #include "absl/strings/str_cat.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "grpc/byte_buffer.h"
 #include "grpc/grpc.h"
 #include "grpcpp/completion_queue.h"

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/logged_view.h"
-#include "common/queue_of_enqueue.h"
+#include "server/common/logged_view.h"
+#include "server/common/tasks/queue_of_enqueue.h"
 
 namespace fila::api {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "google/protobuf/descriptor.pb.h"
 #include "google/rpc/error_details.pb.h"
 

@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "common/call.h"
+#include "server/common/tasks/call.h"
 
 namespace fila::api {
 

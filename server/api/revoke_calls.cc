@@ -2,7 +2,7 @@
 #include <string>
 #include <utility>
 
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "server/api/entry.h"
 #include "server/api/read_call.h"
 #include "server/requests/revoke_plan.h"

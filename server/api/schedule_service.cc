@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "absl/time/clock.h"
-#include "common/proto_time.h"
-#include "common/uuid.h"
+#include "common/base/uuid.h"
+#include "common/proto/proto_time.h"
 #include "server/api/entry.h"
 #include "server/api/read_call.h"
 #include "server/requests/bounds.h"

@@ -11,8 +11,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "common/listen.h"
 #include "server/api/broadcast_hub.h"
+#include "server/common/net/listen.h"
 #include "server/connections/acceptor.h"
 #include "server/requests/backend.h"
 #include "server/requests/limits.h"
@@ -35,7 +35,7 @@ struct ApiServerOptions {
   ApiSettings settings;
   connections::ConnectionCaps caps;
   std::shared_ptr<grpc::ServerCredentials> credentials = nullptr;  // for clients; null: plain text
-  // For connections whose ClientHello has the name kPeerServerName (common/names.h). Null: these are treated like
+  // For connections whose ClientHello has the name kPeerServerName (common/text/names.h). Null: these are treated like
   // clients.
   std::shared_ptr<grpc::ServerCredentials> peer_credentials = nullptr;
   // Callers and their permissions. Outlives the server. Null: everybody has all permissions.

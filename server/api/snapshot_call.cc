@@ -5,8 +5,8 @@
 #include <thread>
 #include <utility>
 
-#include "common/logged_view.h"
 #include "server/api/read_call.h"
+#include "server/common/logged_view.h"
 #include "server/requests/member_errors.h"
 
 namespace fila::api {

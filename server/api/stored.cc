@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/quoted.h"
+#include "common/text/quoted.h"
 #include "server/api/read_call.h"
 
 namespace fila::api {

@@ -7,7 +7,7 @@
 #include <mutex>
 #include <unordered_set>
 
-#include "common/call.h"
+#include "server/common/tasks/call.h"
 
 namespace fila::api {
 

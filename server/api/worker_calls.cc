@@ -1,6 +1,6 @@
 #include "server/api/worker_calls.h"
 
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "server/api/entry.h"
 #include "server/requests/bounds.h"
 

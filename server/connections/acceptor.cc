@@ -23,8 +23,8 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
-#include "common/log.h"
-#include "common/names.h"
+#include "common/text/names.h"
+#include "server/common/log.h"
 #include "server/connections/client_hello.h"
 #include "server/connections/descriptor.h"
 #include "server/connections/stream_watch.h"

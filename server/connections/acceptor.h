@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/listen.h"
+#include "server/common/net/listen.h"
 #include "server/connections/connection_ledger.h"
 #include "server/connections/hand_over_thread.h"
 #include "server/connections/stream_meter.h"

@@ -3,7 +3,7 @@
 #include <optional>
 #include <utility>
 
-#include "common/peer_mark.h"
+#include "server/common/net/peer_mark.h"
 
 namespace fila::connections {
 namespace {

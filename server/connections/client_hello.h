@@ -29,7 +29,7 @@ struct FirstBytes {
 // `bytes`: everything received so far. The result is never kMore for kFirstBytesMax or more.
 FirstBytes ReadFirstBytes(std::string_view bytes);
 
-// Whether the bytes begin plain HTTP/2 with the mark of a node (common/peer_mark.h). gRPC sends it in its first packet.
+// Whether the bytes begin plain HTTP/2 with the mark of a node (peer_mark.h). gRPC sends it in its first packet.
 bool HasPeerMark(std::string_view bytes);
 
 }  // namespace fila::connections

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::connections {
 

@@ -9,7 +9,7 @@
 #include <mutex>
 #include <utility>
 
-#include "common/log.h"
+#include "server/common/log.h"
 
 namespace fila::connections {
 namespace {

@@ -14,8 +14,8 @@
 #include <utility>
 
 #include "absl/time/clock.h"
-#include "common/listen.h"
-#include "common/log.h"
+#include "server/common/log.h"
+#include "server/common/net/listen.h"
 #include "server/gateway/session.h"
 
 namespace fila::gateway {

@@ -15,8 +15,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "common/ids.h"
-#include "common/ip_address.h"
+#include "common/cluster/ids.h"
+#include "server/common/net/ip_address.h"
 #include "server/requests/backend.h"
 #include "server/requests/limits.h"
 #include "server/security/access.h"

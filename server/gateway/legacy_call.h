@@ -8,8 +8,8 @@
 #include <variant>
 
 #include "absl/time/time.h"
-#include "common/call.h"
 #include "fila/storage/v1/command.pb.h"
+#include "server/common/tasks/call.h"
 #include "server/gateway/legacy_message.h"
 #include "server/requests/errors.h"
 #include "server/requests/limits.h"

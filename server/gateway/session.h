@@ -20,9 +20,9 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/call.h"
-#include "common/ids.h"
-#include "common/ip_address.h"
+#include "common/cluster/ids.h"
+#include "server/common/net/ip_address.h"
+#include "server/common/tasks/call.h"
 #include "server/gateway/legacy_call.h"
 #include "server/gateway/legacy_message.h"
 #include "server/gateway/text_dequeue.h"

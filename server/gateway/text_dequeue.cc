@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/names.h"
+#include "common/text/names.h"
 #include "server/gateway/legacy_call.h"
 #include "server/requests/bounds.h"
 

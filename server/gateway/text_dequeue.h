@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/call.h"
 #include "fila/storage/v1/command.pb.h"
+#include "server/common/tasks/call.h"
 #include "server/requests/backend.h"
 #include "server/requests/paced_dequeue.h"
 

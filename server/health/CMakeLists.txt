@@ -1,3 +1,3 @@
 fila_layer(NAME fila_health
   SOURCES activity.cc activity_book.cc findings.cc node_rules.cc queue_rules.cc schedule_rules.cc trend.cc verdict.cc words.cc
-  LINK fila_common absl::strings absl::time)
+  LINK fila_server_common absl::strings absl::time)

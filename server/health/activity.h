@@ -5,8 +5,8 @@
 #include <cstdint>
 
 #include "absl/time/time.h"
-#include "common/task_event.h"
-#include "common/task_time.h"
+#include "server/common/tasks/task_event.h"
+#include "server/common/tasks/task_time.h"
 #include "server/health/trend.h"
 
 namespace fila::health {

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "server/health/words.h"
 
 namespace fila::health {

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "common/ip_address.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
+#include "server/common/net/ip_address.h"
 #include "server/http/head.h"
 #include "server/http/host_names.h"
 #include "server/http/http_server.h"

@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/strip.h"
-#include "common/ip_address.h"
+#include "server/common/net/ip_address.h"
 
 namespace fila::http {
 

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/listen.h"
-#include "common/log.h"
+#include "server/common/log.h"
+#include "server/common/net/listen.h"
 #include "server/http/connection.h"
 #include "server/http/tls_context.h"
 

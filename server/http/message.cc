@@ -2,7 +2,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/logged_view.h"
+#include "server/common/logged_view.h"
 
 namespace fila::http {
 namespace {

@@ -2,8 +2,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "common/log.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
+#include "server/common/log.h"
 
 namespace fila::http {
 namespace {

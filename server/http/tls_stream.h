@@ -12,7 +12,7 @@
 #include <memory>
 #include <utility>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::http {
 

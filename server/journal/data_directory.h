@@ -11,8 +11,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "common/ids.h"
-#include "common/record.h"
+#include "common/cluster/ids.h"
+#include "server/common/consensus/record.h"
 #include "server/journal/disk.h"
 
 namespace fila::journal {

@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
-#include "common/crc32c.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/journal/frame.h"
 
 namespace fila::journal {

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "common/ids.h"
-#include "common/log_entry.h"
+#include "common/cluster/ids.h"
+#include "server/common/consensus/log_entry.h"
 #include "server/journal/format.h"
 #include "server/journal/segment.h"
 

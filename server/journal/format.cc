@@ -5,8 +5,8 @@
 #include <cstring>
 #include <memory>
 
-#include "common/crc32c.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
+#include "server/common/consensus/crc32c.h"
 
 namespace fila::journal {
 namespace {

@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
-#include "common/ids.h"
-#include "common/log_entry.h"
-#include "common/record.h"
+#include "common/cluster/ids.h"
+#include "server/common/consensus/log_entry.h"
+#include "server/common/consensus/record.h"
 
 namespace fila::journal {
 

@@ -2,7 +2,7 @@
 
 #include <variant>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::journal {
 namespace {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/record.h"
+#include "server/common/consensus/record.h"
 #include "server/journal/format.h"
 
 namespace fila::journal {

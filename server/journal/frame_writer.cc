@@ -3,7 +3,7 @@
 #include <cstring>
 #include <utility>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::journal {
 namespace {

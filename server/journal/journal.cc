@@ -13,7 +13,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/journal/entry_reader.h"
 #include "server/journal/frame_contents.h"
 #include "server/journal/frame_writer.h"

@@ -16,7 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "common/record.h"
+#include "server/common/consensus/record.h"
 
 namespace fila::journal {
 

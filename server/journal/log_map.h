@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "common/log_entry.h"
-#include "common/record.h"
+#include "server/common/consensus/log_entry.h"
+#include "server/common/consensus/record.h"
 
 namespace fila::journal {
 

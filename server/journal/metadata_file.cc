@@ -10,11 +10,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/crc32c.h"
-#include "common/disk_claim_proto.h"
-#include "common/other_format.h"
-#include "common/voters_proto.h"
 #include "fila/storage/v1/metadata.pb.h"
+#include "server/common/consensus/crc32c.h"
+#include "server/common/consensus/disk_claim_proto.h"
+#include "server/common/consensus/voters_proto.h"
+#include "server/common/other_format.h"
 #include "server/journal/format.h"
 
 namespace fila::journal {

@@ -13,7 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/record.h"
+#include "server/common/consensus/record.h"
 #include "server/journal/disk.h"
 #include "server/journal/log_map.h"
 

@@ -6,8 +6,8 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "common/crc32c.h"
-#include "common/other_format.h"
+#include "server/common/consensus/crc32c.h"
+#include "server/common/other_format.h"
 #include "server/journal/format.h"
 #include "server/journal/frame.h"
 #include "server/journal/segment.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "server/journal/format.h"
 #include "server/journal/log_map.h"
 #include "server/journal/metadata_file.h"

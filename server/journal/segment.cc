@@ -11,7 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::journal {
 namespace {

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/journal/segment.h"
 
 namespace fila::journal {

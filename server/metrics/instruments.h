@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::metrics {
 

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
-#include "common/task_event.h"
+#include "common/cluster/ids.h"
+#include "server/common/tasks/task_event.h"
 #include "server/metrics/instruments.h"
 #include "server/metrics/stalls.h"
 

@@ -9,7 +9,7 @@
 #include <span>
 #include <unordered_map>
 
-#include "common/task_time.h"
+#include "server/common/tasks/task_time.h"
 #include "server/metrics/reading.h"
 
 namespace fila::metrics {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::metrics {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/log.h"
+#include "server/common/log.h"
 #include "server/migration/files.h"
 #include "server/migration/task_state.h"
 #include "server/queue/rows/row_bytes.h"

@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "common/log.h"
-#include "common/other_format.h"
+#include "server/common/log.h"
+#include "server/common/other_format.h"
 #include "server/journal/data_directory.h"
 #include "server/journal/journal.h"
 #include "server/journal/metadata_file.h"

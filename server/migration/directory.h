@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "common/record.h"
+#include "server/common/consensus/record.h"
 #include "server/journal/disk.h"
 
 namespace fila::migration {

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/crc32c.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/journal/format.h"
 #include "server/journal/frame.h"
 #include "server/journal/segment.h"

@@ -4,7 +4,7 @@
 #include <span>
 
 #include "absl/strings/str_cat.h"
-#include "common/other_format.h"
+#include "server/common/other_format.h"
 #include "server/journal/format.h"
 #include "server/store/format_version.h"
 

@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/record.h"
+#include "server/common/consensus/record.h"
 #include "server/journal/disk.h"
 #include "server/queue/rows/table.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/log.h"
+#include "server/common/log.h"
 #include "server/migration/files.h"
 #include "server/queue/rows/row_bytes.h"
 #include "server/store/format_version.h"

@@ -4,4 +4,4 @@ fila_layer(NAME fila_node
     node_repair.cc store_care.cc store_reads.cc task_lines.cc task_steps.cc
     clock_agreement.cc clock_keeper.cc dates.cc alarm_clock.cc
     stall_survey.cc
-  LINK fila_common fila_health fila_metrics fila_migration fila_replica fila_journal fila_schedules fila_store glog::glog absl::str_format)
+  LINK fila_server_common fila_health fila_metrics fila_migration fila_replica fila_journal fila_schedules fila_store glog::glog absl::str_format)

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <array>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::node {
 

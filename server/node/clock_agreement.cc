@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <vector>
 
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 
 namespace fila::node {
 namespace {

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/features.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
+#include "server/common/features.h"
 #include "server/node/clock.h"
 #include "server/node/clock_agreement.h"
 #include "server/node/thread_name.h"

@@ -7,11 +7,11 @@
 
 #include <cstdint>
 
-#include "common/lease_pages.h"
 #include "fila/storage/v1/clock.pb.h"
 #include "fila/storage/v1/command.pb.h"
 #include "fila/storage/v1/revocation.pb.h"
 #include "fila/storage/v1/task.pb.h"
+#include "server/common/tasks/lease_pages.h"
 
 namespace fila::node {
 

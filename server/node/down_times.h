@@ -6,7 +6,7 @@
 #include <map>
 
 #include "absl/time/time.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "fila/v1/cluster.pb.h"
 
 namespace fila::node {

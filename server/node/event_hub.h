@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "server/node/event_log.h"
 #include "server/node/kept_events.h"
 #include "server/requests/backend.h"

@@ -5,7 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "common/log.h"
+#include "server/common/log.h"
 
 namespace fila::node {
 namespace {

@@ -8,8 +8,8 @@
 #include <future>
 #include <mutex>
 
-#include "common/log.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
+#include "server/common/log.h"
 
 namespace fila::node {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <variant>
 
-#include "common/log.h"
+#include "server/common/log.h"
 #include "server/node/clock.h"
 #include "server/node/housekeeper.h"
 #include "server/node/thread_name.h"

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/fitness.h"
-#include "common/log.h"
-#include "common/quoted.h"
+#include "common/cluster/fitness.h"
+#include "common/text/quoted.h"
+#include "server/common/log.h"
 #include "server/node/clock.h"
 #include "server/node/fault.h"
 

@@ -3,7 +3,7 @@
 #include <filesystem>
 #include <string>
 
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "server/health/verdict.h"
 #include "server/node/clock.h"
 #include "server/node/node.h"

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "common/log.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
+#include "server/common/log.h"
 #include "server/node/fault.h"
 #include "server/node/node.h"
 

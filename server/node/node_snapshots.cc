@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "common/proto_time.h"
-#include "common/quoted.h"
+#include "common/proto/proto_time.h"
+#include "common/text/quoted.h"
 #include "server/node/node.h"
 
 namespace fila::node {

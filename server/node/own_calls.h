@@ -9,7 +9,7 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "common/call.h"
+#include "server/common/tasks/call.h"
 #include "server/requests/backend.h"
 
 namespace fila::node {

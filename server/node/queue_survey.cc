@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/cord.h"
-#include "common/logged_view.h"
+#include "server/common/logged_view.h"
 #include "server/health/schedule_rules.h"
 #include "server/metrics/queue_choice.h"
 #include "server/node/clock.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/node/fault.h"
 #include "server/node/thread_name.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <thread>
 
-#include "common/record.h"
+#include "server/common/consensus/record.h"
 #include "server/node/own_calls.h"
 #include "server/store/snapshot_file.h"
 

@@ -7,7 +7,7 @@
 #include <deque>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "server/metrics/instruments.h"
 #include "server/replica/replica.h"
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/log.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
+#include "server/common/log.h"
 #include "server/migration/task_state.h"
 #include "server/node/housekeeper.h"
 #include "server/store/state_copy.h"

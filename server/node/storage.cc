@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/log.h"
-#include "common/save_first.h"
-#include "common/uuid.h"
+#include "common/base/uuid.h"
+#include "common/cluster/save_first.h"
+#include "server/common/log.h"
 #include "server/migration/directory.h"
 #include "server/replica/address_book.h"
 #include "server/replica/damaged_state.h"

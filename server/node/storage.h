@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "server/journal/data_directory.h"
 #include "server/journal/journal.h"
 #include "server/replica/replica.h"

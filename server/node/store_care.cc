@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/log.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
+#include "server/common/log.h"
 #include "server/node/clock.h"
 
 namespace fila::node {

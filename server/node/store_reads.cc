@@ -12,7 +12,7 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "common/logged_view.h"
+#include "server/common/logged_view.h"
 #include "server/queue/outcome.h"
 #include "server/queue/rows/lookup.h"
 #include "server/queue/rows/meter.h"

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
 #include "server/queue/rows/enqueue_parser.h"
 
 namespace fila::node {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "common/logged_view.h"
+#include "server/common/logged_view.h"
 #include "server/node/clock.h"
 #include "server/node/thread_name.h"
 #include "server/schedules/ticks.h"

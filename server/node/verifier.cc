@@ -6,8 +6,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/logged_view.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
+#include "server/common/logged_view.h"
 #include "server/node/clock.h"
 #include "server/replica/damaged_state.h"
 #include "server/store/digest.h"

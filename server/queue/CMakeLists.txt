@@ -18,4 +18,4 @@ fila_layer(NAME fila_queue
     views/delivery_view.cc views/demand.cc views/group_views.cc views/holders.cc views/holds.cc views/lease_views.cc
     views/ready_times.cc views/ready_times_cache.cc views/task_views.cc views/views.cc views/failed_tasks.cc
     views/stall_views.cc
-  LINK fila_common fila_messages absl::flat_hash_map absl::int128 absl::node_hash_map)
+  LINK fila_server_common fila_messages absl::flat_hash_map absl::int128 absl::node_hash_map)

@@ -10,7 +10,7 @@
 
 #include <cstdint>
 
-#include "common/features.h"
+#include "server/common/features.h"
 
 namespace fila::queue {
 

@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "common/ids.h"
-#include "common/task_event.h"
-#include "common/task_time.h"
+#include "common/cluster/ids.h"
 #include "fila/storage/v1/command.pb.h"
+#include "server/common/tasks/task_event.h"
+#include "server/common/tasks/task_time.h"
 
 namespace fila::queue {
 

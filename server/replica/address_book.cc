@@ -4,7 +4,7 @@
 #include <tuple>
 #include <utility>
 
-#include "common/crc32c.h"
+#include "server/common/consensus/crc32c.h"
 
 namespace fila::replica {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "common/peer_list.h"
-#include "common/record.h"
+#include "common/cluster/peer_list.h"
+#include "server/common/consensus/record.h"
 
 namespace fila::replica {
 

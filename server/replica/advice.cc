@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/save_first.h"
+#include "common/cluster/save_first.h"
 #include "server/replica/damaged_state.h"
 #include "server/replica/wire.h"
 

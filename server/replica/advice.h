@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "fila/v1/cluster.pb.h"
 #include "server/replica/status_view.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "server/replica/options.h"
 
 namespace fila::replica {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
 #include "server/replica/core.h"
 
 namespace fila::replica {

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/invariant.h"
-#include "common/voters_proto.h"
+#include "common/base/invariant.h"
+#include "server/common/consensus/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/wire.h"
 

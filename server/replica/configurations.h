@@ -4,8 +4,8 @@
 
 #include <vector>
 
-#include "common/configuration.h"
-#include "common/log_entry.h"
+#include "server/common/consensus/configuration.h"
+#include "server/common/consensus/log_entry.h"
 
 namespace fila::replica {
 

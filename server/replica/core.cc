@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/replica/wire.h"
 
 namespace fila::replica {

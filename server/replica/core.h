@@ -50,12 +50,12 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/record.h"
 #include "server/algorithms/bully_election.h"
 #include "server/algorithms/epoch_promise.h"
 #include "server/algorithms/preemption_limit.h"
 #include "server/algorithms/prevote.h"
 #include "server/algorithms/two_phase_commit.h"
+#include "server/common/consensus/record.h"
 #include "server/replica/address_book.h"
 #include "server/replica/apply_window.h"
 #include "server/replica/calls/client_calls.h"

@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/record.h"
 #include "fila/peer/v1/peer.pb.h"
 #include "server/algorithms/epoch_promise.h"
 #include "server/algorithms/prevote.h"
 #include "server/algorithms/two_phase_commit.h"
+#include "server/common/consensus/record.h"
 #include "server/queue/apply_version.h"
 #include "server/replica/calls/protocol.h"
 #include "server/replica/log.h"

@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "common/record.h"
+#include "server/common/consensus/record.h"
 
 namespace fila::replica {
 

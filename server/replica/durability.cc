@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/invariant.h"
-#include "common/voters_proto.h"
+#include "common/base/invariant.h"
+#include "server/common/consensus/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/wire.h"
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/call.h"
-#include "common/record.h"
 #include "fila/peer/v1/peer.pb.h"
+#include "server/common/consensus/record.h"
+#include "server/common/tasks/call.h"
 
 namespace fila::replica {
 
@@ -43,7 +43,7 @@ struct CopyState {
 };
 
 // Atomically replaces this node's task state with the copy, once everything in `apply` so far is applied. Answered by
-// StateInstalled. After a crash in between, the node installs the copy when it starts (common/record.h).
+// StateInstalled. After a crash in between, the node installs the copy when it starts (record.h).
 struct InstallState {
   uint64_t request = 0;
 };

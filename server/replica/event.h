@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/call.h"
-#include "common/configuration.h"
-#include "common/ids.h"
-#include "common/log_entry.h"
-#include "common/peer_answer.h"
-#include "common/peer_traffic.h"
+#include "common/cluster/ids.h"
 #include "fila/peer/v1/peer.pb.h"
+#include "server/common/consensus/configuration.h"
+#include "server/common/consensus/log_entry.h"
+#include "server/common/consensus/peer_answer.h"
+#include "server/common/consensus/peer_traffic.h"
+#include "server/common/tasks/call.h"
 #include "server/queue/outcome.h"
 
 namespace fila::replica {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/peer_list.h"
+#include "common/cluster/peer_list.h"
 #include "server/replica/core.h"
 
 namespace fila::replica {

@@ -1,7 +1,7 @@
 // Reads entries from the journal that are no longer in memory, to apply them or to send them to a peer.
 #include <utility>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/replica/core.h"
 
 namespace fila::replica {

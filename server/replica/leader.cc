@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/replica/core.h"
 #include "server/replica/wire.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::replica {
 

@@ -11,11 +11,11 @@
 #include <utility>
 #include <vector>
 
-#include "common/configuration.h"
-#include "common/ids.h"
-#include "common/lineage.h"
-#include "common/log_entry.h"
-#include "common/record.h"
+#include "common/cluster/ids.h"
+#include "common/cluster/lineage.h"
+#include "server/common/consensus/configuration.h"
+#include "server/common/consensus/log_entry.h"
+#include "server/common/consensus/record.h"
 #include "server/replica/configurations.h"
 #include "server/replica/options.h"
 

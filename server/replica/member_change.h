@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "fila/storage/v1/command.pb.h"
 
 namespace fila::replica {

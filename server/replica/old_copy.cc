@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/disk_claim_proto.h"
+#include "server/common/consensus/disk_claim_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/disk_claims.h"
 #include "server/replica/wire.h"

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/aimd_limit.h"
-#include "common/ids.h"
-#include "common/planted_bug.h"
+#include "common/base/aimd_limit.h"
+#include "common/cluster/ids.h"
+#include "server/common/planted_bug.h"
 #include "server/queue/apply_version.h"
 
 namespace fila::replica {

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
+#include "common/cluster/ids.h"
 #include "server/replica/effects.h"
 
 namespace fila::replica {

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 
 namespace fila::replica {
 

@@ -12,11 +12,11 @@
 #include <string>
 #include <vector>
 
-#include "common/configuration.h"
-#include "common/features.h"
-#include "common/record.h"
 #include "fila/v1/cluster.pb.h"
 #include "server/algorithms/cluster_clock.h"
+#include "server/common/consensus/configuration.h"
+#include "server/common/consensus/record.h"
+#include "server/common/features.h"
 #include "server/queue/outcome.h"
 #include "server/replica/effects.h"
 #include "server/replica/event.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/voters_proto.h"
+#include "server/common/consensus/voters_proto.h"
 #include "server/replica/core.h"
 #include "server/replica/wire.h"
 

@@ -13,8 +13,8 @@
 #include <optional>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
-#include "common/record.h"
+#include "common/cluster/ids.h"
+#include "server/common/consensus/record.h"
 #include "server/replica/apply_window.h"
 #include "server/replica/core_state.h"
 #include "server/replica/event.h"

@@ -2,8 +2,8 @@
 
 #include <set>
 
-#include "common/proto_time.h"
-#include "common/version.h"
+#include "common/base/version.h"
+#include "common/proto/proto_time.h"
 #include "server/replica/advice.h"
 #include "server/replica/wire.h"
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
-#include "common/lineage.h"
-#include "common/record.h"
+#include "common/cluster/ids.h"
+#include "common/cluster/lineage.h"
+#include "server/common/consensus/record.h"
 #include "server/replica/address_book.h"
 #include "server/replica/core_state.h"
 #include "server/replica/links/links.h"

@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "common/call.h"
 #include "server/algorithms/lamport_clock.h"
+#include "server/common/tasks/call.h"
 #include "server/replica/effects.h"
 #include "server/replica/event.h"
 #include "server/replica/options.h"

@@ -8,11 +8,11 @@
 #include <optional>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
-#include "common/record.h"
+#include "common/cluster/ids.h"
 #include "fila/peer/v1/peer.pb.h"
 #include "server/algorithms/cluster_clock.h"
 #include "server/algorithms/cristian_clock.h"
+#include "server/common/consensus/record.h"
 #include "server/replica/core_state.h"
 #include "server/replica/links/links.h"
 #include "server/replica/step_context.h"

@@ -6,8 +6,8 @@
 #include <cstddef>
 #include <vector>
 
-#include "common/configuration.h"
 #include "server/algorithms/quorum.h"
+#include "server/common/consensus/configuration.h"
 #include "server/replica/log.h"
 
 namespace fila::replica {

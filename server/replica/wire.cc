@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/crc32c.h"
-#include "common/voters_proto.h"
+#include "server/common/consensus/crc32c.h"
+#include "server/common/consensus/voters_proto.h"
 
 namespace fila::replica {
 

@@ -7,11 +7,11 @@
 #include <string_view>
 #include <vector>
 
-#include "common/configuration.h"
-#include "common/ids.h"
-#include "common/log_entry.h"
-#include "common/record.h"
+#include "common/cluster/ids.h"
 #include "fila/peer/v1/peer.pb.h"
+#include "server/common/consensus/configuration.h"
+#include "server/common/consensus/log_entry.h"
+#include "server/common/consensus/record.h"
 #include "server/replica/log.h"
 
 namespace fila::replica {

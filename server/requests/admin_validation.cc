@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/number.h"
-#include "common/uuid.h"
+#include "common/base/uuid.h"
+#include "common/text/number.h"
 #include "server/requests/bounds.h"
 #include "server/requests/enqueue_plan.h"
 #include "server/requests/preview.h"

@@ -5,9 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "common/cut_text.h"
-#include "common/proto_time.h"
-#include "common/quoted.h"
+#include "common/proto/proto_time.h"
+#include "common/text/cut_text.h"
+#include "common/text/quoted.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/text_format.h"
 

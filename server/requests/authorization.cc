@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
 #include "server/requests/bounds.h"
 
 namespace fila::api {

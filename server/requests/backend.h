@@ -13,10 +13,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "common/call.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "fila/storage/v1/command.pb.h"
 #include "fila/v1/cluster.pb.h"
+#include "server/common/tasks/call.h"
 #include "server/requests/local_reads.h"
 
 namespace fila::api {

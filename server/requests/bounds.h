@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "absl/time/time.h"
-#include "common/names.h"
+#include "common/text/names.h"
 #include "google/protobuf/duration.pb.h"
 #include "server/requests/errors.h"
 #include "server/requests/limits.h"

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/trace_context.h"
-#include "common/uuid.h"
+#include "common/base/uuid.h"
+#include "common/text/trace_context.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/requests/bounds.h"
 

@@ -4,9 +4,9 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
-#include "common/invariant.h"
-#include "common/proto_time.h"
-#include "common/quoted.h"
+#include "common/base/invariant.h"
+#include "common/proto/proto_time.h"
+#include "common/text/quoted.h"
 #include "google/rpc/error_details.pb.h"
 #include "grpcpp/support/status.h"
 

@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/call.h"
-#include "common/features.h"
 #include "google/rpc/status.pb.h"
 #include "grpcpp/support/status_code_enum.h"
+#include "server/common/features.h"
+#include "server/common/tasks/call.h"
 
 namespace grpc {
 class Status;

@@ -7,7 +7,7 @@
 #include <functional>
 
 #include "absl/time/time.h"
-#include "common/features.h"
+#include "server/common/features.h"
 
 namespace fila::api {
 

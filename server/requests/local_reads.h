@@ -9,13 +9,13 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "common/ids.h"
-#include "common/lease_pages.h"
+#include "common/cluster/ids.h"
 #include "fila/storage/v1/command.pb.h"
 #include "fila/storage/v1/revocation.pb.h"
 #include "fila/storage/v1/schedule.pb.h"
 #include "fila/storage/v1/set.pb.h"
 #include "fila/storage/v1/task.pb.h"
+#include "server/common/tasks/lease_pages.h"
 
 namespace fila::api {
 

@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "common/peer_list.h"
-#include "common/save_first.h"
+#include "common/cluster/peer_list.h"
+#include "common/cluster/save_first.h"
 
 namespace fila::api {
 namespace {

@@ -1,8 +1,8 @@
 #include "server/requests/permit.h"
 
 #include "absl/strings/str_cat.h"
-#include "common/log.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
+#include "server/common/log.h"
 #include "server/requests/bounds.h"
 #include "server/security/refusal_log.h"
 

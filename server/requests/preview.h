@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "common/names.h"
+#include "common/text/names.h"
 
 namespace fila::api {
 

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/history_bytes.h"
-#include "common/proto_fields.h"
-#include "common/proto_time.h"
-#include "common/uuid.h"
+#include "common/base/uuid.h"
+#include "common/proto/history_bytes.h"
+#include "common/proto/proto_fields.h"
+#include "common/proto/proto_time.h"
 #include "server/requests/bounds.h"
 #include "server/requests/rate_plan.h"
 

@@ -4,9 +4,9 @@
 
 #include <string>
 
-#include "common/delivery_rate.h"
 #include "fila/storage/v1/queue.pb.h"
 #include "fila/v1/admin.pb.h"
+#include "server/common/tasks/delivery_rate.h"
 #include "server/requests/bounds.h"
 
 namespace fila::api {

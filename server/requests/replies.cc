@@ -4,8 +4,8 @@
 #include <type_traits>
 #include <utility>
 
-#include "common/ids.h"
-#include "common/proto_time.h"
+#include "common/cluster/ids.h"
+#include "common/proto/proto_time.h"
 #include "server/requests/validation.h"
 #include "server/requests/warnings.h"
 

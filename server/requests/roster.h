@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "common/lease_pages.h"
 #include "fila/peer/v1/roll_call.pb.h"
+#include "server/common/tasks/lease_pages.h"
 
 namespace fila::api {
 

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/proto_time.h"
-#include "common/time_text.h"
-#include "common/uuid.h"
+#include "common/base/uuid.h"
+#include "common/proto/proto_time.h"
+#include "common/time/time_text.h"
 #include "server/requests/bounds.h"
 #include "server/requests/enqueue_plan.h"
 #include "server/schedules/cron.h"

@@ -3,8 +3,8 @@
 #include <optional>
 
 #include "absl/time/clock.h"
-#include "common/proto_time.h"
-#include "common/uuid.h"
+#include "common/base/uuid.h"
+#include "common/proto/proto_time.h"
 #include "server/requests/bounds.h"
 #include "server/requests/enqueue_plan.h"
 

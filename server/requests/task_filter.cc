@@ -8,8 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "common/crc32c.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/requests/bounds.h"
 
 namespace fila::api {

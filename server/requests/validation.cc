@@ -8,8 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "common/cut_text.h"
-#include "common/uuid.h"
+#include "common/base/uuid.h"
+#include "common/text/cut_text.h"
 #include "server/requests/bounds.h"
 #include "server/requests/enqueue_plan.h"
 

@@ -8,9 +8,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "common/delivery_rate.h"
-#include "common/proto_time.h"
-#include "common/rate_text.h"
+#include "common/proto/proto_time.h"
+#include "common/text/rate_text.h"
+#include "server/common/tasks/delivery_rate.h"
 
 namespace fila::api {
 namespace {

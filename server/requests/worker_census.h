@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "server/requests/backend.h"
 #include "server/requests/roster.h"
 #include "server/requests/worker_registry.h"

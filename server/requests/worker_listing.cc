@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "server/requests/admin_validation.h"
 #include "server/requests/bounds.h"
 #include "server/requests/replies.h"

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/time/clock.h"
-#include "common/cut_text.h"
-#include "common/names.h"
+#include "common/text/cut_text.h"
+#include "common/text/names.h"
 #include "server/requests/limits.h"
 
 namespace fila::api {

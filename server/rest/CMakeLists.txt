@@ -12,4 +12,4 @@ add_custom_command(
 fila_layer(NAME fila_rest
   SOURCES always_answered.cc call.cc openapi.cc rest_api.cc routes.cc translation.cc ${CMAKE_CURRENT_BINARY_DIR}/public_api.o
           json_fields.cc json_value.cc payload_form.cc page_entry.cc
-  LINK fila_requests fila_common fila_http fila_services nlohmann_json::nlohmann_json absl::statusor absl::str_format absl::strings)
+  LINK fila_requests fila_server_common fila_http fila_services nlohmann_json::nlohmann_json absl::statusor absl::str_format absl::strings)

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/cut_text.h"
+#include "common/text/cut_text.h"
 #include "fila/v1/cluster.pb.h"
 #include "fila/v1/queue.pb.h"
 #include "google/protobuf/descriptor.h"

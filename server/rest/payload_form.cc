@@ -5,7 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
-#include "common/names.h"
+#include "common/text/names.h"
 #include "server/rest/json_value.h"
 
 namespace fila::rest {

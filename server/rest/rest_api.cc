@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
 #include "grpc/grpc.h"
 #include "grpcpp/channel.h"
 #include "server/requests/authorization.h"

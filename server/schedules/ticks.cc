@@ -7,7 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/time_text.h"
+#include "common/time/time_text.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/schedules/cron.h"
 

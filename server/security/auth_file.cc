@@ -12,9 +12,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "common/names.h"
-#include "common/quoted.h"
-#include "common/text_file.h"
+#include "common/text/names.h"
+#include "common/text/quoted.h"
+#include "common/text/text_file.h"
 
 namespace fila::security {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 
 namespace fila::security {
 

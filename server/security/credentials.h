@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "server/security/trust.h"
 
 namespace grpc {

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <ctime>
 
-#include "common/log.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
+#include "server/common/log.h"
 #include "server/security/openssl_types.h"
 
 namespace fila::security {

@@ -12,7 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "server/security/access.h"
 #include "server/security/credentials.h"
 #include "server/security/expiry.h"

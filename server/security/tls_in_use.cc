@@ -3,8 +3,8 @@
 #include <string>
 #include <utility>
 
-#include "common/log.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
+#include "server/common/log.h"
 
 namespace fila::security {
 namespace {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "server/security/tls_in_use.h"
 #include "server/security/tls_material.h"
 

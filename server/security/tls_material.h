@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "server/security/trust.h"
 
 struct ssl_ctx_st;

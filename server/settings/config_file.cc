@@ -12,8 +12,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
-#include "common/text_file.h"
-#include "common/values.h"
+#include "common/text/text_file.h"
+#include "common/text/values.h"
 #include "server/settings/setting_table.h"
 
 namespace fila {

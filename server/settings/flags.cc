@@ -17,7 +17,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "common/version.h"
+#include "common/base/version.h"
 #include "server/settings/config_file.h"
 #include "server/settings/config_text.h"
 

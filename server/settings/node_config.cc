@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/host_port.h"
-#include "common/peer_list.h"
-#include "common/values.h"
+#include "common/cluster/peer_list.h"
+#include "common/text/host_port.h"
+#include "common/text/values.h"
 
 namespace fila {
 namespace {

@@ -9,8 +9,8 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "common/ids.h"
-#include "common/ip_address.h"
+#include "common/cluster/ids.h"
+#include "server/common/net/ip_address.h"
 
 namespace fila {
 

@@ -7,9 +7,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "common/host_port.h"
-#include "common/number.h"
-#include "common/values.h"
+#include "common/text/host_port.h"
+#include "common/text/number.h"
+#include "common/text/values.h"
 
 namespace fila {
 namespace {

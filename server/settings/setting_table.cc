@@ -8,10 +8,10 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "common/host_port.h"
-#include "common/number.h"
-#include "common/peer_list.h"
-#include "common/values.h"
+#include "common/cluster/peer_list.h"
+#include "common/text/host_port.h"
+#include "common/text/number.h"
+#include "common/text/values.h"
 #include "server/settings/setting_kinds.h"
 
 namespace fila {

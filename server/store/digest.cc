@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "common/crc32c.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/queue/rows/row_kinds.h"
 #include "server/queue/rows/rows.h"
 

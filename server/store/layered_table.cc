@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "rocksdb/perf_context.h"
 #include "server/queue/rows/hash.h"
 #include "server/queue/rows/row_kinds.h"

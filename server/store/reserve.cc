@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <system_error>
 
-#include "common/log.h"
+#include "server/common/log.h"
 
 namespace fila::store {
 namespace {

@@ -7,13 +7,13 @@
 #include <memory>
 #include <string>
 
-#include "common/log.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/env.h"
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/slice_transform.h"
 #include "rocksdb/table.h"
+#include "server/common/log.h"
 #include "server/queue/rows/rows.h"
 #include "server/store/file_kinds.h"
 #include "server/store/table_guard.h"

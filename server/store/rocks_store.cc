@@ -9,10 +9,10 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "common/logged_view.h"
-#include "common/other_format.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/db.h"
+#include "server/common/logged_view.h"
+#include "server/common/other_format.h"
 #include "server/queue/rows/rows.h"
 #include "server/queue/views/ready_times_cache.h"
 #include "server/queue/views/views.h"

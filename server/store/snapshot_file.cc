@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/crc32c.h"
-#include "common/other_format.h"
-#include "common/uuid.h"
+#include "common/base/uuid.h"
+#include "server/common/consensus/crc32c.h"
+#include "server/common/other_format.h"
 #include "server/store/chunk_reader.h"
 #include "server/store/format_version.h"
 

@@ -14,8 +14,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/record.h"
 #include "fila/storage/v1/task.pb.h"
+#include "server/common/consensus/record.h"
 #include "server/store/state_copy.h"
 
 namespace fila::store {

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/store/rocks_slice.h"
 #include "server/store/rocks_status.h"
 

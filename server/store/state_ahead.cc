@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include "common/crc32c.h"
-#include "common/view_guard.h"
+#include "common/base/view_guard.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/queue/rows/row_bytes.h"
 #include "server/store/chunk_reader.h"
 #include "server/store/overlay_table.h"

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/crc32c.h"
 #include "rocksdb/db.h"
 #include "rocksdb/sst_file_writer.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/queue/rows/rows.h"
 #include "server/queue/views/views.h"
 #include "server/store/chunk_reader.h"

@@ -13,7 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/configuration.h"
+#include "server/common/consensus/configuration.h"
 #include "server/queue/outcome.h"
 
 namespace fila::store {

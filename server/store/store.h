@@ -13,9 +13,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/configuration.h"
-#include "common/log_entry.h"
 #include "fila/storage/v1/task.pb.h"
+#include "server/common/consensus/configuration.h"
+#include "server/common/consensus/log_entry.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/outcome.h"
 #include "server/queue/rows/table.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "fila/peer/v1/peer.pb.h"
 
 namespace fila::transport {

@@ -6,9 +6,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "common/cut_text.h"
-#include "common/host_port.h"
-#include "common/save_first.h"
+#include "common/cluster/save_first.h"
+#include "common/text/cut_text.h"
+#include "common/text/host_port.h"
 #include "server/transport/handshake.h"
 #include "server/transport/peer_channel.h"
 #include "server/transport/peer_link.h"

@@ -14,8 +14,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/invariant.h"
-#include "common/uuid.h"
+#include "common/base/invariant.h"
+#include "common/base/uuid.h"
 #include "fila/peer/v1/peer.grpc.pb.h"
 #include "server/transport/accepted_stream.h"
 #include "server/transport/backoff.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/invariant.h"
-#include "common/queue_of_enqueue.h"
+#include "common/base/invariant.h"
+#include "server/common/tasks/queue_of_enqueue.h"
 #include "server/transport/mesh.h"
 
 namespace fila::transport {

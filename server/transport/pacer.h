@@ -11,8 +11,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "common/peer_traffic.h"
 #include "fila/peer/v1/peer.pb.h"
+#include "server/common/consensus/peer_traffic.h"
 #include "server/transport/outbox.h"
 #include "server/transport/send_window.h"
 

@@ -2,8 +2,8 @@
 
 #include <grpcpp/grpcpp.h>
 
-#include "common/names.h"
-#include "common/peer_mark.h"
+#include "common/text/names.h"
+#include "server/common/net/peer_mark.h"
 
 namespace fila::transport {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 
 namespace fila::transport {
 

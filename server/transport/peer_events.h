@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "common/ids.h"
-#include "common/peer_answer.h"
-#include "common/peer_traffic.h"
+#include "common/cluster/ids.h"
 #include "fila/peer/v1/peer.pb.h"
+#include "server/common/consensus/peer_answer.h"
+#include "server/common/consensus/peer_traffic.h"
 
 namespace fila::transport {
 

@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "fila/peer/v1/peer.pb.h"
 #include "server/transport/mesh.h"
 #include "server/transport/peer_events.h"

@@ -22,7 +22,7 @@
 #include <optional>
 #include <string>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "fila/peer/v1/peer.pb.h"
 #include "server/security/credentials.h"
 #include "server/transport/handshake.h"

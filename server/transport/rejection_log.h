@@ -7,7 +7,7 @@
 #include <map>
 #include <string>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 
 namespace fila::transport {
 

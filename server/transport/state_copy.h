@@ -11,7 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "fila/peer/v1/state.pb.h"
 #include "server/transport/mesh.h"
 

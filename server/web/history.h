@@ -9,7 +9,7 @@
 #include <optional>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 
 namespace fila::web {
 

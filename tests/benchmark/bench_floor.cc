@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "client/cli/bench/bench_payload.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "fila/v1/queue.grpc.pb.h"
 
 namespace fila {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
-#include "common/names.h"
+#include "common/text/names.h"
 #include "server/queue/rows/lookup.h"
 #include "tests/bounded/commands.h"
 

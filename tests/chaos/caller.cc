@@ -10,8 +10,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/failure.h"
-#include "common/proto_time.h"
+#include "client/cpp/base/failure.h"
+#include "common/proto/proto_time.h"
 
 namespace fila::chaos {
 namespace {

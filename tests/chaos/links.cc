@@ -5,7 +5,7 @@
 #include <sys/socket.h>
 
 #include "absl/strings/str_cat.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "tests/integration/process.h"
 
 namespace fila::chaos {

@@ -10,7 +10,7 @@
 #include <thread>
 
 #include "absl/time/time.h"
-#include "client/client.h"
+#include "fila/client.h"
 #include "tests/chaos/ledger.h"
 #include "tests/integration/cluster.h"
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 
 namespace fila::chaos {
 

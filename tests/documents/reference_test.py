@@ -26,7 +26,7 @@ GAPS = {
     "ACallWithoutARule": (api, "server/requests/methods.cc", "fila.v1.QueueService.Ack", "", "QueueService.Ack"),
     "ANewEvent": (log, "server/main.cc", "namespace {", 'LOG(INFO) << "odd";', "does not explain odd"),
     "ANewEventOfTheProtocol": (log, ELECTION, '"leader_timeout"', '"odd"', "does not explain odd"),
-    "AnEventInANewForm": (log, "common/invariant.cc", "namespace {", 'Say("odd key=1");', "does not explain odd"),
+    "AnEventInANewForm": (log, "common/base/invariant.cc", "namespace {", 'Say("odd key=1");', "does not explain odd"),
     "ALineWithoutAnEvent": (log, ELECTION, '"election_start higher="', "kName", "names no event"),
     "TextWithoutAnEvent": (log, ELECTION, '"leader_timeout"', '"election_start"', "no longer logs leader_timeout"),
 }

@@ -7,7 +7,7 @@ set(PARSERS
   settings/setting_table.cc store/snapshot_file.cc requests/methods.cc rest/json_fields.cc rest/json_value.cc rest/payload_form.cc)
 list(TRANSFORM PARSERS PREPEND ${CMAKE_SOURCE_DIR}/server/)
 add_library(fuzz_parsers STATIC EXCLUDE_FROM_ALL ${PARSERS})
-target_link_libraries(fuzz_parsers PUBLIC fila_flags fila_common fila_journal fila_schedules nlohmann_json::nlohmann_json
+target_link_libraries(fuzz_parsers PUBLIC fila_flags fila_server_common fila_journal fila_schedules nlohmann_json::nlohmann_json
   tomlplusplus::tomlplusplus)
 
 add_executable(fuzz EXCLUDE_FROM_ALL

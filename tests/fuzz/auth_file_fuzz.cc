@@ -1,8 +1,8 @@
 // The auth file. Its errors are safe to log, its callers are well-formed, and no text hides a deep key from the limit.
 #include "absl/strings/match.h"
-#include "common/invariant.h"
-#include "common/names.h"
-#include "common/text_file.h"
+#include "common/base/invariant.h"
+#include "common/text/names.h"
+#include "common/text/text_file.h"
 #include "server/security/auth_file.h"
 #include "tests/fuzz/target.h"
 #include "tests/fuzz/toml_words.h"

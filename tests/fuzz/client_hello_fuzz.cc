@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "common/invariant.h"
-#include "common/names.h"
+#include "common/base/invariant.h"
+#include "common/text/names.h"
 #include "server/connections/client_hello.h"
 #include "tests/fuzz/target.h"
 #include "tests/support/client_hellos.h"

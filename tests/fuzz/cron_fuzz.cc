@@ -7,8 +7,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "common/crc32c.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/schedules/cron.h"
 #include "tests/fuzz/target.h"
 

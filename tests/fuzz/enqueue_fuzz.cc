@@ -1,7 +1,7 @@
 // The enqueue parser against protobuf. Every input is read both as a command and as a batch.
 #include <algorithm>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "google/protobuf/stubs/logging.h"
 #include "server/queue/rows/enqueue_parser.h"
 #include "tests/fuzz/target.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "common/crc32c.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/journal/format.h"
 #include "server/journal/journal.h"
 #include "tests/fuzz/journal_script.h"

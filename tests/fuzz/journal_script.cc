@@ -6,8 +6,8 @@
 #include <filesystem>
 #include <functional>
 
-#include "common/crc32c.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/journal/frame_contents.h"
 #include "server/journal/frame_writer.h"
 #include "server/journal/metadata_file.h"

@@ -18,7 +18,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/log_entry.h"
+#include "server/common/consensus/log_entry.h"
 #include "server/journal/disk.h"
 
 namespace fila::fuzz {

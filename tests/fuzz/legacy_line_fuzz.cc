@@ -1,7 +1,7 @@
 // Lines of the legacy protocol. A request has what a JSON library finds in the line, and every line gets an answer.
 #include <nlohmann/json.hpp>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/gateway/legacy_message.h"
 #include "tests/fuzz/target.h"
 #include "tests/support/bad_lines.h"

@@ -13,7 +13,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "tests/fuzz/target.h"
 
 namespace fila::fuzz {

@@ -1,6 +1,6 @@
 // The settings file. An error names the file, and what --print-config shows is a file with the same settings.
 #include "absl/strings/match.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/settings/config_file.h"
 #include "server/settings/config_text.h"
 #include "tests/fuzz/target.h"

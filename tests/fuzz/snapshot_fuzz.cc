@@ -4,10 +4,10 @@
 #include <cstring>
 #include <optional>
 
-#include "common/crc32c.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/stubs/logging.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/store/format_version.h"
 #include "server/store/snapshot_file.h"
 #include "tests/fuzz/target.h"

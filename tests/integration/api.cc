@@ -7,7 +7,7 @@
 #include <ostream>
 
 #include "absl/time/clock.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "google/rpc/status.pb.h"
 
 namespace fila::testing {

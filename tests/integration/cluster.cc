@@ -7,8 +7,8 @@
 #include <iostream>
 
 #include "absl/strings/str_cat.h"
-#include "common/ids.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
+#include "common/cluster/ids.h"
 #include "tests/support/free_port.h"
 
 namespace fila::testing {

@@ -12,7 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "client/client.h"
+#include "fila/client.h"
 #include "tests/integration/cluster.h"
 
 namespace fila::testing {

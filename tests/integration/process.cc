@@ -13,7 +13,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::testing {
 namespace {

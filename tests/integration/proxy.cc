@@ -12,7 +12,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::testing {
 namespace {

@@ -1,6 +1,6 @@
 // A cluster that strangers can reach. It has an auth file, and uses TLS for clients and between nodes, with one
 // authority for each.
-#include "client/security.h"
+#include "fila/security.h"
 
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
@@ -15,7 +15,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/client.h"
+#include "fila/client.h"
 #include "fila/peer/v1/peer.grpc.pb.h"
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "tests/integration/cluster.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <thread>
 
-#include "common/crc32c.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/store/store.h"
 #include "tests/integration/cluster.h"
 

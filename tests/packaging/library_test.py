@@ -40,7 +40,7 @@ def configure(folder, get_fila, *options):
     output_of("cmake", "-G", "Ninja", "-S", folder, "-B", folder / "build", *options,
               *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in SERVER_PACKAGES))
     commands = output_of("ninja", "-C", folder / "build", "-t", "commands")
-    for unwanted in "libisal", "jemalloc", "-Wshadow", f"{TOP}/server/", f"{TOP}/tests/":
+    for unwanted in "libisal", "jemalloc", "-Wshadow", f"{TOP}/server/node/", f"{TOP}/tests/":
         assert unwanted not in commands, f"the project gets {unwanted}"
     return commands
 
@@ -76,7 +76,7 @@ def find_package(folder):
 
 def add_subdirectory(folder):
     commands = configure(folder, f'add_subdirectory("{TOP}" fila)')
-    assert any(f"-I{TOP} " in line and line.endswith("/producer.cc")
+    assert any(f"-I{TOP}/client/cpp/include " in line and line.endswith("/producer.cc")
                for line in commands.splitlines()), commands[-2000:]
     if "--compile" in sys.argv:
         build_and_run(folder)

@@ -10,8 +10,8 @@
 #include <thread>
 #include <vector>
 
-#include "client/client.h"
-#include "client/worker.h"
+#include "fila/client.h"
+#include "fila/worker.h"
 #include "tests/integration/cluster.h"
 
 namespace fila::testing {

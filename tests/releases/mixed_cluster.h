@@ -14,7 +14,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "common/version.h"
+#include "common/base/version.h"
 #include "tests/integration/cluster.h"
 
 namespace fila::testing {

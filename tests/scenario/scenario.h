@@ -113,7 +113,7 @@
 
 #include <string>
 
-#include "common/planted_bug.h"
+#include "server/common/planted_bug.h"
 
 namespace fila::sim {
 

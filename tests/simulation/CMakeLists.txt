@@ -1,8 +1,8 @@
-# The layers with planted bugs (common/planted_bug.h) are compiled a second time, so that no other program has the bugs.
+# The layers with planted bugs (server/common/planted_bug.h) are compiled a second time, so that no other program has the bugs.
 foreach(layer queue replica)
   get_target_property(sources fila_${layer} SOURCES)
   list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/server/${layer}/)
-  fila_layer(NAME fila_planted_${layer} SOURCES ${sources} LINK fila_common fila_messages)
+  fila_layer(NAME fila_planted_${layer} SOURCES ${sources} LINK fila_server_common fila_messages)
   target_compile_definitions(fila_planted_${layer} PUBLIC FILA_PLANTED_BUGS)
 endforeach()
 target_link_libraries(fila_planted_queue PUBLIC absl::flat_hash_map absl::int128 absl::node_hash_map)

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/lineage.h"
+#include "common/cluster/lineage.h"
 #include "tests/simulation/seeds.h"
 #include "tests/simulation/site.h"
 

@@ -10,7 +10,7 @@
 #include <set>
 #include <vector>
 
-#include "common/record.h"
+#include "server/common/consensus/record.h"
 #include "tests/simulation/log_model.h"
 #include "tests/simulation/random.h"
 

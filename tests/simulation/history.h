@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "common/call.h"
+#include "server/common/tasks/call.h"
 #include "tests/simulation/violation.h"
 
 namespace fila::sim {

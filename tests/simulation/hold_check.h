@@ -3,8 +3,8 @@
 #ifndef FILA_TESTS_SIMULATION_HOLD_CHECK_H_
 #define FILA_TESTS_SIMULATION_HOLD_CHECK_H_
 
-#include "common/log_entry.h"
-#include "common/planted_bug.h"
+#include "server/common/consensus/log_entry.h"
+#include "server/common/planted_bug.h"
 #include "server/queue/rows/map_table.h"
 
 namespace fila::sim {

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "common/configuration.h"
-#include "common/log_entry.h"
-#include "common/record.h"
+#include "server/common/consensus/configuration.h"
+#include "server/common/consensus/log_entry.h"
+#include "server/common/consensus/record.h"
 
 namespace fila::sim {
 

@@ -10,7 +10,7 @@
 #include <memory>
 #include <utility>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "fila/peer/v1/peer.pb.h"
 #include "tests/simulation/violation.h"
 

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "fila/peer/v1/peer.pb.h"
 #include "tests/simulation/narrow_links.h"
 #include "tests/simulation/violation.h"

@@ -13,9 +13,9 @@
 #include <unordered_map>
 #include <vector>
 
-#include "common/configuration.h"
-#include "common/record.h"
 #include "fila/peer/v1/peer.pb.h"
+#include "server/common/consensus/configuration.h"
+#include "server/common/consensus/record.h"
 #include "server/queue/outcome.h"
 #include "server/replica/replica.h"
 #include "tests/simulation/log_model.h"

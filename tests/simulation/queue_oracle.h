@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/log_entry.h"
 #include "fila/storage/v1/command.pb.h"
 #include "fila/storage/v1/task.pb.h"
+#include "server/common/consensus/log_entry.h"
 #include "server/queue/apply_version.h"
 #include "server/queue/outcome.h"
 #include "server/queue/rows/table.h"

@@ -6,7 +6,7 @@
 #include <set>
 #include <vector>
 
-#include "common/record.h"
+#include "server/common/consensus/record.h"
 #include "tests/simulation/log_model.h"
 
 namespace fila::sim {

@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "common/log_entry.h"
+#include "server/common/consensus/log_entry.h"
 #include "server/queue/rows/map_table.h"
 
 namespace fila::sim {

@@ -5,7 +5,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "tests/simulation/clients.h"
 #include "tests/simulation/mistakes.h"
 #include "tests/simulation/nemesis.h"

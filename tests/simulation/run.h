@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "common/configuration.h"
+#include "server/common/consensus/configuration.h"
 #include "tests/simulation/profile.h"
 #include "tests/simulation/trace.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "common/record.h"
+#include "server/common/consensus/record.h"
 #include "server/replica/event.h"
 #include "tests/simulation/violation.h"
 

@@ -8,8 +8,8 @@
 #include <set>
 #include <vector>
 
-#include "common/configuration.h"
-#include "common/record.h"
+#include "server/common/consensus/configuration.h"
+#include "server/common/consensus/record.h"
 #include "tests/simulation/log_model.h"
 
 namespace fila::sim {

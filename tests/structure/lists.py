@@ -1,4 +1,4 @@
-"""Rules, like those of rules.py, that keep the lists of suites, unlinted files and installed headers true."""
+"""Rules, like those of rules.py, that keep the lists of suites, unlinted files and released include paths true."""
 
 import fnmatch
 import re
@@ -6,7 +6,7 @@ import re
 SUITES = "tests/suites.txt"
 UNLINTED = "tests/structure/unlinted.txt"
 SHORT = "tests/integration/short.txt"
-HEADERS = "client/installed_headers.txt"
+HEADERS = "client/cpp/released_paths.txt"
 
 
 def entries(tree, path):
@@ -58,13 +58,12 @@ def unlinted_files_exist(tree):
                 for path in entries(tree, UNLINTED) if path not in tree)
 
 
-def only_promised_headers_are_installed(tree):
-    """Those that a release installed or the manual offers, all that they include, and no others."""
-    header = r"((?:client|common|server)/[\w/]+\.h)"
-    listed = entries(tree, HEADERS)
-    sources = [(path, f"^fila/{header}$") for path in fnmatch.filter(tree, "tests/releases/programs/*/headers.txt")]
-    sources += [("docs/clients/cpp.md", rf"^\| \[`{header}`"), *((path, f'^#include "{header}"') for path in listed)]
-    needed = {name: path for path, pattern in sources for name in re.findall(pattern, tree.get(path, ""), re.MULTILINE)}
-    yield from (f"{HEADERS} lacks {name}, which {path} names" for name, path in needed.items() if name not in listed)
-    yield from (f"{HEADERS}: nothing needs {name}" for name in listed if name not in needed)
-    yield from (f"{HEADERS}: there is no {name}" for name in listed if name not in tree)
+def released_include_paths_lead_somewhere(tree):
+    """Each header that a release installed is still a public one, or has a line whose headers exist."""
+    listed = {path: headers for path, *headers in map(str.split, entries(tree, HEADERS))}
+    for path in fnmatch.filter(tree, "tests/releases/programs/*/headers.txt"):
+        for name in re.findall(r"^fila/([\w/]+(?<!\.pb)\.h)$", tree[path], re.MULTILINE):
+            if name not in listed and f"client/cpp/include/{name}" not in tree:
+                yield f"{HEADERS} lacks {name}, which {path} names"
+    yield from (f"{HEADERS}: there is no {name}" for headers in listed.values() for name in headers
+                if name not in tree and f"client/cpp/include/{name}" not in tree)

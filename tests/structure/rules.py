@@ -4,35 +4,43 @@ import os
 import re
 
 QUEUE = {"server/queue", "server/queue/rows", "server/queue/rules", "server/queue/machine", "server/queue/views"}
-COMMAND = {"client/cli/base", "client", "common", "protos"}
+SHARED = {"server/common", "common"}
+BELOW_THE_LIBRARY = {"client/cpp/include", "common", "protos"}
+COMMAND = {"client/cli/base", "client/cpp/work", "client/cpp/cluster", "client/cpp/base", *BELOW_THE_LIBRARY}
 # Which folders a folder can include. "protos" means generated headers, except those of gRPC services.
 ARROWS = {
     "common": {"protos"},
-    "server/algorithms": {"common", "protos"},
-    "server/queue": {"common", "protos"},
-    "server/queue/rows": {"server/queue", "common", "protos"},
-    "server/queue/rules": {"server/queue/rows", "server/queue", "common", "protos"},
-    "server/queue/machine": {"server/queue/rules", "server/queue/rows", "server/queue", "common", "protos"},
-    "server/queue/views": {"server/queue/rules", "server/queue/rows", "server/queue", "common", "protos"},
-    "server/replica": {"server/algorithms", *QUEUE, "common", "protos"},
-    "server/journal": {"common", "protos"},
-    "server/store": {*QUEUE, "common", "protos"},
-    "server/migration": {"server/journal", "server/store", *QUEUE, "common", "protos"},
-    "server/security": {"common"},
-    "server/transport": {"server/security", "common", "protos"},
-    "server/connections": {"common"},
-    "server/schedules": {"common", "protos"},
-    "server/requests": {"server/connections", "server/schedules", "server/security", "common", "protos"},
-    "server/api": {"server/requests", "server/connections", "server/schedules", "server/security", "common", "protos"},
-    "server/gateway": {"server/requests", "server/connections", "server/security", "common", "protos"},
-    "server/settings": {"common"},
-    "server/health": {"common", "protos"},
-    "server/metrics": {"common", "protos"},
-    "server/http": {"server/connections", "server/security", "common"},
-    "server/rest": {"server/requests", "server/connections", "server/http", "server/security", "common", "protos"},
-    "server/web": {"server/http", "common"},
-    "server/node": {"server/health", "server/migration", "server/replica", "server/journal", "server/schedules", "server/store", *QUEUE, "common", "protos"},
-    "client": {"common", "protos"},
+    "server/common": {"common", "protos"},
+    "server/algorithms": {*SHARED, "protos"},
+    "server/queue": {*SHARED, "protos"},
+    "server/queue/rows": {"server/queue", *SHARED, "protos"},
+    "server/queue/rules": {"server/queue/rows", "server/queue", *SHARED, "protos"},
+    "server/queue/machine": {"server/queue/rules", "server/queue/rows", "server/queue", *SHARED, "protos"},
+    "server/queue/views": {"server/queue/rules", "server/queue/rows", "server/queue", *SHARED, "protos"},
+    "server/replica": {"server/algorithms", *QUEUE, *SHARED, "protos"},
+    "server/journal": {*SHARED, "protos"},
+    "server/store": {*QUEUE, *SHARED, "protos"},
+    "server/migration": {"server/journal", "server/store", *QUEUE, *SHARED, "protos"},
+    "server/security": SHARED,
+    "server/transport": {"server/security", *SHARED, "protos"},
+    "server/connections": SHARED,
+    "server/schedules": {*SHARED, "protos"},
+    "server/requests": {"server/connections", "server/schedules", "server/security", *SHARED, "protos"},
+    "server/api": {"server/requests", "server/connections", "server/schedules", "server/security", *SHARED, "protos"},
+    "server/gateway": {"server/requests", "server/connections", "server/security", *SHARED, "protos"},
+    "server/settings": SHARED,
+    "server/health": {*SHARED, "protos"},
+    "server/metrics": {*SHARED, "protos"},
+    "server/http": {"server/connections", "server/security", *SHARED},
+    "server/rest": {"server/requests", "server/connections", "server/http", "server/security", *SHARED, "protos"},
+    "server/web": {"server/http", *SHARED},
+    "server/node": {"server/health", "server/migration", "server/replica", "server/journal", "server/schedules", "server/store", *QUEUE, *SHARED, "protos"},
+    "client/cpp/include": {"protos"},
+    "client/cpp/base": BELOW_THE_LIBRARY,
+    "client/cpp/cluster": {"client/cpp/base", *BELOW_THE_LIBRARY},
+    "client/cpp/produce": {"client/cpp/cluster", "client/cpp/base", *BELOW_THE_LIBRARY},
+    "client/cpp/work": {"client/cpp/cluster", "client/cpp/base", *BELOW_THE_LIBRARY},
+    "client/cpp": {"client/cpp/produce", "client/cpp/work", "client/cpp/cluster", "client/cpp/base", *BELOW_THE_LIBRARY},
     "client/cli": COMMAND,
     "client/cli/base": COMMAND,
     "client/cli/bench": COMMAND,
@@ -63,13 +71,13 @@ INTERFACES = {
 PURE = ("server/algorithms/", "server/replica/", "server/queue/")
 # Where a library's headers can be included. These libraries are slow to compile or belong to one layer.
 LIBRARIES = {
-    r"grpcpp/|grpc/|.*\.grpc\.pb\.h": ("server/api/", "server/requests/errors.", "server/transport/", "server/security/credentials.", "server/connections/stream_meter.cc", "server/rest/call.", "server/rest/rest_api.cc", "server/grpc_threads.cc", "common/library_log.cc", "client/"),
+    r"grpcpp/|grpc/|.*\.grpc\.pb\.h": ("server/api/", "server/requests/errors.", "server/transport/", "server/security/credentials.", "server/connections/stream_meter.cc", "server/rest/call.", "server/rest/rest_api.cc", "server/grpc_threads.cc", "common/base/library_log.cc", "client/"),
     r"rocksdb/": ("server/store/",),
-    r"glog/": ("common/log.h",),
-    r"isa-l": ("common/",),
+    r"glog/": ("server/common/log.h",),
+    r"isa-l": ("server/common/consensus/crc32c.cc",),
     r"CLI/": ("server/settings/flags.cc", "client/"),
     r"toml\+\+/": ("server/settings/config_file.cc", "server/security/auth_file.cc", "client/cli/settings/keys.cc", "client/cli/settings/settings_file.cc"),
-    r"openssl/": ("server/security/", "client/security.cc", "client/cli/post/webhook.cc", "client/cli/post/http_tls.cc",
+    r"openssl/": ("server/security/", "client/cpp/cluster/security.cc", "client/cli/post/webhook.cc", "client/cli/post/http_tls.cc",
                   "server/http/tls_stream.h"),
     r"curl/|brotli/|zlib\.h|zstd\.h": ("client/cli/post/",),
     r"nlohmann/": ("client/", "server/gateway/legacy_message.cc", "server/connections/stream_meter.cc", "server/dashboard.cc", "server/rest/openapi.cc", "server/rest/json_value.cc"),
@@ -80,7 +88,7 @@ LIBRARIES = {
 IMPURE = re.compile(
     r"#include <(thread|mutex|shared_mutex|condition_variable|future|semaphore|random|fstream|iostream|filesystem|ctime"
     r"|time\.h|unistd\.h|fcntl\.h|sys/\w+\.h|glog/.*|grpcpp/.*|rocksdb/.*)>"
-    r'|#include "(absl/synchronization/.*|common/log\.h|glog/.*|grpcpp/.*|rocksdb/.*)"'
+    r'|#include "(absl/synchronization/.*|server/common/log\.h|glog/.*|grpcpp/.*|rocksdb/.*)"'
     r"|absl::Now\(|GetCurrentTimeNanos\(|\w+_clock::now\(|\bgettimeofday\(|\btime\(nullptr\)|\bgetenv\(|\bLOG\(|\bVLOG\("
     r"|\bstd::(thread|jthread|mutex|random_device|mt19937|cout|cerr)\b|\brand\(|absl::(Mutex|BitGen|SleepFor)\b")
 SLEEP = re.compile(r"\b(sleep_for|sleep_until|SleepFor|usleep|nanosleep)\b|\bsleep\(")
@@ -112,7 +120,7 @@ def target_of(include):
     """Which entry of ARROWS an #include "…" belongs to."""
     if include.endswith(".pb.h") and include.startswith(("fila/", "google/", "grpc/")):
         return "protos"
-    return folder_of(include)
+    return "client/cpp/include" if include.startswith("fila/") else folder_of(include)
 
 
 def arrows(tree):
@@ -205,7 +213,7 @@ def headers_are_the_manual(tree):
             continue
         if not lines[0].startswith("//"):
             yield f"{path}:1: a header starts by saying what it is for"
-        guard = "FILA_" + re.sub(r"\W", "_", path).upper() + "_"
+        guard = "FILA_" + re.sub(r"\W", "_", path.removeprefix("client/cpp/include/fila/")).upper() + "_"
         if f"#ifndef {guard}" not in lines:
             yield f"{path}: the include guard is {guard}"
 

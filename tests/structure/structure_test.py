@@ -19,7 +19,7 @@ from harness import TOP, Failed, Skipped, run
 
 RULES = (*rules.ALL, lists.every_suite_is_listed, lists.the_plain_run_needs_one_build, lists.areas_are_documented,
          lists.short_tests_exist, lists.unlinted_files_exist, sharing.tests_use_the_harness,
-         anchors.links_lead_to_headings, lists.only_promised_headers_are_installed, circles.typescript_has_no_import_circle,
+         anchors.links_lead_to_headings, lists.released_include_paths_lead_somewhere, circles.typescript_has_no_import_circle,
          anchors.alerts_name_their_runbooks, classes.classes_have_one_job)
 
 
@@ -33,14 +33,16 @@ PLANTED = [
       for change in ("row->state = x;", "--queue->row.ready;", "meta_.task_count -= n;")),
     (rules.arrows, "server/queue/rows/x.cc", '#include "server/queue/rules/holdings.h"', '#include "server/queue/outcome.h"'),
     (rules.arrows, "server/queue/views/x.cc", '#include "server/queue/machine/task_machine.h"', '#include "server/queue/rows/rows.h"'),
-    (rules.arrows, "client/cli/base/x.cc", '#include "client/cli/work/turns.h"', '#include "client/client.h"'),
-    (rules.arrows, "client/x.cc", '#include "client/cli/base/json.h"', '#include "client/client.h"'),
-    (rules.arrows, "server/queue/x.cc", '#include "server/replica/replica.h"', '#include "common/ids.h"'),
+    (rules.arrows, "client/cli/base/x.cc", '#include "client/cli/work/turns.h"', '#include "fila/client.h"'),
+    (rules.arrows, "client/cpp/x.cc", '#include "client/cli/base/json.h"', '#include "fila/client.h"'),
+    (rules.arrows, "server/queue/x.cc", '#include "server/replica/replica.h"', '#include "common/cluster/ids.h"'),
     (rules.arrows, "server/api/x.cc", '#include "server/node/node.h"', '#include "server/requests/backend.h"'),
     (rules.arrows, "server/gateway/x.cc", '#include "server/api/entry.h"', '#include "server/requests/validation.h"'),
     (rules.arrows, "server/node/x.cc", '#include "server/api/entry.h"', '#include "server/requests/backend.h"'),
+    (rules.arrows, "client/cpp/include/fila/x.h", '#include "common/text/names.h"', '#include "fila/types.h"'),
+    (rules.arrows, "client/cpp/x.cc", '#include "server/common/log.h"', '#include "common/text/names.h"'),
     (rules.arrows, "common/x.h", '#include "server/requests/backend.h"', '#include "fila/v1/queue.pb.h"'),
-    (rules.arrows, "client/x.cc", '#include "server/requests/backend.h"', '#include "client/client.h"'),
+    (rules.arrows, "client/cpp/x.cc", '#include "server/requests/backend.h"', '#include "fila/client.h"'),
     (rules.purity, "server/replica/x.cc", "auto t = absl::Now();", "// absl::Now() is the node's\n"),
     (rules.purity, "server/replica/x.cc", "#include <thread>", "#include <vector>"),
     (rules.purity, "server/algorithms/x.cc", "std::mutex m;", "int m;"),
@@ -92,12 +94,10 @@ PLANTED = [
     (lists.areas_are_documented, "tests/suites.txt", "x wep ci waits - true", ""),
     (lists.short_tests_exist, "tests/integration/short.txt", "Absent.*", "# Absent.*"),
     (lists.unlinted_files_exist, "tests/structure/unlinted.txt", "common/absent.h", "# common/absent.h"),
-    *((lists.only_promised_headers_are_installed, *case,
-       {lists.HEADERS: "client/a.h", "client/a.h": "", "common/b.h": "", "docs/clients/cpp.md": "| [`client/a.h`]"}) for case in (
-        ("tests/releases/programs/x/headers.txt", "fila/common/b.h", "fila/client/a.h\nfila/fila/v1/queue.pb.h"),
-        ("client/a.h", '#include "common/b.h"', '#include "absl/time/time.h"'),
-        (lists.HEADERS, "client/a.h\ncommon/b.h", "client/a.h"),
-        (lists.HEADERS, "# client/a.h", "client/a.h"))),
+    *((lists.released_include_paths_lead_somewhere, *case,
+       {lists.HEADERS: "client/a.h fila/a.h", "client/cpp/include/fila/a.h": "", "common/b.h": ""}) for case in (
+        ("tests/releases/programs/x/headers.txt", "fila/common/b.h", "fila/client/a.h\nfila/fila/a.h\nfila/fila/v1/queue.pb.h"),
+        (lists.HEADERS, "client/a.h fila/a.h common/c.h", "client/a.h fila/a.h common/b.h"))),
     *((circles.typescript_has_no_import_circle, "client/typescript/src/a.ts", bad, bad.replace("./b", "./d"),
        {"client/typescript/src/b.ts": 'import {c} from "./c.js";', "client/typescript/src/c.ts": 'import "./a.js";'})
       for bad in ('import type {B} from "./b.js";', 'export * from "./b.js";', 'let b: import("./b.js").B;')),

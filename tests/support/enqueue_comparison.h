@@ -5,7 +5,7 @@
 #include <span>
 #include <string>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "google/protobuf/text_format.h"
 #include "google/protobuf/util/message_differencer.h"
 #include "server/queue/rows/enqueue_parser.h"

@@ -18,7 +18,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/time/clock.h"
-#include "common/names.h"
+#include "common/text/names.h"
 #include "server/connections/client_hello.h"
 #include "server/connections/descriptor.h"
 

@@ -1,7 +1,7 @@
 // ScheduleService over gRPC, with a fake node behind it.
 #include <gmock/gmock.h>
 
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "fila/v1/schedule.grpc.pb.h"
 #include "tests/unit/api_fixture.h"
 

@@ -9,8 +9,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "common/cut_text.h"
-#include "common/names.h"
+#include "common/text/cut_text.h"
+#include "common/text/names.h"
 
 namespace fila::queue {
 namespace {

@@ -3,7 +3,7 @@
 
 #include "client/cli/cluster/removal_plan.h"
 #include "client/cli/cluster/stop_verdict.h"
-#include "common/fitness.h"
+#include "common/cluster/fitness.h"
 
 namespace fila::cli {
 namespace {

@@ -16,7 +16,7 @@
 
 #include "client/cli/base/output.h"
 #include "client/cli/exec/shell.h"
-#include "common/names.h"
+#include "common/text/names.h"
 
 namespace fila::cli {
 namespace {

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "client/roster.h"
+#include "client/cpp/cluster/roster.h"
 
 namespace fila::client {
 namespace {

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "client/short_reserve.h"
+#include "client/cpp/work/short_reserve.h"
 
 namespace fila::client {
 namespace {

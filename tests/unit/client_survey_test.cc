@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "client/survey.h"
+#include "client/cpp/cluster/survey.h"
 
 namespace fila::client {
 namespace {

@@ -1,4 +1,4 @@
-#include "client/client.h"
+#include "fila/client.h"
 
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
@@ -13,7 +13,7 @@
 #include <span>
 #include <thread>
 
-#include "client/enqueue_backlog.h"
+#include "client/cpp/produce/enqueue_backlog.h"
 #include "client_helper.h"
 
 namespace fila::client {

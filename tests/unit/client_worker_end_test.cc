@@ -7,10 +7,10 @@
 #include <stdexcept>
 
 #include "absl/cleanup/cleanup.h"
-#include "client/lease_keeper.h"
-#include "client/worker.h"
+#include "client/cpp/work/lease_keeper.h"
 #include "client_helper.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
+#include "fila/worker.h"
 
 namespace fila::client {
 

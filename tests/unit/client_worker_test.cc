@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <atomic>
 
-#include "client/worker.h"
 #include "client_helper.h"
+#include "fila/worker.h"
 
 namespace fila::client {
 namespace {

@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "common/host_port.h"
-#include "common/quoted.h"
-#include "common/time_text.h"
-#include "common/values.h"
+#include "common/text/host_port.h"
+#include "common/text/quoted.h"
+#include "common/text/values.h"
+#include "common/time/time_text.h"
 #include "server/settings/node_config.h"
 #include "server/settings/setting_table.h"
 

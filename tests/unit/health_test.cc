@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "server/health/activity_book.h"
 #include "server/health/schedule_rules.h"
 #include "server/health/verdict.h"

@@ -1,4 +1,4 @@
-#include "common/ip_address.h"
+#include "server/common/net/ip_address.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -3,7 +3,7 @@
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
-#include "common/crc32c.h"
+#include "server/common/consensus/crc32c.h"
 #include "tests/unit/journal_fixture.h"
 
 namespace fila::journal {

@@ -1,4 +1,4 @@
-#include "common/lineage.h"
+#include "common/cluster/lineage.h"
 
 #include <gtest/gtest.h>
 

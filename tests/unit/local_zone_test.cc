@@ -1,5 +1,5 @@
 // Local time under every form of the variable TZ.
-#include "common/local_zone.h"
+#include "common/time/local_zone.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "common/time_text.h"
+#include "common/time/time_text.h"
 
 namespace fila {
 namespace {

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/log_entry.h"
 #include "fila/storage/v1/command.pb.h"
+#include "server/common/consensus/log_entry.h"
 #include "server/queue/apply_version.h"
 
 namespace fila::queue::testing {

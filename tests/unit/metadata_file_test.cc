@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "common/crc32c.h"
-#include "common/peer_list.h"
+#include "common/cluster/peer_list.h"
+#include "server/common/consensus/crc32c.h"
 #include "tests/unit/journal_fixture.h"
 
 namespace fila::journal {

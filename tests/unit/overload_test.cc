@@ -1,5 +1,5 @@
 // How nodes and clients adapt to overload: how much work to take on, and when refused callers come back.
-#include "common/aimd_limit.h"
+#include "common/base/aimd_limit.h"
 #include "gtest/gtest.h"
 #include "server/api/retry_pacer.h"
 

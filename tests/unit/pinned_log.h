@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "fila/storage/v1/command.pb.h"
 #include "server/queue/rows/lookup.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "common/log.h"
+#include "server/common/log.h"
 #include "server/security/access.h"
 #include "server/security/certificate.h"
 #include "server/security/credentials.h"

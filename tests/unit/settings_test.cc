@@ -18,7 +18,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "common/host_port.h"
+#include "common/text/host_port.h"
 #include "server/settings/config_file.h"
 #include "server/settings/config_text.h"
 #include "server/settings/flags.h"

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/view_guard.h"
+#include "common/base/view_guard.h"
 #include "server/queue/rows/map_table.h"
 #include "server/queue/rows/row_kinds.h"
 #include "server/queue/rows/rows.h"

@@ -1,5 +1,5 @@
 // Trace contexts: their text, their checks in requests, and their place in the task state.
-#include "common/trace_context.h"
+#include "common/text/trace_context.h"
 
 #include <gmock/gmock.h>
 

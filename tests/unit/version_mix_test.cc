@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/features.h"
 #include "fila/v1/broadcast.grpc.pb.h"
 #include "fila/v1/cluster.grpc.pb.h"
 #include "fila/v1/worker.grpc.pb.h"
+#include "server/common/features.h"
 #include "server/node/published.h"
 #include "server/queue/apply_version.h"
 #include "server/replica/replica.h"

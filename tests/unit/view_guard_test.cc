@@ -1,5 +1,5 @@
 // A view can fail without ending the process, and nothing else can.
-#include "common/view_guard.h"
+#include "common/base/view_guard.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <string>
 #include <thread>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila {
 namespace {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <vector>
 
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "server/node/clock_agreement.h"
 #include "server/node/dates.h"
 #include "server/queue/views/clock_views.h"

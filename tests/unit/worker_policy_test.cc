@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "absl/strings/str_split.h"
-#include "client/credence.h"
-#include "client/failure.h"
-#include "client/short_reserve.h"
-#include "client/work/policy.h"
-#include "client/worker.h"
+#include "client/cpp/base/failure.h"
+#include "client/cpp/cluster/credence.h"
+#include "client/cpp/work/policy.h"
+#include "client/cpp/work/short_reserve.h"
+#include "fila/worker.h"
 #include "google/rpc/error_details.pb.h"
 #include "server/queue/rules/retry_delay.h"
 

@@ -10,10 +10,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
-#include "common/host_port.h"
-#include "common/names.h"
-#include "common/time_text.h"
-#include "common/values.h"
+#include "common/text/host_port.h"
+#include "common/text/names.h"
+#include "common/text/values.h"
+#include "common/time/time_text.h"
 
 namespace fila::cli {
 

@@ -15,8 +15,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "client/security.h"
-#include "common/quoted.h"
+#include "common/text/quoted.h"
+#include "fila/security.h"
 
 namespace fila::cli {
 
@@ -38,7 +38,7 @@ std::pair<std::string, std::string> SplitHeader(const std::string& text);
 // Appends the servers of a list to `to`, or returns the problem.
 std::string AddServers(const std::string& text, std::vector<std::string>& to);
 
-// These read as common/values.h does, and check the range.
+// These read as common/text/values.h does, and check the range.
 absl::StatusOr<uint64_t> NumberIn(const std::string& text, uint64_t least, uint64_t most);
 absl::StatusOr<uint64_t> SizeUpTo(const std::string& text, uint64_t most);
 absl::StatusOr<double> RateIn(const std::string& text, double least, double most);

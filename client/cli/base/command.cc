@@ -6,9 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/grpc_lifetime.h"
 #include "client/cli/base/output.h"
-#include "client/failure.h"
-#include "common/proto_time.h"
-#include "common/text_file.h"
+#include "client/cpp/base/failure.h"
+#include "common/proto/proto_time.h"
+#include "common/text/text_file.h"
 
 namespace fila::cli {
 

@@ -13,8 +13,8 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "client/client.h"
-#include "client/worker.h"
+#include "fila/client.h"
+#include "fila/worker.h"
 
 namespace fila::cli {
 

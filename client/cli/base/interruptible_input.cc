@@ -8,7 +8,7 @@
 #include <ios>
 #include <system_error>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::cli {
 

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "client/cli/base/command.h"
-#include "common/escape.h"
+#include "common/text/escape.h"
 
 namespace fila::cli {
 

@@ -25,7 +25,7 @@ absl::Status Write(std::ostream& out, std::string_view text);
 // kLines keeps newlines and tabs. kLine escapes them, because they would break the line.
 enum class Text { kLine, kLines };
 
-// Prepares text from users or nodes for a message; see common/escape.h. Use it for pipes and files too, because their
+// Prepares text from users or nodes for a message; see escape.h. Use it for pipes and files too, because their
 // text often ends up on a terminal.
 std::string Escape(std::string_view text, Text kind = Text::kLine);
 

@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/cli/base/command.h"
-#include "client/client.h"
+#include "fila/client.h"
 
 namespace fila::cli {
 

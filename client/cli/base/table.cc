@@ -4,8 +4,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_format.h"
-#include "common/escape.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
+#include "common/text/escape.h"
 
 namespace fila::cli {
 namespace {

@@ -13,7 +13,7 @@ namespace fila::cli {
 enum class Numbers { kRight, kLeft };
 
 // Formats rows of cells; the first row has the headings. Columns are as wide as their content. `numbers` aligns numbers
-// in all columns except the first. Escapes each cell (common/escape.h), so a row is always one line.
+// in all columns except the first. Escapes each cell (common/text/escape.h), so a row is always one line.
 std::string Table(std::vector<std::vector<std::string>> rows, Numbers numbers = Numbers::kRight);
 
 // The same, but leaves out each of the last `optional_columns` if it has only "-".

@@ -18,8 +18,8 @@
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/bench/bench_modes.h"
 #include "client/cli/bench/bench_report.h"
-#include "common/local_zone.h"
-#include "common/uuid.h"
+#include "common/base/uuid.h"
+#include "common/time/local_zone.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/bench/bench_modes.h"
-#include "common/uuid.h"
+#include "common/base/uuid.h"
 
 namespace fila::cli {
 namespace {

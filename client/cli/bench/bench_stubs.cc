@@ -11,10 +11,10 @@
 #include <thread>
 #include <utility>
 
-#include "client/ask_servers.h"
 #include "client/cli/bench/bench_modes.h"
-#include "client/failure.h"
-#include "client/node.h"
+#include "client/cpp/base/failure.h"
+#include "client/cpp/cluster/ask_servers.h"
+#include "client/cpp/cluster/node.h"
 
 namespace fila::cli {
 namespace {

@@ -12,10 +12,10 @@
 #include "client/cli/base/output.h"
 #include "client/cli/cluster/nodes.h"
 #include "client/cli/cluster/stop_verdict.h"
-#include "client/credence.h"
-#include "client/loop.h"
-#include "client/survey.h"
-#include "common/ids.h"
+#include "client/cpp/base/loop.h"
+#include "client/cpp/cluster/credence.h"
+#include "client/cpp/cluster/survey.h"
+#include "common/cluster/ids.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

@@ -7,8 +7,8 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
-#include "common/proto_time.h"
-#include "common/values.h"
+#include "common/proto/proto_time.h"
+#include "common/text/values.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

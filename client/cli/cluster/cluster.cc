@@ -4,7 +4,7 @@
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

@@ -17,9 +17,9 @@
 #include "client/cli/base/output.h"
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/cluster/nodes.h"
-#include "client/event_reader.h"
-#include "client/patience.h"
-#include "common/proto_time.h"
+#include "client/cpp/cluster/patience.h"
+#include "common/proto/proto_time.h"
+#include "fila/event_reader.h"
 #include "google/protobuf/util/message_differencer.h"
 #include "nlohmann/json.hpp"
 

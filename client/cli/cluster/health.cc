@@ -3,10 +3,10 @@
 #include <ostream>
 #include <vector>
 
-#include "client/ask_servers.h"
 #include "client/cli/base/options.h"
-#include "client/credence.h"
-#include "client/patience.h"
+#include "client/cpp/cluster/ask_servers.h"
+#include "client/cpp/cluster/credence.h"
+#include "client/cpp/cluster/patience.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

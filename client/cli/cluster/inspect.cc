@@ -6,7 +6,7 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
 #include "client/cli/cluster/node_disk.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "fila/storage/v1/command.pb.h"
 #include "nlohmann/json.hpp"
 #include "server/queue/machine/task_machine.h"

@@ -20,11 +20,11 @@
 #include "client/cli/base/stop_signals.h"
 #include "client/cli/cluster/nodes.h"
 #include "client/cli/cluster/removal_plan.h"
-#include "client/failure.h"
-#include "client/loop.h"
-#include "common/host_port.h"
-#include "common/ids.h"
-#include "common/peer_list.h"
+#include "client/cpp/base/failure.h"
+#include "client/cpp/base/loop.h"
+#include "common/cluster/ids.h"
+#include "common/cluster/peer_list.h"
+#include "common/text/host_port.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

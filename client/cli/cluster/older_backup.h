@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "absl/time/time.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "fila/storage/v1/task.pb.h"
 #include "fila/v1/cluster.pb.h"
 

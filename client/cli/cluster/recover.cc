@@ -3,12 +3,12 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
-#include "client/ask_servers.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
 #include "client/cli/cluster/nodes.h"
 #include "client/cli/cluster/sides.h"
-#include "common/save_first.h"
+#include "client/cpp/cluster/ask_servers.h"
+#include "common/cluster/save_first.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/cluster/nodes.h"
-#include "client/survey.h"
-#include "common/fitness.h"
+#include "client/cpp/cluster/survey.h"
+#include "common/cluster/fitness.h"
 
 namespace fila::cli {
 

@@ -13,9 +13,9 @@
 #include "client/cli/base/pages.h"
 #include "client/cli/base/table.h"
 #include "client/cli/cluster/nodes.h"
-#include "common/lineage.h"
-#include "common/proto_time.h"
-#include "common/save_first.h"
+#include "common/cluster/lineage.h"
+#include "common/cluster/save_first.h"
+#include "common/proto/proto_time.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

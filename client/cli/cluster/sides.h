@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "client/ask_servers.h"
 #include "client/cli/base/command.h"
+#include "client/cpp/cluster/ask_servers.h"
 #include "nlohmann/json_fwd.hpp"
 
 namespace fila::cli {

@@ -1,5 +1,5 @@
 // `fila cluster snapshot`: saves the cluster's data, or what one node has of it.
-#include "client/snapshot.h"
+#include "fila/snapshot.h"
 
 #include <algorithm>
 #include <ostream>
@@ -12,7 +12,7 @@
 #include "client/cli/cluster/older_backup.h"
 #include "client/cli/cluster/saved_file.h"
 #include "client/cli/cluster/snapshot_sources.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "nlohmann/json.hpp"
 #include "server/store/snapshot_file.h"
 

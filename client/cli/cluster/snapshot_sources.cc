@@ -4,9 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/ask_servers.h"
 #include "client/cli/cluster/sides.h"
-#include "client/credence.h"
+#include "client/cpp/cluster/ask_servers.h"
+#include "client/cpp/cluster/credence.h"
 
 namespace fila::cli {
 namespace {

@@ -25,9 +25,9 @@
 #include "client/cli/cluster/nodes.h"
 #include "client/cli/cluster/sides.h"
 #include "client/cli/cluster/status_health.h"
-#include "common/proto_time.h"
-#include "common/save_first.h"
-#include "common/version.h"
+#include "common/base/version.h"
+#include "common/cluster/save_first.h"
+#include "common/proto/proto_time.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/cluster/nodes.h"
-#include "common/fitness.h"
+#include "common/cluster/fitness.h"
 
 namespace fila::cli {
 namespace {

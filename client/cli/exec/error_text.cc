@@ -11,8 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "common/cut_text.h"
-#include "common/names.h"
+#include "common/text/cut_text.h"
+#include "common/text/names.h"
 
 namespace fila::cli {
 namespace {

@@ -17,7 +17,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/exec/command_guard.h"
-#include "common/cut_text.h"
+#include "common/text/cut_text.h"
 
 extern char** environ;
 

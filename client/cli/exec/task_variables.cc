@@ -11,7 +11,7 @@
 #include "absl/strings/strip.h"
 #include "client/cli/base/arguments.h"
 #include "client/cli/base/json.h"
-#include "common/number.h"
+#include "common/text/number.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "client/cli/exec/shell.h"
-#include "client/worker.h"
 #include "fila/v1/queue.pb.h"
+#include "fila/worker.h"
 
 namespace fila::cli {
 

@@ -12,8 +12,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "client/cli/post/libcurl.h"
-#include "common/cut_text.h"
-#include "common/names.h"
+#include "common/text/cut_text.h"
+#include "common/text/names.h"
 
 namespace fila::cli {
 

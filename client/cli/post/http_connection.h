@@ -20,7 +20,7 @@
 #include "client/cli/post/http_url.h"
 #include "client/cli/post/libcurl.h"
 #include "client/cli/post/send_buffer.h"
-#include "client/security.h"
+#include "fila/security.h"
 
 namespace fila::cli {
 

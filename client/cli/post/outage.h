@@ -12,9 +12,9 @@
 #include <thread>
 
 #include "absl/time/time.h"
-#include "client/backoff.h"
 #include "client/cli/post/endpoint_health.h"
-#include "client/worker.h"
+#include "client/cpp/base/backoff.h"
+#include "fila/worker.h"
 
 namespace fila::cli {
 

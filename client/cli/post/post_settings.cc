@@ -6,7 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/text_file.h"
+#include "common/text/text_file.h"
 
 namespace fila::cli {
 namespace {

@@ -12,8 +12,8 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "client/cli/exec/shell.h"
-#include "common/cut_text.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
+#include "common/text/cut_text.h"
 
 namespace fila::cli {
 namespace {

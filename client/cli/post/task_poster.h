@@ -15,7 +15,7 @@
 #include "client/cli/post/http_client.h"
 #include "client/cli/post/outage.h"
 #include "client/cli/post/post_settings.h"
-#include "client/worker.h"
+#include "fila/worker.h"
 
 namespace fila::cli {
 

@@ -14,8 +14,8 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "common/invariant.h"
-#include "common/version.h"
+#include "common/base/invariant.h"
+#include "common/base/version.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

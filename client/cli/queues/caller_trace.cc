@@ -4,8 +4,8 @@
 
 #include "absl/strings/ascii.h"
 #include "client/cli/base/arguments.h"
-#include "client/failure.h"
-#include "common/trace_context.h"
+#include "client/cpp/base/failure.h"
+#include "common/text/trace_context.h"
 
 namespace fila::cli {
 

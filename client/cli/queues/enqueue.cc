@@ -24,9 +24,9 @@
 #include "client/cli/queues/line_reader.h"
 #include "client/cli/queues/notes.h"
 #include "client/cli/queues/task.h"
-#include "common/names.h"
-#include "common/proto_time.h"
-#include "common/uuid.h"
+#include "common/base/uuid.h"
+#include "common/proto/proto_time.h"
+#include "common/text/names.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

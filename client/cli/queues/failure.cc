@@ -14,7 +14,7 @@
 #include "client/cli/queues/notes.h"
 #include "client/cli/queues/task.h"
 #include "client/cli/queues/task_choice.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

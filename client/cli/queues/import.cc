@@ -18,9 +18,9 @@
 #include "client/cli/queues/saved_task.h"
 #include "client/cli/queues/task.h"
 #include "client/cli/queues/task_choice.h"
-#include "client/failure.h"
-#include "client/warning_log.h"
-#include "common/proto_time.h"
+#include "client/cpp/base/failure.h"
+#include "client/cpp/base/warning_log.h"
+#include "common/proto/proto_time.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

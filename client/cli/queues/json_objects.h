@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "common/text_file.h"
+#include "common/text/text_file.h"
 #include "nlohmann/json_fwd.hpp"
 
 namespace fila::cli {

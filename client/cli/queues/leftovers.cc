@@ -7,8 +7,8 @@
 #include "client/cli/base/output.h"
 #include "client/cli/base/pages.h"
 #include "client/cli/queues/notes.h"
-#include "common/names.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
+#include "common/text/names.h"
 
 namespace fila::cli {
 namespace {

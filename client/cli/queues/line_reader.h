@@ -9,7 +9,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "common/text_file.h"
+#include "common/text/text_file.h"
 
 namespace fila::cli {
 

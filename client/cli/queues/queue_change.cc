@@ -6,7 +6,7 @@
 #include "client/cli/queues/notes.h"
 #include "client/cli/queues/queue_keys.h"
 #include "client/cli/queues/setting_notes.h"
-#include "client/failure.h"
+#include "client/cpp/base/failure.h"
 
 namespace fila::cli {
 namespace {

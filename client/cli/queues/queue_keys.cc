@@ -9,11 +9,11 @@
 #include "absl/strings/str_replace.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/setting_notes.h"
-#include "common/history_bytes.h"
-#include "common/proto_fields.h"
-#include "common/proto_time.h"
-#include "common/rate_text.h"
-#include "common/values.h"
+#include "common/proto/history_bytes.h"
+#include "common/proto/proto_fields.h"
+#include "common/proto/proto_time.h"
+#include "common/text/rate_text.h"
+#include "common/text/values.h"
 
 namespace fila::cli {
 namespace {

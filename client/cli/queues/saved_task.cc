@@ -6,8 +6,8 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "common/names.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
+#include "common/text/names.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

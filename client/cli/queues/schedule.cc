@@ -9,7 +9,7 @@
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/notes.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 
 namespace fila::cli {
 namespace {

@@ -12,7 +12,7 @@
 #include "client/cli/base/table.h"
 #include "client/cli/queues/caller_trace.h"
 #include "client/cli/queues/notes.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
 
 namespace fila::cli {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "common/values.h"
+#include "common/text/values.h"
 
 namespace fila::cli {
 namespace {

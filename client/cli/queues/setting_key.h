@@ -12,7 +12,7 @@
 #include "absl/time/time.h"
 #include "client/cli/base/arguments.h"
 #include "client/cli/base/options.h"
-#include "common/proto_fields.h"
+#include "common/proto/proto_fields.h"
 #include "fila/v1/admin.pb.h"
 #include "google/protobuf/message.h"
 

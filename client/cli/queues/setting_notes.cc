@@ -9,8 +9,8 @@
 #include "absl/strings/str_format.h"
 #include "client/cli/base/output.h"
 #include "client/cli/queues/notes.h"
-#include "common/proto_time.h"
-#include "common/rate_text.h"
+#include "common/proto/proto_time.h"
+#include "common/text/rate_text.h"
 
 namespace fila::cli {
 namespace {

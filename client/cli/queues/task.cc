@@ -19,8 +19,8 @@
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/notes.h"
 #include "client/cli/queues/task_choice.h"
-#include "common/proto_time.h"
-#include "common/uuid.h"
+#include "common/base/uuid.h"
+#include "common/proto/proto_time.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

@@ -6,10 +6,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "client/failure.h"
-#include "common/proto_time.h"
-#include "common/time_text.h"
-#include "common/values.h"
+#include "client/cpp/base/failure.h"
+#include "common/proto/proto_time.h"
+#include "common/text/values.h"
+#include "common/time/time_text.h"
 
 namespace fila::cli {
 namespace {

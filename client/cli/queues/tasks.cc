@@ -14,8 +14,8 @@
 #include "client/cli/queues/notes.h"
 #include "client/cli/queues/task.h"
 #include "client/cli/queues/task_choice.h"
-#include "common/cut_text.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
+#include "common/text/cut_text.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

@@ -8,7 +8,7 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/pages.h"
 #include "client/cli/base/table.h"
-#include "common/cut_text.h"
+#include "common/text/cut_text.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

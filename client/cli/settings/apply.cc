@@ -15,8 +15,8 @@
 #include "client/cli/settings/cluster_settings.h"
 #include "client/cli/settings/settings_file.h"
 #include "client/cli/settings/staying.h"
-#include "common/proto_time.h"
-#include "common/text_file.h"
+#include "common/proto/proto_time.h"
+#include "common/text/text_file.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {

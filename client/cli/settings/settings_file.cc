@@ -15,8 +15,8 @@
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "client/cli/base/arguments.h"
-#include "common/proto_time.h"
-#include "common/text_file.h"
+#include "common/proto/proto_time.h"
+#include "common/text/text_file.h"
 #include "server/requests/queue_changes.h"
 #include "server/requests/schedule_plan.h"
 

@@ -6,7 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/json.h"
-#include "common/names.h"
+#include "common/text/names.h"
 #include "google/protobuf/util/time_util.h"
 #include "nlohmann/json.hpp"
 

@@ -23,8 +23,8 @@
 #include "client/cli/work/left_behind.h"
 #include "client/cli/work/task_printer.h"
 #include "client/cli/work/turns.h"
-#include "client/worker.h"
-#include "common/proto_time.h"
+#include "common/proto/proto_time.h"
+#include "fila/worker.h"
 
 namespace fila::cli {
 namespace {

@@ -2,7 +2,7 @@
 
 The rule: the tasks of a dequeue begin by its deadline, or the whole reserve goes back, so tasks never overtake each
 other. To make returns rare, the reserve is no longer than the least patient of the recent tasks allows (_policy.py). So
-the worker also asks often enough to use up a rate. client/short_reserve.h has the same rule.
+the worker also asks often enough to use up a rate. client/cpp/work/short_reserve.h has the same rule.
 """
 
 from __future__ import annotations

@@ -4,8 +4,8 @@
 
 #include <cstdint>
 
-#include "common/ids.h"
-#include "common/planted_bug.h"
+#include "common/cluster/ids.h"
+#include "server/common/planted_bug.h"
 #include "server/queue/apply_version.h"
 #include "server/queue/rows/rows.h"
 

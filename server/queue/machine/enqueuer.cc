@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/machine/task_events.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/content.h"

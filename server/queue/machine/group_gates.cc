@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::queue {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/history_bytes.h"
+#include "common/proto/history_bytes.h"
 #include "server/queue/rows/attempts.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/looks.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/hash.h"
 #include "server/queue/rows/lookup.h"

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/proto_fields.h"
+#include "common/proto/proto_fields.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/looks.h"
 #include "server/queue/rows/token_bucket.h"

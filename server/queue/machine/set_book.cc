@@ -4,7 +4,7 @@
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/enqueue_parser.h"

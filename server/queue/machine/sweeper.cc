@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/rows/lookup.h"
 
 namespace fila::queue {

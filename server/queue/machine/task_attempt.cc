@@ -1,5 +1,5 @@
 // Rule 18: attempts end, tasks die after too many, and redrives bring them back.
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/machine/task_events.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/cluster_span.h"

@@ -1,7 +1,7 @@
 // Rule 18: handles the rows that are due at an entry's cluster time.
 #include <utility>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/lookup.h"
 

@@ -2,7 +2,7 @@
 #ifndef FILA_SERVER_QUEUE_MACHINE_TASK_EVENTS_H_
 #define FILA_SERVER_QUEUE_MACHINE_TASK_EVENTS_H_
 
-#include "common/task_event.h"
+#include "server/common/tasks/task_event.h"
 #include "server/queue/outcome.h"
 #include "server/queue/rows/queue_cache.h"
 

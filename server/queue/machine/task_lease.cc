@@ -2,7 +2,7 @@
 // (task_due.cc).
 #include <optional>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/lookup.h"

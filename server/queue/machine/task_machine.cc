@@ -3,7 +3,7 @@
 #include <limits>
 #include <utility>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/rows/hash.h"
 #include "server/queue/rules/first_release.h"
 

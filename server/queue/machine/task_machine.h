@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "common/log_entry.h"
 #include "fila/storage/v1/command.pb.h"
+#include "server/common/consensus/log_entry.h"
 #include "server/queue/machine/applied_entry.h"
 #include "server/queue/machine/clock_book.h"
 #include "server/queue/machine/debouncer.h"

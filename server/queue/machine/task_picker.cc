@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/invariant.h"
-#include "common/names.h"
+#include "common/base/invariant.h"
+#include "common/text/names.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/lookup.h"
 #include "server/queue/rules/rotation.h"

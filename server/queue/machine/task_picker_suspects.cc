@@ -10,7 +10,7 @@
 #include <algorithm>
 #include <set>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/machine/task_picker.h"
 
 namespace fila::queue {

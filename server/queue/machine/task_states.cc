@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/cut_text.h"
+#include "common/text/cut_text.h"
 #include "server/queue/machine/task_events.h"
 #include "server/queue/rows/attempts.h"
 #include "server/queue/rows/cluster_span.h"

@@ -2,8 +2,8 @@
 // the worker's name.
 #include <type_traits>
 
-#include "common/cut_text.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
+#include "common/text/cut_text.h"
 #include "server/queue/machine/task_events.h"
 #include "server/queue/machine/task_machine.h"
 #include "server/queue/rows/cluster_span.h"

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/cut_text.h"
-#include "common/names.h"
+#include "common/text/cut_text.h"
+#include "common/text/names.h"
 #include "server/queue/rows/hash.h"
 
 namespace fila::queue {

@@ -1,6 +1,6 @@
 #include "server/queue/rows/group_row.h"
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::queue {
 

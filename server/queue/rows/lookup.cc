@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/rows/content.h"
 
 namespace fila::queue {

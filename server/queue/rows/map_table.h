@@ -10,7 +10,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/container/btree_map.h"
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/rows/table.h"
 #include "server/queue/rows/table_rules.h"
 

@@ -3,7 +3,7 @@
 #include <tuple>
 #include <utility>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::queue {
 

@@ -2,7 +2,7 @@
 
 #include <cstring>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 
 namespace fila::queue {
 

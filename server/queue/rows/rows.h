@@ -68,8 +68,8 @@
 #include <string_view>
 #include <vector>
 
-#include "common/configuration.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
+#include "server/common/consensus/configuration.h"
 #include "server/queue/outcome.h"
 #include "server/queue/rows/lane_turn.h"
 #include "server/queue/rows/row_bytes.h"

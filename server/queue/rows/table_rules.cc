@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/rows/row_kinds.h"
 
 namespace fila::queue {

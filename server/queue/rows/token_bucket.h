@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <limits>
 
-#include "common/delivery_rate.h"
+#include "server/common/tasks/delivery_rate.h"
 #include "server/queue/rows/cluster_span.h"
 #include "server/queue/rows/queue_cache.h"
 

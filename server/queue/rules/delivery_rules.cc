@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/apply_version.h"
 #include "server/queue/rows/token_bucket.h"
 #include "server/queue/rules/rotation.h"

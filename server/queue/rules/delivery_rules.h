@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "common/planted_bug.h"
+#include "server/common/planted_bug.h"
 #include "server/queue/outcome.h"
 #include "server/queue/rows/group_row.h"
 #include "server/queue/rows/ledger.h"

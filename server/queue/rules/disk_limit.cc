@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/history_bytes.h"
-#include "common/short_queue.h"
+#include "common/proto/history_bytes.h"
+#include "server/common/tasks/short_queue.h"
 
 namespace fila::queue {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/rows/rows.h"
 
 namespace fila::queue {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "common/number.h"
+#include "common/text/number.h"
 #include "server/queue/rows/hash.h"
 
 namespace fila::queue {

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "common/planted_bug.h"
 #include "fila/storage/v1/task.pb.h"
+#include "server/common/planted_bug.h"
 #include "server/queue/rows/table.h"
 #include "server/queue/rules/holdings.h"
 #include "server/queue/views/delivery_view.h"

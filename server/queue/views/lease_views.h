@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <string_view>
 
-#include "common/lease_pages.h"
+#include "server/common/tasks/lease_pages.h"
 #include "server/queue/rows/table.h"
 #include "server/queue/rules/holdings.h"
 

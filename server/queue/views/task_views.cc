@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/invariant.h"
+#include "common/base/invariant.h"
 #include "server/queue/rows/content.h"
 #include "server/queue/rows/lookup.h"
 #include "server/queue/views/cause.h"

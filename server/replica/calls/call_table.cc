@@ -1,6 +1,6 @@
 #include "server/replica/calls/call_table.h"
 
-#include "common/queue_of_enqueue.h"
+#include "server/common/tasks/queue_of_enqueue.h"
 
 namespace fila::replica {
 

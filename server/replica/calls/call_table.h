@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/call.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "fila/storage/v1/command.pb.h"
+#include "server/common/tasks/call.h"
 
 namespace fila::replica {
 

@@ -24,7 +24,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "common/aimd_limit.h"
+#include "common/base/aimd_limit.h"
 #include "server/algorithms/ricart_agrawala.h"
 #include "server/replica/calls/call_table.h"
 #include "server/replica/calls/gathering.h"

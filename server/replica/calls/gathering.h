@@ -16,7 +16,7 @@
 #include <cstdint>
 
 #include "absl/time/time.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 
 namespace fila::replica {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "common/queue_of_enqueue.h"
+#include "server/common/tasks/queue_of_enqueue.h"
 #include "server/replica/calls/client_calls.h"
 
 namespace fila::replica {

@@ -9,7 +9,7 @@
 #include <cstdint>
 
 #include "absl/container/flat_hash_map.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "server/queue/outcome.h"
 #include "server/queue/rows/hash.h"
 

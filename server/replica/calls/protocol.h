@@ -8,10 +8,10 @@
 #include <variant>
 
 #include "absl/time/time.h"
-#include "common/call.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "fila/peer/v1/peer.pb.h"
 #include "server/algorithms/heartbeat_monitor.h"
+#include "server/common/tasks/call.h"
 #include "server/replica/calls/call_table.h"
 
 namespace fila::replica {

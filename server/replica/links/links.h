@@ -14,7 +14,7 @@
 #include <set>
 #include <string>
 
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "fila/peer/v1/peer.pb.h"
 #include "server/algorithms/duplicate_window.h"
 #include "server/algorithms/heartbeat_monitor.h"

@@ -1,4 +1,4 @@
-// Rates as people read and type them. `fila` prints the same words (common/rate_text.cc), and reads all that these do.
+// Rates as people read and type them. `fila` prints the same words (common/text/rate_text.cc), and reads all that these do.
 
 const DAY = 86400;
 const COUNT_MAX = 10_000_000;  // above it, a number is whole by chance

@@ -20,8 +20,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "client/client.h"
-#include "client/worker.h"
+#include "fila/client.h"
+#include "fila/worker.h"
 
 namespace fila::client {
 namespace {

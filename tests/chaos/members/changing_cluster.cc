@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "client/failure.h"
+#include "client/cpp/base/failure.h"
 #include "tests/chaos/options.h"
 
 namespace fila::chaos {

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "client/client.h"
+#include "fila/client.h"
 #include "tests/chaos/fragile_cluster.h"
 #include "tests/chaos/members/load.h"
 

@@ -6,7 +6,7 @@
 #include <atomic>
 #include <thread>
 
-#include "client/client.h"
+#include "fila/client.h"
 #include "tests/chaos/clients.h"
 #include "tests/chaos/ledger.h"
 #include "tests/chaos/probe.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/failure.h"
+#include "client/cpp/base/failure.h"
 #include "tests/chaos/job_gate.h"
 #include "tests/chaos/members/changing_cluster.h"
 #include "tests/chaos/members/kills.h"

@@ -12,7 +12,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/ids.h"
+#include "common/cluster/ids.h"
 #include "tests/chaos/members/changing_cluster.h"
 #include "tests/chaos/options.h"
 

@@ -7,7 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "client/failure.h"
+#include "client/cpp/base/failure.h"
 #include "tests/chaos/mix/http_client.h"
 #include "tests/integration/process.h"
 

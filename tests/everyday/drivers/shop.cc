@@ -18,8 +18,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
-#include "client/client.h"
-#include "client/worker.h"
+#include "fila/client.h"
+#include "fila/worker.h"
 
 namespace fila::client {
 namespace {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/crc32c.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/journal/frame.h"
 #include "server/journal/journal.h"
 #include "server/journal/metadata_file.h"

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/crc32c.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/node/storage.h"
 #include "server/queue/rows/row_bytes.h"
 #include "server/store/raw_store.h"

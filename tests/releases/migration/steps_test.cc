@@ -13,7 +13,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "common/crc32c.h"
+#include "server/common/consensus/crc32c.h"
 #include "server/journal/format.h"
 #include "server/journal/journal.h"
 #include "server/migration/task_state.h"

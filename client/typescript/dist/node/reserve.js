@@ -4,7 +4,7 @@
 //
 // The rule: the tasks of a dequeue begin by its deadline, or the whole reserve goes back, so tasks never overtake each
 // other. To make returns rare, the reserve is no longer than the least patient of the recent tasks allows (policy.ts).
-// client/short_reserve.h has the same rule.
+// client/cpp/work/short_reserve.h has the same rule.
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Reserve = void 0;
 const keeper_messages_js_1 = require("./keeper_messages.js");

@@ -1,0 +1,391 @@
+#include "fila/client.h"
+
+#include <grpcpp/client_context.h>
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "client/cpp/cluster/ask_servers.h"
+#include "client/cpp/cluster/calls.h"
+#include "client/cpp/cluster/core.h"
+#include "client/cpp/cluster/unary_call.h"
+#include "common/base/invariant.h"
+#include "common/base/uuid.h"
+#include "common/proto/proto_time.h"
+#include "common/text/host_port.h"
+#include "grpc/health/v1/health.grpc.pb.h"
+
+namespace fila::client {
+namespace {
+
+constexpr absl::Duration kPauseForLeader = absl::Milliseconds(100);
+
+template <typename Request, typename Response>
+using Start = void (*)(Stubs&, grpc::ClientContext*, const Request*, Response*, std::function<void(grpc::Status)>);
+
+// Makes a call with retries and waits for its result.
+template <typename Request, typename Response>
+absl::StatusOr<Response> MakeAs(Core& core, CallPlan plan, Start<Request, Response> start, Request request,
+                                CallNotes* notes = nullptr) {
+  Handover<absl::StatusOr<Response>> result;
+  UnaryCall<Request, Response>::Run(core, plan, start, std::move(request),
+                                    [&result, notes](absl::StatusOr<Response> response, CallNotes made) {
+                                      if (notes != nullptr) *notes = made;
+                                      result.Set(std::move(response));
+                                    });
+  return result.Wait();
+}
+
+// The same with the client's timeout.
+template <typename Request, typename Response>
+absl::StatusOr<Response> Make(Core& core, Effect effect, Start<Request, Response> start, Request request,
+                              CallNotes* notes = nullptr) {
+  return MakeAs(core, {.timeout = core.options.timeout, .effect = effect}, start, std::move(request), notes);
+}
+
+// Makes a call with retries, and passes its result to `done`.
+template <typename Request, typename Response>
+void MakeAsync(Core& core, absl::Duration timeout, Start<Request, Response> start, Request request,
+               Callback<Response> done) {
+  UnaryCall<Request, Response>::Run(core, {.timeout = timeout}, start, std::move(request),
+                                    [done = std::move(done)](absl::StatusOr<Response> response, CallNotes) mutable {
+                                      std::move(done)(std::move(response));
+                                    });
+}
+
+// Makes a call that changes the voters. All its attempts name the same voters as seen, so a late copy does nothing.
+template <typename Request, typename Response>
+absl::StatusOr<Response> ChangeMembers(Core& core, Start<Request, Response> start, Request request) {
+  const SteadyTime deadline = Later(std::chrono::steady_clock::now(), core.options.timeout);
+  const auto left = [deadline] { return absl::FromChrono(deadline - std::chrono::steady_clock::now()); };
+  for (absl::Duration timeout = core.options.timeout; !request.has_seen_configuration_index(); timeout = left()) {
+    const auto status = MakeAs(core, {.timeout = timeout, .effect = Effect::kRead}, StartGetClusterStatus, {});
+    if (!status.ok()) return status.status();
+    if (status->leader_id() != 0) {
+      request.set_seen_configuration_index(status->configuration_index());
+    } else if (left() < 2 * kPauseForLeader) {
+      return NotTaken(core.options.timeout, absl::StrCat("node ", status->node_id(), " knows no leader"));
+    } else {
+      absl::SleepFor(kPauseForLeader);
+    }
+  }
+  return MakeAs(core, {.timeout = left()}, start, std::move(request));
+}
+
+}  // namespace
+
+absl::Status CheckAddress(std::string_view address) {
+  const absl::string_view text(address.data(), address.size());
+  const absl::Status status = ParseHostPort(text).status();
+  // Unlike ParseServers, a client takes each address as it is.
+  if (status.ok() && text.find_first_of(" \t,") == absl::string_view::npos) return status;
+  return absl::InvalidArgumentError(absl::StrCat("\"", text, "\" is not a server address, such as 127.0.0.1:50051"));
+}
+
+Client::Client(Options options) {
+  FILA_INVARIANT(!options.servers.empty(), "a client needs at least one server address");
+  core_ = std::make_unique<Core>(std::move(options));
+}
+
+Client::~Client() = default;
+
+absl::StatusOr<Enqueued> Client::Enqueue(std::string_view queue, v1::NewTask task) {
+  Handover<absl::StatusOr<Enqueued>> result;
+  const absl::Status accepted = core_->enqueues.Submit(
+      queue, std::move(task), [&result](absl::StatusOr<Enqueued> enqueued) { result.Set(std::move(enqueued)); },
+      EnqueuePipeline::WhenFull::kWait);
+  if (!accepted.ok()) return accepted;
+  return result.Wait();
+}
+
+absl::Status Client::EnqueueAsync(std::string_view queue, v1::NewTask task, EnqueueCallback done) {
+  return core_->enqueues.Submit(queue, std::move(task), std::move(done), EnqueuePipeline::WhenFull::kRefuse);
+}
+
+absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> Client::EnqueueBatch(v1::EnqueueBatchRequest request) {
+  Handover<absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>>> result;
+  EnqueueBatchAsync(std::move(request), [&result](absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> results) {
+    result.Set(std::move(results));
+  });
+  return result.Wait();
+}
+
+void Client::EnqueueBatchAsync(v1::EnqueueBatchRequest request, BatchCallback done) {
+  std::set<std::pair<std::string_view, std::string_view>> keys;  // with their queues
+  for (v1::NewTask& task : *request.mutable_tasks()) {
+    if (!task.replace_key().empty() && !keys.emplace(task.queue(), task.replace_key()).second) request.set_atomic(true);
+    if (task.task_id().empty()) task.set_task_id(MakeUuid());
+  }
+  core_->batches.Send(std::move(request), std::move(done));
+}
+
+absl::StatusOr<v1::DequeueResponse> Client::Dequeue(v1::DequeueRequest request) {
+  Handover<absl::StatusOr<v1::DequeueResponse>> result;
+  DequeueAsync(std::move(request),
+               [&result](absl::StatusOr<v1::DequeueResponse> response) { result.Set(std::move(response)); });
+  return result.Wait();
+}
+
+CancelCall Client::DequeueAsync(v1::DequeueRequest request, Callback<v1::DequeueResponse> done) {
+  return core_->dequeues.Run(std::move(request), std::move(done));
+}
+
+void Client::AckAsync(std::string_view queue, v1::LeaseRef lease, AckCallback done) {
+  core_->acks.Ack(queue, std::move(lease), std::move(done));
+}
+
+absl::StatusOr<v1::AckResponse> Client::Ack(v1::AckRequest request) {
+  return Make(*core_, Effect::kWrite, StartAck, std::move(request));
+}
+
+absl::StatusOr<v1::CompleteAndEnqueueResponse> Client::CompleteAndEnqueue(v1::CompleteAndEnqueueRequest request) {
+  return Make(*core_, Effect::kWrite, StartCompleteAndEnqueue, std::move(request));
+}
+
+void Client::CompleteAndEnqueueAsync(v1::CompleteAndEnqueueRequest request,
+                                     Callback<v1::CompleteAndEnqueueResponse> done, absl::Duration timeout) {
+  MakeAsync(*core_, std::min(timeout, core_->options.timeout), StartCompleteAndEnqueue, std::move(request),
+            std::move(done));
+}
+
+absl::StatusOr<v1::WaitTaskResponse> Client::WaitTask(v1::WaitTaskRequest request) {
+  Handover<absl::StatusOr<v1::WaitTaskResponse>> result;
+  const absl::Duration wait = std::max(FromProto(request.wait()), absl::ZeroDuration());
+  UnaryCall<v1::WaitTaskRequest, v1::WaitTaskResponse>::Run(
+      *core_, {.timeout = core_->options.timeout + wait, .effect = Effect::kRead, .load = Load::kPoll}, StartWaitTask,
+      std::move(request),
+      [&result](absl::StatusOr<v1::WaitTaskResponse> response, CallNotes) { result.Set(std::move(response)); },
+      ShortenWait(wait));
+  return result.Wait();
+}
+
+absl::StatusOr<v1::NackResponse> Client::Nack(v1::NackRequest request) {
+  return Make(*core_, Effect::kWrite, StartNack, std::move(request));
+}
+
+absl::StatusOr<v1::ExtendLeaseResponse> Client::ExtendLease(v1::ExtendLeaseRequest request) {
+  return Make(*core_, Effect::kWrite, StartExtendLease, std::move(request));
+}
+
+void Client::NackAsync(v1::NackRequest request, Callback<v1::NackResponse> done) {
+  MakeAsync(*core_, core_->options.timeout, StartNack, std::move(request), std::move(done));
+}
+
+void Client::ExtendLeaseAsync(v1::ExtendLeaseRequest request, Callback<v1::ExtendLeaseResponse> done) {
+  MakeAsync(*core_, core_->options.timeout, StartExtendLease, std::move(request), std::move(done));
+}
+
+absl::StatusOr<v1::CreateQueueResponse> Client::CreateQueue(v1::CreateQueueRequest request) {
+  return Make(*core_, Effect::kWrite, StartCreateQueue, std::move(request));
+}
+
+absl::StatusOr<v1::UpdateQueueResponse> Client::UpdateQueue(v1::UpdateQueueRequest request) {
+  return Make(*core_, Effect::kWrite, StartUpdateQueue, std::move(request));
+}
+
+absl::StatusOr<v1::PauseQueueResponse> Client::PauseQueue(v1::PauseQueueRequest request) {
+  return Make(*core_, Effect::kWrite, StartPauseQueue, std::move(request));
+}
+
+absl::StatusOr<v1::ResumeQueueResponse> Client::ResumeQueue(v1::ResumeQueueRequest request) {
+  return Make(*core_, Effect::kWrite, StartResumeQueue, std::move(request));
+}
+
+absl::StatusOr<v1::PurgeQueueResponse> Client::PurgeQueue(v1::PurgeQueueRequest request) {
+  if (request.request_id().empty()) request.set_request_id(MakeUuid());
+  return Make(*core_, Effect::kWrite, StartPurgeQueue, std::move(request));
+}
+
+absl::StatusOr<v1::DeleteQueueResponse> Client::DeleteQueue(v1::DeleteQueueRequest request) {
+  CallNotes notes;
+  auto deleted = Make(*core_, Effect::kWrite, StartDeleteQueue, std::move(request), &notes);
+  if (absl::IsNotFound(deleted.status()) && notes.earlier_maybe_done) return v1::DeleteQueueResponse();
+  return deleted;
+}
+
+absl::StatusOr<v1::GetQueueStatsResponse> Client::GetQueueStats(v1::GetQueueStatsRequest request) {
+  return Make(*core_, Effect::kRead, StartGetQueueStats, std::move(request));
+}
+
+absl::StatusOr<v1::ListQueuesResponse> Client::ListQueues(v1::ListQueuesRequest request) {
+  return Make(*core_, Effect::kRead, StartListQueues, std::move(request));
+}
+
+absl::StatusOr<v1::GetTaskResponse> Client::GetTask(v1::GetTaskRequest request) {
+  return Make(*core_, Effect::kRead, StartGetTask, std::move(request));
+}
+
+absl::StatusOr<v1::ListTasksResponse> Client::ListTasks(v1::ListTasksRequest request) {
+  return Make(*core_, Effect::kRead, StartListTasks, std::move(request));
+}
+
+absl::StatusOr<v1::GetTaskStatusResponse> Client::GetTaskStatus(v1::GetTaskStatusRequest request) {
+  return Make(*core_, Effect::kRead, StartGetTaskStatus, std::move(request));
+}
+
+absl::StatusOr<v1::ListCausesResponse> Client::ListCauses(v1::ListCausesRequest request) {
+  return Make(*core_, Effect::kRead, StartListCauses, std::move(request));
+}
+
+absl::StatusOr<v1::ListFailuresResponse> Client::ListFailures(v1::ListFailuresRequest request) {
+  return Make(*core_, Effect::kRead, StartListFailures, std::move(request));
+}
+
+absl::StatusOr<v1::FindTaskResponse> Client::FindTask(v1::FindTaskRequest request) {
+  return Make(*core_, Effect::kRead, StartFindTask, std::move(request));
+}
+
+absl::StatusOr<v1::GetHealthResponse> Client::GetHealth(v1::GetHealthRequest request) {
+  return AskForHealth(*core_, request);
+}
+
+absl::StatusOr<v1::ListGroupsResponse> Client::ListGroups(v1::ListGroupsRequest request) {
+  return Make(*core_, Effect::kRead, StartListGroups, std::move(request));
+}
+
+absl::StatusOr<v1::UpdateGroupResponse> Client::UpdateGroup(v1::UpdateGroupRequest request) {
+  return Make(*core_, Effect::kWrite, StartUpdateGroup, std::move(request));
+}
+
+absl::StatusOr<v1::CancelTasksResponse> Client::CancelTasks(v1::CancelTasksRequest request) {
+  return Make(*core_, Effect::kWrite, StartCancelTasks, std::move(request));
+}
+
+absl::StatusOr<v1::ReleaseTasksResponse> Client::ReleaseTasks(v1::ReleaseTasksRequest request) {
+  return Make(*core_, Effect::kWrite, StartReleaseTasks, std::move(request));
+}
+
+absl::StatusOr<v1::RunTasksResponse> Client::RunTasks(v1::RunTasksRequest request) {
+  return Make(*core_, Effect::kWrite, StartRunTasks, std::move(request));
+}
+
+absl::StatusOr<v1::RedriveTasksResponse> Client::RedriveTasks(v1::RedriveTasksRequest request) {
+  if (request.request_id().empty()) request.set_request_id(MakeUuid());
+  return Make(*core_, Effect::kWrite, StartRedriveTasks, std::move(request));
+}
+
+absl::StatusOr<v1::RerunTaskResponse> Client::RerunTask(v1::RerunTaskRequest request) {
+  if (request.new_task_id().empty()) request.set_new_task_id(MakeUuid());
+  return Make(*core_, Effect::kWrite, StartRerunTask, std::move(request));
+}
+
+absl::StatusOr<v1::EraseTasksResponse> Client::EraseTasks(v1::EraseTasksRequest request) {
+  return Make(*core_, Effect::kWrite, StartEraseTasks, std::move(request));
+}
+
+absl::StatusOr<v1::CreateScheduleResponse> Client::CreateSchedule(v1::CreateScheduleRequest request) {
+  return Make(*core_, Effect::kWrite, StartCreateSchedule, std::move(request));
+}
+
+absl::StatusOr<v1::ListSchedulesResponse> Client::ListSchedules(v1::ListSchedulesRequest request) {
+  return Make(*core_, Effect::kRead, StartListSchedules, std::move(request));
+}
+
+absl::StatusOr<v1::PauseScheduleResponse> Client::PauseSchedule(v1::PauseScheduleRequest request) {
+  return Make(*core_, Effect::kWrite, StartPauseSchedule, std::move(request));
+}
+
+absl::StatusOr<v1::ResumeScheduleResponse> Client::ResumeSchedule(v1::ResumeScheduleRequest request) {
+  return Make(*core_, Effect::kWrite, StartResumeSchedule, std::move(request));
+}
+
+absl::StatusOr<v1::RunScheduleResponse> Client::RunSchedule(v1::RunScheduleRequest request) {
+  if (request.task_id().empty()) request.set_task_id(MakeUuid());
+  return Make(*core_, Effect::kWrite, StartRunSchedule, std::move(request));
+}
+
+absl::StatusOr<v1::DeleteScheduleResponse> Client::DeleteSchedule(v1::DeleteScheduleRequest request) {
+  CallNotes notes;
+  auto deleted = Make(*core_, Effect::kWrite, StartDeleteSchedule, std::move(request), &notes);
+  if (absl::IsNotFound(deleted.status()) && notes.earlier_maybe_done) return v1::DeleteScheduleResponse();
+  return deleted;
+}
+
+absl::StatusOr<v1::OpenSetResponse> Client::OpenSet(v1::OpenSetRequest request) {
+  return Make(*core_, Effect::kWrite, StartOpenSet, std::move(request));
+}
+
+absl::StatusOr<v1::CloseSetResponse> Client::CloseSet(v1::CloseSetRequest request) {
+  return Make(*core_, Effect::kWrite, StartCloseSet, std::move(request));
+}
+
+absl::StatusOr<v1::GetSetResponse> Client::GetSet(v1::GetSetRequest request) {
+  return Make(*core_, Effect::kRead, StartGetSet, std::move(request));
+}
+
+absl::StatusOr<v1::ListSetsResponse> Client::ListSets(v1::ListSetsRequest request) {
+  return Make(*core_, Effect::kRead, StartListSets, std::move(request));
+}
+
+absl::StatusOr<v1::ListWorkersResponse> Client::ListWorkers(v1::ListWorkersRequest request) {
+  return Make(*core_, Effect::kRead, StartListWorkers, std::move(request));
+}
+
+absl::StatusOr<v1::DeleteSetResponse> Client::DeleteSet(v1::DeleteSetRequest request) {
+  CallNotes notes;
+  auto deleted = Make(*core_, Effect::kWrite, StartDeleteSet, std::move(request), &notes);
+  if (absl::IsNotFound(deleted.status()) && notes.earlier_maybe_done) return v1::DeleteSetResponse();
+  return deleted;
+}
+
+absl::StatusOr<v1::VerifyReplicasResponse> Client::VerifyReplicas(v1::VerifyReplicasRequest request) {
+  return Make(*core_, Effect::kWrite, StartVerifyReplicas, std::move(request));
+}
+
+absl::StatusOr<v1::CatchUpClockResponse> Client::CatchUpClock(v1::CatchUpClockRequest request) {
+  return Make(*core_, Effect::kWrite, StartCatchUpClock, std::move(request));
+}
+
+absl::StatusOr<v1::TransferLeadershipResponse> Client::TransferLeadership(v1::TransferLeadershipRequest request) {
+  return Make(*core_, Effect::kWrite, StartTransferLeadership, std::move(request));
+}
+
+absl::StatusOr<v1::ReplaceMemberResponse> Client::ReplaceMember(v1::ReplaceMemberRequest request) {
+  return ChangeMembers(*core_, StartReplaceMember, std::move(request));
+}
+
+absl::StatusOr<v1::IntroduceNodeResponse> Client::IntroduceNode(v1::IntroduceNodeRequest request) {
+  return Make(*core_, Effect::kWrite, StartIntroduceNode, std::move(request));
+}
+
+absl::StatusOr<v1::AddMemberResponse> Client::AddMember(v1::AddMemberRequest request) {
+  return ChangeMembers(*core_, StartAddMember, std::move(request));
+}
+
+absl::StatusOr<v1::RemoveMemberResponse> Client::RemoveMember(v1::RemoveMemberRequest request) {
+  return ChangeMembers(*core_, StartRemoveMember, std::move(request));
+}
+
+absl::StatusOr<v1::GetClusterStatusResponse> Client::GetClusterStatus() {
+  absl::StatusOr<ServerStatus> answer = AskMostCredible(*core_);
+  if (!answer.ok()) return answer.status();
+  return std::move(answer->status);
+}
+
+absl::StatusOr<v1::ListQueuesResponse> Client::ListLocalQueues(v1::ListQueuesRequest request) {
+  request.set_consistency(v1::READ_CONSISTENCY_LOCAL);
+  return AskForQueues(*core_, request);
+}
+
+Health CheckHealth(const std::string& server, const std::shared_ptr<const Security>& security) {
+  return CheckHealth(server, security, absl::Seconds(2));
+}
+
+Health CheckHealth(const std::string& server, const std::shared_ptr<const Security>& security, absl::Duration timeout) {
+  const auto stub = grpc::health::v1::Health::NewStub(Connect(server, security));
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + absl::ToChronoMilliseconds(timeout));
+  grpc::health::v1::HealthCheckRequest request;
+  request.set_service("fila.v1.QueueService");
+  grpc::health::v1::HealthCheckResponse response;
+  const grpc::Status status = stub->Check(&context, request, &response);
+  if (status.error_code() == grpc::StatusCode::NOT_FOUND) return Health::kNotServing;
+  if (!status.ok()) return Health::kUnreachable;
+  return response.status() == grpc::health::v1::HealthCheckResponse::SERVING ? Health::kServing : Health::kNotServing;
+}
+
+}  // namespace fila::client

@@ -1,0 +1,160 @@
+#include "fila/security.h"
+
+#include <grpcpp/client_context.h>
+#include <grpcpp/security/credentials.h>
+#include <grpcpp/security/tls_certificate_provider.h>
+#include <grpcpp/security/tls_credentials_options.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "common/text/text_file.h"
+
+// New versions of gRPC deprecate the only way to watch certificate files that version 1.51 has.
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+
+namespace fila::client {
+namespace {
+
+using std::chrono::steady_clock;
+
+constexpr size_t kFileBytesMax = size_t{4} << 20;
+constexpr size_t kTokenBytesMax = 4096;
+constexpr unsigned kReloadSeconds = 1;
+constexpr std::chrono::seconds kLookInterval{1};
+// How long it can take somebody to replace a certificate and its key, one after the other.
+constexpr std::chrono::seconds kReplacingMax{10};
+
+absl::Status Wrong(const std::string& path, absl::string_view what) {
+  return absl::InvalidArgumentError(absl::StrCat(path, ": ", what));
+}
+
+absl::Status Lacks(const std::string& path, const std::string& text, absl::string_view what) {
+  const bool wide = ExamineStart(text).encoding != Encoding::kBytes;
+  return Wrong(path, absl::StrCat("contains no PEM ", what, wide ? "; save it as UTF-8" : ""));
+}
+
+absl::StatusOr<std::string> Read(const std::string& path) {
+  absl::StatusOr<std::string> text = ReadFileAtMost(path, kFileBytesMax);
+  if (!text.ok()) return Wrong(path, text.status().message());
+  return text;
+}
+
+// Returns the text without white space at its ends.
+absl::StatusOr<std::string> TokenIn(const std::string& path) {
+  const absl::StatusOr<std::string> bytes = Read(path);
+  if (!bytes.ok()) return bytes.status();
+  const absl::StatusOr<std::string> text = DecodeText(*bytes);
+  if (!text.ok()) return Wrong(path, text.status().message());
+  std::string token(absl::StripAsciiWhitespace(*text));
+  const bool visible = std::all_of(token.begin(), token.end(), [](char c) { return absl::ascii_isgraph(c); });
+  if (token.empty() || token.size() > kTokenBytesMax || !visible) {
+    return Wrong(path, absl::StrCat("is not a token file: it must contain one line of 1 to ", kTokenBytesMax,
+                                    " visible characters"));
+  }
+  return token;
+}
+
+// Rejects keys with a password, because nobody is there to type it.
+int NoPassword(char* /*buffer*/, int /*size*/, int /*writing*/, void* /*user*/) { return -1; }
+
+// Returns the first such object in the text, or null.
+template <typename Object>
+auto ParsePem(const std::string& text, Object* (*parse)(BIO*, Object**, pem_password_cb*, void*),
+              void (*release)(Object*)) {
+  BIO* memory = BIO_new_mem_buf(text.data(), static_cast<int>(text.size()));
+  std::unique_ptr<Object, decltype(release)> object(parse(memory, nullptr, &NoPassword, nullptr), release);
+  BIO_free(memory);
+  ERR_clear_error();
+  return object;
+}
+
+std::shared_ptr<grpc::ChannelCredentials> MakeCredentials(const SecurityFiles& files) {
+  if (files.tls_ca.empty()) return grpc::InsecureChannelCredentials();
+  grpc::experimental::TlsChannelCredentialsOptions options;
+  options.set_certificate_provider(std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
+      files.tls_key, files.tls_cert, files.tls_ca, kReloadSeconds));
+  options.watch_root_certs();
+  if (!files.tls_cert.empty()) options.watch_identity_key_cert_pairs();
+  return grpc::experimental::TlsCredentials(options);
+}
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<const Security>> Security::Open(const SecurityFiles& files) {
+  const std::shared_ptr<Security> security(new Security(files));
+  absl::Status status = security->ReadToken();
+  status.Update(security->ReadAuthorities());
+  status.Update(security->ReadKeyPair());
+  if (!status.ok()) return status;
+  return security;
+}
+
+std::shared_ptr<grpc::ChannelCredentials> Security::credentials() const {
+  const std::lock_guard lock(mutex_);
+  if (credentials_ == nullptr) credentials_ = MakeCredentials(files_);
+  return credentials_;
+}
+
+void Security::AddToken(grpc::ClientContext* context) const {
+  if (files_.token_file.empty()) return;
+  const std::lock_guard lock(mutex_);
+  if (steady_clock::now() - looked_ >= kLookInterval) ReadToken().IgnoreError();
+  context->AddMetadata("authorization", bearer_);
+}
+
+Security::Reading Security::Reread() const {
+  const std::lock_guard lock(mutex_);
+  ReadToken().IgnoreError();
+  ReadAuthorities().IgnoreError();
+  const absl::Status problem = ReadKeyPair();
+  const auto now = steady_clock::now();
+  unusable_since_ = problem.ok() ? std::nullopt : std::optional(unusable_since_.value_or(now));
+  return {.tls = tls_, .problem = problem, .may_settle = !problem.ok() && now < *unusable_since_ + kReplacingMax};
+}
+
+absl::Status Security::ReadToken() const {
+  if (files_.token_file.empty()) return absl::OkStatus();
+  looked_ = steady_clock::now();
+  const absl::StatusOr<std::string> token = TokenIn(files_.token_file);
+  if (!token.ok()) return token.status();
+  const std::string before = std::exchange(bearer_, absl::StrCat("Bearer ", *token));
+  if (bearer_ != before) ++token_version_;
+  return absl::OkStatus();
+}
+
+absl::Status Security::ReadAuthorities() const {
+  if (files_.tls_ca.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::string> text = Read(files_.tls_ca);
+  if (!text.ok()) return text.status();
+  if (!text->empty() && *text == tls_.authorities) return absl::OkStatus();
+  if (!ParsePem(*text, &PEM_read_bio_X509, &X509_free)) return Lacks(files_.tls_ca, *text, "certificate");
+  tls_.authorities = *text;
+  return absl::OkStatus();
+}
+
+absl::Status Security::ReadKeyPair() const {
+  if (files_.tls_cert.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::string> certificate_text = Read(files_.tls_cert);
+  const absl::StatusOr<std::string> key_text = Read(files_.tls_key);
+  if (!certificate_text.ok()) return certificate_text.status();
+  if (!key_text.ok()) return key_text.status();
+  if (!tls_.key.empty() && *certificate_text == tls_.certificate && *key_text == tls_.key) return absl::OkStatus();
+  const auto certificate = ParsePem(*certificate_text, &PEM_read_bio_X509, &X509_free);
+  const auto key = ParsePem(*key_text, &PEM_read_bio_PrivateKey, &EVP_PKEY_free);
+  if (certificate == nullptr) return Lacks(files_.tls_cert, *certificate_text, "certificate");
+  if (key == nullptr) return Lacks(files_.tls_key, *key_text, "key without a password");
+  const bool match = X509_check_private_key(certificate.get(), key.get()) == 1;
+  ERR_clear_error();
+  if (!match) return Wrong(files_.tls_key, absl::StrCat("does not match the certificate ", files_.tls_cert));
+  tls_.certificate = *certificate_text;
+  tls_.key = *key_text;
+  return absl::OkStatus();
+}
+
+}  // namespace fila::client

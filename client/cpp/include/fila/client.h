@@ -1,0 +1,255 @@
+// Fila's client library. Give it the address of any node: it finds the leader and follows it.
+//
+//   Client client({.servers = {"127.0.0.1:50051"}});
+//   v1::NewTask task;
+//   task.set_payload("hello");
+//   const absl::StatusOr<Enqueued> enqueued = client.Enqueue("emails", std::move(task));
+//
+// To process tasks, use Worker (worker.h): it takes them, extends their leases and acknowledges them.
+//
+// Retries: the client retries a call until Options::timeout, unless the error is final. Retries are safe, because they
+// all have the same ids. If you leave task_id or request_id empty, the client creates one.
+//
+// Failures: either a failed call did nothing, or its outcome is unknown and it may have taken effect. The status code
+// alone does not say which; OutcomeUnknown(status) does. After an unknown outcome, repeat the call with the same ids.
+// Set them yourself if you want to be able to do that.
+//
+// Batching: the client sends the tasks of Enqueue and EnqueueAsync together, up to 1,000 per message, and for
+// any number of queues. A full or forbidden queue holds up no other. While Options::messages_in_flight_max messages are
+// unanswered, new tasks wait for the next one. Until all nodes have 0.4.0, each queue has messages of its own. Each
+// queue's tasks are sent in the order of the calls. If the connection breaks, the unconfirmed tasks are sent again in
+// the same order. Only a task that a node refuses for the moment can fall behind later ones, but never behind one with
+// the same replace_key: that one is not sent until the earlier call has ended. Acks are batched too.
+//
+// Choice of node: the client looks for the leader again when a connection breaks, when leadership moves, or when the
+// leader stops answering. If it can't reach the leader within Options::leader_patience, it calls another node, which
+// forwards the calls. It gives a node more time on a slow network, and looks a name up again when a node is silent.
+//
+// Choice of cluster: Options::servers decide which cluster is meant. The client calls another address only after the
+// node there has reported the same cluster id. If the servers report a new id, as after a restore, it follows them.
+// If they disagree, it believes the newest voters, and not a node that leads alone after a reinstall. So the answer of
+// a single voter waits up to 0.5 s for those of the other servers.
+//
+// Threads: all functions are thread-safe. Callbacks run on the library's threads, sometimes several at once. Keep them
+// short. They must not block (so no blocking calls of this library), and must not destroy the client.
+#ifndef FILA_CLIENT_H_
+#define FILA_CLIENT_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "fila/security.h"
+#include "fila/v1/admin.pb.h"
+#include "fila/v1/cluster.pb.h"
+#include "fila/v1/queue.pb.h"
+#include "fila/v1/schedule.pb.h"
+#include "fila/v1/set.pb.h"
+#include "fila/v1/worker.pb.h"
+
+namespace fila::client {
+
+class Core;
+
+inline constexpr size_t kResultBytesMax = size_t{64} << 10;  // of one task (queue.proto)
+
+// Whether a failed call may have taken effect. False for success, and for failures that did nothing.
+bool OutcomeUnknown(const absl::Status& status);
+
+// Whether a call failed because nothing listens at a server's address, or its host name is unknown.
+bool NobodyAnswers(const absl::Status& status);
+
+// Which node the client calls.
+enum class Via {
+  kLeader,   // the leader, if the client can find and reach it
+  kServers,  // the first of Options::servers that answers, leader or not, as a plain gRPC client would
+};
+
+struct Options {
+  std::vector<std::string> servers = {};       // host:port; list all nodes, in case one is down
+  absl::Duration timeout = absl::Seconds(30);  // for each call, retries included
+  // Time to reach a known leader. After that, calls go to another node, which forwards them.
+  absl::Duration leader_patience = absl::Milliseconds(500);
+  Via via = Via::kLeader;
+  std::shared_ptr<const Security> security = nullptr;  // null: no TLS and no token
+  size_t outstanding_calls_max = 10'000;  // unanswered enqueues; at the limit, Enqueue waits and EnqueueAsync fails
+  size_t outstanding_bytes_max = size_t{64} << 20;  // the same limit in bytes, with ids and headers
+  // Unanswered messages of batched enqueues. 0: four, and up to 64 small ones if answers take long.
+  size_t messages_in_flight_max = 0;
+  // Called when calls have been waiting for a second, once per wait, with a reason for people to read. Runs on a thread
+  // of the library; the rules for callbacks apply.
+  std::function<void(const std::string&)> on_wait = nullptr;
+  // Gets a line for people when a node warns that a task will not run as asked, once for each reason. The rules for
+  // callbacks apply. Null: the lines go to stderr.
+  std::function<void(const std::string&)> log = nullptr;
+};
+
+// Returns OK for "host:port" and "[IPv6]:port", otherwise INVALID_ARGUMENT with a message for people.
+absl::Status CheckAddress(std::string_view address);
+
+// The receipt for a task that was added, and the client's Lamport time when it arrived. If receipt.duplicate(), nothing
+// was queued, and receipt.first_state() says whether the first task can still run.
+struct Enqueued {
+  v1::Receipt receipt;
+  uint64_t lamport = 0;
+};
+
+using EnqueueCallback = absl::AnyInvocable<void(absl::StatusOr<Enqueued>) &&>;
+using AckCallback = absl::AnyInvocable<void(absl::StatusOr<v1::AckStatus>) &&>;
+using BatchCallback = absl::AnyInvocable<void(absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>>) &&>;
+using CancelCall = absl::AnyInvocable<void()>;
+template <typename Response>
+using Callback = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
+
+class Client {
+ public:
+  // Connects on the first call. `options.servers` must not be empty, and CheckAddress must accept each of them.
+  explicit Client(Options options);
+  // Ends unfinished calls with CANCELLED, and waits until their callbacks have returned. The outcome of calls that were
+  // already sent can be unknown.
+  ~Client();
+  Client(const Client&) = delete;
+  Client& operator=(const Client&) = delete;
+
+  // Adds a task and waits for the receipt. An empty queue name means "default". At the limits in Options, it first
+  // waits for room.
+  absl::StatusOr<Enqueued> Enqueue(std::string_view queue, v1::NewTask task);
+  // Adds a task without waiting. If this returns OK, `done` will be called exactly once. Otherwise `done` is not
+  // called: RESOURCE_EXHAUSTED means that the limits in Options are reached, INVALID_ARGUMENT that the task is too
+  // large to send.
+  absl::Status EnqueueAsync(std::string_view queue, v1::NewTask task, EnqueueCallback done);
+  // Adds 1 to 1,000 tasks in one call. Returns one result per task, in order. Retries only the whole call, never a
+  // single task that failed. If an earlier attempt got no answer, the outcome of a failed task is unknown, unless its
+  // error proves that the task was not added. If tasks share a replace_key, the batch is made atomic, or a retry could
+  // add a refused one after a later one. Batches that are in progress at the same time have no order. If the request's
+  // queue is "-", each task names its own; that needs 0.4.0 on all nodes.
+  absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> EnqueueBatch(v1::EnqueueBatchRequest request);
+  void EnqueueBatchAsync(v1::EnqueueBatchRequest request, BatchCallback done);
+
+  // Leases tasks. Waits up to request.wait for the first one; the time limit is request.wait + Options::timeout. If the
+  // call fails, tasks that it may have leased are returned at once, and the attempt does not count. The outcome is
+  // unknown only if no node confirms that within seconds.
+  absl::StatusOr<v1::DequeueResponse> Dequeue(v1::DequeueRequest request);
+  // Returns a function that cancels the call. After that, `done` gets CANCELLED as soon as any leased tasks are back in
+  // the queue. If tasks arrived just before, `done` gets them instead, and you must handle them.
+  CancelCall DequeueAsync(v1::DequeueRequest request, Callback<v1::DequeueResponse> done);
+
+  // Acknowledges one task. Acks are sent in batches. ALREADY_DONE can be the answer to a retry of this same call.
+  void AckAsync(std::string_view queue, v1::LeaseRef lease, AckCallback done);
+  // These and the following calls are documented with the RPCs of the same name in fila/v1/queue.proto, admin.proto,
+  // schedule.proto and set.proto.
+  absl::StatusOr<v1::AckResponse> Ack(v1::AckRequest request);
+  absl::StatusOr<v1::CompleteAndEnqueueResponse> CompleteAndEnqueue(v1::CompleteAndEnqueueRequest request);
+  void CompleteAndEnqueueAsync(v1::CompleteAndEnqueueRequest request, Callback<v1::CompleteAndEnqueueResponse> done,
+                               absl::Duration timeout = absl::InfiniteDuration());  // if below that in Options
+  // The time limit is request.wait + Options::timeout. Check result_problem(): a task can be done without its result.
+  absl::StatusOr<v1::WaitTaskResponse> WaitTask(v1::WaitTaskRequest request);
+  absl::StatusOr<v1::NackResponse> Nack(v1::NackRequest request);
+  void NackAsync(v1::NackRequest request, Callback<v1::NackResponse> done);
+  absl::StatusOr<v1::ExtendLeaseResponse> ExtendLease(v1::ExtendLeaseRequest request);
+  void ExtendLeaseAsync(v1::ExtendLeaseRequest request, Callback<v1::ExtendLeaseResponse> done);
+
+  absl::StatusOr<v1::CreateQueueResponse> CreateQueue(v1::CreateQueueRequest request);
+  absl::StatusOr<v1::UpdateQueueResponse> UpdateQueue(v1::UpdateQueueRequest request);
+  absl::StatusOr<v1::PauseQueueResponse> PauseQueue(v1::PauseQueueRequest request);
+  absl::StatusOr<v1::ResumeQueueResponse> ResumeQueue(v1::ResumeQueueRequest request);
+  // A retry does not cancel later tasks, because it has the same request_id.
+  absl::StatusOr<v1::PurgeQueueResponse> PurgeQueue(v1::PurgeQueueRequest request);
+  // If a retry finds no queue, this succeeds with index 0.
+  absl::StatusOr<v1::DeleteQueueResponse> DeleteQueue(v1::DeleteQueueRequest request);
+
+  absl::StatusOr<v1::GetQueueStatsResponse> GetQueueStats(v1::GetQueueStatsRequest request);
+  absl::StatusOr<v1::ListQueuesResponse> ListQueues(v1::ListQueuesRequest request);
+  absl::StatusOr<v1::GetTaskResponse> GetTask(v1::GetTaskRequest request);
+  absl::StatusOr<v1::GetTaskStatusResponse> GetTaskStatus(v1::GetTaskStatusRequest request);
+  absl::StatusOr<v1::ListTasksResponse> ListTasks(v1::ListTasksRequest request);
+  absl::StatusOr<v1::ListCausesResponse> ListCauses(v1::ListCausesRequest request);
+  absl::StatusOr<v1::ListFailuresResponse> ListFailures(v1::ListFailuresRequest request);
+  absl::StatusOr<v1::FindTaskResponse> FindTask(v1::FindTaskRequest request);
+  absl::StatusOr<v1::GetHealthResponse> GetHealth(v1::GetHealthRequest request);
+  absl::StatusOr<v1::ListGroupsResponse> ListGroups(v1::ListGroupsRequest request);
+  absl::StatusOr<v1::UpdateGroupResponse> UpdateGroup(v1::UpdateGroupRequest request);
+  absl::StatusOr<v1::CancelTasksResponse> CancelTasks(v1::CancelTasksRequest request);
+  absl::StatusOr<v1::ReleaseTasksResponse> ReleaseTasks(v1::ReleaseTasksRequest request);
+  absl::StatusOr<v1::RunTasksResponse> RunTasks(v1::RunTasksRequest request);
+  // A retry does not redrive more tasks, because it has the same request_id.
+  absl::StatusOr<v1::RedriveTasksResponse> RedriveTasks(v1::RedriveTasksRequest request);
+  // A retry does not add a second copy, because it has the same new_task_id.
+  absl::StatusOr<v1::RerunTaskResponse> RerunTask(v1::RerunTaskRequest request);
+  absl::StatusOr<v1::EraseTasksResponse> EraseTasks(v1::EraseTasksRequest request);
+
+  // A retry creates the same schedule, so it succeeds.
+  absl::StatusOr<v1::CreateScheduleResponse> CreateSchedule(v1::CreateScheduleRequest request);
+  absl::StatusOr<v1::ListSchedulesResponse> ListSchedules(v1::ListSchedulesRequest request);
+  absl::StatusOr<v1::PauseScheduleResponse> PauseSchedule(v1::PauseScheduleRequest request);
+  absl::StatusOr<v1::ResumeScheduleResponse> ResumeSchedule(v1::ResumeScheduleRequest request);
+  // A retry does not add a second task, because it has the same task_id.
+  absl::StatusOr<v1::RunScheduleResponse> RunSchedule(v1::RunScheduleRequest request);
+  // If a retry finds no schedule, this succeeds with index 0.
+  absl::StatusOr<v1::DeleteScheduleResponse> DeleteSchedule(v1::DeleteScheduleRequest request);
+
+  // Tasks join a set with NewTask.set. Wait for their receipts before you close it.
+  absl::StatusOr<v1::OpenSetResponse> OpenSet(v1::OpenSetRequest request);
+  absl::StatusOr<v1::CloseSetResponse> CloseSet(v1::CloseSetRequest request);
+  absl::StatusOr<v1::GetSetResponse> GetSet(v1::GetSetRequest request);
+  absl::StatusOr<v1::ListSetsResponse> ListSets(v1::ListSetsRequest request);
+  // If a retry finds no set, this succeeds with index 0.
+  absl::StatusOr<v1::DeleteSetResponse> DeleteSet(v1::DeleteSetRequest request);
+
+  absl::StatusOr<v1::ListWorkersResponse> ListWorkers(v1::ListWorkersRequest request);
+
+  // Moves leadership to a node; if node_id is 0, to the best other one. Returns when that node leads.
+  // FAILED_PRECONDITION means that it was not ready, and the leader has not changed.
+  absl::StatusOr<v1::TransferLeadershipResponse> TransferLeadership(v1::TransferLeadershipRequest request);
+
+  // Lets a node vote again after its disk was replaced; see ClusterService. Repeating it is harmless. This call,
+  // AddMember and RemoveMember set seen_configuration_index if you don't.
+  absl::StatusOr<v1::ReplaceMemberResponse> ReplaceMember(v1::ReplaceMemberRequest request);
+
+  // Tells the cluster where a node runs, so that no voter needs it in `peers`; see ClusterService. Repeating it is
+  // harmless.
+  absl::StatusOr<v1::IntroduceNodeResponse> IntroduceNode(v1::IntroduceNodeRequest request);
+
+  // Makes a joining node a voter; see ClusterService. It does not wait for the node to catch up, but fails with
+  // FAILED_PRECONDITION until then. Repeating it is harmless.
+  absl::StatusOr<v1::AddMemberResponse> AddMember(v1::AddMemberRequest request);
+
+  // Takes a node's vote away, whether it is running or gone; see ClusterService. Repeating it is harmless.
+  absl::StatusOr<v1::RemoveMemberResponse> RemoveMember(v1::RemoveMemberRequest request);
+
+  // Compares the task states of all nodes. This reads all data, so set a long Options::timeout.
+  absl::StatusOr<v1::VerifyReplicasResponse> VerifyReplicas(v1::VerifyReplicasRequest request);
+
+  // Moves cluster time forward to the nodes' wall clocks; see ClusterService. Repeating it is harmless.
+  absl::StatusOr<v1::CatchUpClockResponse> CatchUpClock(v1::CatchUpClockRequest request);
+
+  // These ask all Options::servers, for up to 12 s, and use the most credible one. It answers with what it
+  // knows itself, so they work without a leader. Voters that other calls have found are asked last.
+  absl::StatusOr<v1::GetClusterStatusResponse> GetClusterStatus();
+  absl::StatusOr<v1::ListQueuesResponse> ListLocalQueues(v1::ListQueuesRequest request);
+
+ private:
+  std::unique_ptr<Core> core_;
+};
+
+enum class Health {
+  kServing,      // ready to serve clients
+  kNotServing,   // answers, but can't serve clients
+  kUnreachable,  // does not answer
+};
+
+// Asks a node's gRPC health service about the queue service. Takes up to 2 s, or `timeout`.
+Health CheckHealth(const std::string& server, const std::shared_ptr<const Security>& security = nullptr);
+Health CheckHealth(const std::string& server, const std::shared_ptr<const Security>& security, absl::Duration timeout);
+
+}  // namespace fila::client
+
+#endif  // FILA_CLIENT_H_

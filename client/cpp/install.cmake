@@ -1,0 +1,30 @@
+# What `cmake --install` installs: the programs, and the client library for find_package(fila).
+include(CMakePackageConfigHelpers)
+include(GNUInstallDirs)
+
+# In folders of their own, because names such as client/client.h and libfila_common.a are not for everybody to see.
+set(HEADERS ${CMAKE_INSTALL_INCLUDEDIR}/fila)
+set(PACKAGE ${CMAKE_INSTALL_LIBDIR}/cmake/fila)
+
+foreach(part client common server_common services messages flags)
+  set_target_properties(fila_${part} PROPERTIES EXPORT_NAME ${part})
+  install(TARGETS fila_${part} EXPORT fila-targets
+    ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/fila INCLUDES DESTINATION ${HEADERS})
+endforeach()
+install(DIRECTORY ${CMAKE_CURRENT_LIST_DIR}/include/ ${PROJECT_BINARY_DIR}/protos/generated/ ${FILA_RELEASED_PATHS}/
+  DESTINATION ${HEADERS} FILES_MATCHING PATTERN *.h)
+# The internal headers, only because the forwarding headers include them.
+foreach(folder client/cpp common server/common)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/${folder}/ DESTINATION ${HEADERS}/${folder}
+    FILES_MATCHING PATTERN *.h PATTERN include EXCLUDE)
+endforeach()
+
+install(EXPORT fila-targets NAMESPACE fila:: DESTINATION ${PACKAGE})
+# A later version serves programs that were written for an earlier one.
+write_basic_package_version_file(fila-config-version.cmake COMPATIBILITY AnyNewerVersion)
+install(FILES ${CMAKE_CURRENT_LIST_DIR}/fila-config.cmake ${PROJECT_BINARY_DIR}/fila-config-version.cmake
+  DESTINATION ${PACKAGE})
+
+if(FILA_PROGRAMS)
+  install(TARGETS filad fila OPTIONAL)
+endif()

@@ -1,0 +1,225 @@
+#include "client/cpp/work/settler.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "client/cpp/base/failure.h"
+#include "client/cpp/cluster/patience.h"
+#include "client/cpp/work/pending_calls.h"
+#include "client/cpp/work/policy.h"
+#include "common/base/uuid.h"
+#include "common/proto/proto_time.h"
+#include "common/text/cut_text.h"
+#include "common/text/names.h"
+
+namespace fila::client {
+namespace {
+
+constexpr size_t kReasonBytesMax = 1024;                         // queue.proto
+constexpr absl::Duration kNackDelayMax = absl::Hours(366 * 24);  // queue.proto
+constexpr size_t kRequestBytesMax = size_t{8} << 20;             // the highest max_request_bytes
+// A worker that was stopped waits no longer than this for room in the queue of a follow-up task.
+constexpr absl::Duration kCompleteTimeout = absl::Seconds(5);
+// If they are refused for a reason that can pass, such as a paused queue, their task waits at least this long.
+constexpr absl::Duration kRefusedDelay = absl::Seconds(10);
+
+absl::Duration WithJitter(absl::Duration pause) {
+  constexpr int64_t kSteps = 10'000;
+  return pause + pause / 4 * static_cast<int64_t>(RandomNumber() % kSteps) / kSteps;
+}
+
+// Says why a node could not even read this request, or nothing.
+std::string WhyUnsendable(const v1::CompleteAndEnqueueRequest& request) {
+  if (const size_t bytes = request.ByteSizeLong(); bytes > kRequestBytesMax) {
+    return absl::StrCat("follow_ups: ", bytes, " bytes are more than one request can have");
+  }
+  for (int i = 0; i < request.follow_ups_size(); ++i) {
+    const v1::NewTask& task = request.follow_ups(i).task();
+    bool text =
+        IsUtf8(request.follow_ups(i).queue()) && IsUtf8(task.task_id()) && IsUtf8(task.group()) && IsUtf8(task.set());
+    for (const auto& [name, value] : task.headers()) text = text && IsUtf8(name) && IsUtf8(value);
+    if (!text) return absl::StrCat("follow_ups[", i, "]: queue, id, group, set and headers must be UTF-8");
+    if (!IsUtf8(task.replace_key())) return absl::StrCat("follow_ups[", i, "]: replace_key must be UTF-8");
+    if (!IsUtf8(task.traceparent()) || !IsUtf8(task.tracestate())) {
+      return absl::StrCat("follow_ups[", i, "]: the trace context must be ASCII");
+    }
+  }
+  return "";
+}
+
+}  // namespace
+
+absl::Duration RetryDelay(uint32_t attempt) {
+  constexpr absl::Duration kFirst = absl::Milliseconds(100);
+  constexpr absl::Duration kMost = absl::Minutes(7);
+  constexpr uint32_t kDoublingsMax = 13;  // enough to reach kMost
+  return WithJitter(std::min(kFirst * (1 << std::min(std::max(attempt, 1U) - 1, kDoublingsMax)), kMost));
+}
+
+v1::LeaseRef LeaseOf(const v1::LeasedTask& task) {
+  v1::LeaseRef lease;
+  lease.set_task_id(task.task_id());
+  lease.set_lease_token(task.lease_token());
+  return lease;
+}
+
+bool IsTemporary(const absl::Status& failure) {
+  return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure) || absl::IsResourceExhausted(failure) ||
+         absl::IsAborted(failure);
+}
+
+std::string Sendable(std::string_view text, size_t bytes_max) {
+  std::string sendable(CutText(text, bytes_max));
+  if (!IsUtf8(sendable)) std::ranges::replace_if(sendable, std::not_fn(absl::ascii_isascii), '?');
+  return sendable;
+}
+
+Settler::Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leases, PendingCalls& pending,
+                 Worker::Settled settled)
+    : client_(client), options_(options), leases_(leases), pending_(pending), settled_(std::move(settled)) {}
+
+void Settler::Settle(v1::LeasedTask task, Verdict verdict) {
+  if (verdict.delay == kAutomaticDelay && (verdict.kind != Verdict::Kind::kNack || verdict.reject)) {
+    verdict.delay = absl::ZeroDuration();
+  }
+  if (verdict.kind == Verdict::Kind::kLeave) return settled_(task, verdict, Settlement{});
+  if (verdict.kind == Verdict::Kind::kAck) return Ack(std::move(task), std::move(verdict));
+  Nack(std::move(task), std::move(verdict));
+}
+
+// If a node refused the request, the lease would expire and the reason would be lost. So every field is made valid.
+void Settler::Nack(v1::LeasedTask task, Verdict verdict) {
+  v1::NackRequest request;
+  request.set_queue(options_.queue);
+  v1::LeaseRef& lease = *request.add_leases() = LeaseOf(task);
+  request.set_backoff(verdict.delay == kAutomaticDelay);
+  if (request.backoff()) verdict.delay = RetryDelay(task.attempt());  // for older nodes
+  const absl::Duration delay = std::clamp(verdict.delay, absl::ZeroDuration(), kNackDelayMax);
+  if (verdict.kind == Verdict::Kind::kNotBegun) {
+    request.set_not_begun(true);
+    leases_.Remove(task);
+  } else if (verdict.kind == Verdict::Kind::kSnooze) {
+    request.set_snooze(true);
+    request.set_whole_group(verdict.whole_group);
+    request.set_reason(Sendable(verdict.reason, kReasonBytesMax));
+    *request.mutable_delay() = ToProto(delay);
+  } else {
+    if (absl::StripAsciiWhitespace(verdict.reason).empty()) verdict.reason = "the handler failed and gave no reason";
+    request.set_reason(Sendable(verdict.reason, kReasonBytesMax));
+    request.set_stack_trace(Sendable(CutMiddle(verdict.stack_trace, kStackTraceBytesMax), kStackTraceBytesMax));
+    request.set_reject(verdict.reject);
+    if (!verdict.reject) *request.mutable_delay() = ToProto(delay);
+    if (std::optional<v1::Progress> last = leases_.LastProgress(task)) *lease.mutable_progress() = *std::move(last);
+  }
+  SendNack(request, std::move(task), std::move(verdict), LeaseEnd());
+}
+
+// Otherwise the lease would expire, which counts as well, and ignores the delay.
+void Settler::NackInsteadOfSnooze(v1::LeasedTask task, Verdict verdict) {
+  Log(task, "a snooze needs version 0.3.0 on all nodes, so this one counts as a failed attempt, and holds no group");
+  if (verdict.reason.empty()) verdict.reason = "snoozed";
+  verdict.kind = Verdict::Kind::kNack;
+  verdict.reject = false;
+  Nack(std::move(task), std::move(verdict));
+}
+
+void Settler::Ack(v1::LeasedTask task, Verdict verdict) {
+  if (verdict.result.size() > kResultBytesMax) {
+    verdict.result_problem = absl::StrCat("the result was dropped: it has ", verdict.result.size(),
+                                          " bytes; the limit is ", kResultBytesMax);
+    verdict.result.clear();
+  }
+  v1::LeaseRef lease = LeaseOf(task);
+  if (!verdict.result_problem.empty()) {
+    Log(task, verdict.result_problem);
+    const std::string_view problem = CutText(verdict.result_problem, kReasonBytesMax);
+    lease.set_result_problem(IsUtf8(problem) ? std::string(problem) : "the result is missing or incomplete");
+  }
+  lease.set_result(std::exchange(verdict.result, {}));
+  if (verdict.follow_ups.empty()) return SendAck(std::move(lease), std::move(task), std::move(verdict), LeaseEnd());
+  v1::CompleteAndEnqueueRequest request;
+  request.set_queue(options_.queue);
+  *request.mutable_lease() = std::move(lease);
+  for (v1::EnqueueRequest& next : std::exchange(verdict.follow_ups, {})) *request.add_follow_ups() = std::move(next);
+  if (const std::string why = WhyUnsendable(request); !why.empty()) return RejectForFollowUp(std::move(task), why);
+  Complete(std::move(request), std::move(task), verdict);
+}
+
+// Another attempt would repeat the work, only to fail in the same way.
+void Settler::RejectForFollowUp(v1::LeasedTask task, const std::string& why) {
+  std::string reason = absl::StrCat("a follow-up task can never be added: ", why);
+  Log(task, absl::StrCat("it becomes a dead letter, because ", reason));
+  Settle(std::move(task),
+         {.kind = Verdict::Kind::kNack, .reason = std::move(reason), .delay = absl::ZeroDuration(), .reject = true});
+}
+
+void Settler::Log(const v1::LeasedTask& task, const std::string& text) const {
+  const std::string line = absl::StrCat("task ", task.task_id(), ": ", text);
+  if (options_.log != nullptr) return options_.log(line);
+  std::fputs(absl::StrCat("fila: ", line, "\n").c_str(), stderr);
+}
+
+void Settler::SendAck(v1::LeaseRef lease, v1::LeasedTask task, Verdict verdict, SteadyTime until) {
+  auto on_answer = [this, lease, task = std::move(task), verdict = std::move(verdict),
+                    until](absl::StatusOr<v1::AckStatus> status) mutable {
+    if (GoesOn(status.status(), until)) {
+      return SendAck(std::move(lease), std::move(task), std::move(verdict), until);
+    }
+    settled_(task, verdict, {.status = std::move(status)});
+  };
+  client_.AckAsync(options_.queue, std::move(lease), pending_.Add<v1::AckStatus>(std::move(on_answer)));
+}
+
+void Settler::SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verdict verdict, SteadyTime until) {
+  auto on_answer = [this, request, task = std::move(task), verdict = std::move(verdict),
+                    until](absl::StatusOr<v1::NackResponse> response) mutable {
+    if (GoesOn(response.status(), until)) return SendNack(request, std::move(task), std::move(verdict), until);
+    if (request.snooze() && IsUpgradeNeeded(response.status())) {
+      return NackInsteadOfSnooze(std::move(task), std::move(verdict));
+    }
+    Settlement settlement{.status = v1::ACK_STATUS_UNSPECIFIED};
+    if (!response.ok()) {
+      settlement.status = response.status();
+    } else if (response->results_size() == 1) {
+      settlement = {.status = response->results(0).status(), .dead = response->results(0).dead()};
+    }
+    settled_(task, verdict, settlement);
+  };
+  client_.NackAsync(request, pending_.Add<v1::NackResponse>(std::move(on_answer)));
+}
+
+// Whether to send an ack or nack again. While no majority answers, the lease may last longer than the call, but no
+// longer than `until`. A server that has no room for calls gets no more of them.
+bool Settler::GoesOn(const absl::Status& failure, SteadyTime until) const {
+  return IsTemporary(failure) && !absl::IsResourceExhausted(failure) &&
+         (stopped_ ? !pending_.given_up() : std::chrono::steady_clock::now() < until);
+}
+
+// If a follow-up task is refused for the moment, for example because its queue is full, the work waits here with its
+// lease, until the worker is stopped.
+void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict) {
+  const absl::Duration timeout = kCompleteTimeout + UploadTime(request.ByteSizeLong());
+  auto on_answer = [this, request, task = std::move(task),
+                    verdict](absl::StatusOr<v1::CompleteAndEnqueueResponse> response) mutable {
+    if (response.ok()) return settled_(task, verdict, {.status = response->status()});
+    const absl::Status& failure = response.status();
+    if (pending_.given_up()) return settled_(task, verdict, {.status = failure});
+    const AfterRefusal next = DecideRefusal(failure, stopped_);
+    if (next == AfterRefusal::kRepeat) return Complete(std::move(request), std::move(task), verdict);
+    if (next == AfterRefusal::kReject) return RejectForFollowUp(std::move(task), std::string(failure.message()));
+    const auto kind = next == AfterRefusal::kReturn ? Verdict::Kind::kNotBegun : Verdict::Kind::kNack;
+    const absl::Duration delay = std::max(WithJitter(kRefusedDelay), RetryDelay(task.attempt()));
+    std::string reason(failure.message());
+    if (reason.empty())
+      reason = absl::StrCat("a follow-up task was refused: ", absl::StatusCodeToString(failure.code()));
+    Settle(std::move(task), {.kind = kind, .reason = std::move(reason), .delay = delay});
+  };
+  client_.CompleteAndEnqueueAsync(std::move(request),
+                                  pending_.Add<v1::CompleteAndEnqueueResponse>(std::move(on_answer)), timeout);
+}
+
+}  // namespace fila::client

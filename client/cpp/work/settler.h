@@ -1,0 +1,61 @@
+// Sends the verdicts of a worker's handlers to the cluster: acks, follow-up tasks, nacks and snoozes.
+#ifndef FILA_CLIENT_CPP_WORK_SETTLER_H_
+#define FILA_CLIENT_CPP_WORK_SETTLER_H_
+
+#include <atomic>
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "client/cpp/base/loop.h"
+#include "client/cpp/work/lease_keeper.h"
+#include "fila/client.h"
+#include "fila/worker.h"
+
+namespace fila::client {
+
+v1::LeaseRef LeaseOf(const v1::LeasedTask& task);
+
+// Whether a later call may succeed. The client has already retried this one until its deadline.
+bool IsTemporary(const absl::Status& failure);
+
+// Cuts text for people to `bytes_max`, and makes it UTF-8. A node can't read a request with other text.
+std::string Sendable(std::string_view text, size_t bytes_max);
+
+// Thread-safe. Must live until `settled` was called for every task.
+class Settler {
+ public:
+  // `settled` is called once per task, usually on a thread of the client.
+  Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leases, PendingCalls& pending,
+          Worker::Settled settled);
+
+  // Returns at once. A nack gets a reason if it has none, and the task's last progress.
+  void Settle(v1::LeasedTask task, Verdict verdict);
+  // From now on, calls are repeated until `pending` gives up, but none waits for room in a queue.
+  void Stop() { stopped_ = true; }
+  // Writes a line about a task to the worker's log.
+  void Log(const v1::LeasedTask& task, const std::string& text) const;
+
+ private:
+  void Ack(v1::LeasedTask task, Verdict verdict);
+  void Nack(v1::LeasedTask task, Verdict verdict);
+  void NackInsteadOfSnooze(v1::LeasedTask task, Verdict verdict);
+  void RejectForFollowUp(v1::LeasedTask task, const std::string& why);
+  void SendAck(v1::LeaseRef lease, v1::LeasedTask task, Verdict verdict, SteadyTime until);
+  void SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verdict verdict, SteadyTime until);
+  void Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict);
+  bool GoesOn(const absl::Status& failure, SteadyTime until) const;
+  // When a lease that was extended just now ends.
+  SteadyTime LeaseEnd() const { return Later(std::chrono::steady_clock::now(), leases_.duration()); }
+
+  Client& client_;
+  const WorkerOptions& options_;
+  LeaseKeeper& leases_;
+  PendingCalls& pending_;
+  const Worker::Settled settled_;
+  std::atomic<bool> stopped_{false};
+};
+
+}  // namespace fila::client
+
+#endif  // FILA_CLIENT_CPP_WORK_SETTLER_H_

@@ -1,0 +1,399 @@
+#include "fila/worker.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "client/cpp/work/handler_thread.h"
+#include "client/cpp/work/lease_keeper.h"
+#include "client/cpp/work/pending_calls.h"
+#include "client/cpp/work/policy.h"
+#include "client/cpp/work/settler.h"
+#include "client/cpp/work/short_reserve.h"
+#include "client/cpp/work/worker_info.h"
+#include "common/proto/proto_time.h"
+
+namespace fila::client {
+namespace {
+
+using std::chrono::steady_clock;
+
+constexpr int kLeasesOfCallMax = 1000;                      // queue.proto
+constexpr size_t kNoteBytesMax = 256;                       // queue.proto
+constexpr int kUnsettledMax = 5000;                         // unfinished acks at which handlers start to wait
+constexpr absl::Duration kPollWaitMax = absl::Seconds(30);  // longer waits take several polls
+
+// Adds a name such as "host7-4242". The cluster keeps tasks that may kill a worker apart by these names, and takes all
+// workers without one for the same.
+WorkerOptions WithName(WorkerOptions options) {
+  if (!options.worker_id.empty()) return options;
+  options.worker_id = absl::StrCat(OwnWorkerInfo().host(), "-", getpid());
+  return options;
+}
+
+// With these options, the worker would stay alive and never take a task.
+bool TakesNothing(const WorkerOptions& options) {
+  return options.parallelism < 1 || options.dequeues < 1 || options.prefetch == -options.parallelism;
+}
+
+// Gives both kinds of handler the same type.
+Worker::StoppableHandler EitherHandler(Worker::Handler handler, Worker::StoppableHandler stoppable) {
+  if (stoppable != nullptr) return stoppable;
+  return [handler = std::move(handler)](const v1::LeasedTask& task, const std::stop_token&) { return handler(task); };
+}
+
+}  // namespace
+
+Worker::Worker(Client& client, WorkerOptions options, Handler handler, Settled settled)
+    : Worker(client, std::move(options), std::move(handler), nullptr, std::move(settled)) {}
+
+Worker::Worker(Client& client, WorkerOptions options, Handler handler, StoppableHandler stoppable, Settled settled)
+    : client_(client),
+      options_(WithName(std::move(options))),
+      stoppable_(stoppable != nullptr),
+      settled_(std::move(settled)),
+      short_reserve_(std::make_unique<ShortReserve>(static_cast<uint64_t>(options_.parallelism))),
+      idle_since_(steady_clock::now()),
+      pending_(std::make_shared<PendingCalls>()),
+      leases_(std::make_unique<LeaseKeeper>(client_, options_)) {
+  settler_ =
+      std::make_unique<Settler>(client_, options_, *leases_, *pending_, std::bind_front(&Worker::OnSettled, this));
+  const auto shared = std::make_shared<const StoppableHandler>(EitherHandler(std::move(handler), std::move(stoppable)));
+  Lock lock(mutex_);
+  if (TakesNothing(options_)) {
+    Fail(absl::InvalidArgumentError("parallelism and dequeues must be at least 1, and prefetch at least 0"));
+  }
+  for (int i = 0; i < options_.parallelism; ++i) {
+    const std::shared_ptr<HandlerThread> one = threads_.emplace_back(std::make_shared<HandlerThread>(shared));
+    one->thread = std::thread([this, one] { HandleTasks(*one); });
+  }
+  watchdog_ = std::thread([this] {
+    WatchHandlers();
+    WatchSettlements();
+  });
+  Poll(lock);
+}
+
+Worker::~Worker() {
+  Stop();
+  {
+    Lock lock(mutex_);
+    ended_.wait(lock, [this] { return Ended(); });
+  }
+  watchdog_.join();
+  for (const auto& one : threads_) one->abandoned() ? one->thread.detach() : one->thread.join();
+}
+
+void Worker::ReportProgress(const v1::LeasedTask& task, v1::Progress progress) {
+  progress.set_note(Sendable(progress.note(), kNoteBytesMax));
+  leases_->Report(task, std::move(progress));
+}
+
+void Worker::Pause() {
+  Lock lock(mutex_);
+  paused_ = true;
+  takes_one_ = false;
+  ReturnReadyTasks(lock);
+}
+
+void Worker::Resume() {
+  Lock lock(mutex_);
+  takes_one_ = false;
+  if (!std::exchange(paused_, false)) return;
+  idle_since_ = steady_clock::now();
+  Poll(lock);
+}
+
+void Worker::TakeOne() {
+  Lock lock(mutex_);
+  if (!paused_ || std::exchange(takes_one_, true)) return;
+  idle_since_ = steady_clock::now();
+  Poll(lock);
+}
+
+absl::Status Worker::Wait() {
+  Lock lock(mutex_);
+  awaited_ = true;
+  ended_.wait(lock, [this] { return Ended(); });
+  return failure_;
+}
+
+uint64_t Worker::handled() const {
+  std::lock_guard lock(mutex_);
+  return handled_;
+}
+
+uint64_t Worker::returned() const {
+  std::lock_guard lock(mutex_);
+  return returned_;
+}
+
+uint64_t Worker::left_leased() const {
+  std::lock_guard lock(mutex_);
+  return left_leased_;
+}
+
+bool Worker::Ended() const { return stopping_ && polls_.empty() && ready_.empty() && running_ == 0 && unsettled_ == 0; }
+
+void Worker::LeaveUnsettled() {
+  if (unsettled_-- == kUnsettledMax) ready_changed_.notify_all();
+  NotifyIfEnded();
+}
+
+void Worker::NotifyIfEnded() {
+  if (!Ended()) return;
+  ended_.notify_all();
+  ready_changed_.notify_all();
+  watchdog_wake_.notify_all();
+}
+
+std::optional<v1::DequeueRequest> Worker::NextPoll() const {
+  const size_t polls_max = flowing_ ? static_cast<size_t>(options_.dequeues) : 1;
+  if (stopping_ || group_snoozes_ > 0 || polls_.size() >= polls_max) return std::nullopt;
+  if (paused_ && (!takes_one_ || !polls_.empty())) return std::nullopt;
+  // Later tasks would overtake those that go back.
+  if (returning_ > 0 || steady_clock::now() >= short_reserve_->deadline()) return std::nullopt;
+  const Wanted wanted =
+      TasksWanted(static_cast<uint64_t>(options_.parallelism), ready_.size() + static_cast<uint64_t>(running_) + asked_,
+                  short_reserve_->Limit(static_cast<uint64_t>(options_.prefetch)));
+  const uint64_t slots = wanted.max_tasks - wanted.prefetch;
+  uint64_t tasks = paused_ ? std::min<uint64_t>(wanted.max_tasks, 1) : wanted.max_tasks;
+  if (options_.tasks_max > 0) tasks = std::min(tasks, options_.tasks_max - taken_ - asked_);
+  if (tasks == 0 || (awaits_slot_ && slots == 0)) return std::nullopt;
+  v1::DequeueRequest request;
+  request.set_queue(options_.queue);
+  request.set_max_tasks(static_cast<uint32_t>(tasks));
+  request.set_prefetch(static_cast<uint32_t>(tasks - std::min(tasks, slots)));
+  request.set_worker_id(options_.worker_id);
+  *request.mutable_worker_info() = OwnWorkerInfo();
+  *request.mutable_lease_duration() = ToProto(options_.lease_duration);
+  if (!polls_.empty()) return request;  // one waiting dequeue is enough
+  absl::Duration wait = options_.wait;
+  if (options_.when_empty == WorkerOptions::WhenEmpty::kEnd) {
+    wait -= absl::FromChrono(steady_clock::now() - idle_since_);
+  }
+  *request.mutable_wait() = ToProto(std::clamp(wait, absl::ZeroDuration(), kPollWaitMax));
+  return request;
+}
+
+void Worker::Poll(Lock& lock) {
+  while (std::optional<v1::DequeueRequest> request = NextPoll()) {
+    const uint32_t want = request->max_tasks();
+    const uint32_t prefetch = request->prefetch();
+    const uint64_t poll = ++last_poll_;
+    polls_[poll] = nullptr;
+    asked_ += want;
+    lock.unlock();
+    CancelCall cancel = client_.DequeueAsync(
+        *std::move(request), [this, poll, want, prefetch](absl::StatusOr<v1::DequeueResponse> response) {
+          OnTasks(poll, want, prefetch, std::move(response));
+        });
+    lock.lock();
+    const auto begun = polls_.find(poll);
+    if (begun == polls_.end()) continue;  // the answer has already come
+    if (stopping_) cancel();
+    begun->second = std::move(cancel);
+  }
+}
+
+void Worker::OnTasks(uint64_t poll, uint32_t asked, uint32_t prefetch, absl::StatusOr<v1::DequeueResponse> response) {
+  Lock lock(mutex_);
+  ++unsettled_;  // until this function returns: the worker must not end while the lock is released below
+  polls_.erase(poll);
+  asked_ -= asked;
+  const int tasks = response.ok() ? response->tasks_size() : 0;
+  flowing_ = static_cast<uint32_t>(tasks) == asked;
+  awaits_slot_ = tasks == 0 || poll <= last_outdated_poll_ || response->tasks(tasks - 1).last_attempt();
+  if (tasks == 0) {
+    OnNoTasks(poll, asked - prefetch, response);
+  } else {
+    Keep(poll, *response, lock);
+  }
+  Poll(lock);
+  LeaveUnsettled();
+}
+
+// Passes the tasks to the handlers, or returns them.
+void Worker::Keep(uint64_t poll, v1::DequeueResponse& response, Lock& lock) {
+  const auto tasks = static_cast<uint64_t>(response.tasks_size());
+  const v1::LeasedTask& least_patient = *std::ranges::min_element(response.tasks(), {}, PatienceOf);
+  const auto wait = absl::ToChronoNanoseconds(WaitMax(least_patient));
+  idle_since_ = steady_clock::now();
+  taken_ += tasks;
+  short_reserve_->Took(tasks, absl::ToChronoNanoseconds(PatienceOf(least_patient)));
+  std::deque<v1::LeasedTask> unwanted;
+  for (v1::LeasedTask& task : *response.mutable_tasks()) {
+    leases_->Add(task);
+    const bool wanted = !dropping_ && poll > last_outdated_poll_ && (!paused_ || std::exchange(takes_one_, false));
+    (wanted ? ready_ : unwanted).push_back(std::move(task));
+    ready_changed_.notify_one();
+  }
+  // Tasks that have a place get no deadline, however long their threads take to wake up.
+  if (std::ssize(ready_) > (MayBegin() ? options_.parallelism - running_ : 0)) {
+    if (idle_since_ + wait < short_reserve_->deadline()) watchdog_wake_.notify_all();
+    short_reserve_->Expect(ready_.size(), idle_since_, wait);
+  }
+  ReturnTasks(unwanted, lock);
+}
+
+void Worker::OnNoTasks(uint64_t poll, uint32_t slots, const absl::StatusOr<v1::DequeueResponse>& response) {
+  if (stopping_) return;
+  if (!response.ok()) {
+    if (GivesUp(response.status())) Fail(response.status());
+    return;
+  }
+  // The queue does not count as empty if the reserve has gone back meanwhile, or a task may wait there for a slot.
+  if (poll <= last_outdated_poll_ || slots == 0) return;
+  const absl::Duration idle = absl::FromChrono(steady_clock::now() - idle_since_);
+  const bool over = idle >= options_.wait - absl::Milliseconds(1);
+  if (options_.when_empty == WorkerOptions::WhenEmpty::kEnd && over && (!paused_ || takes_one_)) stopping_ = true;
+}
+
+bool Worker::GivesUp(const absl::Status& failure) const {
+  return options_.when_empty == WorkerOptions::WhenEmpty::kEnd || !IsTemporary(failure);
+}
+
+bool Worker::MayBegin() const { return group_snoozes_ == 0 && unsettled_ < kUnsettledMax; }
+
+void Worker::HandleTasks(HandlerThread& self) {
+  Lock lock(mutex_);
+  while (true) {
+    ready_changed_.wait(lock, [this] { return Ended() || (!ready_.empty() && MayBegin()); });
+    if (ready_.empty()) return;
+    const TimePoint began = steady_clock::now();
+    if (began >= short_reserve_->deadline()) {  // the watchdog can be late
+      ReturnLateReserve(lock);
+      continue;
+    }
+    if (leases_->Overdue(ready_.front())) {
+      ReturnOverdueTasks(lock);
+      continue;
+    }
+    short_reserve_->Began();
+    self.Begin(std::move(ready_.front()));
+    ready_.pop_front();
+    ++running_;
+    ++handled_;
+    const std::stop_token stop = stoppable_ ? leases_->Begin(self.task()) : std::stop_token();
+    lock.unlock();
+    std::optional<HandlerThread::Outcome> outcome = self.Run(stop);
+    if (!outcome) return;  // abandoned, so `this` may be gone
+    // A handler without a token has done all its work, so the node decides whether that was in time.
+    const Interruption interruption = stoppable_ ? leases_->End(self.task()) : Interruption::kNone;
+    if (outcome->threw) settler_->Log(self.task(), outcome->verdict.reason);
+    // Only the end of the grace period stops a handler while its attempt goes on.
+    if (stop.stop_requested() && interruption == Interruption::kNone) outcome->verdict = StoppedVerdict();
+    lock.lock();
+    if (outcome->verdict.passed_over) {
+      --handled_;
+      --taken_;
+    }
+    if (options_.tasks_max > 0 && handled_ >= options_.tasks_max) stopping_ = true;
+    EndAttempt(self.Take(), std::move(outcome->verdict), interruption, lock);
+    short_reserve_->Handled(steady_clock::now() - began);
+  }
+}
+
+void Worker::EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption interruption, Lock& lock) {
+  if (verdict.kind != Verdict::Kind::kSnooze) verdict.whole_group = false;
+  if (verdict.whole_group) ++group_snoozes_;
+  --running_;
+  ++unsettled_;
+  idle_since_ = steady_clock::now();
+  Poll(lock);
+  lock.unlock();
+  if (interruption == Interruption::kNone) {
+    settler_->Settle(std::move(task), std::move(verdict));
+  } else {
+    // A nack could come before the cluster notices the time limit, and the history would not say "timed out".
+    OnSettled(task, verdict, {.status = v1::ACK_STATUS_STALE_LEASE, .interruption = interruption});
+  }
+  lock.lock();
+}
+
+void Worker::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const Settlement& settlement) {
+  if (settled_ != nullptr) {
+    std::lock_guard one(settled_mutex_);
+    settled_(task, verdict, settlement);
+  }
+  leases_->Remove(task);
+  Lock lock(mutex_);
+  if (dropping_ && verdict.kind == Verdict::Kind::kAck && !settlement.ok()) {
+    failure_.Update(
+        absl::UnavailableError("the worker stopped before all its acks were confirmed, so tasks may run again"));
+  }
+  if (verdict.whole_group) {
+    --group_snoozes_;
+    const auto held = std::stable_partition(ready_.begin(), ready_.end(), [&task](const v1::LeasedTask& other) {
+      return task.group().empty() || other.group() != task.group();
+    });
+    const std::deque<v1::LeasedTask> tasks(std::make_move_iterator(held), std::make_move_iterator(ready_.end()));
+    ready_.erase(held, ready_.end());
+    ready_changed_.notify_all();
+    ReturnTasks(tasks, lock);
+    Poll(lock);
+  }
+  LeaveUnsettled();
+}
+
+void Worker::ReturnOverdueTasks(Lock& lock) {
+  const auto first = std::stable_partition(ready_.begin(), ready_.end(),
+                                           [this](const v1::LeasedTask& task) { return !leases_->Overdue(task); });
+  std::deque<v1::LeasedTask> overdue(std::make_move_iterator(first), std::make_move_iterator(ready_.end()));
+  ready_.erase(first, ready_.end());
+  ReturnTasks(overdue, lock);
+}
+
+void Worker::ReturnLateReserve(Lock& lock) {
+  short_reserve_->Returned();
+  if (!ready_.empty()) last_outdated_poll_ = last_poll_;
+  awaits_slot_ = true;
+  ReturnReadyTasks(lock);
+  Poll(lock);
+}
+
+void Worker::ReturnReadyTasks(Lock& lock) { ReturnTasks(std::exchange(ready_, {}), lock); }
+
+void Worker::ReturnTasks(const std::deque<v1::LeasedTask>& tasks, Lock& lock) {
+  taken_ -= tasks.size();
+  std::vector<v1::NackRequest> requests;
+  for (const v1::LeasedTask& task : tasks) {
+    if (requests.empty() || requests.back().leases_size() == kLeasesOfCallMax) {
+      requests.emplace_back().set_queue(options_.queue);
+      requests.back().set_not_begun(true);
+    }
+    *requests.back().add_leases() = LeaseOf(task);
+    leases_->Remove(task);
+  }
+  if (requests.empty()) return;
+  unsettled_ += static_cast<int>(requests.size());
+  returning_ += static_cast<int>(requests.size());
+  lock.unlock();
+  for (const v1::NackRequest& request : requests) ReturnLeases(request);
+  lock.lock();
+}
+
+// Retries while no majority answers. Otherwise, nobody would get these tasks before their leases expire.
+void Worker::ReturnLeases(const v1::NackRequest& request) {
+  auto on_answer = [this, request](const absl::StatusOr<v1::NackResponse>& response) {
+    Lock lock(mutex_);
+    if (response.ok()) {
+      returned_ += static_cast<uint64_t>(
+          std::count_if(response->results().begin(), response->results().end(),
+                        [](const v1::NackResult& result) { return result.status() == v1::ACK_STATUS_OK; }));
+    } else if (!hurried_ && !pending_->given_up() && IsTemporary(response.status())) {
+      lock.unlock();
+      return ReturnLeases(request);
+    } else {
+      left_leased_ += static_cast<uint64_t>(request.leases_size());
+    }
+    --returning_;
+    Poll(lock);
+    LeaveUnsettled();
+  };
+  client_.NackAsync(request, pending_->Add<v1::NackResponse>(std::move(on_answer)));
+}
+
+}  // namespace fila::client

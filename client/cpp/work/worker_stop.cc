@@ -1,0 +1,157 @@
+// How a Worker ends: Stop, the grace period, and handlers that don't stop.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/cpp/base/failure.h"
+#include "client/cpp/work/handler_thread.h"
+#include "client/cpp/work/lease_keeper.h"
+#include "client/cpp/work/pending_calls.h"
+#include "client/cpp/work/policy.h"
+#include "client/cpp/work/settler.h"
+#include "client/cpp/work/short_reserve.h"
+#include "fila/worker.h"
+
+namespace fila::client {
+namespace {
+
+// After the grace period, handlers with a token get this long to return. So their tasks don't run twice at once.
+constexpr absl::Duration kCleanUpTime = absl::Seconds(1);
+// How often the watchdog looks at the handlers. Waking it for each task would cost more.
+constexpr absl::Duration kWatchPeriod = absl::Seconds(1);
+
+}  // namespace
+
+Verdict Worker::StoppedVerdict() {
+  return {.kind = Verdict::Kind::kNack, .reason = "the worker was stopped", .delay = absl::ZeroDuration()};
+}
+
+void Worker::Stop() {
+  Lock lock(mutex_);
+  StartGrace(options_.grace);
+  Drop(lock);
+}
+
+void Worker::Hurry() {
+  const Lock lock(mutex_);
+  hurried_ = true;
+  watchdog_wake_.notify_all();
+  if (grace_ends_ != TimePoint::max()) StartGrace(absl::ZeroDuration());
+}
+
+uint64_t Worker::abandoned() const {
+  const Lock lock(mutex_);
+  return static_cast<uint64_t>(std::ranges::count_if(threads_, &HandlerThread::abandoned));
+}
+
+void Worker::Fail(absl::Status failure) {
+  stopping_ = true;
+  failure_.Update(std::move(failure));
+  StartGrace(options_.grace);
+}
+
+void Worker::StartGrace(absl::Duration grace) {
+  if (grace == absl::InfiniteDuration()) return;
+  grace_ends_ = std::min(grace_ends_, Later(std::chrono::steady_clock::now(), grace));
+  watchdog_wake_.notify_all();
+}
+
+// Takes no more tasks, and returns those that have not begun.
+void Worker::Drop(Lock& lock) {
+  stopping_ = true;
+  dropping_ = true;
+  settler_->Stop();
+  for (auto& [poll, cancel] : polls_) {
+    if (cancel != nullptr) cancel();
+  }
+  ReturnReadyTasks(lock);
+  NotifyIfEnded();
+}
+
+void Worker::WatchHandlers() {
+  Lock lock(mutex_);
+  while (!Ended() && !(dropping_ && running_ == 0)) {
+    const TimePoint now = std::chrono::steady_clock::now();
+    if (now >= grace_ends_) return EndGrace(lock);
+    if (now >= short_reserve_->deadline()) {
+      ReturnLateReserve(lock);
+      continue;
+    }
+    const TimePoint stuck_at = StuckAt();
+    if (now >= stuck_at) return EndAsStuck(lock);
+    watchdog_wake_.wait_until(lock,
+                              std::min({grace_ends_, stuck_at, short_reserve_->deadline(), Later(now, kWatchPeriod)}));
+  }
+}
+
+// After the last handler. The only leases left are those of verdicts. These can count even after their leases seem
+// to have ended, because a restarted cluster keeps leases for a while.
+void Worker::WatchSettlements() {
+  Lock lock(mutex_);
+  const TimePoint began = std::chrono::steady_clock::now();
+  TimePoint useful_until = Later(began, kTidyUpTime);
+  while (!Ended()) {
+    const TimePoint now = std::chrono::steady_clock::now();
+    if (leases_->size() > 0) useful_until = Later(now, kTidyUpTime);
+    const absl::Duration grace_left =
+        grace_ends_ == TimePoint::max() ? absl::InfiniteDuration() : absl::FromChrono(grace_ends_ - began);
+    const TimePoint until =
+        std::min(useful_until, Later(began, StopPatience(hurried_ ? absl::ZeroDuration() : grace_left)));
+    if (now < until) {
+      watchdog_wake_.wait_until(lock, std::min(until, Later(now, kWatchPeriod)));
+      continue;
+    }
+    lock.unlock();
+    pending_->GiveUp(
+        WithOutcome(absl::UnavailableError("no node answered before the worker stopped"), /*maybe_done=*/true));
+    lock.lock();
+    ended_.wait_for(lock, absl::ToChronoNanoseconds(kWatchPeriod), [this] { return Ended(); });
+  }
+}
+
+// When to give up on the handlers. Never, while any attempt goes on or a free thread can still get a task.
+Worker::TimePoint Worker::StuckAt() const {
+  const bool takes_more = !stopping_ && (options_.tasks_max == 0 || taken_ < options_.tasks_max);
+  const bool can_begin = running_ < options_.parallelism && (takes_more || !ready_.empty());
+  if (!awaited_ || running_ == 0 || can_begin || options_.stuck_after <= absl::ZeroDuration()) return TimePoint::max();
+  TimePoint last = TimePoint::min();
+  int busy = 0;
+  for (const auto& one : threads_) {
+    if (!one->busy()) continue;
+    ++busy;
+    last = std::max(last, leases_->OverAt(one->task()));
+  }
+  return busy < running_ || last == TimePoint::max() ? TimePoint::max() : Later(last, options_.stuck_after);
+}
+
+void Worker::EndAsStuck(Lock& lock) {
+  failure_.Update(absl::FailedPreconditionError(
+      absl::StrCat("the worker is stuck: ", running_, " handler(s) did not stop within ",
+                   absl::FormatDuration(options_.stuck_after), " after a time limit, a cancel or a lost lease")));
+  hurried_ = true;
+  Drop(lock);
+  AbandonHandlers(lock);
+}
+
+void Worker::EndGrace(Lock& lock) {
+  hurried_ = true;
+  Drop(lock);
+  if (stoppable_) {
+    lock.unlock();
+    leases_->StopHandlers();
+    lock.lock();
+    ended_.wait_for(lock, absl::ToChronoNanoseconds(kCleanUpTime), [this] { return Ended(); });
+  }
+  AbandonHandlers(lock);
+}
+
+void Worker::AbandonHandlers(Lock& lock) {
+  for (const auto& one : threads_) {
+    if (!one->Abandon()) continue;
+    const bool over = leases_->OverAt(one->task()) <= std::chrono::steady_clock::now();
+    const Interruption interruption = leases_->End(one->task());
+    EndAttempt(one->task(), StoppedVerdict(), over ? interruption : Interruption::kNone, lock);
+  }
+}
+
+}  // namespace fila::client

@@ -1,0 +1,7 @@
+#include "common/base/version.h"
+
+namespace fila {
+
+const char* Version() { return FILA_VERSION; }
+
+}  // namespace fila

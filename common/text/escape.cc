@@ -1,0 +1,58 @@
+#include "common/text/escape.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "common/text/names.h"
+
+namespace fila {
+namespace {
+
+// The length of the first character in `text`, or 0 if it is not valid UTF-8.
+size_t CharacterLength(std::string_view text) {
+  constexpr size_t kLongest = 4;
+  for (size_t length = 1; length <= std::min(kLongest, text.size()); ++length) {
+    if (IsUtf8(text.substr(0, length))) return length;
+  }
+  return 0;
+}
+
+// Whether this character ends the line, or changes the direction of the text after it (Unicode Standard Annex 9).
+bool DisturbsLine(std::string_view character) {
+  constexpr std::string_view kDisturbing = "\u2028\u2029\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069";
+  return character.size() == 3 && kDisturbing.find(character) != std::string_view::npos;
+}
+
+std::string EscapedByte(char byte) {
+  switch (byte) {
+    case '\n':
+      return "\\n";
+    case '\r':
+      return "\\r";
+    case '\t':
+      return "\\t";
+    default:
+      return absl::StrCat("\\x", absl::Hex(static_cast<unsigned char>(byte), absl::kZeroPad2));
+  }
+}
+
+}  // namespace
+
+std::string EscapeLine(std::string_view text) {
+  if (std::ranges::all_of(text, [](unsigned char c) { return absl::ascii_isprint(c); })) return std::string(text);
+  std::string escaped;
+  while (!text.empty()) {
+    const size_t length = CharacterLength(text);
+    const std::string_view character = text.substr(0, std::max<size_t>(length, 1));
+    if (length > 0 && IsPrintable(character) && !DisturbsLine(character)) {
+      escaped += character;
+    } else {
+      for (const char byte : character) escaped += EscapedByte(byte);
+    }
+    text.remove_prefix(character.size());
+  }
+  return escaped;
+}
+
+}  // namespace fila

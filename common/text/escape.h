@@ -1,0 +1,17 @@
+// Makes text from outside safe to show, in `fila`'s tables and messages and in a node's log.
+#ifndef FILA_COMMON_TEXT_ESCAPE_H_
+#define FILA_COMMON_TEXT_ESCAPE_H_
+
+#include <string>
+#include <string_view>
+
+namespace fila {
+
+// Writes these as \n, \r, \t, or \x1b and so on for each byte: control characters, the characters that reorder or break
+// a line (U+2028 to U+202E, U+2066 to U+2069), and invalid UTF-8. Everything else stays, also joiners and backslashes,
+// so a second call changes nothing.
+std::string EscapeLine(std::string_view text);
+
+}  // namespace fila
+
+#endif  // FILA_COMMON_TEXT_ESCAPE_H_

@@ -1,7 +1,0 @@
-#include "common/version.h"
-
-namespace fila {
-
-const char* Version() { return FILA_VERSION; }
-
-}  // namespace fila
