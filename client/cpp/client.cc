@@ -13,6 +13,10 @@
 #include "client/cpp/cluster/calls.h"
 #include "client/cpp/cluster/core.h"
 #include "client/cpp/cluster/unary_call.h"
+#include "client/cpp/produce/batch_pipeline.h"
+#include "client/cpp/produce/enqueue_pipeline.h"
+#include "client/cpp/work/ack_pipeline.h"
+#include "client/cpp/work/dequeue_call.h"
 #include "common/base/invariant.h"
 #include "common/base/uuid.h"
 #include "common/proto/proto_time.h"
@@ -86,16 +90,33 @@ absl::Status CheckAddress(std::string_view address) {
   return absl::InvalidArgumentError(absl::StrCat("\"", text, "\" is not a server address, such as 127.0.0.1:50051"));
 }
 
+struct Client::Parts {
+  explicit Parts(Options options) : core(std::move(options)) {}
+  ~Parts() {
+    dequeues.Stop();
+    core.stopping = true;
+    enqueues.Stop();
+    batches.Stop();
+    core.Stop();
+  }
+
+  Core core;
+  EnqueuePipeline enqueues{core};
+  BatchPipeline batches{core};
+  AckPipeline acks{core};
+  Dequeues dequeues{core};
+};
+
 Client::Client(Options options) {
   FILA_INVARIANT(!options.servers.empty(), "a client needs at least one server address");
-  core_ = std::make_unique<Core>(std::move(options));
+  parts_ = std::make_unique<Parts>(std::move(options));
 }
 
 Client::~Client() = default;
 
 absl::StatusOr<Enqueued> Client::Enqueue(std::string_view queue, v1::NewTask task) {
   Handover<absl::StatusOr<Enqueued>> result;
-  const absl::Status accepted = core_->enqueues.Submit(
+  const absl::Status accepted = parts_->enqueues.Submit(
       queue, std::move(task), [&result](absl::StatusOr<Enqueued> enqueued) { result.Set(std::move(enqueued)); },
       EnqueuePipeline::WhenFull::kWait);
   if (!accepted.ok()) return accepted;
@@ -103,7 +124,7 @@ absl::StatusOr<Enqueued> Client::Enqueue(std::string_view queue, v1::NewTask tas
 }
 
 absl::Status Client::EnqueueAsync(std::string_view queue, v1::NewTask task, EnqueueCallback done) {
-  return core_->enqueues.Submit(queue, std::move(task), std::move(done), EnqueuePipeline::WhenFull::kRefuse);
+  return parts_->enqueues.Submit(queue, std::move(task), std::move(done), EnqueuePipeline::WhenFull::kRefuse);
 }
 
 absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> Client::EnqueueBatch(v1::EnqueueBatchRequest request) {
@@ -120,7 +141,7 @@ void Client::EnqueueBatchAsync(v1::EnqueueBatchRequest request, BatchCallback do
     if (!task.replace_key().empty() && !keys.emplace(task.queue(), task.replace_key()).second) request.set_atomic(true);
     if (task.task_id().empty()) task.set_task_id(MakeUuid());
   }
-  core_->batches.Send(std::move(request), std::move(done));
+  parts_->batches.Send(std::move(request), std::move(done));
 }
 
 absl::StatusOr<v1::DequeueResponse> Client::Dequeue(v1::DequeueRequest request) {
@@ -131,24 +152,24 @@ absl::StatusOr<v1::DequeueResponse> Client::Dequeue(v1::DequeueRequest request) 
 }
 
 CancelCall Client::DequeueAsync(v1::DequeueRequest request, Callback<v1::DequeueResponse> done) {
-  return core_->dequeues.Run(std::move(request), std::move(done));
+  return parts_->dequeues.Run(std::move(request), std::move(done));
 }
 
 void Client::AckAsync(std::string_view queue, v1::LeaseRef lease, AckCallback done) {
-  core_->acks.Ack(queue, std::move(lease), std::move(done));
+  parts_->acks.Ack(queue, std::move(lease), std::move(done));
 }
 
 absl::StatusOr<v1::AckResponse> Client::Ack(v1::AckRequest request) {
-  return Make(*core_, Effect::kWrite, StartAck, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartAck, std::move(request));
 }
 
 absl::StatusOr<v1::CompleteAndEnqueueResponse> Client::CompleteAndEnqueue(v1::CompleteAndEnqueueRequest request) {
-  return Make(*core_, Effect::kWrite, StartCompleteAndEnqueue, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartCompleteAndEnqueue, std::move(request));
 }
 
 void Client::CompleteAndEnqueueAsync(v1::CompleteAndEnqueueRequest request,
                                      Callback<v1::CompleteAndEnqueueResponse> done, absl::Duration timeout) {
-  MakeAsync(*core_, std::min(timeout, core_->options.timeout), StartCompleteAndEnqueue, std::move(request),
+  MakeAsync(parts_->core, std::min(timeout, parts_->core.options.timeout), StartCompleteAndEnqueue, std::move(request),
             std::move(done));
 }
 
@@ -156,219 +177,219 @@ absl::StatusOr<v1::WaitTaskResponse> Client::WaitTask(v1::WaitTaskRequest reques
   Handover<absl::StatusOr<v1::WaitTaskResponse>> result;
   const absl::Duration wait = std::max(FromProto(request.wait()), absl::ZeroDuration());
   UnaryCall<v1::WaitTaskRequest, v1::WaitTaskResponse>::Run(
-      *core_, {.timeout = core_->options.timeout + wait, .effect = Effect::kRead, .load = Load::kPoll}, StartWaitTask,
-      std::move(request),
+      parts_->core, {.timeout = parts_->core.options.timeout + wait, .effect = Effect::kRead, .load = Load::kPoll},
+      StartWaitTask, std::move(request),
       [&result](absl::StatusOr<v1::WaitTaskResponse> response, CallNotes) { result.Set(std::move(response)); },
       ShortenWait(wait));
   return result.Wait();
 }
 
 absl::StatusOr<v1::NackResponse> Client::Nack(v1::NackRequest request) {
-  return Make(*core_, Effect::kWrite, StartNack, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartNack, std::move(request));
 }
 
 absl::StatusOr<v1::ExtendLeaseResponse> Client::ExtendLease(v1::ExtendLeaseRequest request) {
-  return Make(*core_, Effect::kWrite, StartExtendLease, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartExtendLease, std::move(request));
 }
 
 void Client::NackAsync(v1::NackRequest request, Callback<v1::NackResponse> done) {
-  MakeAsync(*core_, core_->options.timeout, StartNack, std::move(request), std::move(done));
+  MakeAsync(parts_->core, parts_->core.options.timeout, StartNack, std::move(request), std::move(done));
 }
 
 void Client::ExtendLeaseAsync(v1::ExtendLeaseRequest request, Callback<v1::ExtendLeaseResponse> done) {
-  MakeAsync(*core_, core_->options.timeout, StartExtendLease, std::move(request), std::move(done));
+  MakeAsync(parts_->core, parts_->core.options.timeout, StartExtendLease, std::move(request), std::move(done));
 }
 
 absl::StatusOr<v1::CreateQueueResponse> Client::CreateQueue(v1::CreateQueueRequest request) {
-  return Make(*core_, Effect::kWrite, StartCreateQueue, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartCreateQueue, std::move(request));
 }
 
 absl::StatusOr<v1::UpdateQueueResponse> Client::UpdateQueue(v1::UpdateQueueRequest request) {
-  return Make(*core_, Effect::kWrite, StartUpdateQueue, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartUpdateQueue, std::move(request));
 }
 
 absl::StatusOr<v1::PauseQueueResponse> Client::PauseQueue(v1::PauseQueueRequest request) {
-  return Make(*core_, Effect::kWrite, StartPauseQueue, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartPauseQueue, std::move(request));
 }
 
 absl::StatusOr<v1::ResumeQueueResponse> Client::ResumeQueue(v1::ResumeQueueRequest request) {
-  return Make(*core_, Effect::kWrite, StartResumeQueue, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartResumeQueue, std::move(request));
 }
 
 absl::StatusOr<v1::PurgeQueueResponse> Client::PurgeQueue(v1::PurgeQueueRequest request) {
   if (request.request_id().empty()) request.set_request_id(MakeUuid());
-  return Make(*core_, Effect::kWrite, StartPurgeQueue, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartPurgeQueue, std::move(request));
 }
 
 absl::StatusOr<v1::DeleteQueueResponse> Client::DeleteQueue(v1::DeleteQueueRequest request) {
   CallNotes notes;
-  auto deleted = Make(*core_, Effect::kWrite, StartDeleteQueue, std::move(request), &notes);
+  auto deleted = Make(parts_->core, Effect::kWrite, StartDeleteQueue, std::move(request), &notes);
   if (absl::IsNotFound(deleted.status()) && notes.earlier_maybe_done) return v1::DeleteQueueResponse();
   return deleted;
 }
 
 absl::StatusOr<v1::GetQueueStatsResponse> Client::GetQueueStats(v1::GetQueueStatsRequest request) {
-  return Make(*core_, Effect::kRead, StartGetQueueStats, std::move(request));
+  return Make(parts_->core, Effect::kRead, StartGetQueueStats, std::move(request));
 }
 
 absl::StatusOr<v1::ListQueuesResponse> Client::ListQueues(v1::ListQueuesRequest request) {
-  return Make(*core_, Effect::kRead, StartListQueues, std::move(request));
+  return Make(parts_->core, Effect::kRead, StartListQueues, std::move(request));
 }
 
 absl::StatusOr<v1::GetTaskResponse> Client::GetTask(v1::GetTaskRequest request) {
-  return Make(*core_, Effect::kRead, StartGetTask, std::move(request));
+  return Make(parts_->core, Effect::kRead, StartGetTask, std::move(request));
 }
 
 absl::StatusOr<v1::ListTasksResponse> Client::ListTasks(v1::ListTasksRequest request) {
-  return Make(*core_, Effect::kRead, StartListTasks, std::move(request));
+  return Make(parts_->core, Effect::kRead, StartListTasks, std::move(request));
 }
 
 absl::StatusOr<v1::GetTaskStatusResponse> Client::GetTaskStatus(v1::GetTaskStatusRequest request) {
-  return Make(*core_, Effect::kRead, StartGetTaskStatus, std::move(request));
+  return Make(parts_->core, Effect::kRead, StartGetTaskStatus, std::move(request));
 }
 
 absl::StatusOr<v1::ListCausesResponse> Client::ListCauses(v1::ListCausesRequest request) {
-  return Make(*core_, Effect::kRead, StartListCauses, std::move(request));
+  return Make(parts_->core, Effect::kRead, StartListCauses, std::move(request));
 }
 
 absl::StatusOr<v1::ListFailuresResponse> Client::ListFailures(v1::ListFailuresRequest request) {
-  return Make(*core_, Effect::kRead, StartListFailures, std::move(request));
+  return Make(parts_->core, Effect::kRead, StartListFailures, std::move(request));
 }
 
 absl::StatusOr<v1::FindTaskResponse> Client::FindTask(v1::FindTaskRequest request) {
-  return Make(*core_, Effect::kRead, StartFindTask, std::move(request));
+  return Make(parts_->core, Effect::kRead, StartFindTask, std::move(request));
 }
 
 absl::StatusOr<v1::GetHealthResponse> Client::GetHealth(v1::GetHealthRequest request) {
-  return AskForHealth(*core_, request);
+  return AskForHealth(parts_->core, request);
 }
 
 absl::StatusOr<v1::ListGroupsResponse> Client::ListGroups(v1::ListGroupsRequest request) {
-  return Make(*core_, Effect::kRead, StartListGroups, std::move(request));
+  return Make(parts_->core, Effect::kRead, StartListGroups, std::move(request));
 }
 
 absl::StatusOr<v1::UpdateGroupResponse> Client::UpdateGroup(v1::UpdateGroupRequest request) {
-  return Make(*core_, Effect::kWrite, StartUpdateGroup, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartUpdateGroup, std::move(request));
 }
 
 absl::StatusOr<v1::CancelTasksResponse> Client::CancelTasks(v1::CancelTasksRequest request) {
-  return Make(*core_, Effect::kWrite, StartCancelTasks, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartCancelTasks, std::move(request));
 }
 
 absl::StatusOr<v1::ReleaseTasksResponse> Client::ReleaseTasks(v1::ReleaseTasksRequest request) {
-  return Make(*core_, Effect::kWrite, StartReleaseTasks, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartReleaseTasks, std::move(request));
 }
 
 absl::StatusOr<v1::RunTasksResponse> Client::RunTasks(v1::RunTasksRequest request) {
-  return Make(*core_, Effect::kWrite, StartRunTasks, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartRunTasks, std::move(request));
 }
 
 absl::StatusOr<v1::RedriveTasksResponse> Client::RedriveTasks(v1::RedriveTasksRequest request) {
   if (request.request_id().empty()) request.set_request_id(MakeUuid());
-  return Make(*core_, Effect::kWrite, StartRedriveTasks, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartRedriveTasks, std::move(request));
 }
 
 absl::StatusOr<v1::RerunTaskResponse> Client::RerunTask(v1::RerunTaskRequest request) {
   if (request.new_task_id().empty()) request.set_new_task_id(MakeUuid());
-  return Make(*core_, Effect::kWrite, StartRerunTask, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartRerunTask, std::move(request));
 }
 
 absl::StatusOr<v1::EraseTasksResponse> Client::EraseTasks(v1::EraseTasksRequest request) {
-  return Make(*core_, Effect::kWrite, StartEraseTasks, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartEraseTasks, std::move(request));
 }
 
 absl::StatusOr<v1::CreateScheduleResponse> Client::CreateSchedule(v1::CreateScheduleRequest request) {
-  return Make(*core_, Effect::kWrite, StartCreateSchedule, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartCreateSchedule, std::move(request));
 }
 
 absl::StatusOr<v1::ListSchedulesResponse> Client::ListSchedules(v1::ListSchedulesRequest request) {
-  return Make(*core_, Effect::kRead, StartListSchedules, std::move(request));
+  return Make(parts_->core, Effect::kRead, StartListSchedules, std::move(request));
 }
 
 absl::StatusOr<v1::PauseScheduleResponse> Client::PauseSchedule(v1::PauseScheduleRequest request) {
-  return Make(*core_, Effect::kWrite, StartPauseSchedule, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartPauseSchedule, std::move(request));
 }
 
 absl::StatusOr<v1::ResumeScheduleResponse> Client::ResumeSchedule(v1::ResumeScheduleRequest request) {
-  return Make(*core_, Effect::kWrite, StartResumeSchedule, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartResumeSchedule, std::move(request));
 }
 
 absl::StatusOr<v1::RunScheduleResponse> Client::RunSchedule(v1::RunScheduleRequest request) {
   if (request.task_id().empty()) request.set_task_id(MakeUuid());
-  return Make(*core_, Effect::kWrite, StartRunSchedule, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartRunSchedule, std::move(request));
 }
 
 absl::StatusOr<v1::DeleteScheduleResponse> Client::DeleteSchedule(v1::DeleteScheduleRequest request) {
   CallNotes notes;
-  auto deleted = Make(*core_, Effect::kWrite, StartDeleteSchedule, std::move(request), &notes);
+  auto deleted = Make(parts_->core, Effect::kWrite, StartDeleteSchedule, std::move(request), &notes);
   if (absl::IsNotFound(deleted.status()) && notes.earlier_maybe_done) return v1::DeleteScheduleResponse();
   return deleted;
 }
 
 absl::StatusOr<v1::OpenSetResponse> Client::OpenSet(v1::OpenSetRequest request) {
-  return Make(*core_, Effect::kWrite, StartOpenSet, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartOpenSet, std::move(request));
 }
 
 absl::StatusOr<v1::CloseSetResponse> Client::CloseSet(v1::CloseSetRequest request) {
-  return Make(*core_, Effect::kWrite, StartCloseSet, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartCloseSet, std::move(request));
 }
 
 absl::StatusOr<v1::GetSetResponse> Client::GetSet(v1::GetSetRequest request) {
-  return Make(*core_, Effect::kRead, StartGetSet, std::move(request));
+  return Make(parts_->core, Effect::kRead, StartGetSet, std::move(request));
 }
 
 absl::StatusOr<v1::ListSetsResponse> Client::ListSets(v1::ListSetsRequest request) {
-  return Make(*core_, Effect::kRead, StartListSets, std::move(request));
+  return Make(parts_->core, Effect::kRead, StartListSets, std::move(request));
 }
 
 absl::StatusOr<v1::ListWorkersResponse> Client::ListWorkers(v1::ListWorkersRequest request) {
-  return Make(*core_, Effect::kRead, StartListWorkers, std::move(request));
+  return Make(parts_->core, Effect::kRead, StartListWorkers, std::move(request));
 }
 
 absl::StatusOr<v1::DeleteSetResponse> Client::DeleteSet(v1::DeleteSetRequest request) {
   CallNotes notes;
-  auto deleted = Make(*core_, Effect::kWrite, StartDeleteSet, std::move(request), &notes);
+  auto deleted = Make(parts_->core, Effect::kWrite, StartDeleteSet, std::move(request), &notes);
   if (absl::IsNotFound(deleted.status()) && notes.earlier_maybe_done) return v1::DeleteSetResponse();
   return deleted;
 }
 
 absl::StatusOr<v1::VerifyReplicasResponse> Client::VerifyReplicas(v1::VerifyReplicasRequest request) {
-  return Make(*core_, Effect::kWrite, StartVerifyReplicas, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartVerifyReplicas, std::move(request));
 }
 
 absl::StatusOr<v1::CatchUpClockResponse> Client::CatchUpClock(v1::CatchUpClockRequest request) {
-  return Make(*core_, Effect::kWrite, StartCatchUpClock, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartCatchUpClock, std::move(request));
 }
 
 absl::StatusOr<v1::TransferLeadershipResponse> Client::TransferLeadership(v1::TransferLeadershipRequest request) {
-  return Make(*core_, Effect::kWrite, StartTransferLeadership, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartTransferLeadership, std::move(request));
 }
 
 absl::StatusOr<v1::ReplaceMemberResponse> Client::ReplaceMember(v1::ReplaceMemberRequest request) {
-  return ChangeMembers(*core_, StartReplaceMember, std::move(request));
+  return ChangeMembers(parts_->core, StartReplaceMember, std::move(request));
 }
 
 absl::StatusOr<v1::IntroduceNodeResponse> Client::IntroduceNode(v1::IntroduceNodeRequest request) {
-  return Make(*core_, Effect::kWrite, StartIntroduceNode, std::move(request));
+  return Make(parts_->core, Effect::kWrite, StartIntroduceNode, std::move(request));
 }
 
 absl::StatusOr<v1::AddMemberResponse> Client::AddMember(v1::AddMemberRequest request) {
-  return ChangeMembers(*core_, StartAddMember, std::move(request));
+  return ChangeMembers(parts_->core, StartAddMember, std::move(request));
 }
 
 absl::StatusOr<v1::RemoveMemberResponse> Client::RemoveMember(v1::RemoveMemberRequest request) {
-  return ChangeMembers(*core_, StartRemoveMember, std::move(request));
+  return ChangeMembers(parts_->core, StartRemoveMember, std::move(request));
 }
 
 absl::StatusOr<v1::GetClusterStatusResponse> Client::GetClusterStatus() {
-  absl::StatusOr<ServerStatus> answer = AskMostCredible(*core_);
+  absl::StatusOr<ServerStatus> answer = AskMostCredible(parts_->core);
   if (!answer.ok()) return answer.status();
   return std::move(answer->status);
 }
 
 absl::StatusOr<v1::ListQueuesResponse> Client::ListLocalQueues(v1::ListQueuesRequest request) {
   request.set_consistency(v1::READ_CONSISTENCY_LOCAL);
-  return AskForQueues(*core_, request);
+  return AskForQueues(parts_->core, request);
 }
 
 Health CheckHealth(const std::string& server, const std::shared_ptr<const Security>& security) {

@@ -7,7 +7,7 @@
 #include <stdexcept>
 
 #include "absl/cleanup/cleanup.h"
-#include "client/cpp/work/lease_keeper.h"
+#include "client/cpp/work/worker_core.h"
 #include "client_helper.h"
 #include "common/proto/proto_time.h"
 #include "fila/worker.h"
@@ -16,7 +16,7 @@ namespace fila::client {
 
 struct WorkerTestPeer {
   // Of the tasks that are waiting, running, or being settled.
-  static size_t LeasesOf(const Worker& worker) { return worker.leases_->size(); }
+  static size_t LeasesOf(const Worker& worker) { return worker.core_->leases_->size(); }
 };
 
 namespace {

@@ -7,7 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/proto/proto_time.h"
-#include "fila/client.h"
+#include "fila/types.h"
 #include "google/rpc/error_details.pb.h"
 
 namespace fila::client {
@@ -56,7 +56,7 @@ Details Read(const google::rpc::Status& status) {
   return details;
 }
 
-Failure Classify(int code, std::string_view message, const Details& details) {
+Failure FailureOf(int code, std::string_view message, const Details& details) {
   Failure failure;
   failure.status = absl::Status(static_cast<absl::StatusCode>(code), absl::string_view(message.data(), message.size()));
   if (!details.reason.empty()) failure.status.SetPayload(kReason, absl::Cord(details.reason));
@@ -99,10 +99,10 @@ Failure Classify(int code, std::string_view message, const Details& details) {
 Failure Classify(const grpc::Status& status) {
   google::rpc::Status rich;
   const bool parsed = !status.error_details().empty() && rich.ParseFromString(status.error_details());
-  return Classify(static_cast<int>(status.error_code()), status.error_message(), parsed ? Read(rich) : Details{});
+  return FailureOf(static_cast<int>(status.error_code()), status.error_message(), parsed ? Read(rich) : Details{});
 }
 
-Failure Classify(const google::rpc::Status& status) { return Classify(status.code(), status.message(), Read(status)); }
+Failure Classify(const google::rpc::Status& status) { return FailureOf(status.code(), status.message(), Read(status)); }
 
 std::string WhyUnreached(const std::string& address, const std::string& message) {
   constexpr absl::string_view kFailed = "Failed to connect to remote host: ";

@@ -5,9 +5,13 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "fila/client.h"
+#include "fila/types.h"
+#include "fila/v1/admin.pb.h"
+#include "fila/v1/cluster.pb.h"
 
 namespace fila::client {
+
+class Core;
 
 struct ServerStatus {
   std::string address;

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cpp/base/failure.h"
-#include "client/cpp/cluster/core.h"
+#include "client/cpp/base/runtime.h"
 #include "client/cpp/cluster/credence.h"
 
 namespace fila::client {
@@ -31,8 +31,8 @@ constexpr int kClose = 2;
 
 }  // namespace
 
-Cluster::Cluster(Core& core) : core_(core) {
-  for (const std::string& server : core.options.servers) {
+Cluster::Cluster(Runtime& runtime) : runtime_(runtime) {
+  for (const std::string& server : runtime.options.servers) {
     AddPeer(server);
     peers_.back()->given = true;
     given_.push_back(peers_.back()->node);
@@ -40,7 +40,7 @@ Cluster::Cluster(Core& core) : core_(core) {
 }
 
 void Cluster::AddPeer(const std::string& address) {
-  peers_.push_back(std::make_shared<Peer>(Peer{.node = std::make_shared<Node>(address, core_.options.security),
+  peers_.push_back(std::make_shared<Peer>(Peer{.node = std::make_shared<Node>(address, runtime_.options.security),
                                                .pause = Backoff(kPauseFirst, kPauseMost),
                                                .renewed_at = steady_clock::now()}));
 }
@@ -72,30 +72,30 @@ std::vector<Cluster::NodePtr> Cluster::Learned() const {
 }
 
 void Cluster::WhenTarget(SteadyTime deadline, OnNode then) {
-  core_.gate.Enter();
-  core_.loop.Post([this, deadline, then = std::move(then)]() mutable {
+  runtime_.gate.Enter();
+  runtime_.loop.Post([this, deadline, then = std::move(then)]() mutable {
     NodePtr node = target();
-    if (node != nullptr || core_.stopping) {
-      std::move(then)(core_.stopping ? nullptr : std::move(node));
-      core_.gate.Leave();
+    if (node != nullptr || runtime_.stopping) {
+      std::move(then)(runtime_.stopping ? nullptr : std::move(node));
+      runtime_.gate.Leave();
       return;
     }
     const uint64_t id = ++last_waiting_;
     waiting_.push_back({id, std::move(then)});
-    core_.loop.At(deadline, [this, id] {
+    runtime_.loop.At(deadline, [this, id] {
       const auto at = std::find_if(waiting_.begin(), waiting_.end(), [&](const Waiting& w) { return w.id == id; });
       if (at == waiting_.end()) return;
       OnNode late = std::move(at->then);
       waiting_.erase(at);
       std::move(late)(nullptr);
-      core_.gate.Leave();
+      runtime_.gate.Leave();
     });
     Search();
   });
 }
 
 void Cluster::ReportBroken(NodePtr node) {
-  core_.loop.Post([this, node = std::move(node)] {
+  runtime_.loop.Post([this, node = std::move(node)] {
     const PeerPtr peer = FindPeer(node);
     if (peer != nullptr && node->outdated()) return Ask(peer);
     if (chosen() != node) return;
@@ -111,7 +111,7 @@ void Cluster::NoteEpoch(const NodePtr& node, std::string_view epoch) {
     if (node != target_ || epoch == target_epoch_) return;
     target_epoch_ = epoch;
   }
-  core_.loop.Post([this, node] {
+  runtime_.loop.Post([this, node] {
     if (const PeerPtr peer = FindPeer(node); peer != nullptr) Ask(peer);
   });
 }
@@ -119,12 +119,12 @@ void Cluster::NoteEpoch(const NodePtr& node, std::string_view epoch) {
 void Cluster::Begin(Load load) {
   (load == Load::kCall ? calls_ : polls_).fetch_add(1);
   // The checks go on for one tick after a call, so that calls in a row don't each wake the loop.
-  if (pace_.load() < (load == Load::kCall ? kClose : kLeisurely)) core_.loop.Post([this] { StartTicking(); });
+  if (pace_.load() < (load == Load::kCall ? kClose : kLeisurely)) runtime_.loop.Post([this] { StartTicking(); });
 }
 
 void Cluster::End(Load load) { (load == Load::kCall ? calls_ : polls_).fetch_sub(1); }
 
-bool Cluster::Needed() const { return !core_.stopping && (!waiting_.empty() || calls_ > 0 || polls_ > 0); }
+bool Cluster::Needed() const { return !runtime_.stopping && (!waiting_.empty() || calls_ > 0 || polls_ > 0); }
 
 void Cluster::Search() {
   if (searching_ || !Needed()) return;
@@ -145,8 +145,8 @@ void Cluster::SetFallback(const PeerPtr& peer) {
   const auto rank = [this](const PeerPtr& one) { return std::pair(Votes(*one), one->node == chosen()); };
   if (first || fallback_->silent || rank(peer) > rank(fallback_)) fallback_ = peer;
   if (!first) return;
-  fallback_at_ = Later(steady_clock::now(), core_.options.leader_patience);
-  core_.loop.At(fallback_at_, [this] {
+  fallback_at_ = Later(steady_clock::now(), runtime_.options.leader_patience);
+  runtime_.loop.At(fallback_at_, [this] {
     if (steady_clock::now() >= fallback_at_) SettleForFallback();
   });
 }
@@ -158,7 +158,7 @@ void Cluster::AskAgain(const PeerPtr& peer) {
     return;
   }
   peer->pausing = true;
-  core_.loop.After(peer->pause.Next(), [this, peer] {
+  runtime_.loop.After(peer->pause.Next(), [this, peer] {
     peer->pausing = false;
     if (searching_) Ask(peer);
   });
@@ -171,7 +171,7 @@ void Cluster::OnAnswer(const PeerPtr& peer, const v1::GetClusterStatusResponse& 
     survey_.Answered(peer->node->address(), answer);
     return AskAgain(peer);
   }
-  if (core_.options.via == Via::kServers) return OnDirectAnswer(peer, answer);
+  if (runtime_.options.via == Via::kServers) return OnDirectAnswer(peer, answer);
   peer->cluster_id = answer.cluster_id();
   peer->led = answer.leader_id() != 0;
   const bool old_image = peer->cluster_id == roster_.cluster_id() && LeadsAlone(answer) && roster_.IsOutdated(answer);
@@ -290,7 +290,7 @@ Cluster::PeerPtr Cluster::FindLeader(const v1::GetClusterStatusResponse& answer)
 }
 
 void Cluster::SettleForFallback() {
-  if (!searching_ || fallback_ == nullptr || core_.stopping) return;
+  if (!searching_ || fallback_ == nullptr || runtime_.stopping) return;
   if (!InCluster(*fallback_) || (!fallback_->given && !fallback_->node->connected())) {
     fallback_ = nullptr;
     return;
@@ -321,15 +321,15 @@ void Cluster::Settle(const PeerPtr& peer) {
   std::vector<Waiting> waiting = std::exchange(waiting_, {});
   for (Waiting& one : waiting) {
     std::move(one.then)(peer->node);
-    core_.gate.Leave();
+    runtime_.gate.Leave();
   }
   if (before == peer->node) return;
   const PeerPtr previous = FindPeer(before);
   const bool silent = previous != nullptr && (previous->silent || Unanswered(*previous, patience_.Silence()));
   if (silent && same_leader && previous->asked) patience_.NoteGuess(steady_clock::now());
   if (silent) before->CancelCalls();
-  core_.enqueues.OnTarget(peer->node,
-                          silent ? EnqueuePipeline::Previous::kSilent : EnqueuePipeline::Previous::kAnswers);
+  if (stream_ != nullptr)
+    stream_->OnTarget(peer->node, silent ? Stream::Previous::kSilent : Stream::Previous::kAnswers);
 }
 
 // Reports a wait once, when it has lasted for a while.
@@ -346,27 +346,27 @@ void Cluster::NoteStall() {
   }
   const SteadyTime now = steady_clock::now();
   if (!stalled_since_.has_value()) stalled_since_ = now;
-  if (now < Later(*stalled_since_, kStall) || stall_reported_ || core_.options.on_wait == nullptr) return;
+  if (now < Later(*stalled_since_, kStall) || stall_reported_ || runtime_.options.on_wait == nullptr) return;
   stall_reported_ = true;
   std::string why = problem();
   if (why.empty()) why = refusal;
   if (why.empty())
     why = node == nullptr ? "no leader was found yet" : absl::StrCat(node->address(), " has not answered");
-  core_.options.on_wait(why);
+  runtime_.options.on_wait(why);
 }
 
 void Cluster::StartTicking() {
   const int pace = calls_ > 0 || (searching_ && Needed()) ? kClose : Needed() ? kLeisurely : kIdle;
   if (pace <= pace_) return;
   pace_ = pace;
-  core_.loop.Cancel(tick_);
+  runtime_.loop.Cancel(tick_);
   const absl::Duration close = stuck_ ? kTickOfStuck : kTick;
-  tick_ = core_.loop.After(pace == kClose ? close : kTickOfPolls, [this] { Tick(); });
+  tick_ = runtime_.loop.After(pace == kClose ? close : kTickOfPolls, [this] { Tick(); });
 }
 
 void Cluster::Tick() {
   pace_ = kIdle;
-  if (core_.stopping) return;
+  if (runtime_.stopping) return;
   NoteStall();
   DropRetired();
   const SteadyTime now = steady_clock::now();
@@ -381,7 +381,7 @@ void Cluster::Tick() {
     const bool doubtful = ComparesServers() && peer->answer.has_value() && peer->answer->members_size() == 1;
     if ((!peer->given || doubtful) && now >= Later(last_watch_of_given_, kWatchOfGiven)) {
       last_watch_of_given_ = now;
-      for (size_t i = 0; i < core_.options.servers.size(); ++i) Ask(peers_[i]);
+      for (size_t i = 0; i < runtime_.options.servers.size(); ++i) Ask(peers_[i]);
     }
   } else {
     Search();

@@ -48,17 +48,34 @@
 
 namespace fila::client {
 
-class Core;
+struct Runtime;
 
 // Addresses to remember. Further members are ignored.
 inline constexpr size_t kNodesMax = 64;
+
+// A long call that is tied to the chosen node. The cluster calls these on the loop.
+class Stream {
+ public:
+  enum class Previous { kAnswers, kSilent };  // how the stream's node behaved when another one was chosen
+
+  // Another node was chosen.
+  virtual void OnTarget(const Node::Ptr& node, Previous previous) = 0;
+  // The size of what is unconfirmed, if the stream goes to `node`; otherwise 0.
+  virtual size_t BytesFor(const Node::Ptr& node) = 0;
+
+ protected:
+  ~Stream() = default;
+};
 
 class Cluster {
  public:
   using NodePtr = std::shared_ptr<Node>;
   using OnNode = absl::AnyInvocable<void(NodePtr) &&>;
 
-  explicit Cluster(Core& core);
+  explicit Cluster(Runtime& runtime);
+
+  // Call this before the first call. `stream` must live until the loop has ended.
+  void Attach(Stream* stream) { stream_ = stream; }
 
   // The node to call now; null if none is known.
   NodePtr target() const;
@@ -189,7 +206,8 @@ class Cluster {
   void StartTicking();
   void NoteStall();
 
-  Core& core_;
+  Runtime& runtime_;
+  Stream* stream_ = nullptr;
 
   // Loop only.
   std::vector<PeerPtr> peers_;

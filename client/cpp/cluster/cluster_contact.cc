@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/cpp/base/runtime.h"
 #include "client/cpp/cluster/cluster.h"
-#include "client/cpp/cluster/core.h"
 
 namespace fila::client {
 namespace {
@@ -20,12 +20,12 @@ constexpr absl::Duration kRenewalPause = absl::Seconds(2);
 
 void Cluster::Ask(const PeerPtr& peer) {
   const bool outdated = peer->node->outdated();
-  if ((peer->asked && !outdated) || peer->forgotten || core_.stopping) return;
+  if ((peer->asked && !outdated) || peer->forgotten || runtime_.stopping) return;
   const SteadyTime now = std::chrono::steady_clock::now();
   const bool was_chosen = peer->node == chosen();
   // After each failed look-up of a name, gRPC waits longer for the next, up to two minutes. A new channel starts over.
   if (outdated || (peer->node->failing() && now > Later(peer->renewed_at, kRenewalPause))) {
-    Replace(peer, std::make_shared<Node>(peer->node->address(), core_.options.security));
+    Replace(peer, std::make_shared<Node>(peer->node->address(), runtime_.options.security));
   }
   if (IsChecked(*peer) && !peer->node->connected()) {
     if (!peer->given) peer->cluster_id.clear();  // the next connection may lead to another cluster
@@ -44,13 +44,13 @@ void Cluster::Ask(const PeerPtr& peer) {
     round_trip_ms_ = absl::ToInt64Milliseconds(patience_.round_trip());
     OnAnswer(peer, answer.response);
   };
-  AskStatus(core_, peer->node, kQuestionTimeout + TimeToUpload(*peer), on_answer);
+  AskStatus(runtime_, peer->node, kQuestionTimeout + TimeToUpload(*peer), on_answer);
   if (was_chosen && chosen() == nullptr) Search();
 }
 
 absl::Duration Cluster::TimeToUpload(const Peer& peer) const {
-  const size_t bytes = peer.node->unanswered_bytes() + core_.enqueues.BytesFor(peer.node);
-  return std::min({UploadTime(bytes), core_.options.timeout, absl::Hours(1)});
+  const size_t bytes = peer.node->unanswered_bytes() + (stream_ == nullptr ? 0 : stream_->BytesFor(peer.node));
+  return std::min({UploadTime(bytes), runtime_.options.timeout, absl::Hours(1)});
 }
 
 bool Cluster::Unanswered(const Peer& peer, absl::Duration longer_than) {
@@ -71,17 +71,17 @@ void Cluster::SendScout(const PeerPtr& peer) {
   const SteadyTime now = std::chrono::steady_clock::now();
   if (peer->scout != nullptr || now < Later(peer->scouted_at, kRenewalPause)) return;
   peer->scouted_at = now;
-  peer->scout = std::make_shared<Node>(peer->node->address(), core_.options.security);
-  AskStatus(core_, peer->scout, patience_.ForNewConnection(), [this, peer](const StatusAnswer& answer) {
+  peer->scout = std::make_shared<Node>(peer->node->address(), runtime_.options.security);
+  AskStatus(runtime_, peer->scout, patience_.ForNewConnection(), [this, peer](const StatusAnswer& answer) {
     peer->unreachable = !answer.status.ok();
     if (peer->unreachable) return Retire(std::exchange(peer->scout, nullptr));
     // If the node has just woken up, the old connection is about to answer, too.
-    core_.loop.After(patience_.Silence(), [this, peer, from = answer.from] { OnScoutAnswered(peer, from); });
+    runtime_.loop.After(patience_.Silence(), [this, peer, from = answer.from] { OnScoutAnswered(peer, from); });
   });
 }
 
 void Cluster::OnScoutAnswered(const PeerPtr& peer, const std::string& from) {
-  if (core_.stopping) return;
+  if (runtime_.stopping) return;
   NodePtr scout = std::exchange(peer->scout, nullptr);
   const bool moved = from != peer->answered_from;
   if (!Unanswered(*peer, patience_.Lateness()) || (!moved && MayBeSlow(*peer))) return Retire(std::move(scout));
@@ -116,7 +116,7 @@ void Cluster::DropRetired() {
 }
 
 void Cluster::Stop() {
-  core_.loop.Post([this] {
+  runtime_.loop.Post([this] {
     for (const NodePtr& node : retired_) node->Close();
     for (const PeerPtr& peer : peers_) {
       peer->node->Close();

@@ -3,8 +3,8 @@
 #include <set>
 #include <utility>
 
+#include "client/cpp/base/runtime.h"
 #include "client/cpp/cluster/cluster.h"
-#include "client/cpp/cluster/core.h"
 #include "client/cpp/cluster/credence.h"
 
 namespace fila::client {
@@ -16,7 +16,7 @@ constexpr absl::Duration kRollCallPause = absl::Milliseconds(200);
 
 }  // namespace
 
-bool Cluster::ComparesServers() const { return core_.options.servers.size() > 1; }
+bool Cluster::ComparesServers() const { return runtime_.options.servers.size() > 1; }
 
 bool Cluster::AwaitsComparison(const v1::GetClusterStatusResponse& answer) {
   const SteadyTime now = std::chrono::steady_clock::now();
@@ -42,7 +42,7 @@ void Cluster::FollowCluster(const PeerPtr& peer, const v1::GetClusterStatusRespo
     if (!IsOverruled(*peer)) SwitchCluster(peer->cluster_id);
     return;
   }
-  const bool suspect = roster_.IsWaryOf(answer, core_.options.servers.size());
+  const bool suspect = roster_.IsWaryOf(answer, runtime_.options.servers.size());
   bool in_use = false;
   for (const PeerPtr& other : peers_) {
     if (other->silent || other->stray || other->cluster_id != roster_.cluster_id()) continue;
@@ -77,13 +77,13 @@ void Cluster::CallRoll(const PeerPtr& suspect) {
 
 // Uses a new connection, because the old one may still be waiting to reconnect after an outage.
 void Cluster::AskInRollCall(const std::string& address) {
-  if (core_.stopping) return;
+  if (runtime_.stopping) return;
   const auto on_answer = [this, address](const StatusAnswer& answer) {
     RollCall& call = roll_call_;
     const bool ours = answer.status.ok() && answer.response.cluster_id() == roster_.cluster_id();
     if (ours) NoteInRollCall(answer.response);
     if ((ours || !answer.status.ok()) && !call.voter_answered && std::chrono::steady_clock::now() < call.until) {
-      core_.loop.After(kRollCallPause, [this, address] { AskInRollCall(address); });
+      runtime_.loop.After(kRollCallPause, [this, address] { AskInRollCall(address); });
       return;
     }
     if (--call.unanswered > 0) return;
@@ -92,8 +92,8 @@ void Cluster::AskInRollCall(const std::string& address) {
     SwitchCluster(ended.cluster_id);
     Ask(ended.suspect);
   };
-  auto node = std::make_shared<Node>(address, core_.options.security);
-  AskStatus(core_, node, std::max(kRollCall, patience_.ForNewConnection()), on_answer);
+  auto node = std::make_shared<Node>(address, runtime_.options.security);
+  AskStatus(runtime_, node, std::max(kRollCall, patience_.ForNewConnection()), on_answer);
   Retire(std::move(node));
 }
 
@@ -103,7 +103,7 @@ void Cluster::NoteInRollCall(const v1::GetClusterStatusResponse& answer) {
 }
 
 void Cluster::SwitchCluster(const std::string& cluster_id) {
-  if (roster_.cluster_id().empty()) core_.loop.After(kRefresh, [this] { Refresh(); });
+  if (roster_.cluster_id().empty()) runtime_.loop.After(kRefresh, [this] { Refresh(); });
   roster_ = Roster(cluster_id);
   newest_ = Epoch{};  // the epochs of a new cluster begin again
   for (const PeerPtr& other : peers_) {
@@ -183,8 +183,8 @@ void Cluster::ForgetNonVoters() {
 }
 
 void Cluster::Refresh() {
-  if (core_.stopping) return;
-  core_.loop.After(kRefresh, [this] { Refresh(); });
+  if (runtime_.stopping) return;
+  runtime_.loop.After(kRefresh, [this] { Refresh(); });
   DropRetired();
   // A busy client learns from its regular check, but that asks only the chosen node.
   if (Needed() && !ChoseNonVoter() && std::chrono::steady_clock::now() < Later(last_watch_, kRefresh / 2)) return;

@@ -11,7 +11,7 @@
 
 namespace fila::client {
 
-class Core;
+struct Runtime;
 
 struct StatusAnswer {
   grpc::Status status;
@@ -21,7 +21,7 @@ struct StatusAnswer {
 };
 
 // Call this on the client's loop. `done` runs there, too, unless the client stops first.
-void AskStatus(Core& core, Node::Ptr node, absl::Duration timeout,
+void AskStatus(Runtime& runtime, Node::Ptr node, absl::Duration timeout,
                absl::AnyInvocable<void(const StatusAnswer&) &&> done);
 
 }  // namespace fila::client

@@ -7,9 +7,11 @@
 
 #include "client/cpp/base/loop.h"
 #include "common/base/aimd_limit.h"
-#include "fila/client.h"
+#include "fila/types.h"
 
 namespace fila::client {
+
+class Core;
 
 // Thread-safe.
 class BatchPipeline {

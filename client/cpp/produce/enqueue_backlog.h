@@ -22,7 +22,7 @@
 #include <vector>
 
 #include "client/cpp/base/loop.h"
-#include "fila/client.h"
+#include "fila/types.h"
 
 namespace fila::client {
 

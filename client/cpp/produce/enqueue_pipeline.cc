@@ -41,7 +41,9 @@ size_t BytesOf(const v1::NewTask& task) {
 
 }  // namespace
 
-EnqueuePipeline::EnqueuePipeline(Core& core) : core_(core), backoff_(absl::Milliseconds(5), absl::Milliseconds(500)) {}
+EnqueuePipeline::EnqueuePipeline(Core& core) : core_(core), backoff_(absl::Milliseconds(5), absl::Milliseconds(500)) {
+  core.cluster.Attach(this);
+}
 
 EnqueuePipeline::~EnqueuePipeline() = default;
 

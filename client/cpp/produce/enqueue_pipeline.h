@@ -13,19 +13,19 @@
 #include "client/cpp/base/backoff.h"
 #include "client/cpp/base/failure.h"
 #include "client/cpp/base/loop.h"
-#include "client/cpp/cluster/node.h"
+#include "client/cpp/cluster/cluster.h"
 #include "client/cpp/produce/enqueue_backlog.h"
-#include "fila/client.h"
+#include "fila/types.h"
 
 namespace fila::client {
 
+class Core;
 class EnqueueStreamCall;
 
 // Thread-safe.
-class EnqueuePipeline {
+class EnqueuePipeline final : public Stream {
  public:
   enum class WhenFull { kWait, kRefuse };
-  enum class Previous { kAnswers, kSilent };  // how the stream's node behaved when another one was chosen
 
   explicit EnqueuePipeline(Core& core);
   ~EnqueuePipeline();
@@ -34,11 +34,8 @@ class EnqueuePipeline {
   // (with kWait) there was none until the deadline.
   absl::Status Submit(std::string_view queue, v1::NewTask task, EnqueueCallback done, WhenFull when_full);
 
-  // Called on the loop when another node was chosen.
-  void OnTarget(const Node::Ptr& node, Previous previous);
-
-  // The size of the unconfirmed tasks, if the stream goes to `node`; otherwise 0.
-  size_t BytesFor(const Node::Ptr& node);
+  void OnTarget(const Node::Ptr& node, Previous previous) override;
+  size_t BytesFor(const Node::Ptr& node) override;
 
   // Ends all calls with CANCELLED. Does not wait for the stream: the client's gate does.
   void Stop();

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/cpp/cluster/core.h"
+#include "client/cpp/produce/enqueue_pipeline.h"
 
 namespace fila::client {
 

@@ -11,9 +11,11 @@
 #include <vector>
 
 #include "client/cpp/base/loop.h"
-#include "fila/client.h"
+#include "fila/types.h"
 
 namespace fila::client {
+
+class Core;
 
 // Thread-safe. There are never more waiting acks than leases that the caller holds.
 class AckPipeline {

@@ -48,8 +48,8 @@ void StartWatched(Stubs& connection, grpc::ClientContext* context, const v1::Deq
 // Owned by its callbacks until the last one has run.
 class DequeueCall : public std::enable_shared_from_this<DequeueCall> {
  public:
-  DequeueCall(Core& core, v1::DequeueRequest request, Callback<v1::DequeueResponse> done)
-      : core_(core), request_(std::move(request)), done_(std::move(done)) {}
+  DequeueCall(Core& core, Dequeues& all, v1::DequeueRequest request, Callback<v1::DequeueResponse> done)
+      : core_(core), all_(all), request_(std::move(request)), done_(std::move(done)) {}
 
   void Begin() {
     const absl::Duration wait = FromProto(request_.wait());
@@ -120,10 +120,11 @@ class DequeueCall : public std::enable_shared_from_this<DequeueCall> {
   void Finish(absl::StatusOr<v1::DequeueResponse> result) {
     std::move(done_)(std::move(result));
     done_ = nullptr;
-    core_.dequeues.Remove(shared_from_this());
+    all_.Remove(shared_from_this());
   }
 
   Core& core_;
+  Dequeues& all_;
   v1::DequeueRequest request_;
   Callback<v1::DequeueResponse> done_;
   std::mutex mutex_;
@@ -133,7 +134,7 @@ class DequeueCall : public std::enable_shared_from_this<DequeueCall> {
 
 CancelCall Dequeues::Run(v1::DequeueRequest request, Callback<v1::DequeueResponse> done) {
   if (request.request_id().empty()) request.set_request_id(MakeUuid());
-  auto call = std::make_shared<DequeueCall>(core_, std::move(request), std::move(done));
+  auto call = std::make_shared<DequeueCall>(core_, *this, std::move(request), std::move(done));
   bool stopping = false;
   {
     std::lock_guard lock(mutex_);

@@ -11,10 +11,11 @@
 #include <mutex>
 #include <set>
 
-#include "fila/client.h"
+#include "fila/types.h"
 
 namespace fila::client {
 
+class Core;
 class DequeueCall;
 
 // The unfinished dequeues of a client. Thread-safe.

@@ -8,7 +8,7 @@
 #include <stop_token>
 #include <thread>
 
-#include "fila/worker.h"
+#include "fila/worker_types.h"
 
 namespace fila::client {
 
@@ -16,7 +16,9 @@ namespace fila::client {
 // Invariant: each Begin is followed by a Run with a result, or by an Abandon that succeeds, but never by both.
 class HandlerThread {
  public:
-  explicit HandlerThread(std::shared_ptr<const Worker::StoppableHandler> handler) : handler_(std::move(handler)) {}
+  using Handler = std::function<Verdict(const v1::LeasedTask&, std::stop_token)>;
+
+  explicit HandlerThread(std::shared_ptr<const Handler> handler) : handler_(std::move(handler)) {}
 
   // Call these with the worker's mutex held.
   void Begin(v1::LeasedTask task);
@@ -41,7 +43,7 @@ class HandlerThread {
  private:
   enum class State { kIdle, kBusy, kAbandoned };
 
-  const std::shared_ptr<const Worker::StoppableHandler> handler_;
+  const std::shared_ptr<const Handler> handler_;
   v1::LeasedTask task_;
   std::atomic<State> state_{State::kIdle};
 };

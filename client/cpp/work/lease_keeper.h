@@ -16,9 +16,11 @@
 
 #include "client/cpp/base/loop.h"
 #include "fila/client.h"
-#include "fila/worker.h"
+#include "fila/worker_types.h"
 
 namespace fila::client {
+
+class PendingCalls;
 
 // When to send a new report of progress: after the pause between reports, but once also just before the task's time
 // limit, because a node ignores later ones. `extended`: when its lease was last extended.

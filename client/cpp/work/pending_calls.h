@@ -9,7 +9,7 @@
 #include <unordered_map>
 #include <utility>
 
-#include "fila/client.h"
+#include "fila/types.h"
 
 namespace fila::client {
 

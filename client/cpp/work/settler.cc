@@ -79,7 +79,7 @@ std::string Sendable(std::string_view text, size_t bytes_max) {
 }
 
 Settler::Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leases, PendingCalls& pending,
-                 Worker::Settled settled)
+                 SettledCallback settled)
     : client_(client), options_(options), leases_(leases), pending_(pending), settled_(std::move(settled)) {}
 
 void Settler::Settle(v1::LeasedTask task, Verdict verdict) {

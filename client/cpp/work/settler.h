@@ -10,7 +10,7 @@
 #include "client/cpp/base/loop.h"
 #include "client/cpp/work/lease_keeper.h"
 #include "fila/client.h"
-#include "fila/worker.h"
+#include "fila/worker_types.h"
 
 namespace fila::client {
 
@@ -27,7 +27,7 @@ class Settler {
  public:
   // `settled` is called once per task, usually on a thread of the client.
   Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leases, PendingCalls& pending,
-          Worker::Settled settled);
+          SettledCallback settled);
 
   // Returns at once. A nack gets a reason if it has none, and the task's last progress.
   void Settle(v1::LeasedTask task, Verdict verdict);
@@ -52,7 +52,7 @@ class Settler {
   const WorkerOptions& options_;
   LeaseKeeper& leases_;
   PendingCalls& pending_;
-  const Worker::Settled settled_;
+  const SettledCallback settled_;
   std::atomic<bool> stopped_{false};
 };
 

@@ -4,13 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cpp/base/failure.h"
-#include "client/cpp/work/handler_thread.h"
-#include "client/cpp/work/lease_keeper.h"
-#include "client/cpp/work/pending_calls.h"
 #include "client/cpp/work/policy.h"
-#include "client/cpp/work/settler.h"
-#include "client/cpp/work/short_reserve.h"
-#include "fila/worker.h"
+#include "client/cpp/work/worker_core.h"
 
 namespace fila::client {
 namespace {
@@ -22,42 +17,42 @@ constexpr absl::Duration kWatchPeriod = absl::Seconds(1);
 
 }  // namespace
 
-Verdict Worker::StoppedVerdict() {
+Verdict WorkerCore::StoppedVerdict() {
   return {.kind = Verdict::Kind::kNack, .reason = "the worker was stopped", .delay = absl::ZeroDuration()};
 }
 
-void Worker::Stop() {
+void WorkerCore::Stop() {
   Lock lock(mutex_);
   StartGrace(options_.grace);
   Drop(lock);
 }
 
-void Worker::Hurry() {
+void WorkerCore::Hurry() {
   const Lock lock(mutex_);
   hurried_ = true;
   watchdog_wake_.notify_all();
   if (grace_ends_ != TimePoint::max()) StartGrace(absl::ZeroDuration());
 }
 
-uint64_t Worker::abandoned() const {
+uint64_t WorkerCore::abandoned() const {
   const Lock lock(mutex_);
   return static_cast<uint64_t>(std::ranges::count_if(threads_, &HandlerThread::abandoned));
 }
 
-void Worker::Fail(absl::Status failure) {
+void WorkerCore::Fail(absl::Status failure) {
   stopping_ = true;
   failure_.Update(std::move(failure));
   StartGrace(options_.grace);
 }
 
-void Worker::StartGrace(absl::Duration grace) {
+void WorkerCore::StartGrace(absl::Duration grace) {
   if (grace == absl::InfiniteDuration()) return;
   grace_ends_ = std::min(grace_ends_, Later(std::chrono::steady_clock::now(), grace));
   watchdog_wake_.notify_all();
 }
 
 // Takes no more tasks, and returns those that have not begun.
-void Worker::Drop(Lock& lock) {
+void WorkerCore::Drop(Lock& lock) {
   stopping_ = true;
   dropping_ = true;
   settler_->Stop();
@@ -68,7 +63,7 @@ void Worker::Drop(Lock& lock) {
   NotifyIfEnded();
 }
 
-void Worker::WatchHandlers() {
+void WorkerCore::WatchHandlers() {
   Lock lock(mutex_);
   while (!Ended() && !(dropping_ && running_ == 0)) {
     const TimePoint now = std::chrono::steady_clock::now();
@@ -86,7 +81,7 @@ void Worker::WatchHandlers() {
 
 // After the last handler. The only leases left are those of verdicts. These can count even after their leases seem
 // to have ended, because a restarted cluster keeps leases for a while.
-void Worker::WatchSettlements() {
+void WorkerCore::WatchSettlements() {
   Lock lock(mutex_);
   const TimePoint began = std::chrono::steady_clock::now();
   TimePoint useful_until = Later(began, kTidyUpTime);
@@ -110,7 +105,7 @@ void Worker::WatchSettlements() {
 }
 
 // When to give up on the handlers. Never, while any attempt goes on or a free thread can still get a task.
-Worker::TimePoint Worker::StuckAt() const {
+WorkerCore::TimePoint WorkerCore::StuckAt() const {
   const bool takes_more = !stopping_ && (options_.tasks_max == 0 || taken_ < options_.tasks_max);
   const bool can_begin = running_ < options_.parallelism && (takes_more || !ready_.empty());
   if (!awaited_ || running_ == 0 || can_begin || options_.stuck_after <= absl::ZeroDuration()) return TimePoint::max();
@@ -124,7 +119,7 @@ Worker::TimePoint Worker::StuckAt() const {
   return busy < running_ || last == TimePoint::max() ? TimePoint::max() : Later(last, options_.stuck_after);
 }
 
-void Worker::EndAsStuck(Lock& lock) {
+void WorkerCore::EndAsStuck(Lock& lock) {
   failure_.Update(absl::FailedPreconditionError(
       absl::StrCat("the worker is stuck: ", running_, " handler(s) did not stop within ",
                    absl::FormatDuration(options_.stuck_after), " after a time limit, a cancel or a lost lease")));
@@ -133,7 +128,7 @@ void Worker::EndAsStuck(Lock& lock) {
   AbandonHandlers(lock);
 }
 
-void Worker::EndGrace(Lock& lock) {
+void WorkerCore::EndGrace(Lock& lock) {
   hurried_ = true;
   Drop(lock);
   if (stoppable_) {
@@ -145,7 +140,7 @@ void Worker::EndGrace(Lock& lock) {
   AbandonHandlers(lock);
 }
 
-void Worker::AbandonHandlers(Lock& lock) {
+void WorkerCore::AbandonHandlers(Lock& lock) {
   for (const auto& one : threads_) {
     if (!one->Abandon()) continue;
     const bool over = leases_->OverAt(one->task()) <= std::chrono::steady_clock::now();

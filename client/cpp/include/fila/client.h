@@ -48,6 +48,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "fila/security.h"
+#include "fila/types.h"
 #include "fila/v1/admin.pb.h"
 #include "fila/v1/cluster.pb.h"
 #include "fila/v1/queue.pb.h"
@@ -56,58 +57,6 @@
 #include "fila/v1/worker.pb.h"
 
 namespace fila::client {
-
-class Core;
-
-inline constexpr size_t kResultBytesMax = size_t{64} << 10;  // of one task (queue.proto)
-
-// Whether a failed call may have taken effect. False for success, and for failures that did nothing.
-bool OutcomeUnknown(const absl::Status& status);
-
-// Whether a call failed because nothing listens at a server's address, or its host name is unknown.
-bool NobodyAnswers(const absl::Status& status);
-
-// Which node the client calls.
-enum class Via {
-  kLeader,   // the leader, if the client can find and reach it
-  kServers,  // the first of Options::servers that answers, leader or not, as a plain gRPC client would
-};
-
-struct Options {
-  std::vector<std::string> servers = {};       // host:port; list all nodes, in case one is down
-  absl::Duration timeout = absl::Seconds(30);  // for each call, retries included
-  // Time to reach a known leader. After that, calls go to another node, which forwards them.
-  absl::Duration leader_patience = absl::Milliseconds(500);
-  Via via = Via::kLeader;
-  std::shared_ptr<const Security> security = nullptr;  // null: no TLS and no token
-  size_t outstanding_calls_max = 10'000;  // unanswered enqueues; at the limit, Enqueue waits and EnqueueAsync fails
-  size_t outstanding_bytes_max = size_t{64} << 20;  // the same limit in bytes, with ids and headers
-  // Unanswered messages of batched enqueues. 0: four, and up to 64 small ones if answers take long.
-  size_t messages_in_flight_max = 0;
-  // Called when calls have been waiting for a second, once per wait, with a reason for people to read. Runs on a thread
-  // of the library; the rules for callbacks apply.
-  std::function<void(const std::string&)> on_wait = nullptr;
-  // Gets a line for people when a node warns that a task will not run as asked, once for each reason. The rules for
-  // callbacks apply. Null: the lines go to stderr.
-  std::function<void(const std::string&)> log = nullptr;
-};
-
-// Returns OK for "host:port" and "[IPv6]:port", otherwise INVALID_ARGUMENT with a message for people.
-absl::Status CheckAddress(std::string_view address);
-
-// The receipt for a task that was added, and the client's Lamport time when it arrived. If receipt.duplicate(), nothing
-// was queued, and receipt.first_state() says whether the first task can still run.
-struct Enqueued {
-  v1::Receipt receipt;
-  uint64_t lamport = 0;
-};
-
-using EnqueueCallback = absl::AnyInvocable<void(absl::StatusOr<Enqueued>) &&>;
-using AckCallback = absl::AnyInvocable<void(absl::StatusOr<v1::AckStatus>) &&>;
-using BatchCallback = absl::AnyInvocable<void(absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>>) &&>;
-using CancelCall = absl::AnyInvocable<void()>;
-template <typename Response>
-using Callback = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
 
 class Client {
  public:
@@ -237,7 +186,8 @@ class Client {
   absl::StatusOr<v1::ListQueuesResponse> ListLocalQueues(v1::ListQueuesRequest request);
 
  private:
-  std::unique_ptr<Core> core_;
+  struct Parts;
+  std::unique_ptr<Parts> parts_;
 };
 
 enum class Health {

@@ -1,4 +1,4 @@
-#include "fila/worker.h"
+#include "client/cpp/work/worker_core.h"
 
 #include <unistd.h>
 
@@ -6,12 +6,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "client/cpp/work/handler_thread.h"
-#include "client/cpp/work/lease_keeper.h"
-#include "client/cpp/work/pending_calls.h"
 #include "client/cpp/work/policy.h"
-#include "client/cpp/work/settler.h"
-#include "client/cpp/work/short_reserve.h"
 #include "client/cpp/work/worker_info.h"
 #include "common/proto/proto_time.h"
 
@@ -38,29 +33,23 @@ bool TakesNothing(const WorkerOptions& options) {
   return options.parallelism < 1 || options.dequeues < 1 || options.prefetch == -options.parallelism;
 }
 
-// Gives both kinds of handler the same type.
-Worker::StoppableHandler EitherHandler(Worker::Handler handler, Worker::StoppableHandler stoppable) {
-  if (stoppable != nullptr) return stoppable;
-  return [handler = std::move(handler)](const v1::LeasedTask& task, const std::stop_token&) { return handler(task); };
-}
-
 }  // namespace
 
-Worker::Worker(Client& client, WorkerOptions options, Handler handler, Settled settled)
-    : Worker(client, std::move(options), std::move(handler), nullptr, std::move(settled)) {}
-
-Worker::Worker(Client& client, WorkerOptions options, Handler handler, StoppableHandler stoppable, Settled settled)
+WorkerCore::WorkerCore(Client& client, WorkerOptions options, bool stoppable, SettledCallback settled)
     : client_(client),
       options_(WithName(std::move(options))),
-      stoppable_(stoppable != nullptr),
+      stoppable_(stoppable),
       settled_(std::move(settled)),
       short_reserve_(std::make_unique<ShortReserve>(static_cast<uint64_t>(options_.parallelism))),
       idle_since_(steady_clock::now()),
       pending_(std::make_shared<PendingCalls>()),
       leases_(std::make_unique<LeaseKeeper>(client_, options_)) {
   settler_ =
-      std::make_unique<Settler>(client_, options_, *leases_, *pending_, std::bind_front(&Worker::OnSettled, this));
-  const auto shared = std::make_shared<const StoppableHandler>(EitherHandler(std::move(handler), std::move(stoppable)));
+      std::make_unique<Settler>(client_, options_, *leases_, *pending_, std::bind_front(&WorkerCore::OnSettled, this));
+}
+
+void WorkerCore::Start(HandlerThread::Handler handler) {
+  const auto shared = std::make_shared<const HandlerThread::Handler>(std::move(handler));
   Lock lock(mutex_);
   if (TakesNothing(options_)) {
     Fail(absl::InvalidArgumentError("parallelism and dequeues must be at least 1, and prefetch at least 0"));
@@ -76,7 +65,7 @@ Worker::Worker(Client& client, WorkerOptions options, Handler handler, Stoppable
   Poll(lock);
 }
 
-Worker::~Worker() {
+void WorkerCore::Finish() {
   Stop();
   {
     Lock lock(mutex_);
@@ -86,19 +75,19 @@ Worker::~Worker() {
   for (const auto& one : threads_) one->abandoned() ? one->thread.detach() : one->thread.join();
 }
 
-void Worker::ReportProgress(const v1::LeasedTask& task, v1::Progress progress) {
+void WorkerCore::ReportProgress(const v1::LeasedTask& task, v1::Progress progress) {
   progress.set_note(Sendable(progress.note(), kNoteBytesMax));
   leases_->Report(task, std::move(progress));
 }
 
-void Worker::Pause() {
+void WorkerCore::Pause() {
   Lock lock(mutex_);
   paused_ = true;
   takes_one_ = false;
   ReturnReadyTasks(lock);
 }
 
-void Worker::Resume() {
+void WorkerCore::Resume() {
   Lock lock(mutex_);
   takes_one_ = false;
   if (!std::exchange(paused_, false)) return;
@@ -106,50 +95,52 @@ void Worker::Resume() {
   Poll(lock);
 }
 
-void Worker::TakeOne() {
+void WorkerCore::TakeOne() {
   Lock lock(mutex_);
   if (!paused_ || std::exchange(takes_one_, true)) return;
   idle_since_ = steady_clock::now();
   Poll(lock);
 }
 
-absl::Status Worker::Wait() {
+absl::Status WorkerCore::Wait() {
   Lock lock(mutex_);
   awaited_ = true;
   ended_.wait(lock, [this] { return Ended(); });
   return failure_;
 }
 
-uint64_t Worker::handled() const {
+uint64_t WorkerCore::handled() const {
   std::lock_guard lock(mutex_);
   return handled_;
 }
 
-uint64_t Worker::returned() const {
+uint64_t WorkerCore::returned() const {
   std::lock_guard lock(mutex_);
   return returned_;
 }
 
-uint64_t Worker::left_leased() const {
+uint64_t WorkerCore::left_leased() const {
   std::lock_guard lock(mutex_);
   return left_leased_;
 }
 
-bool Worker::Ended() const { return stopping_ && polls_.empty() && ready_.empty() && running_ == 0 && unsettled_ == 0; }
+bool WorkerCore::Ended() const {
+  return stopping_ && polls_.empty() && ready_.empty() && running_ == 0 && unsettled_ == 0;
+}
 
-void Worker::LeaveUnsettled() {
+void WorkerCore::LeaveUnsettled() {
   if (unsettled_-- == kUnsettledMax) ready_changed_.notify_all();
   NotifyIfEnded();
 }
 
-void Worker::NotifyIfEnded() {
+void WorkerCore::NotifyIfEnded() {
   if (!Ended()) return;
   ended_.notify_all();
   ready_changed_.notify_all();
   watchdog_wake_.notify_all();
 }
 
-std::optional<v1::DequeueRequest> Worker::NextPoll() const {
+std::optional<v1::DequeueRequest> WorkerCore::NextPoll() const {
   const size_t polls_max = flowing_ ? static_cast<size_t>(options_.dequeues) : 1;
   if (stopping_ || group_snoozes_ > 0 || polls_.size() >= polls_max) return std::nullopt;
   if (paused_ && (!takes_one_ || !polls_.empty())) return std::nullopt;
@@ -178,7 +169,7 @@ std::optional<v1::DequeueRequest> Worker::NextPoll() const {
   return request;
 }
 
-void Worker::Poll(Lock& lock) {
+void WorkerCore::Poll(Lock& lock) {
   while (std::optional<v1::DequeueRequest> request = NextPoll()) {
     const uint32_t want = request->max_tasks();
     const uint32_t prefetch = request->prefetch();
@@ -198,7 +189,8 @@ void Worker::Poll(Lock& lock) {
   }
 }
 
-void Worker::OnTasks(uint64_t poll, uint32_t asked, uint32_t prefetch, absl::StatusOr<v1::DequeueResponse> response) {
+void WorkerCore::OnTasks(uint64_t poll, uint32_t asked, uint32_t prefetch,
+                         absl::StatusOr<v1::DequeueResponse> response) {
   Lock lock(mutex_);
   ++unsettled_;  // until this function returns: the worker must not end while the lock is released below
   polls_.erase(poll);
@@ -216,7 +208,7 @@ void Worker::OnTasks(uint64_t poll, uint32_t asked, uint32_t prefetch, absl::Sta
 }
 
 // Passes the tasks to the handlers, or returns them.
-void Worker::Keep(uint64_t poll, v1::DequeueResponse& response, Lock& lock) {
+void WorkerCore::Keep(uint64_t poll, v1::DequeueResponse& response, Lock& lock) {
   const auto tasks = static_cast<uint64_t>(response.tasks_size());
   const v1::LeasedTask& least_patient = *std::ranges::min_element(response.tasks(), {}, PatienceOf);
   const auto wait = absl::ToChronoNanoseconds(WaitMax(least_patient));
@@ -238,7 +230,7 @@ void Worker::Keep(uint64_t poll, v1::DequeueResponse& response, Lock& lock) {
   ReturnTasks(unwanted, lock);
 }
 
-void Worker::OnNoTasks(uint64_t poll, uint32_t slots, const absl::StatusOr<v1::DequeueResponse>& response) {
+void WorkerCore::OnNoTasks(uint64_t poll, uint32_t slots, const absl::StatusOr<v1::DequeueResponse>& response) {
   if (stopping_) return;
   if (!response.ok()) {
     if (GivesUp(response.status())) Fail(response.status());
@@ -251,13 +243,13 @@ void Worker::OnNoTasks(uint64_t poll, uint32_t slots, const absl::StatusOr<v1::D
   if (options_.when_empty == WorkerOptions::WhenEmpty::kEnd && over && (!paused_ || takes_one_)) stopping_ = true;
 }
 
-bool Worker::GivesUp(const absl::Status& failure) const {
+bool WorkerCore::GivesUp(const absl::Status& failure) const {
   return options_.when_empty == WorkerOptions::WhenEmpty::kEnd || !IsTemporary(failure);
 }
 
-bool Worker::MayBegin() const { return group_snoozes_ == 0 && unsettled_ < kUnsettledMax; }
+bool WorkerCore::MayBegin() const { return group_snoozes_ == 0 && unsettled_ < kUnsettledMax; }
 
-void Worker::HandleTasks(HandlerThread& self) {
+void WorkerCore::HandleTasks(HandlerThread& self) {
   Lock lock(mutex_);
   while (true) {
     ready_changed_.wait(lock, [this] { return Ended() || (!ready_.empty() && MayBegin()); });
@@ -296,7 +288,7 @@ void Worker::HandleTasks(HandlerThread& self) {
   }
 }
 
-void Worker::EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption interruption, Lock& lock) {
+void WorkerCore::EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption interruption, Lock& lock) {
   if (verdict.kind != Verdict::Kind::kSnooze) verdict.whole_group = false;
   if (verdict.whole_group) ++group_snoozes_;
   --running_;
@@ -313,7 +305,7 @@ void Worker::EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption inter
   lock.lock();
 }
 
-void Worker::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const Settlement& settlement) {
+void WorkerCore::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const Settlement& settlement) {
   if (settled_ != nullptr) {
     std::lock_guard one(settled_mutex_);
     settled_(task, verdict, settlement);
@@ -338,7 +330,7 @@ void Worker::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const
   LeaveUnsettled();
 }
 
-void Worker::ReturnOverdueTasks(Lock& lock) {
+void WorkerCore::ReturnOverdueTasks(Lock& lock) {
   const auto first = std::stable_partition(ready_.begin(), ready_.end(),
                                            [this](const v1::LeasedTask& task) { return !leases_->Overdue(task); });
   std::deque<v1::LeasedTask> overdue(std::make_move_iterator(first), std::make_move_iterator(ready_.end()));
@@ -346,7 +338,7 @@ void Worker::ReturnOverdueTasks(Lock& lock) {
   ReturnTasks(overdue, lock);
 }
 
-void Worker::ReturnLateReserve(Lock& lock) {
+void WorkerCore::ReturnLateReserve(Lock& lock) {
   short_reserve_->Returned();
   if (!ready_.empty()) last_outdated_poll_ = last_poll_;
   awaits_slot_ = true;
@@ -354,9 +346,9 @@ void Worker::ReturnLateReserve(Lock& lock) {
   Poll(lock);
 }
 
-void Worker::ReturnReadyTasks(Lock& lock) { ReturnTasks(std::exchange(ready_, {}), lock); }
+void WorkerCore::ReturnReadyTasks(Lock& lock) { ReturnTasks(std::exchange(ready_, {}), lock); }
 
-void Worker::ReturnTasks(const std::deque<v1::LeasedTask>& tasks, Lock& lock) {
+void WorkerCore::ReturnTasks(const std::deque<v1::LeasedTask>& tasks, Lock& lock) {
   taken_ -= tasks.size();
   std::vector<v1::NackRequest> requests;
   for (const v1::LeasedTask& task : tasks) {
@@ -376,7 +368,7 @@ void Worker::ReturnTasks(const std::deque<v1::LeasedTask>& tasks, Lock& lock) {
 }
 
 // Retries while no majority answers. Otherwise, nobody would get these tasks before their leases expire.
-void Worker::ReturnLeases(const v1::NackRequest& request) {
+void WorkerCore::ReturnLeases(const v1::NackRequest& request) {
   auto on_answer = [this, request](const absl::StatusOr<v1::NackResponse>& response) {
     Lock lock(mutex_);
     if (response.ok()) {
