@@ -60,6 +60,8 @@ def _identified(original: Any) -> Any:
     if isinstance(request, set_pb2.OpenSetRequest):  # the cluster names the follow-up task
         return request
     fields = request.DESCRIPTOR.fields_by_name
+    if "new_task_id" in fields:
+        request.new_task_id = request.new_task_id or new_id()
     if "request_id" in fields:
         request.request_id = request.request_id or new_id()
     tasks = [request.task] if "task" in fields else request.tasks if "tasks" in fields else []

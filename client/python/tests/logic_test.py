@@ -26,7 +26,7 @@ import fila
 from fila import _calls, _process, _roster, _route, _run, _settings, _settler, _signals, _steps, _worker as workers, errors, tasks
 from fila._connection import Connection
 from fila.rpc import error_details_pb2, status_pb2
-from fila.v1 import cluster_pb2, queue_pb2, schedule_pb2
+from fila.v1 import admin_pb2, cluster_pb2, queue_pb2, schedule_pb2
 from harness import main
 
 NODES = ("a:1", "b:1", "c:1")
@@ -275,7 +275,8 @@ class Calls(unittest.TestCase):
             receipt = self.enqueue()
             ids = [request.task.task_id for _, request in self.cluster.asked]
             self.assertEqual(ids, [receipt.task_id] * 2, code)
-        for request, field in ((queue_pb2.DequeueRequest(), "request_id"), (schedule_pb2.RunScheduleRequest(), "task_id")):
+        for request, field in ((queue_pb2.DequeueRequest(), "request_id"), (schedule_pb2.RunScheduleRequest(), "task_id"),
+                               (admin_pb2.RerunTaskRequest(), "new_task_id")):
             self.assertTrue(getattr(_calls._identified(request), field))
             self.assertFalse(getattr(request, field), "the caller can use it again, for another call")
 
