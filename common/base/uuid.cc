@@ -1,6 +1,10 @@
 #include "common/base/uuid.h"
 
+#include <pthread.h>
+#include <unistd.h>
+
 #include <chrono>
+#include <tuple>
 
 #include "absl/random/random.h"
 
@@ -12,11 +16,22 @@ void PutHex(uint64_t bits, int digits, char* out) {
   for (int i = digits - 1; i >= 0; --i, bits >>= 4) out[i] = kDigits[bits & 15];
 }
 
+// A fork copies the generators, and the pool that seeds new ones. Without this, two children would make the same ids.
+uint64_t ProcessSalt() {
+  static uint64_t salt = 0;
+  [[maybe_unused]] static const int renewing = [] {
+    const auto renew = [] { std::ignore = getentropy(&salt, sizeof(salt)); };
+    renew();
+    return pthread_atfork(nullptr, nullptr, renew);
+  }();
+  return salt;
+}
+
 }  // namespace
 
 uint64_t RandomNumber() {
   thread_local absl::BitGen generator;
-  return absl::Uniform<uint64_t>(generator);
+  return absl::Uniform<uint64_t>(generator) ^ ProcessSalt();
 }
 
 void MakeUuid(std::string* text) {
