@@ -1,4 +1,4 @@
-# What `cmake --install` installs: the programs, and the client library for find_package(fila).
+# What `cmake --install` installs: the programs, and the client library for find_package(fila) and pkg-config.
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
 
@@ -24,6 +24,10 @@ install(EXPORT fila-targets NAMESPACE fila:: DESTINATION ${PACKAGE})
 write_basic_package_version_file(fila-config-version.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${CMAKE_CURRENT_LIST_DIR}/fila-config.cmake ${PROJECT_BINARY_DIR}/fila-config-version.cmake
   DESTINATION ${PACKAGE})
+
+file(RELATIVE_PATH HEADERS_FROM_PC ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_FULL_INCLUDEDIR}/fila)
+configure_file(${CMAKE_CURRENT_LIST_DIR}/fila.pc.in fila.pc @ONLY)
+install(FILES ${PROJECT_BINARY_DIR}/fila.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 
 if(FILA_PROGRAMS)
   install(TARGETS filad fila OPTIONAL)
