@@ -5,26 +5,52 @@
 #include <algorithm>
 #include <optional>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "client/cpp/base/process.h"
 #include "client/cpp/cluster/ask_servers.h"
 #include "client/cpp/cluster/calls.h"
 #include "client/cpp/cluster/core.h"
+#include "client/cpp/cluster/settings.h"
 #include "client/cpp/cluster/unary_call.h"
 #include "client/cpp/produce/batch_pipeline.h"
+#include "client/cpp/produce/enqueue_many.h"
 #include "client/cpp/produce/enqueue_pipeline.h"
+#include "client/cpp/produce/outstanding.h"
+#include "client/cpp/produce/wait_task.h"
 #include "client/cpp/work/ack_pipeline.h"
 #include "client/cpp/work/dequeue_call.h"
-#include "common/base/invariant.h"
 #include "common/base/uuid.h"
 #include "common/proto/proto_time.h"
-#include "common/text/host_port.h"
 #include "grpc/health/v1/health.grpc.pb.h"
 
 namespace fila::client {
+
+struct ClientParts {
+  explicit ClientParts(Options options) : core(std::move(options)) {}
+  ~ClientParts() {
+    outstanding.Linger();
+    dequeues.Stop();
+    core.stopping = true;
+    enqueues.Stop();
+    batches.Stop();
+    core.Stop();
+  }
+
+  Core core;
+  Outstanding outstanding{core.options};
+  EnqueuePipeline enqueues{core};
+  BatchPipeline batches{core};
+  AckPipeline acks{core};
+  Dequeues dequeues{core};
+};
+
 namespace {
+
+using Parts = absl::StatusOr<ClientParts*>;
 
 constexpr absl::Duration kPauseForLeader = absl::Milliseconds(100);
 
@@ -46,16 +72,28 @@ absl::StatusOr<Response> MakeAs(Core& core, CallPlan plan, Start<Request, Respon
 
 // The same with the client's timeout.
 template <typename Request, typename Response>
-absl::StatusOr<Response> Make(Core& core, Effect effect, Start<Request, Response> start, Request request,
+absl::StatusOr<Response> Make(const Parts& parts, Effect effect, Start<Request, Response> start, Request request,
                               CallNotes* notes = nullptr) {
+  if (!parts.ok()) return parts.status();
+  Core& core = (*parts)->core;
   return MakeAs(core, {.timeout = core.options.timeout, .effect = effect}, start, std::move(request), notes);
 }
 
-// Makes a call with retries, and passes its result to `done`.
+// Callers who don't care about a result can pass null.
+template <typename Result>
+Callback<Result> OrNothing(Callback<Result> done) {
+  return done != nullptr ? std::move(done) : [](const absl::StatusOr<Result>&) {};
+}
+
+// Makes a call with retries, and passes its result to `done`. `timeout` counts only if it is below the client's.
 template <typename Request, typename Response>
-void MakeAsync(Core& core, absl::Duration timeout, Start<Request, Response> start, Request request,
+void MakeAsync(const Parts& parts, absl::Duration timeout, Start<Request, Response> start, Request request,
                Callback<Response> done) {
-  UnaryCall<Request, Response>::Run(core, {.timeout = timeout}, start, std::move(request),
+  done = OrNothing<Response>(std::move(done));
+  if (!parts.ok()) return std::move(done)(parts.status());
+  Core& core = (*parts)->core;
+  UnaryCall<Request, Response>::Run(core, {.timeout = std::min(timeout, core.options.timeout)}, start,
+                                    std::move(request),
                                     [done = std::move(done)](absl::StatusOr<Response> response, CallNotes) mutable {
                                       std::move(done)(std::move(response));
                                     });
@@ -63,7 +101,9 @@ void MakeAsync(Core& core, absl::Duration timeout, Start<Request, Response> star
 
 // Makes a call that changes the voters. All its attempts name the same voters as seen, so a late copy does nothing.
 template <typename Request, typename Response>
-absl::StatusOr<Response> ChangeMembers(Core& core, Start<Request, Response> start, Request request) {
+absl::StatusOr<Response> ChangeMembers(const Parts& parts, Start<Request, Response> start, Request request) {
+  if (!parts.ok()) return parts.status();
+  Core& core = (*parts)->core;
   const SteadyTime deadline = Later(std::chrono::steady_clock::now(), core.options.timeout);
   const auto left = [deadline] { return absl::FromChrono(deadline - std::chrono::steady_clock::now()); };
   for (absl::Duration timeout = core.options.timeout; !request.has_seen_configuration_index(); timeout = left()) {
@@ -80,68 +120,87 @@ absl::StatusOr<Response> ChangeMembers(Core& core, Start<Request, Response> star
   return MakeAs(core, {.timeout = left()}, start, std::move(request));
 }
 
-}  // namespace
-
-absl::Status CheckAddress(std::string_view address) {
-  const absl::string_view text(address.data(), address.size());
-  const absl::Status status = ParseHostPort(text).status();
-  // Unlike ParseServers, a client takes each address as it is.
-  if (status.ok() && text.find_first_of(" \t,") == absl::string_view::npos) return status;
-  return absl::InvalidArgumentError(absl::StrCat("\"", text, "\" is not a server address, such as 127.0.0.1:50051"));
-}
-
-struct Client::Parts {
-  explicit Parts(Options options) : core(std::move(options)) {}
-  ~Parts() {
-    dequeues.Stop();
-    core.stopping = true;
-    enqueues.Stop();
-    batches.Stop();
-    core.Stop();
-  }
-
-  Core core;
-  EnqueuePipeline enqueues{core};
-  BatchPipeline batches{core};
-  AckPipeline acks{core};
-  Dequeues dequeues{core};
-};
-
-Client::Client(Options options) {
-  FILA_INVARIANT(!options.servers.empty(), "a client needs at least one server address");
-  parts_ = std::make_unique<Parts>(std::move(options));
-}
-
-Client::~Client() = default;
-
-absl::StatusOr<Enqueued> Client::Enqueue(std::string_view queue, v1::NewTask task) {
-  Handover<absl::StatusOr<Enqueued>> result;
-  const absl::Status accepted = parts_->enqueues.Submit(
-      queue, std::move(task), [&result](absl::StatusOr<Enqueued> enqueued) { result.Set(std::move(enqueued)); },
-      EnqueuePipeline::WhenFull::kWait);
-  if (!accepted.ok()) return accepted;
-  return result.Wait();
-}
-
-absl::Status Client::EnqueueAsync(std::string_view queue, v1::NewTask task, EnqueueCallback done) {
-  return parts_->enqueues.Submit(queue, std::move(task), std::move(done), EnqueuePipeline::WhenFull::kRefuse);
-}
-
-absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> Client::EnqueueBatch(v1::EnqueueBatchRequest request) {
-  Handover<absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>>> result;
-  EnqueueBatchAsync(std::move(request), [&result](absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> results) {
-    result.Set(std::move(results));
-  });
-  return result.Wait();
-}
-
-void Client::EnqueueBatchAsync(v1::EnqueueBatchRequest request, BatchCallback done) {
+// Makes the batch safe to retry.
+v1::EnqueueBatchRequest WithIds(v1::EnqueueBatchRequest request) {
   std::set<std::pair<std::string_view, std::string_view>> keys;  // with their queues
   for (v1::NewTask& task : *request.mutable_tasks()) {
     if (!task.replace_key().empty() && !keys.emplace(task.queue(), task.replace_key()).second) request.set_atomic(true);
     if (task.task_id().empty()) task.set_task_id(MakeUuid());
   }
-  parts_->batches.Send(std::move(request), std::move(done));
+  return request;
+}
+
+}  // namespace
+
+Client::Client(Options options) : problem_(CheckProcess()) {
+  if (problem_.ok()) problem_ = CompleteOptions(&options);
+  log_ = options.log;
+  if (problem_.ok()) {
+    parts_ = std::make_shared<ClientParts>(std::move(options));
+  } else {
+    WriteLog(log_, absl::StrCat("this client can't make calls: ", problem_.message()));
+  }
+}
+
+Client::Client(const Client& other, Sharing) : problem_(other.problem_), log_(other.log_), parts_(other.parts_) {}
+
+Client::~Client() {
+  // The parts would wait for threads that are gone, or that wait for this one.
+  if (!CheckProcess().ok() || ExitsFromUserCode()) std::ignore = new std::shared_ptr(std::move(parts_));
+}
+
+absl::Status Client::status() const { return problem_.ok() ? CheckProcess() : problem_; }
+
+Parts Client::parts() const {
+  if (absl::Status usable = status(); !usable.ok()) return usable;
+  return parts_.get();
+}
+
+absl::StatusOr<Enqueued> Client::Enqueue(std::string_view queue, TaskOrPayload task) {
+  if (absl::Status usable = status(); !usable.ok()) return usable;
+  Handover<absl::StatusOr<Enqueued>> result;
+  const absl::Status accepted = parts_->enqueues.Submit(
+      queue, std::move(task.task), [&result](absl::StatusOr<Enqueued> enqueued) { result.Set(std::move(enqueued)); },
+      EnqueuePipeline::WhenFull::kWait);
+  if (!accepted.ok()) return accepted;
+  return result.Wait();
+}
+
+absl::Status Client::EnqueueAsync(std::string_view queue, TaskOrPayload task, EnqueueCallback done) {
+  if (absl::Status usable = status(); !usable.ok()) return usable;
+  const bool waits = done == nullptr && !Outstanding::InCallback();
+  return parts_->enqueues.Submit(queue, std::move(task.task), parts_->outstanding.Watch(std::move(done)),
+                                 waits ? EnqueuePipeline::WhenFull::kWait : EnqueuePipeline::WhenFull::kRefuse);
+}
+
+absl::Status Client::Flush(absl::Duration timeout) {
+  if (absl::Status usable = status(); !usable.ok()) return usable;
+  return parts_->outstanding.Flush(timeout);
+}
+
+ManyEnqueued Client::EnqueueMany(std::string_view queue, std::vector<v1::NewTask> tasks) {
+  if (const absl::Status usable = status(); !usable.ok()) {
+    return {.status = usable, .results = std::vector<absl::StatusOr<Enqueued>>(tasks.size(), usable)};
+  }
+  return EnqueueAll(parts_->enqueues, queue, std::move(tasks));
+}
+
+absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> Client::EnqueueBatch(v1::EnqueueBatchRequest request) {
+  if (absl::Status usable = status(); !usable.ok()) return usable;
+  Handover<absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>>> result;
+  parts_->batches.Send(
+      WithIds(std::move(request)),
+      [&result](absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> results) { result.Set(std::move(results)); });
+  return result.Wait();
+}
+
+void Client::EnqueueBatchAsync(v1::EnqueueBatchRequest request, BatchCallback done) {
+  if (const absl::Status usable = status(); !usable.ok()) {
+    return done == nullptr ? WriteLog(log_, "could not add a batch: " + std::string(usable.message()))
+                           : std::move(done)(usable);
+  }
+  done = parts_->outstanding.Watch(static_cast<size_t>(request.tasks_size()), std::move(done));
+  parts_->batches.Send(WithIds(std::move(request)), std::move(done));
 }
 
 absl::StatusOr<v1::DequeueResponse> Client::Dequeue(v1::DequeueRequest request) {
@@ -152,242 +211,251 @@ absl::StatusOr<v1::DequeueResponse> Client::Dequeue(v1::DequeueRequest request) 
 }
 
 CancelCall Client::DequeueAsync(v1::DequeueRequest request, Callback<v1::DequeueResponse> done) {
+  done = OrNothing<v1::DequeueResponse>(std::move(done));
+  if (const absl::Status usable = status(); !usable.ok()) {
+    std::move(done)(usable);
+    return [] {};
+  }
   return parts_->dequeues.Run(std::move(request), std::move(done));
 }
 
 void Client::AckAsync(std::string_view queue, v1::LeaseRef lease, AckCallback done) {
+  done = OrNothing<v1::AckStatus>(std::move(done));
+  if (const absl::Status usable = status(); !usable.ok()) return std::move(done)(usable);
   parts_->acks.Ack(queue, std::move(lease), std::move(done));
 }
 
 absl::StatusOr<v1::AckResponse> Client::Ack(v1::AckRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartAck, std::move(request));
+  return Make(parts(), Effect::kWrite, StartAck, std::move(request));
 }
 
 absl::StatusOr<v1::CompleteAndEnqueueResponse> Client::CompleteAndEnqueue(v1::CompleteAndEnqueueRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartCompleteAndEnqueue, std::move(request));
+  return Make(parts(), Effect::kWrite, StartCompleteAndEnqueue, std::move(request));
 }
 
 void Client::CompleteAndEnqueueAsync(v1::CompleteAndEnqueueRequest request,
                                      Callback<v1::CompleteAndEnqueueResponse> done, absl::Duration timeout) {
-  MakeAsync(parts_->core, std::min(timeout, parts_->core.options.timeout), StartCompleteAndEnqueue, std::move(request),
-            std::move(done));
+  MakeAsync(parts(), timeout, StartCompleteAndEnqueue, std::move(request), std::move(done));
 }
 
 absl::StatusOr<v1::WaitTaskResponse> Client::WaitTask(v1::WaitTaskRequest request) {
-  Handover<absl::StatusOr<v1::WaitTaskResponse>> result;
-  const absl::Duration wait = std::max(FromProto(request.wait()), absl::ZeroDuration());
-  UnaryCall<v1::WaitTaskRequest, v1::WaitTaskResponse>::Run(
-      parts_->core, {.timeout = parts_->core.options.timeout + wait, .effect = Effect::kRead, .load = Load::kPoll},
-      StartWaitTask, std::move(request),
-      [&result](absl::StatusOr<v1::WaitTaskResponse> response, CallNotes) { result.Set(std::move(response)); },
-      ShortenWait(wait));
-  return result.Wait();
+  if (absl::Status usable = status(); !usable.ok()) return usable;
+  return WaitOnce(parts_->core, std::move(request), parts_->core.options.timeout);
+}
+
+absl::StatusOr<v1::WaitTaskResponse> Client::WaitUntilDone(std::string_view queue, std::string_view task_id,
+                                                           absl::Duration timeout) {
+  if (absl::Status usable = status(); !usable.ok()) return usable;
+  return AwaitDone(parts_->core, queue, task_id, timeout);
 }
 
 absl::StatusOr<v1::NackResponse> Client::Nack(v1::NackRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartNack, std::move(request));
+  return Make(parts(), Effect::kWrite, StartNack, std::move(request));
 }
 
 absl::StatusOr<v1::ExtendLeaseResponse> Client::ExtendLease(v1::ExtendLeaseRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartExtendLease, std::move(request));
+  return Make(parts(), Effect::kWrite, StartExtendLease, std::move(request));
 }
 
 void Client::NackAsync(v1::NackRequest request, Callback<v1::NackResponse> done) {
-  MakeAsync(parts_->core, parts_->core.options.timeout, StartNack, std::move(request), std::move(done));
+  MakeAsync(parts(), absl::InfiniteDuration(), StartNack, std::move(request), std::move(done));
 }
 
 void Client::ExtendLeaseAsync(v1::ExtendLeaseRequest request, Callback<v1::ExtendLeaseResponse> done) {
-  MakeAsync(parts_->core, parts_->core.options.timeout, StartExtendLease, std::move(request), std::move(done));
+  MakeAsync(parts(), absl::InfiniteDuration(), StartExtendLease, std::move(request), std::move(done));
 }
 
 absl::StatusOr<v1::CreateQueueResponse> Client::CreateQueue(v1::CreateQueueRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartCreateQueue, std::move(request));
+  return Make(parts(), Effect::kWrite, StartCreateQueue, std::move(request));
 }
 
 absl::StatusOr<v1::UpdateQueueResponse> Client::UpdateQueue(v1::UpdateQueueRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartUpdateQueue, std::move(request));
+  return Make(parts(), Effect::kWrite, StartUpdateQueue, std::move(request));
 }
 
 absl::StatusOr<v1::PauseQueueResponse> Client::PauseQueue(v1::PauseQueueRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartPauseQueue, std::move(request));
+  return Make(parts(), Effect::kWrite, StartPauseQueue, std::move(request));
 }
 
 absl::StatusOr<v1::ResumeQueueResponse> Client::ResumeQueue(v1::ResumeQueueRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartResumeQueue, std::move(request));
+  return Make(parts(), Effect::kWrite, StartResumeQueue, std::move(request));
 }
 
 absl::StatusOr<v1::PurgeQueueResponse> Client::PurgeQueue(v1::PurgeQueueRequest request) {
   if (request.request_id().empty()) request.set_request_id(MakeUuid());
-  return Make(parts_->core, Effect::kWrite, StartPurgeQueue, std::move(request));
+  return Make(parts(), Effect::kWrite, StartPurgeQueue, std::move(request));
 }
 
 absl::StatusOr<v1::DeleteQueueResponse> Client::DeleteQueue(v1::DeleteQueueRequest request) {
   CallNotes notes;
-  auto deleted = Make(parts_->core, Effect::kWrite, StartDeleteQueue, std::move(request), &notes);
+  auto deleted = Make(parts(), Effect::kWrite, StartDeleteQueue, std::move(request), &notes);
   if (absl::IsNotFound(deleted.status()) && notes.earlier_maybe_done) return v1::DeleteQueueResponse();
   return deleted;
 }
 
 absl::StatusOr<v1::GetQueueStatsResponse> Client::GetQueueStats(v1::GetQueueStatsRequest request) {
-  return Make(parts_->core, Effect::kRead, StartGetQueueStats, std::move(request));
+  return Make(parts(), Effect::kRead, StartGetQueueStats, std::move(request));
 }
 
 absl::StatusOr<v1::ListQueuesResponse> Client::ListQueues(v1::ListQueuesRequest request) {
-  return Make(parts_->core, Effect::kRead, StartListQueues, std::move(request));
+  return Make(parts(), Effect::kRead, StartListQueues, std::move(request));
 }
 
 absl::StatusOr<v1::GetTaskResponse> Client::GetTask(v1::GetTaskRequest request) {
-  return Make(parts_->core, Effect::kRead, StartGetTask, std::move(request));
+  return Make(parts(), Effect::kRead, StartGetTask, std::move(request));
 }
 
 absl::StatusOr<v1::ListTasksResponse> Client::ListTasks(v1::ListTasksRequest request) {
-  return Make(parts_->core, Effect::kRead, StartListTasks, std::move(request));
+  return Make(parts(), Effect::kRead, StartListTasks, std::move(request));
 }
 
 absl::StatusOr<v1::GetTaskStatusResponse> Client::GetTaskStatus(v1::GetTaskStatusRequest request) {
-  return Make(parts_->core, Effect::kRead, StartGetTaskStatus, std::move(request));
+  return Make(parts(), Effect::kRead, StartGetTaskStatus, std::move(request));
 }
 
 absl::StatusOr<v1::ListCausesResponse> Client::ListCauses(v1::ListCausesRequest request) {
-  return Make(parts_->core, Effect::kRead, StartListCauses, std::move(request));
+  return Make(parts(), Effect::kRead, StartListCauses, std::move(request));
 }
 
 absl::StatusOr<v1::ListFailuresResponse> Client::ListFailures(v1::ListFailuresRequest request) {
-  return Make(parts_->core, Effect::kRead, StartListFailures, std::move(request));
+  return Make(parts(), Effect::kRead, StartListFailures, std::move(request));
 }
 
 absl::StatusOr<v1::FindTaskResponse> Client::FindTask(v1::FindTaskRequest request) {
-  return Make(parts_->core, Effect::kRead, StartFindTask, std::move(request));
+  return Make(parts(), Effect::kRead, StartFindTask, std::move(request));
 }
 
 absl::StatusOr<v1::GetHealthResponse> Client::GetHealth(v1::GetHealthRequest request) {
+  if (absl::Status usable = status(); !usable.ok()) return usable;
   return AskForHealth(parts_->core, request);
 }
 
 absl::StatusOr<v1::ListGroupsResponse> Client::ListGroups(v1::ListGroupsRequest request) {
-  return Make(parts_->core, Effect::kRead, StartListGroups, std::move(request));
+  return Make(parts(), Effect::kRead, StartListGroups, std::move(request));
 }
 
 absl::StatusOr<v1::UpdateGroupResponse> Client::UpdateGroup(v1::UpdateGroupRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartUpdateGroup, std::move(request));
+  return Make(parts(), Effect::kWrite, StartUpdateGroup, std::move(request));
 }
 
 absl::StatusOr<v1::CancelTasksResponse> Client::CancelTasks(v1::CancelTasksRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartCancelTasks, std::move(request));
+  return Make(parts(), Effect::kWrite, StartCancelTasks, std::move(request));
 }
 
 absl::StatusOr<v1::ReleaseTasksResponse> Client::ReleaseTasks(v1::ReleaseTasksRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartReleaseTasks, std::move(request));
+  return Make(parts(), Effect::kWrite, StartReleaseTasks, std::move(request));
 }
 
 absl::StatusOr<v1::RunTasksResponse> Client::RunTasks(v1::RunTasksRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartRunTasks, std::move(request));
+  return Make(parts(), Effect::kWrite, StartRunTasks, std::move(request));
 }
 
 absl::StatusOr<v1::RedriveTasksResponse> Client::RedriveTasks(v1::RedriveTasksRequest request) {
   if (request.request_id().empty()) request.set_request_id(MakeUuid());
-  return Make(parts_->core, Effect::kWrite, StartRedriveTasks, std::move(request));
+  return Make(parts(), Effect::kWrite, StartRedriveTasks, std::move(request));
 }
 
 absl::StatusOr<v1::RerunTaskResponse> Client::RerunTask(v1::RerunTaskRequest request) {
   if (request.new_task_id().empty()) request.set_new_task_id(MakeUuid());
-  return Make(parts_->core, Effect::kWrite, StartRerunTask, std::move(request));
+  return Make(parts(), Effect::kWrite, StartRerunTask, std::move(request));
 }
 
 absl::StatusOr<v1::EraseTasksResponse> Client::EraseTasks(v1::EraseTasksRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartEraseTasks, std::move(request));
+  return Make(parts(), Effect::kWrite, StartEraseTasks, std::move(request));
 }
 
 absl::StatusOr<v1::CreateScheduleResponse> Client::CreateSchedule(v1::CreateScheduleRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartCreateSchedule, std::move(request));
+  return Make(parts(), Effect::kWrite, StartCreateSchedule, std::move(request));
 }
 
 absl::StatusOr<v1::ListSchedulesResponse> Client::ListSchedules(v1::ListSchedulesRequest request) {
-  return Make(parts_->core, Effect::kRead, StartListSchedules, std::move(request));
+  return Make(parts(), Effect::kRead, StartListSchedules, std::move(request));
 }
 
 absl::StatusOr<v1::PauseScheduleResponse> Client::PauseSchedule(v1::PauseScheduleRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartPauseSchedule, std::move(request));
+  return Make(parts(), Effect::kWrite, StartPauseSchedule, std::move(request));
 }
 
 absl::StatusOr<v1::ResumeScheduleResponse> Client::ResumeSchedule(v1::ResumeScheduleRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartResumeSchedule, std::move(request));
+  return Make(parts(), Effect::kWrite, StartResumeSchedule, std::move(request));
 }
 
 absl::StatusOr<v1::RunScheduleResponse> Client::RunSchedule(v1::RunScheduleRequest request) {
   if (request.task_id().empty()) request.set_task_id(MakeUuid());
-  return Make(parts_->core, Effect::kWrite, StartRunSchedule, std::move(request));
+  return Make(parts(), Effect::kWrite, StartRunSchedule, std::move(request));
 }
 
 absl::StatusOr<v1::DeleteScheduleResponse> Client::DeleteSchedule(v1::DeleteScheduleRequest request) {
   CallNotes notes;
-  auto deleted = Make(parts_->core, Effect::kWrite, StartDeleteSchedule, std::move(request), &notes);
+  auto deleted = Make(parts(), Effect::kWrite, StartDeleteSchedule, std::move(request), &notes);
   if (absl::IsNotFound(deleted.status()) && notes.earlier_maybe_done) return v1::DeleteScheduleResponse();
   return deleted;
 }
 
 absl::StatusOr<v1::OpenSetResponse> Client::OpenSet(v1::OpenSetRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartOpenSet, std::move(request));
+  return Make(parts(), Effect::kWrite, StartOpenSet, std::move(request));
 }
 
 absl::StatusOr<v1::CloseSetResponse> Client::CloseSet(v1::CloseSetRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartCloseSet, std::move(request));
+  return Make(parts(), Effect::kWrite, StartCloseSet, std::move(request));
 }
 
 absl::StatusOr<v1::GetSetResponse> Client::GetSet(v1::GetSetRequest request) {
-  return Make(parts_->core, Effect::kRead, StartGetSet, std::move(request));
+  return Make(parts(), Effect::kRead, StartGetSet, std::move(request));
 }
 
 absl::StatusOr<v1::ListSetsResponse> Client::ListSets(v1::ListSetsRequest request) {
-  return Make(parts_->core, Effect::kRead, StartListSets, std::move(request));
+  return Make(parts(), Effect::kRead, StartListSets, std::move(request));
 }
 
 absl::StatusOr<v1::ListWorkersResponse> Client::ListWorkers(v1::ListWorkersRequest request) {
-  return Make(parts_->core, Effect::kRead, StartListWorkers, std::move(request));
+  return Make(parts(), Effect::kRead, StartListWorkers, std::move(request));
 }
 
 absl::StatusOr<v1::DeleteSetResponse> Client::DeleteSet(v1::DeleteSetRequest request) {
   CallNotes notes;
-  auto deleted = Make(parts_->core, Effect::kWrite, StartDeleteSet, std::move(request), &notes);
+  auto deleted = Make(parts(), Effect::kWrite, StartDeleteSet, std::move(request), &notes);
   if (absl::IsNotFound(deleted.status()) && notes.earlier_maybe_done) return v1::DeleteSetResponse();
   return deleted;
 }
 
 absl::StatusOr<v1::VerifyReplicasResponse> Client::VerifyReplicas(v1::VerifyReplicasRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartVerifyReplicas, std::move(request));
+  return Make(parts(), Effect::kWrite, StartVerifyReplicas, std::move(request));
 }
 
 absl::StatusOr<v1::CatchUpClockResponse> Client::CatchUpClock(v1::CatchUpClockRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartCatchUpClock, std::move(request));
+  return Make(parts(), Effect::kWrite, StartCatchUpClock, std::move(request));
 }
 
 absl::StatusOr<v1::TransferLeadershipResponse> Client::TransferLeadership(v1::TransferLeadershipRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartTransferLeadership, std::move(request));
+  return Make(parts(), Effect::kWrite, StartTransferLeadership, std::move(request));
 }
 
 absl::StatusOr<v1::ReplaceMemberResponse> Client::ReplaceMember(v1::ReplaceMemberRequest request) {
-  return ChangeMembers(parts_->core, StartReplaceMember, std::move(request));
+  return ChangeMembers(parts(), StartReplaceMember, std::move(request));
 }
 
 absl::StatusOr<v1::IntroduceNodeResponse> Client::IntroduceNode(v1::IntroduceNodeRequest request) {
-  return Make(parts_->core, Effect::kWrite, StartIntroduceNode, std::move(request));
+  return Make(parts(), Effect::kWrite, StartIntroduceNode, std::move(request));
 }
 
 absl::StatusOr<v1::AddMemberResponse> Client::AddMember(v1::AddMemberRequest request) {
-  return ChangeMembers(parts_->core, StartAddMember, std::move(request));
+  return ChangeMembers(parts(), StartAddMember, std::move(request));
 }
 
 absl::StatusOr<v1::RemoveMemberResponse> Client::RemoveMember(v1::RemoveMemberRequest request) {
-  return ChangeMembers(parts_->core, StartRemoveMember, std::move(request));
+  return ChangeMembers(parts(), StartRemoveMember, std::move(request));
 }
 
 absl::StatusOr<v1::GetClusterStatusResponse> Client::GetClusterStatus() {
+  if (absl::Status usable = status(); !usable.ok()) return usable;
   absl::StatusOr<ServerStatus> answer = AskMostCredible(parts_->core);
   if (!answer.ok()) return answer.status();
   return std::move(answer->status);
 }
 
 absl::StatusOr<v1::ListQueuesResponse> Client::ListLocalQueues(v1::ListQueuesRequest request) {
+  if (absl::Status usable = status(); !usable.ok()) return usable;
   request.set_consistency(v1::READ_CONSISTENCY_LOCAL);
   return AskForQueues(parts_->core, request);
 }
@@ -397,6 +465,7 @@ Health CheckHealth(const std::string& server, const std::shared_ptr<const Securi
 }
 
 Health CheckHealth(const std::string& server, const std::shared_ptr<const Security>& security, absl::Duration timeout) {
+  if (!CheckProcess().ok()) return Health::kUnreachable;
   const auto stub = grpc::health::v1::Health::NewStub(Connect(server, security));
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + absl::ToChronoMilliseconds(timeout));

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
+#include "client/cpp/cluster/settings.h"
 #include "common/text/host_port.h"
 #include "common/text/names.h"
 #include "common/text/values.h"
@@ -123,13 +124,7 @@ std::string EnvironmentVariable(const char* variable) {
 }
 
 absl::StatusOr<std::shared_ptr<const client::Security>> OpenSecurity(client::SecurityFiles files) {
-  const std::pair<std::string*, const char*> variables[] = {{&files.tls_ca, "FILA_CLIENT_TLS_CA"},
-                                                            {&files.tls_cert, "FILA_CLIENT_TLS_CERT"},
-                                                            {&files.tls_key, "FILA_CLIENT_TLS_KEY"},
-                                                            {&files.token_file, "FILA_CLIENT_TOKEN_FILE"}};
-  for (const auto& [file, variable] : variables) {
-    if (file->empty()) *file = EnvironmentVariable(variable);
-  }
+  files = client::WithEnvironment(std::move(files));
   if (files.tls_cert.empty() != files.tls_key.empty()) {
     return absl::InvalidArgumentError("--tls-cert: and --tls-key must be used together");
   }

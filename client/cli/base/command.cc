@@ -19,8 +19,9 @@ client::Options OptionsOf(const Common& common) {
   options.timeout = common.timeout;
   options.via = common.via;
   options.security = common.security;
-  options.on_wait = common.on_wait;
+  options.on_wait = common.on_wait != nullptr ? common.on_wait : [](const std::string&) {};
   options.log = common.log;
+  options.linger = absl::ZeroDuration();  // commands wait for their tasks themselves, until Ctrl-C
   return options;
 }
 

@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "fila/client.h"
+#include "fila/pages.h"
 #include "fila/worker.h"
 
 namespace fila::cli {
@@ -63,8 +64,8 @@ struct TaskFields {
   absl::Duration max_delay = absl::ZeroDuration();  // zero: no limit
 };
 
-// The most items that a node lists, or changes by id, in one call.
-inline constexpr uint32_t kPageSize = 1000;
+// Also the most items that a node changes by id in one call.
+using client::kPageSize;
 
 // What the command line did not set.
 inline constexpr absl::Duration kUnset = -absl::InfiniteDuration();

@@ -10,12 +10,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/base/output.h"
-#include "client/cli/base/pages.h"
 #include "client/cli/base/table.h"
 #include "client/cli/cluster/nodes.h"
 #include "common/cluster/lineage.h"
 #include "common/cluster/save_first.h"
 #include "common/proto/proto_time.h"
+#include "fila/pages.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
@@ -104,7 +104,7 @@ void CountTasksOf(const Common& common, Side& side) {
   v1::ListQueuesRequest request;
   request.set_page_size(kQueuesPerCount);
   uint64_t tasks = 0;
-  for (const auto& page : Pages(client, &client::Client::ListLocalQueues, request)) {
+  for (const auto& page : client::Pages(client, &client::Client::ListLocalQueues, request)) {
     if (!page.ok()) return;
     for (const v1::QueueSummary& queue : page->queues()) tasks += TasksOf(queue);
     side.tasks_exact = page->index() >= SelfIn(node.status).prepared_index();

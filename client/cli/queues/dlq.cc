@@ -8,11 +8,11 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
-#include "client/cli/base/pages.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/task.h"
 #include "client/cli/queues/task_choice.h"
+#include "fila/pages.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
@@ -88,7 +88,7 @@ absl::Status RedriveNamed(client::Client& client, const DlqSettings& settings, v
 absl::Status RedriveFound(client::Client& client, const DlqSettings& settings, v1::RedriveTasksResponse* sum) {
   v1::RedriveTasksRequest request = RequestOf(settings);
   if (!request.has_filter()) request.mutable_filter();  // so that there are pages
-  for (const auto& page : Pages(client, &client::Client::RedriveTasks, request)) {
+  for (const auto& page : client::Pages(client, &client::Client::RedriveTasks, request)) {
     if (absl::Status status = AwaitRedriven(page, settings, sum); !status.ok()) return status;
   }
   return absl::OkStatus();
@@ -102,7 +102,7 @@ int RunDlqList(const Common& common, const DlqSettings& settings, Console& conso
   *request.mutable_filter() = FilterOf(settings.tasks);
   if (settings.tasks.cause.empty()) request.mutable_filter()->add_states(v1::TASK_STATE_DEAD);
   request.set_with_preview(common.format == Format::kPeople);
-  for (const auto& page : Pages(client, &client::Client::ListTasks, request)) {
+  for (const auto& page : client::Pages(client, &client::Client::ListTasks, request)) {
     if (!page.ok()) return FailNamed(console, "dlq list", WithUpgradeHint(page.status(), settings.tasks));
     for (const v1::ListedTask& listed : page->tasks()) {
       if (common.format == Format::kJson) {

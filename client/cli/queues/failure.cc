@@ -8,13 +8,13 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
-#include "client/cli/base/pages.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/notes.h"
 #include "client/cli/queues/task.h"
 #include "client/cli/queues/task_choice.h"
 #include "common/proto/proto_time.h"
+#include "fila/pages.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
@@ -163,7 +163,7 @@ absl::Status RedriveDeadOfCause(client::Client& client, const TasksSettings& tas
   request.set_queue(tasks.queue);
   *request.mutable_filter() = FilterOf(tasks);
   request.set_dry_run(tasks.dry_run);
-  for (const auto& page : Pages(client, &client::Client::RedriveTasks, request)) {
+  for (const auto& page : client::Pages(client, &client::Client::RedriveTasks, request)) {
     if (!page.ok()) return page.status();
     *changed += page->redriven();
   }

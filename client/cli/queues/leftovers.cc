@@ -5,10 +5,10 @@
 
 #include "absl/strings/str_join.h"
 #include "client/cli/base/output.h"
-#include "client/cli/base/pages.h"
 #include "client/cli/queues/notes.h"
 #include "common/proto/proto_time.h"
 #include "common/text/names.h"
+#include "fila/pages.h"
 
 namespace fila::cli {
 namespace {
@@ -174,7 +174,7 @@ std::vector<std::string> Leftovers::Find(const v1::TaskFilter& filter, const std
   *ask.mutable_filter() = filter;
   std::vector<std::string> ids;
   int pages = 0;
-  for (const auto& page : Pages(client_, &client::Client::ListTasks, ask)) {
+  for (const auto& page : client::Pages(client_, &client::Client::ListTasks, ask)) {
     if (!page.ok()) break;
     for (const v1::ListedTask& listed : page->tasks()) {
       if (listed.task().task_id().starts_with(id_prefix)) ids.push_back(listed.task().task_id());

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/cli/base/pages.h"
+#include "fila/pages.h"
 
 namespace fila::cli {
 
@@ -25,7 +25,7 @@ std::optional<v1::GetQueueStatsResponse> StatsForNotes(client::Client& client, c
 std::optional<v1::Schedule> ScheduleForNotes(const Common& common,
                                              const std::function<bool(const v1::ListedSchedule&)>& matches) {
   client::Client client(OptionsForNotes(common));
-  for (const auto& page : Pages(client, &client::Client::ListSchedules)) {
+  for (const auto& page : client::Pages(client, &client::Client::ListSchedules)) {
     if (!page.ok()) break;
     for (const v1::ListedSchedule& listed : page->schedules()) {
       if (matches(listed)) return listed.schedule();

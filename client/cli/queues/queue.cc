@@ -5,10 +5,10 @@
 #include "absl/strings/str_format.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
-#include "client/cli/base/pages.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/queue_keys.h"
 #include "client/cli/queues/task.h"
+#include "fila/pages.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
@@ -55,7 +55,7 @@ int RunQueueList(const Common& common, Console& console) {
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {Headings()};
   rows.back().insert(rows.back().end(), {"bytes", "history"});
-  for (const auto& page : Pages(client, &client::Client::ListQueues)) {
+  for (const auto& page : client::Pages(client, &client::Client::ListQueues)) {
     if (!page.ok()) return Fail(console, "queue list", page.status());
     for (const v1::QueueSummary& queue : page->queues()) {
       if (common.format == Format::kJson) console.out << Print(ToJson(queue)) << '\n';

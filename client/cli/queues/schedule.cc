@@ -4,12 +4,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/cli/base/options.h"
-#include "client/cli/base/pages.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/notes.h"
 #include "common/proto/proto_time.h"
+#include "fila/pages.h"
 
 namespace fila::cli {
 namespace {
@@ -112,7 +112,7 @@ int RunScheduleCreate(const Common& common, const ScheduleSettings& settings, Co
 int RunScheduleList(const Common& common, Console& console) {
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {{"schedule", "when", "queue", "next", "tasks", "problem", "last run"}};
-  for (const auto& page : Pages(client, &client::Client::ListSchedules)) {
+  for (const auto& page : client::Pages(client, &client::Client::ListSchedules)) {
     if (!page.ok()) return Fail(console, "schedule list", page.status());
     for (const v1::ListedSchedule& schedule : page->schedules()) {
       if (common.format == Format::kJson) console.out << Print(ToJson(schedule)) << '\n';

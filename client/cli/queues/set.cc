@@ -7,12 +7,12 @@
 #include "absl/time/clock.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output.h"
-#include "client/cli/base/pages.h"
 #include "client/cli/base/report.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/caller_trace.h"
 #include "client/cli/queues/notes.h"
 #include "common/proto/proto_time.h"
+#include "fila/pages.h"
 
 namespace fila::cli {
 namespace {
@@ -115,7 +115,7 @@ int RunSetWait(const Common& common, const SetSettings& settings, Console& conso
 int RunSetList(const Common& common, Console& console) {
   client::Client client(OptionsOf(common));
   std::vector<std::vector<std::string>> rows = {{"set", "state", "pending", "done", "failed", "queue", "parent"}};
-  for (const auto& page : Pages(client, &client::Client::ListSets)) {
+  for (const auto& page : client::Pages(client, &client::Client::ListSets)) {
     if (!page.ok()) return Fail(console, "set list", page.status());
     for (const v1::TaskSet& set : page->sets()) {
       if (common.format == Format::kJson) console.out << Print(ToJson(set)) << '\n';

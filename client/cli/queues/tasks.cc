@@ -8,7 +8,6 @@
 #include "absl/strings/str_join.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
-#include "client/cli/base/pages.h"
 #include "client/cli/base/table.h"
 #include "client/cli/queues/leftovers.h"
 #include "client/cli/queues/notes.h"
@@ -16,6 +15,7 @@
 #include "client/cli/queues/task_choice.h"
 #include "common/proto/proto_time.h"
 #include "common/text/cut_text.h"
+#include "fila/pages.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
@@ -139,7 +139,7 @@ int ChangeTasks(const Common& common, const TasksSettings& settings, Console& co
 absl::StatusOr<std::vector<std::string>> QueuesToList(client::Client& client, const TasksSettings& settings) {
   if (!settings.all_queues) return std::vector{settings.queue};
   std::vector<std::string> names;
-  for (const auto& page : Pages(client, &client::Client::ListQueues)) {
+  for (const auto& page : client::Pages(client, &client::Client::ListQueues)) {
     if (!page.ok()) return page.status();
     for (const v1::QueueSummary& queue : page->queues()) names.push_back(queue.queue());
   }
@@ -158,7 +158,7 @@ absl::StatusOr<bool> ListQueue(client::Client& client, const std::string& queue,
   request.set_with_preview(format == Format::kPeople && !settings.with_payload);
   const auto page_size = [&left] { return static_cast<uint32_t>(std::min<uint64_t>(left, kPageSize)); };
   request.set_page_size(page_size());
-  Pages pages(client, &client::Client::ListTasks, request);
+  client::Pages pages(client, &client::Client::ListTasks, request);
   for (const auto& page : pages) {
     if (!page.ok()) return page.status();
     for (const v1::ListedTask& listed : page->tasks()) show(listed);

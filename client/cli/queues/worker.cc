@@ -6,9 +6,9 @@
 #include "absl/strings/str_join.h"
 #include "client/cli/base/json.h"
 #include "client/cli/base/options.h"
-#include "client/cli/base/pages.h"
 #include "client/cli/base/table.h"
 #include "common/text/cut_text.h"
+#include "fila/pages.h"
 #include "nlohmann/json.hpp"
 
 namespace fila::cli {
@@ -99,7 +99,7 @@ int RunWorkerList(const Common& common, const WorkerListSettings& settings, Cons
   std::string missing;
   v1::ListWorkersRequest request;
   request.set_queue(settings.queue);
-  for (const auto& page : Pages(client, &client::Client::ListWorkers, request)) {
+  for (const auto& page : client::Pages(client, &client::Client::ListWorkers, request)) {
     if (!page.ok()) return Fail(console, "worker list", page.status());
     for (const v1::WorkerSummary& worker : page->workers()) {
       if (common.format == Format::kJson) console.out << Print(ToJson(worker)) << '\n';

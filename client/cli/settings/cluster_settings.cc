@@ -1,14 +1,14 @@
 #include "client/cli/settings/cluster_settings.h"
 
 #include "client/cli/base/command.h"
-#include "client/cli/base/pages.h"
 #include "client/cli/settings/keys.h"
+#include "fila/pages.h"
 
 namespace fila::cli {
 
 absl::StatusOr<ClusterQueues> ReadAllQueues(client::Client& client) {
   ClusterQueues all;
-  for (const auto& page : Pages(client, &client::Client::ListQueues)) {
+  for (const auto& page : client::Pages(client, &client::Client::ListQueues)) {
     if (!page.ok()) return page.status();
     if (!page->has_default_settings()) return NodeTooOldForFiles();
     all.defaults = page->default_settings();
@@ -27,7 +27,7 @@ absl::StatusOr<std::map<std::string, v1::GroupSettings>> ReadOwnGroupSettings(cl
   request.set_max_groups(kPageSize);
   request.set_only_restricted(true);
   request.set_by_name(true);
-  for (const auto& page : Pages(client, &client::Client::ListGroups, request)) {
+  for (const auto& page : client::Pages(client, &client::Client::ListGroups, request)) {
     if (absl::IsNotFound(page.status())) break;
     if (!page.ok()) return page.status();
     if (page->total_groups() != 0) return NodeTooOldForFiles();  // it has ignored by_name
@@ -40,7 +40,7 @@ absl::StatusOr<std::map<std::string, v1::GroupSettings>> ReadOwnGroupSettings(cl
 
 absl::StatusOr<std::map<std::string, v1::Schedule>> ReadAllSchedules(client::Client& client) {
   std::map<std::string, v1::Schedule> all;
-  for (const auto& page : Pages(client, &client::Client::ListSchedules)) {
+  for (const auto& page : client::Pages(client, &client::Client::ListSchedules)) {
     if (!page.ok()) return page.status();
     for (const v1::ListedSchedule& listed : page->schedules()) all[listed.schedule().name()] = listed.schedule();
   }

@@ -139,11 +139,21 @@ std::string ReasonOf(const absl::Status& status) {
   return std::string(status.GetPayload(kReason).value_or(absl::Cord()));
 }
 
+absl::Status WithReason(absl::Status status, const char* reason) {
+  status.SetPayload(kReason, absl::Cord(reason));
+  return status;
+}
+
 bool IsSetNotOpen(const absl::Status& status) { return status.GetPayload(kSetNotOpen).has_value(); }
 
 bool IsTraceRefused(const absl::Status& status) { return status.GetPayload(kTraceRefused).has_value(); }
 
 bool IsUpgradeNeeded(const absl::Status& status) { return status.GetPayload(kUpgradeNeeded).has_value(); }
+
+bool IsTemporary(const absl::Status& failure) {
+  return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure) || absl::IsResourceExhausted(failure) ||
+         absl::IsAborted(failure);
+}
 
 absl::Status ClientClosed() { return absl::CancelledError("the client was closed"); }
 

@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "fila/types.h"
 #include "google/rpc/status.pb.h"
 
 namespace fila::client {
@@ -27,8 +28,8 @@ struct Failure {
 Failure Classify(const grpc::Status& status);
 Failure Classify(const google::rpc::Status& status);
 
-// The reason in a node's ErrorInfo, such as "NODE_NOT_READY". Empty if there is none.
-std::string ReasonOf(const absl::Status& status);
+// For the library's own errors: sets what ReasonOf returns.
+absl::Status WithReason(absl::Status status, const char* reason);
 // Whether a task was refused because its set is missing or finished. Errors that can pass have the same status code.
 bool IsSetNotOpen(const absl::Status& status);
 // Whether a task was refused only because a node is too old for its trace context.
@@ -36,8 +37,11 @@ bool IsTraceRefused(const absl::Status& status);
 // Whether a call was refused because a node is too old for it.
 bool IsUpgradeNeeded(const absl::Status& status);
 
+// Whether a later call may succeed. The client has already retried this one until its deadline.
+bool IsTemporary(const absl::Status& failure);
+
 // Says why the node at `address` did not answer, for people. Uses plain words if nothing listens there or the name does
-// not resolve, otherwise gRPC's message. NobodyAnswers (client.h) recognizes these two cases.
+// not resolve, otherwise gRPC's message. NobodyAnswers (fila/types.h) recognizes these two cases.
 std::string WhyUnreached(const std::string& address, const std::string& message);
 
 // The error for a call that ended because its client was destroyed.

@@ -7,16 +7,19 @@
 
 namespace fila::client {
 
+void WriteLog(const std::function<void(const std::string&)>& log, std::string_view text) {
+  const std::string line = EscapeLine(text);
+  if (log != nullptr) return log(line);
+  std::fputs(absl::StrCat("fila: ", line, "\n").c_str(), stderr);
+}
+
 void WarningLog::Write(const char* kind, const std::string& name, const v1::TaskWarning& warning) {
   constexpr size_t kReasonsMax = 100;
   {
     std::lock_guard lock(mutex_);
     if (reasons_.size() == kReasonsMax || !reasons_.insert(warning.reason()).second) return;
   }
-  const std::string line =
-      EscapeLine(absl::StrCat(kind, " ", name, ": ", warning.message(), " (", warning.reason(), ")"));
-  if (log_ != nullptr) return log_(line);
-  std::fputs(absl::StrCat("fila: ", line, "\n").c_str(), stderr);
+  WriteLog(log_, absl::StrCat(kind, " ", name, ": ", warning.message(), " (", warning.reason(), ")"));
 }
 
 }  // namespace fila::client

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <set>
 #include <string>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 
@@ -14,6 +15,9 @@
 #include "fila/v1/set.pb.h"
 
 namespace fila::client {
+
+// Passes a line to the user's `log`, or writes it to stderr if that is null. Escapes what would break the line.
+void WriteLog(const std::function<void(const std::string&)>& log, std::string_view text);
 
 // Thread-safe. It calls the user's function, so don't hold a lock when you use it.
 class WarningLog {

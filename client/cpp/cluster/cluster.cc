@@ -346,13 +346,14 @@ void Cluster::NoteStall() {
   }
   const SteadyTime now = steady_clock::now();
   if (!stalled_since_.has_value()) stalled_since_ = now;
-  if (now < Later(*stalled_since_, kStall) || stall_reported_ || runtime_.options.on_wait == nullptr) return;
+  if (now < Later(*stalled_since_, kStall) || stall_reported_) return;
   stall_reported_ = true;
   std::string why = problem();
   if (why.empty()) why = refusal;
   if (why.empty())
     why = node == nullptr ? "no leader was found yet" : absl::StrCat(node->address(), " has not answered");
-  runtime_.options.on_wait(why);
+  if (runtime_.options.on_wait != nullptr) return runtime_.options.on_wait(why);
+  WriteLog(runtime_.options.log, "waiting for the cluster: " + why);
 }
 
 void Cluster::StartTicking() {

@@ -3,7 +3,10 @@
 #include <grpcpp/client_context.h>
 #include <grpcpp/support/sync_stream.h>
 
+#include <tuple>
+
 #include "client/cpp/base/failure.h"
+#include "client/cpp/base/process.h"
 #include "client/cpp/cluster/node.h"
 #include "fila/v1/cluster.grpc.pb.h"
 
@@ -18,8 +21,9 @@ struct EventReader::Call {
 };
 
 EventReader::EventReader(const std::string& server, const std::shared_ptr<const Security>& security,
-                         const v1::WatchEventsRequest& request, absl::Duration limit)
-    : call_(std::make_unique<Call>()) {
+                         const v1::WatchEventsRequest& request, absl::Duration limit) {
+  if (!CheckProcess().ok()) return;
+  call_ = std::make_unique<Call>();
   call_->server = server;
   call_->stub = v1::ClusterService::NewStub(Connect(server, security));
   if (limit != absl::InfiniteDuration()) {
@@ -30,7 +34,8 @@ EventReader::EventReader(const std::string& server, const std::shared_ptr<const 
 }
 
 EventReader::~EventReader() {
-  if (call_->finished) return;
+  if (!CheckProcess().ok()) std::ignore = call_.release();
+  if (call_ == nullptr || call_->finished) return;
   Cancel();
   v1::WatchEventsResponse unread;
   while (Read(&unread)) {
@@ -38,9 +43,12 @@ EventReader::~EventReader() {
   Finish().IgnoreError();
 }
 
-bool EventReader::Read(v1::WatchEventsResponse* response) { return call_->reader->Read(response); }
+bool EventReader::Read(v1::WatchEventsResponse* response) {
+  return CheckProcess().ok() && call_->reader->Read(response);
+}
 
 absl::Status EventReader::Finish() {
+  if (absl::Status usable = CheckProcess(); !usable.ok()) return usable;
   call_->finished = true;
   const grpc::Status status = call_->reader->Finish();
   Failure failure = Classify(status);
@@ -48,6 +56,8 @@ absl::Status EventReader::Finish() {
   return absl::UnavailableError(WhyUnreached(call_->server, status.error_message()));
 }
 
-void EventReader::Cancel() { call_->context.TryCancel(); }
+void EventReader::Cancel() {
+  if (CheckProcess().ok()) call_->context.TryCancel();
+}
 
 }  // namespace fila::client

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cpp/base/failure.h"
 #include "client/cpp/base/loop.h"
+#include "client/cpp/base/process.h"
 #include "client/cpp/cluster/node.h"
 #include "fila/v1/cluster.grpc.pb.h"
 
@@ -18,6 +19,7 @@ absl::Status ReadSnapshot(const std::string& server, const std::shared_ptr<const
                           absl::Duration silence_max,
                           const std::function<absl::Status(const v1::CreateSnapshotResponse&)>& take,
                           const v1::CreateSnapshotRequest& request) {
+  if (absl::Status usable = CheckProcess(); !usable.ok()) return usable;
   const auto stub = v1::ClusterService::NewStub(Connect(server, security));
   grpc::ClientContext context;
   if (security != nullptr) security->AddToken(&context);

@@ -67,11 +67,6 @@ v1::LeaseRef LeaseOf(const v1::LeasedTask& task) {
   return lease;
 }
 
-bool IsTemporary(const absl::Status& failure) {
-  return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure) || absl::IsResourceExhausted(failure) ||
-         absl::IsAborted(failure);
-}
-
 std::string Sendable(std::string_view text, size_t bytes_max) {
   std::string sendable(CutText(text, bytes_max));
   if (!IsUtf8(sendable)) std::ranges::replace_if(sendable, std::not_fn(absl::ascii_isascii), '?');

@@ -1,9 +1,7 @@
 // Fila's client library. Give it the address of any node: it finds the leader and follows it.
 //
-//   Client client({.servers = {"127.0.0.1:50051"}});
-//   v1::NewTask task;
-//   task.set_payload("hello");
-//   const absl::StatusOr<Enqueued> enqueued = client.Enqueue("emails", std::move(task));
+//   fila::client::Client client;  // reads FILA_SERVERS; or client({.servers = {"127.0.0.1:50051"}})
+//   const absl::StatusOr<fila::client::Enqueued> added = client.Enqueue("emails", "hello");
 //
 // To process tasks, use Worker (worker.h): it takes them, extends their leases and acknowledges them.
 //
@@ -32,15 +30,20 @@
 //
 // Threads: all functions are thread-safe. Callbacks run on the library's threads, sometimes several at once. Keep them
 // short. They must not block (so no blocking calls of this library), and must not destroy the client.
+//
+// Fork: gRPC does not survive one. If a client exists during a fork, all calls in the child fail, also those of new
+// clients. The parent is not affected, and neither is a program that the child executes.
 #ifndef FILA_CLIENT_H_
 #define FILA_CLIENT_H_
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <initializer_list>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -58,23 +61,43 @@
 
 namespace fila::client {
 
+struct ClientParts;
+
 class Client {
  public:
-  // Connects on the first call. `options.servers` must not be empty, and CheckAddress must accept each of them.
-  explicit Client(Options options);
-  // Ends unfinished calls with CANCELLED, and waits until their callbacks have returned. The outcome of calls that were
-  // already sent can be unknown.
+  // Connects on the first call. If the options are unusable, it logs why, and every call fails with status().
+  explicit Client(Options options = {});
+  // Waits up to Options::linger for tasks that are still on their way. Then it ends unfinished calls with CANCELLED,
+  // waits until their callbacks have returned, and logs how many tasks that dropped. Some of those may have been added.
   ~Client();
-  Client(const Client&) = delete;
+  Client(const volatile Client&) = delete;  // volatile, or `Client({})` would be ambiguous
   Client& operator=(const Client&) = delete;
+
+  // OK, unless no call can work: INVALID_ARGUMENT for bad options, or FAILED_PRECONDITION after a fork.
+  absl::Status status() const;
 
   // Adds a task and waits for the receipt. An empty queue name means "default". At the limits in Options, it first
   // waits for room.
-  absl::StatusOr<Enqueued> Enqueue(std::string_view queue, v1::NewTask task);
+  absl::StatusOr<Enqueued> Enqueue(std::string_view queue, TaskOrPayload task);
   // Adds a task without waiting. If this returns OK, `done` will be called exactly once. Otherwise `done` is not
   // called: RESOURCE_EXHAUSTED means that the limits in Options are reached, INVALID_ARGUMENT that the task is too
-  // large to send.
-  absl::Status EnqueueAsync(std::string_view queue, v1::NewTask task, EnqueueCallback done);
+  // large to send. Without `done`, it waits for room at those limits, and a later failure is logged.
+  absl::Status EnqueueAsync(std::string_view queue, TaskOrPayload task, EnqueueCallback done = nullptr);
+  // Waits until the tasks that any thread has given to EnqueueAsync or EnqueueBatchAsync so far have ended, and their
+  // callbacks have returned. That takes at most Options::timeout. OK means that all were added. Otherwise it returns
+  // the first failure since the last Flush, and how many there were; a thread always learns of those of its own tasks.
+  // After `timeout`, it returns DEADLINE_EXCEEDED, and the tasks stay on their way.
+  absl::Status Flush(absl::Duration timeout = absl::InfiniteDuration());
+  // Adds any number of tasks in their order, and waits for the receipts. A bad task fails alone. But once a task has
+  // timed out, those that were not sent yet fail too.
+  ManyEnqueued EnqueueMany(std::string_view queue, std::vector<v1::NewTask> tasks);
+  // The same for any other list of tasks or payloads, such as a std::vector<std::string>.
+  template <typename List = std::initializer_list<std::string_view>>
+  ManyEnqueued EnqueueMany(std::string_view queue, const List& list) {
+    std::vector<v1::NewTask> tasks;
+    for (const auto& one : list) tasks.push_back(TaskOrPayload(one).task);
+    return EnqueueMany(queue, std::move(tasks));
+  }
   // Adds 1 to 1,000 tasks in one call. Returns one result per task, in order. Retries only the whole call, never a
   // single task that failed. If an earlier attempt got no answer, the outcome of a failed task is unknown, unless its
   // error proves that the task was not added. If tasks share a replace_key, the batch is made atomic, or a retry could
@@ -82,6 +105,12 @@ class Client {
   // queue is "-", each task names its own; that needs 0.4.0 on all nodes.
   absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> EnqueueBatch(v1::EnqueueBatchRequest request);
   void EnqueueBatchAsync(v1::EnqueueBatchRequest request, BatchCallback done);
+
+  // Waits until a task is done, also through outages, and returns its result() and result_problem(). If it ends in
+  // another way, the error is FAILED_PRECONDITION, and ReasonOf gives "TASK_DEAD", "TASK_CANCELLED" or "TASK_REPLACED".
+  // After `timeout`, it is DEADLINE_EXCEEDED, or the reason why no node answered.
+  absl::StatusOr<v1::WaitTaskResponse> WaitUntilDone(std::string_view queue, std::string_view task_id,
+                                                     absl::Duration timeout = absl::InfiniteDuration());
 
   // Leases tasks. Waits up to request.wait for the first one; the time limit is request.wait + Options::timeout. If the
   // call fails, tasks that it may have leased are returned at once, and the attempt does not count. The outcome is
@@ -186,8 +215,16 @@ class Client {
   absl::StatusOr<v1::ListQueuesResponse> ListLocalQueues(v1::ListQueuesRequest request);
 
  private:
-  struct Parts;
-  std::unique_ptr<Parts> parts_;
+  friend class WorkerCore;
+  struct Sharing {};
+
+  // A second handle on the same parts. They end with the last one.
+  Client(const Client& other, Sharing);
+  absl::StatusOr<ClientParts*> parts() const;  // or status()
+
+  absl::Status problem_;
+  std::function<void(const std::string&)> log_;
+  std::shared_ptr<ClientParts> parts_;  // null with a problem_
 };
 
 enum class Health {

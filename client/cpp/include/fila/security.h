@@ -35,7 +35,10 @@ struct TlsContents {
   std::string certificate;
   std::string key;
 
-  bool operator==(const TlsContents&) const = default;
+  // Written out, because a producer can be compiled as C++17.
+  bool operator==(const TlsContents& other) const {
+    return authorities == other.authorities && certificate == other.certificate && key == other.key;
+  }
 };
 
 // Thread-safe.
@@ -50,6 +53,9 @@ class Security {
 
   // Returns INVALID_ARGUMENT if a file is missing or unusable. The message starts with the file's name.
   static absl::StatusOr<std::shared_ptr<const Security>> Open(const SecurityFiles& files);
+  // Opens the files that FILA_CLIENT_TLS_CA, FILA_CLIENT_TLS_CERT, FILA_CLIENT_TLS_KEY and FILA_CLIENT_TOKEN_FILE name.
+  // Returns null if none is set.
+  static absl::StatusOr<std::shared_ptr<const Security>> FromEnvironment();
 
   // For a gRPC channel of your own. Its new connections use the files as they are by then. The server's certificate
   // must be valid for the host in its address.

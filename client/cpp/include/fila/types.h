@@ -8,6 +8,8 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -24,6 +26,9 @@ inline constexpr size_t kResultBytesMax = size_t{64} << 10;  // of one task (que
 // Whether a failed call may have taken effect. False for success, and for failures that did nothing.
 bool OutcomeUnknown(const absl::Status& status);
 
+// Why a call failed, for programs: a reason of docs/reference/errors.md, such as "QUEUE_FULL". Empty if there is none.
+std::string ReasonOf(const absl::Status& status);
+
 // Whether a call failed because nothing listens at a server's address, or its host name is unknown.
 bool NobodyAnswers(const absl::Status& status);
 
@@ -34,7 +39,9 @@ enum class Via {
 };
 
 struct Options {
-  std::vector<std::string> servers = {};       // host:port; list all nodes, in case one is down
+  // host:port; list all nodes, in case one is down. Empty: use the environment, which is FILA_SERVERS (otherwise the
+  // nodes of run-local.sh) and, unless you set `security`, the variables of Security::FromEnvironment.
+  std::vector<std::string> servers = {};
   absl::Duration timeout = absl::Seconds(30);  // for each call, retries included
   // Time to reach a known leader. After that, calls go to another node, which forwards them.
   absl::Duration leader_patience = absl::Milliseconds(500);
@@ -45,11 +52,13 @@ struct Options {
   // Unanswered messages of batched enqueues. 0: four, and up to 64 small ones if answers take long.
   size_t messages_in_flight_max = 0;
   // Called when calls have been waiting for a second, once per wait, with a reason for people to read. Runs on a thread
-  // of the library; the rules for callbacks apply.
+  // of the library; the rules for callbacks apply. Null: the reason goes to `log`.
   std::function<void(const std::string&)> on_wait = nullptr;
-  // Gets a line for people when a node warns that a task will not run as asked, once for each reason. The rules for
-  // callbacks apply. Null: the lines go to stderr.
+  // Gets a line for people when calls must wait, when tasks fail or are dropped unnoticed, and, once for each reason,
+  // when a node warns that a task will not run as asked. The rules for callbacks apply. Null: the lines go to stderr.
   std::function<void(const std::string&)> log = nullptr;
+  // How long the destructor waits for the tasks of EnqueueAsync and EnqueueBatchAsync, before it drops them.
+  absl::Duration linger = absl::Seconds(5);
 };
 
 // Returns OK for "host:port" and "[IPv6]:port", otherwise INVALID_ARGUMENT with a message for people.
@@ -60,6 +69,27 @@ absl::Status CheckAddress(std::string_view address);
 struct Enqueued {
   v1::Receipt receipt;
   uint64_t lamport = 0;
+};
+
+// What became of the tasks of Client::EnqueueMany.
+struct [[nodiscard]] ManyEnqueued {
+  absl::Status status;                            // OK if all were added; otherwise the first error
+  std::vector<absl::StatusOr<Enqueued>> results;  // one per task, in order
+};
+
+// A task to add, as a parameter: pass a v1::NewTask, or only its payload as any kind of string.
+struct TaskOrPayload {
+  TaskOrPayload() = default;
+  template <typename Text, std::enable_if_t<std::is_constructible_v<std::string, Text>, int> = 0>
+  TaskOrPayload(Text&& payload) {
+    task.set_payload(std::string(std::forward<Text>(payload)));
+  }
+  template <typename Task,
+            std::enable_if_t<!std::is_constructible_v<std::string, Task> && std::is_convertible_v<Task, v1::NewTask>,
+                             int> = 0>
+  TaskOrPayload(Task&& given) : task(static_cast<v1::NewTask>(std::forward<Task>(given))) {}
+
+  v1::NewTask task;
 };
 
 using EnqueueCallback = absl::AnyInvocable<void(absl::StatusOr<Enqueued>) &&>;

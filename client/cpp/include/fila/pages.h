@@ -1,15 +1,17 @@
-// The pages of a listing, as in `for (const auto& page : Pages(client, &client::Client::ListQueues))`.
-#ifndef FILA_CLIENT_CLI_BASE_PAGES_H_
-#define FILA_CLIENT_CLI_BASE_PAGES_H_
+// Reads a listing of any length, as in `for (const auto& page : Pages(client, &Client::ListTasks, request))`.
+#ifndef FILA_PAGES_H_
+#define FILA_PAGES_H_
 
+#include <cstdint>
 #include <iterator>
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "client/cli/base/command.h"
 #include "fila/client.h"
 
-namespace fila::cli {
+namespace fila::client {
+
+inline constexpr uint32_t kPageSize = 1000;  // the most that a node returns
 
 // Asks for a page only when the loop comes to it. An error is the last page. For one loop, on one thread.
 template <typename Request, typename Response>
@@ -25,7 +27,7 @@ class Pages {
   };
 
   // A page_size of 0 becomes kPageSize.
-  Pages(client::Client& client, absl::StatusOr<Response> (client::Client::*call)(Request), Request request = {})
+  Pages(Client& client, absl::StatusOr<Response> (Client::*call)(Request), Request request = {})
       : client_(client), call_(call), request_(std::move(request)) {
     if constexpr (requires { request_.page_size(); }) {
       if (request_.page_size() == 0) request_.set_page_size(kPageSize);
@@ -49,12 +51,12 @@ class Pages {
     return true;
   }
 
-  client::Client& client_;
-  absl::StatusOr<Response> (client::Client::*const call_)(Request);
+  Client& client_;
+  absl::StatusOr<Response> (Client::*const call_)(Request);
   Request request_;
   absl::StatusOr<Response> page_;
 };
 
-}  // namespace fila::cli
+}  // namespace fila::client
 
-#endif  // FILA_CLIENT_CLI_BASE_PAGES_H_
+#endif  // FILA_PAGES_H_

@@ -1,0 +1,41 @@
+#include "client/cpp/base/process.h"
+
+#include <grpc/grpc.h>
+#include <pthread.h>
+
+#include <atomic>
+
+namespace fila::client {
+namespace {
+
+thread_local bool grpc_ran_at_fork = false;
+std::atomic<bool> forked_from_grpc{false};
+std::atomic<bool> exits_from_user_code{false};
+
+// exit() destroys the calling thread's variables before any global.
+struct UserCodeDepth {
+  ~UserCodeDepth() {
+    if (calls > 0) exits_from_user_code = true;
+  }
+  int calls = 0;
+};
+thread_local UserCodeDepth user_code_depth;
+
+}  // namespace
+
+absl::Status CheckProcess() {
+  [[maybe_unused]] static const int watching =
+      pthread_atfork([] { grpc_ran_at_fork = forked_from_grpc || grpc_is_initialized() != 0; }, nullptr,
+                     [] { forked_from_grpc = grpc_ran_at_fork; });
+  if (!forked_from_grpc) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "this process was forked while its parent had a Fila client, and gRPC does not survive a fork; "
+      "create clients only after the fork, or destroy them before it");
+}
+
+InUserCode::InUserCode() { ++user_code_depth.calls; }
+InUserCode::~InUserCode() { --user_code_depth.calls; }
+
+bool ExitsFromUserCode() { return exits_from_user_code; }
+
+}  // namespace fila::client

@@ -1,0 +1,27 @@
+// Notices two things that a process can do under the library's threads: fork, and exit from the user's callbacks.
+#ifndef FILA_CLIENT_CPP_BASE_PROCESS_H_
+#define FILA_CLIENT_CPP_BASE_PROCESS_H_
+
+#include "absl/status/status.h"
+
+namespace fila::client {
+
+// Call this before you use gRPC. FAILED_PRECONDITION in the child of a process in which we were using it: the child has
+// none of gRPC's threads, but shares its sockets, so a call there would hang, and could crash the parent.
+absl::Status CheckProcess();
+
+// Marks the time in which a thread of the library runs the user's code.
+class InUserCode {
+ public:
+  InUserCode();
+  ~InUserCode();
+  InUserCode(const InUserCode&) = delete;
+  InUserCode& operator=(const InUserCode&) = delete;
+};
+
+// Whether such code has called exit(). A destructor that waited for its thread would then wait forever.
+bool ExitsFromUserCode();
+
+}  // namespace fila::client
+
+#endif  // FILA_CLIENT_CPP_BASE_PROCESS_H_

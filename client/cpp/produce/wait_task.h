@@ -1,0 +1,23 @@
+// Waits for the end of a task.
+#ifndef FILA_CLIENT_CPP_PRODUCE_WAIT_TASK_H_
+#define FILA_CLIENT_CPP_PRODUCE_WAIT_TASK_H_
+
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "client/cpp/cluster/core.h"
+#include "fila/v1/queue.pb.h"
+
+namespace fila::client {
+
+// One WaitTask, with its retries. It gets request.wait, and `patience` beyond that. Blocks.
+absl::StatusOr<v1::WaitTaskResponse> WaitOnce(Core& core, v1::WaitTaskRequest request, absl::Duration patience);
+
+// See Client::WaitUntilDone. Blocks.
+absl::StatusOr<v1::WaitTaskResponse> AwaitDone(Core& core, std::string_view queue, std::string_view task_id,
+                                               absl::Duration timeout);
+
+}  // namespace fila::client
+
+#endif  // FILA_CLIENT_CPP_PRODUCE_WAIT_TASK_H_
