@@ -20,6 +20,6 @@ endfunction()
 add_library(fila_test_support STATIC support/certificates.cc support/free_port.cc)
 target_link_libraries(fila_test_support PRIVATE fila_flags OpenSSL::Crypto)
 
-foreach(kind unit bounded simulation scenario integration chaos releases benchmark behaviour everyday fuzz observe)
+foreach(kind unit bounded simulation scenario integration chaos releases benchmark behaviour everyday fuzz observe features/cpp)
   add_subdirectory(${kind})
 endforeach()

@@ -1,39 +1,114 @@
 #include "fila/worker.h"
 
+#include <thread>
+#include <tuple>
 #include <utility>
 
+#include "client/cpp/base/process.h"
+#include "client/cpp/base/warning_log.h"
+#include "client/cpp/work/shutdown_signals.h"
 #include "client/cpp/work/worker_core.h"
 
 namespace fila::client {
+namespace {
+
+HandlerThread::Handler WithToken(Worker::Handler handler) {
+  return [handler = std::move(handler)](const v1::LeasedTask& task, const std::stop_token&) { return handler(task); };
+}
+
+HandlerThread::Handler WithToken(Worker::AttemptHandler handler, std::shared_ptr<ProgressDesk> desk) {
+  return [handler = std::move(handler), desk = std::move(desk)](const v1::LeasedTask& task, std::stop_token stop) {
+    v1::LeasedTask lease;
+    lease.set_task_id(task.task_id());
+    lease.set_lease_token(task.lease_token());
+    return handler(task, Attempt(std::move(stop), std::bind_front(&ProgressDesk::Report, desk, std::move(lease))));
+  };
+}
+
+}  // namespace
 
 Worker::Worker(Client& client, WorkerOptions options, Handler handler, Settled settled)
-    : Worker(client, std::move(options), std::move(handler), nullptr, std::move(settled)) {}
+    : Worker(client, std::move(options), std::move(handler), nullptr, nullptr, std::move(settled)) {}
 
-Worker::Worker(Client& client, WorkerOptions options, Handler handler, StoppableHandler stoppable, Settled settled)
-    : core_(std::make_unique<WorkerCore>(client, std::move(options), stoppable != nullptr, std::move(settled))) {
-  if (stoppable == nullptr) {
-    stoppable = [plain = std::move(handler)](const v1::LeasedTask& task, const std::stop_token&) {
-      return plain(task);
-    };
+Worker::Worker(Client& client, WorkerOptions options, Handler handler, StoppableHandler stoppable,
+               AttemptHandler with_attempt, Settled settled) {
+  if (const absl::Status usable = CheckProcess(); !usable.ok()) {
+    WriteLog(options.log, "this worker can't take tasks: " + std::string(usable.message()));
+    return;
   }
+  core_ =
+      std::make_unique<WorkerCore>(client, std::move(options), /*stoppable=*/handler == nullptr, std::move(settled));
+  if (handler != nullptr) stoppable = WithToken(std::move(handler));
+  if (with_attempt != nullptr) stoppable = WithToken(std::move(with_attempt), core_->desk());
   core_->Start(std::move(stoppable));  // only now, because a handler may call this worker
 }
 
-Worker::~Worker() { core_->Finish(); }
-
-void Worker::ReportProgress(const v1::LeasedTask& task, v1::Progress progress) {
-  core_->ReportProgress(task, std::move(progress));
+Worker::~Worker() {
+  if (core() != nullptr && !ExitsFromUserCode()) {
+    core_->Finish();
+    return;
+  }
+  // Its threads are gone, or one of them is running this. Stop would let Wait return, and main would race with exit().
+  Pause();
+  std::ignore = core_.release();
 }
 
-void Worker::Pause() { core_->Pause(); }
-void Worker::Resume() { core_->Resume(); }
-void Worker::TakeOne() { core_->TakeOne(); }
-void Worker::Stop() { core_->Stop(); }
-void Worker::Hurry() { core_->Hurry(); }
-absl::Status Worker::Wait() { return core_->Wait(); }
-uint64_t Worker::handled() const { return core_->handled(); }
-uint64_t Worker::returned() const { return core_->returned(); }
-uint64_t Worker::left_leased() const { return core_->left_leased(); }
-uint64_t Worker::abandoned() const { return core_->abandoned(); }
+WorkerCore* Worker::core() const { return CheckProcess().ok() ? core_.get() : nullptr; }
+
+absl::Status Worker::Run() { return RunWorkers({this}); }
+
+absl::Status RunWorkers(const std::vector<Worker*>& workers) {
+  if (absl::Status usable = CheckProcess(); !usable.ok()) return usable;
+  // After exit() in a handler, the cores live on, but the workers may not.
+  std::vector<WorkerCore*> cores;
+  for (const Worker* worker : workers) cores.push_back(worker->core());
+  const ShutdownSignals signals([&cores](int count) {
+    for (WorkerCore* core : cores) core->OnSignal(count);
+  });
+  std::vector<absl::Status> ends(cores.size());
+  std::vector<std::jthread> waiting;
+  for (size_t i = 0; i < cores.size(); ++i) {
+    waiting.emplace_back([&cores, &ends, i] {
+      ends[i] = cores[i]->Wait();
+      if (ends[i].ok()) return;
+      for (WorkerCore* core : cores) core->Stop();
+    });
+  }
+  waiting.clear();
+  absl::Status first;
+  for (const absl::Status& end : ends) first.Update(end);
+  return first;
+}
+
+void Worker::ReportProgress(const v1::LeasedTask& task, v1::Progress progress) {
+  if (core() != nullptr) core_->desk()->Report(task, std::move(progress));
+}
+
+void Worker::Pause() {
+  if (core() != nullptr) core_->Pause();
+}
+
+void Worker::Resume() {
+  if (core() != nullptr) core_->Resume();
+}
+
+void Worker::TakeOne() {
+  if (core() != nullptr) core_->TakeOne();
+}
+
+void Worker::Stop() {
+  if (core() != nullptr) core_->Stop();
+}
+
+void Worker::Hurry() {
+  if (core() != nullptr) core_->Hurry();
+}
+
+absl::Status Worker::Wait() { return core() == nullptr ? CheckProcess() : core_->Wait(); }
+
+uint64_t Worker::handled() const { return core() == nullptr ? 0 : core_->handled(); }
+uint64_t Worker::returned() const { return core() == nullptr ? 0 : core_->returned(); }
+uint64_t Worker::left_leased() const { return core() == nullptr ? 0 : core_->left_leased(); }
+uint64_t Worker::abandoned() const { return core() == nullptr ? 0 : core_->abandoned(); }
 
 }  // namespace fila::client

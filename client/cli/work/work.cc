@@ -285,8 +285,6 @@ class TaskHandler {
     v1::EnqueueRequest& next = verdict.follow_ups.emplace_back();
     next.set_queue(settings_.then);
     next.mutable_task()->set_payload(std::move(output));
-    next.mutable_task()->set_traceparent(task.traceparent());
-    next.mutable_task()->set_tracestate(task.tracestate());
     if (settings_.keep_group) next.mutable_task()->set_group(task.group());
     if (settings_.keep_priority) next.mutable_task()->set_priority(task.priority());
     return verdict;

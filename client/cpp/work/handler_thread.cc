@@ -8,6 +8,8 @@
 #include <typeinfo>
 #include <utility>
 
+#include "client/cpp/base/process.h"
+
 namespace fila::client {
 namespace {
 
@@ -62,6 +64,7 @@ bool HandlerThread::Abandon() {
 std::optional<HandlerThread::Outcome> HandlerThread::Run(const std::stop_token& stop) {
   Outcome outcome;
   try {
+    const InUserCode user_code;
     outcome.verdict = (*handler_)(task_, stop);
   } catch (...) {
     outcome = Thrown();

@@ -4,7 +4,6 @@
 
 #include "absl/strings/match.h"
 #include "client/cpp/base/failure.h"
-#include "client/cpp/work/settler.h"
 #include "client/cpp/work/short_reserve.h"
 
 namespace fila::client {

@@ -1,13 +1,13 @@
 #include "client/cpp/work/settler.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <optional>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/cpp/base/failure.h"
+#include "client/cpp/base/warning_log.h"
 #include "client/cpp/cluster/patience.h"
 #include "client/cpp/work/pending_calls.h"
 #include "client/cpp/work/policy.h"
@@ -51,6 +51,23 @@ std::string WhyUnsendable(const v1::CompleteAndEnqueueRequest& request) {
   return "";
 }
 
+// A trace is not worth failing a task that is done.
+bool RefusesTraces(const absl::Status& failure) {
+  const std::string reason = ReasonOf(failure);
+  return IsTraceRefused(failure) || reason == "TRACEPARENT_INVALID" || reason == "TRACESTATE_INVALID";
+}
+
+// Returns whether there were any.
+bool DropTraces(v1::CompleteAndEnqueueRequest* request) {
+  bool any = false;
+  for (v1::EnqueueRequest& next : *request->mutable_follow_ups()) {
+    any = any || !next.task().traceparent().empty() || !next.task().tracestate().empty();
+    next.mutable_task()->clear_traceparent();
+    next.mutable_task()->clear_tracestate();
+  }
+  return any;
+}
+
 }  // namespace
 
 absl::Duration RetryDelay(uint32_t attempt) {
@@ -78,12 +95,24 @@ Settler::Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leas
     : client_(client), options_(options), leases_(leases), pending_(pending), settled_(std::move(settled)) {}
 
 void Settler::Settle(v1::LeasedTask task, Verdict verdict) {
+  if (verdict.kind == Verdict::Kind::kAck) CheckAck(task, &verdict);
   if (verdict.delay == kAutomaticDelay && (verdict.kind != Verdict::Kind::kNack || verdict.reject)) {
     verdict.delay = absl::ZeroDuration();
   }
   if (verdict.kind == Verdict::Kind::kLeave) return settled_(task, verdict, Settlement{});
   if (verdict.kind == Verdict::Kind::kAck) return Ack(std::move(task), std::move(verdict));
   Nack(std::move(task), std::move(verdict));
+}
+
+// The fields of a failure may have been set after the verdict was made, and its kind forgotten. But a kind that was
+// given stands, because `{.kind = ok ? kAck : kNack, .reject = true}` means what it says.
+void Settler::CheckAck(const v1::LeasedTask& task, Verdict* verdict) {
+  const bool delayed = verdict->delay > absl::ZeroDuration();
+  if (verdict->kind_omitted && (verdict->reject || (delayed && !verdict->reason.empty()))) {
+    verdict->kind = Verdict::Kind::kNack;
+  } else if ((verdict->reject || delayed || !verdict->reason.empty()) && !warned_of_ack_.exchange(true)) {
+    Log(task, "its verdict is kAck, so it is done, and `reason`, `delay` and `reject` are ignored (logged only once)");
+  }
 }
 
 // If a node refused the request, the lease would expire and the reason would be lost. So every field is made valid.
@@ -140,6 +169,11 @@ void Settler::Ack(v1::LeasedTask task, Verdict verdict) {
   request.set_queue(options_.queue);
   *request.mutable_lease() = std::move(lease);
   for (v1::EnqueueRequest& next : std::exchange(verdict.follow_ups, {})) *request.add_follow_ups() = std::move(next);
+  for (v1::EnqueueRequest& next : *request.mutable_follow_ups()) {
+    if (task.traceparent().empty() || !next.task().traceparent().empty()) continue;
+    next.mutable_task()->set_traceparent(task.traceparent());
+    next.mutable_task()->set_tracestate(task.tracestate());
+  }
   if (const std::string why = WhyUnsendable(request); !why.empty()) return RejectForFollowUp(std::move(task), why);
   Complete(std::move(request), std::move(task), verdict);
 }
@@ -153,9 +187,7 @@ void Settler::RejectForFollowUp(v1::LeasedTask task, const std::string& why) {
 }
 
 void Settler::Log(const v1::LeasedTask& task, const std::string& text) const {
-  const std::string line = absl::StrCat("task ", task.task_id(), ": ", text);
-  if (options_.log != nullptr) return options_.log(line);
-  std::fputs(absl::StrCat("fila: ", line, "\n").c_str(), stderr);
+  WriteLog(options_.log, absl::StrCat("task ", task.task_id(), ": ", text));
 }
 
 void Settler::SendAck(v1::LeaseRef lease, v1::LeasedTask task, Verdict verdict, SteadyTime until) {
@@ -203,6 +235,10 @@ void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask tas
     if (response.ok()) return settled_(task, verdict, {.status = response->status()});
     const absl::Status& failure = response.status();
     if (pending_.given_up()) return settled_(task, verdict, {.status = failure});
+    if (RefusesTraces(failure) && DropTraces(&request)) {
+      Log(task, absl::StrCat("its follow-up tasks are added without their trace contexts: ", failure.message()));
+      return Complete(std::move(request), std::move(task), verdict);
+    }
     const AfterRefusal next = DecideRefusal(failure, stopped_);
     if (next == AfterRefusal::kRepeat) return Complete(std::move(request), std::move(task), verdict);
     if (next == AfterRefusal::kReject) return RejectForFollowUp(std::move(task), std::string(failure.message()));

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/cpp/base/failure.h"
 #include "client/cpp/base/loop.h"
 #include "client/cpp/work/lease_keeper.h"
 #include "fila/client.h"
@@ -15,9 +16,6 @@
 namespace fila::client {
 
 v1::LeaseRef LeaseOf(const v1::LeasedTask& task);
-
-// Whether a later call may succeed. The client has already retried this one until its deadline.
-bool IsTemporary(const absl::Status& failure);
 
 // Cuts text for people to `bytes_max`, and makes it UTF-8. A node can't read a request with other text.
 std::string Sendable(std::string_view text, size_t bytes_max);
@@ -37,6 +35,7 @@ class Settler {
   void Log(const v1::LeasedTask& task, const std::string& text) const;
 
  private:
+  void CheckAck(const v1::LeasedTask& task, Verdict* verdict);
   void Ack(v1::LeasedTask task, Verdict verdict);
   void Nack(v1::LeasedTask task, Verdict verdict);
   void NackInsteadOfSnooze(v1::LeasedTask task, Verdict verdict);
@@ -54,6 +53,7 @@ class Settler {
   PendingCalls& pending_;
   const SettledCallback settled_;
   std::atomic<bool> stopped_{false};
+  std::atomic<bool> warned_of_ack_{false};
 };
 
 }  // namespace fila::client

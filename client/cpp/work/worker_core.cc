@@ -4,8 +4,12 @@
 
 #include <algorithm>
 #include <optional>
+#include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "client/cpp/base/process.h"
+#include "client/cpp/base/warning_log.h"
+#include "client/cpp/work/outcome_text.h"
 #include "client/cpp/work/policy.h"
 #include "client/cpp/work/worker_info.h"
 #include "common/proto/proto_time.h"
@@ -16,7 +20,6 @@ namespace {
 using std::chrono::steady_clock;
 
 constexpr int kLeasesOfCallMax = 1000;                      // queue.proto
-constexpr size_t kNoteBytesMax = 256;                       // queue.proto
 constexpr int kUnsettledMax = 5000;                         // unfinished acks at which handlers start to wait
 constexpr absl::Duration kPollWaitMax = absl::Seconds(30);  // longer waits take several polls
 
@@ -28,6 +31,11 @@ WorkerOptions WithName(WorkerOptions options) {
   return options;
 }
 
+WorkerOptions WithLog(WorkerOptions options, const std::function<void(const std::string&)>& of_client) {
+  if (options.log == nullptr) options.log = of_client;
+  return options;
+}
+
 // With these options, the worker would stay alive and never take a task.
 bool TakesNothing(const WorkerOptions& options) {
   return options.parallelism < 1 || options.dequeues < 1 || options.prefetch == -options.parallelism;
@@ -36,8 +44,8 @@ bool TakesNothing(const WorkerOptions& options) {
 }  // namespace
 
 WorkerCore::WorkerCore(Client& client, WorkerOptions options, bool stoppable, SettledCallback settled)
-    : client_(client),
-      options_(WithName(std::move(options))),
+    : client_(client, Client::Sharing{}),
+      options_(WithName(WithLog(std::move(options), client.log_))),
       stoppable_(stoppable),
       settled_(std::move(settled)),
       short_reserve_(std::make_unique<ShortReserve>(static_cast<uint64_t>(options_.parallelism))),
@@ -46,23 +54,51 @@ WorkerCore::WorkerCore(Client& client, WorkerOptions options, bool stoppable, Se
       leases_(std::make_unique<LeaseKeeper>(client_, options_)) {
   settler_ =
       std::make_unique<Settler>(client_, options_, *leases_, *pending_, std::bind_front(&WorkerCore::OnSettled, this));
+  desk_ = std::make_shared<ProgressDesk>(leases_.get());
 }
 
 void WorkerCore::Start(HandlerThread::Handler handler) {
-  const auto shared = std::make_shared<const HandlerThread::Handler>(std::move(handler));
   Lock lock(mutex_);
-  if (TakesNothing(options_)) {
-    Fail(absl::InvalidArgumentError("parallelism and dequeues must be at least 1, and prefetch at least 0"));
-  }
-  for (int i = 0; i < options_.parallelism; ++i) {
-    const std::shared_ptr<HandlerThread> one = threads_.emplace_back(std::make_shared<HandlerThread>(shared));
-    one->thread = std::thread([this, one] { HandleTasks(*one); });
-  }
   watchdog_ = std::thread([this] {
     WatchHandlers();
     WatchSettlements();
+    if (settled_ == nullptr) LogEnd();
   });
+  if (handler == nullptr) return Fail(absl::InvalidArgumentError("the handler is null"));
+  if (TakesNothing(options_)) {
+    return Fail(absl::InvalidArgumentError("parallelism and dequeues must be at least 1, and prefetch at least 0"));
+  }
+  StartThreads(std::move(handler));
   Poll(lock);
+}
+
+void WorkerCore::StartThreads(HandlerThread::Handler handler) {
+  const auto shared = std::make_shared<const HandlerThread::Handler>(std::move(handler));
+  for (int i = 0; i < options_.parallelism; ++i) {
+    const auto one = std::make_shared<HandlerThread>(shared);
+    try {
+      one->thread = std::thread([this, one] { HandleTasks(*one); });
+    } catch (const std::system_error& error) {
+      return Fail(absl::ResourceExhaustedError(absl::StrCat("parallelism: the system refused thread ", i + 1, " of ",
+                                                            options_.parallelism, ": ", error.what())));
+    }
+    threads_.push_back(one);
+  }
+}
+
+void WorkerCore::Log(const std::string& text) const {
+  WriteLog(options_.log,
+           absl::StrCat("the worker of queue ", options_.queue.empty() ? "default" : options_.queue, " ", text));
+}
+
+void WorkerCore::LogEnd() {
+  Lock lock(mutex_);
+  const absl::Status failure = failure_;
+  const uint64_t left_leased = left_leased_;
+  lock.unlock();
+  if (left_leased > 0)
+    Log(absl::StrCat("could not return ", left_leased, " task(s), which wait until their leases expire"));
+  if (!failure.ok()) Log(absl::StrCat("has ended: ", failure.message()));
 }
 
 void WorkerCore::Finish() {
@@ -72,12 +108,9 @@ void WorkerCore::Finish() {
     ended_.wait(lock, [this] { return Ended(); });
   }
   watchdog_.join();
+  desk_->Close();
+  if (settled_ != nullptr && !awaited_) LogEnd();
   for (const auto& one : threads_) one->abandoned() ? one->thread.detach() : one->thread.join();
-}
-
-void WorkerCore::ReportProgress(const v1::LeasedTask& task, v1::Progress progress) {
-  progress.set_note(Sendable(progress.note(), kNoteBytesMax));
-  leases_->Report(task, std::move(progress));
 }
 
 void WorkerCore::Pause() {
@@ -274,7 +307,9 @@ void WorkerCore::HandleTasks(HandlerThread& self) {
     if (!outcome) return;  // abandoned, so `this` may be gone
     // A handler without a token has done all its work, so the node decides whether that was in time.
     const Interruption interruption = stoppable_ ? leases_->End(self.task()) : Interruption::kNone;
-    if (outcome->threw) settler_->Log(self.task(), outcome->verdict.reason);
+    // Otherwise the line about the attempt's end has the reason.
+    if (outcome->threw && (settled_ != nullptr || stop.stop_requested()))
+      settler_->Log(self.task(), outcome->verdict.reason);
     // Only the end of the grace period stops a handler while its attempt goes on.
     if (stop.stop_requested() && interruption == Interruption::kNone) outcome->verdict = StoppedVerdict();
     lock.lock();
@@ -308,7 +343,10 @@ void WorkerCore::EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption i
 void WorkerCore::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const Settlement& settlement) {
   if (settled_ != nullptr) {
     std::lock_guard one(settled_mutex_);
+    const InUserCode user_code;
     settled_(task, verdict, settlement);
+  } else if (const std::string text = DescribeOutcome(task, verdict, settlement); !text.empty()) {
+    settler_->Log(task, text);
   }
   leases_->Remove(task);
   Lock lock(mutex_);

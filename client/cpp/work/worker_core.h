@@ -16,6 +16,7 @@
 #include "client/cpp/work/handler_thread.h"
 #include "client/cpp/work/lease_keeper.h"
 #include "client/cpp/work/pending_calls.h"
+#include "client/cpp/work/progress_desk.h"
 #include "client/cpp/work/settler.h"
 #include "client/cpp/work/short_reserve.h"
 #include "fila/client.h"
@@ -33,7 +34,10 @@ class WorkerCore {
   // Stops, waits for the end, and joins the threads.
   void Finish();
 
-  void ReportProgress(const v1::LeasedTask& task, v1::Progress progress);
+  const std::shared_ptr<ProgressDesk>& desk() const { return desk_; }
+  // For Run. `count` is 1 for the first signal.
+  void OnSignal(int count);
+
   void Pause();
   void Resume();
   void TakeOne();
@@ -69,6 +73,10 @@ class WorkerCore {
   void LeaveUnsettled();
   void NotifyIfEnded();
   bool Ended() const;
+  void StartThreads(HandlerThread::Handler handler);
+  // Don't hold the mutex for these.
+  void Log(const std::string& text) const;
+  void LogEnd();
 
   // These are in worker_stop.cc.
   static Verdict StoppedVerdict();
@@ -82,7 +90,7 @@ class WorkerCore {
   void EndGrace(Lock& lock);
   void AbandonHandlers(Lock& lock);
 
-  Client& client_;
+  Client client_;  // shares the user's, which exit() may destroy while our threads run
   const WorkerOptions options_;
   const bool stoppable_;  // the handler takes a token
   const SettledCallback settled_;
@@ -122,6 +130,7 @@ class WorkerCore {
   std::thread watchdog_;
   const std::shared_ptr<PendingCalls> pending_;
   std::unique_ptr<Settler> settler_;
+  std::shared_ptr<ProgressDesk> desk_;
   std::unique_ptr<LeaseKeeper> leases_;  // last, because its threads use the other members
 };
 

@@ -34,6 +34,15 @@ void WorkerCore::Hurry() {
   if (grace_ends_ != TimePoint::max()) StartGrace(absl::ZeroDuration());
 }
 
+void WorkerCore::OnSignal(int count) {
+  Stop();
+  Lock lock(mutex_);
+  if (count > 1) return StartGrace(absl::ZeroDuration());
+  const int running = running_;
+  lock.unlock();
+  if (running > 0) Log(absl::StrCat("waits for ", running, " running handler(s); a second signal ends it at once"));
+}
+
 uint64_t WorkerCore::abandoned() const {
   const Lock lock(mutex_);
   return static_cast<uint64_t>(std::ranges::count_if(threads_, &HandlerThread::abandoned));

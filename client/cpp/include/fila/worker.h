@@ -1,13 +1,13 @@
 // Runs a handler for each task of a queue. The worker leases tasks, extends their leases while the handler runs, and
 // acknowledges or returns each task as the handler decides.
 //
-//   const auto handle = [](const v1::LeasedTask& task) { SendEmail(task.payload()); return Verdict{}; };
-//   Worker worker(client, {.queue = "emails"}, handle, nullptr);
-//   const absl::Status ended = worker.Wait();
+//   const auto handle = [](const v1::LeasedTask& task) { SendEmail(task.payload()); return Verdict::Done(); };
+//   Worker worker(client, {.queue = "emails"}, handle);
+//   const absl::Status ended = worker.Run();  // until SIGTERM or Ctrl-C
 //
-// A handler that can take long should have a std::stop_token as its second parameter. The token asks it to stop when
-// the attempt is over: its time limit has passed, the task was cancelled or released, or the lease was lost. It
-// also does so when the worker's grace period ends.
+// A handler that can take long should have a `const Attempt&` as its second parameter, or only its std::stop_token. The
+// token asks it to stop when the attempt is over: its time limit has passed, the task was cancelled or released, or the
+// lease was lost. It also does so when the worker's grace period ends.
 //
 // The worker *abandons* a handler that is still running after WorkerOptions::grace or stuck_after: Wait and the
 // destructor return, although its thread goes on. The function object and its task stay valid. But whatever else it
@@ -42,24 +42,37 @@ namespace fila::client {
 
 class WorkerCore;
 
-// Starts in its constructor. Thread-safe. The client must outlive it.
+// Starts in its constructor. Thread-safe. A handler can call exit(); running tasks return when their leases expire.
 class Worker {
  public:
   // Runs on the worker's threads, up to `parallelism` at the same time. It may take long and block. If it throws,
   // the task is retried after the queue's backoff, with the exception as the reason.
   using Handler = std::function<Verdict(const v1::LeasedTask&)>;
   using StoppableHandler = std::function<Verdict(const v1::LeasedTask&, std::stop_token)>;
+  using AttemptHandler = std::function<Verdict(const v1::LeasedTask&, const Attempt&)>;
   using Settled = SettledCallback;
 
-  Worker(Client& client, WorkerOptions options, Handler handler, Settled settled);
+  // If the options are unusable, the worker ends at once, with INVALID_ARGUMENT.
+  Worker(Client& client, WorkerOptions options, Handler handler, Settled settled = nullptr);
   // For a handler that needs a stop token. The worker can't end a thread: it is busy until the handler returns.
   template <std::convertible_to<StoppableHandler> Function>
   requires(!std::convertible_to<Function, Handler>)
-      Worker(Client& client, WorkerOptions options, Function handler, Settled settled)
-      : Worker(client, std::move(options), nullptr, std::move(handler), std::move(settled)) {}
+      Worker(Client& client, WorkerOptions options, Function handler, Settled settled = nullptr)
+      : Worker(client, std::move(options), nullptr, std::move(handler), nullptr, std::move(settled)) {}
+  // The same for one that takes an Attempt.
+  template <typename Function>
+  requires(!std::convertible_to<Function, Handler> && !std::convertible_to<Function, StoppableHandler> &&
+           std::convertible_to<Function, AttemptHandler>)
+      Worker(Client& client, WorkerOptions options, Function handler, Settled settled = nullptr)
+      : Worker(client, std::move(options), nullptr, nullptr, std::move(handler), std::move(settled)) {}
   ~Worker();  // calls Stop, and waits for the end
   Worker(const Worker&) = delete;
   Worker& operator=(const Worker&) = delete;
+
+  // Like Wait, but SIGTERM and SIGINT call Stop meanwhile, and a second signal abandons the running handlers. It blocks
+  // no signal, so subprocesses get theirs as usual, and it restores your signal handlers when it returns. If your
+  // program needs those signals itself, call Stop and Wait instead.
+  absl::Status Run();
 
   // For handlers: says how far `task` is, for GetTask to show. Returns at once, so call it as often as you like. The
   // newest report travels with an extension of the lease, about once a second at most, and with a nack.
@@ -98,12 +111,20 @@ class Worker {
 
  private:
   friend struct WorkerTestPeer;
+  friend absl::Status RunWorkers(const std::vector<Worker*>& workers);
 
-  // One of the handlers is null.
-  Worker(Client& client, WorkerOptions options, Handler handler, StoppableHandler stoppable, Settled settled);
+  // Only one of the handlers is set.
+  Worker(Client& client, WorkerOptions options, Handler handler, StoppableHandler stoppable,
+         AttemptHandler with_attempt, Settled settled);
+
+  // Null in the child of a fork, where its threads are gone.
+  WorkerCore* core() const;
 
   std::unique_ptr<WorkerCore> core_;
 };
+
+// Worker::Run for several workers, as in `RunWorkers({&mail, &reports})`. If one fails, it stops the others.
+absl::Status RunWorkers(const std::vector<Worker*>& workers);
 
 }  // namespace fila::client
 

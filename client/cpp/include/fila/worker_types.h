@@ -2,10 +2,16 @@
 #ifndef FILA_WORKER_TYPES_H_
 #define FILA_WORKER_TYPES_H_
 
+#if __cplusplus <= 201703L
+#error "Fila's worker needs C++20: compile with -std=c++20"
+#endif
+
 #include <concepts>
 #include <cstdint>
 #include <functional>
+#include <stop_token>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -22,7 +28,7 @@ absl::Duration RetryDelay(uint32_t attempt);
 // As Verdict::delay: the queue's backoff. Until all nodes have 0.5.0, that is RetryDelay, which `settled` always sees.
 inline constexpr absl::Duration kAutomaticDelay = absl::Nanoseconds(-1);
 
-// The handler's decision about a task.
+// The handler's decision about a task. Make one with Done, Retry, Reject or Snooze.
 struct Verdict {
   enum class Kind {
     kAck,       // done
@@ -33,13 +39,39 @@ struct Verdict {
     // count as an attempt. If the cluster refuses this until it is upgraded, the worker logs that and sends a kNack.
     kSnooze,
   };
-  Kind kind = Kind::kAck;
+
+  // The task is done. `result` is for those who wait for it.
+  static Verdict Done(std::string result = {}) { return {.result = std::move(result)}; }
+  // The attempt has failed. The task is retried after the queue's backoff, or after at least `delay`.
+  static Verdict Retry(std::string reason, absl::Duration delay = kAutomaticDelay) {
+    return {.kind = Kind::kNack, .reason = std::move(reason), .delay = delay};
+  }
+  // The task can never succeed, and becomes a dead letter.
+  static Verdict Reject(std::string reason) {
+    return {.kind = Kind::kNack, .reason = std::move(reason), .reject = true};
+  }
+  // It is too early. The task waits for `delay`, and the attempt does not count.
+  static Verdict Snooze(absl::Duration delay, std::string reason = {}) {
+    return {.kind = Kind::kSnooze, .reason = std::move(reason), .delay = delay};
+  }
+
+  // Adds one to `follow_ups`, as in `return Verdict::Done().Then("thumbnails", path);`.
+  Verdict& Then(std::string_view queue, TaskOrPayload task) & {
+    v1::EnqueueRequest& next = follow_ups.emplace_back();
+    next.set_queue(std::string(queue));
+    *next.mutable_task() = std::move(task.task);
+    return *this;
+  }
+  Verdict Then(std::string_view queue, TaskOrPayload task) && { return std::move(Then(queue, std::move(task))); }
+
+  // If you leave it out, the other fields decide: kNack if they describe a failure, otherwise kAck.
+  Kind kind = kOmitted;
   std::string reason = {};                 // for a nack: why it failed, for people; empty: the worker fills it in
   absl::Duration delay = kAutomaticDelay;  // for a nack; the queue's retry_delay can make it longer
   bool reject = false;                     // for a nack: the task can never succeed, so make it a dead letter
   std::string result = {};                 // for an ack: what the task produced, up to 64 KiB
   // For an ack: up to 1,000 next tasks. They are added if and only if this one ends. If one of them can never be added,
-  // this task becomes a dead letter.
+  // this task becomes a dead letter. Those without a trace context get this task's.
   std::vector<v1::EnqueueRequest> follow_ups = {};
   // For an ack: why the result is missing or incomplete, for whoever waits. The worker drops a result that is too
   // large, and says so here; the task is done all the same.
@@ -51,6 +83,47 @@ struct Verdict {
   bool passed_over = false;
   // For a nack: where it failed, or whatever is too long for `reason`. A node keeps 4 KiB, from its start and its end.
   std::string stack_trace = {};
+
+  // Not for users. It comes last, so that its initialiser sees all other fields.
+  bool kind_omitted = InferKind();
+
+ private:
+  static constexpr Kind kOmitted = static_cast<Kind>(-1);
+
+  bool InferKind() {
+    if (kind != kOmitted) return false;
+    const bool produced = !result.empty() || !follow_ups.empty();
+    const bool failed = reject || delay != kAutomaticDelay || (!produced && !(reason.empty() && stack_trace.empty()));
+    kind = failed ? Kind::kNack : Kind::kAck;
+    return true;
+  }
+};
+
+// What a handler can get as its second parameter. Any thread can use it or a copy, at any time.
+class Attempt {
+ public:
+  // For your tests: one that never asks to stop, or one that you control.
+  Attempt() = default;
+  Attempt(std::stop_token stop, std::function<void(v1::Progress)> report)
+      : stop_(std::move(stop)), report_(std::move(report)) {}
+
+  // Whether the handler should return: the time limit has passed, the task was cancelled or released, the lease was
+  // lost, or the worker's grace period has ended. Its verdict no longer counts then.
+  bool stop_requested() const { return stop_.stop_requested(); }
+  const std::stop_token& stop_token() const { return stop_; }
+
+  // Says how far the task is; see Worker::ReportProgress. A `total` of 0 means unknown.
+  void ReportProgress(uint64_t done, uint64_t total = 0, std::string note = {}) const {
+    v1::Progress progress;
+    progress.set_done(done);
+    progress.set_total(total);
+    progress.set_note(std::move(note));
+    if (report_ != nullptr) report_(std::move(progress));
+  }
+
+ private:
+  std::stop_token stop_;
+  std::function<void(v1::Progress)> report_;
 };
 
 // Why a handler was asked to stop.
@@ -114,8 +187,8 @@ struct WorkerOptions {
   absl::Duration wait = absl::Seconds(20);               // how long to wait for a task
   uint64_t tasks_max = 0;                                // end after this many tasks; 0: no limit
   WhenEmpty when_empty = WhenEmpty::kWaitOn;
-  // Gets a line for people when a handler throws, or a result, a follow-up task or a snooze is refused. Must not block.
-  // Null: they go to stderr.
+  // Gets a line for people when a handler throws, or a result, a follow-up task or a snooze is refused. Unless you pass
+  // `settled`, also when a task fails, dies or loses its lease. Must not block. Null: they go to the client's log.
   std::function<void(const std::string&)> log = nullptr;
   // How long running handlers can go on after Stop, or after an error that ends the worker. Then those with a token
   // are asked to stop, and get one more second. Their tasks are ready again at once, and the attempts count.
