@@ -1,11 +1,13 @@
 #!/usr/bin/python3
-"""Builds the project of docs/clients/cpp.md outside the tree, and runs its producer and worker on a real node.
+"""Builds the project of docs/clients/cpp.md outside the tree, in each way that it offers, and runs it on a node.
 
 usage: library_test.py BUILD_DIRECTORY [--compile]
 
 Without --compile, the project that uses add_subdirectory is only configured, because it compiles the library again.
 """
 
+import functools
+import os
 import pathlib
 import re
 import shutil
@@ -18,17 +20,58 @@ sys.path.append(f"{sys.path[0]}/..")
 from harness import PATIENCE_SECONDS, TOP, output_of, run, wait_until
 from harness.cluster import Cluster
 
-import fila
-
 EXAMPLE = TOP / "examples/cpp"
 FILES = ("CMakeLists.txt", "producer.cc", "worker.cc")
 SERVER_PACKAGES = ("RocksDB", "glog", "CLI11", "nlohmann_json", "tomlplusplus", "prometheus-cpp", "GTest")
+PAGE = "docs/clients/cpp.md"
+# A shared library beside the example. Its own headers have names that Fila uses too, and come last in the search.
+SHOP = {
+    "own/client/client.h": 'inline const char* Own() { return "from the shop"; }\n',
+    "own/common/version.h": "inline constexpr int kShopVersion = 1;\n",
+    "own/common/base/uuid.h": '#error "Fila has included a header of the shop"\n',
+    "plugin.cc": """
+#include "client/client.h"
+#include "client/worker.h"  // still Fila's
+#include "common/ip_address.h"
+#include "common/version.h"
+bool Add() {
+  return kShopVersion && fila::IpAddress::Parse("::1") && fila::client::Client({}).Enqueue("examples", Own()).ok();
+}
+""",
+    "shop.cc": "bool Add();\nint main() { return !Add(); }\n",
+}
+SHOP_TARGETS = """
+add_library(own INTERFACE)
+target_include_directories(own SYSTEM INTERFACE own)
+add_library(plugin SHARED plugin.cc)
+target_link_libraries(plugin PRIVATE fila::client own)
+add_executable(shop shop.cc)
+target_link_libraries(shop PRIVATE plugin)
+"""
+AROUND_THE_PAGE = """
+#include <iostream>
+#include "fila/pages.h"
+using namespace fila::client;
+extern Client client;
+std::string id;
+std::vector<std::string> addresses;
+void WritePage(const std::string&, int);
+"""
+
+
+def blocks_of(page):
+    return re.findall(r"^```(?:cmake|cpp)\n(.*?)^```$", (TOP / page).read_text(), re.M | re.S)
 
 
 def page_shows_the_example():
-    shown = re.findall(r"^```(?:cmake|cpp)\n(.*?)^```$", (TOP / "docs/clients/cpp.md").read_text(), re.M | re.S)
-    for name, code in zip(FILES, shown, strict=True):
-        assert code == (EXAMPLE / name).read_text(), f"docs/clients/cpp.md differs from examples/cpp/{name}"
+    for name in FILES:
+        assert (EXAMPLE / name).read_text() in blocks_of(PAGE), f"{PAGE} differs from examples/cpp/{name}"
+
+
+def write(folder, files):
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
 
 
 def configure(folder, get_fila, *options):
@@ -36,7 +79,8 @@ def configure(folder, get_fila, *options):
     for name in FILES:
         shutil.copy(EXAMPLE / name, folder)
     project = folder / "CMakeLists.txt"
-    project.write_text(re.sub(r"find_package.*", lambda line: get_fila.replace("{}", line[0]), project.read_text()))
+    text = re.sub(r"find_package.*", lambda line: get_fila.replace("{}", line[0]), project.read_text())
+    write(folder, {**SHOP, "CMakeLists.txt": text + SHOP_TARGETS})
     output_of("cmake", "-G", "Ninja", "-S", folder, "-B", folder / "build", *options,
               *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in SERVER_PACKAGES))
     commands = output_of("ninja", "-C", folder / "build", "-t", "commands")
@@ -45,45 +89,92 @@ def configure(folder, get_fila, *options):
     return commands
 
 
+def run_worker(cluster, program, ended):
+    """Runs it until `ended` is true, and returns what it printed."""
+    with subprocess.Popen([program], stdout=subprocess.PIPE, env=cluster.environment, text=True) as worker:
+        try:
+            wait_until("its tasks", ended)
+            worker.terminate()
+            printed = worker.communicate(timeout=PATIENCE_SECONDS)[0]
+            assert worker.returncode == 0, worker.returncode
+            return printed
+        finally:
+            worker.kill()
+
+
 def build_and_run(folder):
     jobs = output_of("bash", "-c", "source scripts/configure.sh && fila_jobs", cwd=TOP).strip()
     output_of("cmake", "--build", folder / "build", "--parallel", jobs, seconds=None)
     with Cluster((1,)) as cluster:
-        producer = folder / "build/producer", cluster.address(1)
-        hello, empty = (output_of(*producer, text).strip() for text in ("hello", ""))
-        with subprocess.Popen([folder / "build/worker", cluster.address(1)], stdout=subprocess.PIPE) as worker:
-            try:
-                assert cluster.client.wait(fila.Receipt("examples", hello), PATIENCE_SECONDS).text == "printed"
-                [dead] = wait_until("a dead letter", lambda: cluster.json("dlq", "list", "examples"))
-                assert empty in str(dead) and "nothing to print" in str(dead), dead
-                worker.terminate()
-                printed = worker.communicate(timeout=PATIENCE_SECONDS)[0].decode()
-                assert worker.returncode == 0, worker.returncode
-                assert re.fullmatch(rf"({hello} \d+ hello\n)+", printed), printed
-            finally:
-                worker.kill()
+        task_id = output_of(folder / "build/producer", env=cluster.environment).strip()
+        output_of(folder / "build/shop", env=cluster.environment)
+        assert task_id in cluster.task_ids("examples")
+        printed = run_worker(cluster, folder / "build/worker", lambda: not cluster.task_ids("examples"))
+        assert printed == "hello\nfrom the shop\n", printed
+
+
+def install(folder):
+    output_of("cmake", "--install", sys.argv[1], "--prefix", folder / "staged")
+    return (folder / "staged").rename(folder / "moved")
 
 
 def find_package(folder):
-    output_of("cmake", "--install", sys.argv[1], "--prefix", folder / "staged")
-    (folder / "staged").rename(folder / "moved")
     # A project that asks for an earlier version must find it too.
     earlier = "".join(f"\nfind_package(fila {version} REQUIRED)" for version in ("0.2", "0.3", "0.4", "0.5"))
-    commands = configure(folder, "{}" + earlier, f"-DCMAKE_PREFIX_PATH={folder / 'moved'}")
+    commands = configure(folder, "{}" + earlier, f"-DCMAKE_PREFIX_PATH={install(folder)}")
     assert f"{TOP}/" not in commands, "the project needs the tree"
     build_and_run(folder)
 
 
 def add_subdirectory(folder):
-    commands = configure(folder, f'add_subdirectory("{TOP}" fila)')
+    commands = configure(folder, f'include_directories(own)\nadd_subdirectory("{TOP}" fila)')
     assert any(f"-I{TOP}/client/cpp/include " in line and line.endswith("/producer.cc")
                for line in commands.splitlines()), commands[-2000:]
     if "--compile" in sys.argv:
         build_and_run(folder)
 
 
+def pkg_config(folder, *what):
+    found = next(install(folder).glob("**/fila.pc")).parent
+    return output_of("pkg-config", *what, "fila", env=os.environ | {"PKG_CONFIG_PATH": str(found)}).split()
+
+
+def readme_links_through_pkg_config(folder):
+    [program] = blocks_of("README.md")
+    write(folder, {"readme.cc": program})
+    flags = pkg_config(folder, "--cflags", "--libs")
+    output_of("c++", "-std=c++20", "-Wall", "-Wextra", "-Werror", "readme.cc", *flags, cwd=folder, seconds=None)
+    with Cluster((1,)) as cluster:
+        receipt = cluster.client.enqueue("mail", "bia")
+        run_worker(cluster, folder / "a.out", lambda: not cluster.task_ids("mail"))
+        assert cluster.client.wait(receipt, PATIENCE_SECONDS).text == "sent to bia"
+
+
+def a_producer_can_be_cpp17(folder):
+    flags = pkg_config(folder, "--cflags")
+    output_of("c++", "-std=c++17", "-fsyntax-only", EXAMPLE / "producer.cc", *flags, seconds=None)
+
+
+def released_paths_and_the_page_compile(folder):
+    released = {name.removeprefix("fila/") for path in TOP.glob("tests/releases/programs/*/headers.txt")
+                for name in path.read_text().split() if not name.endswith(".pb.h")}
+    parts = [block for block in blocks_of(PAGE) if "#include" not in block and "cmake_" not in block]
+    assert len(released) > 70 and len(parts) > 3
+    code = "".join(f'#include "{name}"\n' for name in sorted(released)) + AROUND_THE_PAGE + "".join(
+        part if part.startswith("Verdict ") else f"absl::Status Part{number}() {{\n{part}return {{}};\n}}\n"
+        for number, part in enumerate(parts))
+    write(folder, {"all.cc": code})
+    output_of("c++", "-std=c++20", "-fsyntax-only", "-DGLOG_USE_GLOG_EXPORT", folder / "all.cc",
+              *pkg_config(folder, "--cflags"), seconds=None)
+
+
+def in_folder(test):
+    with tempfile.TemporaryDirectory(prefix="fila-library-") as folder:
+        test(pathlib.Path(folder))
+
+
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="fila-library-") as one, tempfile.TemporaryDirectory() as other:
-        sys.exit(run({"Library.PageShowsTheExample": page_shows_the_example,
-                      "Library.FindPackage": lambda: find_package(pathlib.Path(one)),
-                      "Library.AddSubdirectory": lambda: add_subdirectory(pathlib.Path(other))}, patterns=()))
+    builds = {"FindPackage": find_package, "AddSubdirectory": add_subdirectory, "Cpp17": a_producer_can_be_cpp17,
+              "PkgConfig": readme_links_through_pkg_config, "OldPathsAndThePage": released_paths_and_the_page_compile}
+    tests = {f"Library.{name}": functools.partial(in_folder, test) for name, test in builds.items()}
+    sys.exit(run({"Library.PageShowsTheExample": page_shows_the_example, **tests}, patterns=()))
