@@ -51,6 +51,28 @@ func TestRepeatsOfAGeneratedStubsCallHaveTheSameID(t *testing.T) {
 	}
 }
 
+func TestARepeatedRerunNamesTheSameCopy(t *testing.T) {
+	for _, chosen := range []string{"", "copy"} {
+		node := startNode(t)
+		var ids []string
+		node.on(func(_ string, request any) error {
+			ids = append(ids, request.(*filapb.RerunTaskRequest).NewTaskId)
+			if len(ids) == 1 {
+				return errLostAnswer
+			}
+			return refusal(codes.NotFound, fila.ErrQueueNotFound, 0)
+		}, nil)
+		request := &filapb.RerunTaskRequest{Queue: "mail", TaskId: "1", NewTaskId: chosen}
+		admin := filapb.NewAdminServiceClient(dial(t, fila.Config{}, node).Conn())
+		if _, err := admin.RerunTask(t.Context(), request); !errors.Is(err, fila.ErrQueueNotFound) {
+			t.Error(err)
+		}
+		if len(ids) != 2 || ids[0] == "" || ids[0] != ids[1] || chosen != "" && ids[0] != chosen || request.NewTaskId != chosen {
+			t.Errorf("the ids were %q, and the request has %q", ids, request.NewTaskId)
+		}
+	}
+}
+
 func TestCloseEndsAWaitingCall(t *testing.T) {
 	node := startNode(t)
 	client := dial(t, fila.Config{}, node)

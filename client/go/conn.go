@@ -221,6 +221,8 @@ func missingIDs(request proto.Message) []*string {
 		ids = append(ids, &request.RequestId)
 	case *filapb.RedriveTasksRequest:
 		ids = append(ids, &request.RequestId)
+	case *filapb.RerunTaskRequest:
+		ids = append(ids, &request.NewTaskId)
 	case *filapb.RunScheduleRequest:
 		ids = append(ids, &request.TaskId)
 	}
