@@ -35,6 +35,7 @@ type Task struct {
 	Payload []byte
 	Headers map[string]string
 	// Deliver the task after this delay, or at this time. Set at most one of them. Default: at once.
+	// A negative delay or a time in the past also means at once.
 	Delay time.Duration
 	At    time.Time
 	// 0-9. Higher priorities are delivered first.
@@ -74,7 +75,7 @@ func (t Task) message() *filapb.NewTask {
 	switch {
 	case !t.At.IsZero():
 		message.Schedule = &filapb.NewTask_DeliverAt{DeliverAt: timestamppb.New(t.At)}
-	case t.Delay != 0:
+	case t.Delay > 0:
 		message.Schedule = &filapb.NewTask_Delay{Delay: durationpb.New(t.Delay)}
 	}
 	return message
