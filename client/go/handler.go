@@ -38,53 +38,62 @@ var ErrTimedOut = fmt.Errorf("%w: the attempt timed out", ErrLeaseLost)
 var ErrStopped = fmt.Errorf("%w: the worker was stopped", ErrLeaseLost)
 
 // RetryAfter returns an error with which a Handler sets the delay before the next attempt, up to 366 days.
-func RetryAfter(delay time.Duration, err error) error { return &retryError{orUnnamed(err), delay} }
+func RetryAfter(delay time.Duration, err error) error {
+	return &RetryAfterError{Delay: delay, Err: orUnnamed(err)}
+}
 
 // Reject returns an error with which a Handler says that the task can never succeed, whatever attempts are left.
-func Reject(err error) error { return &rejection{orUnnamed(err)} }
+func Reject(err error) error { return &RejectError{Err: orUnnamed(err)} }
 
 // Snooze returns an error with which a Handler says that it is too early for the task. The task is delivered again after
 // exactly this delay, up to 366 days, and the attempt does not count. The reason can be empty.
-func Snooze(delay time.Duration, reason string) error { return &snooze{delay: delay, reason: reason} }
+func Snooze(delay time.Duration, reason string) error {
+	return &SnoozeError{Delay: delay, Reason: reason}
+}
 
 // SnoozeGroup is like Snooze, but the cluster delivers no other task of the same group during the delay either.
 func SnoozeGroup(delay time.Duration, reason string) error {
-	return &snooze{delay: delay, reason: reason, wholeGroup: true}
+	return &SnoozeError{Delay: delay, Reason: reason, WholeGroup: true}
 }
 
 // IsSnooze reports whether this error of a Handler snoozes its task. Hooks should not count that as a failure.
 func IsSnooze(err error) bool { return snoozeIn(err) != nil }
 
 // snoozeIn returns nil if there is none, or if Reject or RetryAfter overrules it.
-func snoozeIn(err error) (found *snooze) {
-	if !errors.As(err, &found) || errors.As(err, new(*rejection)) || errors.As(err, new(*retryError)) {
+func snoozeIn(err error) (found *SnoozeError) {
+	if !errors.As(err, &found) || errors.As(err, new(*RejectError)) || errors.As(err, new(*RetryAfterError)) {
 		return nil
 	}
 	return found
 }
 
-type snooze struct {
-	delay      time.Duration
-	reason     string
-	wholeGroup bool
+// SnoozeError is the error of Snooze and SnoozeGroup. Tests and hooks can find it with errors.As.
+type SnoozeError struct {
+	Delay      time.Duration
+	Reason     string
+	WholeGroup bool
 }
 
-func (s *snooze) Error() string { return cmp.Or(s.reason, snoozedWithoutReason) }
+func (e *SnoozeError) Error() string { return cmp.Or(e.Reason, snoozedWithoutReason) }
 
 const snoozedWithoutReason = "snoozed"
 
 func orUnnamed(err error) error { return cmp.Or(err, errors.New("no reason given")) }
 
-type rejection struct{ error }
+// RejectError is the error of Reject. It overrules a RetryAfterError or SnoozeError in the same chain.
+type RejectError struct{ Err error }
 
-func (r *rejection) Unwrap() error { return r.error }
+func (e *RejectError) Error() string { return e.Unwrap().Error() }
+func (e *RejectError) Unwrap() error { return orUnnamed(e.Err) }
 
-type retryError struct {
-	error
-	delay time.Duration
+// RetryAfterError is the error of RetryAfter. It overrules a SnoozeError in the same chain.
+type RetryAfterError struct {
+	Delay time.Duration
+	Err   error
 }
 
-func (e *retryError) Unwrap() error { return e.error }
+func (e *RetryAfterError) Error() string { return e.Unwrap().Error() }
+func (e *RetryAfterError) Unwrap() error { return orUnnamed(e.Err) }
 
 // Delivery is a task that a worker has leased.
 type Delivery struct {

@@ -54,6 +54,7 @@ func TestAFailureKeepsItsStackTrace(t *testing.T) {
 		"long":       {func() error { return errors.New(strings.Repeat("x", 300) + " last") }, `^x+`, `^x{300} last$`},
 		"details":    {func() error { return details }, `^no address$`, `mail.go:12$`},
 		"wrapped":    {func() error { return fila.Reject(fila.RetryAfter(0, details)) }, `^no address$`, `mail.go:12$`},
+		"no cause":   {func() error { return &fila.RejectError{Err: &fila.RetryAfterError{}} }, `^no reason given$`, `^$`},
 		"endless":    {func() error { return endless{} }, `^no address$`, `^$`},
 	}
 	client, check := dial(t, fila.Config{Servers: startCluster(t).servers()}), succeeds(t)

@@ -33,14 +33,14 @@ var settling = tryFor{Duration: settleTimeout}
 // nackFor returns the request for a task that has failed or is snoozed, without its lease.
 func nackFor(task attempt, err error) *filapb.NackRequest {
 	if chosen := snoozeIn(err); chosen != nil {
-		delay := durationpb.New(possibleDelay(chosen.delay))
-		return &filapb.NackRequest{Reason: cutReason(chosen.reason), Delay: delay, Snooze: true, WholeGroup: chosen.wholeGroup}
+		delay := durationpb.New(possibleDelay(chosen.Delay))
+		return &filapb.NackRequest{Reason: cutReason(chosen.Reason), Delay: delay, Snooze: true, WholeGroup: chosen.WholeGroup}
 	}
 	reason := reasonOf(err)
-	request := &filapb.NackRequest{Reason: reason, StackTrace: errorTrace(err, reason), Reject: errors.As(err, new(*rejection))}
+	request := &filapb.NackRequest{Reason: reason, StackTrace: errorTrace(err, reason), Reject: errors.As(err, new(*RejectError))}
 	if !request.Reject {
 		request.Delay = durationpb.New(retryDelay(err, int(task.Attempt)))
-		request.Backoff = !errors.As(err, new(*retryError)) // then the delay is only for nodes older than 0.5.0
+		request.Backoff = !errors.As(err, new(*RetryAfterError)) // then the delay is only for nodes older than 0.5.0
 	}
 	return request
 }
@@ -153,9 +153,9 @@ func leasesOf(tasks []*filapb.LeasedTask) (leases []*filapb.LeaseRef) {
 }
 
 func retryDelay(err error, attempt int) time.Duration {
-	var chosen *retryError
+	var chosen *RetryAfterError
 	if errors.As(err, &chosen) {
-		return possibleDelay(chosen.delay)
+		return possibleDelay(chosen.Delay)
 	}
 	return lengthen(min(retryDelayMin<<min(max(attempt, 1)-1, retryDoublesMax), retryDelayMax))
 }

@@ -30,10 +30,10 @@ func crashTrace(reason string) string {
 func errorTrace(err error, reason string) string {
 	defer func() { _ = recover() }() // a broken Format method must not change how the task is settled
 	switch wrapper := err.(type) {   // these would hide that method
-	case *rejection:
-		return errorTrace(wrapper.error, reason)
-	case *retryError:
-		return errorTrace(wrapper.error, reason)
+	case *RejectError:
+		return errorTrace(wrapper.Unwrap(), reason)
+	case *RetryAfterError:
+		return errorTrace(wrapper.Unwrap(), reason)
 	}
 	text := fmt.Sprintf("%+v", err)
 	if text == reason || text == "" {
