@@ -149,6 +149,28 @@ func ExampleDelivery_Then() {
 
 func shrink(picture []byte) []byte { return picture[:len(picture)/2] }
 
+func ExampleCallHandler() {
+	ctx := context.Background()
+	resize := func(_ context.Context, task *fila.Delivery) ([]byte, error) {
+		if len(task.Payload) == 0 {
+			return nil, fila.Reject(errors.New("no picture"))
+		}
+		task.Then("upload", fila.Task{Payload: shrink(task.Payload)})
+		return nil, nil
+	}
+
+	_, next, err := fila.CallHandler(ctx, resize, fila.Delivery{Payload: []byte("picture")})
+	fmt.Println(next[0].Queue, err) // upload <nil>
+
+	_, _, err = fila.CallHandler(ctx, resize, fila.Delivery{})
+	var rejected *fila.RejectError
+	fmt.Println(errors.As(err, &rejected)) // true
+
+	// Output:
+	// upload <nil>
+	// true
+}
+
 func ExampleSnoozeGroup() {
 	push := func(_ context.Context, task *fila.Delivery) ([]byte, error) {
 		if callCustomer(task.Payload) == http.StatusTooManyRequests {

@@ -125,7 +125,8 @@ type Delivery struct {
 // repeats a step. Up to 1,000 tasks can follow, with 4 MiB in total. If one of them can never be added, this task
 // becomes a dead letter at once.
 //
-// Then copies the payload and the headers. Any goroutine can call it, until the handler returns.
+// Then copies the payload and the headers. Any goroutine can call it, until the handler returns. In a test, use
+// CallHandler to see the tasks.
 func (d *Delivery) Then(queue string, task Task) {
 	if d.followUps == nil { // a test has made this Delivery
 		return
@@ -134,6 +135,20 @@ func (d *Delivery) Then(queue string, task Task) {
 	d.followUps.mutex.Lock()
 	defer d.followUps.mutex.Unlock()
 	d.followUps.calls = append(d.followUps.calls, Enqueue{Queue: queue, Tasks: []Task{task}, FollowUp: true})
+}
+
+// CallHandler is for tests. It calls a handler with a copy of the task, and also returns the tasks that the handler has
+// passed to Then, in order. If the handler fails, there are none, as with a Worker. It needs no cluster, runs no hooks,
+// and does not check the next tasks.
+func CallHandler(ctx context.Context, handler Handler, task Delivery) (result []byte, next []QueueTask, err error) {
+	task.followUps = &followUpList{}
+	if result, err = handler(ctx, &task); err != nil {
+		return nil, nil, err
+	}
+	for _, call := range task.followUps.take() {
+		next = append(next, QueueTask{Queue: call.Queue, Task: call.Tasks[0]})
+	}
+	return result, next, nil
 }
 
 // followUpList is shared by all copies of a Delivery.
