@@ -13,10 +13,9 @@ foreach(part client common server_common services messages flags)
 endforeach()
 install(DIRECTORY ${CMAKE_CURRENT_LIST_DIR}/include/ ${PROJECT_BINARY_DIR}/protos/generated/ ${FILA_RELEASED_PATHS}/
   DESTINATION ${HEADERS} FILES_MATCHING PATTERN *.h)
-# The internal headers, only because the forwarding headers include them.
+# What the forwarding headers include. They avoid the name fila/client.h, which an older application may use itself.
 foreach(folder client/cpp common server/common)
-  install(DIRECTORY ${PROJECT_SOURCE_DIR}/${folder}/ DESTINATION ${HEADERS}/${folder}
-    FILES_MATCHING PATTERN *.h PATTERN include EXCLUDE)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/${folder}/ DESTINATION ${HEADERS}/${folder} FILES_MATCHING PATTERN *.h)
 endforeach()
 
 install(EXPORT fila-targets NAMESPACE fila:: DESTINATION ${PACKAGE})

@@ -30,6 +30,7 @@ SHOP = {
     "own/common/version.h": "inline constexpr int kShopVersion = 1;\n",
     "own/common/base/uuid.h": '#error "Fila has included a header of the shop"\n',
     "plugin.cc": """
+#define FILA_CLIENT_H_  // the guard of a wrapper
 #include "client/client.h"
 #include "client/worker.h"  // still Fila's
 #include "common/ip_address.h"
@@ -38,12 +39,14 @@ bool Add() {
   return kShopVersion && fila::IpAddress::Parse("::1") && fila::client::Client({}).Enqueue("examples", Own()).ok();
 }
 """,
+    "fila/types.h": '#error "Fila has included a header of the shop"\n',
     "shop.cc": "bool Add();\nint main() { return !Add(); }\n",
 }
 SHOP_TARGETS = """
 add_library(own INTERFACE)
 target_include_directories(own SYSTEM INTERFACE own)
 add_library(plugin SHARED plugin.cc)
+target_include_directories(plugin PRIVATE .)
 target_link_libraries(plugin PRIVATE fila::client own)
 add_executable(shop shop.cc)
 target_link_libraries(shop PRIVATE plugin)

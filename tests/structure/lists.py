@@ -66,4 +66,4 @@ def released_include_paths_lead_somewhere(tree):
             if name not in listed and f"client/cpp/include/{name}" not in tree:
                 yield f"{HEADERS} lacks {name}, which {path} names"
     yield from (f"{HEADERS}: there is no {name}" for headers in listed.values() for name in headers
-                if name not in tree and f"client/cpp/include/{name}" not in tree)
+                if name not in tree)

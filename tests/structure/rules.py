@@ -213,7 +213,7 @@ def headers_are_the_manual(tree):
             continue
         if not lines[0].startswith("//"):
             yield f"{path}:1: a header starts by saying what it is for"
-        guard = "FILA_" + re.sub(r"\W", "_", path.removeprefix("client/cpp/include/fila/")).upper() + "_"
+        guard = "FILA_" + re.sub(r"\W", "_", path).upper() + "_"
         if f"#ifndef {guard}" not in lines:
             yield f"{path}: the include guard is {guard}"
 

@@ -95,9 +95,9 @@ PLANTED = [
     (lists.short_tests_exist, "tests/integration/short.txt", "Absent.*", "# Absent.*"),
     (lists.unlinted_files_exist, "tests/structure/unlinted.txt", "common/absent.h", "# common/absent.h"),
     *((lists.released_include_paths_lead_somewhere, *case,
-       {lists.HEADERS: "client/a.h fila/a.h", "client/cpp/include/fila/a.h": "", "common/b.h": ""}) for case in (
+       {lists.HEADERS: "client/a.h common/b.h", "client/cpp/include/fila/a.h": "", "common/b.h": ""}) for case in (
         ("tests/releases/programs/x/headers.txt", "fila/common/b.h", "fila/client/a.h\nfila/fila/a.h\nfila/fila/v1/queue.pb.h"),
-        (lists.HEADERS, "client/a.h fila/a.h common/c.h", "client/a.h fila/a.h common/b.h"))),
+        (lists.HEADERS, "client/a.h common/c.h", "client/a.h common/b.h"))),
     *((circles.typescript_has_no_import_circle, "client/typescript/src/a.ts", bad, bad.replace("./b", "./d"),
        {"client/typescript/src/b.ts": 'import {c} from "./c.js";', "client/typescript/src/c.ts": 'import "./a.js";'})
       for bad in ('import type {B} from "./b.js";', 'export * from "./b.js";', 'let b: import("./b.js").B;')),

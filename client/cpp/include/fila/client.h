@@ -33,8 +33,8 @@
 //
 // Fork: gRPC does not survive one. If a client exists during a fork, all calls in the child fail, also those of new
 // clients. The parent is not affected, and neither is a program that the child executes.
-#ifndef FILA_CLIENT_H_
-#define FILA_CLIENT_H_
+#ifndef FILA_CLIENT_CPP_INCLUDE_FILA_CLIENT_H_
+#define FILA_CLIENT_CPP_INCLUDE_FILA_CLIENT_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -50,14 +50,14 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "fila/security.h"
-#include "fila/types.h"
 #include "fila/v1/admin.pb.h"
 #include "fila/v1/cluster.pb.h"
 #include "fila/v1/queue.pb.h"
 #include "fila/v1/schedule.pb.h"
 #include "fila/v1/set.pb.h"
 #include "fila/v1/worker.pb.h"
+#include "security.h"
+#include "types.h"
 
 namespace fila::client {
 
@@ -239,4 +239,4 @@ Health CheckHealth(const std::string& server, const std::shared_ptr<const Securi
 
 }  // namespace fila::client
 
-#endif  // FILA_CLIENT_H_
+#endif  // FILA_CLIENT_CPP_INCLUDE_FILA_CLIENT_H_

@@ -1,14 +1,14 @@
 // Reads the protocol events of one node (ClusterService/WatchEvents).
-#ifndef FILA_EVENT_READER_H_
-#define FILA_EVENT_READER_H_
+#ifndef FILA_CLIENT_CPP_INCLUDE_FILA_EVENT_READER_H_
+#define FILA_CLIENT_CPP_INCLUDE_FILA_EVENT_READER_H_
 
 #include <memory>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "fila/security.h"
 #include "fila/v1/cluster.pb.h"
+#include "security.h"
 
 namespace fila::client {
 
@@ -36,4 +36,4 @@ class EventReader {
 
 }  // namespace fila::client
 
-#endif  // FILA_EVENT_READER_H_
+#endif  // FILA_CLIENT_CPP_INCLUDE_FILA_EVENT_READER_H_

@@ -1,13 +1,13 @@
 // Reads a listing of any length, as in `for (const auto& page : Pages(client, &Client::ListTasks, request))`.
-#ifndef FILA_PAGES_H_
-#define FILA_PAGES_H_
+#ifndef FILA_CLIENT_CPP_INCLUDE_FILA_PAGES_H_
+#define FILA_CLIENT_CPP_INCLUDE_FILA_PAGES_H_
 
 #include <cstdint>
 #include <iterator>
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "fila/client.h"
+#include "client.h"
 
 namespace fila::client {
 
@@ -59,4 +59,4 @@ class Pages {
 
 }  // namespace fila::client
 
-#endif  // FILA_PAGES_H_
+#endif  // FILA_CLIENT_CPP_INCLUDE_FILA_PAGES_H_

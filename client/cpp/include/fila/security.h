@@ -1,8 +1,8 @@
 // A client's TLS settings, certificate and token. All come from files, which you can replace while the program runs.
 // A Client keeps a connection for as long as the node accepts it. Then it connects with the new files, and repeats the
 // refused calls.
-#ifndef FILA_SECURITY_H_
-#define FILA_SECURITY_H_
+#ifndef FILA_CLIENT_CPP_INCLUDE_FILA_SECURITY_H_
+#define FILA_CLIENT_CPP_INCLUDE_FILA_SECURITY_H_
 
 #include <atomic>
 #include <chrono>
@@ -91,4 +91,4 @@ class Security {
 
 }  // namespace fila::client
 
-#endif  // FILA_SECURITY_H_
+#endif  // FILA_CLIENT_CPP_INCLUDE_FILA_SECURITY_H_

@@ -1,6 +1,6 @@
 // Gets a snapshot of the cluster's data from a node (ClusterService/CreateSnapshot).
-#ifndef FILA_SNAPSHOT_H_
-#define FILA_SNAPSHOT_H_
+#ifndef FILA_CLIENT_CPP_INCLUDE_FILA_SNAPSHOT_H_
+#define FILA_CLIENT_CPP_INCLUDE_FILA_SNAPSHOT_H_
 
 #include <functional>
 #include <memory>
@@ -8,8 +8,8 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "fila/security.h"
 #include "fila/v1/cluster.pb.h"
+#include "security.h"
 
 namespace fila::client {
 
@@ -23,4 +23,4 @@ absl::Status ReadSnapshot(const std::string& server, const std::shared_ptr<const
 
 }  // namespace fila::client
 
-#endif  // FILA_SNAPSHOT_H_
+#endif  // FILA_CLIENT_CPP_INCLUDE_FILA_SNAPSHOT_H_

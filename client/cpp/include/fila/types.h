@@ -1,6 +1,6 @@
 // The options, results and errors of a client. fila/client.h includes this.
-#ifndef FILA_TYPES_H_
-#define FILA_TYPES_H_
+#ifndef FILA_CLIENT_CPP_INCLUDE_FILA_TYPES_H_
+#define FILA_CLIENT_CPP_INCLUDE_FILA_TYPES_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -16,8 +16,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "fila/security.h"
 #include "fila/v1/queue.pb.h"
+#include "security.h"
 
 namespace fila::client {
 
@@ -101,4 +101,4 @@ using Callback = absl::AnyInvocable<void(absl::StatusOr<Response>) &&>;
 
 }  // namespace fila::client
 
-#endif  // FILA_TYPES_H_
+#endif  // FILA_CLIENT_CPP_INCLUDE_FILA_TYPES_H_

@@ -14,8 +14,8 @@
 // uses, the worker and the client included, must not be destroyed under it. So end the program without destructors:
 //
 //   if (worker.abandoned() > 0) std::quick_exit(ended.ok() ? 0 : 1);
-#ifndef FILA_WORKER_H_
-#define FILA_WORKER_H_
+#ifndef FILA_CLIENT_CPP_INCLUDE_FILA_WORKER_H_
+#define FILA_CLIENT_CPP_INCLUDE_FILA_WORKER_H_
 
 #include <chrono>
 #include <concepts>
@@ -35,8 +35,8 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "fila/client.h"
-#include "fila/worker_types.h"
+#include "client.h"
+#include "worker_types.h"
 
 namespace fila::client {
 
@@ -128,4 +128,4 @@ absl::Status RunWorkers(const std::vector<Worker*>& workers);
 
 }  // namespace fila::client
 
-#endif  // FILA_WORKER_H_
+#endif  // FILA_CLIENT_CPP_INCLUDE_FILA_WORKER_H_

@@ -1,6 +1,6 @@
 // A worker's options, and the verdicts of its handlers. fila/worker.h includes this.
-#ifndef FILA_WORKER_TYPES_H_
-#define FILA_WORKER_TYPES_H_
+#ifndef FILA_CLIENT_CPP_INCLUDE_FILA_WORKER_TYPES_H_
+#define FILA_CLIENT_CPP_INCLUDE_FILA_WORKER_TYPES_H_
 
 #if __cplusplus <= 201703L
 #error "Fila's worker needs C++20: compile with -std=c++20"
@@ -17,7 +17,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "fila/types.h"
+#include "types.h"
 
 namespace fila::client {
 
@@ -201,4 +201,4 @@ struct WorkerOptions {
 
 }  // namespace fila::client
 
-#endif  // FILA_WORKER_TYPES_H_
+#endif  // FILA_CLIENT_CPP_INCLUDE_FILA_WORKER_TYPES_H_
