@@ -145,6 +145,15 @@ TEST_F(Flushing, APayloadIsAnyString) {
   EXPECT_THAT(Added(), ElementsAre(binary, "view", "", ""));
 }
 
+TEST_F(Flushing, ATypeThatConvertsToATaskIsNoPayload) {
+  struct Job {
+    operator v1::NewTask() const { return TaskOrPayload("the task").task; }
+    explicit operator std::string() const { return "its name"; }
+  };
+  EXPECT_TRUE(Client(With({})).Enqueue("q", Job()).ok());
+  EXPECT_THAT(Added(), ElementsAre("the task"));
+}
+
 TEST_F(Flushing, BadOptionsFailEveryCall) {
   for (const Options& options : {With({.servers = {"no port"}}), With({.timeout = absl::ZeroDuration()})}) {
     Client client(options);

@@ -51,23 +51,13 @@ TEST_F(Verdicts, WithoutAKindTheOtherFieldsDecide) {
   }
 }
 
-TEST_F(Verdicts, AFailureThatIsFilledInLaterIsNotDone) {
-  Verdict rejected;
-  rejected.reject = true;
-  Verdict delayed;
-  delayed.reason = "busy";
-  delayed.delay = absl::Seconds(5);
-  Handle({rejected, delayed});
-  const auto look = cluster_.Look();
-  EXPECT_THAT(cluster_.acked, IsEmpty());
-  EXPECT_THAT(cluster_.rejected, ElementsAre("0"));
-  EXPECT_THAT(cluster_.nack_delays_ms, ::testing::Contains(5000));
-}
-
 // As in `{.kind = sent ? kAck : kNack, .reason = "bounced", .reject = true}`.
 TEST_F(Verdicts, AGivenAckStandsWithOneWarning) {
   const Verdict sent{.kind = Verdict::Kind::kAck, .reason = "bounced", .reject = true};
-  Handle({sent, sent});
+  Verdict assigned;
+  assigned.reject = true;
+  assigned.kind = Verdict::Kind::kAck;
+  Handle({sent, assigned});
   const auto look = cluster_.Look();
   EXPECT_EQ(cluster_.acked.size(), 2U);
   EXPECT_THAT(log_, ElementsAre(HasSubstr("`reject` are ignored")));

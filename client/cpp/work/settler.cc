@@ -51,12 +51,6 @@ std::string WhyUnsendable(const v1::CompleteAndEnqueueRequest& request) {
   return "";
 }
 
-// A trace is not worth failing a task that is done.
-bool RefusesTraces(const absl::Status& failure) {
-  const std::string reason = ReasonOf(failure);
-  return IsTraceRefused(failure) || reason == "TRACEPARENT_INVALID" || reason == "TRACESTATE_INVALID";
-}
-
 // Returns whether there were any.
 bool DropTraces(v1::CompleteAndEnqueueRequest* request) {
   bool any = false;
@@ -95,24 +89,12 @@ Settler::Settler(Client& client, const WorkerOptions& options, LeaseKeeper& leas
     : client_(client), options_(options), leases_(leases), pending_(pending), settled_(std::move(settled)) {}
 
 void Settler::Settle(v1::LeasedTask task, Verdict verdict) {
-  if (verdict.kind == Verdict::Kind::kAck) CheckAck(task, &verdict);
   if (verdict.delay == kAutomaticDelay && (verdict.kind != Verdict::Kind::kNack || verdict.reject)) {
     verdict.delay = absl::ZeroDuration();
   }
   if (verdict.kind == Verdict::Kind::kLeave) return settled_(task, verdict, Settlement{});
   if (verdict.kind == Verdict::Kind::kAck) return Ack(std::move(task), std::move(verdict));
   Nack(std::move(task), std::move(verdict));
-}
-
-// The fields of a failure may have been set after the verdict was made, and its kind forgotten. But a kind that was
-// given stands, because `{.kind = ok ? kAck : kNack, .reject = true}` means what it says.
-void Settler::CheckAck(const v1::LeasedTask& task, Verdict* verdict) {
-  const bool delayed = verdict->delay > absl::ZeroDuration();
-  if (verdict->kind_omitted && (verdict->reject || (delayed && !verdict->reason.empty()))) {
-    verdict->kind = Verdict::Kind::kNack;
-  } else if ((verdict->reject || delayed || !verdict->reason.empty()) && !warned_of_ack_.exchange(true)) {
-    Log(task, "its verdict is kAck, so it is done, and `reason`, `delay` and `reject` are ignored (logged only once)");
-  }
 }
 
 // If a node refused the request, the lease would expire and the reason would be lost. So every field is made valid.
@@ -152,6 +134,11 @@ void Settler::NackInsteadOfSnooze(v1::LeasedTask task, Verdict verdict) {
 }
 
 void Settler::Ack(v1::LeasedTask task, Verdict verdict) {
+  // Only a warning, because `{.kind = ok ? kAck : kNack, .reject = true}` means what it says.
+  const bool mixed = verdict.reject || verdict.delay > absl::ZeroDuration() || !verdict.reason.empty();
+  if (mixed && !warned_of_ack_.exchange(true)) {
+    Log(task, "its verdict is kAck, so it is done, and `reason`, `delay` and `reject` are ignored (logged only once)");
+  }
   if (verdict.result.size() > kResultBytesMax) {
     verdict.result_problem = absl::StrCat("the result was dropped: it has ", verdict.result.size(),
                                           " bytes; the limit is ", kResultBytesMax);
@@ -169,12 +156,12 @@ void Settler::Ack(v1::LeasedTask task, Verdict verdict) {
   request.set_queue(options_.queue);
   *request.mutable_lease() = std::move(lease);
   for (v1::EnqueueRequest& next : std::exchange(verdict.follow_ups, {})) *request.add_follow_ups() = std::move(next);
+  if (const std::string why = WhyUnsendable(request); !why.empty()) return RejectForFollowUp(std::move(task), why);
   for (v1::EnqueueRequest& next : *request.mutable_follow_ups()) {
     if (task.traceparent().empty() || !next.task().traceparent().empty()) continue;
     next.mutable_task()->set_traceparent(task.traceparent());
     next.mutable_task()->set_tracestate(task.tracestate());
   }
-  if (const std::string why = WhyUnsendable(request); !why.empty()) return RejectForFollowUp(std::move(task), why);
   Complete(std::move(request), std::move(task), verdict);
 }
 
@@ -235,11 +222,12 @@ void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask tas
     if (response.ok()) return settled_(task, verdict, {.status = response->status()});
     const absl::Status& failure = response.status();
     if (pending_.given_up()) return settled_(task, verdict, {.status = failure});
-    if (RefusesTraces(failure) && DropTraces(&request)) {
-      Log(task, absl::StrCat("its follow-up tasks are added without their trace contexts: ", failure.message()));
+    const AfterRefusal next = DecideRefusal(failure, stopped_);
+    // A trace is not worth failing a task that is done. It may be invalid, or make the request too large.
+    if ((next == AfterRefusal::kReject || IsTraceRefused(failure)) && DropTraces(&request)) {
+      Log(task, absl::StrCat("trying its follow-up tasks without their trace contexts: ", failure.message()));
       return Complete(std::move(request), std::move(task), verdict);
     }
-    const AfterRefusal next = DecideRefusal(failure, stopped_);
     if (next == AfterRefusal::kRepeat) return Complete(std::move(request), std::move(task), verdict);
     if (next == AfterRefusal::kReject) return RejectForFollowUp(std::move(task), std::string(failure.message()));
     const auto kind = next == AfterRefusal::kReturn ? Verdict::Kind::kNotBegun : Verdict::Kind::kNack;

@@ -35,7 +35,6 @@ class Settler {
   void Log(const v1::LeasedTask& task, const std::string& text) const;
 
  private:
-  void CheckAck(const v1::LeasedTask& task, Verdict* verdict);
   void Ack(v1::LeasedTask task, Verdict verdict);
   void Nack(v1::LeasedTask task, Verdict verdict);
   void NackInsteadOfSnooze(v1::LeasedTask task, Verdict verdict);

@@ -153,6 +153,11 @@ class Programs(unittest.TestCase):
         [second] = self.take(self.queue + "-next")
         self.assertEqual((second["traceparent"], second["tracestate"]), (TRACE, "shop=1"))
 
+    def test_a_trace_does_not_make_next_tasks_too_large(self):
+        self.add("many", traceparent=TRACE, tracestate="shop=" + "1" * 200)
+        with self.working():
+            self.assertEqual(self.play("wait", "many")[0], 0)
+
     def test_an_attempt_reports_progress_and_sees_a_cancel(self):
         self.add("long")
         with self.working():

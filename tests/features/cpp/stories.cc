@@ -136,6 +136,11 @@ int Work() {
     if (what == "forget") return {.reason = "no such kind", .reject = true};
     if (what == "snooze") return Verdict::Snooze(absl::Hours(1));
     if (what == "next") return Verdict::Done("first").Then(queue + "-next", "second");
+    if (what == "many") {  // with their traces, these are too much for one request
+      Verdict done;
+      for (int i = 0; i < 1000; ++i) done.Then(queue + "-next", std::string(4000, 'x'));
+      return done;
+    }
     std::latch stopped(1);
     const std::stop_callback on_stop(attempt.stop_token(), [&stopped] { stopped.count_down(); });
     attempt.ReportProgress(3, 10, "rows");

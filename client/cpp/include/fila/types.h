@@ -80,13 +80,13 @@ struct [[nodiscard]] ManyEnqueued {
 // A task to add, as a parameter: pass a v1::NewTask, or only its payload as any kind of string.
 struct TaskOrPayload {
   TaskOrPayload() = default;
-  template <typename Text, std::enable_if_t<std::is_constructible_v<std::string, Text>, int> = 0>
+  template <typename Text,
+            std::enable_if_t<!std::is_convertible_v<Text, v1::NewTask> && std::is_constructible_v<std::string, Text>,
+                             int> = 0>
   TaskOrPayload(Text&& payload) {
     task.set_payload(std::string(std::forward<Text>(payload)));
   }
-  template <typename Task,
-            std::enable_if_t<!std::is_constructible_v<std::string, Task> && std::is_convertible_v<Task, v1::NewTask>,
-                             int> = 0>
+  template <typename Task, std::enable_if_t<std::is_convertible_v<Task, v1::NewTask>, int> = 0>
   TaskOrPayload(Task&& given) : task(static_cast<v1::NewTask>(std::forward<Task>(given))) {}
 
   v1::NewTask task;

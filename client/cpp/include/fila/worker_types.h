@@ -64,7 +64,7 @@ struct Verdict {
   }
   Verdict Then(std::string_view queue, TaskOrPayload task) && { return std::move(Then(queue, std::move(task))); }
 
-  // If you leave it out, the other fields decide: kNack if they describe a failure, otherwise kAck.
+  // If your braces leave it out, the other fields in them decide: kNack if they describe a failure, otherwise kAck.
   Kind kind = kOmitted;
   std::string reason = {};                 // for a nack: why it failed, for people; empty: the worker fills it in
   absl::Duration delay = kAutomaticDelay;  // for a nack; the queue's retry_delay can make it longer
@@ -85,7 +85,7 @@ struct Verdict {
   std::string stack_trace = {};
 
   // Not for users. It comes last, so that its initialiser sees all other fields.
-  bool kind_omitted = InferKind();
+  bool kind_inferred = InferKind();
 
  private:
   static constexpr Kind kOmitted = static_cast<Kind>(-1);
