@@ -32,7 +32,7 @@ namespace fila::client {
 struct ClientParts {
   explicit ClientParts(Options options) : core(std::move(options)) {}
   ~ClientParts() {
-    outstanding.Linger();
+    outstanding.Close();
     dequeues.Stop();
     core.stopping = true;
     enqueues.Stop();
@@ -41,7 +41,7 @@ struct ClientParts {
   }
 
   Core core;
-  Outstanding outstanding{core.options};
+  Outstanding outstanding{core};
   EnqueuePipeline enqueues{core};
   BatchPipeline batches{core};
   AckPipeline acks{core};
@@ -168,7 +168,7 @@ absl::StatusOr<Enqueued> Client::Enqueue(std::string_view queue, TaskOrPayload t
 
 absl::Status Client::EnqueueAsync(std::string_view queue, TaskOrPayload task, EnqueueCallback done) {
   if (absl::Status usable = status(); !usable.ok()) return usable;
-  const bool waits = done == nullptr && !Outstanding::InCallback();
+  const bool waits = done == nullptr && !InCallback();
   return parts_->enqueues.Submit(queue, std::move(task.task), parts_->outstanding.Watch(std::move(done)),
                                  waits ? EnqueuePipeline::WhenFull::kWait : EnqueuePipeline::WhenFull::kRefuse);
 }

@@ -83,6 +83,25 @@ TEST_F(Flushing, AnotherThreadHidesNoFailure) {
   EXPECT_FALSE(client.Flush().ok());
 }
 
+TEST_F(Flushing, ANewThreadInheritsNoFailure) {
+  Refuse("bad");
+  Client client(With({}));
+  ASSERT_TRUE(client.Enqueue("q", "starts gRPC's threads").ok());
+  std::thread([&client] { EXPECT_TRUE(client.EnqueueAsync("q", "bad").ok()); }).join();
+  EXPECT_FALSE(client.Flush().ok());
+  std::thread([&client] { EXPECT_TRUE(client.Flush().ok()); }).join();
+}
+
+TEST_F(Flushing, AllFailuresOfABurstAreLoggedWithoutAFlush) {
+  Client client(With({}));
+  v1::EnqueueBatchRequest batch;
+  for (int i = 0; i < 5; ++i) batch.add_tasks();
+  batch.set_queue("no such name!");
+  for (int i = 0; i < 2; ++i) client.EnqueueBatchAsync(batch, nullptr);
+  EXPECT_TRUE(cluster_.Await(
+      [this] { return log_.size() == 2 || (log_.size() == 1 && log_[0].starts_with("could not add 10 ")); }));
+}
+
 TEST_F(Flushing, ATimeoutLeavesTheTasksOnTheirWay) {
   Answer(false);
   Client client(With({}));
@@ -100,10 +119,19 @@ TEST_F(Flushing, FailsInACallbackInsteadOfHanging) {
   EXPECT_TRUE(absl::IsFailedPrecondition(inner));
 }
 
-TEST_F(Flushing, TheDestructorWaitsForTasks) {
+TEST_F(Flushing, NoCallbackWaitsForRoom) {
+  Answer(false);
+  Client client(With({.outstanding_calls_max = 1}));
+  ASSERT_TRUE(client.EnqueueAsync("q", "x", [](auto) {}).ok());
+  std::promise<absl::Status> added;
+  client.NackAsync({}, [&](auto) { added.set_value(client.EnqueueAsync("q", "y")); });
+  EXPECT_THAT(std::string(added.get_future().get().message()), HasSubstr("wait until one finishes"));
+}
+
+TEST_F(Flushing, TheDestructorWaitsForTasksWithoutACallback) {
   {
-    Client client(With({.linger = absl::Minutes(1)}));
-    for (int i = 0; i < 100; ++i) ASSERT_TRUE(client.EnqueueAsync("q", "x", [](auto) {}).ok());
+    Client client(With({}));
+    for (int i = 0; i < 100; ++i) ASSERT_TRUE(client.EnqueueAsync("q", "x").ok());
   }
   EXPECT_EQ(Added().size(), 100U);
   EXPECT_THAT(log_, IsEmpty());
@@ -112,7 +140,7 @@ TEST_F(Flushing, TheDestructorWaitsForTasks) {
 TEST_F(Flushing, TheDestructorLogsWhatItDrops) {
   Answer(false);
   {
-    Client client(With({.linger = absl::ZeroDuration()}));
+    Client client(With({}));
     for (int i = 0; i < 3; ++i) ASSERT_TRUE(client.EnqueueAsync("q", "x", [](auto) {}).ok());
   }
   EXPECT_THAT(log_, ElementsAre(HasSubstr("destroyed with 3 tasks unconfirmed")));

@@ -630,7 +630,7 @@ TEST(Client, ClosingEndsEveryCall) {
   Results results;
   std::atomic<int> polls{0};
   {
-    Client client({.servers = {node.address()}, .linger = absl::Milliseconds(10)});
+    Client client({.servers = {node.address()}});
     for (int i = 0; i < 50; ++i) ASSERT_TRUE(client.EnqueueAsync("q", Task("x"), results.Slot(i)).ok());
     v1::DequeueRequest request;
     request.mutable_wait()->set_seconds(30);

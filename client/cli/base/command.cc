@@ -21,7 +21,6 @@ client::Options OptionsOf(const Common& common) {
   options.security = common.security;
   options.on_wait = common.on_wait != nullptr ? common.on_wait : [](const std::string&) {};
   options.log = common.log;
-  options.linger = absl::ZeroDuration();  // commands wait for their tasks themselves, until Ctrl-C
   return options;
 }
 

@@ -4,10 +4,12 @@
 #include <pthread.h>
 
 #include <atomic>
+#include <utility>
 
 namespace fila::client {
 namespace {
 
+thread_local bool thread_is_in_callback = false;
 thread_local bool grpc_ran_at_fork = false;
 std::atomic<bool> forked_from_grpc{false};
 std::atomic<bool> exits_from_user_code{false};
@@ -29,12 +31,20 @@ absl::Status CheckProcess() {
                      [] { forked_from_grpc = grpc_ran_at_fork; });
   if (!forked_from_grpc) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "this process was forked while its parent had a Fila client, and gRPC does not survive a fork; "
-      "create clients only after the fork, or destroy them before it");
+      "this process was forked while gRPC was running, as it does for a Fila client, and gRPC does not survive a fork; "
+      "create clients only after the fork");
 }
 
-InUserCode::InUserCode() { ++user_code_depth.calls; }
-InUserCode::~InUserCode() { --user_code_depth.calls; }
+InUserCode::InUserCode(Kind kind) : was_in_callback_(std::exchange(thread_is_in_callback, kind == Kind::kCallback)) {
+  ++user_code_depth.calls;
+}
+
+InUserCode::~InUserCode() {
+  --user_code_depth.calls;
+  thread_is_in_callback = was_in_callback_;
+}
+
+bool InCallback() { return thread_is_in_callback; }
 
 bool ExitsFromUserCode() { return exits_from_user_code; }
 

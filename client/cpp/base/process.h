@@ -13,11 +13,19 @@ absl::Status CheckProcess();
 // Marks the time in which a thread of the library runs the user's code.
 class InUserCode {
  public:
-  InUserCode();
+  enum class Kind { kCallback, kHandler };
+
+  explicit InUserCode(Kind kind = Kind::kCallback);
   ~InUserCode();
   InUserCode(const InUserCode&) = delete;
   InUserCode& operator=(const InUserCode&) = delete;
+
+ private:
+  const bool was_in_callback_;
 };
+
+// Whether this thread is in a callback. It must not wait for calls then, because it holds up their answers.
+bool InCallback();
 
 // Whether such code has called exit(). A destructor that waited for its thread would then wait forever.
 bool ExitsFromUserCode();

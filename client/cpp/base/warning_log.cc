@@ -3,12 +3,14 @@
 #include <cstdio>
 
 #include "absl/strings/str_cat.h"
+#include "client/cpp/base/process.h"
 #include "common/text/escape.h"
 
 namespace fila::client {
 
 void WriteLog(const std::function<void(const std::string&)>& log, std::string_view text) {
   const std::string line = EscapeLine(text);
+  const InUserCode user_code;
   if (log != nullptr) return log(line);
   std::fputs(absl::StrCat("fila: ", line, "\n").c_str(), stderr);
 }

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cpp/base/failure.h"
+#include "client/cpp/base/process.h"
 #include "client/cpp/base/runtime.h"
 #include "client/cpp/cluster/credence.h"
 
@@ -352,6 +353,7 @@ void Cluster::NoteStall() {
   if (why.empty()) why = refusal;
   if (why.empty())
     why = node == nullptr ? "no leader was found yet" : absl::StrCat(node->address(), " has not answered");
+  const InUserCode user_code;
   if (runtime_.options.on_wait != nullptr) return runtime_.options.on_wait(why);
   WriteLog(runtime_.options.log, "waiting for the cluster: " + why);
 }

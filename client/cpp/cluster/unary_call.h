@@ -15,6 +15,7 @@
 #include "absl/time/clock.h"
 #include "client/cpp/base/backoff.h"
 #include "client/cpp/base/failure.h"
+#include "client/cpp/base/process.h"
 #include "client/cpp/cluster/core.h"
 #include "common/proto/proto_time.h"
 
@@ -173,7 +174,10 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
   void Finish(absl::StatusOr<Response> result, uint64_t lamport) {
     if (!result.ok()) result = WithOutcome(result.status(), Unknown());
     core_.cluster.End(plan_.load);
-    std::move(done_)(std::move(result), {.lamport = lamport, .earlier_maybe_done = maybe_done_});
+    {
+      const InUserCode user_code;
+      std::move(done_)(std::move(result), {.lamport = lamport, .earlier_maybe_done = maybe_done_});
+    }
     done_ = nullptr;
     adjust_ = nullptr;
     {

@@ -5,15 +5,12 @@
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <mutex>
-#include <string>
-#include <thread>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "client/cpp/base/loop.h"
+#include "client/cpp/base/runtime.h"
 #include "fila/types.h"
 
 namespace fila::client {
@@ -21,21 +18,19 @@ namespace fila::client {
 // Thread-safe. Each call that passes through Watch counts until its callback has returned, or is destroyed unused.
 class Outstanding {
  public:
-  explicit Outstanding(const Options& options) : options_(options) {}
-  // Logs what is left to log. Call this only after all callbacks are gone.
+  explicit Outstanding(Runtime& runtime) : runtime_(runtime) {}
+  // Logs what is left to log. Call this only after all callbacks are gone, and the loop has ended.
   ~Outstanding();
 
   // Return the callback to give to a pipeline. `done` can be null: then failures are logged.
   EnqueueCallback Watch(EnqueueCallback done);
   BatchCallback Watch(size_t tasks, BatchCallback done);
 
-  // Whether this thread is in one of these callbacks. It must not wait for other tasks then, because it holds them up.
-  static bool InCallback();
-
   // See Client::Flush.
   absl::Status Flush(absl::Duration timeout);
-  // Waits for Options::linger. Tasks that fail after this count as dropped.
-  void Linger();
+  // Waits for the tasks without a callback. Not for the others: their callbacks expect to be cancelled, and may use
+  // what is already destroyed if they succeed. Tasks that fail after this count as dropped.
+  void Close();
 
  private:
   using Lock = std::unique_lock<std::mutex>;
@@ -44,27 +39,24 @@ class Outstanding {
     absl::Status first;
     bool any_unknown = false;  // one of them may have been added
     uint64_t tasks = 0;
-    uint64_t unreported = 0;  // by any Flush
   };
 
-  void NoteFailure(std::thread::id caller, size_t tasks, const absl::Status& failure, bool logs);
-  // Waits for the calls that have begun so far. Returns how many of their tasks are left.
-  uint64_t Await(Lock& lock, absl::Duration timeout);
+  void NoteFailure(const Ticket& ticket, size_t tasks, const absl::Status& failure);
   absl::Status TakeFailures();
-  void LogFailures(Lock& lock);
+  void LogFailures();
 
-  const Options& options_;
+  Runtime& runtime_;
   std::mutex mutex_;
-  std::condition_variable round_ended_;
-  // Each wait begins a new round, so that later calls don't prolong it.
+  std::condition_variable ended_;
+  // Each Flush begins a new round, so that later calls don't prolong it.
   uint64_t round_ = 0;
   std::map<uint64_t, uint64_t> tasks_by_round_;
-  // By caller, so that another thread's Flush can't hide a failure from the thread whose task it was.
-  std::map<std::thread::id, Failures> failures_;
-  uint64_t unlogged_ = 0;
-  absl::Status last_unlogged_;
-  SteadyTime next_line_;
-  bool dropping_ = false;
+  uint64_t without_callback_ = 0;
+  Failures unreported_;  // since the last Flush of any thread
+  // Since each thread's own last Flush, so that another one can't hide a failure from it.
+  std::map<uint64_t, Failures> by_thread_;
+  Failures unlogged_;
+  bool closed_ = false;
   uint64_t dropped_ = 0;
 };
 

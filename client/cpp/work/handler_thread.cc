@@ -64,7 +64,7 @@ bool HandlerThread::Abandon() {
 std::optional<HandlerThread::Outcome> HandlerThread::Run(const std::stop_token& stop) {
   Outcome outcome;
   try {
-    const InUserCode user_code;
+    const InUserCode user_code(InUserCode::Kind::kHandler);
     outcome.verdict = (*handler_)(task_, stop);
   } catch (...) {
     outcome = Thrown();

@@ -79,6 +79,10 @@ class Programs(unittest.TestCase):
     def test_exit_with_unconfirmed_tasks_is_logged(self):
         self.assertIn("exits with 3 tasks unconfirmed", self.play("exit-early", FILA_SERVERS=free_address())[2])
 
+    def test_a_global_client_delivers_its_tasks_quietly(self):
+        self.assertEqual(self.play("return-early"), (0, "", ""))
+        self.assertEqual(self.payloads(), [b"x"])
+
     def test_long_lists_are_added_and_read(self):
         self.assertEqual(self.play("add-and-list")[:2], (0, "25000\n"))
 

@@ -52,6 +52,11 @@ int ExitWithTasksOnTheirWay() {
   std::exit(0);
 }
 
+int ReturnWithTasksOnTheirWay() {
+  global_client = std::make_unique<Client>();
+  return global_client->EnqueueAsync(queue, "x").ok() ? 0 : 1;
+}
+
 int AddAndList() {
   Client client;
   std::vector<std::string> payloads(25'000, "x");
@@ -159,6 +164,7 @@ int main(int count, char** words) {
       {"enqueue", here::Enqueue},
       {"given-server", here::EnqueueAtGivenServer},
       {"exit-early", here::ExitWithTasksOnTheirWay},
+      {"return-early", here::ReturnWithTasksOnTheirWay},
       {"add-and-list", here::AddAndList},
       {"wait", here::WaitForTask},
       {"fork", here::Fork},

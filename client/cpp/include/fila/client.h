@@ -67,8 +67,9 @@ class Client {
  public:
   // Connects on the first call. If the options are unusable, it logs why, and every call fails with status().
   explicit Client(Options options = {});
-  // Waits up to Options::linger for tasks that are still on their way. Then it ends unfinished calls with CANCELLED,
-  // waits until their callbacks have returned, and logs how many tasks that dropped. Some of those may have been added.
+  // Waits for the tasks that were added without a callback, for at most Options::timeout. Then it ends unfinished calls
+  // with CANCELLED, waits until their callbacks have returned, and logs how many tasks that dropped. The outcome of
+  // calls that were already sent can be unknown.
   ~Client();
   Client(const volatile Client&) = delete;  // volatile, or `Client({})` would be ambiguous
   Client& operator=(const Client&) = delete;
@@ -81,7 +82,7 @@ class Client {
   absl::StatusOr<Enqueued> Enqueue(std::string_view queue, TaskOrPayload task);
   // Adds a task without waiting. If this returns OK, `done` will be called exactly once. Otherwise `done` is not
   // called: RESOURCE_EXHAUSTED means that the limits in Options are reached, INVALID_ARGUMENT that the task is too
-  // large to send. Without `done`, it waits for room at those limits, and a later failure is logged.
+  // large to send. Without `done`, a later failure is logged, and it waits for room, unless a callback calls it.
   absl::Status EnqueueAsync(std::string_view queue, TaskOrPayload task, EnqueueCallback done = nullptr);
   // Waits until the tasks that any thread has given to EnqueueAsync or EnqueueBatchAsync so far have ended, and their
   // callbacks have returned. That takes at most Options::timeout. OK means that all were added. Otherwise it returns

@@ -57,8 +57,6 @@ struct Options {
   // Gets a line for people when calls must wait, when tasks fail or are dropped unnoticed, and, once for each reason,
   // when a node warns that a task will not run as asked. The rules for callbacks apply. Null: the lines go to stderr.
   std::function<void(const std::string&)> log = nullptr;
-  // How long the destructor waits for the tasks of EnqueueAsync and EnqueueBatchAsync, before it drops them.
-  absl::Duration linger = absl::Seconds(5);
 };
 
 // Returns OK for "host:port" and "[IPv6]:port", otherwise INVALID_ARGUMENT with a message for people.
