@@ -79,17 +79,17 @@ absl::StatusOr<Response> Make(const Parts& parts, Effect effect, Start<Request, 
   return MakeAs(core, {.timeout = core.options.timeout, .effect = effect}, start, std::move(request), notes);
 }
 
-// Callers who don't care about a result can pass null.
 template <typename Result>
-Callback<Result> OrNothing(Callback<Result> done) {
-  return done != nullptr ? std::move(done) : [](const absl::StatusOr<Result>&) {};
+Callback<Result> Guarded(Callback<Result> done) {
+  return
+      [done = std::move(done)](absl::StatusOr<Result> result) mutable { CallBack(std::move(done), std::move(result)); };
 }
 
 // Makes a call with retries, and passes its result to `done`. `timeout` counts only if it is below the client's.
 template <typename Request, typename Response>
 void MakeAsync(const Parts& parts, absl::Duration timeout, Start<Request, Response> start, Request request,
                Callback<Response> done) {
-  done = OrNothing<Response>(std::move(done));
+  done = Guarded<Response>(std::move(done));
   if (!parts.ok()) return std::move(done)(parts.status());
   Core& core = (*parts)->core;
   UnaryCall<Request, Response>::Run(core, {.timeout = std::min(timeout, core.options.timeout)}, start,
@@ -211,7 +211,7 @@ absl::StatusOr<v1::DequeueResponse> Client::Dequeue(v1::DequeueRequest request) 
 }
 
 CancelCall Client::DequeueAsync(v1::DequeueRequest request, Callback<v1::DequeueResponse> done) {
-  done = OrNothing<v1::DequeueResponse>(std::move(done));
+  done = Guarded<v1::DequeueResponse>(std::move(done));
   if (const absl::Status usable = status(); !usable.ok()) {
     std::move(done)(usable);
     return [] {};
@@ -220,7 +220,7 @@ CancelCall Client::DequeueAsync(v1::DequeueRequest request, Callback<v1::Dequeue
 }
 
 void Client::AckAsync(std::string_view queue, v1::LeaseRef lease, AckCallback done) {
-  done = OrNothing<v1::AckStatus>(std::move(done));
+  done = Guarded<v1::AckStatus>(std::move(done));
   if (const absl::Status usable = status(); !usable.ok()) return std::move(done)(usable);
   parts_->acks.Ack(queue, std::move(lease), std::move(done));
 }

@@ -119,6 +119,17 @@ TEST_F(Flushing, FailsInACallbackInsteadOfHanging) {
   EXPECT_TRUE(absl::IsFailedPrecondition(inner));
 }
 
+TEST_F(Flushing, ACallbackThatThrowsHoldsUpNoOther) {
+  std::atomic<int> called{0};
+  Client client(With({}));
+  const auto fail = [&called](auto) { throw std::runtime_error(std::to_string(++called)); };
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(client.EnqueueAsync("q", "x", fail).ok());
+  client.NackAsync({}, fail);
+  EXPECT_TRUE(client.Flush().ok());
+  EXPECT_TRUE(client.Enqueue("q", "x").ok());
+  EXPECT_GE(called, 3);
+}
+
 TEST_F(Flushing, NoCallbackWaitsForRoom) {
   Answer(false);
   Client client(With({.outstanding_calls_max = 1}));

@@ -4,7 +4,11 @@
 #include <pthread.h>
 
 #include <atomic>
+#include <cstdio>
+#include <exception>
 #include <utility>
+
+#include "common/text/escape.h"
 
 namespace fila::client {
 namespace {
@@ -42,6 +46,16 @@ InUserCode::InUserCode(Kind kind) : was_in_callback_(std::exchange(thread_is_in_
 InUserCode::~InUserCode() {
   --user_code_depth.calls;
   thread_is_in_callback = was_in_callback_;
+}
+
+void LogExceptionOfCallback() {
+  try {
+    throw;
+  } catch (const std::exception& thrown) {
+    std::fprintf(stderr, "fila: a callback threw: %s\n", EscapeLine(thrown.what()).c_str());
+  } catch (...) {
+    std::fputs("fila: a callback threw\n", stderr);
+  }
 }
 
 bool InCallback() { return thread_is_in_callback; }

@@ -1,6 +1,8 @@
-// Notices two things that a process can do under the library's threads: fork, and exit from the user's callbacks.
+// Copes with what a program can do under the library's threads: fork, or exit or throw in a callback.
 #ifndef FILA_CLIENT_CPP_BASE_PROCESS_H_
 #define FILA_CLIENT_CPP_BASE_PROCESS_H_
+
+#include <utility>
 
 #include "absl/status/status.h"
 
@@ -23,6 +25,21 @@ class InUserCode {
  private:
   const bool was_in_callback_;
 };
+
+// Call this in a catch block. Writes to stderr, because the user's log may be what threw.
+void LogExceptionOfCallback();
+
+// Runs a callback of the user's, unless it is null. An exception must not unwind the library, or its calls would hang.
+template <typename Function, typename... Arguments>
+void CallBack(Function&& callback, Arguments&&... arguments) {
+  if (callback == nullptr) return;
+  try {
+    const InUserCode user_code;
+    std::forward<Function>(callback)(std::forward<Arguments>(arguments)...);
+  } catch (...) {
+    LogExceptionOfCallback();
+  }
+}
 
 // Whether this thread is in a callback. It must not wait for calls then, because it holds up their answers.
 bool InCallback();

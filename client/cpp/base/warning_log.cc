@@ -10,8 +10,7 @@ namespace fila::client {
 
 void WriteLog(const std::function<void(const std::string&)>& log, std::string_view text) {
   const std::string line = EscapeLine(text);
-  const InUserCode user_code;
-  if (log != nullptr) return log(line);
+  if (log != nullptr) return CallBack(log, line);
   std::fputs(absl::StrCat("fila: ", line, "\n").c_str(), stderr);
 }
 

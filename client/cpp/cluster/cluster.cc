@@ -353,8 +353,7 @@ void Cluster::NoteStall() {
   if (why.empty()) why = refusal;
   if (why.empty())
     why = node == nullptr ? "no leader was found yet" : absl::StrCat(node->address(), " has not answered");
-  const InUserCode user_code;
-  if (runtime_.options.on_wait != nullptr) return runtime_.options.on_wait(why);
+  if (runtime_.options.on_wait != nullptr) return CallBack(runtime_.options.on_wait, why);
   WriteLog(runtime_.options.log, "waiting for the cluster: " + why);
 }
 

@@ -15,7 +15,6 @@
 #include "absl/time/clock.h"
 #include "client/cpp/base/backoff.h"
 #include "client/cpp/base/failure.h"
-#include "client/cpp/base/process.h"
 #include "client/cpp/cluster/core.h"
 #include "common/proto/proto_time.h"
 
@@ -174,10 +173,7 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall<Request, Respons
   void Finish(absl::StatusOr<Response> result, uint64_t lamport) {
     if (!result.ok()) result = WithOutcome(result.status(), Unknown());
     core_.cluster.End(plan_.load);
-    {
-      const InUserCode user_code;
-      std::move(done_)(std::move(result), {.lamport = lamport, .earlier_maybe_done = maybe_done_});
-    }
+    std::move(done_)(std::move(result), {.lamport = lamport, .earlier_maybe_done = maybe_done_});
     done_ = nullptr;
     adjust_ = nullptr;
     {

@@ -37,12 +37,6 @@ uint64_t NumberOfThread() {
   return number;
 }
 
-template <typename Function, typename Result>
-void CallBack(Function done, Result result) {
-  const InUserCode user_code;
-  if (done != nullptr) std::move(done)(std::move(result));
-}
-
 }  // namespace
 
 // Counts the tasks of one call for as long as it exists.
@@ -64,12 +58,17 @@ class Outstanding::Ticket {
         round_(other.round_) {}
   ~Ticket() {
     if (owner_ == nullptr) return;
-    tasks_of_process -= tasks_;
+    Answered();
     const Lock lock(owner_->mutex_);
     if (!has_callback && (owner_->without_callback_ -= tasks_) == 0) owner_->ended_.notify_all();
     if ((owner_->tasks_by_round_[round_] -= tasks_) > 0) return;
     owner_->tasks_by_round_.erase(round_);
     owner_->ended_.notify_all();
+  }
+
+  // Before the callback, which may call exit().
+  void Answered() {
+    if (!std::exchange(answered_, true)) tasks_of_process -= tasks_;
   }
 
   void Note(size_t tasks, const absl::Status& status) const {
@@ -83,6 +82,7 @@ class Outstanding::Ticket {
   Outstanding* owner_;
   const size_t tasks_;
   uint64_t round_ = 0;
+  bool answered_ = false;
 };
 
 Outstanding::~Outstanding() {
@@ -93,7 +93,8 @@ Outstanding::~Outstanding() {
 EnqueueCallback Outstanding::Watch(EnqueueCallback done) {
   Ticket made(this, 1, done != nullptr);
   return [held = std::move(made), done = std::move(done)](absl::StatusOr<Enqueued> result) mutable {
-    const Ticket ticket = std::move(held);
+    Ticket ticket = std::move(held);
+    ticket.Answered();
     ticket.Note(1, result.status());
     CallBack(std::move(done), std::move(result));
   };
@@ -103,7 +104,8 @@ BatchCallback Outstanding::Watch(size_t tasks, BatchCallback done) {
   Ticket made(this, tasks, done != nullptr);
   return [held = std::move(made), tasks,
           done = std::move(done)](absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> results) mutable {
-    const Ticket ticket = std::move(held);
+    Ticket ticket = std::move(held);
+    ticket.Answered();
     ticket.Note(tasks, results.status());
     if (results.ok()) {
       for (const absl::StatusOr<Enqueued>& result : *results) ticket.Note(1, result.status());

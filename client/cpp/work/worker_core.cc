@@ -343,8 +343,7 @@ void WorkerCore::EndAttempt(v1::LeasedTask task, Verdict verdict, Interruption i
 void WorkerCore::OnSettled(const v1::LeasedTask& task, const Verdict& verdict, const Settlement& settlement) {
   if (settled_ != nullptr) {
     std::lock_guard one(settled_mutex_);
-    const InUserCode user_code;
-    settled_(task, verdict, settlement);
+    CallBack(settled_, task, verdict, settlement);
   } else if (const std::string text = DescribeOutcome(task, verdict, settlement); !text.empty()) {
     settler_->Log(task, text);
   }

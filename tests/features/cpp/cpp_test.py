@@ -103,6 +103,9 @@ class Programs(unittest.TestCase):
             self.add("exit")
             self.assertEqual(self.play("exit-in-handler", kind)[:2], (7, ""))
 
+    def test_exit_in_a_callback_exits(self):
+        self.assertEqual(self.play("exit-in-callback", FILA_SERVERS=free_address())[:2], (7, ""))
+
     def begin_handler(self):
         """Returns a worker whose handler has seen that its children still die of SIGTERM, and waits for a line."""
         self.add("long")

@@ -115,6 +115,11 @@ int ExitInHandler() {
   return Show(global_worker->Run());
 }
 
+int ExitInCallback() {
+  global_client = std::make_unique<Client>(Options{.on_wait = [](const std::string&) { std::exit(7); }});
+  return Show(global_client->Enqueue(queue, "").status());
+}
+
 // Once Run has its signals, the handler starts children, and then waits for a line on stdin.
 int RunUntilSignal() {
   Client client;
@@ -170,6 +175,7 @@ int main(int count, char** words) {
       {"fork", here::Fork},
       {"fork-without-client", here::ForkWithoutClient},
       {"exit-in-handler", here::ExitInHandler},
+      {"exit-in-callback", here::ExitInCallback},
       {"run", here::RunUntilSignal},
       {"work", here::Work},
   };

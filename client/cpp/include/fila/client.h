@@ -30,6 +30,7 @@
 //
 // Threads: all functions are thread-safe. Callbacks run on the library's threads, sometimes several at once. Keep them
 // short. They must not block (so no blocking calls of this library), and must not destroy the client.
+// If one throws, that is written to stderr, and the client goes on.
 //
 // Fork: gRPC does not survive one. If a client exists during a fork, all calls in the child fail, also those of new
 // clients. The parent is not affected, and neither is a program that the child executes.
