@@ -68,6 +68,11 @@ TEST_F(Verdicts, OnlyFailuresAreLogged) {
   EXPECT_THAT(log_, ElementsAre("task 1: attempt 1 failed: busy"));
 }
 
+TEST_F(Verdicts, NextTasksOfAFailureAreNotDroppedInSilence) {
+  Handle({Verdict::Snooze(absl::Hours(1)).Then("alerts", "x")});
+  EXPECT_THAT(log_, ElementsAre(HasSubstr("follow-up tasks are not added")));
+}
+
 TEST_F(Verdicts, AProgramThatIsToldOfThemGetsNoLines) {
   Handle({Verdict::Retry("busy")}, [](const v1::LeasedTask&, const Verdict&, const Settlement&) {});
   EXPECT_THAT(log_, IsEmpty());
@@ -77,7 +82,7 @@ TEST_F(Verdicts, TheLogSaysWhenOneDidNotCount) {
   v1::LeasedTask task;
   task.set_attempt(2);
   EXPECT_EQ(DescribeOutcome(task, {}, {.status = v1::ACK_STATUS_ALREADY_DONE}), "");
-  EXPECT_THAT(DescribeOutcome(task, {}, {.status = v1::ACK_STATUS_STALE_LEASE}), HasSubstr("its lease was over"));
+  EXPECT_THAT(DescribeOutcome(task, {}, {.status = v1::ACK_STATUS_STALE_LEASE}), HasSubstr("but too late"));
   EXPECT_THAT(DescribeOutcome(task, {}, {.status = absl::UnavailableError("down")}),
               HasSubstr("confirmed that (down)"));
   EXPECT_EQ(DescribeOutcome(task, {}, {.status = v1::ACK_STATUS_STALE_LEASE, .interruption = Interruption::kTimedOut}),

@@ -28,6 +28,9 @@ constexpr size_t kTaskOverheadBytes = 64;                  // per task, in addit
 constexpr absl::Duration kDrain = absl::Milliseconds(50);  // time for the last answers of a node that no longer leads
 
 constexpr absl::Duration kFullQueuePause = absl::Milliseconds(100);
+constexpr absl::Duration kFullQueueSilence = absl::Seconds(1);     // before the first line in the log
+constexpr absl::Duration kFullQueueLinePause = absl::Seconds(30);  // before the next
+constexpr absl::Duration kFullQueueGap = absl::Seconds(2);         // without a refusal: the wait has ended
 
 // The pipeline whose callbacks this thread is running. Tasks added by the callbacks are sent together afterwards.
 thread_local const EnqueuePipeline* dispatching = nullptr;
@@ -244,10 +247,22 @@ void EnqueuePipeline::FailTask(EnqueueBacklog::Sent& sent, const Failure& failur
 
 void EnqueuePipeline::ReleaseLater(const std::string& queue, absl::Duration at_least) {
   core_.loop.After(std::max(at_least, kFullQueuePause), [this, queue] {
+    if (core_.options.on_wait == nullptr && !core_.stopping) LogFullQueue(queue);
     Lock lock(mutex_);
     backlog_.Release(queue);
     Pump(lock);
   });
+}
+
+// A queue that is full for a moment is only backpressure.
+void EnqueuePipeline::LogFullQueue(const std::string& queue) {
+  const SteadyTime now = steady_clock::now();
+  if (now > Later(std::exchange(last_full_, now), kFullQueueGap)) {
+    next_full_line_ = std::max(next_full_line_, Later(now, kFullQueueSilence));
+  }
+  if (now < next_full_line_) return;
+  next_full_line_ = Later(now, kFullQueueLinePause);
+  WriteLog(core_.options.log, absl::StrCat("waiting for room in queue ", queue.empty() ? "default" : queue));
 }
 
 void EnqueuePipeline::DropConfirmed() {

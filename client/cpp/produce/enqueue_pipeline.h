@@ -72,6 +72,7 @@ class EnqueuePipeline final : public Stream {
   void Dispatch(Lock& lock);
   void Pause(absl::Duration at_least);
   void ReleaseLater(const std::string& queue, absl::Duration at_least);
+  void LogFullQueue(const std::string& queue);
   void WatchDeadline(SteadyTime deadline);
   void ExpireOverdue();
 
@@ -87,8 +88,10 @@ class EnqueuePipeline final : public Stream {
   bool draining_ = false;  // another node was chosen, or the files were renewed: send nothing more on this stream
   bool cautious_ = false;  // sends one task at a time, to find the one that broke the last stream
   bool pausing_ = false;
-  bool pacing_ = false;  // PumpAt has set a timer
-  SteadyTime sent_at_;   // of the last message
+  bool pacing_ = false;   // PumpAt has set a timer
+  SteadyTime sent_at_;    // of the last message
+  SteadyTime last_full_;  // this and the next belong to the loop
+  SteadyTime next_full_line_;
   Backoff backoff_;
   SteadyTime next_expiry_ = SteadyTime::max();
 };

@@ -53,6 +53,7 @@ HandlerThread::Outcome Thrown() {
 
 void HandlerThread::Begin(v1::LeasedTask task) {
   task_ = std::move(task);
+  logged_as_late = false;
   state_ = State::kBusy;
 }
 

@@ -38,7 +38,9 @@ class HandlerThread {
   // Whether its handler was abandoned and is still running.
   bool abandoned() const { return state_ == State::kAbandoned; }
 
-  std::thread thread;  // only for the worker
+  // Only for the worker.
+  std::thread thread;
+  bool logged_as_late = false;  // since Begin
 
  private:
   enum class State { kIdle, kBusy, kAbandoned };

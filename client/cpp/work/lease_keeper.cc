@@ -136,6 +136,12 @@ SteadyTime LeaseKeeper::OverAt(const v1::LeasedTask& task) {
   return lease == leases_.end() ? SteadyTime::max() : std::min(lease->second.limit_at, lease->second.given_up_at);
 }
 
+Interruption LeaseKeeper::WhyOver(const v1::LeasedTask& task) {
+  const Lock lock(mutex_);
+  const auto lease = leases_.find(KeyOf(task));
+  return lease == leases_.end() ? Interruption::kNone : lease->second.over;
+}
+
 Interruption LeaseKeeper::End(const v1::LeasedTask& task) {
   const Lock lock(mutex_);
   const auto lease = leases_.find(KeyOf(task));

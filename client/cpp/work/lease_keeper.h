@@ -48,7 +48,9 @@ class LeaseKeeper {
   // When the attempt has ended, or will at the latest; max: unknown. Without a token, only the time limit and a
   // node's answer count: the handler goes on while no node answers, and may still succeed.
   SteadyTime OverAt(const v1::LeasedTask& task);
-  // Returns why the attempt is over, if it is. After this, only a StopHandlers that has begun can reach its token.
+  // Why the attempt is over, if it is.
+  Interruption WhyOver(const v1::LeasedTask& task);
+  // Returns the same. After this, only a StopHandlers that has begun can reach its token.
   Interruption End(const v1::LeasedTask& task);
   void Remove(const v1::LeasedTask& task);
   size_t size();

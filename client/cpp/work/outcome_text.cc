@@ -19,7 +19,7 @@ std::string DescribeOutcome(const v1::LeasedTask& task, const Verdict& verdict, 
     return absl::StrCat(attempt, " failed", settlement.dead ? ", and it is now a dead letter" : "", reason);
   const std::string what = done ? " is done" : failed ? " failed" : " has ended";
   if (settlement.ok()) {
-    return absl::StrCat(attempt, what, ", but its lease was over, so it was cancelled or may be delivered again",
+    return absl::StrCat(attempt, what, ", but too late: it had timed out, was cancelled, or had lost its lease",
                         reason);
   }
   return absl::StrCat(attempt, what, ", but no node confirmed that (", settlement.status().message(),

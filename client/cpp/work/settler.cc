@@ -99,6 +99,9 @@ void Settler::Settle(v1::LeasedTask task, Verdict verdict) {
 
 // If a node refused the request, the lease would expire and the reason would be lost. So every field is made valid.
 void Settler::Nack(v1::LeasedTask task, Verdict verdict) {
+  if (!verdict.follow_ups.empty() && !warned_of_nack_.exchange(true)) {
+    Log(task, "it is not done, so its follow-up tasks are not added (logged only once)");
+  }
   v1::NackRequest request;
   request.set_queue(options_.queue);
   v1::LeaseRef& lease = *request.add_leases() = LeaseOf(task);
@@ -214,10 +217,11 @@ bool Settler::GoesOn(const absl::Status& failure, SteadyTime until) const {
 }
 
 // If a follow-up task is refused for the moment, for example because its queue is full, the work waits here with its
-// lease, until the worker is stopped.
-void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict) {
+// lease, until the worker is stopped. `logged` is the last such reason in the log.
+void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict,
+                       std::string logged) {
   const absl::Duration timeout = kCompleteTimeout + UploadTime(request.ByteSizeLong());
-  auto on_answer = [this, request, task = std::move(task),
+  auto on_answer = [this, request, task = std::move(task), logged = std::move(logged),
                     verdict](absl::StatusOr<v1::CompleteAndEnqueueResponse> response) mutable {
     if (response.ok()) return settled_(task, verdict, {.status = response->status()});
     const absl::Status& failure = response.status();
@@ -228,7 +232,14 @@ void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask tas
       Log(task, absl::StrCat("trying its follow-up tasks without their trace contexts: ", failure.message()));
       return Complete(std::move(request), std::move(task), verdict);
     }
-    if (next == AfterRefusal::kRepeat) return Complete(std::move(request), std::move(task), verdict);
+    if (next == AfterRefusal::kRepeat) {
+      const std::string why = ReasonOf(failure);
+      if (absl::IsResourceExhausted(failure) && std::exchange(logged, why) != why) {
+        Log(task, absl::StrCat("it waits until its follow-up tasks are added: ", failure.message()));
+      }
+      return Complete(std::move(request), std::move(task), verdict, std::move(logged));
+    }
+    if (next == AfterRefusal::kReturn) Log(task, "it must be done again, because its follow-up tasks had no room");
     if (next == AfterRefusal::kReject) return RejectForFollowUp(std::move(task), std::string(failure.message()));
     const auto kind = next == AfterRefusal::kReturn ? Verdict::Kind::kNotBegun : Verdict::Kind::kNack;
     const absl::Duration delay = std::max(WithJitter(kRefusedDelay), RetryDelay(task.attempt()));

@@ -41,7 +41,8 @@ class Settler {
   void RejectForFollowUp(v1::LeasedTask task, const std::string& why);
   void SendAck(v1::LeaseRef lease, v1::LeasedTask task, Verdict verdict, SteadyTime until);
   void SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verdict verdict, SteadyTime until);
-  void Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict);
+  void Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict,
+                std::string logged = {});
   bool GoesOn(const absl::Status& failure, SteadyTime until) const;
   // When a lease that was extended just now ends.
   SteadyTime LeaseEnd() const { return Later(std::chrono::steady_clock::now(), leases_.duration()); }
@@ -53,6 +54,7 @@ class Settler {
   const SettledCallback settled_;
   std::atomic<bool> stopped_{false};
   std::atomic<bool> warned_of_ack_{false};
+  std::atomic<bool> warned_of_nack_{false};
 };
 
 }  // namespace fila::client

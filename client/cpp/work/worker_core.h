@@ -85,6 +85,7 @@ class WorkerCore {
   void Drop(Lock& lock);
   void WatchHandlers();
   void WatchSettlements();
+  bool LogLateHandler(Lock& lock);
   TimePoint StuckAt() const;
   void EndAsStuck(Lock& lock);
   void EndGrace(Lock& lock);

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cpp/base/failure.h"
+#include "client/cpp/base/warning_log.h"
 #include "client/cpp/work/policy.h"
 #include "client/cpp/work/worker_core.h"
 
@@ -81,6 +82,7 @@ void WorkerCore::WatchHandlers() {
       ReturnLateReserve(lock);
       continue;
     }
+    if (settled_ == nullptr && LogLateHandler(lock)) continue;
     const TimePoint stuck_at = StuckAt();
     if (now >= stuck_at) return EndAsStuck(lock);
     watchdog_wake_.wait_until(lock,
@@ -111,6 +113,23 @@ void WorkerCore::WatchSettlements() {
     lock.lock();
     ended_.wait_for(lock, absl::ToChronoNanoseconds(kWatchPeriod), [this] { return Ended(); });
   }
+}
+
+// Logs one that goes on although its attempt is over; its end may be far off. Returns whether there was one.
+bool WorkerCore::LogLateHandler(Lock& lock) {
+  const TimePoint long_ago = std::chrono::steady_clock::now() - absl::ToChronoNanoseconds(kCleanUpTime);
+  for (const auto& one : threads_) {
+    if (!one->busy() || one->logged_as_late || leases_->OverAt(one->task()) > long_ago) continue;
+    one->logged_as_late = true;
+    const bool timed_out = leases_->WhyOver(one->task()) == Interruption::kTimedOut;
+    const std::string line = absl::StrCat("task ", one->task().task_id(), ": attempt ", one->task().attempt(),
+                                          timed_out ? " timed out" : " lost its lease", ", but its handler goes on");
+    lock.unlock();
+    WriteLog(options_.log, line);
+    lock.lock();
+    return true;
+  }
+  return false;
 }
 
 // When to give up on the handlers. Never, while any attempt goes on or a free thread can still get a task.

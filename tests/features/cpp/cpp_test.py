@@ -5,6 +5,7 @@ import base64
 import contextlib
 import pathlib
 import re
+import select
 import signal
 import subprocess
 import sys
@@ -27,6 +28,11 @@ class Programs(unittest.TestCase):
 
     def setUp(self):
         self.queue = self.id().rpartition(".")[2].removeprefix("test_")
+
+    def next_line(self, stream):
+        """Of a program's output, which must not have been read ahead."""
+        self.assertTrue(select.select([stream], [], [], PATIENCE_SECONDS)[0], "the program says nothing")
+        return stream.readline()
 
     def start(self, story, *words, **environment):
         program = self.enterContext(subprocess.Popen(
@@ -74,7 +80,7 @@ class Programs(unittest.TestCase):
 
     def test_an_outage_is_logged(self):
         program = self.start("enqueue", FILA_SERVERS=free_address())
-        self.assertRegex(program.stderr.readline(), "^fila: waiting for the cluster: .*nobody answers")
+        self.assertRegex(self.next_line(program.stderr), "^fila: waiting for the cluster: .*nobody answers")
 
     def test_exit_with_unconfirmed_tasks_is_logged(self):
         self.assertIn("exits with 3 tasks unconfirmed", self.play("exit-early", FILA_SERVERS=free_address())[2])
@@ -116,7 +122,7 @@ class Programs(unittest.TestCase):
         print(file=program.stdin, flush=True)
         self.assertEqual([program.stdout.readline() for _ in range(2)], ["executed 15\n", "forked 15\n"])
         program.terminate()
-        self.assertIn("waits for 1 running handler", program.stderr.readline())
+        self.assertIn("waits for 1 running handler", self.next_line(program.stderr))
         return program
 
     def test_sigterm_lets_the_handler_finish(self):
@@ -172,7 +178,24 @@ class Programs(unittest.TestCase):
             self.assertEqual((int(progress["done"]), int(progress["total"]), progress["note"]), (3, 10, "rows"))
             self.cluster.fila("task", "cancel", "--queue", self.queue, "long")
             self.assertRegex(self.play("wait", "long")[1], "^FAILED_PRECONDITION TASK_CANCELLED ")
-        self.assertIn("task long: attempt 1 is done, but its lease was over", self.log)
+        self.assertIn("task long: attempt 1 is done, but too late", self.log)
+
+    def fill(self, queue):
+        self.cluster.fila("queue", "create", queue, "--max-tasks", "1")
+        self.cluster.fila("enqueue", "--queue", queue, "first")
+
+    def test_a_wait_for_room_is_logged(self):
+        self.fill(self.queue)
+        self.assertIn(f"waiting for room in queue {self.queue}", self.next_line(self.start("enqueue").stderr))
+
+    def test_next_tasks_without_room_are_logged(self):
+        self.fill(self.queue + "-next")
+        self.add("next")
+        self.assertIn("it waits until its follow-up tasks are added", self.next_line(self.start("work").stderr))
+
+    def test_a_handler_past_its_time_limit_is_logged(self):
+        self.add("hang", time_limit="1s")
+        self.assertIn("attempt 1 timed out, but its handler goes on", self.next_line(self.start("work").stderr))
 
     def test_a_wait_ends_at_its_timeout(self):
         self.add("waiting")
@@ -181,4 +204,4 @@ class Programs(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    main()
+    main(jobs=4)

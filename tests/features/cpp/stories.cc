@@ -151,6 +151,7 @@ int Work() {
       for (int i = 0; i < 1000; ++i) done.Then(queue + "-next", std::string(4000, 'x'));
       return done;
     }
+    while (what == "hang") pause();
     std::latch stopped(1);
     const std::stop_callback on_stop(attempt.stop_token(), [&stopped] { stopped.count_down(); });
     attempt.ReportProgress(3, 10, "rows");
