@@ -1,4 +1,4 @@
-# Read by find_package(fila). Defines the target fila::client.
+# Read by find_package(fila). Defines the targets fila::client and fila::shared.
 include(CMakeFindDependencyMacro)
 find_dependency(Threads)
 find_dependency(absl)

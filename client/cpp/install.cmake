@@ -6,10 +6,10 @@ include(GNUInstallDirs)
 set(HEADERS ${CMAKE_INSTALL_INCLUDEDIR}/fila)
 set(PACKAGE ${CMAKE_INSTALL_LIBDIR}/cmake/fila)
 
-foreach(part client common server_common services messages flags)
+foreach(part client shared common server_common services messages flags)
   set_target_properties(fila_${part} PROPERTIES EXPORT_NAME ${part})
   install(TARGETS fila_${part} EXPORT fila-targets
-    ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/fila INCLUDES DESTINATION ${HEADERS})
+    ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/fila LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} INCLUDES DESTINATION ${HEADERS})
 endforeach()
 install(DIRECTORY ${CMAKE_CURRENT_LIST_DIR}/include/ ${PROJECT_BINARY_DIR}/protos/generated/ ${FILA_RELEASED_PATHS}/
   DESTINATION ${HEADERS} FILES_MATCHING PATTERN *.h)
@@ -25,8 +25,12 @@ install(FILES ${CMAKE_CURRENT_LIST_DIR}/fila-config.cmake ${PROJECT_BINARY_DIR}/
   DESTINATION ${PACKAGE})
 
 file(RELATIVE_PATH HEADERS_FROM_PC ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_FULL_INCLUDEDIR}/fila)
-configure_file(${CMAKE_CURRENT_LIST_DIR}/fila.pc.in fila.pc @ONLY)
-install(FILES ${PROJECT_BINARY_DIR}/fila.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+function(fila_install_pc NAME LIBS)
+  configure_file(${CMAKE_CURRENT_LIST_DIR}/fila.pc.in ${NAME}.pc @ONLY)
+  install(FILES ${PROJECT_BINARY_DIR}/${NAME}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+endfunction()
+fila_install_pc(fila "-L\${libdir}/fila -lfila_client -lfila_common -lfila_services -lfila_messages")
+fila_install_pc(fila-shared "-L\${libdir} -lfila")
 
 if(FILA_PROGRAMS)
   install(TARGETS filad fila OPTIONAL)

@@ -40,6 +40,10 @@ bool Add() {
 }
 """,
     "fila/types.h": '#error "Fila has included a header of the shop"\n',
+    "module.cc": """
+#include "fila/client.h"
+extern "C" bool Add() { return fila::client::Client().Enqueue("modules", "").ok(); }
+""",
     "shop.cc": "bool Add();\nint main() { return !Add(); }\n",
 }
 SHOP_TARGETS = """
@@ -50,6 +54,8 @@ target_include_directories(plugin PRIVATE .)
 target_link_libraries(plugin PRIVATE fila::client own)
 add_executable(shop shop.cc)
 target_link_libraries(shop PRIVATE plugin)
+add_library(module MODULE module.cc)
+target_link_libraries(module PRIVATE fila::shared)
 """
 AROUND_THE_PAGE = """
 #include <iostream>
@@ -114,6 +120,11 @@ def build_and_run(folder):
         assert task_id in cluster.task_ids("examples")
         printed = run_worker(cluster, folder / "build/worker", lambda: not cluster.task_ids("examples"))
         assert printed == "hello\nfrom the shop\n", printed
+        # Two of them in one process, as two extensions of Python would be.
+        modules = folder / "build/libmodule.so", shutil.copy(folder / "build/libmodule.so", folder / "other.so")
+        load = "import ctypes, sys\nfor path in sys.argv[1:]: ctypes.CDLL(path).Add()"
+        output_of(sys.executable, "-c", load, *modules, env=cluster.environment)
+        assert len(cluster.task_ids("modules")) == 2
 
 
 def install(folder):
