@@ -110,7 +110,8 @@ class Client {
 
   // Waits until a task is done, also through outages, and returns its result() and result_problem(). If it ends in
   // another way, the error is FAILED_PRECONDITION, and ReasonOf gives "TASK_DEAD", "TASK_CANCELLED" or "TASK_REPLACED".
-  // After `timeout`, it is DEADLINE_EXCEEDED, or the reason why no node answered.
+  // After `timeout`, it is DEADLINE_EXCEEDED, or the reason why no node answered. NOT_FOUND: the task is unknown, or
+  // ended too long ago.
   absl::StatusOr<v1::WaitTaskResponse> WaitUntilDone(std::string_view queue, std::string_view task_id,
                                                      absl::Duration timeout = absl::InfiniteDuration());
 

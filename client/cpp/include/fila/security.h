@@ -23,10 +23,10 @@ namespace fila::client {
 
 // The first three are PEM files. An empty path means that there is none.
 struct SecurityFiles {
-  std::string tls_ca;      // the authorities to trust; if set, connections use TLS
-  std::string tls_cert;    // this client's certificate, if the servers require one; needs tls_key
-  std::string tls_key;     // its key, without a password
-  std::string token_file;  // contains a token to send with every call; without TLS, use this only on loopback
+  std::string tls_ca = {};      // the authorities to trust; if set, connections use TLS
+  std::string tls_cert = {};    // this client's certificate, if the servers require one; needs tls_key
+  std::string tls_key = {};     // its key, without a password
+  std::string token_file = {};  // contains a token to send with every call; without TLS, use this only on loopback
 };
 
 // The contents of the TLS files.

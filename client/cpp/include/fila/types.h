@@ -47,8 +47,8 @@ struct Options {
   absl::Duration leader_patience = absl::Milliseconds(500);
   Via via = Via::kLeader;
   std::shared_ptr<const Security> security = nullptr;  // null: no TLS and no token
-  size_t outstanding_calls_max = 10'000;  // unanswered enqueues; at the limit, Enqueue waits and EnqueueAsync fails
-  size_t outstanding_bytes_max = size_t{64} << 20;  // the same limit in bytes, with ids and headers
+  size_t outstanding_calls_max = 10'000;               // unanswered enqueues; see Enqueue and EnqueueAsync
+  size_t outstanding_bytes_max = size_t{64} << 20;     // the same limit in bytes, with ids and headers
   // Unanswered messages of batched enqueues. 0: four, and up to 64 small ones if answers take long.
   size_t messages_in_flight_max = 0;
   // Called when calls have been waiting for a second, once per wait, with a reason for people to read. Runs on a thread
