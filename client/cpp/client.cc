@@ -40,6 +40,7 @@ struct ClientParts {
     core.Stop();
   }
 
+  const ClientAlive alive;
   Core core;
   Outstanding outstanding{core};
   EnqueuePipeline enqueues{core};

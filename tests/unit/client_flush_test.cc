@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstring>
 #include <future>
 #include <thread>
 
@@ -98,8 +99,11 @@ TEST_F(Flushing, AllFailuresOfABurstAreLoggedWithoutAFlush) {
   for (int i = 0; i < 5; ++i) batch.add_tasks();
   batch.set_queue("no such name!");
   for (int i = 0; i < 2; ++i) client.EnqueueBatchAsync(batch, nullptr);
-  EXPECT_TRUE(cluster_.Await(
-      [this] { return log_.size() == 2 || (log_.size() == 1 && log_[0].starts_with("could not add 10 ")); }));
+  EXPECT_TRUE(cluster_.Await([this] {
+    int logged = 0;
+    for (const std::string& line : log_) logged += std::stoi(line.substr(std::strlen("could not add ")));
+    return logged == 10;
+  }));
 }
 
 TEST_F(Flushing, ATimeoutLeavesTheTasksOnTheirWay) {

@@ -4,8 +4,10 @@
 #include <pthread.h>
 
 #include <atomic>
+#include <chrono>
 #include <cstdio>
 #include <exception>
+#include <thread>
 #include <utility>
 
 #include "common/text/escape.h"
@@ -13,10 +15,14 @@
 namespace fila::client {
 namespace {
 
+constexpr std::chrono::milliseconds kTimeForGrpcToEnd{500};  // it never ends if the program uses it too
+
 thread_local bool thread_is_in_callback = false;
 thread_local bool grpc_ran_at_fork = false;
 std::atomic<bool> forked_from_grpc{false};
 std::atomic<bool> exits_from_user_code{false};
+std::atomic<int> clients_alive{0};
+std::atomic<std::chrono::steady_clock::time_point> grpc_ends_by;
 
 // exit() destroys the calling thread's variables before any global.
 struct UserCodeDepth {
@@ -27,16 +33,31 @@ struct UserCodeDepth {
 };
 thread_local UserCodeDepth user_code_depth;
 
+bool GrpcGoesOn() {
+  while (grpc_is_initialized() != 0) {
+    if (clients_alive > 0 || std::chrono::steady_clock::now() >= grpc_ends_by.load()) return true;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return false;
+}
+
 }  // namespace
 
 absl::Status CheckProcess() {
   [[maybe_unused]] static const int watching =
-      pthread_atfork([] { grpc_ran_at_fork = forked_from_grpc || grpc_is_initialized() != 0; }, nullptr,
+      pthread_atfork([] { grpc_ran_at_fork = forked_from_grpc || GrpcGoesOn(); }, nullptr,
                      [] { forked_from_grpc = grpc_ran_at_fork; });
   if (!forked_from_grpc) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "this process was forked while gRPC was running, as it does for a Fila client, and gRPC does not survive a fork; "
       "create clients only after the fork");
+}
+
+ClientAlive::ClientAlive() { ++clients_alive; }
+
+ClientAlive::~ClientAlive() {
+  grpc_ends_by = std::chrono::steady_clock::now() + kTimeForGrpcToEnd;
+  --clients_alive;
 }
 
 InUserCode::InUserCode(Kind kind) : was_in_callback_(std::exchange(thread_is_in_callback, kind == Kind::kCallback)) {

@@ -12,6 +12,16 @@ namespace fila::client {
 // none of gRPC's threads, but shares its sockets, so a call there would hang, and could crash the parent.
 absl::Status CheckProcess();
 
+// Outlives a client's connections. gRPC can take some milliseconds to end after the last client, and a fork waits for
+// that, so that the child can have clients of its own.
+class ClientAlive {
+ public:
+  ClientAlive();
+  ~ClientAlive();
+  ClientAlive(const ClientAlive&) = delete;
+  ClientAlive& operator=(const ClientAlive&) = delete;
+};
+
 // Marks the time in which a thread of the library runs the user's code.
 class InUserCode {
  public:
