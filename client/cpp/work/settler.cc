@@ -51,6 +51,13 @@ std::string WhyUnsendable(const v1::CompleteAndEnqueueRequest& request) {
   return "";
 }
 
+// A trace is not worth failing a task that is done. It may be invalid, or make the request too large.
+bool MayBeDueToTraces(const absl::Status& failure, AfterRefusal next) {
+  const std::string reason = ReasonOf(failure);
+  return IsTraceRefused(failure) || reason.starts_with("TRACE") || reason == "REQUEST_TOO_LARGE" ||
+         (next == AfterRefusal::kReject && absl::IsResourceExhausted(failure));
+}
+
 // Returns whether there were any.
 bool DropTraces(v1::CompleteAndEnqueueRequest* request) {
   bool any = false;
@@ -216,30 +223,35 @@ bool Settler::GoesOn(const absl::Status& failure, SteadyTime until) const {
          (stopped_ ? !pending_.given_up() : std::chrono::steady_clock::now() < until);
 }
 
+// Thousands of tasks can wait at once, so one line stands for all.
+void Settler::LogWaitForRoom(const v1::LeasedTask& task, const absl::Status& failure) {
+  const SteadyTime now = std::chrono::steady_clock::now();
+  SteadyTime due = next_wait_line_;
+  if (now < due || !next_wait_line_.compare_exchange_strong(due, Later(now, absl::Minutes(1)))) return;
+  Log(task, absl::StrCat("it waits until its follow-up tasks are added, as may others: ", failure.message()));
+}
+
 // If a follow-up task is refused for the moment, for example because its queue is full, the work waits here with its
-// lease, until the worker is stopped. `logged` is the last such reason in the log.
-void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict,
-                       std::string logged) {
+// lease, until the worker is stopped.
+void Settler::Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict) {
   const absl::Duration timeout = kCompleteTimeout + UploadTime(request.ByteSizeLong());
-  auto on_answer = [this, request, task = std::move(task), logged = std::move(logged),
+  auto on_answer = [this, request, task = std::move(task),
                     verdict](absl::StatusOr<v1::CompleteAndEnqueueResponse> response) mutable {
     if (response.ok()) return settled_(task, verdict, {.status = response->status()});
     const absl::Status& failure = response.status();
     if (pending_.given_up()) return settled_(task, verdict, {.status = failure});
     const AfterRefusal next = DecideRefusal(failure, stopped_);
-    // A trace is not worth failing a task that is done. It may be invalid, or make the request too large.
-    if ((next == AfterRefusal::kReject || IsTraceRefused(failure)) && DropTraces(&request)) {
+    if (MayBeDueToTraces(failure, next) && DropTraces(&request)) {
       Log(task, absl::StrCat("trying its follow-up tasks without their trace contexts: ", failure.message()));
       return Complete(std::move(request), std::move(task), verdict);
     }
     if (next == AfterRefusal::kRepeat) {
-      const std::string why = ReasonOf(failure);
-      if (absl::IsResourceExhausted(failure) && std::exchange(logged, why) != why) {
-        Log(task, absl::StrCat("it waits until its follow-up tasks are added: ", failure.message()));
-      }
-      return Complete(std::move(request), std::move(task), verdict, std::move(logged));
+      if (absl::IsResourceExhausted(failure)) LogWaitForRoom(task, failure);
+      return Complete(std::move(request), std::move(task), verdict);
     }
-    if (next == AfterRefusal::kReturn) Log(task, "it must be done again, because its follow-up tasks had no room");
+    if (next == AfterRefusal::kReturn && !warned_of_return_.exchange(true)) {
+      Log(task, "it must be done again, because its follow-up tasks had no room (logged only once)");
+    }
     if (next == AfterRefusal::kReject) return RejectForFollowUp(std::move(task), std::string(failure.message()));
     const auto kind = next == AfterRefusal::kReturn ? Verdict::Kind::kNotBegun : Verdict::Kind::kNack;
     const absl::Duration delay = std::max(WithJitter(kRefusedDelay), RetryDelay(task.attempt()));

@@ -41,8 +41,8 @@ class Settler {
   void RejectForFollowUp(v1::LeasedTask task, const std::string& why);
   void SendAck(v1::LeaseRef lease, v1::LeasedTask task, Verdict verdict, SteadyTime until);
   void SendNack(const v1::NackRequest& request, v1::LeasedTask task, Verdict verdict, SteadyTime until);
-  void Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict,
-                std::string logged = {});
+  void Complete(v1::CompleteAndEnqueueRequest request, v1::LeasedTask task, const Verdict& verdict);
+  void LogWaitForRoom(const v1::LeasedTask& task, const absl::Status& failure);
   bool GoesOn(const absl::Status& failure, SteadyTime until) const;
   // When a lease that was extended just now ends.
   SteadyTime LeaseEnd() const { return Later(std::chrono::steady_clock::now(), leases_.duration()); }
@@ -55,6 +55,8 @@ class Settler {
   std::atomic<bool> stopped_{false};
   std::atomic<bool> warned_of_ack_{false};
   std::atomic<bool> warned_of_nack_{false};
+  std::atomic<bool> warned_of_return_{false};
+  std::atomic<SteadyTime> next_wait_line_;
 };
 
 }  // namespace fila::client

@@ -188,10 +188,14 @@ class Programs(unittest.TestCase):
         self.fill(self.queue)
         self.assertIn(f"waiting for room in queue {self.queue}", self.next_line(self.start("enqueue").stderr))
 
-    def test_next_tasks_without_room_are_logged(self):
+    def test_next_tasks_without_room_are_logged_once(self):
         self.fill(self.queue + "-next")
-        self.add("next")
-        self.assertIn("it waits until its follow-up tasks are added", self.next_line(self.start("work").stderr))
+        for number in range(5):
+            self.add("next", task_id=str(number))
+        program = self.start("work")
+        self.assertIn("it waits until its follow-up tasks are added", self.next_line(program.stderr))
+        program.terminate()
+        self.assertRegex(self.finish(program)[2], r"\A.*it must be done again.*\n\Z")
 
     def test_a_handler_past_its_time_limit_is_logged(self):
         self.add("hang", time_limit="1s")
