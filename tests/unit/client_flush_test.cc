@@ -6,6 +6,7 @@
 #include <future>
 #include <thread>
 
+#include "client/cpp/produce/outstanding.h"
 #include "client_helper.h"
 #include "fila/client.h"
 
@@ -150,6 +151,20 @@ TEST_F(Flushing, TheDestructorWaitsForTasksWithoutACallback) {
   }
   EXPECT_EQ(Added().size(), 100U);
   EXPECT_THAT(log_, IsEmpty());
+}
+
+TEST_F(Flushing, NoCallbackSucceedsWhileTheDestructorWaits) {
+  Runtime runtime(With({}));
+  Outstanding outstanding(runtime);
+  absl::Status seen;
+  EnqueueCallback without = outstanding.Watch(nullptr);
+  const auto closed = std::async(std::launch::async, [&outstanding] { outstanding.Close(); });
+  // Until Close has begun, they succeed.
+  while (seen.ok() && closed.wait_for(std::chrono::milliseconds(1)) == std::future_status::timeout) {
+    outstanding.Watch([&seen](const absl::StatusOr<Enqueued>& result) { seen = result.status(); })(Enqueued());
+  }
+  std::move(without)(Enqueued());
+  EXPECT_TRUE(absl::IsCancelled(seen) && OutcomeUnknown(seen));
 }
 
 TEST_F(Flushing, TheDestructorLogsWhatItDrops) {

@@ -15,7 +15,7 @@
 namespace fila::client {
 namespace {
 
-constexpr std::chrono::milliseconds kTimeForGrpcToEnd{500};  // it never ends if the program uses it too
+constexpr std::chrono::milliseconds kTimeForGrpcToEnd{500};
 
 thread_local bool thread_is_in_callback = false;
 thread_local bool grpc_ran_at_fork = false;
@@ -34,8 +34,13 @@ struct UserCodeDepth {
 thread_local UserCodeDepth user_code_depth;
 
 bool GrpcGoesOn() {
-  while (grpc_is_initialized() != 0) {
-    if (clients_alive > 0 || std::chrono::steady_clock::now() >= grpc_ends_by.load()) return true;
+  static std::atomic<bool> waited_in_vain{false};  // so the program uses gRPC too
+  for (bool waited = false; grpc_is_initialized() != 0; waited = true) {
+    if (clients_alive > 0 || waited_in_vain) return true;
+    if (std::chrono::steady_clock::now() >= grpc_ends_by.load()) {
+      waited_in_vain = waited;
+      return true;
+    }
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
   return false;

@@ -24,11 +24,13 @@ std::string MayBeLost(uint64_t tasks) {
   return absl::StrCat(" with ", CountOfTasks(tasks), " unconfirmed, which may be lost; call Flush first");
 }
 
-// For a client that is never destroyed, as after exit() in main. This runs after the destructors of globals, so the
-// line can't go to Options::log.
-[[gnu::destructor]] void WarnOfTasksAtExit() {
+// For a client that is never destroyed, as after exit() in main. With this priority, it runs after the destructors of
+// globals, also in a shared library. So the line can't go to Options::log.
+[[gnu::destructor(101)]] void WarnOfTasksAtExit() {
   if (tasks_of_process > 0 && CheckProcess().ok()) WriteLog(nullptr, "the program exits" + MayBeLost(tasks_of_process));
 }
+
+absl::Status ClosedMeanwhile() { return WithOutcome(ClientClosed(), /*maybe_done=*/true); }
 
 // Unlike a thread's id, this is never reused.
 uint64_t NumberOfThread() {
@@ -92,17 +94,18 @@ Outstanding::~Outstanding() {
 
 EnqueueCallback Outstanding::Watch(EnqueueCallback done) {
   Ticket made(this, 1, done != nullptr);
-  return [held = std::move(made), done = std::move(done)](absl::StatusOr<Enqueued> result) mutable {
+  return [this, held = std::move(made), done = std::move(done)](absl::StatusOr<Enqueued> result) mutable {
     Ticket ticket = std::move(held);
     ticket.Answered();
     ticket.Note(1, result.status());
+    if (closing_ && result.ok()) result = ClosedMeanwhile();
     CallBack(std::move(done), std::move(result));
   };
 }
 
 BatchCallback Outstanding::Watch(size_t tasks, BatchCallback done) {
   Ticket made(this, tasks, done != nullptr);
-  return [held = std::move(made), tasks,
+  return [this, held = std::move(made), tasks,
           done = std::move(done)](absl::StatusOr<std::vector<absl::StatusOr<Enqueued>>> results) mutable {
     Ticket ticket = std::move(held);
     ticket.Answered();
@@ -110,6 +113,7 @@ BatchCallback Outstanding::Watch(size_t tasks, BatchCallback done) {
     if (results.ok()) {
       for (const absl::StatusOr<Enqueued>& result : *results) ticket.Note(1, result.status());
     }
+    if (closing_ && results.ok()) results = ClosedMeanwhile();
     CallBack(std::move(done), std::move(results));
   };
 }
@@ -179,6 +183,7 @@ absl::Status Outstanding::TakeFailures() {
 
 void Outstanding::Close() {
   Lock lock(mutex_);
+  closing_ = without_callback_ > 0;
   ended_.wait_until(lock, Later(std::chrono::steady_clock::now(), runtime_.options.timeout),
                     [this] { return without_callback_ == 0; });
   closed_ = true;

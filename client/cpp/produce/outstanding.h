@@ -2,6 +2,7 @@
 #ifndef FILA_CLIENT_CPP_PRODUCE_OUTSTANDING_H_
 #define FILA_CLIENT_CPP_PRODUCE_OUTSTANDING_H_
 
+#include <atomic>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
@@ -28,8 +29,8 @@ class Outstanding {
 
   // See Client::Flush.
   absl::Status Flush(absl::Duration timeout);
-  // Waits for the tasks without a callback. Not for the others: their callbacks expect to be cancelled, and may use
-  // what is already destroyed if they succeed. Tasks that fail after this count as dropped.
+  // Waits for the tasks without a callback. Callbacks get CANCELLED even meanwhile, because after a success they may
+  // use what is already destroyed. Tasks that fail after this count as dropped.
   void Close();
 
  private:
@@ -56,6 +57,7 @@ class Outstanding {
   // Since each thread's own last Flush, so that another one can't hide a failure from it.
   std::map<uint64_t, Failures> by_thread_;
   Failures unlogged_;
+  std::atomic<bool> closing_{false};
   bool closed_ = false;
   uint64_t dropped_ = 0;
 };

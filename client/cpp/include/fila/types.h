@@ -51,11 +51,12 @@ struct Options {
   size_t outstanding_bytes_max = size_t{64} << 20;     // the same limit in bytes, with ids and headers
   // Unanswered messages of batched enqueues. 0: four, and up to 64 small ones if answers take long.
   size_t messages_in_flight_max = 0;
-  // Called when calls have been waiting for a second, once per wait, with a reason for people to read. Runs on a thread
-  // of the library; the rules for callbacks apply. Null: the reason goes to `log`.
+  // Called when calls have been waiting for a node for a second, once per wait, with a reason for people. Runs on a
+  // thread of the library; the rules for callbacks apply. Null: the reason goes to `log`.
   std::function<void(const std::string&)> on_wait = nullptr;
-  // Gets a line for people when calls must wait, when tasks fail or are dropped unnoticed, and, once for each reason,
-  // when a node warns that a task will not run as asked. The rules for callbacks apply. Null: the lines go to stderr.
+  // Gets a line for people when tasks fail or are dropped unnoticed, and, once for each reason, when a node warns that
+  // a task will not run as asked. Without `on_wait`, also when calls wait for a node, or single tasks for a full queue.
+  // The rules for callbacks apply. Null: the lines go to stderr.
   std::function<void(const std::string&)> log = nullptr;
 };
 
