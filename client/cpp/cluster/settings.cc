@@ -55,7 +55,7 @@ absl::Status ReadServers(Options* options) {
 
 absl::Status CheckAddress(std::string_view address) {
   const absl::string_view text(address.data(), address.size());
-  const absl::Status status = ParseHostPort(text).status();
+  absl::Status status = ParseHostPort(text).status();
   // Unlike ParseServers, a client takes each address as it is.
   if (status.ok() && text.find_first_of(" \t,") == absl::string_view::npos) return status;
   return absl::InvalidArgumentError(absl::StrCat("\"", text, "\" is not a server address, such as 127.0.0.1:50051"));
