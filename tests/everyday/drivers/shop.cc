@@ -18,8 +18,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
-#include "fila/client.h"
-#include "fila/worker.h"
+#include "client/client.h"
+#include "client/worker.h"
 
 namespace fila::client {
 namespace {
