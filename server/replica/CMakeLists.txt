@@ -6,6 +6,6 @@ fila_layer(NAME fila_replica
     calls/write_section.cc calls/sending_away.cc calls/task_supply.cc
     links/links.cc links/mailboxes.cc links/routing.cc
     damaged_state.cc member_change.cc membership.cc voters.cc
-    disk_claims.cc old_copy.cc calls/heavy_calls.cc address_book.cc introductions.cc set_aside.cc advice.cc
-    rivals.cc recovery.cc state_copier.cc view.cc
+    calls/heavy_calls.cc address_book.cc introductions.cc advice.cc guard_actions.cc recovery.cc state_copier.cc view.cc
+    divergence/disk_claims.cc divergence/evidence.cc divergence/guard.cc divergence/verdicts.cc divergence/witness.cc
   LINK fila_algorithms fila_queue)

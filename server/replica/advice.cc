@@ -118,7 +118,7 @@ std::string OwnCondition(const StatusView& view) {
 std::string ConditionOf(const StatusView& view, NodeId id) {
   const peer::v1::Heartbeat& heartbeat = *view.peers.at(id).heartbeat;
   if (heartbeat.set_aside()) return WithChoice(kOtherHistory);
-  if (view.histories.at(id).differs) return WithChoice(kCannotCatchUp);
+  if (view.guard.HistoryOf(id).differs) return WithChoice(kCannotCatchUp);
   // Any other blank node joins at once.
   if (view.formed && !view.leader && heartbeat.role() == peer::v1::ROLE_BLANK) return "waits to restore its backup";
   if (heartbeat.state_damaged()) return kStoreDamagedCondition;
@@ -128,30 +128,29 @@ std::string ConditionOf(const StatusView& view, NodeId id) {
 }
 
 std::string ConditionWithoutLink(const StatusView& view, NodeId id) {
-  const Peer& peer = view.peers.at(id);
-  const PeerHistory& history = view.histories.at(id);
+  const std::optional<PeerAnswered>& answer = view.guard.AnswerOf(id);
+  const PeerHistory history = view.guard.HistoryOf(id);
   if (history.rival && view.own.set_aside) return WithChoice("has another history than the node that answers");
-  if (history.rival) return WithChoice(peer.rival->heartbeat.set_aside() ? kOtherHistory : kCannotCatchUp);
+  if (history.rival) return WithChoice(history.rival_set_aside ? kOtherHistory : kCannotCatchUp);
   if (view.links.Reachable(id)) return "";
-  if (!peer.answer) {
+  if (!answer) {
     if (!view.setting.contains(id) || view.setting.at(id).empty() || view.listed.at(id) == view.setting.at(id))
       return "";
     return absl::StrCat(
         "does not answer at ", view.listed.at(id), ", where it was moved to. If it is back at the address in ",
         "`peers`, run `fila cluster replace-member --node ", ToInt(id), " --address ", view.setting.at(id), "`");
   }
-  if (!peer.answer->refusal.empty()) {
+  if (!answer->refusal.empty()) {
     const bool member = view.voters.IsMember(view.options.id, view.metadata.incarnation);
-    return !view.formed || member ? peer.answer->refusal : "";
+    return !view.formed || member ? answer->refusal : "";
   }
-  if (!view.formed && !peer.answer->cluster_id.empty() &&
-      std::ranges::count(peer.answer->voters, view.options.id) > 0) {
+  if (!view.formed && !answer->cluster_id.empty() && std::ranges::count(answer->voters, view.options.id) > 0) {
     return absl::StrCat("does not connect to node ", ToInt(view.options.id),
                         ". If that has moved, run `fila cluster replace-member --node ", ToInt(view.options.id),
                         " --address ", view.options.advertised_address, "`");
   }
   if (!history.other_cluster) return "";
-  if (view.voters.HasId(id) || history.claims_own_id) return WithChoice("belongs to another cluster");
+  if (view.voters.HasId(id) || history.opponent) return WithChoice("belongs to another cluster");
   return "belongs to another cluster. Unless it is to join this one, drop it from `peers`";
 }
 

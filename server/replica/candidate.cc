@@ -62,6 +62,31 @@ void Replica::Impl::RunCandidacy() {
   Establish();
 }
 
+// Rule 6: in a sound history, the best log of a quorum has everything that is committed.
+bool Replica::Impl::LacksCommitted(NodeId id) const {
+  if (step_.Planted(PlantedBug::kOtherHistoryCounts)) return false;
+  const EpochPromise& promises = candidacy()->promises;
+  if (promises.Log(id).last_index < commit_) return true;
+  if (const auto hash = log_.HashAt(commit_); commit_ > 0 && hash && !promises.MayBe(commit_, *hash, id)) return true;
+  const Promiser& promiser = candidacy()->promisers.at(id);
+  const Configuration& voters = voters_.committed();
+  if (!promiser.voters_index) return false;
+  if (*promiser.voters_index == voters.index) return !promiser.has_voters;
+  return promiser.configuration.index != voters.index || promiser.configuration.epoch != voters.epoch;
+}
+
+// Then the quorum has an older copy in it that nobody has noticed.
+bool Replica::Impl::AwaitsLongerLog(NodeId id) const {
+  const EpochPromise& promises = candidacy()->promises;
+  return !step_.Planted(PlantedBug::kNomineeIgnoresCommits) && std::ranges::any_of(peers_, [&](const auto& one) {
+    const auto& [voter, peer] = one;
+    const std::optional<Lineage>& lineage = guard_.LineageOf(voter);
+    if (!peer.heartbeat || !lineage || peer.heartbeat->set_aside() || promises.Has(voter)) return false;
+    return Counts(voter) && !monitor().Suspected(voter, now_.monotonic) &&
+           lineage->commit > promises.Log(id).last_index;
+  });
+}
+
 void Replica::Impl::AskForPromises() {
   candidacy()->resend_at = now_.monotonic + options_.election_timeout;
   for (const auto& [id, peer] : peers_) {
@@ -231,7 +256,7 @@ void Replica::Impl::Establish() {
     peer.sent_commit = 0;
     peer.sync = {};
     peer.timer = {};
-    peer.other_history = false;
+    guard_.ForgetHashOf(id);
   }
   SendBarrier(time_.InitialClusterTime(won.promisers, LastStamp()));
   for (const auto& [id, base] : bases) ServeSync(id, base, base, log_.HashAt(base).value_or(0));

@@ -12,7 +12,7 @@ bool Replica::Impl::CountsAs(Member member) const {
 }
 
 bool Replica::Impl::MayPromise() const {
-  if (IsSetAside()) return false;
+  if (guard_.set_aside()) return false;
   // A promise must name the voters. But their entry can be damaged, or in a task state that can't be opened.
   if (log_.configurations().Committed(metadata_.configuration).index > voters_.committed().index) return false;
   if (admitted_by_ > voters_.committed().index) return true;

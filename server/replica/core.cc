@@ -31,7 +31,7 @@ Replica::Impl::Impl(Options options, Recovered recovered)
   }
   SawEpoch(metadata_.promised);
   disk_ = DiskTracker(StateOnceSynced());
-  disk_vouched_ = OwnDisk();
+  guard_.Start();
   for (NodeId id : options_.OtherMembers()) peers_[id];
   setting_ = options_.addresses;
   for (NodeId id : options_.OtherMembers()) setting_.try_emplace(id);
@@ -91,8 +91,7 @@ void Replica::Impl::Start() {
 // The order is part of the protocol.
 void Replica::Impl::On(Drained&) {
   if (!started_) Start();
-  UseIncarnationWhenSynced();
-  JudgeRivalsAgain();  // before a promise is sent
+  ReviewOwnDisk();  // before a promise is sent
   NoteConfiguration();
   ReportSynced();
   KeepInTouch();
@@ -111,8 +110,8 @@ void Replica::Impl::On(Drained&) {
 // Rules 0a, 1, 19 and 21.
 void Replica::Impl::KeepInTouch() {
   FormIfAllBlank();
-  CheckDisplaced();
-  CheckForked();
+  CarryOut(guard_.CheckMajority(QuorumConnected()));
+  CarryOut(guard_.CheckFork());
   if (links_.ChooseRoutes()) heartbeat_at_ = now_.monotonic;
   if (now_.monotonic >= heartbeat_at_) SendHeartbeats(false);
   links_.DeliverMail();
@@ -171,17 +170,17 @@ void Replica::Impl::OnNewDisk(NodeId id) {
   peer.known_commit = 0;
   peer.last_led = {};  // an old copy that ran alone may have led epochs that the cluster has yet to reach
   peer.joining_traced = false;
-  peer.other_history = false;
+  guard_.ForgetHashOf(id);
 }
 
 void Replica::Impl::Receive(NodeId from, peer::v1::Envelope& envelope, Came came) {
   using Body = peer::v1::Envelope;
   if (!Formed() && envelope.body_case() != Body::kHeartbeat && envelope.body_case() != Body::kForm) return;
-  if (IgnoresAsOutdated(from, envelope)) return;
-  if (envelope.has_heartbeat()) Judge(from, envelope.heartbeat());
-  if (peers_.at(from).rival) return;
-  NoteClaimIn(from, envelope, came);
-  if (!TrustsOwnDisk(from, envelope)) return;
+  if (envelope.has_heartbeat())
+    CarryOut(guard_.Judge({from, Incarnation{envelope.incarnation()}}, envelope.heartbeat()));
+  if (guard_.Ignores(from)) return;
+  witness_.Note(from, envelope, came);
+  if (!guard_.MayUse(from, envelope)) return;
   if (envelope.body_case() != Body::kHeartbeat) NotePath(from, came);
   switch (envelope.body_case()) {
     case Body::kHeartbeat:
@@ -254,8 +253,8 @@ void Replica::Impl::Receive(NodeId from, peer::v1::Envelope& envelope, Came came
 void Replica::Impl::On(PeerConnected& event) {
   links_.OnConnected(event);
   peers_.at(event.peer).heartbeat.reset();  // it may be a new process, or have a new disk
-  peers_.at(event.peer).on_stream.reset();
-  peers_.at(event.peer).answer.reset();
+  witness_.OnNewStream(event.peer);
+  guard_.OnNewStream(event.peer);
   calls_.OnPeerConnected();
   if (!started_) return;
   SendHeartbeat(event.peer, false);

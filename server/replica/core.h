@@ -5,9 +5,7 @@
 //   formation.cc      rule 0a: blank nodes form a cluster
 //   configuration.cc  rules 14, 20: learns who votes, and commits a change
 //   membership.cc     rules 14, 20: proposes to add, remove or replace a voter
-//   old_copy.cc       rule 14: notices that a disk is an older copy of itself
-//   rivals.cc         rule 21: notices that a peer has another history
-//   set_aside.cc      rule 21: keeps a node with another history out of the cluster
+//   guard_actions.cc  rules 14, 21: does what divergence/ has decided
 //   introductions.cc  rule 22: learns the addresses of new nodes
 //   recovery.cc       rule 23: lets all disks vote again when too few voters are left
 //   heartbeats.cc     rule 1: heartbeats, links, quorum connectivity
@@ -29,6 +27,7 @@
 //   time_sync.h       rule 17: estimates the leader's clock, and continues it after a restart
 //   status.h          the cluster status that people see
 //   advice.h          what is wrong with the nodes, and what an operator should do
+//   divergence/       rules 14, 21: decides whose data this node believes, its own included
 //   links/            rule 19: sends messages to the other nodes; reports through LinkObserver
 //   calls/            client calls; they use this class through Protocol
 //
@@ -61,6 +60,8 @@
 #include "server/replica/calls/client_calls.h"
 #include "server/replica/core_state.h"
 #include "server/replica/disk_tracker.h"
+#include "server/replica/divergence/guard.h"
+#include "server/replica/divergence/witness.h"
 #include "server/replica/heartbeat_pace.h"
 #include "server/replica/lag_watch.h"
 #include "server/replica/links/links.h"
@@ -91,6 +92,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void On(PeerConnected& event);
   void On(PeerDisconnected& event);
   void On(ReloadProblems& event) { reload_problems_ = std::move(event.problems); }
+  void On(PeerAnswered& event) { guard_.OnAnswer(std::move(event)); }
   void On(DiskSpace& event) { space_ = event; }
   void On(PeerTraffic& event);  // traffic.cc
   // Acts on everything that happened since the last Drained.
@@ -194,31 +196,10 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   // Proposes that the node votes with `disk` or, without one, no longer votes.
   LogPosition ProposeConfig(NodeId id, std::optional<Incarnation> disk);
 
-  // old_copy.cc
-  void NoteClaimIn(NodeId from, const peer::v1::Envelope& envelope, Came came);
-  void AddClaims(NodeId to, peer::v1::Heartbeat* heartbeat) const;
-  DiskClaim OwnDisk() const;
-  // Whether this node is a part of a majority that serves.
-  bool InService() const;
-  // Returns false if the message must be dropped.
-  bool TrustsOwnDisk(NodeId from, const peer::v1::Envelope& envelope) const;
-  // A claim in the heartbeat that this node's disk falls short of.
-  std::optional<DiskClaim> UnmetClaim(const peer::v1::Heartbeat& heartbeat) const;
-  bool Believes(const peer::v1::Heartbeat& witness, const DiskClaim& claim) const;
-  void AdmitOldCopy(NodeId witness, const DiskClaim& claim);
-  void RenewIncarnation();
-  void UseIncarnationWhenSynced();
-
-  // rivals.cc
-  Lineage OwnLineage() const;
-  bool LogsHaveParted(const Peer& peer, const peer::v1::Heartbeat& heartbeat) const;
-  // Decides whether the sender is a rival, or shows that this node's disk is an older copy.
-  void Judge(NodeId from, const peer::v1::Heartbeat& heartbeat);
-  void JudgeRivalsAgain();
-  // Whether the peer is a rival, and is still heard.
-  bool IsRival(NodeId id) const;
-  // The same, or it is of another cluster, or has failed to catch up with this leader for its hashes.
-  bool HasOtherHistory(NodeId id) const;
+  // guard_actions.cc
+  void CarryOut(const GuardActions& actions);
+  // Uses a new incarnation once it is synced, and has the rivals judged again if no majority vouches for this disk.
+  void ReviewOwnDisk();
 
   // recovery.cc
   struct RecoveryPlan {
@@ -231,26 +212,6 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   // Begins a recovery if the call asks for one. Returns false if it has refused the call.
   bool RecoverFor(SubmitCommand& call);
   void OnRecover(const peer::v1::Recover& recover);
-
-  // set_aside.cc
-  bool IsSetAside() const;
-  void On(PeerAnswered& event);
-  bool IsOfOtherCluster(const Peer& peer) const;
-  // The peer's cluster and voters, if it has another history in which this node should take part.
-  std::optional<PeerAnswered> ClaimOnOwnId(NodeId id) const;
-  bool MajorityClaimsOwnId() const;
-  void CheckDisplaced();
-  void CheckForked();
-  bool HasForgottenVoters(const peer::v1::Heartbeat& heartbeat) const;
-  void AdmitForgottenVoters(NodeId witness, const peer::v1::Heartbeat& heartbeat);
-  // Whether the message must be dropped, because its sender takes itself for the sole voter, which it no longer is.
-  bool IgnoresAsOutdated(NodeId from, const peer::v1::Envelope& envelope);
-  // Whether the log that node `id` has promised this nominee is known to lack a committed entry.
-  bool LacksCommitted(NodeId id) const;
-  // Whether a voter that has not promised yet reports more committed entries than that log has.
-  bool AwaitsLongerLog(NodeId id) const;
-  // No leader may replace the log up to here. A sole voter has committed all of its own.
-  LogIndex KeptThrough() const { return metadata_.may_have_forked ? log_.last_index() : commit_; }
 
   // introductions.cc
   storage::v1::ConfigurationStatus Introduce(const storage::v1::ChangeMember& change);
@@ -318,6 +279,10 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   Configuration PromisedConfiguration() const;
   const Promiser* PromiserWithPendingConfig() const;
   bool PromisesSuffice();
+  // Whether the log that node `id` has promised this nominee is known to lack a committed entry.
+  bool LacksCommitted(NodeId id) const;
+  // Whether a voter that has not promised yet reports more committed entries than that log has.
+  bool AwaitsLongerLog(NodeId id) const;
   void ChooseLog(NodeId best);
   void Establish();
 
@@ -472,10 +437,7 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   absl::Time appended_at_ = absl::InfinitePast();
   absl::Time remembered_at_;  // InfinitePast: remember at once
   uint64_t remembered_position_ = 0;
-  Epoch remembered_reign_;                       // the newest in the lineage that this process has written down
-  bool claims_changed_ = false;                  // since they were remembered
-  DiskClaim disk_vouched_;                       // the disk when this node was last in service, or else at its start
-  std::optional<uint64_t> renewed_at_position_;  // the disk has a new incarnation once this is synced
+  Epoch remembered_reign_;  // the newest in the lineage that this process has written down
 
   // Applying.
   queue::AppliedState applied_;
@@ -497,6 +459,8 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   uint64_t max_round_ = 0;
   Role role_;
   TimeSync time_{&step_, &links_, &role_, &metadata_.clock};
+  Witness witness_{&metadata_.claims, &voters_};
+  DivergenceGuard guard_{{step_, metadata_, log_, accepted_, commit_, disk_, voters_, role_, links_, time_, peers_}};
   std::optional<Handover> handover_;
   std::optional<Departure> departure_;
   PreemptionLimit preemption_limit_;

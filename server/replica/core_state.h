@@ -33,18 +33,6 @@ enum class Flow {
   kCatchUp,  // it asks for older entries, part by part
 };
 
-// A process of a peer, as its heartbeats describe it.
-struct PeerProcess {
-  uint64_t life = 0;
-  uint32_t cuts = 0;
-};
-
-// A peer of this cluster with another history (rule 21).
-struct Rival {
-  peer::v1::Heartbeat heartbeat;  // the newest
-  bool refused = false;           // this node has found that out itself
-};
-
 // The last SYNC to a peer, if it was too large to send twice (rule 24), and the peer has not asked for anything since.
 struct SentSync {
   LogIndex base = 0;
@@ -53,20 +41,14 @@ struct SentSync {
 };
 
 struct Peer {
-  std::optional<peer::v1::Heartbeat> heartbeat;  // the newest
-  std::optional<Lineage> lineage;                // from its last heartbeat
-  std::optional<Rival> rival;                    // then `heartbeat` is empty
+  std::optional<peer::v1::Heartbeat> heartbeat;  // the newest; empty for a rival (rule 21)
   uint32_t apply_version = queue::kApplyVersionOldest;
   std::string version;  // of its build; empty until it was heard
   uint32_t feature_level = 0;
-  Came came = Came::kDirectly;           // how its last message came, heartbeats not counted
-  Epoch last_led;                        // the last epoch that its disk led; it has stepped down since
-  std::optional<PeerProcess> on_stream;  // at the other end of the direct stream
-  bool claims_checked = false;           // it has said what it knows about this node's disk
+  Came came = Came::kDirectly;  // how its last message came, heartbeats not counted
+  Epoch last_led;               // the last epoch that its disk led; it has stepped down since
   bool joining_traced = false;
-  std::optional<PeerAnswered> answer;  // while there is no stream to it
-  bool outdated = false;               // it takes itself for the sole voter, which it no longer is
-  absl::Time set_aside_at;             // since when its heartbeats say that it is set aside
+  absl::Time set_aside_at;  // since when its heartbeats say that it is set aside
   // Only used while this node leads:
   Flow flow = Flow::kProbe;
   LogIndex next = 0;             // the next entry to send
@@ -77,7 +59,6 @@ struct Peer {
   Onlookers onlookers;
   PrepareTimer timer;
   absl::Time handover_failed_at = absl::InfinitePast();
-  bool other_history = false;      // a hash that it has named differs from this log's
   std::optional<uint64_t> read;    // the ReadLog that its SYNC waits for
   LogIndex unreadable = 0;         // the last entry it asked for that is damaged here
   LogIndex known_commit = 0;       // the last commit index that its current disk reported

@@ -47,23 +47,23 @@ void Replica::Impl::RaisePromise(Epoch epoch) {
 }
 
 void Replica::Impl::Remember() {
-  if (!Formed() || (!time_.clock().known() && !claims_changed_)) return;
+  if (!Formed() || (!time_.clock().known() && !witness_.has_news())) return;
   if (time_.clock().known()) metadata_.clock = time_.ReadClocks();
-  Lineage committed = OwnLineage();
+  Lineage committed = guard_.OwnLineage();
   committed.CutAfter(committed.commit);
   metadata_.lineage = EncodeLineage(committed);
   if (!committed.reigns.empty()) remembered_reign_ = committed.reigns.back().epoch;
   WriteToJournal(WriteMetadata{metadata_});
   remembered_at_ = now_.monotonic;
   remembered_position_ = disk_.last_position();
-  claims_changed_ = false;
+  witness_.OnWritten();
 }
 
 // Entries wait while the metadata is synced. So this is rare, unless the journal has nothing else to do.
 void Replica::Impl::RememberWhenDue() {
   if (disk_.synced_position() < remembered_position_) return;
   const bool quiet = now_.monotonic >= appended_at_ + options_.heartbeat_interval;
-  const absl::Duration interval = options_.remember_interval / (claims_changed_ && quiet ? 10 : 1);
+  const absl::Duration interval = options_.remember_interval / (witness_.has_news() && quiet ? 10 : 1);
   // Once the task state is flushed, the next process can't find out where this reign began.
   const std::vector<Reign>& reigns = log_.lineage().reigns;
   const bool new_reign = !reigns.empty() && reigns.back().first <= commit_ && reigns.back().epoch != remembered_reign_;

@@ -104,7 +104,7 @@ void Replica::Impl::RunElection() {
   if (bully_.phase() == BullyElection::Phase::kIdle) {
     std::vector<NodeId> higher;
     for (const auto& [id, peer] : peers_) {
-      if (!MayStand(id) || peer.rival) continue;
+      if (!MayStand(id) || guard_.WasRival(id)) continue;
       if (id > options_.id && !links_.monitor().Suspected(id, now_.monotonic) && Reachable(id)) higher.push_back(id);
     }
     Trace(absl::StrCat("election_start higher=", higher.size()));

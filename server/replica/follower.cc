@@ -108,7 +108,7 @@ void Replica::Impl::AskForSync() {
   peer::v1::SyncRequest& request = *envelope.mutable_sync_request();
   ToWire(leader()->epoch, request.mutable_epoch());
   ToWire(accepted_, request.mutable_accepted());
-  LogIndex base = KeptThrough();
+  LogIndex base = guard_.KeptThrough();
   std::optional<uint64_t> hash = log_.HashAt(base);
   if (accepted_ == leader()->epoch) {
     base = log_.last_index();

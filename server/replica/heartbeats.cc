@@ -102,9 +102,8 @@ void Replica::Impl::SendHeartbeat(NodeId to, bool answer_now) {
   heartbeat.set_leaving(departure_.has_value());
   heartbeat.set_applied(applied_.index);
   AddMembership(to, &heartbeat);
-  AddClaims(to, &heartbeat);
-  heartbeat.set_lineage(EncodeLineage(OwnLineage()));
-  if (peer.rival && peer.rival->refused) heartbeat.set_refused_life(peer.rival->heartbeat.life());
+  witness_.Remind(to, &heartbeat);
+  guard_.AddTo(to, &heartbeat);
   links_.SendHeartbeat(to, beat.sequence, std::move(envelope));
 }
 
@@ -113,7 +112,6 @@ void Replica::Impl::AddMembership(NodeId to, peer::v1::Heartbeat* heartbeat) con
   for (const auto& [id, address] : listed_) heartbeat->add_listed(ToInt(id));
   std::sort(heartbeat->mutable_listed()->begin(), heartbeat->mutable_listed()->end());
   AddAddresses(heartbeat);
-  heartbeat->set_set_aside(IsSetAside());
   heartbeat->set_checks_callers(options_.checks_callers);
   for (const std::string& problem : reload_problems_) heartbeat->add_reload_problems(problem);
   heartbeat->set_removed(metadata_.removed);
@@ -165,7 +163,7 @@ void Replica::Impl::OnHeartbeat(NodeId from, const peer::v1::Heartbeat& heartbea
   links_.Learn(from, heartbeat, beat);
   if (heartbeat.answer_now()) SendHeartbeat(from, false);
   if (heartbeat.role() == peer::v1::ROLE_BLANK) {
-    if (disk_.state().formed && !IsSetAside()) {
+    if (disk_.state().formed && !guard_.set_aside()) {
       peer::v1::Envelope envelope;
       ToWire(metadata_, envelope.mutable_form());
       Send(from, std::move(envelope));
@@ -213,7 +211,7 @@ void Replica::Impl::OnLeaderHeartbeat(NodeId from, const peer::v1::Heartbeat& he
   OnCommitIndex(epoch, heartbeat.commit());
   if (accepted_ != epoch) AskForSyncSoon();
   // Rule 21: a node that has copied the task state may never have seen a BARRIER.
-  const std::optional<Lineage>& lineage = peers_.at(from).lineage;
+  const std::optional<Lineage>& lineage = guard_.LineageOf(from);
   if (lineage && lineage->accepted == accepted_ && log_.LearnMarks(*lineage)) remembered_at_ = absl::InfinitePast();
   RequestHandover(from, heartbeat);
 }

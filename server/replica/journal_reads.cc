@@ -51,7 +51,7 @@ void Replica::Impl::On(LogRead& event) {
       if (IsLost(read, event)) return OfferState(read.peer, read.from + 1);
       const bool fits = !event.entries.empty() && event.entries.front().header.previous_hash == read.base_hash;
       if (fits) SendSyncParts(read.peer, read.stage_base, read.base_hash, event.entries);
-      if (!fits && !event.entries.empty()) peer.other_history = true;
+      if (!fits && !event.entries.empty()) guard_.OnHashDiffers(read.peer);
       return;
     }
   }

@@ -25,12 +25,12 @@ void Replica::Impl::OnPrepareOk(NodeId from, const peer::v1::PrepareOk& ok) {
 void Replica::Impl::NotePrepared(NodeId from, LogIndex last_index, uint64_t last_hash) {
   Peer& peer = peers_.at(from);
   if (log_.Contradicts(last_index, last_hash) || last_index > log_.last_index()) {
-    if (std::exchange(peer.other_history, true)) return;
+    if (!guard_.OnHashDiffers(from)) return;
     Trace(absl::StrCat("prepare_ok_refused from=", ToInt(from), " index=", last_index,
                        " epoch=", ToString(leader()->epoch), " reason=\"another history\""));
     return;
   }
-  peer.other_history = false;
+  guard_.ForgetHashOf(from);
   leadership()->commit.OnPrepared({from, links_.disk(from)}, last_index);
   peer.timer.OnPrepared(last_index, now_.monotonic);
   const LogIndex next = last_index + 1;
@@ -206,7 +206,7 @@ void Replica::Impl::ServeSync(NodeId to, LogIndex stage_base, LogIndex base, uin
   if (base > log_.last_index()) return;
   const std::optional<uint64_t> own = log_.HashAt(base);
   if (own && *own != base_hash) {
-    if (std::exchange(peer.other_history, true)) return;
+    if (!guard_.OnHashDiffers(to)) return;
     Trace(absl::StrCat("sync_request_refused from=", ToInt(to), " base=", base, " reason=\"another history\""));
     return;
   }

@@ -30,10 +30,10 @@ std::variant<NotYet, CallOutcome, LogPosition> Replica::Impl::ReplaceMember(cons
   if (!read || peer == peers_.end()) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NO_SUCH_NODE);
   if (!MayProposeConfig()) return NotYet{};
   if (!voters_.HasId(id)) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NOT_MEMBER);
-  if (HasOtherHistory(id)) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_SET_ASIDE);
+  if (guard_.HistoryOf(id).differs) return OutcomeOf(storage::v1::CONFIGURATION_STATUS_SET_ASIDE);
   if (!links_.monitor().LinkUp(id, now_.monotonic) || !peer->second.heartbeat) {
     // It has just been emptied. After refusals, the next attempt to open a stream can take some seconds.
-    const std::optional<PeerAnswered>& answer = peer->second.answer;
+    const std::optional<PeerAnswered>& answer = guard_.AnswerOf(id);
     if (answer && answer->refusal.empty() && answer->cluster_id.empty()) return NotYet{};
     return OutcomeOf(storage::v1::CONFIGURATION_STATUS_NOT_REACHABLE);
   }
@@ -115,7 +115,7 @@ NodeFacts Replica::Impl::FactsOf(NodeId id, const storage::v1::ChangeMember& cha
   }
   if (id == options_.id || !facts.listed) return facts;
   const Peer& peer = peers_.at(id);
-  facts.set_aside = HasOtherHistory(id);
+  facts.set_aside = guard_.HistoryOf(id).differs;
   if (!peer.version.empty()) facts.upgraded = peer.apply_version >= queue::kApplyVersionOfMemberChanges;
   if (!peer.heartbeat || !Reachable(id) || !links_.monitor().LinkUp(id, now_.monotonic)) return facts;
   const peer::v1::Heartbeat& heartbeat = *peer.heartbeat;

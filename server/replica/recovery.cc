@@ -14,7 +14,7 @@ bool Replica::Impl::TooFewVotersLeft() const {
     if (!voters_.Counts(voter)) return false;
     if (voter.id == options_.id) return voter == Self();
     if (!peers_.contains(voter.id)) return true;
-    if (HasOtherHistory(voter.id)) return false;
+    if (guard_.HistoryOf(voter.id).differs) return false;
     return !Reachable(voter.id) || !peers_.at(voter.id).heartbeat || links_.disk(voter.id) == voter.incarnation;
   };
   return Formed() && !leader() &&
@@ -28,15 +28,16 @@ Replica::Impl::RecoveryPlan Replica::Impl::PlanRecovery() const {
     for (const NodeId id : nodes) plan.verdict.add_nodes(ToInt(id));
     return plan;
   };
-  std::map<NodeId, Lineage> logs = {{options_.id, OwnLineage()}};
+  std::map<NodeId, Lineage> logs = {{options_.id, guard_.OwnLineage()}};
   std::vector<NodeId> differing;
-  if (IsSetAside()) differing.push_back(options_.id);
+  if (guard_.set_aside()) differing.push_back(options_.id);
   for (const auto& [id, peer] : peers_) {
     const bool heard =
         peer.heartbeat && peer.heartbeat->role() != peer::v1::ROLE_BLANK && monitor().LinkUp(id, now_.monotonic);
-    if (heard && peer.lineage && !peer.heartbeat->set_aside()) {
-      logs[id] = *peer.lineage;
-    } else if (voters_.HasId(id) && (heard || HasOtherHistory(id))) {
+    const std::optional<Lineage>& lineage = guard_.LineageOf(id);
+    if (heard && lineage && !peer.heartbeat->set_aside()) {
+      logs[id] = *lineage;
+    } else if (voters_.HasId(id) && (heard || guard_.HistoryOf(id).differs)) {
       differing.push_back(id);
     }
   }
@@ -88,7 +89,7 @@ bool Replica::Impl::RecoverFor(SubmitCommand& call) {
 // Appends a CONFIG in an epoch of its own, and decides it alone. Heartbeats spread it like any other, and by rule 6,
 // only a log that has it can win the election.
 void Replica::Impl::OnRecover(const peer::v1::Recover& recover) {
-  if (recover.voters_index() != voters_.committed().index || decision_position_ || renewed_at_position_) return;
+  if (recover.voters_index() != voters_.committed().index || decision_position_ || guard_.renewing()) return;
   if (!TooFewVotersLeft() || PlanRecovery().source != options_.id) return;
   StepDown("other_voters");
   std::vector<Member> disks = voters_.committed().members;
@@ -96,12 +97,13 @@ void Replica::Impl::OnRecover(const peer::v1::Recover& recover) {
   // A snapshot can tear the last entries. If no peer has them either, they could never be repaired below a CONFIG.
   LogIndex base = std::max({IntactThrough(log_.last_index()), commit_, voters_.committed().index});
   for (const auto& [id, peer] : peers_) {
-    if (!peer.heartbeat || !peer.lineage || !Reachable(id)) continue;
-    const LogIndex shared = peer.lineage->accepted == accepted_ ? peer.heartbeat->last_index() : peer.lineage->commit;
+    const std::optional<Lineage>& lineage = guard_.LineageOf(id);
+    if (!peer.heartbeat || !lineage || !Reachable(id)) continue;
+    const LogIndex shared = lineage->accepted == accepted_ ? peer.heartbeat->last_index() : lineage->commit;
     base = std::max(base, std::min(shared, log_.last_index()));
   }
   const Epoch epoch{.round = max_round_ + 1, .node = options_.id};
-  metadata_.may_have_forked = false;
+  guard_.OnRecovered();
   RaisePromise(epoch);
   staging_ = Staging{.epoch = epoch, .base = base, .base_hash = log_.HashAt(base).value_or(0), .entries = {}};
   StageEntryOf(MakeEntry({.index = base + 1,

@@ -54,7 +54,7 @@ void Replica::Impl::StageSync(NodeId from, peer::v1::Sync& sync) {
 // task state that reaches further, they follow the copy.
 bool Replica::Impl::BeginStaging(const peer::v1::Sync& sync, const std::vector<Entry>& entries) {
   const StateCopied::Copy* copy = copier_.ReadyBeyond(commit_);
-  const LogIndex base = copy != nullptr ? copy->state.index : KeptThrough();
+  const LogIndex base = copy != nullptr ? copy->state.index : guard_.KeptThrough();
   const LogIndex entries_last = entries.empty() ? sync.base() : entries.back().header.index;
   if (sync.base() > base || entries_last < base) return false;
   // This SYNC covers `base`. Its history there must be the same as this node's.

@@ -96,7 +96,7 @@ void Replica::Impl::UseCopy() {
 
 void Replica::Impl::BeginLogAfterCopy() {
   FILA_INVARIANT(copier_.ready() != nullptr, "a log begins behind a copy that is there");
-  const Peer& source = peers_.at(copier_.source());
+  const NodeId source = copier_.source();
   StateCopied::Copy copy = copier_.Take();
   const queue::AppliedState& state = copy.state;
   FILA_INVARIANT(state.index > to_apply_.last_given(), "a copy never takes the state back");
@@ -107,7 +107,7 @@ void Replica::Impl::BeginLogAfterCopy() {
                    .hash = state.hash,
                    .cluster_time_us = state.cluster_time_us,
                    .configuration = std::move(configuration),
-                   .lineage = source.lineage && !source.rival ? *source.lineage : OwnLineage()});
+                   .lineage = guard_.LineageOf(source).value_or(guard_.OwnLineage())});
   faulty_.clear();
   commit_ = std::max(commit_, state.index);
 }

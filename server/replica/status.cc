@@ -31,7 +31,7 @@ void DescribePeer(const StatusView& view, NodeId id, v1::Member* member) {
   const Peer& peer = view.peers.at(id);
   member->set_address(view.links.advertised_address(id));
   if (view.listed.contains(id)) member->set_peer_address(view.listed.at(id));
-  member->set_other_history(view.histories.at(id).differs);
+  member->set_other_history(view.guard.HistoryOf(id).differs);
   member->set_version(peer.version);
   member->set_feature_level(peer.feature_level);
   member->set_reachable(view.links.monitor().LinkUp(id, view.now));
@@ -88,7 +88,7 @@ v1::GetClusterStatusResponse DescribeCluster(const StatusView& view) {
   status.set_commit_index(view.own.commit);
   status.set_node_id(ToInt(view.options.id));
   status.set_configuration_index(view.voters.committed().index);
-  const Lineage& lineage = view.lineage;
+  const Lineage lineage = view.guard.OwnLineage();
   status.set_lineage(EncodeLineage(lineage));
   if (lineage.last_write_us != 0)
     *status.mutable_last_write_time() = ToProto(absl::FromUnixMicros(lineage.last_write_us));

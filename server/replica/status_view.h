@@ -10,10 +10,10 @@
 
 #include "absl/time/time.h"
 #include "common/cluster/ids.h"
-#include "common/cluster/lineage.h"
 #include "server/common/consensus/record.h"
 #include "server/replica/address_book.h"
 #include "server/replica/core_state.h"
+#include "server/replica/divergence/guard.h"
 #include "server/replica/links/links.h"
 #include "server/replica/options.h"
 #include "server/replica/replica.h"
@@ -21,14 +21,6 @@
 #include "server/replica/voters.h"
 
 namespace fila::replica {
-
-// What this node has concluded about a peer's history (rule 21).
-struct PeerHistory {
-  bool rival = false;  // of this cluster, and still heard
-  bool other_cluster = false;
-  bool differs = false;        // one of those two, or it has failed to catch up with this leader for its hashes
-  bool claims_own_id = false;  // this node should take part in that other history
-};
 
 struct StatusView {
   absl::Time now;  // monotonic
@@ -38,7 +30,6 @@ struct StatusView {
   const Options& options;
   const Metadata& metadata;
   const std::vector<std::string>& reload_problems;
-  Lineage lineage;
   std::optional<ClockOffset> clock;
   bool state_damaged = false;
   size_t damaged_entries = 0;
@@ -59,7 +50,7 @@ struct StatusView {
   const Addresses& listed;   // the same with what operators have introduced
   const Links& links;
   const std::map<NodeId, Peer>& peers;
-  std::map<NodeId, PeerHistory> histories;  // of all those peers
+  const DivergenceGuard& guard;
 };
 
 }  // namespace fila::replica

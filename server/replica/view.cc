@@ -1,8 +1,6 @@
 // What the rest of the node and tests see of a Replica.
 #include <algorithm>
-#include <map>
 #include <optional>
-#include <utility>
 #include <vector>
 
 #include "server/replica/core.h"
@@ -11,7 +9,7 @@
 namespace fila::replica {
 
 NodeId Replica::Impl::ServingLeader() const {
-  return leader() && leader()->serving && !IsSetAside() ? leader()->epoch.node : kNoNode;
+  return leader() && leader()->serving && !guard_.set_aside() ? leader()->epoch.node : kNoNode;
 }
 
 View Replica::Impl::view() const {
@@ -21,7 +19,7 @@ View Replica::Impl::view() const {
               : Serving()                ? v1::MEMBER_ROLE_LEADER
               : candidacy() || Leading() ? v1::MEMBER_ROLE_CANDIDATE
                                          : v1::MEMBER_ROLE_FOLLOWER;
-  view.set_aside = IsSetAside();
+  view.set_aside = guard_.set_aside();
   view.leader = ServingLeader();
   if (view.leader != kNoNode) {
     view.leader_address =
@@ -81,30 +79,22 @@ std::vector<Epoch> Replica::Impl::LastEpochs(size_t entries_max) const {
 }
 
 Standing Replica::Impl::standing() const {
-  return {.leader = leader() && !IsSetAside() ? std::optional(*leader()) : std::nullopt,
+  return {.leader = leader() && !guard_.set_aside() ? std::optional(*leader()) : std::nullopt,
           .leads = Leading(),
           .admits = Admitting(),
           .commit = commit_,
           .applied = applied_.index,
           .committed_at = committed_at_,
-          .set_aside = IsSetAside()};
+          .set_aside = guard_.set_aside()};
 }
 
 v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const {
-  std::map<NodeId, PeerHistory> histories;
-  for (const auto& [id, peer] : peers_) {
-    histories[id] = {.rival = IsRival(id),
-                     .other_cluster = IsOfOtherCluster(peer),
-                     .differs = HasOtherHistory(id),
-                     .claims_own_id = ClaimOnOwnId(id).has_value()};
-  }
   const bool too_few_voters = TooFewVotersLeft();
   return DescribeCluster({.now = now.monotonic,
                           .own = view(),
                           .options = options_,
                           .metadata = metadata_,
                           .reload_problems = reload_problems_,
-                          .lineage = OwnLineage(),
                           .clock = time_.WallClockOffset(now),
                           .state_damaged = copier_.state_damaged(),
                           .damaged_entries = faulty_.size(),
@@ -121,7 +111,7 @@ v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const 
                           .listed = listed_,
                           .links = links_,
                           .peers = peers_,
-                          .histories = std::move(histories)});
+                          .guard = guard_});
 }
 
 }  // namespace fila::replica

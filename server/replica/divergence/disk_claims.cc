@@ -1,4 +1,4 @@
-#include "server/replica/disk_claims.h"
+#include "server/replica/divergence/disk_claims.h"
 
 #include <algorithm>
 #include <tuple>

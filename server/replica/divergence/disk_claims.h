@@ -1,7 +1,7 @@
 // Rule 14: what nodes have said about their disks. What a disk has synced only grows, so a disk that has less than it
 // once claimed is an older copy. Pure.
-#ifndef FILA_SERVER_REPLICA_DISK_CLAIMS_H_
-#define FILA_SERVER_REPLICA_DISK_CLAIMS_H_
+#ifndef FILA_SERVER_REPLICA_DIVERGENCE_DISK_CLAIMS_H_
+#define FILA_SERVER_REPLICA_DIVERGENCE_DISK_CLAIMS_H_
 
 #include <vector>
 
@@ -21,4 +21,4 @@ bool FallsShortOf(const DiskClaim& disk, const DiskClaim& earlier);
 
 }  // namespace fila::replica
 
-#endif  // FILA_SERVER_REPLICA_DISK_CLAIMS_H_
+#endif  // FILA_SERVER_REPLICA_DIVERGENCE_DISK_CLAIMS_H_
