@@ -18,6 +18,22 @@ bool FitOneLog(const Reign& one, const Reign& other) {
   return one.epoch < other.epoch ? one.last < other.first : other.last < one.first;
 }
 
+// Whether `log` has the first `shared` entries of `other`.
+Kinship CompareUpTo(LogIndex shared, const Lineage& log, const Lineage& other) {
+  if (shared == 0) return Kinship::kOneHistory;
+  if (shared > log.last_index) return Kinship::kTwoHistories;
+  for (size_t i = other.reigns.size(); i-- > 0;) {
+    Reign reign = other.reigns[i];
+    if (reign.first > shared) continue;
+    reign.last = std::min(reign.last, shared);
+    const auto fits = [&reign](const Reign& theirs) { return FitOneLog(reign, theirs); };
+    if (!std::ranges::all_of(log.reigns, fits)) return Kinship::kTwoHistories;
+    const auto same = std::ranges::find(log.reigns, reign.epoch, &Reign::epoch);
+    if (reign.last == shared && same != log.reigns.end() && same->last >= shared) return Kinship::kOneHistory;
+  }
+  return Kinship::kUnknown;
+}
+
 void AppendVarints(std::initializer_list<uint64_t> numbers, std::string* bytes) {
   std::array<uint8_t, kVarintBytesMax> buffer{};
   for (const uint64_t number : numbers) {
@@ -62,18 +78,17 @@ Kinship Compare(const Lineage& one, const Lineage& other) {
   const auto [older, newer] = std::minmax(one, other, IsOlder);
   // Logs that one leader wrote also share what is not committed.
   const LogIndex shared = older.accepted == newer.accepted ? older.last_index : older.commit;
-  if (shared == 0) return Kinship::kOneHistory;
-  if (shared > newer.last_index) return Kinship::kTwoHistories;
-  for (size_t i = older.reigns.size(); i-- > 0;) {
-    Reign reign = older.reigns[i];
-    if (reign.first > shared) continue;
-    reign.last = std::min(reign.last, shared);
-    const auto fits = [&reign](const Reign& theirs) { return FitOneLog(reign, theirs); };
-    if (!std::ranges::all_of(newer.reigns, fits)) return Kinship::kTwoHistories;
-    const auto same = std::ranges::find(newer.reigns, reign.epoch, &Reign::epoch);
-    if (reign.last == shared && same != newer.reigns.end() && same->last >= shared) return Kinship::kOneHistory;
+  return CompareUpTo(shared, newer, older);
+}
+
+bool Covers(const Lineage& log, const Lineage& other) {
+  LogIndex end = other.last_index;
+  for (auto reign = other.reigns.rbegin(); reign != other.reigns.rend() && end > other.commit; ++reign) {
+    const bool only_barrier = reign->first == end && reign->mark != 0;
+    if (!only_barrier) break;
+    --end;
   }
-  return Kinship::kUnknown;
+  return CompareUpTo(end, log, other) == Kinship::kOneHistory;
 }
 
 std::string EncodeLineage(const Lineage& lineage) {

@@ -52,6 +52,10 @@ enum class Kinship : uint8_t {
 };
 Kinship Compare(const Lineage& one, const Lineage& other);
 
+// Whether `log` is known to have every entry of `other` that may have been confirmed to a client. A node's commit index
+// lags, and a crash can set it back, so that is every entry but the BARRIERs of leaders that got no further.
+bool Covers(const Lineage& log, const Lineage& other);
+
 // Varints: accepted (round, node), commit, last index, last write, and the number of reigns. Then for each reign: its
 // epoch, the distance from the reign before, last - first, and its mark. Later versions can append to that.
 std::string EncodeLineage(const Lineage& lineage);

@@ -7,5 +7,6 @@ fila_layer(NAME fila_replica
     links/links.cc links/mailboxes.cc links/routing.cc
     damaged_state.cc member_change.cc membership.cc voters.cc
     calls/heavy_calls.cc address_book.cc introductions.cc advice.cc guard_actions.cc recovery.cc state_copier.cc view.cc
-    divergence/disk_claims.cc divergence/evidence.cc divergence/guard.cc divergence/verdicts.cc divergence/witness.cc
+    divergence/disk_claims.cc divergence/evidence.cc divergence/guard.cc divergence/recovery_plan.cc
+    divergence/verdicts.cc divergence/witness.cc
   LINK fila_algorithms fila_queue)

@@ -202,13 +202,6 @@ class Replica::Impl final : private Protocol, private LinkObserver {
   void ReviewOwnDisk();
 
   // recovery.cc
-  struct RecoveryPlan {
-    storage::v1::ConfigurationOutcome verdict;  // why there is no source
-    NodeId source = kNoNode;                    // has the newest log
-  };
-  // Whether the voters that have their disks could not make a majority, even if all were up.
-  bool TooFewVotersLeft() const;
-  RecoveryPlan PlanRecovery() const;
   // Begins a recovery if the call asks for one. Returns false if it has refused the call.
   bool RecoverFor(SubmitCommand& call);
   void OnRecover(const peer::v1::Recover& recover);

@@ -89,7 +89,8 @@ Standing Replica::Impl::standing() const {
 }
 
 v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const {
-  const bool too_few_voters = TooFewVotersLeft();
+  const bool too_few_voters = guard_.TooFewVotersLeft();
+  const NodeId recovery_source = too_few_voters ? PlanRecovery(guard_.EvidenceForRecovery()).source : kNoNode;
   return DescribeCluster({.now = now.monotonic,
                           .own = view(),
                           .options = options_,
@@ -106,7 +107,7 @@ v1::GetClusterStatusResponse Replica::Impl::ClusterStatus(const Now& now) const 
                           .voters = voters_,
                           .leader = leader(),
                           .too_few_voters = too_few_voters,
-                          .recovery_source = too_few_voters ? PlanRecovery().source : kNoNode,
+                          .recovery_source = recovery_source,
                           .setting = setting_,
                           .listed = listed_,
                           .links = links_,

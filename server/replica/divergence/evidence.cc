@@ -91,6 +91,12 @@ bool DivergenceGuard::IsOfOtherCluster(NodeId peer) const {
   return Formed() && answer && !answer->cluster_id.empty() && answer->cluster_id != node_.metadata.cluster_id;
 }
 
+bool DivergenceGuard::HasOtherHistory(NodeId peer) const {
+  const bool serving = Leads(node_.role) && LeaderOf(node_.role)->serving;
+  return IsRival(peer) || IsOfOtherCluster(peer) ||
+         (serving && FileOf(peer).hash_differs && node_.links.Reachable(peer));
+}
+
 // Empty unless the peer is an opponent. Only this node's voters have a say, because machines that were removed can be
 // used for anything. But a node that has founded its cluster alone may have done so by mistake, after a reinstall.
 std::optional<OtherSide> DivergenceGuard::SideOf(NodeId peer) const {
@@ -116,6 +122,39 @@ MajorityEvidence DivergenceGuard::EvidenceOfPeers(bool quorum_connected) const {
     if (opponents.contains(id) || (!heard && !AnswerOf(id))) evidence.disputed = true;
   }
   evidence.outvoted = HasMajority(opponents);
+  return evidence;
+}
+
+bool DivergenceGuard::TooFewVotersLeft() const {
+  const Voters& voters = node_.voters;
+  const auto may_be_intact = [&](Member voter) {
+    if (!voters.Counts(voter)) return false;
+    if (voter.id == Self().id) return voter == Self();
+    if (!node_.peers.contains(voter.id)) return true;
+    if (HasOtherHistory(voter.id)) return false;
+    const bool heard = node_.links.Reachable(voter.id) && node_.peers.at(voter.id).heartbeat;
+    return !heard || node_.links.disk(voter.id) == voter.incarnation;
+  };
+  return Formed() && LeaderOf(node_.role) == nullptr &&
+         std::cmp_less(std::ranges::count_if(voters.committed().members, may_be_intact), voters.quorum());
+}
+
+RecoveryEvidence DivergenceGuard::EvidenceForRecovery() const {
+  RecoveryEvidence evidence{.voters = IdsOf(node_.voters.committed().members),
+                            .voters_index = node_.voters.committed().index,
+                            .logs = {{Self().id, OwnLineage()}},
+                            .at_odds = {}};
+  if (set_aside()) evidence.at_odds.push_back(Self().id);
+  for (const auto& [id, peer] : node_.peers) {
+    const bool heard = peer.heartbeat && peer.heartbeat->role() != peer::v1::ROLE_BLANK &&
+                       node_.links.monitor().LinkUp(id, node_.step.now.monotonic);
+    const std::optional<Lineage>& lineage = LineageOf(id);
+    if (heard && lineage && !peer.heartbeat->set_aside()) {
+      evidence.logs[id] = *lineage;
+    } else if (node_.voters.HasId(id) && (heard || HasOtherHistory(id))) {
+      evidence.at_odds.push_back(id);
+    }
+  }
   return evidence;
 }
 

@@ -177,12 +177,13 @@ bool DivergenceGuard::set_aside() const {
 PeerHistory DivergenceGuard::HistoryOf(NodeId peer) const {
   const PeerFile& file = FileOf(peer);
   const bool rival = IsRival(peer);
-  const bool other_cluster = IsOfOtherCluster(peer);
-  const bool serving = Leads(node_.role) && LeaderOf(node_.role)->serving;
+  // While a leader can be elected, it decides about entries in doubt. Otherwise either log may have confirmed ones.
+  const bool forked = file.lineage && node_.links.Reachable(peer) && TooFewVotersLeft() &&
+                      !Covers(OwnLineage(), *file.lineage) && !Covers(*file.lineage, OwnLineage());
   return {.rival = rival,
           .rival_set_aside = rival && file.rival_heartbeat.value().set_aside(),
-          .other_cluster = other_cluster,
-          .differs = rival || other_cluster || (serving && file.hash_differs && node_.links.Reachable(peer)),
+          .other_cluster = IsOfOtherCluster(peer),
+          .differs = HasOtherHistory(peer) || forked,
           .opponent = SideOf(peer).has_value()};
 }
 

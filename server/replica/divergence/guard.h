@@ -13,6 +13,7 @@
 #include "server/common/consensus/record.h"
 #include "server/replica/core_state.h"
 #include "server/replica/disk_tracker.h"
+#include "server/replica/divergence/recovery_plan.h"
 #include "server/replica/divergence/verdicts.h"
 #include "server/replica/links/links.h"
 #include "server/replica/log.h"
@@ -42,7 +43,7 @@ struct PeerHistory {
   bool rival = false;            // of this cluster, and still heard
   bool rival_set_aside = false;  // by its own word
   bool other_cluster = false;
-  bool differs = false;   // a rival, of another cluster, or it can't catch up with this leader for its hashes
+  bool differs = false;   // one of these, or its log fits neither this leader's nor a recovery with this node
   bool opponent = false;  // this node should be a voter in that other history
 };
 
@@ -103,6 +104,10 @@ class DivergenceGuard {
   LogIndex KeptThrough() const { return node_.metadata.may_have_forked ? node_.log.last_index() : node_.commit; }
   Lineage OwnLineage() const;
 
+  // Rule 23. Whether the voters that have their disks could not make a majority, even if all were up.
+  bool TooFewVotersLeft() const;
+  RecoveryEvidence EvidenceForRecovery() const;
+
   // A peer.
   PeerHistory HistoryOf(NodeId peer) const;
   // Whether its last heartbeat made it a rival, however long ago.
@@ -136,6 +141,7 @@ class DivergenceGuard {
                                const std::optional<Lineage>& lineage) const;
   bool IsRival(NodeId peer) const;
   bool IsOfOtherCluster(NodeId peer) const;
+  bool HasOtherHistory(NodeId peer) const;
   std::optional<OtherSide> SideOf(NodeId peer) const;
   MajorityEvidence EvidenceOfPeers(bool quorum_connected) const;
 
