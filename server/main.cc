@@ -93,15 +93,13 @@ replica::Addresses AllPeers(const NodeConfig& config, const node::Storage& stora
   return replica::PeersOf(config.id, PeersSetting(config), storage.recovered.log.metadata.addresses);
 }
 
-replica::Options ReplicaOptions(const NodeConfig& config, const store::SnapshotFile* snapshot,
-                                const store::Store& store) {
+replica::Options ReplicaOptions(const NodeConfig& config, const store::SnapshotFile* snapshot) {
   replica::Options options;
   options.id = config.id;
   options.members = config.Members();
   options.advertised_address = config.advertise;
   options.addresses = PeersSetting(config);
   options.awaits_restore = snapshot != nullptr;
-  options.restored = store.restore_state() != queue::RestoreState::kNone;
   options.checks_callers = !config.auth_file.empty();
   options.heartbeat_interval = config.heartbeat_interval;
   options.heartbeat_timeout = config.heartbeat_timeout;
@@ -332,7 +330,7 @@ class Process {
                               state_client_.get()};
   node::JournalHold hold_;
   node::Node node_{{.data_dir = config_.data_dir, .min_free_disk = config_.min_free_disk, .hold = &hold_},
-                   ReplicaOptions(config_, opened_.snapshot.get(), *storage_.store),
+                   ReplicaOptions(config_, opened_.snapshot.get()),
                    std::move(storage_.recovered),
                    storage_.journal.get(),
                    storage_.store.get(),

@@ -46,10 +46,10 @@ func outranks(one, other *clusterStatus) bool {
 		return suspects(one, other)
 	case (one.LeaderId == 0) != (other.LeaderId == 0):
 		return other.LeaderId == 0
-	case one.Restored != other.Restored:
-		return one.Restored
+	case isConclusive(one) != isConclusive(other):
+		return isConclusive(one)
 	}
-	return isConclusive(one) && !isConclusive(other)
+	return one.Restored && !other.Restored
 }
 
 // suspects reports whether one is from a voter whose cluster may have lost the other node to a reinstall.

@@ -71,7 +71,6 @@ struct Options {
   std::string advertised_address;  // host:port that clients use
   std::map<NodeId, std::string> addresses = {};  // of the other `members`, as far as they matter (rule 22)
   bool awaits_restore = false;                   // it was started with a backup to restore (rule 0a)
-  bool restored = false;                         // its cluster was started from a backup (rule 21)
   bool checks_callers = false;                   // it has an auth file
 
   absl::Duration heartbeat_interval = absl::Milliseconds(100);

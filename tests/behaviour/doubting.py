@@ -11,6 +11,7 @@ from stage import Stage, free_address, wait_until
 # What node 1 says after an operator's mistake. The real cluster is "real", and its last change has index 7 or 0.
 STRAYS: dict[str, tuple[int, dict[str, Any]]] = {
     "reinstalled": (0, {"cluster": "own"}),
+    "restored": (0, {"cluster": "own", "restored": True}),
     "old_image": (7, {"cluster": "real", "epoch": "9.1"}),
     "set_aside": (7, {"cluster": "real", "epoch": "9.1", "configuration_index": 8, "set_aside": True}),
 }
@@ -144,19 +145,6 @@ def a_client_stays_with_a_restored_node_when_old_machines_elect(stage: Stage, cl
     before = old.visits
     wait_until("the client has asked twice more", lambda: producer.add("echo") and old.visits >= before + 2)
     assert not old.calls
-
-
-@scenario(heavy=True)
-def a_new_client_prefers_a_restored_node_to_old_machines_with_a_leader(stage: Stage, client: Library) -> None:
-    def picks_the_restored_node() -> bool:  # a starved client can miss the second answer, so it gets several tries
-        restored.awake = old.has_answered = threading.Event()
-        client.enqueue(servers([old, restored]), stage.queue, "echo")
-        return bool(restored.calls)
-
-    restored, _, old, voters = three(stage)
-    restored.says("new", {1: restored.address}, 1, restored=True)
-    old.says("old", voters, 3).status.members[0].reachable = False
-    assert any(picks_the_restored_node() for _ in range(5))
 
 
 @scenario(heavy=True)

@@ -24,7 +24,7 @@ bool Suspects(const v1::GetClusterStatusResponse& one, const v1::GetClusterStatu
 }
 
 auto Standing(const v1::GetClusterStatusResponse& one, const v1::GetClusterStatusResponse& other) {
-  return std::tuple(Suspects(one, other), one.leader_id() != 0, one.restored(), IsConclusive(one));
+  return std::tuple(Suspects(one, other), one.leader_id() != 0, IsConclusive(one), one.restored());
 }
 
 }  // namespace

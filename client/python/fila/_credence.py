@@ -46,4 +46,4 @@ def _standing(one: Status, other: Status) -> Tuple[bool, bool, bool, bool]:
     """First, whether it is from a voter whose cluster may have lost the other node to a reinstall."""
     roster = _roster_of(one)
     suspects = roster.is_from_voter(one) and roster.may_be_reinstall(other)
-    return suspects, one.leader_id != 0, one.restored, is_conclusive(one)
+    return suspects, one.leader_id != 0, is_conclusive(one), one.restored

@@ -50,7 +50,7 @@ export function compare(one: NodeStatus, other: NodeStatus): number {
   if (one.cluster_id === other.cluster_id) return prefer((status) => !status.set_aside) || Number(indexOf(one) - indexOf(other));
   return prefer((status) => !status.set_aside) || prefer((status) => status.cluster_id !== "") ||
     prefer((status, rival) => isVoter(status.node_id, status) && mayBeReinstalled(rival, status)) ||
-    prefer((status) => status.leader_id !== 0) || prefer((status) => !!status.restored) || prefer(knowsLeaderOfSeveral);
+    prefer((status) => status.leader_id !== 0) || prefer(knowsLeaderOfSeveral) || prefer((status) => !!status.restored);
 }
 
 /** How good a node is for calls to the cluster that `known` describes; 0 if it must get none. */

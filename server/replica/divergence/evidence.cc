@@ -98,10 +98,11 @@ bool DivergenceGuard::HasOtherHistory(NodeId peer) const {
 }
 
 // Empty unless the peer is an opponent. Only this node's voters have a say, because machines that were removed can be
-// used for anything. But a node that has founded its cluster alone may have done so by mistake, after a reinstall.
+// used for anything. But a node that has founded its cluster alone may have done so by mistake: after a reinstall, or
+// with a backup in place of its lost disk.
 std::optional<OtherSide> DivergenceGuard::SideOf(NodeId peer) const {
   const Configuration& voters = node_.voters.committed();
-  const bool maybe_reinstalled = SoleVoter() && voters.index == 0 && !node_.step.options.restored;
+  const bool maybe_reinstalled = SoleVoter() && voters.index == 0;
   if (!voters.HasId(peer) && !maybe_reinstalled) return std::nullopt;
   if (IsRival(peer)) return OtherSide{.cluster_id = node_.metadata.cluster_id, .voters = IdsOf(voters.members)};
   if (!IsOfOtherCluster(peer)) return std::nullopt;

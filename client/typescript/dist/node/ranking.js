@@ -39,7 +39,7 @@ function compare(one, other) {
         return prefer((status) => !status.set_aside) || Number((0, exports.indexOf)(one) - (0, exports.indexOf)(other));
     return prefer((status) => !status.set_aside) || prefer((status) => status.cluster_id !== "") ||
         prefer((status, rival) => isVoter(status.node_id, status) && mayBeReinstalled(rival, status)) ||
-        prefer((status) => status.leader_id !== 0) || prefer((status) => !!status.restored) || prefer(exports.knowsLeaderOfSeveral);
+        prefer((status) => status.leader_id !== 0) || prefer(exports.knowsLeaderOfSeveral) || prefer((status) => !!status.restored);
 }
 exports.compare = compare;
 /** How good a node is for calls to the cluster that `known` describes; 0 if it must get none. */

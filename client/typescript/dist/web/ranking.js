@@ -24,7 +24,7 @@ export function compare(one, other) {
         return prefer((status) => !status.set_aside) || Number(indexOf(one) - indexOf(other));
     return prefer((status) => !status.set_aside) || prefer((status) => status.cluster_id !== "") ||
         prefer((status, rival) => isVoter(status.node_id, status) && mayBeReinstalled(rival, status)) ||
-        prefer((status) => status.leader_id !== 0) || prefer((status) => !!status.restored) || prefer(knowsLeaderOfSeveral);
+        prefer((status) => status.leader_id !== 0) || prefer(knowsLeaderOfSeveral) || prefer((status) => !!status.restored);
 }
 export function worthOf(status, known) {
     const leadsAloneByMistake = status.members.length === 1 && status.leader_id === status.node_id && indexOf(status) < indexOf(known);
